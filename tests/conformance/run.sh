@@ -2,19 +2,18 @@
 # Runs Apache Kafka's own integration tests against processes of a broker. `cargo xtask conformance` calls it and judges the results.
 set -euo pipefail
 usage() {
-    echo "run.sh [--binary PATH | --kafka] [--classic] [--no-streams-groups] [--fast] [--suite clients|tools|server|core|streams]... [--select CLASS[#METHOD]]... [--seconds N] --out FOLDER"
+    echo "run.sh [--binary PATH | --kafka] [--suite clients|tools|server|core|streams]... [--select CLASS[#METHOD]]... [--skip FILE] [--jobs N] [--seconds N] --out FOLDER"
     exit "$1"
 }
 here=$(cd "$(dirname "$0")" && pwd)
 cache=${CARGO_TARGET_DIR:-$here/../../target}/conformance
-binary='' kafka='' classic=false no_streams_groups=false fast=false seconds=90 out='' suites=() selected=()
+binary='' kafka='' skip=/dev/null jobs=1 seconds=240 out='' suites=() selected=()
 while [ $# -gt 0 ]; do
     case $1 in
         --binary) binary=$(realpath "$2"); shift ;;
         --kafka) kafka=yes ;;
-        --classic) classic=true ;;
-        --no-streams-groups) no_streams_groups=true ;;
-        --fast) fast=true ;;
+        --skip) skip=$(realpath "$2"); shift ;;
+        --jobs) jobs=$2; shift ;;
         --suite) suites+=("$2"); shift ;;
         --select) selected+=("$2"); shift ;;
         --seconds) seconds=$2; shift ;;
@@ -35,60 +34,55 @@ if [ ! -d "$jars" ]; then
 fi
 
 # Tests and brokers run in a network with only loopback, because some of Kafka's tests connect to other addresses on purpose.
-alone=(unshare --map-root-user --net)
+# The nodes of a test end with its JVM, which is the first process of their namespace.
+alone=(unshare --map-root-user --net --pid --mount-proc --kill-child)
 "${alone[@]}" ip link set lo up || { echo "needs unshare and ip, to run the tests with no network but loopback" >&2; exit 2; }
-mkdir -p "$out/tmp"
+mkdir -p "$out/tmp" "$out/console"
 mapfile -t sources < <(find "$here/src" -name '*.java' | sort)
 classes=$jars-classes-$(cat "${sources[@]}" | md5sum | cut -c1-8)
 if [ ! -d "$classes" ]; then
     part=$(mktemp -d "$cache/classes.XXXXXX")
     javac -nowarn -d "$part/run" -cp "$jars/*" "$here"/src/run/conformance/*.java
-    mkdir -p "$part/run/META-INF/services"
-    echo conformance.StreamsGroups > "$part/run/META-INF/services/org.junit.jupiter.api.extension.Extension"
     javac -nowarn -d "$part/shim" -cp "$part/run:$jars/*" $(find "$here/src/shim" -name '*.java')
     # Another run may have been quicker.
     mv -T "$part" "$classes" 2>/dev/null || rm -rf "$part"
 fi
 path=$classes/run:$classes/shim:$jars/*
 [ -z "$kafka" ] || path=$classes/run:$jars/*
-options=(-Xmx700m -XX:+UseSerialGC -XX:TieredStopAtLevel=1 "-Dlog4j2.configurationFile=$here/log4j2.properties" "-Djava.io.tmpdir=$out/tmp"
-    "-Dconformance.binary=$binary" "-Dconformance.pids=$out/pids" "-Dconformance.classic=$classic"
-    "-Dconformance.noStreamsGroups=$no_streams_groups" "-Dconformance.fast=$fast")
+# The JVMs all have the same process id, so Mockito cannot attach its agent by that.
+agent=("$jars"/byte-buddy-agent-*.jar)
+options=("-javaagent:${agent[0]}" -XX:-UsePerfData -XX:+UnlockDiagnosticVMOptions -XX:-BytecodeVerificationRemote
+    -Xmx700m -XX:+UseSerialGC -XX:TieredStopAtLevel=1 "-Dlog4j2.configurationFile=$here/log4j2.properties" "-Djava.io.tmpdir=$out/tmp"
+    "-Dconformance.binary=$binary" "-Dconformance.skip=$skip" -Dhttp.keepAlive=false)
 
-# Ends nodes that a killed test run left behind. The program is checked, because a process id may have been reused.
-end_nodes() {
-    [ -f "$out/pids" ] || return 0
-    while read -r pid; do
-        [ "$(readlink "/proc/$pid/exe")" != "$binary" ] || kill -9 "$pid"
-    done < "$out/pids"
-    rm -rf "$out/pids" "$out/tmp"/*
-}
-java=''
-trap '[ -z "$java" ] || kill "$java" 2>/dev/null || true; end_nodes; rm -rf "$out/tmp"' EXIT
+trap 'kill $(jobs -p) 2>/dev/null || true' EXIT
 trap 'exit 130' INT TERM
 
 # run SUITE CLASS: each class runs in its own JVM, because some leave behind state that makes others fail. If a test hangs, the JVM
-# ends with code 3, and a new one continues with the next test.
+# ends with code 3, and a new one continues with the next test. Files are in memory, so that no test waits for the flushes of another.
 run() {
-    local code
-    while true; do
+    local code=3 log=$out/console/$2.log
+    trap 'kill -KILL $!; exit 130' TERM
+    while [ "$code" = 3 ]; do
         code=0
-        nice "${alone[@]}" sh -c 'ip link set lo up && cd "$0" && exec "$@"' "$out/tmp" \
-            java "${options[@]}" -cp "$path" conformance.Run run "$1" "$seconds" "$out" "$2" > "$out/console.log" 2>&1 &
-        java=$!
-        wait "$java" || code=$?
-        java=''
-        end_nodes
-        [ "$code" = 3 ] || break
+        "${alone[@]}" sh -c 'ip link set lo up && mount -t tmpfs tmpfs "$0" && cd "$0" && exec "$@"' "$out/tmp" \
+            java "${options[@]}" -cp "$path" conformance.Run run "$1" "$seconds" "$out" "$2" >> "$log" 2>&1 &
+        wait $! || code=$?
     done
-    [ "$code" = 0 ] || { tail -5 "$out/console.log" >&2; echo "the run of $2 ended with code $code" >&2; exit 1; }
+    [ "$code" = 0 ] || printf '%s\t%s\t(class)\tfailed\tthe JVM ended with code %s\t0\t0\n' "$1" "${2%#*}" "$code" >> "$out/results.tsv"
+}
+
+# Like run, in the background, as soon as fewer than --jobs classes are running.
+start() {
+    while [ "$(jobs -pr | wc -l)" -ge "$jobs" ]; do wait -n; done
+    run "$@" &
 }
 
 # The classes of a suite that have tests which start a cluster.
 classes_of() {
     case $1 in
         clients) set -- kafka-clients-integration-tests common/test/api/Cluster ;;
-        tools) set -- kafka-tools common/test/api/Cluster ;;
+        tools) set -- kafka-tools common/test/api/Cluster EmbeddedKafkaCluster ;;
         server) set -- kafka-server common/test/api/Cluster ;;
         core) set -- kafka_2.13 common/test/api/Cluster QuorumTestHarness ;;
         streams) set -- kafka-streams-integration-tests EmbeddedKafkaCluster ;;
@@ -99,10 +93,12 @@ classes_of() {
 
 [ -f "$out/results.tsv" ] || printf 'suite\tclass\ttest\tresult\treason\tseconds\tnodes\n' > "$out/results.tsv"
 for suite in ${suites[@]+"${suites[@]}"}; do
-    for class in $(classes_of "$suite"); do
-        run "$suite" "$class"
+    found=$(classes_of "$suite")
+    for class in $found; do
+        grep -qxF "$class" "$skip" || start "$suite" "$class"
     done
 done
 for class in ${selected[@]+"${selected[@]}"}; do
-    run selected "$class"
+    start selected "$class"
 done
+wait

@@ -1,5 +1,5 @@
 //! `cargo xtask conformance`: runs Apache Kafka's own integration tests against our processes, with
-//! `tests/conformance/run.sh`, and compares the results with the list of tests that must pass.
+//! `tests/conformance/run.sh`. All have to pass but those that `excluded.tsv` names with a reason.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
@@ -8,18 +8,19 @@ use std::process::Command;
 
 use crate::root::{root, target};
 
-const SUITES: [&str; 5] = ["clients", "tools", "server", "core", "streams"];
-const USAGE: &str = "cargo xtask conformance [SUITE | CLASS | CLASS#METHOD]... [--quick] [--record] [--fast]";
+/// The suite with the longest classes comes first.
+const SUITES: [&str; 5] = ["streams", "clients", "core", "tools", "server"];
+const USAGE: &str = "cargo xtask conformance [SUITE | CLASS | CLASS#METHOD]... [--quick] [--all]";
+/// Classes that run at a time for each core. They mostly wait.
+const JOBS_PER_CORE: usize = 4;
 
 /// The class of a test, and its name with parameters.
 type Test = (String, String);
 
 struct Options {
     selection: Vec<String>,
-    /// Adds the tests that pass to the list of those that must pass.
-    records: bool,
-    /// Passed on to `run.sh`.
-    flags: Vec<String>,
+    /// Whether excluded tests are run, too.
+    runs_all: bool,
 }
 
 /// One line of a run's `results.tsv`.
@@ -31,52 +32,46 @@ struct Outcome {
 /// Runs the named suites, classes or methods, or every suite.
 ///
 /// # Errors
-/// A test that must pass did not, or the tests could not be run.
+/// A test did not pass, or the tests could not be run.
 pub(crate) fn run(arguments: &[String]) -> Result<(), String> {
     let options = parse(arguments)?;
-    let binary = build()?;
-    let folder = target().join("conformance");
-    let _alone = lock(&folder)?;
-    let required = read_list(&list_path())?;
-    let mut outcomes = run_tests(&binary, &folder.join("results"), &options.selection, &options.flags)?;
+    let binary = std::env::var_os("RAFTSMAN_BINARY").map_or_else(build, |binary| Ok(binary.into()))?;
+    let out = target().join("conformance");
+    let _alone = lock(&out)?;
+    let excluded = if options.runs_all { Vec::new() } else { exclusions(&read(&folder().join("excluded.tsv"))?)? };
+    let skip = out.join("skip.txt");
+    fs::write(&skip, excluded.join("\n")).map_err(|error| format!("{}: {error}", skip.display()))?;
+    let jobs = JOBS_PER_CORE * std::thread::available_parallelism().map_or(1, usize::from);
+    let mut outcomes = run_tests(&binary, &out.join("results"), &options.selection, &skip, jobs)?;
     if let Some(name) = options.selection.iter().find(|name| has_no_test(name, &outcomes)) {
         return Err(format!(
-            "{name} has no tests: a class is named with its package, like kafka.server.FetchRequestTest"
+            "{name} has no tests: a class is named with its package, like kafka.server.FetchRequestTest; --all runs excluded ones"
         ));
     }
-    let mut failed = missing(&required, &outcomes, &options.selection);
-    if !failed.is_empty() {
+    let again: BTreeSet<String> = failures(&outcomes).map(|(test, _)| selector(test)).collect();
+    if !again.is_empty() {
         // Many of these tests wait for a fixed time, which can be too short on a busy machine.
-        println!("{} tests that must pass did not; they are run once more", failed.len());
-        let methods: BTreeSet<String> =
-            failed.iter().map(|(class, test)| format!("{class}#{}", method(test))).collect();
-        let again = run_tests(&binary, &folder.join("again"), &Vec::from_iter(methods), &options.flags)?;
-        failed.retain(|test| again.get(test).is_none_or(|outcome| outcome.result != "passed"));
-        outcomes.extend(again);
+        println!("these did not pass, and are run once more, one at a time:");
+        again.iter().for_each(|name| println!("  {name}"));
+        let second = run_tests(&binary, &out.join("again"), &Vec::from_iter(again), &skip, 1)?;
+        merge(&mut outcomes, second);
     }
     summarize(&outcomes);
-    let passed = || outcomes.iter().filter(|(_, outcome)| outcome.result == "passed").map(|(test, _)| test.clone());
-    let new = passed().filter(|test| !required.contains(test)).count();
-    if options.records {
-        write_list(&list_path(), &required.iter().cloned().chain(passed()).collect())?;
-        println!("{new} tests were added to {}", list_path().display());
-    } else if new > 0 {
-        println!("{new} tests pass that are not on the list: --record adds them");
+    for ((class, test), outcome) in failures(&outcomes) {
+        eprintln!("must pass: {class} {test}: {}", outcome.reason);
     }
-    for test in &failed {
-        let reason = outcomes.get(test).map_or("it was not run", |outcome| &outcome.reason);
-        eprintln!("must pass: {} {}: {reason}", test.0, test.1);
+    match failures(&outcomes).count() {
+        0 => Ok(()),
+        failed => Err(format!("{failed} tests that must pass did not")),
     }
-    if failed.is_empty() { Ok(()) } else { Err(format!("{} tests that must pass did not", failed.len())) }
 }
 
 fn parse(arguments: &[String]) -> Result<Options, String> {
-    let mut options = Options { selection: Vec::new(), records: false, flags: Vec::new() };
+    let mut options = Options { selection: Vec::new(), runs_all: false };
     for argument in arguments {
         match argument.as_str() {
             "--quick" => options.selection.extend(quick_classes()?),
-            "--record" => options.records = true,
-            "--fast" => options.flags.push(argument.clone()),
+            "--all" => options.runs_all = true,
             name if name.starts_with('-') => return Err(USAGE.to_owned()),
             name => options.selection.push(name.to_owned()),
         }
@@ -91,8 +86,13 @@ fn folder() -> PathBuf {
     root().join("tests/conformance")
 }
 
-fn list_path() -> PathBuf {
-    folder().join("passing.tsv")
+/// The classes and methods that `excluded.tsv` names.
+fn exclusions(lines: &str) -> Result<Vec<String>, String> {
+    let name = |line: &str| match line.split_once('\t') {
+        Some((name, reason)) if !reason.trim().is_empty() => Ok(name.to_owned()),
+        _ => Err(format!("tests/conformance/excluded.tsv: expected a test, a tab and a reason, but found {line:?}")),
+    };
+    lines.lines().filter(|line| !line.is_empty() && !line.starts_with('#')).map(name).collect()
 }
 
 /// The classes that CI runs.
@@ -129,7 +129,8 @@ fn run_tests(
     binary: &Path,
     out: &Path,
     selection: &[String],
-    flags: &[String],
+    skip: &Path,
+    jobs: usize,
 ) -> Result<BTreeMap<Test, Outcome>, String> {
     if out.exists() {
         fs::remove_dir_all(out).map_err(|error| format!("{}: {error}", out.display()))?;
@@ -138,7 +139,8 @@ fn run_tests(
         execute(Command::new("bash").args(["tests/compat/install.sh", needed]))?;
     }
     let mut tests = Command::new("bash");
-    tests.arg("tests/conformance/run.sh").arg("--binary").arg(binary).arg("--out").arg(out).args(flags);
+    tests.arg("tests/conformance/run.sh").arg("--binary").arg(binary).arg("--out").arg(out);
+    tests.arg("--skip").arg(skip).args(["--jobs", &jobs.to_string()]);
     for name in selection {
         tests.args([if SUITES.contains(&name.as_str()) { "--suite" } else { "--select" }, name]);
     }
@@ -158,22 +160,26 @@ fn has_no_test(name: &str, outcomes: &BTreeMap<Test, Outcome>) -> bool {
     !SUITES.contains(&name) && !outcomes.keys().any(|(of, _)| of == class)
 }
 
-/// The selected tests that must pass and did not.
-fn missing(required: &BTreeSet<Test>, outcomes: &BTreeMap<Test, Outcome>, selection: &[String]) -> Vec<Test> {
-    let classes: BTreeSet<&String> = outcomes.keys().map(|(class, _)| class).collect();
-    let is_selected = |(class, test): &Test| {
-        selection.iter().any(|name| match name.split_once('#') {
-            Some((of, wanted)) => class == of && method(test) == wanted,
-            None => name == class || (SUITES.contains(&name.as_str()) && classes.contains(class)),
-        })
-    };
-    let has_passed = |test: &Test| outcomes.get(test).is_some_and(|outcome| outcome.result == "passed");
-    required.iter().filter(|test| is_selected(test) && !has_passed(test)).cloned().collect()
+/// The tests that have not passed, except those that were left out.
+fn failures(outcomes: &BTreeMap<Test, Outcome>) -> impl Iterator<Item = (&Test, &Outcome)> {
+    outcomes.iter().filter(|(_, outcome)| !["passed", "skipped"].contains(&outcome.result.as_str()))
 }
 
-/// The method's name, without parameters and the number of the repetition.
-fn method(test: &str) -> &str {
-    test.split(|c: char| !c.is_alphanumeric() && c != '_').next().unwrap_or(test)
+/// Adds the results of a second run. A class or method that failed as a whole has no line of its own when its tests have run.
+fn merge(outcomes: &mut BTreeMap<Test, Outcome>, second: BTreeMap<Test, Outcome>) {
+    let repeated: BTreeSet<String> = second.keys().flat_map(|test| [selector(test), test.0.clone()]).collect();
+    outcomes.retain(|test, outcome| outcome.result == "passed" || !repeated.contains(&selector(test)));
+    for (test, outcome) in second {
+        outcomes.entry(test).or_insert(outcome);
+    }
+}
+
+/// What runs this test: its method with all parameters, or the class if that failed as a whole.
+fn selector((class, test): &Test) -> String {
+    match test.split(|c: char| !c.is_alphanumeric() && c != '_').next() {
+        None | Some("") => class.clone(),
+        Some(method) => format!("{class}#{method}"),
+    }
 }
 
 fn summarize(outcomes: &BTreeMap<Test, Outcome>) {
@@ -183,11 +189,11 @@ fn summarize(outcomes: &BTreeMap<Test, Outcome>) {
             *classes.entry(name).or_default().entry(&outcome.result).or_default() += 1;
         }
     }
-    println!("{:>7} {:>7} {:>11} {:>8}", "passed", "failed", "in-process", "aborted");
+    println!("{:>7} {:>7} {:>11} {:>8}", "passed", "failed", "in-process", "skipped");
     for (class, counts) in &classes {
         let count = |result: &str| counts.get(result).copied().unwrap_or(0);
-        let [passed, failed, inside, aborted] = ["passed", "failed", "in-process", "aborted"].map(count);
-        println!("{passed:>7} {failed:>7} {inside:>11} {aborted:>8}  {class}");
+        let [passed, failed, inside, skipped] = ["passed", "failed", "in-process", "skipped"].map(count);
+        println!("{passed:>7} {failed:>7} {inside:>11} {skipped:>8}  {class}");
     }
 }
 
@@ -195,35 +201,35 @@ fn read(path: &Path) -> Result<String, String> {
     fs::read_to_string(path).map_err(|error| format!("{}: {error}", path.display()))
 }
 
-fn read_list(path: &Path) -> Result<BTreeSet<Test>, String> {
-    let test = |line: &str| line.split_once('\t').map(|(class, test)| (class.to_owned(), test.to_owned()));
-    Ok(read(path)?.lines().filter_map(test).collect())
-}
-
-fn write_list(path: &Path, tests: &BTreeSet<Test>) -> Result<(), String> {
-    let lines: String = tests.iter().map(|(class, test)| format!("{class}\t{test}\n")).collect();
-    fs::write(path, lines).map_err(|error| format!("{}: {error}", path.display()))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn test(class: &str, name: &str) -> Test {
-        (class.to_owned(), name.to_owned())
+    fn outcomes(lines: &[&str]) -> BTreeMap<Test, Outcome> {
+        lines.iter().filter_map(|line| outcome(&format!("suite\t{}\t", line.replace(' ', "\t")))).collect()
     }
 
     #[test]
-    fn a_required_test_is_missing_unless_it_passed_or_was_not_selected() {
-        let required =
-            BTreeSet::from([test("A", "one() [1]"), test("A", "two"), test("A", "gone"), test("B", "three")]);
-        let lines = ["s\tA\tone() [1]\tpassed\t\t1\t1", "s\tA\ttwo\tfailed\twhy\t1\t1"];
-        let outcomes: BTreeMap<Test, Outcome> = lines.into_iter().filter_map(outcome).collect();
-        let missing = |selection: &str| missing(&required, &outcomes, &[selection.to_owned()]);
-        assert_eq!(missing("A"), [test("A", "gone"), test("A", "two")]);
-        assert_eq!(missing("tools"), [test("A", "gone"), test("A", "two")]);
-        assert_eq!(missing("A#one"), []);
-        assert_eq!(missing("B"), [test("B", "three")]);
-        assert!(has_no_test("B", &outcomes) && !has_no_test("A#one", &outcomes) && !has_no_test("tools", &outcomes));
+    fn a_test_has_to_pass_in_one_of_two_runs() {
+        let failed = |outcomes: &_| failures(outcomes).map(|(test, _)| selector(test)).collect::<Vec<_>>();
+        let mut all = outcomes(&[
+            "A one[1] passed",
+            "A one[2] failed",
+            "A two in-process",
+            "A off skipped",
+            "A lost failed",
+            "B (class) failed",
+        ]);
+        assert_eq!(failed(&all), ["A#lost", "A#one", "A#two", "B"]);
+        merge(&mut all, outcomes(&["A one[1] failed", "A one[2] passed", "A two failed", "B three passed"]));
+        assert_eq!(failed(&all), ["A#lost", "A#two"]);
+        assert!(has_no_test("C", &all) && !has_no_test("A#one", &all) && !has_no_test("tools", &all));
+    }
+
+    #[test]
+    fn every_exclusion_has_a_reason() {
+        assert_eq!(exclusions("# why\nA#one\tits own fault\n").unwrap(), ["A#one"]);
+        assert!(exclusions("A").is_err() && exclusions("A\t ").is_err());
+        exclusions(&read(&folder().join("excluded.tsv")).unwrap()).unwrap();
     }
 }

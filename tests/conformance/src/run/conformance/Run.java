@@ -18,7 +18,8 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.jar.JarEntry;
 import java.util.jar.JarFile;
-import java.util.stream.Stream;
+import org.junit.platform.commons.support.HierarchyTraversalMode;
+import org.junit.platform.commons.support.ReflectionSupport;
 import org.junit.platform.engine.DiscoverySelector;
 import org.junit.platform.engine.FilterResult;
 import org.junit.platform.engine.TestExecutionResult;
@@ -46,8 +47,6 @@ public final class Run implements TestExecutionListener {
     public static volatile String inProcess;
     /** The number of broker processes that the running test has started. Counted by the shim. */
     public static volatile int nodes;
-    /** Whether the running test asked for the group protocols and got only the classic one. Set by the shim. */
-    public static volatile boolean classicOnly;
     /** Warnings and errors in the logs of the running test's brokers. Added by the shim. */
     public static final StringBuffer LOG = new StringBuffer();
 
@@ -102,6 +101,7 @@ public final class Run implements TestExecutionListener {
 
     private void run(List<String> selections) throws IOException {
         Set<String> done = new HashSet<>(Set.of(NEVER));
+        done.addAll(excluded());
         for (String line : Files.readAllLines(folder.resolve("results.tsv"))) {
             String[] columns = line.split("\t");
             done.add(columns[1] + "#" + columns[2].replaceAll("\\W.*", ""));
@@ -122,13 +122,19 @@ public final class Run implements TestExecutionListener {
         }
     }
 
+    /** The lines of the file that run.sh got with --skip. */
+    public static List<String> excluded() throws IOException {
+        return Files.readAllLines(Path.of(System.getProperty("conformance.skip")));
+    }
+
     private static List<DiscoverySelector> selectors(String selection) {
         String[] parts = selection.split("#");
         if (parts.length == 1) {
             return List.of(selectClass(selection));
         }
         Class<?> type = selectClass(parts[0]).getJavaClass();
-        return Stream.of(type.getMethods()).filter(method -> method.getName().equals(parts[1])).<DiscoverySelector>map(method -> selectMethod(type, method)).toList();
+        return ReflectionSupport.findMethods(type, method -> method.getName().equals(parts[1]), HierarchyTraversalMode.TOP_DOWN).stream()
+            .<DiscoverySelector>map(method -> selectMethod(type, method)).toList();
     }
 
     /** If a test does not end after its timeout and an interrupt, the whole process is ended. */
@@ -141,7 +147,7 @@ public final class Run implements TestExecutionListener {
             }
             TestIdentifier test = running;
             if (test != null && System.nanoTime() - since > 2 * limit * 1_000_000_000L) {
-                write(test, "aborted", "did not end when interrupted after " + limit + " s");
+                write(test, "failed", "did not end when interrupted after " + limit + " s");
                 Runtime.getRuntime().halt(3);
             }
         }
@@ -152,7 +158,6 @@ public final class Run implements TestExecutionListener {
         if (test.isTest()) {
             inProcess = null;
             nodes = 0;
-            classicOnly = false;
             LOG.setLength(0);
             since = System.nanoTime();
             running = test;
@@ -161,7 +166,7 @@ public final class Run implements TestExecutionListener {
 
     @Override
     public void executionSkipped(TestIdentifier test, String reason) {
-        write(test, "aborted", "disabled: " + reason);
+        write(test, "skipped", "disabled: " + reason);
     }
 
     @Override
@@ -171,10 +176,10 @@ public final class Run implements TestExecutionListener {
         if (test.isContainer() && passed) {
             return;
         }
-        String reason = result.getThrowable().map(Run::reason).orElse(classicOnly ? "with the classic group protocol only" : "");
+        String reason = result.getThrowable().map(Run::reason).orElse("");
         String kind = switch (result.getStatus()) {
             case SUCCESSFUL -> "passed";
-            case ABORTED -> "aborted";
+            case ABORTED -> "skipped";
             case FAILED -> inProcess == null ? "failed" : "in-process";
         };
         write(test, kind, kind.equals("in-process") ? inProcess + ": " + reason : reason);
