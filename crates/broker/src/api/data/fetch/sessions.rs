@@ -1,7 +1,7 @@
 //! Fetch sessions (KIP-227): a client names its partitions once, and then only what has changed. The
 //! answers have only partitions with news.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
@@ -15,8 +15,13 @@ use super::partitions::{Partitions, TOPIC_IDS_FROM};
 /// without.
 const FIRST: i32 = 0;
 const NONE: i32 = -1;
-/// A session that was not used for so long gives way to a new one.
+/// A session that was not used for so long is forgotten when a new one needs room.
 const IDLE: Duration = Duration::from_secs(120);
+/// The least time between two searches for such sessions. Each client without a session asks for
+/// one with every request.
+const BETWEEN_SWEEPS: Duration = Duration::from_secs(1);
+/// A session gives way to one with more than this many times its partitions, which saves more.
+const LARGER: usize = 2;
 /// The most partitions in all sessions together.
 const PARTITIONS_MAX: usize = 500_000;
 
@@ -30,6 +35,9 @@ pub struct FetchSessions {
 #[derive(Default)]
 struct AllSessions {
     by_id: HashMap<i32, Kept>,
+    /// The number of partitions and the id of each session.
+    by_size: BTreeSet<(usize, i32)>,
+    swept: Option<Instant>,
     /// Partitions in all sessions together.
     partitions: usize,
 }
@@ -88,7 +96,9 @@ impl FetchSessions {
                 self.all.lock().remove(id);
             }
             let partitions = Partitions::new(topics, version);
-            let is_first = epoch == FIRST && partitions.len() > 0 && self.has_room();
+            let is_first = epoch == FIRST
+                && partitions.len() > 0
+                && self.all.lock().make_room(self.capacity, partitions.len(), Instant::now());
             let kind = if is_first { Kind::First { has_topic_ids: version >= TOPIC_IDS_FROM } } else { Kind::Sole };
             return Ok(Fetch { sessions: self, kind, id: 0, session: Session { partitions, ..Session::default() } });
         }
@@ -115,9 +125,10 @@ impl FetchSessions {
         Ok(session)
     }
 
-    fn has_room(&self) -> bool {
+    /// The number of sessions, and of partitions in them.
+    pub fn size(&self) -> (usize, usize) {
         let all = self.all.lock();
-        all.by_id.len() < self.capacity || all.oldest_idle().is_some()
+        (all.by_id.len(), all.partitions)
     }
 
     /// Keeps a new session. Returns its id, or 0 if there is no room.
@@ -125,11 +136,7 @@ impl FetchSessions {
         session.partitions.index();
         let partitions = session.partitions.len();
         let mut all = self.all.lock();
-        if all.by_id.len() >= self.capacity {
-            let Some(idle) = all.oldest_idle() else { return 0 };
-            all.remove(idle);
-        }
-        if all.partitions + partitions > PARTITIONS_MAX {
+        if !all.make_room(self.capacity, partitions, Instant::now()) {
             return 0;
         }
         let id = loop {
@@ -138,9 +145,8 @@ impl FetchSessions {
                 break id;
             }
         };
-        all.partitions += partitions;
         let kept = Kept { epoch: FIRST + 1, used: Instant::now(), has_topic_ids, partitions, session: Some(session) };
-        all.by_id.insert(id, kept);
+        all.insert(id, kept);
         id
     }
 
@@ -148,9 +154,13 @@ impl FetchSessions {
         let mut all = self.all.lock();
         // It is gone if its client has begun another one meanwhile.
         let Some(kept) = all.by_id.get_mut(&id) else { return };
-        let before = std::mem::replace(&mut kept.partitions, session.partitions.len());
+        let partitions = session.partitions.len();
         kept.session = Some(session);
-        all.partitions = all.partitions - before + all.by_id[&id].partitions;
+        if kept.partitions != partitions
+            && let Some(kept) = all.remove(id)
+        {
+            all.insert(id, Kept { partitions, ..kept });
+        }
         if all.partitions > PARTITIONS_MAX {
             all.remove(id);
         }
@@ -158,13 +168,38 @@ impl FetchSessions {
 }
 
 impl AllSessions {
-    fn remove(&mut self, id: i32) {
-        self.partitions -= self.by_id.remove(&id).map_or(0, |kept| kept.partitions);
+    fn insert(&mut self, id: i32, kept: Kept) {
+        self.partitions += kept.partitions;
+        self.by_size.insert((kept.partitions, id));
+        self.by_id.insert(id, kept);
     }
 
-    fn oldest_idle(&self) -> Option<i32> {
-        let idle = self.by_id.iter().filter(|(_, kept)| kept.session.is_some() && kept.used.elapsed() > IDLE);
-        idle.min_by_key(|(_, kept)| kept.used).map(|(id, _)| *id)
+    fn remove(&mut self, id: i32) -> Option<Kept> {
+        let kept = self.by_id.remove(&id)?;
+        self.partitions -= kept.partitions;
+        self.by_size.remove(&(kept.partitions, id));
+        Some(kept)
+    }
+
+    /// Forgets idle sessions, or else a much smaller one, if a new one would not fit. Returns
+    /// whether it fits now.
+    fn make_room(&mut self, capacity: usize, partitions: usize, now: Instant) -> bool {
+        let fits = |all: &AllSessions| all.by_id.len() < capacity && all.partitions + partitions <= PARTITIONS_MAX;
+        if !fits(self) && self.swept.is_none_or(|swept| now >= swept + BETWEEN_SWEEPS) {
+            self.swept = Some(now);
+            let idle = self.by_id.iter().filter(|(_, kept)| kept.session.is_some() && now > kept.used + IDLE);
+            for id in idle.map(|(id, _)| *id).collect::<Vec<_>>() {
+                self.remove(id);
+            }
+        }
+        if !fits(self)
+            && let Some(&(least, id)) = self.by_size.first()
+            && partitions > least * LARGER
+            && self.partitions - least + partitions <= PARTITIONS_MAX
+        {
+            self.remove(id);
+        }
+        fits(self)
     }
 }
 
@@ -201,5 +236,31 @@ impl Drop for Fetch<'_> {
         if self.id != 0 {
             self.sessions.all.lock().remove(self.id);
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn idle_and_much_smaller_sessions_give_way() {
+        let used = Instant::now();
+        // Which of two sessions are left in a cache for two, and whether the new one fits.
+        let left = |partitions, after| {
+            let mut all = AllSessions::default();
+            for (id, partitions) in [(1, 5), (2, 3)] {
+                all.insert(
+                    id,
+                    Kept { epoch: 1, used, has_topic_ids: true, partitions, session: Some(Session::default()) },
+                );
+            }
+            let fits = all.make_room(2, partitions, used + after);
+            (all.by_size.iter().map(|(_, id)| *id).collect::<Vec<_>>(), fits)
+        };
+        assert_eq!(left(6, IDLE), (vec![2, 1], false));
+        assert_eq!(left(7, IDLE), (vec![1], true));
+        assert_eq!(left(PARTITIONS_MAX, IDLE), (vec![2, 1], false));
+        assert_eq!(left(1, IDLE * 2), (vec![], true));
     }
 }
