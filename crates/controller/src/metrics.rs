@@ -1,7 +1,7 @@
 use std::sync::Weak;
 use std::time::Duration;
 
-use raftsman_metadata::{BrokerState, MetadataImage};
+use raftsman_metadata::{BrokerState, MetadataEntry, MetadataImage, MetadataRecord, RecoveryState};
 use tokio::sync::watch;
 
 use crate::ControllerHealth;
@@ -24,6 +24,7 @@ pub struct ControllerMeasures {
     /// `None` if Raft did not answer.
     pub raft: Option<RaftMeasures>,
     pub cluster: ClusterMeasures,
+    pub unclean_elections: u64,
 }
 
 /// The cluster according to the metadata.
@@ -49,7 +50,12 @@ impl ControllerMetrics {
         let quorum = self.quorum.upgrade()?;
         let raft = tokio::time::timeout(RAFT_TIMEOUT, quorum.measure()).await.ok().flatten();
         let cluster = ClusterMeasures::of(&quorum.feed().image());
-        Some(ControllerMeasures { health: self.health.borrow().clone(), raft, cluster })
+        Some(ControllerMeasures {
+            health: self.health.borrow().clone(),
+            raft,
+            cluster,
+            unclean_elections: quorum.unclean_elections.get(),
+        })
     }
 }
 
@@ -69,6 +75,15 @@ impl ClusterMeasures {
         }
         measures
     }
+}
+
+/// How many partitions this entry gives a leader that may lack committed records.
+pub(crate) fn unclean_elections(entry: &MetadataEntry) -> u64 {
+    let is_unclean = |record: &&MetadataRecord| match record {
+        MetadataRecord::ChangePartition(change) => change.recovery_state == Some(RecoveryState::Recovering),
+        _ => false,
+    };
+    entry.records.iter().filter(is_unclean).count() as u64
 }
 
 #[cfg(test)]

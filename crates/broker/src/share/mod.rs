@@ -11,6 +11,7 @@
 mod connection;
 mod dead_letters;
 mod driver;
+mod metrics;
 mod reading;
 mod sessions;
 mod settings;
@@ -34,6 +35,7 @@ pub use connection::ShareConnection;
 pub use dead_letters::DeadLetterTopics;
 pub(crate) use driver::Driver;
 use driver::Shared;
+pub use metrics::AcknowledgedRecords;
 pub(crate) use reading::Portion;
 pub(crate) use sessions::{Change, FINAL, FIRST};
 use sessions::{Member, Sessions};
@@ -49,6 +51,7 @@ pub struct ShareService(Arc<Inner>);
 struct Inner {
     shared: Arc<Shared>,
     sessions: Sessions,
+    acknowledged: AcknowledgedRecords,
     partitions: Mutex<HashMap<(Str, TopicIdPartition), Slot>>,
 }
 
@@ -81,8 +84,13 @@ impl ShareService {
         ShareService(Arc::new(Inner {
             shared,
             sessions: Sessions::new(config.sessions_max),
+            acknowledged: AcknowledgedRecords::default(),
             partitions: Mutex::default(),
         }))
+    }
+
+    pub fn acknowledged(&self) -> &AcknowledgedRecords {
+        &self.0.acknowledged
     }
 
     /// Wakes when members have given back records, or made room for others.

@@ -1,4 +1,4 @@
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
 use parking_lot::Mutex;
 use raftsman_coordinator::share_partition::Limits;
@@ -78,11 +78,12 @@ impl Sessions {
         }
         session.epoch = if epoch == i32::MAX { FIRST + 1 } else { epoch + 1 };
         session.limits = limits;
-        session.partitions.retain(|at| !change.removed.contains(at));
-        for at in change.added {
-            if session.partitions.len() < PARTITIONS_MAX && !session.partitions.contains(&at) {
-                session.partitions.push(at);
-            }
+        let removed: HashSet<TopicIdPartition> = change.removed.into_iter().collect();
+        session.partitions.retain(|at| !removed.contains(at));
+        if !change.added.is_empty() {
+            let mut known: HashSet<TopicIdPartition> = session.partitions.iter().copied().collect();
+            let room = PARTITIONS_MAX - known.len();
+            session.partitions.extend(change.added.into_iter().filter(|at| known.insert(*at)).take(room));
         }
         // Each partition is the first one in its turn.
         if !session.partitions.is_empty() {

@@ -41,6 +41,8 @@ pub(crate) struct Quorum {
     pub(super) peers: Peers,
     pub(super) feed: Arc<MetadataFeed>,
     pub(super) contacts: Arc<Contacts>,
+    /// Leaders that this controller has elected although they may lack committed records.
+    pub unclean_elections: Counter,
     /// Held while a request changes the voters.
     pub(super) changing_voters: tokio::sync::Mutex<()>,
     /// Notified when another controller reports that the leader is dead.
@@ -134,6 +136,7 @@ impl Quorum {
             // slow disk does not depose a leader.
             quorum_silence: Duration::from_millis(2 * config.raft.election_timeout_max_ms),
             resumed_term,
+            unclean_elections: Counter::default(),
             leads_since: Mutex::new((0, Instant::now())),
             elections: Counter::default(),
         }))
@@ -194,7 +197,12 @@ impl Quorum {
         };
         match written {
             Ok(Ok(written)) => match written.data {
-                Applied::Entry { outcome, version } => Proposal::Applied { outcome, version },
+                Applied::Entry { outcome, version } => {
+                    if outcome == EntryOutcome::Applied {
+                        self.unclean_elections.add(crate::metrics::unclean_elections(entry));
+                    }
+                    Proposal::Applied { outcome, version }
+                }
                 Applied::Nothing => Proposal::Unknown,
             },
             Ok(Err(RaftError::APIError(ClientWriteError::ForwardToLeader(_)))) => Proposal::Refused,

@@ -32,6 +32,12 @@ pub(super) fn write(page: &mut Page, broker: &BrokerState, groups: &Groups) {
     replicas(page, &broker.replicas);
     directories(page, &broker.replicas.directory_states());
     group_metrics(page, groups, broker.coordinator.metrics());
+    for (kind, count) in broker.share.acknowledged().by_kind() {
+        page.sample(&SHARE_ACKNOWLEDGEMENTS, [Label::Text(kind)], count);
+    }
+    let (sessions, partitions) = broker.fetch_sessions.size();
+    page.value(&FETCH_SESSIONS, sessions);
+    page.value(&FETCH_SESSION_PARTITIONS, partitions);
     transactions(page, &broker.transactions.overview());
 }
 

@@ -14,6 +14,7 @@ pub(super) fn write(page: &mut Page, controller: &ControllerMeasures) {
     page.value(&CLUSTER_PARTITIONS, cluster.partitions);
     page.value(&OFFLINE_PARTITIONS, cluster.offline_partitions);
     page.value(&IMBALANCED, cluster.imbalanced_partitions);
+    page.value(&UNCLEAN_ELECTIONS, controller.unclean_elections);
     page.value(&RAFT_LEADER, health.active_controller.map_or(-1, |id| id.0));
     if let Some(raft) = &controller.raft {
         page.value(&ELECTIONS, raft.elections);

@@ -155,6 +155,12 @@ metrics! {
             "New assignments of groups that this broker coordinates.";
         OFFSET_COMMITS = Counter "kafka_server_group_coordinator_metrics_offset_commit_total" []
             "Offsets that were committed for groups that this broker coordinates.";
+        SHARE_ACKNOWLEDGEMENTS = Counter "kafka_server_sharegroupmetrics_recordacknowledgements_total" ["ackType"]
+            "Records that members of share groups have accepted, released, rejected or renewed.";
+        FETCH_SESSIONS = Gauge "kafka_server_fetchsessioncache_numincrementalfetchsessions" []
+            "Consumers whose partitions this broker remembers between their fetches.";
+        FETCH_SESSION_PARTITIONS = Gauge "kafka_server_fetchsessioncache_numincrementalfetchpartitionscached" []
+            "Partitions in all these sessions.";
         GROUP_OFFSET = Gauge "kafka_consumergroup_current_offset" ["consumergroup", "topic", "partition"]
             "The offset that the group has committed. From the group's coordinator, so each group is there once.";
         GROUP_LAG = Gauge "kafka_consumergroup_lag" ["consumergroup", "topic", "partition"]
@@ -183,6 +189,8 @@ metrics! {
             "Partitions of the cluster.";
         OFFLINE_PARTITIONS = Gauge "kafka_controller_kafkacontroller_offlinepartitionscount" []
             "Partitions without a leader: they can be neither written nor read.";
+        UNCLEAN_ELECTIONS = Counter "kafka_controller_controllerstats_uncleanleaderelections_total" []
+            "Leaders that this controller has elected although they may lack committed records.";
         IMBALANCED = Gauge "kafka_controller_kafkacontroller_preferredreplicaimbalancecount" []
             "Partitions that another replica leads than the preferred one.";
         ELECTIONS = Counter "kafka_controller_kafkacontroller_newactivecontrollers_total" []

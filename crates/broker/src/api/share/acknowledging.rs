@@ -29,13 +29,13 @@ pub(super) fn batch(first: i64, last: i64, kinds: &[i8]) -> Result<AcknowledgedB
     Ok(AcknowledgedBatch { first, last, kinds: kinds.ok_or(ErrorCode::InvalidRequest)? })
 }
 
-/// Renewals are only allowed in requests that say so, and if the group may do it.
-pub(super) fn check_renewals(said: &[Said], is_renewal: bool, terms: &Terms) -> Result<(), ErrorCode> {
-    let mut kinds = said.iter().flat_map(|said| &said.batches).flat_map(|batch| &batch.kinds);
-    match kinds.any(|kind| *kind == Acknowledgement::Renew) {
-        true if !is_renewal || !terms.allows_renewal => Err(ErrorCode::InvalidRequest),
-        _ => Ok(()),
-    }
+/// Renewals are only allowed in requests that say so.
+pub(super) fn check_renewals(said: &[Said], is_renewal: bool) -> Result<(), ErrorCode> {
+    if !is_renewal && said.iter().any(|said| renews(&said.batches)) { Err(ErrorCode::InvalidRequest) } else { Ok(()) }
+}
+
+fn renews(batches: &[AcknowledgedBatch]) -> bool {
+    batches.iter().any(|batch| batch.kinds.contains(&Acknowledgement::Renew))
 }
 
 /// Notes what a member says. Each partition has its own outcome.
@@ -58,12 +58,17 @@ async fn note_one(
     at: TopicIdPartition,
     batches: &[AcknowledgedBatch],
 ) -> Result<(Arc<Driver>, u64), ErrorCode> {
+    if !terms.allows_renewal && renews(batches) {
+        return Err(ErrorCode::InvalidRecordState);
+    }
     let driver = ctx.state.share.partition(group, at, terms).await?;
     let (noted, change) = driver.change(|machine, now| {
         machine.expire(now, &terms.limits);
         machine.acknowledge(now, &terms.limits, member, batches)
     });
-    noted.map(|()| (driver, change))
+    noted?;
+    ctx.state.share.acknowledged().count(batches);
+    Ok((driver, change))
 }
 
 impl Noted {

@@ -50,15 +50,11 @@ async fn describe(
     };
     let known = match known {
         Ok((_, _, known)) => known,
+        // As in Kafka, a group that does not exist has no offsets. Tools ask before they set the
+        // first ones.
+        Err(ErrorCode::GroupIdNotFound) => Vec::new(),
         Err(error) => {
-            let message =
-                (error == ErrorCode::GroupIdNotFound).then(|| Str::from(format!("Group {group_id} not found.")));
-            return DescribeShareGroupOffsetsResponseGroup {
-                group_id,
-                error_code: error.code(),
-                error_message: message,
-                ..Default::default()
-            };
+            return DescribeShareGroupOffsetsResponseGroup { group_id, error_code: error.code(), ..Default::default() };
         }
     };
     let may_see = |name: &Str| ctx.is_authorized(Operation::Describe, Resource::Topic(name));

@@ -41,7 +41,7 @@ async fn acknowledge(
 ) -> Result<ShareAcknowledgeResponse, ErrorCode> {
     let terms = Terms::of(&ctx.state.metadata.load(), &ctx.state.config.share, group);
     let said = read(request.topics)?;
-    check_renewals(&said, request.is_renew_ack, &terms)?;
+    check_renewals(&said, request.is_renew_ack)?;
     let epoch = request.share_session_epoch;
     if epoch == FIRST {
         return Err(ErrorCode::InvalidShareSessionEpoch);

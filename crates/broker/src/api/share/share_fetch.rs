@@ -53,7 +53,7 @@ async fn fetch(
 ) -> Result<ShareFetchResponse, ErrorCode> {
     let terms = Terms::of(&ctx.state.metadata.load(), &ctx.state.config.share, group);
     let said = said(request)?;
-    check_renewals(&said, request.is_renew_ack, &terms)?;
+    check_renewals(&said, request.is_renew_ack)?;
     let epoch = request.share_session_epoch;
     let asks_for_records =
         request.max_wait_ms != 0 || request.min_bytes != 0 || request.max_bytes != 0 || request.max_records != 0;

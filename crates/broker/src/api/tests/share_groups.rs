@@ -104,6 +104,8 @@ async fn members_hold_different_records_and_what_they_say_lasts() {
     assert_eq!(say(&sole, "m1", 1, 0, &[ACCEPT, RELEASE, REJECT]).await, ErrorCode::None);
     assert_eq!(acquired(fetch(&sole, "m2", 2).await), [(1, 1, 2)]);
     assert_eq!(fetch(&sole, "m2", 7).await.error_code, ErrorCode::InvalidShareSessionEpoch.code());
+    let counted: Vec<_> = sole.broker.state.share.acknowledged().by_kind().collect();
+    assert_eq!(counted, [("Accept", 1), ("Release", 1), ("Reject", 1), ("Renew", 0)]);
 
     // The next leader goes on with what was stored, and the members with new sessions.
     sole.elect(Some(1));
