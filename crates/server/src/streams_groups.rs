@@ -21,6 +21,14 @@ pub(crate) fn streams_groups(settings: &Settings) -> Result<StreamsGroupConfig, 
             .map(ToString::to_string)
             .collect(),
         max_standby_replicas: settings.number("group.streams.max.standby.replicas")?,
+        warmup_replicas: settings.number("group.streams.num.warmup.replicas")?,
+        max_warmup_replicas: settings.number("group.streams.max.warmup.replicas")?,
+        acceptable_recovery_lag: settings.number("group.streams.acceptable.recovery.lag")?,
+        task_offset_interval: Bounded {
+            default_ms: settings.number("group.streams.task.offset.interval.ms")?,
+            min_ms: settings.number("group.streams.min.task.offset.interval.ms")?,
+            ..defaults.task_offset_interval
+        },
         max_size: settings.number("group.streams.max.size")?,
         ..defaults
     })

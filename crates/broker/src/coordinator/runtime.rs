@@ -210,10 +210,15 @@ impl<M: Machine> Runtime<M> {
     }
 }
 
-/// Whether topics were created, deleted or have grown, or groups or brokers have other settings.
+/// Whether topics were created, deleted or have grown, replicas may be in other racks, or groups or
+/// brokers have other settings.
 fn changes_topics(delta: &MetadataDelta) -> bool {
     let counts = |kind| matches!(kind, ConfigResourceType::Group | ConfigResourceType::Broker);
-    delta.partitions.iter().any(|changed| changed.before.is_none() || changed.after.is_none())
+    let has_other_replicas = |changed: &PartitionDelta| {
+        changed.before.as_ref().map(|before| &before.replicas) != changed.after.as_ref().map(|after| &after.replicas)
+    };
+    delta.partitions.iter().any(has_other_replicas)
+        || !delta.brokers.is_empty()
         || delta.configs.iter().any(|resource| counts(resource.resource_type))
 }
 

@@ -13,6 +13,7 @@ mod consumer_protocol;
 mod expiry;
 mod members;
 mod offsets;
+mod pace;
 mod record;
 mod request;
 mod serve;
@@ -233,6 +234,11 @@ impl Groups {
             Timer::Member(..) | Timer::Expiry => {}
         }
         self.forget_if_vacant(turn.state, group_id);
+    }
+
+    /// Whether a group of any kind has this name.
+    fn has_group(&self, state: &State, group_id: &str) -> bool {
+        self.classic.contains_key(group_id) || state.group(group_id).is_some()
     }
 
     /// Forgets a group that nobody is in and that has no record.

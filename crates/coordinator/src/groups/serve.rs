@@ -7,6 +7,7 @@ use raftsman_protocol::messages::leave_group::LeaveGroupRequest;
 use raftsman_protocol::messages::list_groups::ListedGroup;
 use raftsman_protocol::messages::offset_commit::{OffsetCommitRequest, OffsetCommitResponse};
 use raftsman_protocol::messages::offset_delete::OffsetDeleteRequest;
+use raftsman_protocol::messages::offset_fetch::{OffsetFetchRequestGroup, OffsetFetchResponseGroup};
 use raftsman_protocol::messages::sync_group::SyncGroupRequest;
 use raftsman_types::ErrorCode;
 use rand::Rng;
@@ -51,24 +52,18 @@ impl Groups {
             Request::ShareGroupHeartbeat(_) if streams.is_some() => {
                 turn.reply(caller.request, request.refusal(caller.version, ErrorCode::GroupIdNotFound));
             }
+            Request::OffsetCommit(_) | Request::TxnOffsetCommit(..) | Request::OffsetDelete(_) if is_share_group => {
+                turn.reply(caller.request, request.refusal(caller.version, ErrorCode::GroupIdNotFound));
+            }
             Request::JoinGroup(join) => self.join(turn, caller, join, rng),
             Request::SyncGroup(sync) => self.sync(turn, caller, sync),
             Request::Heartbeat(heartbeat) => self.heartbeat(turn, caller, heartbeat),
             Request::LeaveGroup(leave) => self.leave(turn, caller, leave),
             Request::OffsetCommit(commit) => self.commit(turn, caller, commit),
             Request::TxnOffsetCommit(producer, commit) => self.commit_in_transaction(turn, caller, *producer, commit),
-            Request::OffsetFetch(asked) | Request::StableOffsetFetch(asked) => {
-                let (member_id, epoch) = (asked.member_id.as_ref(), asked.member_epoch);
-                let allowed = match consumer_group(turn.state, &asked.group_id) {
-                    Some(group) => group.check_fetch(member_id, epoch),
-                    None => streams.map_or(Ok(()), |group| group.check_fetch(member_id, epoch)),
-                };
-                let fetched = match (allowed, request) {
-                    (Err(error), _) => refused_fetch(&asked.group_id, error),
-                    (Ok(()), Request::StableOffsetFetch(_)) => fetch_stable(turn.stored, asked),
-                    (Ok(()), _) => fetch(turn.state, asked),
-                };
-                turn.reply(caller.request, Reply::OffsetFetch(fetched));
+            Request::OffsetFetch(asked) => fetch_offsets(turn, caller, asked, |stored| fetch(stored.state(), asked)),
+            Request::StableOffsetFetch(asked) => {
+                fetch_offsets(turn, caller, asked, |stored| fetch_stable(stored, asked))
             }
             Request::OffsetDelete(delete) => self.delete_offsets(turn, caller, delete),
             Request::DescribeGroup(group_id) => self.describe(turn, caller, group_id),
@@ -102,12 +97,15 @@ impl Groups {
             rng.fill_bytes(&mut random);
         }
         let random = u128::from_be_bytes(random);
+        let mut is_outdated = false;
         if let Some(group) = consumer_group(turn.state, &request.group_id) {
             if group.is_empty() && request.member_id.is_empty() {
                 let mut draft = Draft::of(&request.group_id, Some(group));
                 draft.dissolve();
                 turn.write(draft.records);
-            } else if !self.becomes_classic_group(turn, request, group) {
+            } else if self.becomes_classic_group(turn, request, group) {
+                is_outdated = !group.can_go_on_with(request);
+            } else {
                 return self.join_consumer_group(turn, caller, request, group, random);
             }
         }
@@ -130,6 +128,9 @@ impl Groups {
         }
         if let Some(group) = self.classic.get_mut(&request.group_id) {
             group.join(turn, caller, request, random);
+            if is_outdated {
+                group.rebalance(turn);
+            }
         }
     }
 
@@ -259,7 +260,7 @@ impl Groups {
     fn describe(&self, turn: &mut Turn<'_>, caller: &Caller, group_id: &Str) {
         let described = match self.classic.get(group_id) {
             Some(group) => group.describe(),
-            None if has_epochs(turn.state, group_id) => {
+            None if has_epochs(turn.state, group_id) || share_group(turn.state, group_id).is_some() => {
                 describe_absent(group_id, caller.version, "is not a classic group")
             }
             None if only_stores_offsets(turn.stored, group_id) => describe_stored(group_id),
@@ -325,6 +326,22 @@ impl Groups {
         };
         turn.reply(caller.request, Reply::DeleteGroup(answer));
     }
+}
+
+/// Answers with what `read` finds, after a check of the sender.
+fn fetch_offsets(
+    turn: &mut Turn<'_>,
+    caller: &Caller,
+    asked: &OffsetFetchRequestGroup,
+    read: impl FnOnce(&Stored) -> OffsetFetchResponseGroup,
+) {
+    let (member_id, epoch) = (asked.member_id.as_ref(), asked.member_epoch);
+    let allowed = match consumer_group(turn.state, &asked.group_id) {
+        Some(group) => group.check_fetch(member_id, epoch),
+        None => streams_group(turn.state, &asked.group_id).map_or(Ok(()), |group| group.check_fetch(member_id, epoch)),
+    };
+    let fetched = allowed.map_or_else(|error| refused_fetch(&asked.group_id, error), |()| read(turn.stored));
+    turn.reply(caller.request, Reply::OffsetFetch(fetched));
 }
 
 /// Decides a commit, for groups with epochs after a check of the sender. Classic groups have checked it before.

@@ -1,21 +1,25 @@
-//! Groups of the new protocol as lines of a transcript: `beat g member=a topics=t` joins, `beat g member=a epoch=1 owned=t:0` goes
-//! on, and `beat g member=a epoch=-1` leaves. `topic t partitions=3` creates a topic, or lets it grow.
+//! Groups of the new protocol as lines of a transcript: `beat g member=a topics=t` joins,
+//! `beat g member=a epoch=1 owned=t:0` goes on, and `beat g member=a epoch=-1` leaves.
+//! `topic t partitions=3` creates a topic, or lets it grow; `on=1,2,1` names the broker of each
+//! partition.
 
 use std::sync::Arc;
 
 use raftsman_coordinator::groups::{Change, Request};
-use raftsman_metadata::{ConfigResource, MetadataImage, MetadataRecord, PartitionImage, TopicImage};
+use raftsman_metadata::{
+    BrokerRegistration, BrokerState, ConfigResource, MetadataImage, MetadataRecord, PartitionImage, TopicImage,
+};
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::consumer_group_describe::{Assignment, DescribedGroup};
 use raftsman_protocol::messages::consumer_group_heartbeat::{
     ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse, TopicPartitions,
 };
-use raftsman_types::{ErrorCode, TopicId, Uuid};
+use raftsman_types::{BrokerEpoch, BrokerId, ErrorCode, IncarnationId, TopicId, Uuid};
 
 use super::script::Line;
 
 /// The id of the topic with this name.
-fn id_of(topic: &str) -> Uuid {
+pub fn id_of(topic: &str) -> Uuid {
     Uuid([topic.as_bytes()[0]; 16])
 }
 
@@ -24,18 +28,26 @@ fn name_of(id: &Uuid) -> char {
     char::from(id.0[0])
 }
 
-/// The metadata after a line that changes it: `topic`, `no-topic`, `group-config`, or `brokers-config`.
+/// The metadata after a line that changes it: `topic`, `no-topic`, `broker`, `group-config`, or
+/// `brokers-config`.
 pub fn change(image: &MetadataImage, line: &Line) -> Option<MetadataImage> {
     let mut image = image.clone();
     let name: Arc<str> = line.subject.as_str().into();
     match line.verb.as_str() {
         "topic" => {
-            let partitions =
-                (0..line.number("partitions", 1)).map(|index| (index, Arc::new(PartitionImage::default())));
+            let brokers = line.text("on").unwrap_or_default();
+            let mut brokers = brokers.split(',').filter_map(|id| id.parse().ok()).map(BrokerId);
+            let mut partition =
+                || PartitionImage { replicas: Vec::from_iter(brokers.next()), ..PartitionImage::default() };
+            let partitions = (0..line.number("partitions", 1)).map(|index| (index, Arc::new(partition())));
             let id = TopicId(id_of(&name));
             let topic = TopicImage { id, name: Arc::clone(&name), partitions: partitions.collect() };
             image.topics.insert(id, Arc::new(topic));
             image.topic_ids.insert(name, id);
+        }
+        "broker" => {
+            let broker = broker(BrokerId(name.parse().ok()?), &line.text("rack")?);
+            image.brokers.insert(broker.id, Arc::new(broker));
         }
         "no-topic" => {
             image.topics.remove(&TopicId(id_of(&name)));
@@ -57,6 +69,24 @@ pub fn change(image: &MetadataImage, line: &Line) -> Option<MetadataImage> {
         _ => return None,
     }
     Some(image)
+}
+
+fn broker(id: BrokerId, rack: &str) -> BrokerRegistration {
+    BrokerRegistration {
+        id,
+        rack: Some(rack.into()),
+        broker_epoch: BrokerEpoch::NONE,
+        incarnation: IncarnationId::ZERO,
+        listeners: Vec::new(),
+        inter_broker_listener: "".into(),
+        directories: Vec::new(),
+        offline_directories: Vec::new(),
+        state: BrokerState::Fenced,
+        features: Vec::new(),
+        boot_id: "".into(),
+        log_durability: Default::default(),
+        is_cordoned: false,
+    }
 }
 
 /// The heartbeat that a `beat` line is. Joining members say everything, others only what the line has.

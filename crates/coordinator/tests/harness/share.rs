@@ -2,11 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use raftsman_coordinator::groups::{Reply, Request, ShareChange};
+use raftsman_coordinator::groups::{Reply, Request, ShareChange, ShareTopicsChange};
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::share_group_heartbeat::ShareGroupHeartbeatRequest;
 use raftsman_types::{ErrorCode, Uuid};
 
+use super::consumer::id_of;
 use super::script::Line;
 
 pub fn request(line: &Line) -> Option<Request> {
@@ -23,7 +24,10 @@ pub fn request(line: &Line) -> Option<Request> {
             })
         }
         "describe-sharers" => Request::DescribeShareGroup(group_id),
-        "share-topics" => Request::ShareGroupTopics(group_id, Default::default()),
+        "share-topics" => {
+            let added = line.text("add").iter().map(|topic| id_of(topic)).collect();
+            Request::ShareGroupTopics(group_id, ShareTopicsChange { added, removed: Vec::new() })
+        }
         _ => return None,
     })
 }

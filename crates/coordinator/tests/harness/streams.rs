@@ -1,7 +1,7 @@
 //! Streams groups as lines of a transcript: `thread g member=a reads=in` joins, `thread g member=a epoch=2 owns=0_0` goes on, and
 //! `thread g member=a epoch=-1` leaves. `counts=in` is an application that groups its input first: subtopology 0 writes to `r`,
 //! and 1 reads that and keeps state, with `l` as its changelog. `states=1_0:7` says that the member has the state of that task up
-//! to offset 7.
+//! to offset 7, `ends=1_0:9` where its changelog ends, and `warms=1_0` that it is a warm-up task.
 
 use std::collections::BTreeMap;
 
@@ -40,11 +40,12 @@ fn heartbeat(line: &Line) -> StreamsGroupHeartbeatRequest {
         rebalance_timeout_ms: if joins { 60_000 } else { -1 },
         topology: joins.then(|| topology(line)),
         standby_tasks: none(),
-        warmup_tasks: none(),
+        warmup_tasks: line.text("warms").map(|tasks| tasks.split(',').filter_map(task).collect()).or(none()),
         active_tasks: owned.clone().or(joins.then(Vec::new)),
         process_id: joins.then(|| line.text("process").or(line.text("member")).unwrap_or_default()),
         shutdown_application: line.text("shutdown").is_some(),
         task_offsets: line.text("states").map(|_| line.pairs("states").iter().filter_map(state).collect()),
+        task_end_offsets: line.text("ends").map(|_| line.pairs("ends").iter().filter_map(state).collect()),
         ..StreamsGroupHeartbeatRequest::default()
     }
 }
@@ -142,7 +143,7 @@ pub fn show_reply(reply: &Reply) -> Option<String> {
     }
 }
 
-fn ids(lists: [&[TaskIds]; 2]) -> String {
+fn ids(lists: [&[TaskIds]; 3]) -> String {
     let task = |(list, role): (&[TaskIds], &str)| {
         let each = |ids: &TaskIds| {
             let each = ids.partitions.iter().map(|partition| format!("{}_{partition}{role}", ids.subtopology_id));
@@ -150,7 +151,7 @@ fn ids(lists: [&[TaskIds]; 2]) -> String {
         };
         list.iter().flat_map(each).collect::<Vec<_>>()
     };
-    lists.into_iter().zip(["", "s"]).flat_map(task).collect::<Vec<_>>().join(",")
+    lists.into_iter().zip(["", "s", "w"]).flat_map(task).collect::<Vec<_>>().join(",")
 }
 
 fn show_beat(beat: &StreamsGroupHeartbeatResponse) -> String {
@@ -158,7 +159,8 @@ fn show_beat(beat: &StreamsGroupHeartbeatResponse) -> String {
         return format!("thread {}", ErrorCode::from_code(beat.error_code).name());
     }
     let given = beat.active_tasks.as_ref().zip(beat.standby_tasks.as_ref());
-    let given = given.map(|(active, standby)| format!(" [{}]", ids([active, standby]))).unwrap_or_default();
+    let warmup = beat.warmup_tasks.as_deref().unwrap_or_default();
+    let given = given.map(|(active, standby)| format!(" [{}]", ids([active, standby, warmup]))).unwrap_or_default();
     let status =
         beat.status.iter().flatten().map(|status| format!(" ({} {})", status.status_code, status.status_detail));
     let (member, epoch, interval) = (&beat.member_id, beat.member_epoch, beat.heartbeat_interval_ms);

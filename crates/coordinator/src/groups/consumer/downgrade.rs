@@ -1,3 +1,4 @@
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -9,7 +10,7 @@ use raftsman_protocol::messages::join_group::JoinGroupRequest;
 
 use super::draft::{Draft, View};
 use super::state::partitions_of;
-use super::{Change, Member};
+use super::{Change, ConsumerGroup, Member};
 use crate::groups::classic::{as_millis, millis};
 use crate::groups::consumer_protocol::{self, CONSUMER_PROTOCOL_TYPE};
 
@@ -54,6 +55,25 @@ impl Draft<'_> {
             names.retain(|name| list.iter().any(|protocol| protocol.name == **name));
         }
         names.first().copied().cloned()
+    }
+}
+
+impl ConsumerGroup {
+    /// Whether the members' partitions need not change when this static member takes the place of
+    /// its predecessor.
+    pub(in crate::groups) fn can_go_on_with(&self, joining: &JoinGroupRequest) -> bool {
+        let predecessor = joining.group_instance_id.as_ref().and_then(|instance| self.static_member(instance));
+        let subscription =
+            joining.protocols.first().and_then(|first| consumer_protocol::subscription(first.metadata.clone()));
+        let reads_the_same = predecessor.zip(subscription).is_some_and(|((_, member), subscription)| {
+            BTreeSet::from_iter(self.topics_of(member)) == BTreeSet::from_iter(&subscription.topics)
+        });
+        // A member that has left for now does not follow its target.
+        let has_target = |member: &Member| {
+            let assigned = member.current.as_ref().map(|current| partitions_of(&current.assigned));
+            assigned.as_ref() == member.target.as_deref()
+        };
+        reads_the_same && self.is_settled() && self.members().all(|(_, member)| has_target(member))
     }
 }
 

@@ -12,7 +12,7 @@ use raftsman_protocol::messages::consumer_group_records::{
 };
 use raftsman_types::{ErrorCode, Uuid};
 
-use super::assignor::Candidate;
+use super::assignor::{Candidate, ReplicaRacks};
 use super::heartbeat::AssignmentHints;
 use super::reconcile::{self, Goal};
 use super::{Assignor, Change, ConsumerGroup, Current, Member, Partitions, topics};
@@ -87,7 +87,15 @@ impl<'a> Draft<'a> {
     }
 
     pub fn hash(&self, view: View<'_>) -> i64 {
-        topics::hash(view.image, &self.group.subscribed_topics())
+        let of_topics = topics::hash(view.image, &self.group.subscribed_topics());
+        topics::hash_racks(of_topics, &self.replica_racks(view.image))
+    }
+
+    fn replica_racks<'i>(&self, image: &'i MetadataImage) -> ReplicaRacks<'i> {
+        if self.group.members().all(|(_, member)| member.rack().is_empty()) {
+            return ReplicaRacks::new();
+        }
+        topics::replica_racks(image, &self.group.subscribed_topics())
     }
 
     fn patterns(&self) -> BTreeSet<Str> {
@@ -122,7 +130,7 @@ impl<'a> Draft<'a> {
         let (assignor, counts) = (preferred_assignor(&self.group, view.config), self.partition_counts(view.image));
         let reached_in = |member_id: &Str| hints.reached_in(&self.id, member_id, view.now.monotonic);
         let candidates = candidates(&self.group, view.image, reached_in);
-        let targets = assignor.assign(&candidates, &counts);
+        let targets = assignor.assign(&candidates, &counts, &self.replica_racks(view.image));
         let changes = candidates.iter().zip(targets).filter(|(member, target)| match member.target {
             Some(known) => known != target,
             None => true,
@@ -198,6 +206,7 @@ fn candidates<'a>(
     let candidate = |(id, member): (&'a Str, &'a Member)| Candidate {
         id,
         instance_id: member.instance_id(),
+        rack: member.rack(),
         topics: topics(member),
         target: member.target.as_deref(),
         reached_in: reached_in(id).unwrap_or(Duration::MAX),

@@ -14,18 +14,12 @@ use super::draft::{Draft, View};
 use super::state::partitions_of;
 use super::timers::{MemberOf, MemberTimers};
 use super::{Change, ConsumerGroup, Current, Held, Member, Refusal};
+use crate::groups::pace::{calming_interval, settling_interval};
 
-/// The time between two heartbeats of a member while its group settles, for groups of up to 100 members.
-const SETTLING_INTERVAL: Duration = Duration::from_millis(100);
-/// The least time between two heartbeats of different members of a group that settles. It bounds the load of large groups.
-const BETWEEN_MEMBERS: Duration = Duration::from_millis(1);
 /// How late a heartbeat may be before the member counts as possibly dead.
 const LATE: Duration = Duration::from_millis(500);
 /// A member that has not listed its new partitions after this time is sent them again.
 const NAMED_WITHIN: Duration = Duration::from_secs(5);
-/// The heartbeat interval of a settled group is the time since its last assignment divided by this, up to the configured interval.
-/// Changes often follow each other.
-const CALMING: u32 = 10;
 
 /// A member that joins or goes on.
 #[derive(Debug, Clone, Copy)]
@@ -58,12 +52,13 @@ impl AssignmentHints<'_> {
         if member_id == self.sender {
             return Some(Duration::ZERO);
         }
-        let next = self.timers.last_answer(MemberOf(group_id, member_id))?.next_heartbeat;
+        let next = self.timers.last_answer(MemberOf(group_id, member_id))?.pace.next_heartbeat;
         (next + LATE > now).then(|| next.since(now))
     }
 }
 
 /// Takes a member's heartbeat: notes what is new, assigns partitions if anything is, and leads the member on.
+/// The answer has no heartbeat interval yet.
 pub(in crate::groups) fn beat(
     draft: &mut Draft<'_>,
     view: View<'_>,
@@ -83,7 +78,6 @@ pub(in crate::groups) fn beat(
     Ok(ConsumerGroupHeartbeatResponse {
         member_id: Some(id.clone()),
         member_epoch: current.epoch,
-        heartbeat_interval_ms: interval_ms(draft, view),
         assignment: is_given.then(|| assignment(&current.assigned)),
         ..ConsumerGroupHeartbeatResponse::default()
     })
@@ -156,36 +150,18 @@ fn since_assignment(group: &ConsumerGroup, view: View<'_>) -> Duration {
     u64::try_from(view.now.wall.0.saturating_sub(assigned_at)).map_or(Duration::MAX, Duration::from_millis)
 }
 
-/// A short interval while a group settles, which then grows to the configured one. Where there is nothing to share, it is of no use
-/// to hear of changes soon.
-fn interval_ms(draft: &Draft<'_>, view: View<'_>) -> i32 {
-    let group = &draft.group;
-    let configured = view.config.consumer.heartbeat_interval(view.image, &draft.id);
+/// The heartbeat interval that a group wants: a short one while it settles, which then grows. Where
+/// there is nothing to share, it is of no use to hear of changes soon.
+pub(super) fn wanted_interval(group: &ConsumerGroup, view: View<'_>) -> Duration {
     let members = group.members().count();
     let is_behind = |member: &Member| member.is_classic() && member.epoch() < group.assignment_epoch();
-    let interval = match group.is_settled() {
-        true if group.has_partitions() => calming_interval(members, since_assignment(group, view), configured),
-        true => configured,
+    match group.is_settled() {
+        true if group.has_partitions() => calming_interval(members, since_assignment(group, view)),
+        true => Duration::MAX,
         // Classic members hear of a new assignment at their own next heartbeat. Nobody gets their partitions before.
-        false if group.members().any(|(_, member)| is_behind(member)) => configured,
-        false => settling_interval(members).min(configured),
-    };
-    i32::try_from(interval.as_millis()).unwrap_or(i32::MAX)
-}
-
-/// The time between two heartbeats of a member while its group settles.
-pub(in crate::groups) fn settling_interval(members: usize) -> Duration {
-    let members = u32::try_from(members).unwrap_or(u32::MAX);
-    SETTLING_INTERVAL.max(BETWEEN_MEMBERS.saturating_mul(members))
-}
-
-/// The time between two heartbeats of a member after its group has settled.
-pub(in crate::groups) fn calming_interval(
-    members: usize,
-    since_assignment: Duration,
-    configured: Duration,
-) -> Duration {
-    (since_assignment / CALMING).max(settling_interval(members)).min(configured)
+        false if group.members().any(|(_, member)| is_behind(member)) => Duration::MAX,
+        false => settling_interval(members),
+    }
 }
 
 pub(super) fn assignment(held: &Held) -> Assignment {
@@ -322,7 +298,8 @@ fn says_nothing_new(before: &ConsumerGroupMemberMetadataValue, beat: Beat<'_>) -
         && (&before.client_id, &before.client_host) == (beat.client_id, beat.client_host)
 }
 
-/// Writes a member's subscription if it is another than before. Returns whether its topics are.
+/// Writes a member's subscription if it is another than before. Returns whether its topics or its
+/// rack are.
 pub(super) fn note(
     draft: &mut Draft<'_>,
     id: &Str,
@@ -330,8 +307,13 @@ pub(super) fn note(
     after: ConsumerGroupMemberMetadataValue,
 ) -> bool {
     let (names, pattern) = (&after.subscribed_topic_names, &after.subscribed_topic_regex);
+    let rack = |member: &ConsumerGroupMemberMetadataValue| member.rack_id.clone().unwrap_or_default();
     let has_changed = match before {
-        Some(before) => before.subscribed_topic_names != *names || before.subscribed_topic_regex != *pattern,
+        Some(before) => {
+            before.subscribed_topic_names != *names
+                || before.subscribed_topic_regex != *pattern
+                || rack(before) != rack(&after)
+        }
         None => true,
     };
     if before != Some(&after) {

@@ -30,7 +30,6 @@ pub(super) use check::{Committer, JOINS, LEAVES_FOR_NOW, check_known_epoch};
 pub use config::{Bounded, ConsumerGroupConfig};
 pub(super) use describe::refused_description;
 pub(super) use draft::{Draft, Refusal, View};
-pub(super) use heartbeat::{calming_interval, settling_interval};
 pub(super) use serve::{consumer_group, refused_heartbeat};
 pub use state::{ConsumerGroup, Current, Held, Member, MemberState, Partitions};
 pub use timers::Wait;

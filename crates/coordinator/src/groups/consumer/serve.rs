@@ -13,9 +13,9 @@ use rand::Rng;
 use super::check::{JOINS, check_heartbeat};
 use super::classic_members::supports;
 use super::draft::{Draft, View};
-use super::heartbeat::{AssignmentHints, Beat, assignment, beat, is_other};
+use super::heartbeat::{AssignmentHints, Beat, assignment, beat, is_other, wanted_interval};
 use super::leave::leave;
-use super::timers::{LastAnswer, MemberOf, Wait};
+use super::timers::{MemberOf, Wait};
 use super::{Change, ConsumerGroup, Member, Refusal};
 use crate::groups::classic::Group;
 use crate::groups::streams::streams_group;
@@ -91,24 +91,19 @@ impl Groups {
             topics_changed: !self.has_checked_topics(group_id),
             hints: self.hints(group_id, &member_id),
         };
-        let reply = beat(&mut draft, view, heard)?;
+        let mut reply = beat(&mut draft, view, heard)?;
         self.forget_orphans(&draft);
         if draft.records.is_empty() {
             self.topics_checked.insert(draft.id.clone(), self.topics_version);
         }
         let session = turn.config.consumer.session_timeout(&image, group_id);
-        self.member_timers.restart(
-            turn.deadlines,
-            MemberOf(&draft.id, &member_id),
-            Wait::Session,
-            turn.now.monotonic,
-            session,
-        );
-        let interval = Duration::from_millis(u64::try_from(reply.heartbeat_interval_ms).unwrap_or_default());
-        let now = turn.now.monotonic;
+        let (of, now) = (MemberOf(&draft.id, &member_id), turn.now.monotonic);
+        self.member_timers.restart(turn.deadlines, of, Wait::Session, now, session);
         let unnamed_since = self.unnamed_since(&draft, &member_id, request.topic_partitions.as_deref(), &reply, now);
-        let answer = LastAnswer { next_heartbeat: now + interval, unnamed_since };
-        self.member_timers.note_answer(MemberOf(&draft.id, &member_id), answer);
+        let (wanted, configured) =
+            (wanted_interval(&draft.group, view), turn.config.consumer.heartbeat_interval(&image, group_id));
+        reply.heartbeat_interval_ms = self.member_timers.next_interval_ms(of, now, wanted, configured);
+        self.member_timers.note_unnamed(of, unnamed_since);
         self.time_revocation(turn, &draft, &member_id, before.as_ref());
         self.write_group(turn, draft);
         Ok(reply)
@@ -285,8 +280,9 @@ impl Groups {
         self.classic.contains_key(&request.group_id)
     }
 
-    /// Makes a classic group of a consumer group, unless the settings are against it. Its members divide the partitions again,
-    /// except if one of them just takes the place of its predecessor (`joining`).
+    /// Makes a classic group of a consumer group, unless the settings are against it. Its members
+    /// divide the partitions again, except if one of them takes the place of its predecessor
+    /// (`joining`): that one is answered first.
     fn become_classic_group(&mut self, turn: &mut Turn<'_>, mut draft: Draft<'_>, joining: Option<&JoinGroupRequest>) {
         let image = Arc::clone(&self.image);
         let view = View { now: turn.now, config: turn.config, image: &image };
@@ -299,7 +295,7 @@ impl Groups {
             return turn.write(draft.records);
         }
         tracing::info!(group = %draft.id, "the consumer group is a classic group now");
-        if joining.is_none() || !draft.group.is_settled() {
+        if joining.is_none() {
             classic.rebalance(turn);
         }
         draft.dissolve();

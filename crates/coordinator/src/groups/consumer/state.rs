@@ -188,6 +188,11 @@ impl Member {
         self.subscription.as_ref()?.instance_id.as_ref()
     }
 
+    /// Its `client.rack`, or empty.
+    pub(super) fn rack(&self) -> &str {
+        self.subscription.as_ref().and_then(|subscription| subscription.rack_id.as_deref()).unwrap_or_default()
+    }
+
     /// Whether it speaks the classic protocol, in a group that has members of both.
     pub fn is_classic(&self) -> bool {
         self.subscription.as_ref().is_some_and(|subscription| subscription.classic_member_metadata.is_some())

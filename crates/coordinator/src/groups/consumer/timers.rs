@@ -5,6 +5,7 @@ use raftsman_protocol::Str;
 use raftsman_types::MonotonicTime;
 
 use crate::groups::Timer;
+use crate::groups::pace::Pace;
 use crate::runtime::Deadlines;
 
 /// What has to happen in time, or the member is removed.
@@ -30,8 +31,9 @@ pub(in crate::groups) struct MemberTimers {
 /// What the coordinator has to remember of its last answer to a member's heartbeat.
 #[derive(Debug, Clone, Copy)]
 pub(in crate::groups) struct LastAnswer {
-    pub next_heartbeat: MonotonicTime,
-    /// When it was given partitions that it has not named since. It may have missed that answer.
+    pub pace: Pace,
+    /// When a member of a consumer group was given partitions that it has not named since. It may
+    /// have missed that answer.
     pub unnamed_since: Option<MonotonicTime>,
 }
 
@@ -59,8 +61,26 @@ impl MemberTimers {
         self.groups.get(group).is_some_and(|waits| waits.contains_key(&(member.clone(), wait)))
     }
 
-    pub fn note_answer(&mut self, MemberOf(group, member): MemberOf<'_>, answer: LastAnswer) {
-        self.last_answers.entry(group.clone()).or_default().insert(member.clone(), answer);
+    /// Notes a heartbeat, and returns the time until the member's next one (see [`Pace::after`]).
+    pub fn next_interval_ms(
+        &mut self,
+        of: MemberOf<'_>,
+        now: MonotonicTime,
+        wanted: Duration,
+        configured: Duration,
+    ) -> i32 {
+        let pace = Pace::after(self.last_answer(of).map(|answer| answer.pace), now, wanted, configured);
+        let MemberOf(group, member) = of;
+        let answers = self.last_answers.entry(group.clone()).or_default();
+        answers.entry(member.clone()).or_insert(LastAnswer { pace, unnamed_since: None }).pace = pace;
+        pace.interval_ms()
+    }
+
+    /// Sets [`LastAnswer::unnamed_since`] of a member whose heartbeat was noted.
+    pub fn note_unnamed(&mut self, MemberOf(group, member): MemberOf<'_>, since: Option<MonotonicTime>) {
+        if let Some(answer) = self.last_answers.get_mut(group).and_then(|answers| answers.get_mut(member)) {
+            answer.unnamed_since = since;
+        }
     }
 
     pub fn last_answer(&self, MemberOf(group, member): MemberOf<'_>) -> Option<LastAnswer> {

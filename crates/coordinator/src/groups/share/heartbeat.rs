@@ -86,9 +86,9 @@ impl Draft<'_> {
         let member = self.group.member(id).cloned().unwrap_or_default();
         let (epoch, partitions) = (self.group.assignment_epoch(), self.partitions_of(&member));
         let before = member.current.as_deref().cloned().unwrap_or_default();
-        // A member that says everything may have lost the last answer.
+        // A member that says everything, or sends an earlier epoch, may have lost the last answer.
         let says_all = request.member_epoch == JOINS || request.subscribed_topic_names.is_some();
-        let is_new = before.partitions != partitions || says_all;
+        let is_new = before.partitions != partitions || says_all || request.member_epoch != before.epoch;
         if before.epoch != epoch || before.partitions != partitions {
             let previous_epoch = if before.epoch == epoch { before.previous_epoch } else { before.epoch };
             let next = Assigned { epoch, previous_epoch, partitions: partitions.clone() };
@@ -148,7 +148,7 @@ impl Draft<'_> {
     }
 
     /// Starts the next epoch, for which all members get new targets.
-    fn start_epoch(&mut self) {
+    pub fn start_epoch(&mut self) {
         let (epoch, metadata_hash) = (self.group.epoch() + 1, self.hash());
         self.write(ShareChange::Epoch(Some(ShareGroupMetadataValue { epoch, metadata_hash })));
     }

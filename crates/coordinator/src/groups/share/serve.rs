@@ -9,7 +9,8 @@ use raftsman_types::ErrorCode;
 
 use super::heartbeat::{Draft, LEAVES, check};
 use super::{ShareGroup, refused_share_description};
-use crate::groups::consumer::{MemberOf, Partitions, Refusal, Wait, calming_interval, settling_interval};
+use crate::groups::consumer::{MemberOf, Partitions, Refusal, Wait};
+use crate::groups::pace::{calming_interval, settling_interval};
 use crate::groups::{Groups, Reply, ShareTopicsChange, State, Turn};
 use crate::runtime::Caller;
 
@@ -52,7 +53,7 @@ impl Groups {
         let (group_id, image) = (&request.group_id, Arc::clone(&self.image));
         let stored = share_group(turn.state, group_id);
         if stored.is_none() {
-            let is_other = self.classic.contains_key(group_id) || turn.state.group(group_id).is_some();
+            let is_other = self.has_group(turn.state, group_id);
             if is_other || request.member_epoch != 0 {
                 let what = if is_other { "is not a share group" } else { "not found" };
                 return Err(Refusal::new(ErrorCode::GroupIdNotFound, format!("Group {group_id} {what}.")));
@@ -74,21 +75,22 @@ impl Groups {
             return Ok(answer);
         }
         let partitions = draft.beat(request, caller, config.max_size, assignments)?;
-        let (of, now) = (MemberOf(&draft.id, &request.member_id), turn.now.monotonic);
+        let member_id = request.member_id.detached();
+        let (of, now) = (MemberOf(&draft.id, &member_id), turn.now.monotonic);
         let session = config.session_timeout(&image, group_id);
         self.member_timers.restart(turn.deadlines, of, Wait::Session, now, session);
         let (configured, members) = (config.heartbeat_interval(&image, group_id), draft.group.members().count());
-        let interval = match draft.assignment_in(assignments) {
-            Some(wait) => wait.max(settling_interval(members)).min(configured),
+        let wanted = match draft.assignment_in(assignments) {
+            Some(wait) => wait.max(settling_interval(members)),
             // Members hear of partitions that others leave behind with their next heartbeats.
-            None => calming_interval(members, draft.since_assignment(), configured),
+            None => calming_interval(members, draft.since_assignment()),
         };
-        let interval = interval.as_millis();
+        let heartbeat_interval_ms = self.member_timers.next_interval_ms(of, now, wanted, configured);
         let member_epoch = draft.group.member(&request.member_id).map_or(0, |member| member.epoch());
         turn.write(draft.records);
         Ok(ShareGroupHeartbeatResponse {
             member_epoch,
-            heartbeat_interval_ms: i32::try_from(interval).unwrap_or(i32::MAX),
+            heartbeat_interval_ms,
             assignment: partitions.map(assignment),
             ..answer
         })
@@ -120,7 +122,7 @@ impl Groups {
         let described = match share_group(turn.state, group_id) {
             Some(group) => group.describe(group_id, &self.image),
             None => {
-                let is_other = self.classic.contains_key(group_id) || turn.state.group(group_id).is_some();
+                let is_other = self.has_group(turn.state, group_id);
                 let what = if is_other { "is not a share group" } else { "not found" };
                 let message = Str::from(format!("Group {group_id} {what}."));
                 refused_share_description(group_id, ErrorCode::GroupIdNotFound, Some(message))
@@ -129,7 +131,9 @@ impl Groups {
         turn.reply(caller.request, Reply::DescribeShareGroup(Box::new(described)));
     }
 
-    /// The topics of which partitions' leaders may have stored something for a group. `change` is made before.
+    /// The topics of which partitions' leaders may have stored something for a group. `change` is
+    /// made before. Adding a topic creates the group, so that its offsets can be set before its
+    /// first member starts.
     pub(in crate::groups) fn share_group_topics(
         &self,
         turn: &mut Turn<'_>,
@@ -138,14 +142,17 @@ impl Groups {
         change: &ShareTopicsChange,
     ) {
         let answer = match share_group(turn.state, group_id) {
-            None => Err(ErrorCode::GroupIdNotFound),
+            None if change.added.is_empty() || self.has_group(turn.state, group_id) => Err(ErrorCode::GroupIdNotFound),
             Some(group) if *change != ShareTopicsChange::default() && !group.is_empty() => {
                 Err(ErrorCode::NonEmptyGroup)
             }
-            Some(group) => {
+            stored => {
                 let image = Arc::clone(&self.image);
-                let (group, now) = (Cow::Borrowed(group), turn.now.wall);
+                let (group, now) = (stored.map(Cow::Borrowed).unwrap_or_default(), turn.now.wall);
                 let mut draft = Draft { id: group_id.detached(), group, records: Vec::new(), image: &image, now };
+                if stored.is_none() {
+                    draft.start_epoch();
+                }
                 draft.change_topics(change);
                 let topics = draft.group.stored_topics();
                 let topics = topics.map(|(id, name, partitions)| (id, name.clone(), partitions.to_vec())).collect();

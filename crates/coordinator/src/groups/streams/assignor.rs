@@ -3,9 +3,12 @@
 //!
 //! An application that was restarted is a new member without tasks. It says which tasks it has the state of, and gets those back
 //! where there is a choice: to read a large state again takes hours.
+//!
+//! For the same reason a task stays where its state is until its next member has a copy. That
+//! member gets it as a warm-up task meanwhile, and a later assignment completes the move.
 
 use std::cmp::Reverse;
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeSet, HashMap, HashSet};
 
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::streams_group_heartbeat::TaskOffset;
@@ -15,7 +18,7 @@ use super::topology::Plan;
 use super::{Role, Task, Tasks};
 
 /// A member, as the assignor sees it.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug)]
 pub(super) struct Candidate<'a> {
     pub id: &'a Str,
     /// Members of one process share its state on disk, so it never has a task twice.
@@ -24,6 +27,10 @@ pub(super) struct Candidate<'a> {
     pub target: Option<&'a Tasks>,
     /// The tasks whose state it has on its disk, and how far that state goes.
     pub states: &'a [TaskOffset],
+    /// The tasks whose state is nearly up to date there.
+    pub caught_up: Vec<Place<'a>>,
+    /// Whether it tells when a warm-up task has caught up. Other members get their tasks at once.
+    pub reports_lag: bool,
     /// What its process says of itself, such as its zone.
     pub tags: &'a [KeyValue],
 }
@@ -37,8 +44,8 @@ pub(super) struct Standbys {
 }
 
 /// Gives every task to a member, and copies of each task with state to members of other processes, if there are enough. The result
-/// has the order of the members.
-pub(super) fn assign(members: &[Candidate<'_>], plan: &Plan, standbys: &Standbys) -> Vec<Tasks> {
+/// has the order of the members, and at most `warmups` warm-up tasks.
+pub(super) fn assign(members: &[Candidate<'_>], plan: &Plan, standbys: &Standbys, warmups: usize) -> Vec<Tasks> {
     if members.is_empty() {
         return Vec::new();
     }
@@ -49,6 +56,9 @@ pub(super) fn assign(members: &[Candidate<'_>], plan: &Plan, standbys: &Standbys
         tasks.into_iter().partition(|(id, _)| plan[*id].is_stateful);
     assignment.assign_active(&with_state);
     assignment.assign_active(&without);
+    if warmups > 0 {
+        assignment.defer_cold_moves(&with_state, warmups);
+    }
     for _ in 0..standbys.count.min(members.len()) {
         assignment.assign_standbys(&with_state);
     }
@@ -83,6 +93,8 @@ enum Has {
     Task,
     /// It keeps the state up to date.
     Copy,
+    /// It builds up the state, to take over.
+    Warmup,
     /// It has the state of an earlier time on its disk.
     OldState,
 }
@@ -99,7 +111,11 @@ impl<'a> Assignment<'a> {
             };
             for task in member.target.into_iter().flatten() {
                 let place = (&task.subtopology, task.partition);
-                let has = if task.role == Role::Active { Has::Task } else { Has::Copy };
+                let has = match task.role {
+                    Role::Active => Has::Task,
+                    Role::Standby => Has::Copy,
+                    Role::Warmup => Has::Warmup,
+                };
                 note(place, has, states.remove(&place).unwrap_or(0));
             }
             states.into_iter().for_each(|(place, offset)| note(place, Has::OldState, offset));
@@ -118,10 +134,18 @@ impl<'a> Assignment<'a> {
         let given: Vec<usize> = self.given.iter().map(Tasks::len).collect();
         let mut shares = Shares::new(tasks.len(), given);
         let mut open = Vec::new();
+        // Moves that are under way go on.
+        let mut rest = Vec::new();
+        for place in tasks {
+            match self.holder(place, Has::Warmup) {
+                Some(member) if shares.take(member) => self.give(*place, Role::Active, member),
+                _ => rest.push(*place),
+            }
+        }
         // Members with too many tasks give up those whose state another process has.
-        let (shared, own): (Vec<Place<'_>>, Vec<Place<'_>>) = tasks.iter().partition(|place| self.is_elsewhere(place));
+        let (shared, own): (Vec<Place<'_>>, Vec<Place<'_>>) = rest.iter().partition(|place| self.is_elsewhere(place));
         for place in own.into_iter().chain(shared) {
-            match self.processor(&place) {
+            match self.holder(&place, Has::Task) {
                 Some(member) if shares.take(member) => self.give(place, Role::Active, member),
                 _ => open.push(place),
             }
@@ -151,9 +175,35 @@ impl<'a> Assignment<'a> {
         }
     }
 
-    /// The member that processed a task until now.
-    fn processor(&self, place: &Place<'a>) -> Option<usize> {
-        self.before.get(place)?.first().filter(|holder| holder.has == Has::Task).map(|holder| holder.member)
+    /// Takes tasks back from members that lack their state, if another one has it. The first
+    /// `warmups` of them become warm-up tasks; the others get their turn in later assignments.
+    fn defer_cold_moves(&mut self, tasks: &[Place<'a>], warmups: usize) {
+        let members = self.members;
+        let caught_up =
+            members.iter().flat_map(|member| member.caught_up.iter().map(|place| (member.process_id, *place)));
+        let caught_up: HashSet<(&str, Place<'_>)> = caught_up.collect();
+        let cold_move = |place: &Place<'a>| {
+            let from = self.holder(place, Has::Task).or_else(|| self.holder(place, Has::Copy))?;
+            let to = *self.holders.get(place)?.first()?;
+            let process = members[to].process_id;
+            let has_state = process == members[from].process_id || caught_up.contains(&(process, *place));
+            (members[to].reports_lag && !has_state).then_some((*place, from, to))
+        };
+        let mut moves: Vec<(Place<'a>, usize, usize)> = tasks.iter().filter_map(cold_move).collect();
+        moves.sort_by_key(|(place, _, to)| self.holder(place, Has::Warmup) != Some(*to));
+        for (rank, (place, from, to)) in moves.into_iter().enumerate() {
+            self.holders.remove(&place);
+            self.given[to].remove(&Task { role: Role::Active, subtopology: place.0.clone(), partition: place.1 });
+            self.give(place, Role::Active, from);
+            if rank < warmups {
+                self.give(place, Role::Warmup, to);
+            }
+        }
+    }
+
+    /// The best member that had this of a task until now.
+    fn holder(&self, place: &Place<'a>, has: Has) -> Option<usize> {
+        self.before.get(place)?.iter().find(|holder| holder.has == has).map(|holder| holder.member)
     }
 
     /// Whether another process than the one with the task has its state.

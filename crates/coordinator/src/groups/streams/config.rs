@@ -1,3 +1,4 @@
+use std::str::FromStr;
 use std::time::Duration;
 
 use raftsman_metadata::{ConfigResource, MetadataImage};
@@ -25,6 +26,14 @@ pub struct StreamsGroupConfig {
     pub rack_aware_tags: Vec<String>,
     /// `group.streams.max.standby.replicas`: the most that a group may ask for itself.
     pub max_standby_replicas: usize,
+    /// `group.streams.num.warmup.replicas`.
+    pub warmup_replicas: usize,
+    /// `group.streams.max.warmup.replicas`: the most that a group may ask for itself.
+    pub max_warmup_replicas: usize,
+    /// `group.streams.acceptable.recovery.lag`.
+    pub acceptable_recovery_lag: i64,
+    /// `group.streams.task.offset.interval.ms`, with the bound for a group's own value.
+    pub task_offset_interval: Bounded,
     /// `group.streams.max.size`: members in one group.
     pub max_size: usize,
 }
@@ -40,6 +49,10 @@ impl Default for StreamsGroupConfig {
             standby_replicas: 0,
             rack_aware_tags: Vec::new(),
             max_standby_replicas: 2,
+            warmup_replicas: 2,
+            max_warmup_replicas: 20,
+            acceptable_recovery_lag: 10_000,
+            task_offset_interval: Bounded { default_ms: 60_000, min_ms: 15_000, max_ms: u64::MAX },
             max_size: i32::MAX as usize,
         }
     }
@@ -67,12 +80,26 @@ impl StreamsGroupConfig {
         self.initial_rebalance_delay.of_group(image, group_id, "streams.initial.rebalance.delay.ms")
     }
 
+    /// How often members of this group say how far their tasks have come.
+    pub(super) fn task_offset_interval(&self, image: &MetadataImage, group_id: &str) -> Duration {
+        self.task_offset_interval.of_group(image, group_id, "streams.task.offset.interval.ms")
+    }
+
+    /// How many warm-up tasks this group may have at a time.
+    pub(super) fn warmups(&self, image: &MetadataImage, group_id: &str) -> usize {
+        let own = own::<usize>(image, group_id, "streams.num.warmup.replicas");
+        own.map_or(self.warmup_replicas, |own| own.min(self.max_warmup_replicas))
+    }
+
+    /// How many records a copy of a task's state may lack and count as caught up.
+    pub(super) fn acceptable_recovery_lag(&self, image: &MetadataImage, group_id: &str) -> i64 {
+        own(image, group_id, "streams.acceptable.recovery.lag").unwrap_or(self.acceptable_recovery_lag)
+    }
+
     /// The copies of each task's state that this group keeps.
     pub(super) fn standbys(&self, image: &MetadataImage, group_id: &str) -> Standbys {
-        let group = ConfigResource::group(group_id);
-        let own = |key| image.config(&group, key);
-        let count = own("streams.num.standby.replicas").and_then(|value| value.trim().parse::<usize>().ok());
-        let tags = own("streams.rack.aware.assignment.tags").map(|tags| {
+        let count = own::<usize>(image, group_id, "streams.num.standby.replicas");
+        let tags = own::<String>(image, group_id, "streams.rack.aware.assignment.tags").map(|tags| {
             let tags = tags.split(',').map(str::trim).filter(|tag| !tag.is_empty());
             tags.map(str::to_owned).collect()
         });
@@ -81,4 +108,9 @@ impl StreamsGroupConfig {
             spread_over: tags.unwrap_or_else(|| self.rack_aware_tags.clone()),
         }
     }
+}
+
+/// A group's own value of a setting.
+fn own<T: FromStr>(image: &MetadataImage, group_id: &str, key: &str) -> Option<T> {
+    image.config(&ConfigResource::group(group_id), key)?.trim().parse().ok()
 }

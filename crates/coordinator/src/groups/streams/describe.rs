@@ -10,7 +10,7 @@ use raftsman_protocol::messages::streams_group_records::{
 };
 use raftsman_types::ErrorCode;
 
-use super::soft::TaskOffsets;
+use super::progress::Progress;
 use super::state::of_role;
 use super::{Member, Role, StreamsGroup, Task};
 
@@ -20,7 +20,7 @@ const ASSIGNOR: &str = "sticky";
 const STREAMS: &str = "streams";
 
 impl StreamsGroup {
-    pub(super) fn describe(&self, group_id: &Str, offsets: &HashMap<Str, TaskOffsets>) -> DescribedGroup {
+    pub(super) fn describe(&self, group_id: &Str, offsets: &HashMap<Str, Progress>) -> DescribedGroup {
         let members = self.members().map(|(id, member)| describe_member(id, member, offsets.get(id)));
         DescribedGroup {
             group_id: group_id.clone(),
@@ -68,7 +68,7 @@ fn config(config: &TopicConfig) -> described::KeyValue {
     described::KeyValue { key: config.key.clone(), value: config.value.clone() }
 }
 
-fn describe_member(id: &Str, member: &Member, offsets: Option<&TaskOffsets>) -> described::Member {
+fn describe_member(id: &Str, member: &Member, offsets: Option<&Progress>) -> described::Member {
     let metadata = member.metadata.as_deref().cloned().unwrap_or_default();
     let offsets = offsets.cloned().unwrap_or_default();
     let offset = |offset: heartbeat::TaskOffset| described::TaskOffset {
@@ -92,7 +92,7 @@ fn describe_member(id: &Str, member: &Member, offsets: Option<&TaskOffsets>) -> 
         user_endpoint: metadata.user_endpoint.map(|at| described::Endpoint { host: at.host, port: at.port }),
         client_tags: metadata.client_tags.iter().map(tag).collect(),
         task_offsets: offsets.reached.into_iter().map(offset).collect(),
-        task_end_offsets: offsets.ends.into_iter().map(offset).collect(),
+        task_end_offsets: offsets.ends.into_iter().flatten().map(offset).collect(),
         assignment: assignment(member.current.iter().flat_map(|current| current.assigned.keys())),
         target_assignment: assignment(member.target.iter().flat_map(|target| target.iter())),
         is_classic: false,

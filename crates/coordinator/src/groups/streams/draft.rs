@@ -3,12 +3,12 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use raftsman_protocol::Str;
-use raftsman_protocol::messages::streams_group_heartbeat::TaskOffset;
 use raftsman_protocol::messages::streams_group_records::{
     LastAssignmentConfig, StreamsGroupMetadataValue, StreamsGroupTargetAssignmentMetadataValue,
 };
 
 use super::assignor::{Candidate, assign};
+use super::progress::Progress;
 use super::reconcile::{self, Goal};
 use super::topology::Plan;
 use super::{Change, Current, Role, StreamsGroup, Task, Tasks};
@@ -78,29 +78,37 @@ impl<'a> Draft<'a> {
             last_assignment_configs: Some(settings),
             ..last.cloned().unwrap_or_default()
         };
-        if has_changed || last != Some(&next) {
+        let warming = self.group.members().flat_map(|(_, member)| member.warmups()).count();
+        let warms_too_many = self.group.epoch() == self.group.assignment_epoch()
+            && warming > view.config.streams.warmups(view.image, &self.id);
+        if has_changed || warms_too_many || last != Some(&next) {
             self.write(Change::Epoch(Some(StreamsGroupMetadataValue { epoch: next.epoch + 1, ..next })));
         }
     }
 
-    /// Makes the target assignment of the group's epoch. Without a plan there are no tasks. `states_of` tells which tasks a member
-    /// has the state of.
+    /// Makes the target assignment of the group's epoch. Without a plan there are no tasks.
     pub(super) fn assign<'s>(
         &mut self,
         view: View<'_>,
         plan: Option<&Plan>,
-        states_of: &dyn Fn(&Str) -> &'s [TaskOffset],
+        progress_of: &dyn Fn(&Str) -> Option<&'s Progress>,
     ) {
         let (nothing, standbys) = (Plan::new(), view.config.streams.standbys(view.image, &self.id));
+        let acceptable_lag = view.config.streams.acceptable_recovery_lag(view.image, &self.id);
         let members = self.group.members().map(|(id, member)| Candidate {
             id,
             process_id: member.process_id(),
             target: member.target.as_deref(),
-            states: states_of(id),
+            states: progress_of(id).map(|progress| progress.reached.as_slice()).unwrap_or_default(),
+            caught_up: progress_of(id).map(|progress| progress.caught_up(acceptable_lag)).unwrap_or_default(),
+            // A new coordinator has no reports yet.
+            reports_lag: progress_of(id).is_some_and(|progress| progress.ends.is_some())
+                || member.warmups().next().is_some(),
             tags: member.metadata.as_deref().map(|metadata| metadata.client_tags.as_slice()).unwrap_or_default(),
         });
         let members: Vec<Candidate<'_>> = members.collect();
-        let targets = assign(&members, plan.unwrap_or(&nothing), &standbys);
+        let warmups = view.config.streams.warmups(view.image, &self.id);
+        let targets = assign(&members, plan.unwrap_or(&nothing), &standbys, warmups);
         let changes = members.iter().zip(targets).filter(|(member, target)| member.target != Some(target));
         let changes: Vec<Change> =
             changes.map(|(member, target)| Change::Target(member.id.clone(), Some(Arc::new(target)))).collect();

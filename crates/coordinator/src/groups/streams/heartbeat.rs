@@ -5,20 +5,21 @@ use std::time::Duration;
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::create_topics::CreatableTopic;
 use raftsman_protocol::messages::streams_group_heartbeat::{
-    Status, StreamsGroupHeartbeatRequest, StreamsGroupHeartbeatResponse, TaskIds, TaskOffset,
+    Status, StreamsGroupHeartbeatRequest, StreamsGroupHeartbeatResponse, TaskIds,
 };
 use raftsman_protocol::messages::streams_group_records::{Endpoint, KeyValue, StreamsGroupMemberMetadataValue};
 use raftsman_types::ErrorCode;
 
-use super::soft::TaskOffsets;
+use super::progress::Progress;
 use super::state::of_role;
 use super::topology::{self, Obstacle, listed};
 use super::{Change, Current, Draft, Held, Member, Role, StreamsGroup, Tasks, check, describe, endpoints};
-use crate::groups::consumer::{JOINS, LEAVES_FOR_NOW, Refusal, View, calming_interval, settling_interval};
+use crate::groups::consumer::{JOINS, LEAVES_FOR_NOW, Refusal, View};
+use crate::groups::pace::{calming_interval, settling_interval};
 use crate::runtime::Now;
 
-/// How often members say how far their tasks have come: Kafka's default. With 0 they do in every heartbeat.
-const TASK_OFFSET_INTERVAL_MS: i32 = 60_000;
+/// The longest time between two reports of a member with warm-up tasks.
+const WARMING_REPORTS: Duration = Duration::from_secs(1);
 
 /// What a group's status says to its members, with Kafka's numbers.
 #[derive(Debug, Clone, Copy)]
@@ -41,23 +42,24 @@ pub(super) struct Beat<'a> {
     pub first_assignment_in: Duration,
     /// Why internal topics could not be created the last time.
     pub failure: Option<&'a str>,
-    /// What members have told about the state of their tasks until now.
-    pub offsets: Option<&'a HashMap<Str, TaskOffsets>>,
+    /// What the sender has told about the state of its tasks, this heartbeat included.
+    pub progress: &'a Progress,
+    /// The same of the other members.
+    pub others: Option<&'a HashMap<Str, Progress>>,
 }
 
 impl<'a> Beat<'a> {
-    /// The tasks whose state a member has on its disk.
-    fn states_of(&self, member_id: &Str) -> &'a [TaskOffset] {
-        let now = self.request.task_offsets.as_ref().filter(|_| *member_id == self.request.member_id);
-        let before = || Some(&self.offsets?.get(member_id)?.reached);
-        now.or_else(before).map(Vec::as_slice).unwrap_or_default()
+    fn progress_of(&self, member_id: &Str) -> Option<&'a Progress> {
+        if *member_id == self.request.member_id { Some(self.progress) } else { self.others?.get(member_id) }
     }
 }
 
 /// The answer to a heartbeat, and the internal topics that are missing.
 #[derive(Debug)]
 pub(super) struct Taken {
+    /// It has no heartbeat interval yet: that also depends on how punctual the member is.
     pub response: StreamsGroupHeartbeatResponse,
+    pub wanted_interval: Duration,
     pub missing: Vec<CreatableTopic>,
 }
 
@@ -68,7 +70,8 @@ pub(super) fn beat(draft: &mut Draft<'_>, view: View<'_>, beat: Beat<'_>) -> Res
     admit(draft, view, request, owned.as_ref())?;
     let before = draft.group.member(id).and_then(|member| member.current.clone()).unwrap_or_default();
     let has_new_topology = note_topology(draft, request)?;
-    let has_changed = note_member(draft, beat) || has_new_topology;
+    let acceptable_lag = view.config.streams.acceptable_recovery_lag(view.image, &draft.id);
+    let has_changed = note_member(draft, beat) || has_new_topology || has_warmed_up(&draft.group, beat, acceptable_lag);
     let topology = draft.group.topology.clone().unwrap_or_default();
     let plan = topology::plan(&topology, view.image);
     if let Err(Obstacle::Invalid(message)) = &plan {
@@ -79,7 +82,7 @@ pub(super) fn beat(draft: &mut Draft<'_>, view: View<'_>, beat: Beat<'_>) -> Res
     let delay = if is_behind { beat.first_assignment_in.max(next_assignment_in(draft, view)) } else { Duration::ZERO };
     let is_delayed = !delay.is_zero();
     if is_behind && !is_delayed {
-        draft.assign(view, plan.as_ref().ok(), &|member_id| beat.states_of(member_id));
+        draft.assign(view, plan.as_ref().ok(), &|member_id| beat.progress_of(member_id));
     }
     draft.reconcile(id, owned.as_ref());
     let current = draft.group.member(id).and_then(|member| member.current.clone()).unwrap_or_default();
@@ -97,9 +100,9 @@ pub(super) fn beat(draft: &mut Draft<'_>, view: View<'_>, beat: Beat<'_>) -> Res
     let mut response = StreamsGroupHeartbeatResponse {
         member_id: id.clone(),
         member_epoch: current.epoch,
-        heartbeat_interval_ms: interval_ms(draft, view, delay, !missing.is_empty()),
         status: Some(status),
-        task_offset_interval_ms: TASK_OFFSET_INTERVAL_MS,
+        task_offset_interval_ms: report_interval_ms(draft, view, id),
+        acceptable_recovery_lag: acceptable_lag,
         ..StreamsGroupHeartbeatResponse::default()
     };
     if is_given {
@@ -110,7 +113,24 @@ pub(super) fn beat(draft: &mut Draft<'_>, view: View<'_>, beat: Beat<'_>) -> Res
     let (epoch, partitions) = endpoints::find(&draft.group, view.image);
     response.endpoint_information_epoch = epoch;
     response.partitions_by_user_endpoint = (request.endpoint_information_epoch != epoch).then_some(partitions);
-    Ok(Taken { response, missing })
+    let wanted_interval = wanted_interval(&draft.group, view.now, delay, !missing.is_empty());
+    Ok(Taken { response, wanted_interval, missing })
+}
+
+/// Whether the sender is ready for a task that it warms up, and no assignment is due that would
+/// give it the task.
+fn has_warmed_up(group: &StreamsGroup, beat: Beat<'_>, acceptable_lag: i64) -> bool {
+    let mut warmups = group.member(&beat.request.member_id).into_iter().flat_map(Member::warmups);
+    group.epoch() == group.assignment_epoch()
+        && warmups.any(|task| beat.progress.caught_up(acceptable_lag).contains(&task.id()))
+}
+
+/// How often a member says how far its tasks have come.
+fn report_interval_ms(draft: &Draft<'_>, view: View<'_>, member_id: &str) -> i32 {
+    let configured = view.config.streams.task_offset_interval(view.image, &draft.id);
+    let is_warming = draft.group.member(member_id).is_some_and(|member| member.warmups().next().is_some());
+    let interval = if is_warming { configured.min(WARMING_REPORTS) } else { configured };
+    i32::try_from(interval.as_millis()).unwrap_or(i32::MAX)
 }
 
 fn tasks(held: &Held, role: Role) -> Vec<TaskIds> {
@@ -172,18 +192,15 @@ fn since_assignment(group: &StreamsGroup, now: Now) -> Duration {
 
 /// A short interval while a group settles or waits for internal topics, which then grows to the configured one: the tasks of a member
 /// that leaves should not wait long. Clients give up on missing source topics after two intervals, so these do not make it short.
-fn interval_ms(draft: &Draft<'_>, view: View<'_>, delay: Duration, creates_topics: bool) -> i32 {
-    let group = &draft.group;
-    let configured = view.config.streams.heartbeat_interval(view.image, &draft.id);
+fn wanted_interval(group: &StreamsGroup, now: Now, delay: Duration, creates_topics: bool) -> Duration {
     let members = group.members().count();
-    let interval = if creates_topics || !delay.is_zero() || group.is_ready() && !group.is_settled() {
-        settling_interval(members).max(delay).min(configured)
+    if creates_topics || !delay.is_zero() || group.is_ready() && !group.is_settled() {
+        settling_interval(members).max(delay)
     } else if group.is_ready() {
-        calming_interval(members, since_assignment(group, view.now), configured)
+        calming_interval(members, since_assignment(group, now))
     } else {
-        configured
-    };
-    i32::try_from(interval.as_millis()).unwrap_or(i32::MAX)
+        Duration::MAX
+    }
 }
 
 /// Makes sure that the sender is a member or may become one.

@@ -1,4 +1,4 @@
-use super::{Current, Held, Task, Tasks};
+use super::{Current, Held, Role, Task, Tasks};
 use crate::groups::consumer::MemberState;
 
 /// What a member is led to.
@@ -14,7 +14,9 @@ pub(super) struct Goal<'a> {
     pub owned: Option<&'a Tasks>,
 }
 
-/// Takes a member one step towards its target, or leaves it as it is. It gives up tasks before it gets others.
+/// Takes a member one step towards its target, or leaves it as it is. It gives up tasks before it
+/// gets others. A copy of a task's state changes its role in one step: a member that gave it up in
+/// between would lose state that is in memory.
 pub(super) fn next(member: &Current, goal: Goal<'_>) -> Current {
     match member.state {
         MemberState::Stable if member.epoch == goal.epoch => member.clone(),
@@ -27,7 +29,8 @@ pub(super) fn next(member: &Current, goal: Goal<'_>) -> Current {
 
 fn advance(member: &Current, epoch: i32, goal: Goal<'_>) -> Current {
     let had = member.assigned.clone().into_iter();
-    let (mut assigned, revoking): (Held, Held) = had.partition(|(task, _)| goal.target.contains(task));
+    let (mut assigned, revoking): (Held, Held) =
+        had.partition(|(task, _)| continuations(task).any(|next| goal.target.contains(&next)));
     if owns_any(goal.owned, &revoking) {
         return with(member, epoch, MemberState::Unrevoked, assigned, revoking);
     }
@@ -39,11 +42,23 @@ fn advance(member: &Current, epoch: i32, goal: Goal<'_>) -> Current {
         if (goal.is_taken)(task) {
             waits = true;
         } else {
+            for role in [Role::Standby, Role::Warmup] {
+                assigned.remove(&Task { role, ..task.clone() });
+            }
             assigned.insert(task.clone(), goal.epoch);
         }
     }
     let state = if waits { MemberState::Unreleased } else { MemberState::Stable };
     with(member, goal.epoch, state, assigned, Held::new())
+}
+
+/// The task in all roles that it can go on in without being given up.
+fn continuations(task: &Task) -> impl Iterator<Item = Task> {
+    let roles: &[Role] = match task.role {
+        Role::Active => &[Role::Active],
+        Role::Standby | Role::Warmup => &[Role::Active, Role::Standby, Role::Warmup],
+    };
+    roles.iter().map(|role| Task { role: *role, ..task.clone() })
 }
 
 fn with(member: &Current, epoch: i32, state: MemberState, assigned: Held, revoking: Held) -> Current {
@@ -56,9 +71,9 @@ fn owns_any(owned: Option<&Tasks>, held: &Held) -> bool {
     held.keys().any(|task| owned.is_none_or(|owned| owned.contains(task)))
 }
 
-/// Whether the member has nothing but these tasks, and says so.
+/// Whether the member has nothing but these tasks or copies of their state, and says so.
 pub(super) fn owns_only(owned: Option<&Tasks>, held: &Held) -> bool {
-    owned.is_some_and(|owned| owned.iter().all(|task| held.contains_key(task)))
+    owned.is_some_and(|owned| owned.iter().all(|task| continuations(task).any(|next| held.contains_key(&next))))
 }
 
 #[cfg(test)]

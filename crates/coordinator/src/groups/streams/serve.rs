@@ -70,13 +70,16 @@ impl Groups {
             Some(soft) => soft.first_assignment,
             None => now,
         };
+        let mut progress = soft.and_then(|soft| soft.progress.get(&member_id)).cloned().unwrap_or_default();
+        progress.update(request, before.as_ref(), now);
         let heard = Beat {
             request,
             client_id: &caller.client_id,
             client_host: &caller.client_host,
             first_assignment_in: first_assignment.since(now),
             failure: soft.and_then(|soft| soft.failure.as_deref()),
-            offsets: soft.map(|soft| &soft.offsets),
+            progress: &progress,
+            others: soft.map(|soft| &soft.progress),
         };
         let taken = beat(&mut draft, view, heard)?;
         let mut response = taken.response;
@@ -86,7 +89,7 @@ impl Groups {
         }
         let soft = self.streams.entry(draft.id.clone()).or_default();
         soft.first_assignment = first_assignment;
-        soft.note_offsets(&member_id, request);
+        soft.progress.insert(member_id.clone(), progress);
         if request.shutdown_application {
             soft.shutdown.get_or_insert_with(|| member_id.clone());
         }
@@ -100,7 +103,11 @@ impl Groups {
             turn.call_if_written(Call::CreateTopics(TopicsToCreate { group_id, topics: taken.missing, creator }));
         }
         let session = turn.config.streams.session_timeout(&image, group_id);
-        self.member_timers.restart(turn.deadlines, MemberOf(&draft.id, &member_id), Wait::Session, now, session);
+        let (of, configured) =
+            (MemberOf(&draft.id, &member_id), turn.config.streams.heartbeat_interval(&image, group_id));
+        self.member_timers.restart(turn.deadlines, of, Wait::Session, now, session);
+        response.heartbeat_interval_ms =
+            self.member_timers.next_interval_ms(of, now, taken.wanted_interval, configured);
         self.time_task_revocation(turn, &draft, &member_id, before.as_ref());
         self.write_streams_group(turn, draft);
         Ok(response)
@@ -142,7 +149,7 @@ impl Groups {
         if draft.group.is_empty() {
             self.streams.remove(&draft.id);
         } else if let Some(soft) = self.streams.get_mut(&draft.id) {
-            soft.offsets.remove(member_id);
+            soft.progress.remove(member_id);
         }
     }
 
@@ -215,9 +222,9 @@ impl Groups {
     pub(in crate::groups) fn describe_streams_group(&self, turn: &mut Turn<'_>, caller: &Caller, group_id: &Str) {
         let nothing = std::collections::HashMap::new();
         let described = match streams_group(turn.state, group_id) {
-            Some(group) => group.describe(group_id, self.streams.get(group_id).map_or(&nothing, |soft| &soft.offsets)),
+            Some(group) => group.describe(group_id, self.streams.get(group_id).map_or(&nothing, |soft| &soft.progress)),
             None => {
-                let exists = self.classic.contains_key(group_id) || turn.state.group(group_id).is_some();
+                let exists = self.has_group(turn.state, group_id);
                 let what = if exists { "is not a streams group" } else { "not found" };
                 let message = Str::from(format!("Group {group_id} {what}."));
                 refused_description(group_id, ErrorCode::GroupIdNotFound, Some(message))

@@ -4,8 +4,9 @@ use std::time::Duration;
 
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::create_topics::CreatableTopic;
-use raftsman_protocol::messages::streams_group_heartbeat::{StreamsGroupHeartbeatRequest, TaskOffset};
 use raftsman_types::MonotonicTime;
+
+use super::progress::Progress;
 
 /// How long an answer about internal topics is waited for before they are asked for again.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(10);
@@ -20,18 +21,11 @@ pub(in crate::groups) struct Soft {
     /// The member that wants the whole application to end.
     pub(super) shutdown: Option<Str>,
     /// What members have told about the state of their tasks.
-    pub(super) offsets: HashMap<Str, TaskOffsets>,
+    pub(super) progress: HashMap<Str, Progress>,
     /// Internal topics are not asked for before this time.
     next_creation: MonotonicTime,
     /// Why internal topics could not be created.
     pub(super) failure: Option<String>,
-}
-
-/// How far a member's copies of state have come, and how far they can.
-#[derive(Debug, Clone, Default)]
-pub(in crate::groups) struct TaskOffsets {
-    pub reached: Vec<TaskOffset>,
-    pub ends: Vec<TaskOffset>,
 }
 
 /// Internal topics that a streams group needs. Those that exist by then are no error.
@@ -64,24 +58,5 @@ impl Soft {
     pub(super) fn created(&mut self, now: MonotonicTime, failure: Option<String>) {
         self.next_creation = now + PAUSE;
         self.failure = failure;
-    }
-
-    /// Notes what a heartbeat says about the state of the member's tasks.
-    pub(super) fn note_offsets(&mut self, member_id: &Str, request: &StreamsGroupHeartbeatRequest) {
-        if request.task_offsets.is_none() && request.task_end_offsets.is_none() {
-            return;
-        }
-        let copied = |offsets: &Vec<TaskOffset>| {
-            let detached =
-                |offset: &TaskOffset| TaskOffset { subtopology_id: offset.subtopology_id.detached(), ..*offset };
-            offsets.iter().map(detached).collect()
-        };
-        let known = self.offsets.entry(member_id.detached()).or_default();
-        if let Some(reached) = &request.task_offsets {
-            known.reached = copied(reached);
-        }
-        if let Some(ends) = &request.task_end_offsets {
-            known.ends = copied(ends);
-        }
     }
 }

@@ -30,6 +30,13 @@ pub struct Task {
     pub partition: i32,
 }
 
+impl Task {
+    /// What is the same in all roles.
+    pub(super) fn id(&self) -> (&Str, i32) {
+        (&self.subtopology, self.partition)
+    }
+}
+
 /// Tasks of a member.
 pub type Tasks = BTreeSet<Task>;
 
@@ -191,6 +198,11 @@ impl Member {
     /// All tasks that nobody else may get yet.
     pub fn held(&self) -> impl Iterator<Item = &Task> {
         self.current.iter().flat_map(|current| current.assigned.keys().chain(current.revoking.keys()))
+    }
+
+    /// The warm-up tasks in its target.
+    pub(super) fn warmups(&self) -> impl Iterator<Item = &Task> {
+        self.target.as_deref().into_iter().flatten().filter(|task| task.role == Role::Warmup)
     }
 
     pub(super) fn is_reconciled_to(&self, epoch: i32) -> bool {

@@ -44,6 +44,8 @@ pub(super) const KEYS: &[ConfigKey] = settings! {
         "Largest write buffer that the group coordinator keeps for another use."
     "group.consumer.assignors", LIST, "uniform,range", AtStart, Live;
         "Ways to assign partitions that consumer groups may choose from. The first is the default."
+    "group.consumer.assignor.offload.enable", BOOLEAN, "true", NotYet, Idle WhereSet;
+        "Whether other threads make the assignments of consumer groups."
     "group.consumer.migration.policy", any_case(&["DISABLED", "DOWNGRADE", "UPGRADE", "BIDIRECTIONAL"]),
         "bidirectional", AtStart, Live;
         "In which directions a group with members may change between the classic protocol and that of consumer groups."
@@ -69,6 +71,12 @@ pub(super) const KEYS: &[ConfigKey] = settings! {
         "Least value of a consumer group's own assignment interval."
     "group.consumer.max.assignment.interval.ms", int(0), "15000", AtStart, Live;
         "Greatest value of a consumer group's own assignment interval."
+    "group.streams.assignors", LIST, "sticky", AtStart, Idle WhereSet;
+        "Ways to assign tasks that streams groups may choose from."
+    "group.streams.assignor.offload.enable", BOOLEAN, "true", NotYet, Idle WhereSet;
+        "Whether other threads make the assignments of streams groups."
+    "group.streams.topology.description.plugin.class", CLASS, none, AtStart, Idle WhereSet;
+        "Java class that stores descriptions of topologies."
     "group.streams.max.size", int(1), "2147483647", AtStart, Live;
         "Most members of a streams group."
     "group.streams.initial.rebalance.delay.ms", int(0), "3000", AtStart, Live;
@@ -79,6 +87,16 @@ pub(super) const KEYS: &[ConfigKey] = settings! {
         "Tags of the clients, such as their zone, in which the processes with a copy of the same state should differ."
     "group.streams.max.standby.replicas", int(0), "2", AtStart, Live;
         "Greatest value of a streams group's own number of standby copies."
+    "group.streams.num.warmup.replicas", int(0), "2", AtStart, Live WhereSet;
+        "Tasks of a streams group whose next members build up their state at a time. With 0, tasks move without their state."
+    "group.streams.max.warmup.replicas", int(0), "20", AtStart, Live WhereSet;
+        "Greatest value of a streams group's own number of warm-up tasks."
+    "group.streams.acceptable.recovery.lag", long(0), "10000", AtStart, Live WhereSet;
+        "Records that a member's copy of a task's state may lack when the task moves there."
+    "group.streams.task.offset.interval.ms", int(1), "60000", AtStart, Live WhereSet;
+        "Longest time between two reports of how far a member's copies of state have come."
+    "group.streams.min.task.offset.interval.ms", int(1), "15000", AtStart, Live WhereSet;
+        "Least value of a streams group's own time between such reports."
     "group.streams.session.timeout.ms", int(1), "45000", AtStart, Live;
         "How long a member of a streams group may be silent before it is removed."
     "group.streams.min.session.timeout.ms", int(1), "45000", AtStart, Live;

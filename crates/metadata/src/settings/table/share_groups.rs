@@ -7,6 +7,8 @@ pub(super) const KEYS: &[ConfigKey] = settings! {
         "How the names of dead-letter topics have to begin. If it is empty, all names are allowed."
     "group.share.assignors", LIST, "simple", AtStart, Idle;
         "How share groups assign partitions."
+    "group.share.assignor.offload.enable", BOOLEAN, "true", NotYet, Idle WhereSet;
+        "Whether other threads make the assignments of share groups."
     "group.share.max.size", int_to(1, 1000), "200", AtStart, Live;
         "Most members of a share group."
     "group.share.max.share.sessions", int(1), "2000", AtStart, Live;

@@ -1,5 +1,6 @@
 //! How partitions are divided among members. The members of a group choose an assignor by name.
 
+mod racks;
 mod range;
 mod uniform;
 
@@ -10,12 +11,17 @@ use std::time::Duration;
 use raftsman_protocol::Str;
 use raftsman_types::Uuid;
 
+pub(super) use self::racks::ReplicaRacks;
 use super::Partitions;
+
+/// A partition, by its topic's id and its index.
+type Place = (Uuid, i32);
 
 /// A way to divide partitions.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Assignor {
-    /// Everyone gets as many partitions as the others, give or take one, and keeps what it has.
+    /// Everyone gets as many partitions as the others, give or take one, if possible with a replica
+    /// in its rack, and keeps what it has.
     Uniform,
     /// Everyone gets a range of each topic, so that equal numbers of different topics meet in one member.
     Range,
@@ -26,6 +32,8 @@ pub enum Assignor {
 pub(super) struct Candidate<'a> {
     pub id: &'a Str,
     pub instance_id: Option<&'a Str>,
+    /// Its `client.rack`, or empty.
+    pub rack: &'a str,
     /// Existing topics that it subscribes to. Members with the same subscription may share the set.
     pub topics: Rc<BTreeSet<Uuid>>,
     /// Its part of the last target assignment.
@@ -51,9 +59,14 @@ impl Assignor {
 
     /// Gives every partition of the topics (`counts`) to a member that subscribes to it. The result has the order of the
     /// members.
-    pub(super) fn assign(self, members: &[Candidate<'_>], counts: &BTreeMap<Uuid, i32>) -> Vec<Partitions> {
+    pub(super) fn assign(
+        self,
+        members: &[Candidate<'_>],
+        counts: &BTreeMap<Uuid, i32>,
+        racks: &ReplicaRacks<'_>,
+    ) -> Vec<Partitions> {
         match self {
-            Assignor::Uniform => uniform::assign(members, counts),
+            Assignor::Uniform => uniform::assign(members, counts, racks),
             Assignor::Range => range::assign(members, counts),
         }
     }

@@ -32,8 +32,9 @@ fn assign(assignor: Assignor, members: &[Subscriber<'_>], counts: &[(Uuid, i32)]
         topics: Rc::new(topics.iter().copied().collect()),
         target: Some(target),
         reached_in: Duration::ZERO,
+        rack: "",
     });
-    shown(&assignor.assign(&candidates.collect::<Vec<_>>(), &counts.iter().copied().collect()))
+    shown(&assignor.assign(&candidates.collect::<Vec<_>>(), &counts.iter().copied().collect(), &ReplicaRacks::new()))
 }
 
 #[test]
@@ -79,11 +80,66 @@ fn uniform_prefers_members_that_will_hear_of_it_first() {
             topics: Rc::clone(&topics),
             target: Some(target),
             reached_in: Duration::from_secs(*seconds),
+            rack: "",
         });
-        shown(&Assignor::Uniform.assign(&candidates.collect::<Vec<_>>(), &BTreeMap::from([(A, count)])))
+        shown(&Assignor::Uniform.assign(
+            &candidates.collect::<Vec<_>>(),
+            &BTreeMap::from([(A, count)]),
+            &ReplicaRacks::new(),
+        ))
     };
     // The partitions 6 and 7 are left behind.
     assert_eq!(assign(&[(4, &[0, 1]), (1, &[2, 3]), (0, &[4, 5])], 8), ["A0 A1", "A2 A3 A7", "A4 A5 A6"]);
     // The last has just joined, and gets one from the first that can be told to give it up.
     assert_eq!(assign(&[(4, &[0, 1]), (1, &[2, 3]), (3, &[4, 5]), (0, &[])], 6), ["A0 A1", "A2", "A4 A5", "A3"]);
+}
+
+/// Assigns A to members, each with its rack and last target. `replicas` has a word for each
+/// partition, with a letter for each rack.
+fn assign_in_racks(members: &[(&str, Partitions)], replicas: &str) -> Vec<Partitions> {
+    let (id, topics) = (Str::from("any"), Rc::new(BTreeSet::from([A])));
+    let candidates = members.iter().map(|(rack, target)| Candidate {
+        id: &id,
+        instance_id: None,
+        rack,
+        topics: Rc::clone(&topics),
+        target: Some(target),
+        reached_in: Duration::ZERO,
+    });
+    let words = (0..).zip(replicas.split_whitespace());
+    let racks: ReplicaRacks<'_> =
+        words.map(|(index, word)| ((A, index), word.matches(char::is_alphabetic).collect())).collect();
+    Assignor::Uniform.assign(&candidates.collect::<Vec<_>>(), &BTreeMap::from([(A, racks.len() as i32)]), &racks)
+}
+
+#[test]
+fn uniform_gives_members_partitions_in_their_racks() {
+    let new = |racks: &[&str], replicas| {
+        let members: Vec<_> = racks.iter().map(|rack| (*rack, Partitions::new())).collect();
+        shown(&assign_in_racks(&members, replicas))
+    };
+    assert_eq!(new(&["x", "y", "z"], "y z x"), ["A2", "A0", "A1"]);
+    assert_eq!(new(&["x", "y", "z"], "z"), ["", "", "A0"]);
+    assert_eq!(new(&["", "x"], "x y"), ["A1", "A0"]);
+    // Equal shares come first.
+    assert_eq!(new(&["x", "y"], "y y y y"), ["A0 A1", "A2 A3"]);
+}
+
+#[test]
+fn members_that_join_one_by_one_end_up_near_their_partitions_and_keep_them() {
+    for pattern in ["x y z ", "xy yz zx ", "xyz xyz xyz "] {
+        let replicas = pattern.repeat(12);
+        let mut members = Vec::new();
+        for rack in ["x", "x", "y", "z", "z", "y", "x", "y", "z"] {
+            members.push((rack, Partitions::new()));
+            let given = assign_in_racks(&members, &replicas);
+            members.iter_mut().zip(&given).for_each(|((_, target), given)| target.clone_from(given));
+            assert_eq!(assign_in_racks(&members, &replicas), given, "{pattern}");
+        }
+        let replicas: Vec<&str> = replicas.split_whitespace().collect();
+        for (rack, target) in members {
+            let near = target[&A].iter().filter(|index| replicas[**index as usize].contains(rack));
+            assert_eq!(near.count(), 4, "{pattern}: {rack} has {target:?}");
+        }
+    }
 }

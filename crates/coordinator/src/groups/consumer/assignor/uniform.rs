@@ -4,13 +4,15 @@ use std::time::Duration;
 
 use raftsman_types::Uuid;
 
-use super::{Candidate, Partitions, subscribers};
+use super::racks::localize;
+use super::{Candidate, Partitions, Place, ReplicaRacks, subscribers};
 
-/// A partition, by its topic's id and its index.
-type Place = (Uuid, i32);
-
-/// Balance comes first, then that partitions stay where they are.
-pub(super) fn assign(members: &[Candidate<'_>], counts: &BTreeMap<Uuid, i32>) -> Vec<Partitions> {
+/// Balance comes first, then racks, then that partitions stay where they are.
+pub(super) fn assign(
+    members: &[Candidate<'_>],
+    counts: &BTreeMap<Uuid, i32>,
+    racks: &ReplicaRacks<'_>,
+) -> Vec<Partitions> {
     let Some(first) = members.first() else { return Vec::new() };
     let mut plan = Plan::keep(members, counts);
     // Sets are mostly shared, and equal without being compared.
@@ -21,6 +23,7 @@ pub(super) fn assign(members: &[Candidate<'_>], counts: &BTreeMap<Uuid, i32>) ->
     } else {
         plan.share_by_subscription()
     }
+    localize(members, racks, &mut plan.given);
     plan.given.into_iter().map(by_topic).collect()
 }
 

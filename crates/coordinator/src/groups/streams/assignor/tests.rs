@@ -1,6 +1,8 @@
 use super::super::topology::Work;
 use super::*;
 
+const ROLES: [(&str, Role); 3] = [("s", Role::Standby), ("w", Role::Warmup), ("", Role::Active)];
+
 /// The plan `a=3 b=2!`, where `!` marks a subtopology with state.
 fn plan(text: &str) -> Plan {
     let work = |word: &str| {
@@ -11,15 +13,16 @@ fn plan(text: &str) -> Plan {
     text.split_whitespace().map(work).collect()
 }
 
-/// Members of a group from `1:a0,a1s,b0=7 2:b0`: the process, and the tasks that the member had (`s` for standby), or of which it
-/// has the state up to an offset.
+/// Members of a group from `1:a0,a1s,b0=7 2:b0`: the process, and the tasks that the member had
+/// (`s` for standby), or of which it has the state up to an offset. `w` marks a warm-up task. A
+/// process with `+` reports its lag, and its changelogs end at 9.
 fn assigned(members: &str, plan_text: &str, standbys: usize) -> String {
     let place = |word: &str| {
         let (subtopology, partition) = word.split_at(1);
         (Str::copy_from(subtopology), partition.parse().unwrap())
     };
     let task = |word: &str| {
-        let (word, role) = word.strip_suffix('s').map_or((word, Role::Active), |word| (word, Role::Standby));
+        let (word, role) = ROLES.iter().find_map(|(mark, role)| Some((word.strip_suffix(mark)?, *role))).unwrap();
         let (subtopology, partition) = place(word);
         Task { role, subtopology, partition }
     };
@@ -44,13 +47,20 @@ fn assigned(members: &str, plan_text: &str, standbys: usize) -> String {
         process_id,
         target: Some(target),
         states,
+        caught_up: states
+            .iter()
+            .filter(|state| state.offset == 9)
+            .map(|state| (&state.subtopology_id, state.partition))
+            .collect(),
+        reports_lag: process_id.ends_with('+'),
         tags: &[],
     });
     let candidates: Vec<Candidate<'_>> = candidates.collect();
     let standbys = Standbys { count: standbys, spread_over: Vec::new() };
-    let shown = assign(&candidates, &plan(plan_text), &standbys).into_iter().map(|tasks| {
+    let shown = assign(&candidates, &plan(plan_text), &standbys, 2).into_iter().map(|tasks| {
         let task = |task: &Task| {
-            format!("{}{}{}", task.subtopology, task.partition, if task.role == Role::Active { "" } else { "s" })
+            let (mark, _) = ROLES.iter().find(|(_, role)| *role == task.role).unwrap();
+            format!("{}{}{mark}", task.subtopology, task.partition)
         };
         tasks.iter().map(task).collect::<Vec<_>>().join(",")
     });
@@ -97,6 +107,48 @@ fn tasks_are_shared_and_stay_where_they_are() {
 }
 
 #[test]
+fn a_task_moves_when_its_next_member_has_the_state() {
+    let cases = [
+        ("1+:a0,a1,b0,b1 2+:", "a=2! b=2", 0, "a0,a1,b0 b1,a1w"),
+        ("1+:a0,a1 2+:a1w,a1=5", "a=2!", 0, "a0,a1 a1w"),
+        ("1+:a0,a1 2+:a0w,a0=9", "a=2!", 0, "a1 a0"),
+        // Two at a time, and those that have begun go on.
+        ("1+:a0,a1,a2,a3,a4,a5 2+:", "a=6!", 0, "a0,a1,a2,a3,a4,a5 a3w,a4w"),
+        ("1+:a0,a1,a2,a3,a4,a5 2+:a4w,a5w", "a=6!", 0, "a0,a1,a2,a3,a4,a5 a4w,a5w"),
+        // There is nothing to wait for if nobody has the state, or the same process has it.
+        ("1+: 2+:a1w", "a=2!", 0, "a0 a1"),
+        ("1+:a0,a1 1+:", "a=2!", 0, "a0 a1"),
+        // The task of a member that has gone runs on its standby copy meanwhile.
+        ("1+:a0,a1s 2+:", "a=2!", 1, "a0,a1 a0s,a1w"),
+    ];
+    for (members, plan, standbys, expected) in cases {
+        assert_eq!(assigned(members, plan, standbys), expected, "{members} share {plan} with {standbys} copies");
+    }
+}
+
+#[test]
+fn warming_up_ends_in_equal_shares() {
+    for (tasks, count, standbys) in
+        (1..14).flat_map(|tasks| (2..7).flat_map(move |count| [(tasks, count, 0), (tasks, count, 1)]))
+    {
+        let plan = format!("a={tasks}! b=3");
+        let mut given = assigned("0+:", &plan, standbys) + &" ".repeat(count - 1);
+        // One warm-up task catches up in each round. Most processes have two threads.
+        for _ in 0..=tasks {
+            if let Some(task) = given.split([' ', ',']).find_map(|task| task.strip_suffix('w')) {
+                given = given.replacen(&format!("{task}w"), &format!("{task}w,{task}=9"), 1);
+            }
+            let members = given.split(' ').enumerate().map(|(index, tasks)| format!("{}+:{tasks} ", index.div_ceil(2)));
+            given = assigned(&members.collect::<String>(), &plan, standbys);
+        }
+        let active = |tasks: &str| tasks.split(',').filter(|task| task.ends_with(char::is_numeric)).count();
+        let shares: Vec<usize> = given.split(' ').map(active).collect();
+        assert!(!given.contains('w') && shares.iter().sum::<usize>() == tasks + 3, "{plan}: {given}");
+        assert!(shares.iter().max().unwrap() - shares.iter().min().unwrap() <= 1, "{plan}: {given}");
+    }
+}
+
+#[test]
 fn an_assignment_stays_as_it_is_while_nothing_changes() {
     let mut members = "1: 1: 2: 3:".to_owned();
     let mut last = String::new();
@@ -121,6 +173,8 @@ fn copies_are_kept_in_other_zones() {
         process_id: &names[index],
         target,
         states: &[],
+        caught_up: Vec::new(),
+        reports_lag: false,
         tags: &zones[index],
     };
     let plan = plan("a=2!");
@@ -130,10 +184,10 @@ fn copies_are_kept_in_other_zones() {
         let has_copy = |index: &usize| given[*index].iter().any(|task| task.role == Role::Standby);
         (0..given.len()).filter(has_copy).collect()
     };
-    assert_eq!(with_copies(&assign(&first, &plan, &spread)), [3]);
+    assert_eq!(with_copies(&assign(&first, &plan, &spread, 0)), [3]);
     // Copies that were made without regard to zones move.
-    let given = assign(&first, &plan, &Standbys { count: 1, spread_over: Vec::new() });
+    let given = assign(&first, &plan, &Standbys { count: 1, spread_over: Vec::new() }, 0);
     assert_eq!(with_copies(&given), [2, 3]);
     let second: Vec<Candidate<'_>> = (0..4).map(|index| member(index, Some(&given[index]))).collect();
-    assert_eq!(with_copies(&assign(&second, &plan, &spread)), [3]);
+    assert_eq!(with_copies(&assign(&second, &plan, &spread, 0)), [3]);
 }

@@ -1,0 +1,116 @@
+//! Brings partitions to members in a rack that has one of their replicas (KIP-881), so that they
+//! can be read without traffic between racks. Only members with the same subscription trade, and
+//! shares stay as equal as they are.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use raftsman_types::Uuid;
+
+use super::{Candidate, Place};
+
+/// The racks with a replica of each partition. Empty if no member names its rack.
+pub(in crate::groups::consumer) type ReplicaRacks<'a> = BTreeMap<Place, BTreeSet<&'a str>>;
+
+/// A partition that a member could trade. Those that change their member anyway come first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Offer {
+    is_kept: bool,
+    place: Place,
+    member: usize,
+}
+
+/// Offers by their member's rack and by the racks of their replicas.
+type Offers<'a> = BTreeMap<&'a str, BTreeMap<&'a BTreeSet<&'a str>, BTreeSet<Offer>>>;
+
+/// Changes what members are `given`. Each step brings more partitions near their members, so the
+/// steps end.
+pub(super) fn localize(members: &[Candidate<'_>], racks: &ReplicaRacks<'_>, given: &mut [BTreeSet<Place>]) {
+    if racks.is_empty() {
+        return;
+    }
+    let mut alike: BTreeMap<&BTreeSet<Uuid>, Vec<usize>> = BTreeMap::new();
+    for (position, member) in members.iter().enumerate() {
+        alike.entry(&member.topics).or_default().push(position);
+    }
+    for peers in alike.values() {
+        let mut trade = Trade { members, peers, racks, given };
+        while trade.hand_over() || trade.swap() {}
+    }
+}
+
+struct Trade<'a> {
+    members: &'a [Candidate<'a>],
+    /// The positions of the members that take part.
+    peers: &'a [usize],
+    racks: &'a ReplicaRacks<'a>,
+    given: &'a mut [BTreeSet<Place>],
+}
+
+impl<'a> Trade<'a> {
+    /// All partitions of the peers, each with the racks of its replicas.
+    fn offers(&self) -> impl Iterator<Item = (Offer, &'a BTreeSet<&'a str>)> {
+        let all = self.peers.iter().flat_map(|member| self.given[*member].iter().map(|place| (*member, *place)));
+        all.filter_map(|(member, place)| {
+            let before = self.members[member].target.and_then(|target| target.get(&place.0));
+            let is_kept = before.is_some_and(|partitions| partitions.contains(&place.1));
+            Some((Offer { is_kept, place, member }, self.racks.get(&place)?))
+        })
+    }
+
+    /// Those without a replica in their member's rack.
+    fn remote(&self) -> Vec<(Offer, &'a BTreeSet<&'a str>)> {
+        let mut remote: Vec<_> =
+            self.offers().filter(|(offer, racks)| !racks.contains(self.members[offer.member].rack)).collect();
+        remote.sort_unstable();
+        remote
+    }
+
+    fn transfer(&mut self, offer: Offer, to: usize) {
+        self.given[offer.member].remove(&offer.place);
+        self.given[to].insert(offer.place);
+    }
+
+    /// Gives remote partitions to near members that have fewer. Returns whether there was any.
+    fn hand_over(&mut self) -> bool {
+        let mut has_changed = false;
+        for (offer, racks) in self.remote() {
+            let share = self.given[offer.member].len();
+            let fits = |peer: &&usize| self.given[**peer].len() < share && racks.contains(self.members[**peer].rack);
+            if let Some(peer) = self.peers.iter().find(fits) {
+                self.transfer(offer, *peer);
+                has_changed = true;
+            }
+        }
+        has_changed
+    }
+
+    /// Exchanges remote partitions for others that are no worse off afterwards. Returns whether
+    /// there was any.
+    fn swap(&mut self) -> bool {
+        let mut open = Offers::new();
+        for (offer, racks) in self.offers() {
+            open.entry(self.members[offer.member].rack).or_default().entry(racks).or_default().insert(offer);
+        }
+        let mut has_changed = false;
+        for (offer, racks) in self.remote() {
+            let here = self.members[offer.member].rack;
+            let near = racks.iter().filter_map(|there| open.get_key_value(there));
+            let kinds =
+                near.flat_map(|(there, kinds)| kinds.iter().map(move |(racks, offers)| (*there, *racks, offers)));
+            let harmless = kinds.filter(|(there, racks, _)| racks.contains(here) || !racks.contains(there));
+            let best = harmless.filter_map(|(_, racks, offers)| Some((*offers.first()?, racks))).min();
+            let Some((other, other_racks)) = best else { continue };
+            let mut close = |offer: Offer, racks: &'a BTreeSet<&'a str>| {
+                let kind = open.get_mut(self.members[offer.member].rack).and_then(|kinds| kinds.get_mut(racks));
+                kind.is_some_and(|offers| offers.remove(&offer))
+            };
+            // An earlier exchange may have taken this partition.
+            if close(offer, racks) && close(other, other_racks) {
+                self.transfer(offer, other.member);
+                self.transfer(other, offer.member);
+                has_changed = true;
+            }
+        }
+        has_changed
+    }
+}

@@ -1,0 +1,96 @@
+//! How often members of consumer, share and streams groups send heartbeats.
+//!
+//! Members learn of changes only from the answers, so the interval is short while a group settles
+//! and grows afterwards. It must stay longer than a heartbeat takes: Kafka's clients spin while an
+//! answer is overdue, which delays the answers of other members in the same process, and librdkafka
+//! closes its connection. A member that is late therefore gets more time.
+
+use std::time::Duration;
+
+use raftsman_types::MonotonicTime;
+
+/// The interval while a group of up to 100 members settles.
+const SETTLING_INTERVAL: Duration = Duration::from_millis(100);
+/// The least time between heartbeats of different members of a group that settles. It bounds the
+/// load of large groups.
+const BETWEEN_MEMBERS: Duration = Duration::from_millis(1);
+/// The interval of a settled group is at most the time since its last assignment divided by this,
+/// because changes often follow each other.
+const CALMING: u32 = 10;
+/// A slow member's least interval is halved when it has been on time for this long.
+const RECOVERY: Duration = Duration::from_secs(5);
+
+/// The time between two heartbeats of a member while its group settles.
+pub(super) fn settling_interval(members: usize) -> Duration {
+    let members = u32::try_from(members).unwrap_or(u32::MAX);
+    SETTLING_INTERVAL.max(BETWEEN_MEMBERS.saturating_mul(members))
+}
+
+/// The time between two heartbeats of a member after its group has settled. It grows by doubling,
+/// because Kafka's clients log each new value.
+pub(super) fn calming_interval(members: usize, since_assignment: Duration) -> Duration {
+    let least = settling_interval(members);
+    let times = u32::try_from((since_assignment / CALMING).as_millis() / least.as_millis()).unwrap_or(u32::MAX);
+    least.saturating_mul(1 << times.max(1).ilog2())
+}
+
+/// The heartbeat interval that one member was given last.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Pace {
+    interval: Duration,
+    pub next_heartbeat: MonotonicTime,
+    /// The shortest interval that the member is believed to keep up with.
+    least: Duration,
+    least_since: MonotonicTime,
+}
+
+impl Pace {
+    /// The pace after a heartbeat at `now`: the interval that the group wants, or a longer one for
+    /// a slow member, and at most the configured one.
+    pub fn after(before: Option<Pace>, now: MonotonicTime, wanted: Duration, configured: Duration) -> Pace {
+        let (least, least_since) = match before {
+            None => (Duration::ZERO, now),
+            Some(before) if now > before.next_heartbeat + before.interval / 2 => (before.interval * 2, now),
+            Some(before) if now >= before.least_since + RECOVERY => (before.least / 2, now),
+            Some(before) => (before.least, before.least_since),
+        };
+        let interval = wanted.max(least).min(configured);
+        Pace { interval, next_heartbeat: now + interval, least, least_since }
+    }
+
+    pub fn interval_ms(self) -> i32 {
+        i32::try_from(self.interval.as_millis()).unwrap_or(i32::MAX)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The intervals of a member in a group that settles, if its heartbeats are late by these
+    /// times.
+    fn intervals(late_ms: &[u64]) -> Vec<i32> {
+        let after = |before, now| Pace::after(before, now, SETTLING_INTERVAL, Duration::from_secs(5));
+        let mut pace = after(None, MonotonicTime::default());
+        let next = |late: &u64| {
+            pace = after(Some(pace), pace.next_heartbeat + Duration::from_millis(*late));
+            pace.interval_ms()
+        };
+        late_ms.iter().map(next).collect()
+    }
+
+    #[test]
+    fn a_member_gets_the_time_that_its_heartbeats_take() {
+        assert_eq!(intervals(&[50; 3]), [100; 3]);
+        assert_eq!(intervals(&[300; 5]), [200, 400, 800, 800, 800]);
+        assert_eq!(intervals(&[9_000; 7]), [200, 400, 800, 1600, 3200, 5000, 5000]);
+    }
+
+    #[test]
+    fn one_pause_slows_a_member_a_little_and_for_a_while() {
+        let mut late_ms = [0; 26];
+        late_ms[0] = 4_000;
+        let given = intervals(&late_ms);
+        assert_eq!((&given[..25], given[25]), (&[200; 25][..], 100));
+    }
+}

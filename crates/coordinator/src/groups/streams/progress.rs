@@ -1,0 +1,65 @@
+//! What members report about their copies of state, and when a copy has caught up.
+
+use std::collections::{BTreeMap, HashMap};
+use std::time::Duration;
+
+use raftsman_protocol::Str;
+use raftsman_protocol::messages::streams_group_heartbeat::{StreamsGroupHeartbeatRequest, TaskOffset};
+use raftsman_types::MonotonicTime;
+
+use super::{Member, Role, Task};
+
+/// The offset that Kafka Streams reports if it does not know one.
+const UNKNOWN: i64 = i64::MAX;
+/// Kafka Streams learns the end of a changelog only from records that it reads. A warm-up task
+/// without a known end that has not advanced for this long has nothing left to read.
+const STANDSTILL: Duration = Duration::from_secs(5);
+
+/// How far a member's copies of state have come. Offsets are sums over a task's changelogs.
+#[derive(Debug, Clone, Default)]
+pub(in crate::groups) struct Progress {
+    pub reached: Vec<TaskOffset>,
+    /// `None` if the member reports no ends, like Kafka Streams before 4.4.
+    pub ends: Option<Vec<TaskOffset>>,
+    /// The offset of each warm-up task, and since when it is there.
+    warming: BTreeMap<Task, (Option<i64>, MonotonicTime)>,
+    heard_at: MonotonicTime,
+}
+
+impl Progress {
+    /// Adds what a heartbeat says. `member` is its sender, if the group knows it.
+    pub fn update(&mut self, request: &StreamsGroupHeartbeatRequest, member: Option<&Member>, now: MonotonicTime) {
+        let detached = |offset: &TaskOffset| TaskOffset { subtopology_id: offset.subtopology_id.detached(), ..*offset };
+        if let Some(reached) = &request.task_offsets {
+            self.reached = reached.iter().map(detached).collect();
+        }
+        if let Some(ends) = &request.task_end_offsets {
+            self.ends = Some(ends.iter().map(detached).collect());
+        }
+        let warming = member.into_iter().flat_map(Member::held).filter(|task| task.role == Role::Warmup);
+        let warming = warming.map(|task| {
+            let found = known(&self.reached).find(|(id, _)| *id == task.id());
+            let offset = found.map(|(_, offset)| offset);
+            let unchanged = self.warming.get(task).filter(|(before, _)| *before == offset);
+            (task.clone(), unchanged.copied().unwrap_or((offset, now)))
+        });
+        self.warming = warming.collect();
+        self.heard_at = now;
+    }
+
+    /// The tasks that the member could take over without reading more than `acceptable_lag`
+    /// records.
+    pub fn caught_up(&self, acceptable_lag: i64) -> Vec<(&Str, i32)> {
+        let reached: HashMap<_, _> = known(&self.reached).collect();
+        let ends: BTreeMap<_, _> = known(self.ends.as_deref().unwrap_or_default()).collect();
+        let lag = |id, end: i64| end.saturating_sub(reached.get(id).copied().unwrap_or(0));
+        let near = ends.iter().filter(|(id, end)| lag(*id, **end) <= acceptable_lag).map(|(id, _)| *id);
+        let still = self.warming.iter().filter(|(_, (_, since))| self.heard_at >= *since + STANDSTILL);
+        near.chain(still.map(|(task, _)| task.id()).filter(|id| !ends.contains_key(id))).collect()
+    }
+}
+
+fn known(offsets: &[TaskOffset]) -> impl Iterator<Item = ((&Str, i32), i64)> {
+    let known = offsets.iter().filter(|task| (0..UNKNOWN).contains(&task.offset));
+    known.map(|task| ((&task.subtopology_id, task.partition), task.offset))
+}
