@@ -1,11 +1,14 @@
 import java.time.Duration;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.stream.Stream;
 import org.apache.kafka.clients.consumer.CloseOptions;
 import org.apache.kafka.clients.consumer.ConsumerRebalanceListener;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
@@ -22,9 +25,13 @@ import org.apache.kafka.common.serialization.ByteArraySerializer;
  * <p>Prints a line for each of these: "STABLE_MS PAUSE_MS MOVED". The group is stable when every partition has an owner and, for a while,
  * no partition changes hands. The pause is the longest time that a record waited for its first reader; partitions of the dead member do not
  * count. MOVED are partitions that got another owner although theirs was still there.
+ *
+ * <p>All members share this JVM, and in real life they do not. So their consumers are made before the time runs, and another group goes
+ * first, for which the JVM loads and compiles their code.
  */
 public final class Members {
     private static final long BETWEEN_RECORDS_MS = 100;
+    private static final int WARM_UP_MEMBERS = 20;
     private static final long QUIET_MS = 5_000;
     private static final long BETWEEN_RESTARTS_MS = 100;
     private static final long PATIENCE_MS = 300_000;
@@ -47,41 +54,52 @@ public final class Members {
 
     private Members(String bootstrap, String topic, int partitions, String protocol) {
         this.topic = topic;
-        common = new HashMap<>(Map.of("bootstrap.servers", bootstrap, "group.id", "members", "group.protocol", protocol,
-            "auto.offset.reset", "earliest"));
+        common = new HashMap<>(Map.of("bootstrap.servers", bootstrap, "group.protocol", protocol));
         if (protocol.equals("classic")) {
             common.put("session.timeout.ms", "6000");
         }
         this.partitions = new Partition[partitions];
-        for (int i = 0; i < partitions; i++) {
-            this.partitions[i] = new Partition();
-        }
     }
 
     public static void main(String[] arguments) throws Exception {
         if (arguments.length != 5) {
             throw new IllegalArgumentException("Members BOOTSTRAP TOPIC PARTITIONS PROTOCOL MEMBERS");
         }
+        System.setProperty("org.slf4j.simpleLogger.defaultLogLevel", "warn");
         var group = new Members(arguments[0], arguments[1], Integer.parseInt(arguments[2]), arguments[3]);
         int count = Integer.parseInt(arguments[4]);
         var load = new Thread(group::write);
         load.setDaemon(true);
         load.start();
-        group.measure(Set.of(), () -> {
-            for (int i = 0; i < count; i++) {
-                group.members.add(group.new Member());
+        group.change("warm-up", Math.min(count, WARM_UP_MEMBERS));
+        group.change("members", count).forEach(System.out::println);
+        System.exit(0);
+    }
+
+    /** Takes a new group through all steps, and returns their figures. */
+    private List<String> change(String name, int count) throws Exception {
+        common.put("group.id", name);
+        Arrays.setAll(partitions, index -> new Partition());
+        var waiting = new ArrayDeque<>(Stream.generate(Member::new).limit(2L * count - 1).toList());
+        System.gc();
+        String joined = measure(Set.of(), () -> {
+            while (members.size() < count) {
+                members.add(waiting.remove().start());
             }
         });
-        var dying = group.members.remove(0);
-        group.measure(group.partitionsOf(dying), () -> dying.end(false));
-        group.measure(Set.of(), () -> {
-            for (int i = 0; i < group.members.size(); i++) {
-                group.members.get(i).end(true);
-                group.members.set(i, group.new Member());
+        var dying = members.remove(0);
+        String died = measure(partitionsOf(dying), () -> dying.end(false));
+        String replaced = measure(Set.of(), () -> {
+            for (int i = 0; i < members.size(); i++) {
+                members.get(i).end(true);
+                members.set(i, waiting.remove().start());
                 Thread.sleep(BETWEEN_RESTARTS_MS);
             }
         });
-        System.exit(0);
+        while (!members.isEmpty()) {
+            members.remove(0).end(true);
+        }
+        return List.of(joined, died, replaced);
     }
 
     private interface Action {
@@ -103,8 +121,8 @@ public final class Members {
         }
     }
 
-    /** Changes the group, waits until it is stable and reads what came last, and prints what that took. */
-    private void measure(Set<Integer> uncounted, Action change) throws Exception {
+    /** Changes the group, waits until it is stable and reads what came last, and returns what that took. */
+    private String measure(Set<Integer> uncounted, Action change) throws Exception {
         long began = System.currentTimeMillis();
         synchronized (this) {
             lastChange = began;
@@ -130,7 +148,7 @@ public final class Members {
                     moved += partitions[i].moved ? 1 : 0;
                 }
             }
-            System.out.println(Math.max(0, lastChange - changed) + " " + pause + " " + moved);
+            return Math.max(0, lastChange - changed) + " " + pause + " " + moved;
         }
     }
 
@@ -169,14 +187,18 @@ public final class Members {
     /** A member with its thread. */
     private final class Member implements ConsumerRebalanceListener {
         private final Thread thread = new Thread(this::run);
+        private final KafkaConsumer<byte[], byte[]> consumer = new KafkaConsumer<>(common, new ByteArrayDeserializer(), new ByteArrayDeserializer());
         private volatile boolean ends;
         private volatile boolean leaves;
 
-        Member() {
+        Member start() {
+            // A failure of the main thread ends the program.
+            thread.setDaemon(true);
             thread.start();
+            return this;
         }
 
-        /** Ends the member. Unless it leaves, the group has to notice that it is gone. */
+        /** Ends the member. Unless it leaves, the group has to notice that it is gone. With the new protocol it always leaves. */
         void end(boolean leaves) throws InterruptedException {
             this.leaves = leaves;
             ends = true;
@@ -184,7 +206,6 @@ public final class Members {
         }
 
         private void run() {
-            var consumer = new KafkaConsumer<>(common, new ByteArrayDeserializer(), new ByteArrayDeserializer());
             consumer.subscribe(List.of(topic), this);
             while (!ends) {
                 consumer.poll(Duration.ofMillis(100)).forEach(Members.this::read);

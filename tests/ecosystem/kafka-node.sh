@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
 # Starts a node of Apache Kafka with the command line of `raftsman server --override KEY=VALUE...`, so that the same clusters can run
 # either. The shell replaces itself with the broker, which therefore has its process id. KAFKA_HEAP_OPTS is as for Kafka's own script.
+# The jars are those of kafka/pom.xml. Every `cargo xtask` command that runs Apache Kafka fetches them.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
-jars=${CARGO_TARGET_DIR:-$here/../../target}/compat/kafka-tools
+jars=${CARGO_TARGET_DIR:-$here/../../target}/java/jars/ecosystem/kafka
 settings=$'process.roles=broker,controller\ncontroller.listener.names=CONTROLLER\n'
 while [ $# -gt 0 ]; do
     case $1 in

@@ -1,65 +1,98 @@
-//! Many members of consumer groups that wait for records, for `cargo xtask bench idle`. Prints "ready" when all have joined.
+//! Many members of consumer groups that wait for records, for `cargo xtask bench idle`. Each asks
+//! what Kafka's consumer asks with its default settings: heartbeats on one connection, and fetches
+//! of its one partition, in a session if it gets one, on another. For each line of its input it
+//! prints how many members are fetching, and the number of fetches so far.
 //!
-//! usage: `idle BOOTSTRAP TOPIC CONSUMERS GROUP_SIZE`
+//! usage: `idle BOOTSTRAP TOPIC GROUPS`; each group has as many members as the topic has
+//! partitions.
+
+mod member;
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
-use raftsman_client::{Client, ClientError, ClientOptions, ConsumerOptions, GroupConsumer, GroupOptions};
-use tokio::sync::{Semaphore, mpsc};
+use member::{Member, find_coordinator};
+use raftsman_client::{Client, ClientError, ClientOptions, Connection, Metadata};
+use raftsman_protocol::Str;
+use raftsman_protocol::messages::fetch::{FetchPartition, FetchRequest, FetchTopic};
+use raftsman_types::ErrorCode;
+use tokio::time::sleep;
 
-/// How many groups may form at the same time. Each member joins again with each that comes.
-const FORMING: usize = 4;
+/// The last version with topic names.
+const FETCH_VERSION: i16 = 12;
+/// Keeps the brokers' queues of new connections short.
+const BETWEEN_MEMBERS: Duration = Duration::from_millis(4);
 
-#[tokio::main]
-async fn main() {
+static FETCHING: AtomicUsize = AtomicUsize::new(0);
+static FETCHES: AtomicUsize = AtomicUsize::new(0);
+
+#[tokio::main(worker_threads = 1)]
+async fn main() -> Result<(), ClientError> {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
-    let [bootstrap, topic, consumers, group_size] = &arguments[..] else {
-        panic!("idle BOOTSTRAP TOPIC CONSUMERS GROUP_SIZE");
-    };
-    let consumers: usize = consumers.parse().expect("CONSUMERS is a number");
-    let group_size: usize = group_size.parse().expect("GROUP_SIZE is a number");
-    let forming = Arc::new(Semaphore::new(FORMING));
-    let (joined, mut all_joined) = mpsc::channel(consumers);
-    for first in (0..consumers).step_by(group_size) {
-        let permit = Arc::clone(&forming).acquire_owned().await.expect("the semaphore stays open");
-        let size = group_size.min(consumers - first);
-        let (member_joined, mut group_joined) = mpsc::channel(size);
+    let [bootstrap, topic, groups] = &arguments[..] else { panic!("idle BOOTSTRAP TOPIC GROUPS") };
+    let groups: usize = groups.parse().expect("GROUPS is a number");
+    let client = Client::connect(bootstrap, ClientOptions::default()).await?;
+    let metadata = client.topic(topic).await?;
+    let size = metadata.topics[topic.as_str()].partitions.len();
+    for number in 0..groups {
+        let group = format!("idle-{}-{number}", std::process::id());
+        let coordinator = find_coordinator(&client, &group).await?;
         for _ in 0..size {
-            let (bootstrap, topic, joined) = (bootstrap.clone(), topic.clone(), member_joined.clone());
-            tokio::spawn(async move {
-                if let Err(error) = consume(&bootstrap, &topic, &format!("idle-{first}"), joined).await {
-                    eprintln!("a consumer failed: {error}");
-                    std::process::exit(1);
-                }
-            });
+            let member = Member::connect(&coordinator, &group, topic).await?;
+            spawn(take_part(member, Arc::clone(&metadata), Str::copy_from(topic)));
+            sleep(BETWEEN_MEMBERS).await;
         }
-        let joined = joined.clone();
-        tokio::spawn(async move {
-            for _ in 0..size {
-                group_joined.recv().await;
-            }
-            drop(permit);
-            joined.send(size).await.expect("the program waits for all groups");
-        });
     }
-    let mut count = 0;
-    while count < consumers {
-        count += all_joined.recv().await.expect("every group reports");
+    for _ in std::io::stdin().lines().map_while(Result::ok) {
+        println!("{} {}", FETCHING.load(Ordering::Relaxed), FETCHES.load(Ordering::Relaxed));
     }
-    println!("ready");
-    std::future::pending::<()>().await;
+    Ok(())
 }
 
-/// Joins the group, says so, and goes on until something fails.
-async fn consume(bootstrap: &str, topic: &str, group: &str, joined: mpsc::Sender<()>) -> Result<(), ClientError> {
-    let client = Client::connect(bootstrap, ClientOptions::default()).await?;
-    let options = GroupOptions { group_id: group.to_owned(), ..GroupOptions::default() };
-    let mut consumer = GroupConsumer::new(client, vec![topic.into()], options, ConsumerOptions::default());
-    consumer.poll(Duration::from_millis(1)).await?;
-    // The group goes on without the receiver when all have joined.
-    let _ = joined.send(()).await;
+/// Runs a task whose failure ends the program.
+fn spawn(task: impl Future<Output = Result<(), ClientError>> + Send + 'static) {
+    tokio::spawn(async {
+        if let Err(error) = task.await {
+            eprintln!("a consumer failed: {error}");
+            std::process::exit(1);
+        }
+    });
+}
+
+/// Sends heartbeats, and starts to fetch when the member is down to one partition.
+async fn take_part(mut member: Member, metadata: Arc<Metadata>, topic: Str) -> Result<(), ClientError> {
+    while member.owned.len() != 1 {
+        sleep(member.beat().await?).await;
+    }
+    spawn(fetch(metadata, topic, *member.owned.first().expect("one partition")));
     loop {
-        consumer.poll(Duration::from_secs(60)).await?;
+        sleep(member.beat().await?).await;
+    }
+}
+
+async fn fetch(metadata: Arc<Metadata>, topic: Str, partition: i32) -> Result<(), ClientError> {
+    let found = metadata.topics[topic.as_str()].partitions.iter().find(|found| found.index == partition);
+    let leader = &metadata.brokers[&found.and_then(|found| found.leader).expect("a leader")];
+    let connection = Connection::open(&leader.host, leader.port, &ClientOptions::default()).await?;
+    let partitions = vec![FetchPartition { partition, partition_max_bytes: 1 << 20, ..FetchPartition::default() }];
+    let topics = vec![FetchTopic { topic, partitions, ..FetchTopic::default() }];
+    let first = FetchRequest { max_wait_ms: 500, min_bytes: 1, session_epoch: 0, topics, ..FetchRequest::default() };
+    let mut request = first.clone();
+    FETCHING.fetch_add(1, Ordering::Relaxed);
+    loop {
+        let answer = connection.request(&request, FETCH_VERSION).await?;
+        let mut partitions = answer.responses.iter().flat_map(|topic| &topic.partitions);
+        if let Some(failed) = partitions.find(|partition| partition.error_code != 0) {
+            let code = ErrorCode::from_code(failed.error_code);
+            return Err(ClientError::Server { code, message: format!("a fetch: {code:?}") });
+        }
+        FETCHES.fetch_add(1, Ordering::Relaxed);
+        request = match answer.session_id {
+            0 => first.clone(),
+            session_id => {
+                FetchRequest { session_id, session_epoch: request.session_epoch + 1, topics: Vec::new(), ..request }
+            }
+        };
     }
 }

@@ -7,21 +7,20 @@
 //!
 //! usage: `members BOOTSTRAP TOPIC PARTITIONS MEMBERS`
 
+mod member;
+
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use raftsman_client::{Client, ClientError, ClientOptions, Connection};
-use raftsman_protocol::Str;
-use raftsman_protocol::messages::consumer_group_heartbeat::{
-    ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse, TopicPartitions,
-};
-use raftsman_types::{ErrorCode, Uuid};
+use member::{Member, find_coordinator};
+use raftsman_client::{BrokerAddress, Client, ClientError, ClientOptions};
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 
 const GROUP: &str = "members";
-const RETRIES_AFTER: Duration = Duration::from_millis(10);
+/// The epoch with which a member leaves.
+const LEAVES: i32 = -1;
 const BETWEEN_RESTARTS: Duration = Duration::from_millis(100);
 /// Longer than the longest heartbeat interval: a member may learn so late that it has to give up partitions.
 const QUIET: Duration = Duration::from_secs(6);
@@ -51,8 +50,7 @@ struct Ownership {
 
 #[derive(Clone)]
 struct Group {
-    host: String,
-    port: u16,
+    coordinator: BrokerAddress,
     topic: String,
     ownership: Arc<Mutex<Ownership>>,
 }
@@ -93,23 +91,11 @@ async fn end(member: &watch::Sender<Stage>, stage: Stage) {
 impl Group {
     async fn find(bootstrap: &str, topic: &str, partitions: usize) -> Result<Group, ClientError> {
         let client = Client::connect(bootstrap, ClientOptions::default()).await?;
-        let coordinator = loop {
-            match client.group_coordinator(GROUP).await {
-                // Kafka makes the coordinator's topic meanwhile.
-                Err(error) if error.code() == Some(ErrorCode::CoordinatorNotAvailable) => sleep(RETRIES_AFTER).await,
-                found => break found?,
-            }
-        };
-        let broker = client.metadata().brokers[&coordinator].clone();
+        let coordinator = find_coordinator(&client, GROUP).await?;
         let free = Partition { owner: None, free_since: None };
         let ownership =
             Ownership { partitions: vec![free; partitions], changed: Instant::now(), pause: Duration::ZERO, moved: 0 };
-        Ok(Group {
-            host: broker.host.to_string(),
-            port: broker.port,
-            topic: topic.to_owned(),
-            ownership: Arc::new(Mutex::new(ownership)),
-        })
+        Ok(Group { coordinator, topic: topic.to_owned(), ownership: Arc::new(Mutex::new(ownership)) })
     }
 
     fn ownership(&self) -> MutexGuard<'_, Ownership> {
@@ -152,72 +138,23 @@ impl Group {
     }
 
     async fn take_part(&self, id: usize, mut stage: watch::Receiver<Stage>) -> Result<(), ClientError> {
-        let connection = Connection::open(&self.host, self.port, &ClientOptions::default()).await?;
-        let name = Str::from(Uuid::from_random(rand::random()).to_string());
-        let (mut epoch, mut topic_id, mut owned, mut has_news) = (0, Uuid::ZERO, BTreeSet::new(), true);
+        let mut member = Member::connect(&self.coordinator, GROUP, &self.topic).await?;
         while *stage.borrow() == Stage::Stays {
-            let partitions: Vec<i32> = owned.iter().copied().collect();
-            let said = if owned.is_empty() { Vec::new() } else { vec![TopicPartitions { topic_id, partitions }] };
-            let answer = self.beat(&connection, &name, epoch, has_news.then_some(said)).await?;
-            epoch = answer.member_epoch;
-            has_news = false;
-            if let Some(assignment) = answer.assignment {
-                let mut given = BTreeSet::new();
-                for topic in assignment.topic_partitions {
-                    topic_id = topic.topic_id;
-                    given.extend(topic.partitions);
-                }
-                has_news = given != owned;
-                let mut ownership = self.ownership();
-                ownership.moved += owned.difference(&given).count();
-                ownership.hand_over(id, &owned, &given);
-                owned = given;
-            }
-            if !has_news {
-                let interval = u64::try_from(answer.heartbeat_interval_ms).unwrap_or_default();
-                // Woken by a new stage, or after the interval.
-                let _ = timeout(Duration::from_millis(interval), stage.changed()).await;
-            }
+            let before = member.owned.clone();
+            let interval = member.beat().await?;
+            self.ownership().moved += before.difference(&member.owned).count();
+            self.ownership().hand_over(id, &before, &member.owned);
+            // Woken by a new stage, or after the interval.
+            let _ = timeout(interval, stage.changed()).await;
         }
         if *stage.borrow() == Stage::Leaves {
-            self.ownership().hand_over(id, &owned, &BTreeSet::new());
-            self.beat(&connection, &name, -1, None).await?;
+            self.ownership().hand_over(id, &member.owned, &BTreeSet::new());
+            member.next.member_epoch = LEAVES;
+            member.beat().await?;
         } else {
             self.ownership().abandon(id);
         }
         Ok(())
-    }
-
-    async fn beat(
-        &self,
-        connection: &Connection,
-        member_id: &Str,
-        member_epoch: i32,
-        owned: Option<Vec<TopicPartitions>>,
-    ) -> Result<ConsumerGroupHeartbeatResponse, ClientError> {
-        let joins = member_epoch == 0;
-        let request = ConsumerGroupHeartbeatRequest {
-            group_id: GROUP.into(),
-            member_id: member_id.clone(),
-            member_epoch,
-            rebalance_timeout_ms: if joins { 300_000 } else { -1 },
-            subscribed_topic_names: joins.then(|| vec![Str::copy_from(&self.topic)]),
-            topic_partitions: owned,
-            ..ConsumerGroupHeartbeatRequest::default()
-        };
-        loop {
-            let answer = connection.request(&request, 1).await?;
-            match ErrorCode::from_code(answer.error_code) {
-                ErrorCode::None => return Ok(answer),
-                ErrorCode::CoordinatorLoadInProgress
-                | ErrorCode::CoordinatorNotAvailable
-                | ErrorCode::NotCoordinator => sleep(RETRIES_AFTER).await,
-                code => {
-                    let message = format!("a heartbeat: {code:?} {}", answer.error_message.unwrap_or_default());
-                    return Err(ClientError::Server { code, message });
-                }
-            }
-        }
     }
 }
 

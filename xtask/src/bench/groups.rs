@@ -1,7 +1,6 @@
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-use crate::conformance::execute;
 use crate::ecosystem::{ENDS_WITH_PARENT, apache_kafka, java, start_cluster};
 use crate::root::target;
 
@@ -24,14 +23,7 @@ const STEPS: [(&str, &str); 3] = [
 /// # Errors
 /// A cluster or the group could not be started, or the group never got stable.
 pub fn run(members: usize) -> Result<(), String> {
-    execute(Command::new("cargo").args([
-        "build",
-        "--release",
-        "--package",
-        "raftsman-client",
-        "--example",
-        "members",
-    ]))?;
+    super::build_example("members")?;
     let kafka = apache_kafka()?;
     println!("  {members} members, two partitions each: stable after, longest pause, partitions moved without need");
     for (clients, protocol) in CLIENTS {
@@ -51,7 +43,7 @@ fn changes(program: Option<&Path>, protocol: Option<&str>, members: usize) -> Re
     let partitions = members * 2;
     cluster.tools().create_topic(TOPIC, partitions, 1)?;
     let mut group = match protocol {
-        Some(_) => java("bench", "Members", "-Xmx1500m")?,
+        Some(_) => java("bench", "Members", "-Xmn1g")?,
         None => {
             let mut members = Command::new("env");
             members.args(ENDS_WITH_PARENT).arg(target().join("release/examples/members"));

@@ -1,89 +1,115 @@
-use std::io::{BufRead, BufReader};
+use std::io::{BufRead, BufReader, Write};
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
-use raftsman_testkit::{ClusterOptions, ProcessCluster};
+use raftsman_testkit::{ClusterOptions, ProcessCluster, wait_until};
 
 use super::process::{cpu_seconds, memory_mib};
-use crate::conformance::execute;
-use crate::ecosystem::{ENDS_WITH_PARENT, apache_kafka, java};
+use crate::ecosystem::{ENDS_WITH_PARENT, apache_kafka, java, launch};
 use crate::root::target;
 
 const TOPIC: &str = "idle";
 /// Members of each group of the many consumers.
 const GROUP_SIZE: usize = 100;
+/// Each consumer has two connections, and a process may open only so many files.
+const GROUPS_PER_PROCESS: usize = 50;
+/// Longer than Raftsman's groups need to reach their longest heartbeat interval.
+const GROUPS_SETTLE: Duration = Duration::from_secs(70);
 const SETTLES: Duration = Duration::from_secs(10);
 const MEASURED: Duration = Duration::from_secs(20);
 const PATIENCE: Duration = Duration::from_secs(120);
+/// How long consumers may need for their partitions. A broker that is too busy is measured with
+/// those that have one by then.
+const ASSIGNED_WITHIN: Duration = Duration::from_secs(60);
 
-/// Measures what consumers cost a broker while nothing is written: many consumers with a partition each,
-/// and a single one with as many partitions. On Raftsman and on Apache Kafka.
+/// Measures what consumers cost three nodes while nothing is written: many consumers with a
+/// partition each, and a single one with as many partitions. On Raftsman and on Apache Kafka.
 ///
 /// # Errors
 /// A cluster or the consumers could not be started.
 pub fn run(count: usize) -> Result<(), String> {
-    execute(Command::new("cargo").args(["build", "--release", "--package", "raftsman-client", "--example", "idle"]))?;
+    super::build_example("idle")?;
     let kafka = apache_kafka()?;
-    println!(
-        "  while nothing is written                                  CPU of a core        memory, without consumers"
-    );
+    let groups = count.div_ceil(GROUP_SIZE);
+    println!("  three nodes together: CPU of a core and memory, with the consumers and (before them)");
     for (name, program) in [("Raftsman", None), ("Apache Kafka", Some(kafka.as_path()))] {
-        let what = format!("{name}, {count} consumers in groups of {GROUP_SIZE}");
-        measure(&what, program, count, GROUP_SIZE, |bootstrap| {
+        println!("  {name}, {} consumers in groups of {GROUP_SIZE}", groups * GROUP_SIZE);
+        let cluster = start_cluster(program, GROUP_SIZE)?;
+        let processes = (0..groups).step_by(GROUPS_PER_PROCESS).map(|first| {
             let mut consumers = Command::new("prlimit");
-            consumers.arg(nofile(count)).args(ENDS_WITH_PARENT).arg(target().join("release/examples/idle"));
-            consumers.args([bootstrap, TOPIC, &count.to_string(), &GROUP_SIZE.to_string()]);
-            Ok(consumers)
-        })?;
-        measure(&format!("{name}, one consumer of {count} partitions"), program, count, count, |bootstrap| {
-            let mut consumer = java("bench", "Idle", "-Xmx512m")?;
-            consumer.args([bootstrap, TOPIC]).stderr(Stdio::null());
-            Ok(consumer)
-        })?;
+            consumers.arg(format!("--nofile={}:", 3 * GROUP_SIZE * GROUPS_PER_PROCESS));
+            consumers.args(ENDS_WITH_PARENT).arg(target().join("release/examples/idle"));
+            consumers.args([&cluster.bootstrap_servers(), TOPIC, &GROUPS_PER_PROCESS.min(groups - first).to_string()]);
+            consumers
+        });
+        measure(&cluster, processes.collect(), groups * GROUP_SIZE, GROUPS_SETTLE)?;
+        drop(cluster);
+
+        println!("  {name}, one consumer of {count} partitions");
+        let cluster = start_cluster(program, count)?;
+        let mut consumer = java("bench", "Idle", "-Xmx512m")?;
+        consumer.args([&cluster.bootstrap_servers(), TOPIC]).stderr(Stdio::null());
+        measure(&cluster, vec![consumer], 1, SETTLES)?;
     }
     Ok(())
 }
 
-/// Each consumer has up to three connections. The limit of open files also bounds how many clients a broker takes, and how many of
-/// them from one address.
-fn nofile(consumers: usize) -> String {
-    let files = 20 * consumers.max(1_000);
-    format!("--nofile={files}:{files}")
-}
-
-/// Starts a node, and consumers that print a line when they have what they read.
-fn measure(
-    what: &str,
-    program: Option<&Path>,
-    consumers: usize,
-    partitions: usize,
-    command: impl FnOnce(&str) -> Result<Command, String>,
-) -> Result<(), String> {
+fn start_cluster(program: Option<&Path>, partitions: usize) -> Result<ProcessCluster, String> {
     let mut cluster = ProcessCluster::prepare(&ClusterOptions {
-        nodes: 1,
-        settings: vec![("group.initial.rebalance.delay.ms".to_owned(), "0".to_owned())],
+        nodes: 3,
+        // All consumers have the same address.
+        settings: vec![("max.connections.per.ip".to_owned(), i32::MAX.to_string())],
         program: program.map(Path::to_owned),
         ..ClusterOptions::default()
     });
-    let limit = nofile(consumers);
-    cluster.nodes[0].launch_through(&[&["prlimit", limit.as_str()], &ENDS_WITH_PARENT[..]].concat());
-    cluster.nodes[0].start();
-    cluster.wait_until_listening(PATIENCE);
-    cluster.wait_until_complete(PATIENCE);
+    launch(&mut cluster);
     cluster.tools().create_topic(TOPIC, partitions, 1)?;
+    // Answered when the brokers have made all logs.
+    wait_until("the partitions", PATIENCE, || {
+        cluster
+            .tools()
+            .run("kafka-get-offsets", &["--topic", TOPIC])
+            .is_ok_and(|offsets| offsets.lines().count() == partitions)
+    });
     std::thread::sleep(SETTLES);
-    let memory = |cluster| memory_mib(cluster).first().copied().unwrap_or_default();
-    let before = memory(&cluster);
-    let mut clients = Clients::start(command(&cluster.bootstrap_servers())?)?;
-    clients.wait_until_ready()?;
-    std::thread::sleep(SETTLES);
-    let (began, cpu) = (Instant::now(), cpu_seconds(&cluster));
-    std::thread::sleep(MEASURED);
-    let percent = (cpu_seconds(&cluster) - cpu) / began.elapsed().as_secs_f64() * 100.0;
-    clients.check()?;
-    println!("  {what:<56} {percent:>10.1} % {:>18.0} MiB, {before:.0} MiB", memory(&cluster));
+    Ok(cluster)
+}
+
+fn measure(
+    cluster: &ProcessCluster,
+    processes: Vec<Command>,
+    consumers: usize,
+    settles: Duration,
+) -> Result<(), String> {
+    let before = usage(cluster, SETTLES);
+    let mut clients: Vec<Clients> = processes.into_iter().map(Clients::start).collect::<Result<_, _>>()?;
+    let mut count = || {
+        clients.iter_mut().try_fold((0, 0), |(fetching, fetches), process| {
+            process.count().map(|more| (fetching + more.0, fetches + more.1))
+        })
+    };
+    // The first answer comes when all consumers have been started.
+    count()?;
+    let started = Instant::now();
+    while count()?.0 < consumers && started.elapsed() < ASSIGNED_WITHIN {
+        std::thread::sleep(Duration::from_secs(1));
+    }
+    std::thread::sleep(settles);
+    let ((_, first), began) = (count()?, Instant::now());
+    let with = usage(cluster, MEASURED);
+    let (fetching, last) = count()?;
+    let rate = (last - first) as f64 / began.elapsed().as_secs_f64();
+    println!("    {with} ({before}); {fetching} of {consumers} fetch, {rate:.0} times a second together");
     Ok(())
+}
+
+/// The nodes' CPU during this time, and their memory after it.
+fn usage(cluster: &ProcessCluster, time: Duration) -> String {
+    let (began, cpu) = (Instant::now(), cpu_seconds(cluster));
+    std::thread::sleep(time);
+    let percent = (cpu_seconds(cluster) - cpu) / began.elapsed().as_secs_f64() * 100.0;
+    format!("{percent:.1} %, {:.0} MiB", memory_mib(cluster).iter().sum::<f64>())
 }
 
 /// The consumers' process, which ends when this is dropped.
@@ -91,25 +117,18 @@ struct Clients(Child);
 
 impl Clients {
     fn start(mut command: Command) -> Result<Clients, String> {
-        let child = command.stdout(Stdio::piped()).spawn();
+        let child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn();
         child.map(Clients).map_err(|error| format!("{command:?}: {error}"))
     }
 
-    fn wait_until_ready(&mut self) -> Result<(), String> {
-        let output = self.0.stdout.take().ok_or("the consumers have no output")?;
-        match BufReader::new(output).lines().next() {
-            Some(Ok(_)) => Ok(()),
-            _ => Err("the consumers failed".to_owned()),
-        }
-    }
-
-    /// # Errors
-    /// The process has ended.
-    fn check(&mut self) -> Result<(), String> {
-        match self.0.try_wait() {
-            Ok(None) => Ok(()),
-            _ => Err("the consumers failed while they were measured".to_owned()),
-        }
+    /// Asks how many consumers are fetching, and how many fetches they have made.
+    fn count(&mut self) -> Result<(usize, usize), String> {
+        let (input, output) = self.0.stdin.as_mut().zip(self.0.stdout.as_mut()).ok_or("the consumers have no pipes")?;
+        let mut line = String::new();
+        let answered = writeln!(input).and_then(|()| BufReader::new(output).read_line(&mut line));
+        answered.map_err(|error| format!("the consumers failed: {error}"))?;
+        let mut numbers = line.split_whitespace().map_while(|word| word.parse().ok());
+        numbers.next().zip(numbers.next()).ok_or_else(|| format!("the consumers failed, and said {line:?}"))
     }
 }
 

@@ -12,18 +12,20 @@ mod load;
 mod metrics;
 mod process;
 mod program;
+mod scaling;
 mod stalls;
 mod startup;
 mod steady;
 mod transactions;
 
+use crate::conformance::execute;
 use crate::root::{root, target};
 use std::process::Command;
 
 type Part = fn() -> Result<(), String>;
 
 /// Runs the named benchmarks, or all of `startup`, `footprint`, `load`, `failover`, `stalls`,
-/// `transactions`, `balance` and `metrics`.
+/// `transactions`, `scaling`, `balance` and `metrics`.
 /// `log`, `replicas` and `plans` run alone and take their own arguments; they measure a single crate instead
 /// of the whole binary. `groups` and `idle` run alone, too, because they take minutes; they may be told how many consumers to
 /// start.
@@ -39,19 +41,20 @@ pub fn run(arguments: &[String]) -> Result<(), String> {
         [first, rest @ ..] if first == "idle" => return with_count(rest, 10_000, idle::run),
         _ => {}
     }
-    let parts: [(&str, Part); 8] = [
+    let parts: [(&str, Part); 9] = [
         ("startup", startup::run),
         ("footprint", footprint::run),
         ("load", load::run),
         ("failover", failover::run),
         ("stalls", stalls::run),
         ("transactions", transactions::run),
+        ("scaling", scaling::run),
         ("balance", balance::run),
         ("metrics", metrics::run),
     ];
     if let Some(unknown) = arguments.iter().find(|a| parts.iter().all(|(name, _)| name != a)) {
         return Err(format!(
-            "bench: unknown benchmark {unknown}; there are log, replicas, plans, groups, idle, startup, footprint, load, failover, stalls, transactions, balance and metrics"
+            "bench: unknown benchmark {unknown}; there are log, replicas, plans, groups, idle, startup, footprint, load, failover, stalls, transactions, scaling, balance and metrics"
         ));
     }
     build_release()?;
@@ -91,6 +94,13 @@ fn build_release() -> Result<(), String> {
     }
     raftsman_testkit::use_raftsman_binary(target().join("release/raftsman"));
     Ok(())
+}
+
+/// Builds an example of the client. With the binary's package beside it, it shares that one's
+/// dependencies.
+fn build_example(name: &str) -> Result<(), String> {
+    let packages = ["--package", "raftsman-cli", "--package", "raftsman-client"];
+    execute(Command::new("cargo").args(["build", "--release", "--example", name]).args(packages))
 }
 
 /// Prints a figure with its aim.

@@ -109,7 +109,7 @@ fn sources(folder: &str) -> PathBuf {
 
 /// The folder with the dependencies that a folder's `pom.xml` names, or those of Kafka Streams if it
 /// has none.
-fn jars(folder: &str) -> Result<PathBuf, String> {
+pub(super) fn jars(folder: &str) -> Result<PathBuf, String> {
     let pom = sources(folder).join("pom.xml");
     if !pom.exists() {
         return jars("ecosystem/streams");

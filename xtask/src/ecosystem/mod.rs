@@ -96,7 +96,8 @@ pub fn install(what: &str) -> Result<(), String> {
 /// # Errors
 /// Kafka cannot be installed.
 pub fn apache_kafka() -> Result<PathBuf, String> {
-    install("java")?;
+    install("jdk")?;
+    job::jars("ecosystem/kafka")?;
     Ok(root().join("tests/ecosystem/kafka-node.sh"))
 }
 
@@ -171,11 +172,16 @@ pub fn start_cluster(program: Option<&Path>, nodes: usize) -> ProcessCluster {
         program: program.map(Path::to_owned),
         ..ClusterOptions::default()
     });
+    launch(&mut cluster);
+    cluster
+}
+
+/// Starts nodes that end with this program, and waits until they are a cluster.
+pub fn launch(cluster: &mut ProcessCluster) {
     for node in &mut cluster.nodes {
         node.launch_through(&ENDS_WITH_PARENT);
         node.start();
     }
     cluster.wait_until_listening(PATIENCE);
     cluster.wait_until_complete(PATIENCE);
-    cluster
 }
