@@ -14,6 +14,8 @@ const TOPIC: &str = "idle";
 const GROUP_SIZE: usize = 100;
 /// Each consumer has two connections, and a process may open only so many files.
 const GROUPS_PER_PROCESS: usize = 50;
+/// Kafka refuses a request for 10,000 new partitions.
+const PARTITIONS_AT_ONCE: usize = 5_000;
 /// Longer than Raftsman's groups need to reach their longest heartbeat interval.
 const GROUPS_SETTLE: Duration = Duration::from_secs(70);
 const SETTLES: Duration = Duration::from_secs(10);
@@ -64,7 +66,11 @@ fn start_cluster(program: Option<&Path>, partitions: usize) -> Result<ProcessClu
         ..ClusterOptions::default()
     });
     launch(&mut cluster);
-    cluster.tools().create_topic(TOPIC, partitions, 1)?;
+    cluster.tools().create_topic(TOPIC, partitions.min(PARTITIONS_AT_ONCE), 1)?;
+    for before in (PARTITIONS_AT_ONCE..partitions).step_by(PARTITIONS_AT_ONCE) {
+        let count = partitions.min(before + PARTITIONS_AT_ONCE).to_string();
+        cluster.tools().run("kafka-topics", &["--alter", "--topic", TOPIC, "--partitions", &count])?;
+    }
     // Answered when the brokers have made all logs.
     wait_until("the partitions", PATIENCE, || {
         cluster
