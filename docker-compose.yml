@@ -1,12 +1,14 @@
 # Three nodes, each broker and controller. Clients on this host use 127.0.0.1:9092, 9093 and 9094; containers in
 # the same network use node1:19092, node2:19092 and node3:19092.
-# The image comes from deploy/build-image.sh (no base image) or from deploy/Dockerfile.
+# The first `docker compose up` builds the image; `docker compose up --build` builds it again after a change.
 # http://127.0.0.1:7092 shows the cluster; CONSOLE_PORT=8000 docker compose up takes another port.
 # With `docker compose --profile metrics up` Prometheus and Grafana run, too: http://127.0.0.1:3000 has a dashboard, and
 # http://127.0.0.1:9090/alerts the alerts.
 
 x-node: &node
-  image: raftsman:latest
+  image: ${RAFTSMAN_IMAGE:-raftsman:latest}
+  # No registry has this image.
+  pull_policy: never
   restart: unless-stopped
   stop_grace_period: 30s
   healthcheck:
@@ -32,6 +34,12 @@ x-settings: &settings
 services:
   node1:
     <<: *node
+    # Only this node has `build`, so that the image is built once for all three.
+    build:
+      context: .
+      dockerfile: deploy/Dockerfile
+      args:
+        BUILDER: ${RAFTSMAN_BUILDER:-rust:1.95-slim-bookworm}
     hostname: node1
     ports: ["127.0.0.1:9092:9092", "127.0.0.1:${CONSOLE_PORT:-7092}:7092"]
     volumes: ["node1:/var/lib/raftsman"]

@@ -1,14 +1,34 @@
-# The image of docker-compose.yml, for people with a registry: docker build -f deploy/Dockerfile -t raftsman:latest .
-# Without one, deploy/build-image.sh makes the same image from a binary built on this machine.
-FROM rust:1.95-bookworm AS build
-RUN apt-get update && apt-get install --yes busybox-static
+# The image of docker-compose.yml: one static program and a small shell, for the architecture of the machine that builds it.
+#   docker build --file deploy/Dockerfile --tag raftsman:latest .
+# It uses no feature of BuildKit, because docker-compose 1.29 may build without it.
+
+# Any Debian image with Rust and a C compiler.
+ARG BUILDER=rust:1.95-slim-bookworm
+
+# The workspace with empty sources. This stage's result changes only with the manifests, so the dependencies stay in the cache.
+FROM ${BUILDER} AS skeleton
+COPY . /context
+RUN cd /context && for manifest in crates/*/Cargo.toml tests/Cargo.toml xtask/Cargo.toml; do \
+      package=/skeleton/$(dirname $manifest) && mkdir -p $package/src && cp $manifest $package \
+      && if [ -e $(dirname $manifest)/src/lib.rs ]; then : >$package/src/lib.rs; else echo 'fn main() {}' >$package/src/main.rs; fi \
+      || exit 1; \
+    done && cp Cargo.toml Cargo.lock /skeleton
+
+FROM ${BUILDER} AS dependencies
+RUN [ -x /bin/busybox ] || (apt-get update && apt-get install --yes --no-install-recommends busybox-static)
+ENV RUSTFLAGS="-C target-feature=+crt-static"
 WORKDIR /src
+COPY --from=skeleton /skeleton .
+RUN cargo build --release --locked --target host-tuple
+
+FROM dependencies AS build
 COPY . .
-RUN cargo xtask dist image --no-trial \
- && mkdir /image \
- && archive=$(ls target/dist/raftsman-*-image.tar) \
- && layer=$(tar xOf "$archive" manifest.json | sed 's/.*"Layers":\["\([^"]*\)".*/\1/') \
- && tar xOf "$archive" "$layer" | tar xz -C /image
+# The sources are older than what was built from the skeleton, so cargo would take them for unchanged. A checkout on Windows may
+# have CRLF line ends, which no shell takes.
+RUN touch crates/*/src/*.rs \
+ && cargo build --release --locked --target host-tuple \
+ && sed -i 's/\r$//' deploy/image/* \
+ && sh deploy/image/assemble.sh target/*/release/raftsman /bin/busybox /image
 
 FROM scratch
 COPY --from=build /image /

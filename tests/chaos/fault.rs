@@ -1,6 +1,8 @@
 //! The faults and their names.
 
-use raftsman_testkit::{ClusterOptions, NodeClock, NodeNetwork, released_binary};
+use std::path::PathBuf;
+
+use raftsman_testkit::{ClusterOptions, Need, RELEASES, released_binary};
 
 /// The nodes that a fault affects.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -134,7 +136,7 @@ impl Fault {
             open_files: (self == Fault::OpenFiles).then_some(256),
             has_clocks: matches!(self, Fault::Clock(..)),
             has_faulty_disks: matches!(self, Fault::Disk(..)),
-            program: if self == Fault::Upgrade { released_binary().ok() } else { None },
+            program: (self == Fault::Upgrade).then(released),
             ..ClusterOptions::default()
         }
     }
@@ -145,13 +147,26 @@ impl Fault {
         if self == Fault::Upgrade { 1 } else { 2 }
     }
 
-    /// What this machine lacks for it, if anything.
-    pub fn what_is_missing(self) -> Option<String> {
+    /// Installs or builds what the fault needs.
+    ///
+    /// # Errors
+    /// Says what this machine lacks.
+    pub fn provide(self) -> Result<(), String> {
         match self {
-            Fault::Cut(..) => NodeNetwork::what_is_missing(),
-            Fault::Clock(..) => NodeClock::what_is_missing(),
-            Fault::Upgrade => released_binary().err(),
-            _ => None,
+            Fault::Cut(..) => Need::Root.provide(),
+            Fault::Clock(..) => Need::Faketime.provide(),
+            Fault::Upgrade => {
+                Need::History.provide()?;
+                released();
+                Ok(())
+            }
+            _ => Ok(()),
         }
     }
+}
+
+/// The program from which clusters are upgraded: that of `RAFTSMAN_RELEASE`, or the newest release.
+fn released() -> PathBuf {
+    let release = std::env::var("RAFTSMAN_RELEASE").unwrap_or_else(|_| RELEASES[RELEASES.len() - 1].to_owned());
+    released_binary(&release).expect("the release can be built")
 }

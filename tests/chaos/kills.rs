@@ -4,22 +4,21 @@
 
 use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::Command;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::thread::sleep;
 use std::time::{Duration, Instant};
 
-use raftsman_testkit::{ClusterOptions, ProcessCluster, wait_until, wait_until_some};
+use raftsman_testkit::{ClusterOptions, PATIENCE, ProcessCluster, target, wait_until_some};
 use tokio::runtime::Runtime;
 
-use crate::campaign::{number, words_of};
-use crate::waiting::last;
-use crate::workload::{Judgement, Rdkafka, TOPIC, Workload};
+use crate::chaos::campaign::{number, words_of};
+use crate::chaos::workload::{Judgement, Rdkafka, TOPIC, Workload};
 
 const PARTITIONS: i32 = 6;
 /// After this number of kills the log is checked, and a new cluster with a new producer is started.
 const KILLS_PER_CLUSTER: u64 = 10;
-const PATIENCE: Duration = Duration::from_secs(120);
 /// Waits that are longer than this are counted. On an idle machine there should be none.
 const LONGEST_WAIT: Duration = Duration::from_millis(500);
 
@@ -31,7 +30,7 @@ struct ClusterResult {
 }
 
 #[test]
-#[ignore = "a campaign of many minutes: cargo xtask chaos --kills N"]
+#[ignore = "run by cargo xtask chaos --kills N"]
 fn kills() {
     let kills = number("RAFTSMAN_CHAOS_KILLS", KILLS_PER_CLUSTER);
     let clusters = number("RAFTSMAN_CHAOS_CLUSTERS", 1);
@@ -87,7 +86,7 @@ fn line(result: &Result<ClusterResult, String>) -> String {
 fn kill_leaders(number: u64, apart: Duration) -> Result<ClusterResult, String> {
     let runtime = Runtime::new().map_err(|error| error.to_string())?;
     let mut cluster = ProcessCluster::start(&ClusterOptions::default());
-    cluster.tools().create_topic(TOPIC, PARTITIONS as usize, 3)?;
+    cluster.tools().create_topic(TOPIC, PARTITIONS as usize, 3);
     // The producer's log of sequences and epochs is kept if a record is duplicated.
     let workload = Rdkafka::start(&cluster.bootstrap_servers(), runtime.handle(), PARTITIONS, &["debug=eos,msg"])?;
     // The first records can wait half a second for the producer id. They must not count as waits
@@ -97,13 +96,13 @@ fn kill_leaders(number: u64, apart: Duration) -> Result<ClusterResult, String> {
     }
     let mut waits = Vec::new();
     for _ in 0..KILLS_PER_CLUSTER {
-        wait_until("every replica to be in sync", PATIENCE, || is_whole(&cluster));
+        cluster.tools().wait_until_in_sync(TOPIC, 3);
         let victim = wait_until_some("leaders", PATIENCE, || most_frequent_leader(&cluster));
         let killed = Instant::now();
         cluster.node(victim).kill();
         workload.waits().wait_for_every_lane(PATIENCE)?;
         cluster.node(victim).start();
-        last(apart.saturating_sub(killed.elapsed()));
+        sleep(apart.saturating_sub(killed.elapsed()));
         waits.push(workload.waits().longest_since(killed));
     }
     let judgement = Box::new(workload).finish()?;
@@ -112,11 +111,6 @@ fn kill_leaders(number: u64, apart: Duration) -> Result<ClusterResult, String> {
         println!("what the nodes printed and stored is kept in {}", kept.display());
     }
     Ok(ClusterResult { waits, judgement })
-}
-
-fn is_whole(cluster: &ProcessCluster) -> bool {
-    let described = cluster.tools().describe(TOPIC).unwrap_or_default();
-    described.len() == PARTITIONS as usize && described.iter().all(|p| p.isr.len() == 3)
 }
 
 fn most_frequent_leader(cluster: &ProcessCluster) -> Option<i32> {
@@ -129,9 +123,7 @@ fn most_frequent_leader(cluster: &ProcessCluster) -> Option<i32> {
 
 /// Keeps the nodes' output and logs, which show where a duplicated record is and in which batches.
 fn keep(cluster: &ProcessCluster, number: u64, evidence: &str) -> std::io::Result<PathBuf> {
-    let target = std::env::var_os("CARGO_TARGET_DIR").map(PathBuf::from);
-    let target = target.unwrap_or_else(|| Path::new(env!("CARGO_MANIFEST_DIR")).join("../target"));
-    let folder = target.join(format!("chaos/kills-{}-{number}", std::process::id()));
+    let folder = target().join(format!("chaos/kills-{}-{number}", std::process::id()));
     std::fs::create_dir_all(&folder)?;
     std::fs::write(folder.join("report.txt"), evidence)?;
     for node in &cluster.nodes {

@@ -5,19 +5,19 @@ mod moving;
 mod upgrade;
 
 use std::net::TcpStream;
+use std::thread::sleep;
 use std::time::Duration;
 
 use raftsman_client::Client;
-use raftsman_testkit::ProcessCluster;
+use raftsman_testkit::{ProcessCluster, try_wait_until, try_wait_until_some};
 use rand::RngExt;
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
 use rustix::process::Signal;
 use tokio::runtime::Handle;
 
-use crate::fault::{Cut, Fault, Target};
-use crate::waiting::{last, until, until_some};
-use crate::workload::{Coordinated, GROUP, TOPIC};
+use crate::chaos::fault::{Cut, Fault, Target};
+use crate::chaos::workload::{Coordinated, GROUP, TOPIC};
 
 const PATIENCE: Duration = Duration::from_secs(60);
 /// More connections than the number of files that a node may open.
@@ -47,7 +47,7 @@ impl Nemesis<'_> {
                 for id in &nodes {
                     self.cluster.node(*id).kill();
                 }
-                last(dead);
+                sleep(dead);
                 for id in &nodes {
                     self.cluster.node(*id).start();
                 }
@@ -57,7 +57,7 @@ impl Nemesis<'_> {
                 let nodes = self.nodes(target)?;
                 let stopped = self.duration(500..5_000);
                 self.signal(&nodes, Signal::STOP);
-                last(stopped);
+                sleep(stopped);
                 self.signal(&nodes, Signal::CONT);
                 Ok(format!("stopped {nodes:?} for {stopped:?}"))
             }
@@ -100,7 +100,7 @@ impl Nemesis<'_> {
         if cut == Cut::FromEverybody {
             network.drop_clients(target);
         }
-        last(long);
+        sleep(long);
         network.heal();
         Ok(format!("{cut:?} of node {target} (peer {peer}) for {long:?}"))
     }
@@ -111,7 +111,7 @@ impl Nemesis<'_> {
         let address = self.cluster.node(target).client_address;
         let connect = |_| TcpStream::connect_timeout(&address, Duration::from_millis(500)).ok();
         let connections: Vec<TcpStream> = (0..CONNECTIONS).filter_map(connect).collect();
-        last(long);
+        sleep(long);
         Ok(format!("{} connections to node {target} for {long:?}", connections.len()))
     }
 
@@ -120,10 +120,10 @@ impl Nemesis<'_> {
         let long = self.duration(2_000..5_000);
         let clock = self.cluster.clocks.get(target as usize - 1).ok_or("the nodes have no clocks of their own")?;
         clock.shift(seconds);
-        last(long);
+        sleep(long);
         clock.shift(0);
         // The node reads its clock file once a second.
-        last(Duration::from_millis(1_200));
+        sleep(Duration::from_millis(1_200));
         Ok(format!("clock of node {target} off by {seconds} s for {long:?}"))
     }
 
@@ -142,7 +142,7 @@ impl Nemesis<'_> {
     /// # Errors
     /// One is not within a minute.
     pub fn wait_for_full_isr(&self) -> Result<(), String> {
-        until("every replica to be in sync", PATIENCE, || {
+        try_wait_until("every replica to be in sync", PATIENCE, || {
             let described = self.runtime.block_on(self.client.describe_topics(Some(&[TOPIC])));
             let is_full = |metadata: raftsman_client::Metadata| {
                 let topic = metadata.topics.get(TOPIC)?;
@@ -204,18 +204,18 @@ impl Nemesis<'_> {
             }
             Target::Controller => {
                 let tools = self.cluster.tools();
-                until_some("an active controller", PATIENCE, || tools.active_controller().ok())
+                try_wait_until_some("an active controller", PATIENCE, || tools.active_controller().ok())
             }
             Target::Coordinator => {
                 let what = self.coordinated.choose(self.random).copied().unwrap_or(Coordinated::Group(GROUP));
-                until_some("a coordinator", PATIENCE, || self.coordinator(what))
+                try_wait_until_some("a coordinator", PATIENCE, || self.coordinator(what))
             }
             Target::All => Err("every node is not one node".to_owned()),
         }
     }
 
     fn leader(&self) -> Result<i32, String> {
-        until_some("a leader of partition 0", PATIENCE, || {
+        try_wait_until_some("a leader of partition 0", PATIENCE, || {
             let metadata = self.runtime.block_on(self.client.describe_topics(Some(&[TOPIC])));
             metadata.ok()?.leader(TOPIC, 0)
         })

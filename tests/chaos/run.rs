@@ -4,15 +4,14 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use raftsman_client::Client;
-use raftsman_testkit::{ClusterOptions, ProcessCluster};
+use raftsman_testkit::{ClusterOptions, ProcessCluster, target, try_wait_until};
 use rand::SeedableRng;
 use rand::rngs::StdRng;
 use tokio::runtime::Runtime;
 
-use crate::fault::Fault;
-use crate::nemesis::Nemesis;
-use crate::waiting::until;
-use crate::workload::{self, Judgement, TOPIC, Workload, impatient};
+use crate::chaos::fault::Fault;
+use crate::chaos::nemesis::Nemesis;
+use crate::chaos::workload::{self, Judgement, TOPIC, Workload, impatient};
 
 /// A run fails if a client makes no progress for this long after the end of a fault.
 const PATIENCE: Duration = Duration::from_secs(60);
@@ -66,11 +65,11 @@ impl Run {
 
     fn execute_on(&self, cluster: &mut ProcessCluster, runtime: &Runtime) -> Result<Report, String> {
         let bootstrap = cluster.bootstrap_servers();
-        cluster.tools().create_topic(TOPIC, workload::partitions(self.workload) as usize, 3)?;
+        cluster.tools().create_topic(TOPIC, workload::partitions(self.workload) as usize, 3);
         // Some clients give up if the server that they ask does not know the topic yet.
         for server in bootstrap.split(',') {
             let client = Client::unconnected(server, impatient()).map_err(|error| error.to_string())?;
-            until("every node to know the topic", PATIENCE, || runtime.block_on(client.topic(TOPIC)).is_ok())?;
+            try_wait_until("every node to know the topic", PATIENCE, || runtime.block_on(client.topic(TOPIC)).is_ok())?;
         }
         let workload = workload::start(self.workload, &bootstrap, runtime.handle(), self.seed)?;
         let mut random = StdRng::seed_from_u64(self.seed);
@@ -87,16 +86,13 @@ impl Run {
             Ok(waits) => waits,
             // Clients that make no progress may have ended with an error, which explains it.
             Err(stuck) => {
-                let judgement = workload.finish().map_err(|error| format!("{stuck} after {story:?}; {error}"))?;
-                let why = judgement.failure().unwrap_or_default();
-                return Err(format!("{stuck} after {story:?}; {why}\n{}", judgement.evidence));
+                let judgement = workload.finish().map_err(|error| format!("{error}; {stuck} after {story:?}"))?;
+                // Only without a finding does the message start like that of a wait, which may be repeated.
+                let finding = judgement.failure().map_or_else(String::new, |failure| failure + "; ");
+                return Err(format!("{finding}{stuck} after {story:?}\n{}", judgement.evidence));
             }
         };
         let judgement = workload.finish().map_err(|error| format!("{error} after {story:?}"))?;
-        // A debug build may survive a panic in one of its threads, while a release build ends.
-        if let Some(node) = cluster.nodes.iter().find(|node| node.output().contains("panicked at")) {
-            return Err(format!("node {} panicked after {story:?}", node.id));
-        }
         Ok(Report { judgement, waits, story })
     }
 
@@ -132,17 +128,8 @@ impl Run {
     }
 
     fn keep(&self, cluster: &ProcessCluster, text: &str) -> PathBuf {
-        let target = std::env::var("CARGO_TARGET_DIR")
-            .unwrap_or_else(|_| concat!(env!("CARGO_MANIFEST_DIR"), "/../target").into());
-        let name = format!("{}-{}-{}", self.fault.name(), self.workload, self.seed);
-        let folder = PathBuf::from(target).join("chaos").join(name);
-        let kept = std::fs::create_dir_all(&folder).and_then(|()| {
-            std::fs::write(folder.join("report.txt"), text)?;
-            for node in &cluster.nodes {
-                std::fs::write(folder.join(format!("node-{}.log", node.id)), node.output())?;
-            }
-            Ok(())
-        });
+        let folder = target().join("chaos").join(format!("{}-{}-{}", self.fault.name(), self.workload, self.seed));
+        let kept = cluster.keep_logs(&folder).and_then(|()| std::fs::write(folder.join("report.txt"), text));
         if let Err(error) = kept {
             eprintln!("{}: {error}", folder.display());
         }

@@ -1,9 +1,9 @@
 //! A few combinations of faults and workloads that belong to the ordinary tests.
 
-use raftsman_testkit::{released_binary, skip};
+use raftsman_testkit::{Need, require, skip};
 
-use crate::fault::{Fault, Target};
-use crate::run::Run;
+use crate::chaos::fault::{Fault, Target};
+use crate::chaos::run::Run;
 
 /// Runs one combination with a fixed seed.
 fn one(fault: &str, workload: &'static str, seed: u64) {
@@ -12,16 +12,20 @@ fn one(fault: &str, workload: &'static str, seed: u64) {
 }
 
 fn strike(fault: Fault, workload: &'static str, seed: u64, strikes: usize) {
-    if let Some(missing) = fault.what_is_missing() {
-        return skip(&missing);
+    if workload == "rdkafka" {
+        require(&[Need::Python]);
+    }
+    if let Err(why) = fault.provide() {
+        skip(&why);
     }
     let run = Run { fault, workload, seed, strikes };
     if let Err(error) = run.execute() {
-        panic!("{}: {error}", run.command());
+        panic!("{error}\nrepeat it with: {}", run.command());
     }
 }
 
 #[test]
+#[ignore = "needs Python"]
 fn a_stopped_leader_under_librdkafka() {
     one("stop-leader", "rdkafka", 1);
 }
@@ -32,11 +36,13 @@ fn a_killed_coordinator_under_a_group() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn a_leader_cut_off_its_peers_under_idempotent_producers() {
     one("cut-leader-from-peers", "produce", 1);
 }
 
 #[test]
+#[ignore = "needs root"]
 fn a_controller_cut_off_its_peers_under_topic_churn() {
     one("cut-controller-from-peers", "topics", 1);
 }
@@ -47,11 +53,13 @@ fn partitions_that_move_under_a_group() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn a_leader_whose_outgoing_packets_are_dropped_under_idempotent_producers() {
     one("cut-leader-outgoing", "produce", 1);
 }
 
 #[test]
+#[ignore = "needs libfaketime"]
 fn a_leader_whose_clock_goes_back_an_hour_under_a_group() {
     one("clock-leader-back", "group", 1);
 }
@@ -92,19 +100,13 @@ fn a_killed_coordinator_while_members_die_and_pause() {
 }
 
 #[test]
+#[ignore = "needs the history"]
 fn an_upgrade_from_the_released_version_under_a_group() {
-    upgrade("group");
+    one("upgrade", "group", 1);
 }
 
 #[test]
+#[ignore = "needs the history and Python"]
 fn an_upgrade_from_the_released_version_under_librdkafka() {
-    upgrade("rdkafka");
-}
-
-fn upgrade(workload: &'static str) {
-    match released_binary() {
-        Ok(_) => one("upgrade", workload, 1),
-        // Not a failure in CI either, because a copy of the repository may lack the history.
-        Err(missing) => eprintln!("skipped: {missing}"),
-    }
+    one("upgrade", "rdkafka", 1);
 }

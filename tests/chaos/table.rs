@@ -3,9 +3,9 @@
 use std::fmt::Write;
 use std::time::Duration;
 
-use crate::fault::FAULTS;
-use crate::run::{Report, Run};
-use crate::workload::WORKLOADS;
+use crate::chaos::fault::FAULTS;
+use crate::chaos::run::{Report, Run};
+use crate::chaos::workload::WORKLOADS;
 
 /// All runs with their results.
 #[derive(Default)]

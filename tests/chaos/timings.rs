@@ -1,21 +1,21 @@
 //! The benchmark of `cargo xtask chaos --timings`: measures how long clients wait after faults, and
 //! fails if an aim is missed. Run it by hand, with a release build on an idle machine.
 
+use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 use raftsman_client::{Client, NewTopic};
-use raftsman_testkit::{ClusterOptions, NodeNetwork, ProcessCluster};
+use raftsman_testkit::{ClusterOptions, Need, ProcessCluster, try_wait_until_some};
 use rand::SeedableRng;
 use rand::rngs::StdRng;
 use rustix::process::Signal;
 use tokio::runtime::Runtime;
 
-use crate::aims::{Aim, Figures};
-use crate::campaign::number;
-use crate::fault::Target;
-use crate::nemesis::Nemesis;
-use crate::waiting::{last, until_some};
-use crate::workload::{PARTITIONS, Rdkafka, TOPIC, Workload, impatient};
+use crate::chaos::aims::{Aim, Figures};
+use crate::chaos::campaign::number;
+use crate::chaos::fault::Target;
+use crate::chaos::nemesis::Nemesis;
+use crate::chaos::workload::{PARTITIONS, Rdkafka, TOPIC, Workload, impatient};
 
 const PATIENCE: Duration = Duration::from_secs(90);
 /// The pause between two faults. Preferred leaders lead again after it, and clients know them.
@@ -36,7 +36,7 @@ impl Scene {
         let cluster = ProcessCluster::start(options);
         let bootstrap = cluster.bootstrap_servers();
         let client = Client::unconnected(&bootstrap, impatient()).map_err(|error| error.to_string())?;
-        cluster.tools().create_topic(TOPIC, PARTITIONS as usize, 3)?;
+        cluster.tools().create_topic(TOPIC, PARTITIONS as usize, 3);
         let workload = Box::new(Rdkafka::start(&bootstrap, runtime.handle(), PARTITIONS, settings)?);
         workload.waits().wait_for_every_lane(PATIENCE)?;
         Ok(Scene { runtime, cluster, client, random: StdRng::seed_from_u64(1), workload })
@@ -70,7 +70,7 @@ impl Scene {
             .map(|node| node.client_address.to_string())
             .collect();
         let other = Client::unconnected(&others.join(","), impatient()).map_err(|error| error.to_string())?;
-        until_some("another leader", PATIENCE, || {
+        try_wait_until_some("another leader", PATIENCE, || {
             let metadata = self.runtime.block_on(other.describe_topics(Some(&[TOPIC]))).ok()?;
             metadata.leader(TOPIC, 0).filter(|leader| *leader != old)
         })?;
@@ -90,7 +90,7 @@ impl Scene {
 const UNNOTICED: Aim = Aim::Median(Duration::from_millis(100));
 
 #[test]
-#[ignore = "figures, not a test: cargo xtask chaos --timings"]
+#[ignore = "run by cargo xtask chaos --timings"]
 fn timings() {
     let rounds = number("RAFTSMAN_CHAOS_RUNS", 10);
     let mut figures = Figures::default();
@@ -114,7 +114,7 @@ fn stopped_leader(rounds: u64, figures: &mut Figures) -> Result<(), String> {
         scene.workload.waits().wait_for_every_lane(PATIENCE)?;
         scene.cluster.node(leader).signal(Signal::CONT);
         clients.push(scene.workload.waits().longest_since(stopped));
-        last(REST);
+        sleep(REST);
     }
     figures.add("stopped leader: until another leads", leaders, Aim::Longest(Duration::from_millis(1_500)));
     let what = "stopped leader: longest wait of a client with socket.timeout.ms=1000";
@@ -125,9 +125,7 @@ fn stopped_leader(rounds: u64, figures: &mut Figures) -> Result<(), String> {
 /// Drops all packets between a leader and its peers. Clients with default settings stay connected
 /// to it.
 fn cut_off_leader(rounds: u64, figures: &mut Figures) -> Result<(), String> {
-    if let Some(missing) = NodeNetwork::what_is_missing() {
-        return Err(missing);
-    }
+    Need::Root.provide()?;
     let options = ClusterOptions { has_network: true, ..ClusterOptions::default() };
     let mut scene = Scene::set(&options, &[])?;
     let (mut leaders, mut clients) = (Vec::new(), Vec::new());
@@ -144,7 +142,7 @@ fn cut_off_leader(rounds: u64, figures: &mut Figures) -> Result<(), String> {
         scene.cluster.network.as_ref().ok_or("no network")?.heal();
         leaders.push(new_leader);
         clients.push(scene.workload.waits().longest_since(cut));
-        last(REST);
+        sleep(REST);
     }
     figures.add("leader cut off its peers: until another leads", leaders, Aim::None);
     let what = "leader cut off its peers: longest wait of a client in default settings";
@@ -189,7 +187,7 @@ fn killed_controller(rounds: u64, figures: &mut Figures) -> Result<(), String> {
         }
         scene.cluster.node(controller).start();
         scene.nemesis().wait_for_full_isr()?;
-        last(REST);
+        sleep(REST);
     }
     let what = "killed controller: until the next topic is created";
     figures.add(what, creations, Aim::Median(Duration::from_millis(300)));

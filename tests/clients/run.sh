@@ -180,6 +180,13 @@ done
 wait $tests || true
 # The shell reports each killed process.
 exec 2> "$out/kill.log"
-kill -KILL "${nodes[@]}"
-wait || true
+kill -KILL "${nodes[@]}" || true
+crashed=
+for node in "${nodes[@]}"; do
+    wait "$node" || [ $? = 137 ] || crashed=yes
+done
 rm -rf "$out"/data-*
+if grep -E -A 10 'panicked at|fatal runtime error|memory allocation of' "$out"/node-*.log || [ -n "$crashed" ]; then
+    echo "a node has crashed or ended by itself, see $out"
+    exit 2
+fi

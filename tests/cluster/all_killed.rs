@@ -1,19 +1,16 @@
 //! Kills all three nodes at once, ten times, under load. The cluster must recover by itself with
 //! every acked record.
 
-use std::time::Duration;
-
-use raftsman_testkit::{ClusterOptions, Load, LoadOptions, ProcessCluster};
+use raftsman_testkit::{ClusterOptions, Load, LoadOptions, PATIENCE, ProcessCluster};
 
 const ROUNDS: usize = 10;
 const PARTITIONS: i32 = 3;
 const ACKS_PER_ROUND: usize = 300;
-const PATIENCE: Duration = Duration::from_secs(120);
 
 #[test]
 fn killing_every_node_at_once_loses_nothing_acked() {
     let mut cluster = ProcessCluster::start(&ClusterOptions::default());
-    cluster.tools().create_topic("orders", PARTITIONS as usize, 3).expect("a topic can be created");
+    cluster.tools().create_topic("orders", PARTITIONS as usize, 3);
     let load = Load::start(&cluster.bootstrap_servers(), LoadOptions::new("orders", PARTITIONS));
     for _ in 0..ROUNDS {
         load.wait_for_acks(ACKS_PER_ROUND, PATIENCE);

@@ -9,7 +9,7 @@ use raftsman_records::{BatchBuilder, Compression, DownConverter, LegacyFormat, R
 use raftsman_testkit::{ClusterOptions, ProcessCluster, wait_until};
 use raftsman_types::LeaderEpoch;
 
-use crate::wire::{answer, connect, frame, hangs_up, serves_good_clients};
+use crate::cluster::wire::{answer, connect, frame, hangs_up, serves_good_clients};
 
 const METADATA: i16 = 3;
 const API_VERSIONS: i16 = 18;
@@ -239,7 +239,8 @@ fn ten_thousand_short_connections_leave_no_memory_behind() {
     for round in 0..10_000 {
         let stream = TcpStream::connect(node.address).expect("the broker takes connections");
         drop(stream);
-        if round % 2_000 == 0 {
+        // This also empties the queue of the listener. When that overflows, a connect waits for a second.
+        if round % 100 == 0 {
             node.assert_unharmed();
         }
     }

@@ -5,9 +5,9 @@ use std::net::TcpListener;
 use std::process::Command;
 use std::time::Duration;
 
-use raftsman_testkit::{ClusterOptions, ProcessCluster, ProcessNode, raftsman_binary, wait_until};
+use raftsman_testkit::{ClusterOptions, ProcessCluster, raftsman_binary, wait_until};
 
-use crate::wire::serves_good_clients;
+use crate::cluster::wire::serves_good_clients;
 
 const PATIENCE: Duration = Duration::from_secs(30);
 
@@ -18,18 +18,14 @@ fn raftsman(arguments: &[&str]) -> (bool, String) {
     (output.status.success(), said)
 }
 
-/// Starts a node that must fail, and returns its output.
-fn start_in_vain(node: &mut ProcessNode) -> String {
-    let before = node.output().len();
-    node.start();
-    let status = node.wait_for_exit(PATIENCE);
-    assert_eq!(status.code(), Some(1), "{}", node.output());
-    node.output()[before..].to_owned()
+/// The last line that is not blank.
+pub fn last_line(printed: &str) -> String {
+    printed.lines().rev().find(|line| !line.trim().is_empty()).unwrap_or_default().to_owned()
 }
 
 /// Asserts that the last line of the output contains all these words.
 fn assert_says(printed: &str, words: &[&str]) {
-    let line = printed.lines().rev().find(|l| !l.trim().is_empty()).unwrap_or_default();
+    let line = last_line(printed);
     for word in words {
         assert!(line.contains(word), "{word:?} is not in the last line: {line:?}\nall of it:\n{printed}");
     }
@@ -40,7 +36,7 @@ fn the_error_for_a_port_in_use_names_the_port() {
     let mut cluster = ProcessCluster::prepare(&ClusterOptions { nodes: 1, ..Default::default() });
     let address = cluster.nodes[0].client_address;
     let _taken = TcpListener::bind(address).expect("the port is free");
-    let printed = start_in_vain(&mut cluster.nodes[0]);
+    let printed = cluster.nodes[0].start_in_vain();
     assert_says(&printed, &[&address.port().to_string(), "in use"]);
 }
 
@@ -57,7 +53,7 @@ fn the_error_for_a_directory_in_use_names_the_directory() {
         settings: vec![("log.dirs".into(), directory.display().to_string())],
         ..ClusterOptions::default()
     });
-    let printed = start_in_vain(&mut other.nodes[0]);
+    let printed = other.nodes[0].start_in_vain();
     assert_says(&printed, &[&directory.display().to_string(), "lock"]);
     assert!(cluster.nodes[0].is_running());
 }
@@ -73,7 +69,7 @@ fn a_directory_that_cannot_be_made_is_named() {
         settings: vec![("log.dirs".into(), directory.clone())],
         ..ClusterOptions::default()
     });
-    let printed = start_in_vain(&mut cluster.nodes[0]);
+    let printed = cluster.nodes[0].start_in_vain();
     assert_says(&printed, &[&directory]);
 }
 
@@ -95,10 +91,10 @@ fn a_directory_of_another_node_or_cluster_is_refused() {
             .collect()
     };
     std::fs::write(&properties, changed("node.id=", "77")).expect("the file can be written");
-    assert_says(&start_in_vain(&mut cluster.nodes[0]), &["node.id", "77", "1"]);
+    assert_says(&cluster.nodes[0].start_in_vain(), &["node.id", "77", "1"]);
 
     std::fs::write(&properties, changed("cluster.id=", "AAAAAAAAAAAAAAAAAAAAAQ")).expect("the file can be written");
-    assert_says(&start_in_vain(&mut cluster.nodes[0]), &["cluster", "AAAAAAAAAAAAAAAAAAAAAQ"]);
+    assert_says(&cluster.nodes[0].start_in_vain(), &["cluster", "AAAAAAAAAAAAAAAAAAAAAQ"]);
 
     std::fs::write(&properties, &original).expect("the file can be written");
     cluster.nodes[0].start();
@@ -125,7 +121,7 @@ fn a_broker_with_the_node_id_of_a_running_one_is_refused() {
     twin.nodes[0].set("controller.quorum.voters", "");
     let listener = format!("PLAINTEXT://{}", twin.nodes[0].client_address);
     twin.nodes[0].set("listeners", &listener);
-    let printed = start_in_vain(&mut twin.nodes[0]);
+    let printed = twin.nodes[0].start_in_vain();
     assert_says(&printed, &["node.id", "1"]);
     assert!(cluster.nodes[0].is_running() && serves_good_clients(address));
 }

@@ -3,9 +3,9 @@
 
 use std::collections::BTreeMap;
 
-use raftsman_testkit::{ClusterOptions, Load, LoadOptions, ProcessCluster, Tools, wait_until, wait_until_some};
-
-use crate::nodes::PATIENCE;
+use raftsman_testkit::{
+    ClusterOptions, Load, LoadOptions, PATIENCE, ProcessCluster, Tools, wait_until, wait_until_some,
+};
 
 const TOPIC: &str = "orders";
 const PARTITIONS: usize = 12;
@@ -83,5 +83,5 @@ fn replicas_are_spread_and_brokers_are_emptied_and_filled() {
     set_for_all_brokers(&tools, "balancer.enable=true");
     wait_until_held(&tools, [(1, 8), (2, 8), (3, 8)]);
     wait_until("the limits to go", PATIENCE, || limits(&tools).is_empty());
-    crate::nodes::judge(load);
+    load.stop_and_check();
 }

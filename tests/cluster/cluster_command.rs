@@ -4,11 +4,8 @@ use std::net::TcpListener;
 use std::path::Path;
 use std::process::Command;
 
-use raftsman_testkit::{Tools, raftsman_binary, wait_until};
+use raftsman_testkit::{PATIENCE, RunningCommand, Tools, is_alive, raftsman_binary, signal_process, wait_until};
 use rustix::process::Signal;
-
-use crate::command::{RunningCommand, is_alive, signal_process};
-use crate::nodes::{PATIENCE, create_topic, wait_until_in_sync};
 
 /// The ports of a cluster with three nodes: three from the base port on, and three that are higher
 /// by 1,000. The test keeps the port after the first three open. Other tests, also those of other
@@ -30,9 +27,10 @@ impl Ports {
     }
 }
 
-fn start(directory: &Path, base_port: u16) -> RunningCommand {
-    let (directory, base_port) = (directory.display().to_string(), base_port.to_string());
+fn start(folder: &Path, base_port: u16) -> RunningCommand {
+    let (directory, base_port) = (folder.display().to_string(), base_port.to_string());
     RunningCommand::start(&["cluster", "--dir", &directory, "--base-port", &base_port], |_| ())
+        .with_node_logs_in(folder)
 }
 
 /// Waits until the command reports that the cluster is up, and returns the process ids of the
@@ -56,7 +54,7 @@ fn a_killed_node_is_restarted_and_a_stopped_cluster_keeps_its_data() {
     let nodes = node_processes(&mut cluster);
     assert_eq!(nodes.len(), 3);
     let tools = Tools::at(format!("127.0.0.1:{base_port},127.0.0.1:{}", base_port + 1));
-    create_topic(&tools, "orders", 3, 3);
+    tools.create_topic("orders", 3, 3);
 
     // A tool whose output is closed must succeed without an error message. Retry, because the
     // broker that is asked may not know the topic yet.
@@ -75,7 +73,7 @@ fn a_killed_node_is_restarted_and_a_stopped_cluster_keeps_its_data() {
         printed.lines().find_map(|line| line.strip_prefix("node 3 is started again: pid ")?.parse().ok())
     });
     assert!(back != nodes[2] && cluster.output().contains("node 3 (pid"), "{}", cluster.output());
-    wait_until_in_sync(&tools, "orders", 3);
+    tools.wait_until_in_sync("orders", 3);
 
     // The base port is in use now. A second cluster must report that before it changes anything.
     let (directory, port) = (folder.path().display().to_string(), base_port.to_string());
@@ -91,7 +89,7 @@ fn a_killed_node_is_restarted_and_a_stopped_cluster_keeps_its_data() {
 
     let mut again = start(folder.path(), base_port);
     node_processes(&mut again);
-    wait_until_in_sync(&tools, "orders", 3);
+    tools.wait_until_in_sync("orders", 3);
 }
 
 #[test]

@@ -16,7 +16,7 @@ fn a_broker_that_dies_loses_no_dead_letters() {
         vec![set("errors.deadletterqueue.auto.create.topics.enable", "true"), set("default.replication.factor", "3")];
     let mut cluster = ProcessCluster::start(&ClusterOptions { nodes: 1, settings, ..Default::default() });
     let tools = cluster.tools();
-    tools.create_topic("jobs", 1, 1).unwrap();
+    tools.create_topic("jobs", 1, 1);
     run(&tools, "kafka-verifiable-producer", &["--topic", "jobs", "--max-messages", "3"]);
     let group = "share.auto.offset.reset=earliest,errors.deadletterqueue.topic.name=dlq.jobs,\
                  errors.deadletterqueue.copy.record.enable=true";
@@ -26,8 +26,8 @@ fn a_broker_that_dies_loses_no_dead_letters() {
 
     cluster.nodes[0].kill();
     cluster.nodes[0].start();
-    cluster.wait_until_listening(PATIENCE);
-    cluster.wait_until_complete(PATIENCE);
+    cluster.wait_until_listening();
+    cluster.wait_until_complete();
     let enabled = ["--replication-factor", "1", "--config", "errors.deadletterqueue.group.enable=true"];
     run(&tools, "kafka-topics", &[&["--create", "--topic", "dlq.jobs"], &enabled[..]].concat());
     assert_eq!(process(&tools, &["--max-messages", "1"]), ["2"], "what was rejected does not come back");

@@ -1,9 +1,8 @@
 //! `raftsman demo` finds no errors after kills, and detects errors that are made on purpose.
 
-use std::process::Stdio;
 use std::time::Duration;
 
-use crate::command::RunningCommand;
+use raftsman_testkit::RunningCommand;
 
 /// Longer than the demo's own timeouts, so that the demo reports itself what hangs.
 const PATIENCE: Duration = Duration::from_secs(240);
@@ -13,8 +12,9 @@ fn play(arguments: &[&str]) -> (Option<i32>, String) {
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
     let mut demo = RunningCommand::start(&[&["demo"], arguments].concat(), |command| {
         // Data that the demo leaves behind is removed with the folder.
-        command.env("TMPDIR", folder.path()).stdin(Stdio::null());
-    });
+        command.env("TMPDIR", folder.path());
+    })
+    .with_node_logs_in(folder.path());
     let code = demo.wait(PATIENCE).code();
     let left = std::fs::read_dir(folder.path()).expect("the folder is there").count();
     assert_eq!(left, usize::from(code != Some(0)), "data is left behind after failures only:\n{}", demo.output());

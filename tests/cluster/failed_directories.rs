@@ -2,11 +2,9 @@
 
 use std::path::{Path, PathBuf};
 
-use raftsman_testkit::{ClusterOptions, ProcessCluster, raftsman_binary, wait_until};
+use raftsman_testkit::{ClusterOptions, PATIENCE, ProcessCluster, raftsman_binary, wait_until};
 
-use crate::nodes::{
-    PATIENCE, create_topic, data, judge, load, start_in_vain, times_said, wait_for_line, wait_until_in_sync,
-};
+use crate::cluster::bad_start::last_line;
 
 const PARTITIONS: i32 = 6;
 const DIRECTORIES: [&str; 3] = ["a", "b", "c"];
@@ -50,10 +48,10 @@ fn a_node_starts_without_a_failed_directory_and_uses_it_again_when_it_works() {
         node.start();
     }
     let tools = cluster.tools();
-    create_topic(&tools, "orders", PARTITIONS as usize, 3);
-    let load = load(&cluster, "orders", PARTITIONS);
+    tools.create_topic("orders", PARTITIONS as usize, 3);
+    let load = cluster.load("orders", PARTITIONS);
     load.wait_for_acks(300, PATIENCE);
-    wait_until_in_sync(&tools, "orders", 3);
+    tools.wait_until_in_sync("orders", 3);
     let directories: Vec<PathBuf> = DIRECTORIES.map(|name| cluster.nodes[1].directory().join(name)).into();
     let (failed, well) = (&directories[1], [&directories[0], &directories[2]]);
     let missing = replicas(failed, "orders");
@@ -63,11 +61,11 @@ fn a_node_starts_without_a_failed_directory_and_uses_it_again_when_it_works() {
     fail(failed);
     cluster.nodes[1].start();
     let path = failed.display().to_string();
-    wait_for_line(&cluster.nodes[1], &["ERROR", "log.dirs", &path, "goes on without it", "started with it again"]);
+    cluster.nodes[1].wait_for_line(&["ERROR", "log.dirs", &path, "goes on without it", "started with it again"]);
     let has_its_others = || {
         tools.describe("orders").is_ok_and(|all| {
             all.len() == PARTITIONS as usize
-                && all.iter().all(|p| p.isr.contains(&2) != missing.contains(&format!("orders-{}", p.partition)))
+                && all.iter().all(|p| p.isr.contains(&2) != missing.contains(&format!("orders-{}", p.index)))
         })
     };
     wait_until("what is in its other directories to be in sync", PATIENCE, has_its_others);
@@ -87,35 +85,35 @@ fn a_node_starts_without_a_failed_directory_and_uses_it_again_when_it_works() {
     shown_by(&["kafka-log-dirs", "--describe"], ["KafkaStorageException", &path]);
     shown_by(&["health"], [&format!("Failed directories: {path} of node 2"), "NOT OK"]);
     // New replicas are created in the directories that work.
-    create_topic(&tools, "later", 4, 3);
-    wait_until_in_sync(&tools, "later", 3);
+    tools.create_topic("later", 4, 3);
+    tools.wait_until_in_sync("later", 3);
     assert_eq!(well.iter().map(|directory| replicas(directory, "later").len()).sum::<usize>(), 4);
 
     cluster.nodes[1].kill();
     put_back(failed);
-    let lost = times_said(&cluster.nodes[1], &["goes on without it"]);
+    let lost = cluster.nodes[1].lines_with(&["goes on without it"]).len();
     cluster.nodes[1].start();
-    wait_until_in_sync(&tools, "orders", 3);
+    tools.wait_until_in_sync("orders", 3);
     assert_eq!(replicas(failed, "orders"), missing, "they are what they were, and where");
-    assert_eq!(times_said(&cluster.nodes[1], &["goes on without it"]), lost);
+    assert_eq!(cluster.nodes[1].lines_with(&["goes on without it"]).len(), lost);
     wait_until("all to be well", PATIENCE, || output(&cluster, &["health"]).lines().last() == Some("OK"));
     load.wait_for_acks(100, PATIENCE);
-    judge(load);
+    load.stop_and_check();
 }
 
 #[test]
 fn a_node_without_any_usable_directory_ends_with_one_clear_line() {
     let mut cluster = ProcessCluster::start(&ClusterOptions { nodes: 1, ..Default::default() });
-    create_topic(&cluster.tools(), "orders", 1, 1);
+    cluster.tools().create_topic("orders", 1, 1);
     let node = &mut cluster.nodes[0];
     node.kill();
-    let directory = data(node);
+    let directory = node.data();
     fail(&directory);
-    let line = start_in_vain(node);
+    let line = last_line(&node.start_in_vain());
     assert!(line.contains(&directory.display().to_string()) && line.contains("Not a directory"), "{line}");
     put_back(&directory);
     node.start();
-    wait_until_in_sync(&cluster.tools(), "orders", 1);
+    cluster.tools().wait_until_in_sync("orders", 1);
 }
 
 /// The controller must not elect a replica whose data is lost, even if all replicas were down
@@ -125,10 +123,10 @@ fn a_replica_that_is_missing_from_its_directory_does_not_lead() {
     let settings = vec![("min.insync.replicas".into(), "2".into())];
     let mut cluster = ProcessCluster::start(&ClusterOptions { settings, ..ClusterOptions::default() });
     let tools = cluster.tools();
-    create_topic(&tools, "orders", 3, 3);
-    let load = load(&cluster, "orders", 3);
+    tools.create_topic("orders", 3, 3);
+    let load = cluster.load("orders", 3);
     load.wait_for_acks(300, PATIENCE);
-    wait_until_in_sync(&tools, "orders", 3);
+    tools.wait_until_in_sync("orders", 3);
     let leaders: Vec<Option<i32>> =
         tools.describe("orders").expect("the cluster answers").iter().map(|p| p.leader).collect();
     cluster.kill_all_at_once();
@@ -136,7 +134,7 @@ fn a_replica_that_is_missing_from_its_directory_does_not_lead() {
     // is damaged.
     let replica = |partition: usize| {
         let index = leaders[partition].expect("each is led") as usize - 1;
-        (index, data(&cluster.nodes[index]).join(format!("orders-{partition}")))
+        (index, cluster.nodes[index].data().join(format!("orders-{partition}")))
     };
     let ((_, gone), (damaged_on, damaged)) = (replica(0), replica(1));
     std::fs::remove_dir_all(gone).expect("the replica can be removed");
@@ -144,13 +142,14 @@ fn a_replica_that_is_missing_from_its_directory_does_not_lead() {
     for node in &mut cluster.nodes {
         node.start();
     }
-    wait_for_line(
-        &cluster.nodes[damaged_on],
-        &["has no valid topic id and is renamed", "orders-1", "partition.metadata"],
-    );
-    wait_until_in_sync(&tools, "orders", 3);
+    cluster.nodes[damaged_on].wait_for_line(&[
+        "has no valid topic id and is renamed",
+        "orders-1",
+        "partition.metadata",
+    ]);
+    tools.wait_until_in_sync("orders", 3);
     load.wait_for_acks(100, PATIENCE);
-    judge(load);
+    load.stop_and_check();
 }
 
 /// Some brokers may have created their replicas and others not. No replica has records, so the
@@ -161,22 +160,22 @@ fn topics_that_were_being_created_when_all_nodes_were_killed_become_available() 
     let tools = cluster.tools();
     for round in 0..4 {
         let topic = format!("orders-{round}");
-        create_topic(&tools, &topic, 12, 3);
+        tools.create_topic(&topic, 12, 3);
         cluster.kill_all_at_once();
         if round % 2 == 1 {
             // After a power cut the directories can be missing, because they were not synced.
             for node in &cluster.nodes {
-                for replica in replicas(&data(node), &topic) {
-                    std::fs::remove_dir_all(data(node).join(replica)).expect("a replica can be removed");
+                for replica in replicas(&node.data(), &topic) {
+                    std::fs::remove_dir_all(node.data().join(replica)).expect("a replica can be removed");
                 }
             }
         }
         for node in &mut cluster.nodes {
             node.start();
         }
-        wait_until_in_sync(&tools, &topic, 3);
+        tools.wait_until_in_sync(&topic, 3);
     }
-    let load = load(&cluster, "orders-3", 12);
+    let load = cluster.load("orders-3", 12);
     load.wait_for_acks(100, PATIENCE);
-    judge(load);
+    load.stop_and_check();
 }

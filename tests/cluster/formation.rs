@@ -5,14 +5,10 @@ use std::io::Write;
 use std::time::Duration;
 
 use raftsman_client::{Client, ClientOptions, NewTopic, Producer, ProducerOptions, ProducerRecord};
-use raftsman_testkit::{ClusterOptions, ProcessCluster, ProcessNode, wait_until};
+use raftsman_testkit::{ClusterOptions, PATIENCE, ProcessCluster, ProcessNode, wait_until};
 use tokio::runtime::Runtime;
 
-use crate::nodes::{
-    PATIENCE, create_topic, judge, kill_and_wait_until_missed, load, times_said, wait_for_line, wait_until_in_sync,
-    wipe,
-};
-use crate::wire::{answer, connect, frame, hangs_up};
+use crate::cluster::wire::{answer, connect, frame, hangs_up};
 
 const METADATA: i16 = 3;
 const LEADER_NOT_AVAILABLE: [u8; 2] = 5i16.to_be_bytes();
@@ -37,7 +33,7 @@ fn a_single_node_of_three_logs_what_it_waits_for_and_clients_retry() {
     let (first, third) = (controller_of(&cluster.nodes[0]), controller_of(&cluster.nodes[2]));
     cluster.nodes[1].start();
     let waits = ["waits for 2 of the 3", "controller.quorum.voters", first.as_str(), third.as_str()];
-    wait_for_line(&cluster.nodes[1], &waits);
+    cluster.nodes[1].wait_for_line(&waits);
 
     // The client gets an error that makes it retry, not one that says that the topic does not
     // exist.
@@ -49,8 +45,8 @@ fn a_single_node_of_three_logs_what_it_waits_for_and_clients_retry() {
     assert!(hangs_up(&mut client), "it knows no list of topics");
 
     cluster.nodes[2].start();
-    create_topic(&cluster.tools(), "orders", 2, 2);
-    assert_eq!(times_said(&cluster.nodes[1], &waits), 1, "{}", cluster.nodes[1].output());
+    cluster.tools().create_topic("orders", 2, 2);
+    assert_eq!(cluster.nodes[1].lines_with(&waits).len(), 1, "{}", cluster.nodes[1].output());
 }
 
 #[test]
@@ -78,24 +74,24 @@ fn start_apart(order: [usize; 3]) {
     let mut cluster = ProcessCluster::prepare(&ClusterOptions::default());
     let tools = cluster.tools();
     cluster.nodes[first].start();
-    wait_for_line(&cluster.nodes[first], &["waits for 2 of the 3"]);
+    cluster.nodes[first].wait_for_line(&["waits for 2 of the 3"]);
     cluster.nodes[second].start();
-    create_topic(&tools, "orders", 2, 2);
-    let load = load(&cluster, "orders", 2);
+    tools.create_topic("orders", 2, 2);
+    let load = cluster.load("orders", 2);
     load.wait_for_acks(2_000, PATIENCE);
 
     cluster.nodes[last].start();
-    create_topic(&tools, "all-three", 2, 3);
-    wait_until_in_sync(&tools, "all-three", 3);
+    tools.create_topic("all-three", 2, 3);
+    tools.wait_until_in_sync("all-three", 3);
     load.wait_for_acks(200, PATIENCE);
     // The last node must be a voter, because it is one of the two that are left.
-    wait_for_line(&cluster.nodes[last], &["this controller votes"]);
+    cluster.nodes[last].wait_for_line(&["this controller votes"]);
     cluster.nodes[first].kill();
-    create_topic(&tools, "of-the-last-two", 1, 2);
+    tools.create_topic("of-the-last-two", 1, 2);
     cluster.nodes[first].start();
-    wait_until_in_sync(&tools, "all-three", 3);
+    tools.wait_until_in_sync("all-three", 3);
     load.wait_for_acks(200, PATIENCE);
-    judge(load);
+    load.stop_and_check();
 }
 
 #[test]
@@ -108,13 +104,13 @@ fn different_lists_of_voters_are_reported_and_their_order_does_not_matter() {
     cluster.nodes[0].start();
     cluster.nodes[1].start();
     for node in &cluster.nodes[..2] {
-        wait_for_line(node, &["controller.quorum.voters differs", "lists 1,2,3", "1,2,3,4"]);
+        node.wait_for_line(&["controller.quorum.voters differs", "lists 1,2,3", "1,2,3,4"]);
     }
     assert!(cluster.tools().active_controller().is_err(), "no cluster is formed");
     cluster.nodes[1].kill();
     cluster.nodes[1].set("controller.quorum.voters", &list);
     cluster.nodes[1].start();
-    create_topic(&cluster.tools(), "orders", 1, 2);
+    cluster.tools().create_topic("orders", 1, 2);
 }
 
 #[test]
@@ -146,8 +142,8 @@ fn brokers_join_controllers_on_other_nodes() {
     }
     let brokers = format!("{},{}", cluster.nodes[2].client_address, cluster.nodes[3].client_address);
     let tools = raftsman_testkit::Tools::at(brokers);
-    create_topic(&tools, "orders", 2, 2);
-    wait_until_in_sync(&tools, "orders", 2);
+    tools.create_topic("orders", 2, 2);
+    tools.wait_until_in_sync("orders", 2);
 }
 
 #[test]
@@ -165,33 +161,33 @@ fn with_bootstrap_servers_one_node_forms_the_cluster_and_others_join_it() {
     }
     // The joining node starts first. It must not form its own cluster.
     cluster.nodes[1].start();
-    wait_for_line(&cluster.nodes[1], &["controller.quorum.bootstrap.servers", &first]);
+    cluster.nodes[1].wait_for_line(&["controller.quorum.bootstrap.servers", &first]);
     cluster.nodes[0].start();
     let tools = cluster.tools();
-    create_topic(&tools, "orders", 2, 2);
-    wait_until_in_sync(&tools, "orders", 2);
+    tools.create_topic("orders", 2, 2);
+    tools.wait_until_in_sync("orders", 2);
 }
 
 #[test]
 fn a_minority_acknowledges_nothing_and_the_cluster_recovers() {
     let mut cluster = ProcessCluster::start(&ClusterOptions::default());
     let tools = cluster.tools();
-    create_topic(&tools, "orders", 3, 3);
-    let load_of_all = load(&cluster, "orders", 3);
+    tools.create_topic("orders", 3, 3);
+    let load_of_all = cluster.load("orders", 3);
     load_of_all.wait_for_acks(300, PATIENCE);
     for lost in [[1, 2], [0, 2], [0, 1]] {
         let left = 3 - lost[0] - lost[1];
         // The remaining node leads this topic, so that it gets requests all the time.
         let topic = format!("led-by-{}", cluster.nodes[left].id);
         create_topic_led_by(&cluster, &topic, left);
-        let load_of_left = load(&cluster, &topic, 1);
+        let load_of_left = cluster.load(&topic, 1);
         load_of_left.wait_for_acks(100, PATIENCE);
         let alone = ["no active controller", "1 of 3", "do"];
-        let said = times_said(&cluster.nodes[left], &alone);
+        let said = cluster.nodes[left].lines_with(&alone).len();
         for index in lost {
             cluster.nodes[index].kill();
         }
-        wait_until("the node that is left to say so", PATIENCE, || times_said(&cluster.nodes[left], &alone) > said);
+        wait_until("the node that is left to say so", PATIENCE, || cluster.nodes[left].lines_with(&alone).len() > said);
         let acks = || (load_of_all.acks(), load_of_left.acks());
         wait_until("the last acks to arrive", PATIENCE, || {
             let before = acks();
@@ -206,10 +202,10 @@ fn a_minority_acknowledges_nothing_and_the_cluster_recovers() {
         }
         load_of_all.wait_for_acks(300, PATIENCE);
         load_of_left.wait_for_acks(100, PATIENCE);
-        judge(load_of_left);
-        wait_until_in_sync(&tools, "orders", 3);
+        load_of_left.stop_and_check();
+        tools.wait_until_in_sync("orders", 3);
     }
-    judge(load_of_all);
+    load_of_all.stop_and_check();
 }
 
 /// Creates a topic with two partitions that the node with this index leads, and waits until all
@@ -225,7 +221,7 @@ fn create_topic_led_by(cluster: &ProcessCluster, name: &str, index: usize) {
     });
     created.unwrap_or_else(|error| panic!("topic {name} cannot be created: {error}"));
     let tools = cluster.tools();
-    wait_until_in_sync(&tools, name, 3);
+    tools.wait_until_in_sync(name, 3);
     wait_until("the first of its replicas to lead it", PATIENCE, || {
         tools.describe(name).is_ok_and(|all| all.len() == 2 && all.iter().all(|p| p.leader == Some(leader)))
     });
@@ -286,16 +282,16 @@ impl NewAddress {
 fn a_voter_can_change_its_address_while_the_other_nodes_keep_their_files() {
     let mut cluster = ProcessCluster::start(&ClusterOptions::default());
     let tools = cluster.tools();
-    create_topic(&tools, "orders", 3, 3);
-    let load = load(&cluster, "orders", 3);
+    tools.create_topic("orders", 3, 3);
+    let load = cluster.load("orders", 3);
     load.wait_for_acks(200, PATIENCE);
     let new_address = NewAddress::for_third_node(&cluster);
-    kill_and_wait_until_missed(&mut cluster, 2, "orders");
+    cluster.kill_and_wait_until_missed(cluster.nodes[2].id, "orders");
     let moved = &mut cluster.nodes[2];
     moved.set("listeners", &new_address.listeners);
     moved.set("controller.quorum.voters", &new_address.voters);
     moved.start();
-    wait_until_in_sync(&tools, "orders", 3);
+    tools.wait_until_in_sync("orders", 3);
     // Now only two nodes run, and the other one's file still has the old address.
     cluster.nodes[1].kill();
     cluster.nodes[0].kill();
@@ -303,8 +299,8 @@ fn a_voter_can_change_its_address_while_the_other_nodes_keep_their_files() {
     load.wait_for_acks(200, PATIENCE);
     cluster.nodes[1].start();
     wait_until("the whole cluster to be back", PATIENCE, || tools.active_controller().is_ok());
-    wait_until_in_sync(&tools, "orders", 3);
-    judge(load);
+    tools.wait_until_in_sync("orders", 3);
+    load.stop_and_check();
 }
 
 /// A machine is lost, and a new one takes its `node.id`, with another address and an empty disk.
@@ -314,35 +310,37 @@ fn a_voter_can_change_its_address_while_the_other_nodes_keep_their_files() {
 fn a_voter_is_replaced_by_an_empty_one_at_another_address() {
     let mut cluster = ProcessCluster::start(&ClusterOptions::default());
     let tools = cluster.tools();
-    create_topic(&tools, "orders", 3, 3);
-    let load = load(&cluster, "orders", 3);
+    tools.create_topic("orders", 3, 3);
+    let load = cluster.load("orders", 3);
     load.wait_for_acks(200, PATIENCE);
     let new_address = NewAddress::for_third_node(&cluster);
-    let votes = times_said(&cluster.nodes[2], &["this controller votes"]);
-    kill_and_wait_until_missed(&mut cluster, 2, "orders");
-    wipe(&mut cluster.nodes[2]);
+    let votes = cluster.nodes[2].lines_with(&["this controller votes"]).len();
+    cluster.kill_and_wait_until_missed(cluster.nodes[2].id, "orders");
+    cluster.nodes[2].wipe();
     let replaced = &mut cluster.nodes[2];
     replaced.client_address = new_address.unused.nodes[2].client_address;
     replaced.set("listeners", &new_address.listeners);
     replaced.set("controller.quorum.voters", &new_address.voters);
     replaced.start();
-    wait_until("the new node to vote", PATIENCE, || times_said(&cluster.nodes[2], &["this controller votes"]) > votes);
-    wait_until_in_sync(&tools, "orders", 3);
+    wait_until("the new node to vote", PATIENCE, || {
+        cluster.nodes[2].lines_with(&["this controller votes"]).len() > votes
+    });
+    tools.wait_until_in_sync("orders", 3);
     for index in 0..2 {
         let node = &mut cluster.nodes[index];
         node.stop(PATIENCE);
         node.set("controller.quorum.voters", &new_address.voters);
         node.start();
-        wait_until_in_sync(&tools, "orders", 3);
+        tools.wait_until_in_sync("orders", 3);
         load.wait_for_acks(100, PATIENCE);
     }
     // Now each of the other nodes can be lost, because the new one votes too.
     for index in 0..2 {
         cluster.nodes[index].kill();
-        create_topic(&cluster.tools(), &format!("without-{}", index + 1), 1, 2);
+        cluster.tools().create_topic(&format!("without-{}", index + 1), 1, 2);
         load.wait_for_acks(200, PATIENCE);
         cluster.nodes[index].start();
-        wait_until_in_sync(&cluster.tools(), "orders", 3);
+        cluster.tools().wait_until_in_sync("orders", 3);
     }
-    judge(load);
+    load.stop_and_check();
 }

@@ -8,10 +8,10 @@ use std::time::Duration;
 use raftsman_client::{
     Client, ClientOptions, Consumer, ConsumerOptions, Delivery, Producer, ProducerOptions, ProducerRecord, StartAt,
 };
-use raftsman_testkit::{ClusterOptions, ProcessCluster, skip};
+use raftsman_testkit::{ClusterOptions, Need, ProcessCluster, require};
 use raftsman_types::TopicPartition;
 
-use crate::metrics::get;
+use crate::cluster::metrics::get;
 
 const PATIENCE: Duration = Duration::from_secs(60);
 const RECORDS: usize = 200;
@@ -52,10 +52,9 @@ impl Drop for SmallDisk {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn a_node_with_a_full_disk_refuses_records_until_there_is_space() {
-    if !rustix::process::geteuid().is_root() {
-        return skip("only root can mount a small disk");
-    }
+    require(&[Need::Root]);
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
     let disk = SmallDisk::mount(&folder.path().join("disk"), 64);
     let data = disk.0.join("data").display().to_string();
@@ -64,9 +63,9 @@ fn a_node_with_a_full_disk_refuses_records_until_there_is_space() {
     let health_address = cluster.node(1).free_address();
     cluster.node(1).set("health.listener", &health_address.to_string());
     cluster.node(1).start();
-    cluster.wait_until_listening(PATIENCE);
-    cluster.wait_until_complete(PATIENCE);
-    cluster.tools().create_topic("orders", 1, 1).expect("a topic can be created");
+    cluster.wait_until_listening();
+    cluster.wait_until_complete();
+    cluster.tools().create_topic("orders", 1, 1);
     disk.fill(10 << 20);
 
     let runtime = tokio::runtime::Runtime::new().expect("a runtime");
@@ -85,9 +84,9 @@ fn a_node_with_a_full_disk_refuses_records_until_there_is_space() {
             delivery.await.expect("acknowledged in the end");
         }
     });
-    cluster.node(1).wait_until_said("the disk is full up to its reserve", PATIENCE);
+    cluster.node(1).wait_for_line(&["the disk is full up to its reserve"]);
     // The controller uses the same disk and must keep working, and so must reads.
-    cluster.tools().create_topic("more", 1, 1).expect("a topic can be created on a full disk");
+    cluster.tools().create_topic("more", 1, 1);
     let written = runtime.block_on(read(&client, 1));
     assert!((1..RECORDS).contains(&written.len()), "{} records were read", written.len());
     assert!(!sending.is_finished(), "there is no room for all of them");
@@ -101,14 +100,14 @@ fn a_node_with_a_full_disk_refuses_records_until_there_is_space() {
         .block_on(async { tokio::time::timeout(PATIENCE, sending).await })
         .expect("in time")
         .expect("all acknowledged");
-    cluster.node(1).wait_until_said("the disk has space again", PATIENCE);
+    cluster.node(1).wait_for_line(&["the disk has space again"]);
     let numbers: Vec<usize> = (0..RECORDS).collect();
     assert_eq!(runtime.block_on(read(&client, RECORDS)), numbers, "each once and in order");
 
     // No log has an incomplete batch after a restart.
     cluster.node(1).kill();
     cluster.node(1).start();
-    cluster.wait_until_listening(PATIENCE);
+    cluster.wait_until_listening();
     assert_eq!(runtime.block_on(read(&client, RECORDS)), numbers);
     assert!(get(health_address, "/metrics").contains(&full(0)));
 
@@ -116,7 +115,7 @@ fn a_node_with_a_full_disk_refuses_records_until_there_is_space() {
     disk.fill(1 << 20);
     cluster.node(1).kill();
     cluster.node(1).start();
-    cluster.wait_until_listening(PATIENCE);
+    cluster.wait_until_listening();
     assert_eq!(runtime.block_on(read(&client, RECORDS)), numbers);
     assert!(get(health_address, "/metrics").contains(&full(1)), "the disk is checked before the first write");
 }

@@ -3,12 +3,11 @@
 
 use std::fs;
 
-use raftsman_testkit::{ClusterOptions, ProcessCluster, wait_until, wait_until_some};
+use raftsman_testkit::{ClusterOptions, PATIENCE, ProcessCluster, wait_until, wait_until_some};
 
-use crate::nodes::{
-    PATIENCE, create_topic, data, judge, load, start_in_vain, times_said, wait_for_line, wait_until_in_sync, wipe,
-};
-use crate::wire::serves_good_clients;
+use crate::cluster::bad_start::last_line;
+
+use crate::cluster::wire::serves_good_clients;
 
 fn says(line: &str, words: &[&str]) {
     for word in words {
@@ -19,14 +18,14 @@ fn says(line: &str, words: &[&str]) {
 #[test]
 fn a_directory_moved_to_another_node_is_refused() {
     let mut cluster = ProcessCluster::start(&ClusterOptions::default());
-    create_topic(&cluster.tools(), "orders", 1, 3);
-    let (first, second) = (data(&cluster.nodes[0]), data(&cluster.nodes[1]));
+    cluster.tools().create_topic("orders", 1, 3);
+    let (first, second) = (cluster.nodes[0].data(), cluster.nodes[1].data());
     cluster.nodes[0].kill();
     cluster.nodes[1].kill();
     let kept = second.with_extension("kept");
     fs::rename(&second, &kept).expect("a directory can be renamed");
     fs::rename(&first, &second).expect("a directory can be renamed");
-    let line = start_in_vain(&mut cluster.nodes[1]);
+    let line = last_line(&cluster.nodes[1].start_in_vain());
     says(&line, &["meta.properties", "node.id=1", "node.id=2", "log.dirs"]);
     // Only the metadata log is that of the other node.
     fs::rename(second.join("__cluster_metadata-0"), kept.join("another's")).expect("a directory can be renamed");
@@ -34,14 +33,14 @@ fn a_directory_moved_to_another_node_is_refused() {
     fs::rename(&kept, &second).expect("a directory can be renamed");
     fs::rename(second.join("__cluster_metadata-0"), second.join("own")).expect("a directory can be renamed");
     fs::rename(second.join("another's"), second.join("__cluster_metadata-0")).expect("a directory can be renamed");
-    let line = start_in_vain(&mut cluster.nodes[1]);
+    let line = last_line(&cluster.nodes[1].start_in_vain());
     says(&line, &["__cluster_metadata-0", "node.id 1", "2", "check node.id"]);
     // Everything works again after the directories are put back.
     fs::rename(second.join("__cluster_metadata-0"), first.join("__cluster_metadata-0")).expect("it can be put back");
     fs::rename(second.join("own"), second.join("__cluster_metadata-0")).expect("it can be put back");
     cluster.nodes[0].start();
     cluster.nodes[1].start();
-    wait_until_in_sync(&cluster.tools(), "orders", 3);
+    cluster.tools().wait_until_in_sync("orders", 3);
 }
 
 /// A busy machine must not end the sessions of brokers whose `node.id` another one tries to take.
@@ -56,10 +55,10 @@ fn patient(session_ms: u32) -> ClusterOptions {
 fn a_second_node_with_the_id_of_a_running_one_ends_and_the_first_is_not_affected() {
     let mut cluster = ProcessCluster::start(&patient(20_000));
     let tools = cluster.tools();
-    create_topic(&tools, "orders", 3, 3);
-    let load = load(&cluster, "orders", 3);
+    tools.create_topic("orders", 3, 3);
+    let load = cluster.load("orders", 3);
     load.wait_for_acks(200, PATIENCE);
-    wait_until_in_sync(&tools, "orders", 3);
+    tools.wait_until_in_sync("orders", 3);
     let active = wait_until_some("an active controller", PATIENCE, || tools.active_controller().ok());
     let list = cluster.nodes[0].setting("controller.quorum.voters").expect("a node is told its voters").to_owned();
     // Duplicates of the active controller and of a follower, each with its own ports and disk.
@@ -73,22 +72,22 @@ fn a_second_node_with_the_id_of_a_running_one_ends_and_the_first_is_not_affected
         };
         let voters: Vec<String> = (1..=3).map(|voter| entry(if voter == id { &own } else { &list }, voter)).collect();
         twin.set("controller.quorum.voters", &voters.join(","));
-        let line = start_in_vain(twin);
+        let line = last_line(&twin.start_in_vain());
         // The message comes from the broker or from the controller, whichever gives up first.
         assert!(line.contains(&format!("node.id {id}")) || line.contains(&format!("node.id={id}")), "{line}");
         says(&line, &["a node.id of its own"]);
         // An election changes the reason, which is then logged again.
-        assert!(times_said(twin, &["cannot join"]) < 20, "{}", twin.output());
+        assert!(twin.lines_with(&["cannot join"]).len() < 20, "{}", twin.output());
     }
     // The active controller may have changed, because a busy machine can cause an election.
-    wait_until_in_sync(&tools, "orders", 3);
+    tools.wait_until_in_sync("orders", 3);
     for node in &mut cluster.nodes {
         assert!(node.is_running());
         for harm in ["wants this broker to register again", "this controller votes no longer"] {
-            assert_eq!(times_said(node, &[harm]), 0, "{}", node.output());
+            assert_eq!(node.lines_with(&[harm]).len(), 0, "{}", node.output());
         }
     }
-    judge(load);
+    load.stop_and_check();
 }
 
 #[test]
@@ -97,74 +96,74 @@ fn a_node_started_with_the_others_under_a_copied_id_leaves_no_voter_behind() {
     cluster.nodes[2].set("node.id", "2");
     cluster.nodes[0].start();
     cluster.nodes[1].start();
-    let line = start_in_vain(&mut cluster.nodes[2]);
+    let line = last_line(&cluster.nodes[2].start_in_vain());
     says(&line, &["node.id"]);
-    assert_eq!(times_said(&cluster.nodes[2], &["joined the cluster's controllers"]), 0);
+    assert_eq!(cluster.nodes[2].lines_with(&["joined the cluster's controllers"]).len(), 0);
     // Correct the id as the message says. The node formatted its directory with the wrong id, so
     // that must be removed too.
     cluster.nodes[2].set("node.id", "3");
-    let line = start_in_vain(&mut cluster.nodes[2]);
+    let line = last_line(&cluster.nodes[2].start_in_vain());
     says(&line, &["node.id=2", "node.id=3"]);
-    wipe(&mut cluster.nodes[2]);
+    cluster.nodes[2].wipe();
     cluster.nodes[2].start();
-    wait_for_line(&cluster.nodes[2], &["this controller votes", "controllers=3"]);
-    create_topic(&cluster.tools(), "orders", 1, 3);
+    cluster.nodes[2].wait_for_line(&["this controller votes", "controllers=3"]);
+    cluster.tools().create_topic("orders", 1, 3);
     // With three voters, any two are enough.
     cluster.nodes[1].kill();
-    create_topic(&cluster.tools(), "without-the-second", 1, 2);
+    cluster.tools().create_topic("without-the-second", 1, 2);
 }
 
 #[test]
 fn a_broker_with_another_clusters_directory_is_refused() {
     let mut ours = ProcessCluster::start(&ClusterOptions { nodes: 1, ..Default::default() });
     let mut theirs = ProcessCluster::start(&ClusterOptions { nodes: 2, ..Default::default() });
-    create_topic(&ours.tools(), "orders", 1, 1);
-    create_topic(&theirs.tools(), "bills", 1, 2);
+    ours.tools().create_topic("orders", 1, 1);
+    theirs.tools().create_topic("bills", 1, 2);
     let controller = ours.nodes[0].setting("controller.quorum.voters").expect("a node is told its voters").to_owned();
     let stray = &mut theirs.nodes[1];
     // A follower creates its replica when it gets the new metadata.
-    wait_until("it has its replica", PATIENCE, || data(stray).join("bills-0").is_dir());
+    wait_until("it has its replica", PATIENCE, || stray.data().join("bills-0").is_dir());
     stray.kill();
     let listener = format!("PLAINTEXT://{}", stray.client_address);
     stray.set("process.roles", "broker");
     stray.set("listeners", &listener);
     stray.set("controller.quorum.voters", &controller);
-    let line = start_in_vain(stray);
+    let line = last_line(&stray.start_in_vain());
     says(&line, &["cluster", "controller.quorum.voters"]);
-    assert!(data(stray).join("bills-0").is_dir(), "its data is there");
+    assert!(stray.data().join("bills-0").is_dir(), "its data is there");
     assert!(ours.nodes[0].is_running());
 }
 
 #[test]
 fn damaged_meta_properties_are_refused_and_those_of_kafka_are_accepted() {
     let mut cluster = ProcessCluster::start(&ClusterOptions { nodes: 1, ..Default::default() });
-    create_topic(&cluster.tools(), "orders", 1, 1);
+    cluster.tools().create_topic("orders", 1, 1);
     let address = cluster.nodes[0].client_address;
     cluster.nodes[0].stop(PATIENCE);
-    let file = data(&cluster.nodes[0]).join("meta.properties");
+    let file = cluster.nodes[0].data().join("meta.properties");
     let original = fs::read(&file).expect("a formatted directory has one");
     for damaged in [&b""[..], &[0; 64], &original[..20], b"version=1\nnode.id=one\ncluster.id=x\n"] {
         fs::write(&file, damaged).expect("the file can be written");
-        let line = start_in_vain(&mut cluster.nodes[0]);
+        let line = last_line(&cluster.nodes[0].start_in_vain());
         says(&line, &["meta.properties", "backup"]);
     }
     fs::remove_file(&file).expect("the file can be removed");
-    let line = start_in_vain(&mut cluster.nodes[0]);
+    let line = last_line(&cluster.nodes[0].start_in_vain());
     says(&line, &["meta.properties is missing", "orders-0", "restore the file"]);
-    assert!(!file.exists() && data(&cluster.nodes[0]).join("orders-0").is_dir());
+    assert!(!file.exists() && cluster.nodes[0].data().join("orders-0").is_dir());
     fs::write(&file, &original).expect("the file can be written");
     cluster.nodes[0].start();
     wait_until("the node to serve again", PATIENCE, || serves_good_clients(address));
 
     // A directory that Kafka's tool has formatted. The new cluster gets the id from there.
     let mut formatted = ProcessCluster::prepare(&ClusterOptions { nodes: 1, ..Default::default() });
-    let directory = data(&formatted.nodes[0]);
+    let directory = formatted.nodes[0].data();
     fs::create_dir_all(&directory).expect("a directory can be made");
     let kafkas = "#\n#Sat Nov 21 05:00:00 UTC 2026\nnode.id=1\nversion=1\ndirectory.id=nv4hwGjJTYmYJDFa9B9SFw\n\
                   cluster.id=kVTQiJDNRlSb4ZNXo2IT5A\n";
     fs::write(directory.join("meta.properties"), kafkas).expect("the file can be written");
     formatted.nodes[0].start();
-    create_topic(&formatted.tools(), "orders", 1, 1);
+    formatted.tools().create_topic("orders", 1, 1);
     let health = formatted.tools().run("health", &[]).expect("the node is well");
     says(&health, &["kVTQiJDNRlSb4ZNXo2IT5A"]);
     let after = fs::read_to_string(directory.join("meta.properties")).expect("it is there");

@@ -29,10 +29,10 @@ fn replicas_move_between_log_directories_and_survive_kills() {
     let directories = ["a", "b"].map(|name| node.directory().join(name).display().to_string());
     node.set("log.dirs", &directories.join(","));
     node.start();
-    cluster.wait_until_listening(PATIENCE);
-    cluster.wait_until_complete(PATIENCE);
+    cluster.wait_until_listening();
+    cluster.wait_until_complete();
     let tools = cluster.tools();
-    tools.create_topic("orders", PARTITIONS as usize, 1).expect("a topic can be created");
+    tools.create_topic("orders", PARTITIONS as usize, 1);
     let options = LoadOptions { value_bytes: 2_000, ..LoadOptions::new("orders", PARTITIONS) };
     let load = Load::start(&cluster.bootstrap_servers(), options);
     let file = cluster.node(1).directory().join("plan.json");
@@ -48,7 +48,7 @@ fn replicas_move_between_log_directories_and_survive_kills() {
             std::thread::park_timeout(Duration::from_millis(30 * round as u64));
             cluster.node(1).kill();
             cluster.node(1).start();
-            cluster.wait_until_listening(PATIENCE);
+            cluster.wait_until_listening();
         }
         wait_until("all replicas are there", PATIENCE, || {
             let said = reassign(&tools, &["--reassignment-json-file", &file, "--verify"]);

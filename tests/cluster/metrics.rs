@@ -11,11 +11,10 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use raftsman_client::{
     Client, ClientOptions, Consumer, ConsumerOptions, Producer, ProducerOptions, ProducerRecord, StartAt,
 };
-use raftsman_testkit::{ClusterOptions, ProcessCluster, wait_until, wait_until_some};
+use raftsman_testkit::{ClusterOptions, PATIENCE, ProcessCluster, wait_until, wait_until_some};
 use raftsman_types::TopicPartition;
 use tokio::runtime::Runtime;
 
-const PATIENCE: Duration = Duration::from_secs(120);
 const PARTITIONS: i32 = 4;
 const RECORDS: i64 = 10;
 /// The group has read this many records of each partition.
@@ -40,11 +39,11 @@ fn metrics_show_the_backlog_and_answer_the_dashboard_and_the_alerts() {
         node.start();
         addresses.push(address);
     }
-    cluster.wait_until_listening(PATIENCE);
-    cluster.wait_until_complete(PATIENCE);
+    cluster.wait_until_listening();
+    cluster.wait_until_complete();
     // Each partition is on one node, so the group's coordinator has to ask the other one.
-    cluster.tools().create_topic("orders", PARTITIONS as usize, 1).expect("a topic can be created");
-    cluster.tools().create_topic("copied", 1, 2).expect("a topic can be created");
+    cluster.tools().create_topic("orders", PARTITIONS as usize, 1);
+    cluster.tools().create_topic("copied", 1, 2);
     Runtime::new().expect("a runtime").block_on(use_cluster(&cluster.bootstrap_servers()));
 
     let pages = wait_until_some("the lag in every partition", PATIENCE, || {
@@ -134,16 +133,17 @@ pub fn get(address: SocketAddr, path: &str) -> String {
     answer
 }
 
-fn ask(address: SocketAddr, path: &str) -> String {
+/// The answer to an HTTP request, with its head.
+pub fn ask(address: SocketAddr, path: &str) -> String {
     let mut stream = wait_until_some("the health listener to be open", PATIENCE, || TcpStream::connect(address).ok());
-    stream.write_all(format!("GET {path} HTTP/1.0\r\n\r\n").as_bytes()).expect("asked");
+    stream.write_all(format!("GET {path} HTTP/1.0\r\nHost: {address}\r\n\r\n").as_bytes()).expect("asked");
     let mut answer = String::new();
     stream.read_to_string(&mut answer).expect("answered");
     answer
 }
 
 fn file(name: &str) -> PathBuf {
-    PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../deploy/metrics").join(name)
+    raftsman_testkit::repository().join("deploy/metrics").join(name)
 }
 
 fn series_of(pages: &[String]) -> Series {

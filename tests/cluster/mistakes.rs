@@ -5,9 +5,7 @@ use std::path::Path;
 use std::process::Stdio;
 use std::time::Duration;
 
-use raftsman_testkit::{ClusterOptions, ProcessCluster, wait_until};
-
-use crate::command::RunningCommand;
+use raftsman_testkit::{ClusterOptions, ProcessCluster, RunningCommand, wait_until};
 
 const PATIENCE: Duration = Duration::from_secs(60);
 

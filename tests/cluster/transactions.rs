@@ -59,7 +59,7 @@ async fn read(bootstrap: &str, last: &str) -> Vec<String> {
 #[test]
 fn a_transaction_counts_as_a_whole_in_both_protocols() {
     let cluster = ProcessCluster::start(&ClusterOptions { nodes: 1, ..ClusterOptions::default() });
-    cluster.tools().create_topic(TOPIC, 2, 1).expect("the topic is created");
+    cluster.tools().create_topic(TOPIC, 2, 1);
     let bootstrap = cluster.bootstrap_servers();
     Runtime::new().expect("a runtime can be made").block_on(async {
         let client = Client::connect(&bootstrap, ClientOptions::default()).await.expect("the node answers");
@@ -92,7 +92,7 @@ fn a_transaction_counts_as_a_whole_in_both_protocols() {
 fn the_performance_test_commits_what_it_sends_in_transactions() {
     let cluster = ProcessCluster::start(&ClusterOptions { nodes: 1, ..ClusterOptions::default() });
     let tools = cluster.tools();
-    tools.create_topic(TOPIC, 1, 1).expect("a topic can be created");
+    tools.create_topic(TOPIC, 1, 1);
     let sending = ["--num-records", "500", "--record-size", "10", "--throughput", "2000"];
     let arguments = [&["--topic", TOPIC, "--transaction-duration-ms", "1"], &sending[..]].concat();
     let printed = tools.run("kafka-producer-perf-test", &arguments).expect("records are sent");

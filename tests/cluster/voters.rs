@@ -6,12 +6,11 @@ use std::process::Command;
 use std::time::Duration;
 
 use raftsman_client::{Client, ClientError, ClientOptions, ClusterDescription, QuorumDescription};
-use raftsman_testkit::{ClusterOptions, ProcessCluster, ProcessNode, raftsman_binary, wait_until_some};
+use raftsman_testkit::{ClusterOptions, PATIENCE, ProcessCluster, ProcessNode, raftsman_binary, wait_until_some};
 use raftsman_types::ErrorCode;
 use tokio::runtime::Runtime;
 
-use crate::nodes::{PATIENCE, create_topic, judge, load};
-use crate::wire::{answer, connect, frame, hangs_up, serves_good_clients};
+use crate::cluster::wire::{answer, connect, frame, hangs_up, serves_good_clients};
 
 const METADATA: i16 = 3;
 const TIMEOUT: Duration = Duration::from_secs(10);
@@ -73,7 +72,7 @@ fn start_one_after_the_other(cluster: &mut ProcessCluster) {
         node.set("controller.quorum.bootstrap.servers", &first);
         node.start();
     }
-    cluster.wait_until_complete(PATIENCE);
+    cluster.wait_until_complete();
 }
 
 #[test]
@@ -81,8 +80,8 @@ fn controllers_are_added_and_removed_while_records_flow() {
     let mut cluster = ProcessCluster::prepare(&ClusterOptions { nodes: 4, ..ClusterOptions::default() });
     start_one_after_the_other(&mut cluster);
     let tools = cluster.tools();
-    create_topic(&tools, "orders", 3, 3);
-    let load = load(&cluster, "orders", 3);
+    tools.create_topic("orders", 3, 3);
+    let load = cluster.load("orders", 3);
     load.wait_for_acks(100, PATIENCE);
     let controllers = cluster.nodes.iter().map(controller).collect::<Vec<_>>();
     let brokers = cluster.bootstrap_servers();
@@ -111,7 +110,7 @@ fn controllers_are_added_and_removed_while_records_flow() {
     let mut voters: Vec<i32> = quorum.voters.iter().map(|voter| voter.node_id).collect();
     voters.sort_unstable();
     assert_eq!(voters, [2, 3, 4]);
-    judge(load);
+    load.stop_and_check();
 }
 
 #[test]

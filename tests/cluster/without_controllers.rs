@@ -4,11 +4,10 @@ use std::io::Write;
 use std::time::{Duration, Instant};
 
 use raftsman_client::{Acks, ProducerOptions};
-use raftsman_testkit::{ClusterOptions, Load, LoadOptions, ProcessCluster, ProcessNode, Tools, wait_until};
+use raftsman_testkit::{ClusterOptions, Load, LoadOptions, PATIENCE, ProcessCluster, ProcessNode, Tools, wait_until};
 use rustix::process::Signal;
 
-use crate::nodes::{PATIENCE, create_topic, judge, times_said, wait_until_in_sync};
-use crate::wire::{answer, connect, frame};
+use crate::cluster::wire::{answer, connect, frame};
 
 /// A broker that gets no CPU for so long is replaced as a leader, and its unconfirmed records are lost.
 const SESSION: Duration = Duration::from_secs(6);
@@ -52,14 +51,14 @@ fn brokers_accept_records_while_all_controllers_are_down() {
         ("replicated-unconfirmed", 3, Acks::Leader),
     ];
     let loads = topics.map(|(topic, replicas, acks)| {
-        create_topic(&tools, topic, PARTITIONS as usize, replicas);
-        wait_until_in_sync(&tools, topic, replicas);
+        tools.create_topic(topic, PARTITIONS as usize, replicas);
+        tools.wait_until_in_sync(topic, replicas);
         write(&brokers, topic, acks)
     });
     loads.iter().for_each(|load| load.wait_for_acks(100, PATIENCE));
 
     cluster.nodes[0].kill();
-    let has_noticed = |node: &ProcessNode| times_said(node, NO_CONTACT) > 0;
+    let has_noticed = |node: &ProcessNode| !node.lines_with(NO_CONTACT).is_empty();
     wait_until("all brokers to miss their controller", PATIENCE, || cluster.nodes[1..].iter().all(has_noticed));
     let began = Instant::now();
     while began.elapsed() < 3 * SESSION {
@@ -67,10 +66,10 @@ fn brokers_accept_records_while_all_controllers_are_down() {
     }
 
     cluster.nodes[0].start();
-    create_topic(&tools, "later", 1, 3);
+    tools.create_topic("later", 1, 3);
     for load in loads {
         load.wait_for_acks(100, PATIENCE);
-        judge(load);
+        load.stop_and_check();
     }
 }
 

@@ -1,6 +1,5 @@
 use std::process::Command;
 
-pub use raftsman_testkit::install_client as install;
 use raftsman_testkit::installed_clients;
 
 /// A command that runs a script of `python/` in the Python environment with the pinned clients.
@@ -15,8 +14,9 @@ pub fn python(script: &str) -> Command {
 pub fn succeed(mut command: Command) -> String {
     let output = command.output().expect("the program can be started");
     let errors = String::from_utf8_lossy(&output.stderr);
-    assert!(output.status.success(), "{command:?} failed: {errors}");
-    String::from_utf8_lossy(&output.stdout).into_owned()
+    let printed = String::from_utf8_lossy(&output.stdout).into_owned();
+    assert!(output.status.success(), "{command:?} failed: {printed}{errors}");
+    printed
 }
 
 /// A command that runs a class of Kafka's tools.

@@ -1,11 +1,12 @@
-use crate::clients::{install, python};
-use crate::lost_node::{RECORDS, bring_back, produce_through_a_kill, read_all, start_cluster};
+use raftsman_testkit::{Need, require};
+
+use crate::compat::clients::python;
+use crate::compat::lost_node::{RECORDS, bring_back, produce_through_a_kill, read_all, start_cluster};
 
 #[test]
+#[ignore = "needs Python"]
 fn confluent_kafka_loses_a_node_and_no_record() {
-    if !install("python") {
-        return;
-    }
+    require(&[Need::Python]);
     let mut cluster = start_cluster();
     let bootstrap = cluster.bootstrap_servers();
     let mut producer = python("confluent_produce.py");

@@ -3,13 +3,11 @@
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use raftsman_client::{Client, ClientOptions, Producer, ProducerOptions, ProducerRecord};
-use raftsman_testkit::{ClusterOptions, ProcessCluster};
+use raftsman_testkit::{ClusterOptions, Need, ProcessCluster, require};
 use serde_json::json;
 
-use crate::browser::Browser;
-use crate::clients::install;
+use crate::compat::browser::Browser;
 
-const PATIENCE: Duration = Duration::from_secs(120);
 /// The page is told of a lost node in a fraction of a second, unless the machine is busy. By itself it asks later than this.
 const SOON: Duration = Duration::from_secs(15);
 /// Markup that would run if it became a part of the page.
@@ -26,8 +24,8 @@ fn start_cluster() -> (ProcessCluster, String) {
         node.set("console.listener", if node.id == 1 { console.to_string() } else { "none".to_owned() }.as_str());
         node.start();
     }
-    cluster.wait_until_listening(PATIENCE);
-    cluster.wait_until_complete(PATIENCE);
+    cluster.wait_until_listening();
+    cluster.wait_until_complete();
     (cluster, format!("http://{console}/"))
 }
 
@@ -61,14 +59,13 @@ async fn write_records(bootstrap: &str) {
 }
 
 #[test]
+#[ignore = "needs Chromium"]
 fn a_browser_finds_records_and_sees_a_node_die() {
-    if !install("chromium") {
-        return;
-    }
+    require(&[Need::Chromium]);
     let (mut cluster, address) = start_cluster();
     let bootstrap = cluster.bootstrap_servers();
-    cluster.tools().create_topic("orders", 3, 3).expect("the topic can be created");
-    cluster.tools().create_topic("invoices", 1, 3).expect("the topic can be created");
+    cluster.tools().create_topic("orders", 3, 3);
+    cluster.tools().create_topic("invoices", 1, 3);
     let runtime = tokio::runtime::Runtime::new().expect("a runtime can be made");
     runtime.block_on(write_records(&bootstrap));
 

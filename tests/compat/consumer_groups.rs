@@ -2,22 +2,21 @@ use std::io::{BufRead, BufReader};
 use std::process::Stdio;
 use std::time::Duration;
 
-use raftsman_testkit::wait_until_some;
+use raftsman_testkit::{Need, require, wait_until_some};
 
-use crate::clients::{install, python};
-use crate::lost_node::{RECORDS, start_cluster};
+use crate::compat::clients::python;
+use crate::compat::lost_node::{RECORDS, start_cluster};
 
 const PATIENCE: Duration = Duration::from_secs(60);
 
 /// Members of the new protocol (KIP-848) are stored with their partitions. When their coordinator is killed, the next one goes on
 /// with them, and no partition moves.
 #[test]
+#[ignore = "needs Python"]
 fn members_keep_their_partitions_when_the_coordinator_is_killed() {
-    if !install("python") {
-        return;
-    }
+    require(&[Need::Python]);
     let mut cluster = start_cluster();
-    cluster.tools().create_topic("orders", 6, 3).expect("the topic can be created");
+    cluster.tools().create_topic("orders", 6, 3);
     let mut members = python("confluent_members.py");
     members.args([&cluster.bootstrap_servers(), "orders", "readers", &RECORDS.to_string()]);
     let mut members = members.stdout(Stdio::piped()).spawn().expect("the members can be started");

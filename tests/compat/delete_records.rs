@@ -1,18 +1,16 @@
 use std::process::Command;
-use std::time::Duration;
 
-use raftsman_testkit::ProcessCluster;
+use raftsman_testkit::{Need, ProcessCluster, require};
 
-use crate::clients::{install, java, python, succeed};
-use crate::lost_node::start_cluster;
+use crate::compat::clients::{java, python, succeed};
+use crate::compat::lost_node::start_cluster;
 
 /// Deletes records with kafka-python, confluent-kafka, Kafka's tool and ours. Then all nodes are
 /// killed.
 #[test]
+#[ignore = "needs Python and Java"]
 fn deleted_records_stay_deleted() {
-    if !install("python") || !install("java") {
-        return;
-    }
+    require(&[Need::Python, Need::KafkaTools]);
     let mut cluster = start_cluster();
     let script = |cluster: &ProcessCluster, start: &[&str]| {
         let mut script = python("delete_records.py");
@@ -39,13 +37,13 @@ fn deleted_records_stay_deleted() {
     for node in &mut cluster.nodes {
         node.start();
     }
-    cluster.wait_until_complete(Duration::from_secs(60));
+    cluster.wait_until_complete();
     script(&cluster, &["70"]);
     // Check that every node has the log start offset on its own disk.
     for node in 1..=2 {
         cluster.node(node).kill();
         script(&cluster, &["70"]);
         cluster.node(node).start();
-        crate::lost_node::await_in_sync(&cluster, "orders", 1);
+        cluster.tools().wait_until_in_sync("orders", 3);
     }
 }

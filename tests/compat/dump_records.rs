@@ -4,17 +4,18 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use crate::clients::{install, java_of, kafkas_jars, succeed};
-use crate::dump_tools::agree;
+use raftsman_testkit::{Need, require};
+
+use crate::compat::clients::{java_of, kafkas_jars, succeed};
+use crate::compat::dump_tools::agree;
 
 const INTEGERS: &str = "org.apache.kafka.tools.api.IntegerDecoder";
 const LONGS: &str = "org.apache.kafka.tools.api.LongDecoder";
 
 #[test]
+#[ignore = "needs Java"]
 fn dump_log_prints_records_of_all_types_and_formats_like_kafkas_tool() {
-    if !install("java") || !install("jdk") {
-        return;
-    }
+    require(&[Need::KafkaTools, Need::Jdk]);
     let temporary = tempfile::tempdir().expect("a temporary folder can be made");
     let logs = temporary.path().join("logs");
     write_logs(temporary.path(), &logs);

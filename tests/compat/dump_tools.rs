@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::process::{Command, Output};
 
-use crate::clients::java;
+use crate::compat::clients::java;
 
 /// Asserts that both tools print the same and end with the same exit code. Returns their
 /// complaints, without those about logs that do not start at 0, which Kafka's tool reports as

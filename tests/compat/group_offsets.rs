@@ -1,14 +1,15 @@
-use crate::clients::{install, python};
-use crate::lost_node::{ProducerThroughAKill, RECORDS, bring_back, read_all, start_cluster};
+use raftsman_testkit::{Need, require};
+
+use crate::compat::clients::python;
+use crate::compat::lost_node::{ProducerThroughAKill, RECORDS, bring_back, read_all, start_cluster};
 
 const READ_EACH_TIME: usize = 200;
 
 /// Committed offsets must survive a kill of the coordinator, and of all nodes at once.
 #[test]
+#[ignore = "needs Python"]
 fn committed_offsets_survive_every_kill() {
-    if !install("python") {
-        return;
-    }
+    require(&[Need::Python]);
     let mut cluster = start_cluster();
     let bootstrap = cluster.bootstrap_servers();
     let mut producer = python("confluent_produce.py");

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# Installs unmodified clients with pinned versions for the compatibility tests, in target/compat.
-# usage: install.sh python | java | jdk | kcat | chromium | faults | docker | docker-stop    Prints nothing if everything is installed.
+# Provides what tests need besides Rust: clients with pinned versions in target/compat, and Debian's packages if it runs as root.
+# usage: install.sh python | java | jdk | kcat | chromium | linters | faketime | root | namespaces | history | docker | docker-stop
+# Prints nothing if everything is there. Fails with the reason if this machine cannot have it.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 target=${CARGO_TARGET_DIR:-$here/../../target}/compat
@@ -9,14 +10,16 @@ mkdir -p "$target"
 exec 9>"$target/install.lock"
 flock 9
 
+lack() {
+  echo "$1" >&2
+  exit 3
+}
+
 apt_install() {
-  if [ "$(id -u)" != 0 ]; then
-    echo "$1 is missing and only root can install it: apt-get install $1" >&2
-    exit 3
-  fi
+  [ "$(id -u)" = 0 ] || lack "$1 is missing and only root can install it: apt-get install $1"
   apt-get install -y --no-install-recommends "$1" >"$target/apt.log" 2>&1 \
     || { apt-get update >"$target/apt.log" 2>&1 && apt-get install -y --no-install-recommends "$1" >>"$target/apt.log" 2>&1; } \
-    || { echo "installing $1 failed, see $target/apt.log" >&2; exit 3; }
+    || lack "installing $1 failed, see $target/apt.log"
 }
 
 case $1 in
@@ -47,33 +50,60 @@ case $1 in
   chromium)
     command -v chromium >/dev/null || apt_install chromium
     ;;
-  faults)
-    # Tools for faults of networks, clocks and disks.
+  linters)
+    command -v shellcheck >/dev/null || apt_install shellcheck
+    command -v npm >/dev/null || apt_install npm
+    packages=(eslint@9.39.1 @eslint/js@9.39.1 globals@17.15.1 typescript@5.9.3 @types/node@20.9.5)
+    stamp=$target/linters-$(sha256sum <<<"${packages[*]}" | cut -c1-12)
+    [ -e "$stamp" ] && exit 0
+    npm install --silent --no-audit --no-fund --ignore-scripts --prefix "$target/linters" "${packages[@]}"
+    touch "$stamp"
+    ;;
+  faketime)
+    command -v faketime >/dev/null || apt_install faketime
+    ;;
+  root)
+    [ "$(id -u)" = 0 ] || lack "mounting disks and cutting networks takes root"
     command -v ip >/dev/null || apt_install iproute2
     command -v iptables >/dev/null || apt_install iptables
     command -v mkfs.ext4 >/dev/null || apt_install e2fsprogs
-    command -v faketime >/dev/null || apt_install faketime
+    ;;
+  namespaces)
+    command -v ip >/dev/null || apt_install iproute2
+    unshare --map-root-user --net ip link set lo up || lack "unshare may not make a network namespace"
+    ;;
+  history)
+    [ "$(git -C "$here" rev-parse --is-shallow-repository)" = false ] || lack "this copy lacks the history: git fetch --unshallow"
     ;;
   docker)
     command -v dockerd >/dev/null || apt_install docker.io
     command -v docker-compose >/dev/null || apt_install docker-compose
+    command -v busybox >/dev/null && ! ldd "$(command -v busybox)" >/dev/null 2>&1 || apt_install busybox-static
+    # The tests use this folder as DOCKER_CONFIG. Debian 12 has no Compose 2, so its plugins may have to come from conda-forge.
+    plugins=$target/docker-config/cli-plugins
+    mkdir -p "$plugins"
+    if ! DOCKER_CONFIG=$target/docker-config docker compose version >/dev/null 2>&1; then
+      command -v micromamba >/dev/null || lack "Compose 2 is missing: install Docker's compose and buildx plugins, or micromamba"
+      micromamba create --quiet --yes --prefix "$target/compose" --channel conda-forge docker-compose=2.40.1 docker-buildx=0.34.1 >&2
+      ln -sf "$target"/compose/bin/docker-{compose,buildx} "$plugins"
+    fi
     if ! docker info >/dev/null 2>&1; then
-      [ "$(id -u)" = 0 ] || { echo "the docker daemon does not answer and only root can start it: start dockerd" >&2; exit 3; }
+      [ "$(id -u)" = 0 ] || lack "the docker daemon does not answer and only root can start it: start dockerd"
       dockerd --pidfile "$target/dockerd.pid" >"$target/dockerd.log" 2>&1 </dev/null 9>&- &
       for _ in $(seq 1200); do
         docker info >/dev/null 2>&1 && exit 0
         read -r -t 0.1 <> <(:) || true
       done
-      echo "dockerd does not start, see $target/dockerd.log" >&2
-      exit 3
+      lack "dockerd does not start, see $target/dockerd.log"
     fi
     ;;
   docker-stop)
     # Ends only a daemon that this script started.
-    [ -e "$target/dockerd.pid" ] && kill "$(cat "$target/dockerd.pid")" || true
+    [ -e "$target/dockerd.pid" ] && daemon=$(cat "$target/dockerd.pid") && kill "$daemon" || exit 0
+    timeout 60 tail --pid "$daemon" --follow /dev/null
     ;;
   *)
-    echo "install.sh: unknown client '$1': python, java, jdk, kcat, chromium, faults or docker" >&2
+    echo "install.sh: unknown need '$1': see its first lines" >&2
     exit 2
     ;;
 esac

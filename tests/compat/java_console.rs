@@ -1,15 +1,16 @@
-use crate::clients::{install, java};
-use crate::lost_node::{RECORDS, all_acked, bring_back, feed_through_a_kill, read_all, start_cluster};
+use raftsman_testkit::{Need, require};
+
+use crate::compat::clients::java;
+use crate::compat::lost_node::{RECORDS, all_acked, bring_back, feed_through_a_kill, read_all, start_cluster};
 
 /// Apache Kafka's own console producer (idempotent by default) and console consumer.
 #[test]
+#[ignore = "needs Java"]
 fn kafkas_console_tools_lose_a_node_and_no_record() {
-    if !install("java") {
-        return;
-    }
+    require(&[Need::KafkaTools]);
     let mut cluster = start_cluster();
     let bootstrap = cluster.bootstrap_servers();
-    cluster.tools().create_topic("orders", 3, 3).expect("a topic can be created");
+    cluster.tools().create_topic("orders", 3, 3);
 
     let mut producer = java("org.apache.kafka.tools.ConsoleProducer");
     producer.args(["--bootstrap-server", &bootstrap, "--topic", "orders"]);

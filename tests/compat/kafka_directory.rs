@@ -4,7 +4,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::time::Duration;
 
 use raftsman_log::dir::{CleanShutdown, LogDirectory, PartitionDirectory};
 use raftsman_log::fs::RealFs;
@@ -13,16 +12,14 @@ use raftsman_records::split_batches;
 use raftsman_replica::{
     BoxFuture, ControllerLink, IsrChange, IsrChangeFailure, IsrChangeResult, ReplicaConfig, ReplicaManager,
 };
-use raftsman_testkit::{ClusterOptions, ProcessCluster, wait_until};
+use raftsman_testkit::{ClusterOptions, Need, PATIENCE, ProcessCluster, require, wait_until};
 use raftsman_types::{BrokerId, DirectoryId, LeaderEpoch, Offset, TopicIdPartition, TopicPartition, WallTime};
 use serde_json::{Value, json};
 
-use crate::clients::install;
-use crate::dump_tools::agree;
-use crate::log_files::{KINDS, copy, files, script};
-use crate::real_kafka::{CLUSTER_ID, RealKafka};
+use crate::compat::dump_tools::agree;
+use crate::compat::log_files::{KINDS, copy, files, script};
+use crate::compat::real_kafka::{CLUSTER_ID, RealKafka};
 
-const PATIENCE: Duration = Duration::from_secs(120);
 /// A time at which no record is too old.
 const NOW: WallTime = WallTime(1_700_000_100_000);
 /// A topic with all codecs, idempotent producers and transactions; the same with its first records
@@ -46,10 +43,9 @@ const HURRIED: &str = "log.initial.task.delay.ms=500\nlog.retention.check.interv
                        metadata.log.max.record.bytes.between.snapshots=2000\n";
 
 #[test]
+#[ignore = "needs Python and Java"]
 fn kafkas_log_directory_opens_after_a_clean_stop_and_after_a_kill() {
-    if !install("python") || !install("java") {
-        return;
-    }
+    require(&[Need::Python, Need::KafkaTools]);
     let temporary = tempfile::tempdir().expect("a temporary folder can be made");
     let mut kafka = RealKafka::start_with(temporary.path(), HURRIED);
     let bootstrap = kafka.bootstrap_servers.clone();
@@ -396,7 +392,7 @@ fn a_node_serves(left: &Left) {
     stop(&mut cluster);
     // Each start raises the leader epochs. They must be higher than those in Kafka's logs.
     cluster.node(1).start();
-    cluster.wait_until_listening(PATIENCE);
+    cluster.wait_until_listening();
     TOPICS.iter().for_each(|topic| wait_for_leader(&cluster, topic));
     stop(&mut cluster);
     for topic in TOPICS {
@@ -406,7 +402,7 @@ fn a_node_serves(left: &Left) {
         replace_lines(&left.directory.join(name), &data.join(name));
     }
     cluster.node(1).start();
-    cluster.wait_until_listening(PATIENCE);
+    cluster.wait_until_listening();
     assert_eq!(Content::read(&bootstrap).0, left.content.0);
     for topic in TOPICS {
         script(&bootstrap, topic, &["append", "keyed"]);
@@ -414,7 +410,7 @@ fn a_node_serves(left: &Left) {
     let longer = Content::read(&bootstrap);
     cluster.node(1).kill();
     cluster.node(1).start();
-    cluster.wait_until_listening(PATIENCE);
+    cluster.wait_until_listening();
     assert_eq!(Content::read(&bootstrap).0, longer.0, "after a kill");
     for topic in TOPICS {
         assert_eq!(longer.0[topic].len(), left.content.0[topic].len() + 20, "{topic}");

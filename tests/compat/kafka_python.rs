@@ -1,11 +1,12 @@
-use crate::clients::{install, python, succeed};
-use crate::lost_node::{RECORDS, bring_back, produce_through_a_kill, read_all, start_cluster};
+use raftsman_testkit::{Need, require};
+
+use crate::compat::clients::{python, succeed};
+use crate::compat::lost_node::{RECORDS, bring_back, produce_through_a_kill, read_all, start_cluster};
 
 #[test]
+#[ignore = "needs Python"]
 fn kafka_python_loses_a_node_and_no_record() {
-    if !install("python") {
-        return;
-    }
+    require(&[Need::Python]);
     let mut cluster = start_cluster();
     let bootstrap = cluster.bootstrap_servers();
     let mut producer = python("kafka_python_produce.py");
@@ -22,10 +23,9 @@ fn kafka_python_loses_a_node_and_no_record() {
 /// Sends the requests of tools and consoles. The client also derives the broker's release from the
 /// API versions.
 #[test]
+#[ignore = "needs Python"]
 fn kafka_python_describes_a_cluster() {
-    if !install("python") {
-        return;
-    }
+    require(&[Need::Python]);
     let cluster = start_cluster();
     let mut describe = python("kafka_python_describe.py");
     describe.args([&cluster.bootstrap_servers(), "orders"]);

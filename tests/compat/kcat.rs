@@ -1,16 +1,16 @@
 use std::process::Command;
 
-use crate::clients::install;
-use crate::lost_node::{all_acked, bring_back, feed_through_a_kill, read_all, start_cluster};
+use raftsman_testkit::{Need, require};
+
+use crate::compat::lost_node::{all_acked, bring_back, feed_through_a_kill, read_all, start_cluster};
 
 #[test]
+#[ignore = "needs kcat"]
 fn kcat_loses_a_node_and_no_record() {
-    if !install("kcat") {
-        return;
-    }
+    require(&[Need::Kcat]);
     let mut cluster = start_cluster();
     let bootstrap = cluster.bootstrap_servers();
-    cluster.tools().create_topic("orders", 3, 3).expect("a topic can be created");
+    cluster.tools().create_topic("orders", 3, 3);
 
     let mut producer = Command::new("kcat");
     producer.args(["-P", "-b", &bootstrap, "-t", "orders", "-X", "enable.idempotence=true", "-X", "linger.ms=1"]);

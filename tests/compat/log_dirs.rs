@@ -2,20 +2,21 @@ use std::process::Command;
 
 use serde_json::Value;
 
-use crate::clients::{install, java, succeed};
-use crate::lost_node::start_cluster;
+use raftsman_testkit::{Need, require};
+
+use crate::compat::clients::{java, succeed};
+use crate::compat::lost_node::start_cluster;
 
 /// Kafka's tool and ours must print the same for the same cluster.
 #[test]
+#[ignore = "needs Java"]
 fn kafkas_log_dirs_tool_gets_a_full_answer() {
-    if !install("java") {
-        return;
-    }
+    require(&[Need::KafkaTools]);
     let cluster = start_cluster();
-    cluster.tools().create_topic("orders", 2, 3).expect("a topic can be created");
-    cluster.tools().create_topic("other", 1, 3).expect("a topic can be created");
-    crate::lost_node::await_in_sync(&cluster, "orders", 2);
-    crate::lost_node::await_in_sync(&cluster, "other", 1);
+    cluster.tools().create_topic("orders", 2, 3);
+    cluster.tools().create_topic("other", 1, 3);
+    cluster.tools().wait_until_in_sync("orders", 3);
+    cluster.tools().wait_until_in_sync("other", 3);
     let describe = |mut tool: Command, more: &[&str]| {
         tool.args(["--bootstrap-server", &cluster.bootstrap_servers(), "--describe"]).args(more);
         succeed(tool)

@@ -4,19 +4,18 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use raftsman_testkit::{ClusterOptions, ProcessCluster};
+use raftsman_testkit::{ClusterOptions, Need, ProcessCluster, require};
 
-use crate::clients::{install, python, succeed};
-use crate::dump_tools::{agree, fail_alike};
-use crate::real_kafka::RealKafka;
+use crate::compat::clients::{python, succeed};
+use crate::compat::dump_tools::{agree, fail_alike};
+use crate::compat::real_kafka::RealKafka;
 
 const PATIENCE: Duration = Duration::from_secs(60);
 
 #[test]
+#[ignore = "needs Python and Java"]
 fn kafkas_log_opens_here_and_both_dump_tools_agree_on_all_files() {
-    if !install("python") || !install("java") {
-        return;
-    }
+    require(&[Need::Python, Need::KafkaTools]);
     let directory = tempfile::tempdir().expect("a temporary folder can be made");
     let kafka = RealKafka::start(directory.path());
     script(&kafka.bootstrap_servers, "orders", &["write", "small-segments", "transactions"]);
@@ -78,11 +77,11 @@ fn take_over(theirs: &Path, written: &str) -> PathBuf {
     assert!(cluster.node(1).stop(PATIENCE).is_some_and(|status| status.success()), "a clean stop");
     replace(&data.join("orders-0"), &theirs.join("orders-0"));
     cluster.node(1).start();
-    cluster.wait_until_listening(PATIENCE);
+    cluster.wait_until_listening();
     assert_eq!(script(&bootstrap, "orders", &["read"]), written, "after a clean stop");
     cluster.node(1).kill();
     cluster.node(1).start();
-    cluster.wait_until_listening(PATIENCE);
+    cluster.wait_until_listening();
     assert_eq!(script(&bootstrap, "orders", &["read"]), written, "recovered after a kill");
     script(&bootstrap, "orders", &["append"]);
     let longer = script(&bootstrap, "orders", &["read"]);

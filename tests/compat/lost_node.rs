@@ -4,13 +4,11 @@
 use std::io::{BufRead, BufReader, Write};
 use std::process::{Child, ChildStdin, Command, Stdio};
 use std::sync::mpsc;
-use std::time::Duration;
 
-use raftsman_testkit::{ClusterOptions, Found, History, ProcessCluster, Tools, wait_until, wait_until_some};
+use raftsman_testkit::{ClusterOptions, Found, History, PATIENCE, ProcessCluster, wait_until};
 
 /// The number of records. The node is killed after a third of them.
 pub const RECORDS: usize = 3_000;
-const PATIENCE: Duration = Duration::from_secs(120);
 
 /// A node that dies is missed at once, because its connections end. One that a busy machine holds up is not.
 pub fn start_cluster() -> ProcessCluster {
@@ -101,34 +99,13 @@ pub fn all_acked(found: &[Found]) -> History {
 
 /// Starts nodes that were killed, and waits until every replica is in sync.
 pub fn bring_back(cluster: &mut ProcessCluster, topic: &str) {
-    for node in &mut cluster.nodes {
-        if !node.is_running() {
-            node.start();
-        }
-    }
-    // Before that, a client that asks one of them would find no partitions.
-    cluster.wait_until_complete(PATIENCE);
-    await_in_sync(cluster, topic, 3);
-}
-
-/// Waits until every replica of a topic's partitions is in sync.
-pub fn await_in_sync(cluster: &ProcessCluster, topic: &str, partitions: usize) {
-    wait_until("every replica to be in sync", PATIENCE, || {
-        let described = cluster.tools().describe(topic).unwrap_or_default();
-        described.len() == partitions && described.iter().all(|p| p.isr.len() == 3)
-    });
+    cluster.start_nodes();
+    cluster.tools().wait_until_in_sync(topic, 3);
 }
 
 fn kill_leader_of_first_partition(cluster: &mut ProcessCluster, topic: &str) {
-    let leader = leader_of_first_partition(&cluster.tools(), topic);
+    let leader = cluster.tools().leader(topic, 0);
     cluster.node(leader).kill();
-}
-
-/// The leader of partition 0 of a topic.
-pub fn leader_of_first_partition(tools: &Tools, topic: &str) -> i32 {
-    wait_until_some("partition 0 to have a leader", PATIENCE, || {
-        tools.describe(topic).ok()?.iter().find(|p| p.partition == 0)?.leader
-    })
 }
 
 fn feed(input: &mut ChildStdin, numbers: std::ops::Range<usize>) {

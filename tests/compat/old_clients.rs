@@ -2,8 +2,10 @@
 
 use std::process::Command;
 
-use crate::clients::{install, python};
-use crate::lost_node::start_cluster;
+use raftsman_testkit::{Need, require};
+
+use crate::compat::clients::python;
+use crate::compat::lost_node::start_cluster;
 
 const CODECS: [&str; 4] = ["none", "gzip", "snappy", "lz4"];
 const RECORDS_OF_EACH_CODEC: usize = 40;
@@ -30,12 +32,11 @@ fn first_difference(read: &[(i64, String)], written: &[String]) -> Option<String
 }
 
 #[test]
+#[ignore = "needs Python"]
 fn clients_of_every_protocol_age_share_a_topic() {
-    if !install("python") {
-        return;
-    }
+    require(&[Need::Python]);
     let cluster = start_cluster();
-    cluster.tools().create_topic("shared", 1, 3).expect("a topic can be created");
+    cluster.tools().create_topic("shared", 1, 3);
     let bootstrap = cluster.bootstrap_servers();
     // Each client writes with every codec, and then reads all records in the topic.
     let clients = [

@@ -7,7 +7,7 @@ use std::time::Duration;
 use raftsman_testkit::{free_ports, wait_until};
 use rustix::process::{Pid, Signal, kill_process};
 
-use crate::clients::{java, succeed};
+use crate::compat::clients::{java, succeed};
 
 const PATIENCE: Duration = Duration::from_secs(180);
 const PROPERTIES: &str = "kafka.properties";

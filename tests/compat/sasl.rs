@@ -1,16 +1,15 @@
-use raftsman_testkit::{ClusterOptions, ProcessCluster, Tools};
+use raftsman_testkit::{ClusterOptions, Need, ProcessCluster, Tools, require};
 
-use crate::clients::{install, python, succeed};
+use crate::compat::clients::{python, succeed};
 
 const USERS: &str = "org.apache.kafka.common.security.plain.PlainLoginModule required username=\"broker\" \
                      password=\"between us\" user_broker=\"between us\" user_alice=\"in wonderland\";";
 
 /// Brokers log in at each other on the same listener, so records reach all replicas.
 #[test]
+#[ignore = "needs Python"]
 fn clients_and_brokers_log_in_with_a_password() {
-    if !install("python") {
-        return;
-    }
+    require(&[Need::Python]);
     let settings = [
         ("listener.security.protocol.map", "PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT"),
         ("sasl.enabled.mechanisms", "PLAIN"),

@@ -2,10 +2,10 @@ use std::io::Write;
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
-use raftsman_testkit::{ProcessCluster, raftsman_binary, wait_until};
+use raftsman_testkit::{Need, ProcessCluster, raftsman_binary, require, wait_until};
 
-use crate::clients::{install, java, succeed};
-use crate::lost_node::{await_in_sync, leader_of_first_partition, start_cluster};
+use crate::compat::clients::{java, succeed};
+use crate::compat::lost_node::start_cluster;
 
 const RATE_BYTES: usize = 1 << 20;
 const PATIENCE: Duration = Duration::from_secs(60);
@@ -13,14 +13,13 @@ const PATIENCE: Duration = Duration::from_secs(60);
 /// Throttles a restarted follower with Kafka's tool (KIP-73), on the leader's and on the follower's
 /// side. The test checks that catching up takes a minimum time, which also holds on a slow machine.
 #[test]
+#[ignore = "needs Java"]
 fn kafkas_config_tool_throttles_a_follower_that_catches_up() {
-    if !install("java") {
-        return;
-    }
+    require(&[Need::KafkaTools]);
     let mut cluster = start_cluster();
-    cluster.tools().create_topic("orders", 1, 3).expect("a topic can be created");
-    await_in_sync(&cluster, "orders", 1);
-    let leader = leader_of_first_partition(&cluster.tools(), "orders");
+    cluster.tools().create_topic("orders", 1, 3);
+    cluster.tools().wait_until_in_sync("orders", 3);
+    let leader = cluster.tools().leader("orders", 0);
     let away = leader % 3 + 1;
 
     for (side, replica) in [("leader", leader), ("follower", away)] {
@@ -40,7 +39,7 @@ fn kafkas_config_tool_throttles_a_follower_that_catches_up() {
 
         let began = Instant::now();
         cluster.node(away).start();
-        await_in_sync(&cluster, "orders", 1);
+        cluster.tools().wait_until_in_sync("orders", 3);
         // The bytes of one second may pass at once.
         assert!(began.elapsed() >= Duration::from_millis(1500), "{side}: {:?}", began.elapsed());
 

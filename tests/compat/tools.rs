@@ -7,9 +7,9 @@ use std::path::Path;
 use std::process::{Child, Command, Output, Stdio};
 use std::time::{Duration, Instant};
 
-use raftsman_testkit::{ClusterOptions, ProcessCluster, raftsman_binary};
+use raftsman_testkit::{ClusterOptions, Need, ProcessCluster, raftsman_binary, require};
 
-use crate::clients::{install, java};
+use crate::compat::clients::java;
 
 /// The classes of Kafka's tools.
 const CLASSES: &[(&str, &str)] = &[
@@ -151,21 +151,19 @@ const OTHERS: &[(&str, Same)] = &[
 ];
 
 #[test]
+#[ignore = "needs Java"]
 fn tools_do_what_kafkas_do() {
     run(QUICK);
 }
 
-/// All lines, for `cargo test -p raftsman-tests --test compat tools:: -- --ignored`.
 #[test]
-#[ignore = "takes minutes"]
+#[ignore = "long: a JVM for each line"]
 fn every_line_does_what_kafkas_does() {
     run(&[QUICK, OTHERS].concat());
 }
 
 fn run(lines: &[(&str, Same)]) {
-    if !install("java") {
-        return;
-    }
+    require(&[Need::KafkaTools]);
     let cluster = ProcessCluster::start(&ClusterOptions { nodes: 1, ..ClusterOptions::default() });
     let files = tempfile::tempdir().expect("a folder");
     let bootstrap = cluster.bootstrap_servers();

@@ -1,11 +1,13 @@
 use std::fmt::Write;
-use std::path::Path;
 
-/// What installs the program and the clients, which the test has done already, and what has a test of its own.
-const TESTED_ELSEWHERE: [&str; 5] = ["cargo ", "pip install", "docker ", "deploy/", "raftsman demo"];
+/// The starts of commands that build or install, which the test has done already, and of those for Docker.
+const NOT_IN_SCRIPT: [&str; 4] = ["cargo ", "pip install", "docker ", "deploy/"];
 
 /// Commands that go on until somebody ends them: people type what follows in another terminal.
 const SERVING: [&str; 2] = ["raftsman server", "raftsman cluster"];
+
+/// Ends what serves, and passes its output on, in which the test looks for crashes.
+const STOP_SERVING: &str = "kill $serving; wait $serving || true; cat serving.log >&2\n";
 
 /// The code blocks of a page.
 pub struct Document {
@@ -16,8 +18,10 @@ pub struct Document {
 }
 
 impl Document {
-    pub fn read(path: &Path) -> Document {
-        let text = std::fs::read_to_string(path).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
+    /// Reads a page, by its path in the repository.
+    pub fn read(path: &str) -> Document {
+        let text = std::fs::read_to_string(raftsman_testkit::repository().join(path));
+        let text = text.unwrap_or_else(|error| panic!("{path}: {error}"));
         let mut document = Document { commands: Vec::new(), expected: Vec::new() };
         let mut language: Option<String> = None;
         for line in text.lines() {
@@ -30,6 +34,7 @@ impl Document {
                 (None, _) => {}
             }
         }
+        assert!(!document.commands.is_empty(), "{path} has no commands");
         document
     }
 
@@ -53,6 +58,11 @@ impl Document {
         }
     }
 
+    /// The commands, without their comments.
+    pub fn commands(&self) -> impl Iterator<Item = &str> {
+        self.commands.iter().map(|command| command.split_once("  #").map_or(&**command, |(words, _)| words.trim_end()))
+    }
+
     pub fn expected(&self) -> impl Iterator<Item = &str> {
         self.expected.iter().map(String::as_str)
     }
@@ -63,11 +73,13 @@ impl Document {
         let mut script = "set -eo pipefail\nip link set lo up\n".to_owned();
         let is_any = |command: &str, starts: &[&str]| starts.iter().any(|start| command.starts_with(start));
         let mut serving = false;
-        for command in self.commands.iter().filter(|command| !is_any(command, &TESTED_ELSEWHERE)) {
+        for command in
+            self.commands.iter().filter(|command| !is_any(command, &NOT_IN_SCRIPT) && !command.contains("| docker "))
+        {
             // A page shows several ways to start a node; each is tried by itself.
             if is_any(command, &SERVING) {
                 if serving {
-                    script += "kill $serving; wait $serving || true\n";
+                    script += STOP_SERVING;
                 }
                 serving = true;
                 let (command, _comment) = command.split_once("  #").unwrap_or((command, ""));
@@ -90,6 +102,6 @@ impl Document {
                 script.push('\n');
             }
         }
-        script
+        if serving { script + STOP_SERVING } else { script }
     }
 }

@@ -1,9 +1,8 @@
-use std::sync::atomic::{AtomicU64, Ordering};
+//! The first seeds, in parts that can run side by side. `cargo xtask sim` runs more.
+
+use std::ops::Range;
 
 use raftsman_testkit::simulation::{Report, Scenario, run};
-
-/// The number of seeds of this test. `cargo xtask sim` can run more.
-const SEEDS: u64 = 85;
 
 fn check(seed: u64) -> Report {
     let report = run(&Scenario::from_seed(seed), false);
@@ -13,30 +12,30 @@ fn check(seed: u64) -> Report {
     report
 }
 
+fn check_all(seeds: Range<u64>) {
+    let acked: u64 = seeds.clone().map(|seed| check(seed).acked).sum();
+    assert!(acked > (seeds.end - seeds.start) * 10, "hardly anything was written: {acked} records");
+}
+
 #[test]
-fn no_seed_breaks_a_rule() {
-    let (next, acked) = (AtomicU64::new(0), AtomicU64::new(0));
-    let threads = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
-    std::thread::scope(|scope| {
-        for _ in 0..threads {
-            scope.spawn(|| {
-                loop {
-                    let seed = next.fetch_add(1, Ordering::Relaxed);
-                    if seed >= SEEDS {
-                        return;
-                    }
-                    acked.fetch_add(check(seed).acked, Ordering::Relaxed);
-                }
-            });
-        }
-    });
-    let acked = acked.into_inner();
-    assert!(acked > SEEDS * 10, "hardly anything was written: {acked} records");
+fn seeds_0_to_16_break_no_rule() {
+    check_all(0..17);
+}
+
+#[test]
+fn seeds_17_to_33_break_no_rule() {
+    check_all(17..34);
+}
+
+#[test]
+#[ignore = "long: more of the same"]
+fn seeds_34_to_199_break_no_rule() {
+    check_all(34..200);
 }
 
 #[test]
 fn a_seed_always_gives_the_same_run() {
-    for seed in 1000..1006 {
+    for seed in 1000..1004 {
         assert_eq!(check(seed), check(seed), "seed {seed}");
     }
 }

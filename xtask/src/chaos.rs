@@ -1,9 +1,5 @@
 //! `cargo xtask chaos`: runs clusters of real processes under faults. The code is in `tests/chaos`.
 
-use std::process::Command;
-
-use crate::root::root;
-
 /// The options, each with the environment variable that passes it to the tests.
 const OPTIONS: &[(&str, &str)] = &[
     ("--runs", "RAFTSMAN_CHAOS_RUNS"),
@@ -12,6 +8,7 @@ const OPTIONS: &[(&str, &str)] = &[
     ("--seed", "RAFTSMAN_CHAOS_SEED"),
     ("--kills", "RAFTSMAN_CHAOS_KILLS"),
     ("--clusters", "RAFTSMAN_CHAOS_CLUSTERS"),
+    ("--release", "RAFTSMAN_RELEASE"),
     ("--apart", "RAFTSMAN_CHAOS_APART"),
 ];
 
@@ -21,8 +18,7 @@ const OPTIONS: &[(&str, &str)] = &[
 /// # Errors
 /// A run failed, an aim was missed, or an argument is unknown.
 pub fn run(arguments: &[String]) -> Result<(), String> {
-    let mut command = Command::new(std::env::var("CARGO").unwrap_or_else(|_| "cargo".into()));
-    command.current_dir(root()).args(["test", "--quiet", "--package", "raftsman-tests", "--test", "chaos", "--"]);
+    let mut environment = Vec::new();
     let mut what = "campaign::campaign";
     let mut arguments = arguments.iter();
     while let Some(argument) = arguments.next() {
@@ -33,18 +29,14 @@ pub fn run(arguments: &[String]) -> Result<(), String> {
         let option = OPTIONS.iter().find(|(option, _)| option == argument);
         let (Some((_, variable)), Some(value)) = (option, arguments.next()) else {
             return Err(format!(
-                "chaos: unknown or incomplete option {argument:?}; expected [--runs N] [--fault F,…] [--workload W,…] [--seed S], --kills N [--clusters C] \
+                "chaos: unknown or incomplete option {argument:?}; expected [--runs N] [--fault F,…] [--workload W,…] [--seed S] [--release COMMIT], --kills N [--clusters C] \
                  [--apart MILLISECONDS] or --timings [--runs N]"
             ));
         };
         if argument == "--kills" {
             what = "kills::kills";
         }
-        command.env(variable, value);
+        environment.push((*variable, value.as_str()));
     }
-    let status = command
-        .args(["--ignored", "--exact", "--nocapture", what])
-        .status()
-        .map_err(|error| format!("cargo cannot be started: {error}"))?;
-    if status.success() { Ok(()) } else { Err("chaos failed: the output above says why".to_owned()) }
+    crate::test::run_shown(&[format!("chaos::{what}")], &environment)
 }

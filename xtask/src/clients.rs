@@ -7,8 +7,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use crate::conformance::{build, execute};
-use crate::ecosystem::ENDS_WITH_PARENT;
+use crate::cargo::{built_binary, execute};
 use crate::root::{root, target};
 
 const LIBRARIES: [&str; 4] = ["kafka-python", "aiokafka", "librdkafka", "kafkajs"];
@@ -54,12 +53,8 @@ pub(crate) fn run(arguments: &[String]) -> Result<(), String> {
             None => return Err(USAGE.to_owned()),
         },
     };
-    let binary = match std::env::var_os("RAFTSMAN_BINARY") {
-        Some(binary) => PathBuf::from(binary),
-        None => build()?,
-    };
     let mut plan = Plan {
-        binary,
+        binary: built_binary()?,
         exclusions: read_exclusions(&read(&root().join("tests/clients/excluded.tsv"))?)?,
         restarts: None,
     };
@@ -85,16 +80,17 @@ fn check(library: &str, plan: &Plan, tests: &[String]) -> Result<usize, String> 
     }
     let mut failed = failures(library, &outcomes, &plan.exclusions);
     // Many of these tests wait for a fixed time, which can be too short on a busy machine. Many also give up when a
-    // connection is lost, and while nodes restart that may happen twice.
+    // connection is lost, which is the purpose of restarts and may happen twice. A crashed node ends the run.
     for _ in 0..if plan.restarts.is_some() { 2 } else { 1 } {
-        if failed.is_empty() {
+        let mut repeated = failed.clone();
+        repeated.retain(|test| plan.restarts.is_some() || is_timeout(&outcomes[test].reason));
+        if repeated.is_empty() {
             break;
         }
-        println!("{library}: {} tests that must pass did not; they are run once more", failed.len());
-        failed.iter().for_each(|test| println!("  {test}: {}", outcomes[test].reason));
-        let again = run_tests(library, plan, "again", &failed)?;
+        repeated.iter().for_each(|test| println!("repeated: {library}: {test}: {}", outcomes[test].reason));
+        let again = run_tests(library, plan, "again", &repeated)?;
         // kafkajs runs whole files: the other tests in them have their results.
-        outcomes.extend(again.into_iter().filter(|(test, _)| failed.contains(test)));
+        outcomes.extend(again.into_iter().filter(|(test, _)| repeated.contains(test)));
         failed.retain(|test| outcomes[test].result != "passed");
     }
     let count = |wanted: &str| outcomes.values().filter(|outcome| outcome.result == wanted).count();
@@ -115,6 +111,10 @@ fn check(library: &str, plan: &Plan, tests: &[String]) -> Result<usize, String> 
         }
     }
     Ok(failed.len())
+}
+
+fn is_timeout(reason: &str) -> bool {
+    ["timeout", "timed out", "timedout"].iter().any(|words| reason.to_lowercase().contains(words))
 }
 
 /// The tests that failed and are not excluded.
@@ -140,8 +140,8 @@ fn results(library: &str, name: &str) -> PathBuf {
 
 fn run_tests(library: &str, plan: &Plan, name: &str, tests: &[String]) -> Result<Outcomes, String> {
     let out = results(library, name);
-    let mut run = Command::new("env");
-    run.args(ENDS_WITH_PARENT).args(["bash", "tests/clients/run.sh"]).args(plan.restarts.iter().map(|_| "--restarts"));
+    let mut run = Command::new("setpriv");
+    run.args(["--pdeathsig", "KILL", "bash", "tests/clients/run.sh"]).args(plan.restarts.iter().map(|_| "--restarts"));
     execute(run.arg(library).arg(&plan.binary).arg(&out).args(tests))?;
     if plan.restarts.is_some() {
         println!("{library}: nodes were restarted {} times", read(&out.join("restarts.log"))?.lines().count());

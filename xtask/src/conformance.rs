@@ -6,6 +6,7 @@ use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use crate::cargo::{built_binary, execute};
 use crate::root::{root, target};
 
 /// The suite with the longest classes comes first.
@@ -35,7 +36,11 @@ struct Outcome {
 /// A test did not pass, or the tests could not be run.
 pub(crate) fn run(arguments: &[String]) -> Result<(), String> {
     let options = parse(arguments)?;
-    let binary = std::env::var_os("RAFTSMAN_BINARY").map_or_else(build, |binary| Ok(binary.into()))?;
+    for needed in ["jdk", "namespaces"] {
+        let installed = execute(Command::new("bash").args(["tests/compat/install.sh", needed]));
+        installed.map_err(|_| format!("skipped: this machine lacks {needed}"))?;
+    }
+    let binary = built_binary()?;
     let out = target().join("conformance");
     let _alone = lock(&out)?;
     let excluded = if options.runs_all { Vec::new() } else { exclusions(&read(&folder().join("excluded.tsv"))?)? };
@@ -48,11 +53,11 @@ pub(crate) fn run(arguments: &[String]) -> Result<(), String> {
             "{name} has no tests: a class is named with its package, like kafka.server.FetchRequestTest; --all runs excluded ones"
         ));
     }
-    let again: BTreeSet<String> = failures(&outcomes).map(|(test, _)| selector(test)).collect();
+    let again = repeatable(&outcomes);
     if !again.is_empty() {
-        // Many of these tests wait for a fixed time, which can be too short on a busy machine.
-        println!("these did not pass, and are run once more, one at a time:");
-        again.iter().for_each(|name| println!("  {name}"));
+        for (test, outcome) in failures(&outcomes).filter(|(test, _)| again.contains(&selector(test))) {
+            println!("repeated: {}: {}", selector(test), outcome.reason);
+        }
         let second = run_tests(&binary, &out.join("again"), &Vec::from_iter(again), &skip, 1)?;
         merge(&mut outcomes, second);
     }
@@ -101,14 +106,6 @@ fn quick_classes() -> Result<Vec<String>, String> {
     Ok(lines.lines().filter(|line| !line.is_empty() && !line.starts_with('#')).map(str::to_owned).collect())
 }
 
-/// Builds the binary for tests.
-pub(crate) fn build() -> Result<PathBuf, String> {
-    let cargo = std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
-    let mut build = Command::new(cargo);
-    execute(build.args(["build", "--package", "raftsman-cli"]))?;
-    Ok(target().join("debug/raftsman"))
-}
-
 /// Waits until no other run writes its results to the folder. Dropping the file releases the lock.
 fn lock(folder: &Path) -> Result<File, String> {
     let path = folder.join("lock");
@@ -117,12 +114,6 @@ fn lock(folder: &Path) -> Result<File, String> {
         Ok(file)
     });
     locked.map_err(|error| format!("{}: {error}", path.display()))
-}
-
-/// Runs a command in the folder of the workspace.
-pub(crate) fn execute(command: &mut Command) -> Result<(), String> {
-    let status = command.current_dir(root()).status().map_err(|error| format!("{command:?}: {error}"))?;
-    if status.success() { Ok(()) } else { Err(format!("{command:?} ended with {status}")) }
 }
 
 fn run_tests(
@@ -134,9 +125,6 @@ fn run_tests(
 ) -> Result<BTreeMap<Test, Outcome>, String> {
     if out.exists() {
         fs::remove_dir_all(out).map_err(|error| format!("{}: {error}", out.display()))?;
-    }
-    for needed in ["jdk", "faults"] {
-        execute(Command::new("bash").args(["tests/compat/install.sh", needed]))?;
     }
     let mut tests = Command::new("bash");
     tests.arg("tests/conformance/run.sh").arg("--binary").arg(binary).arg("--out").arg(out);
@@ -165,12 +153,24 @@ fn failures(outcomes: &BTreeMap<Test, Outcome>) -> impl Iterator<Item = (&Test, 
     outcomes.iter().filter(|(_, outcome)| !["passed", "skipped"].contains(&outcome.result.as_str()))
 }
 
+/// The methods and classes in which nothing went wrong but waits that ran out. Many of Kafka's tests
+/// wait for a fixed time, which can be too short on a busy machine.
+fn repeatable(outcomes: &BTreeMap<Test, Outcome>) -> BTreeSet<String> {
+    let (timed_out, others): (Vec<_>, Vec<_>) =
+        failures(outcomes).partition(|(_, outcome)| outcome.result == "timed-out");
+    let has_other_failure = |name: &String| others.iter().any(|(test, _)| selector(test) == *name || test.0 == *name);
+    timed_out.iter().map(|(test, _)| selector(test)).filter(|name| !has_other_failure(name)).collect()
+}
+
 /// Adds the results of a second run. A class or method that failed as a whole has no line of its own when its tests have run.
 fn merge(outcomes: &mut BTreeMap<Test, Outcome>, second: BTreeMap<Test, Outcome>) {
     let repeated: BTreeSet<String> = second.keys().flat_map(|test| [selector(test), test.0.clone()]).collect();
-    outcomes.retain(|test, outcome| outcome.result == "passed" || !repeated.contains(&selector(test)));
+    outcomes.retain(|test, outcome| outcome.result != "timed-out" || !repeated.contains(&selector(test)));
     for (test, outcome) in second {
-        outcomes.entry(test).or_insert(outcome);
+        // A test that has passed is run again with the other parameters of its method, and may crash a node then.
+        if outcome.result == "failed" || !outcomes.contains_key(&test) {
+            outcomes.insert(test, outcome);
+        }
     }
 }
 
@@ -192,7 +192,8 @@ fn summarize(outcomes: &BTreeMap<Test, Outcome>) {
     println!("{:>7} {:>7} {:>11} {:>8}", "passed", "failed", "in-process", "skipped");
     for (class, counts) in &classes {
         let count = |result: &str| counts.get(result).copied().unwrap_or(0);
-        let [passed, failed, inside, skipped] = ["passed", "failed", "in-process", "skipped"].map(count);
+        let [passed, inside, skipped] = ["passed", "in-process", "skipped"].map(count);
+        let failed = count("failed") + count("timed-out");
         println!("{passed:>7} {failed:>7} {inside:>11} {skipped:>8}  {class}");
     }
 }
@@ -210,19 +211,21 @@ mod tests {
     }
 
     #[test]
-    fn a_test_has_to_pass_in_one_of_two_runs() {
+    fn only_a_test_whose_wait_ran_out_gets_a_second_run() {
         let failed = |outcomes: &_| failures(outcomes).map(|(test, _)| selector(test)).collect::<Vec<_>>();
         let mut all = outcomes(&[
             "A one[1] passed",
-            "A one[2] failed",
-            "A two in-process",
+            "A one[2] timed-out",
+            "A two[1] timed-out",
+            "A two[2] failed",
+            "A inside in-process",
             "A off skipped",
-            "A lost failed",
-            "B (class) failed",
+            "A slow timed-out",
+            "B (class) timed-out",
         ]);
-        assert_eq!(failed(&all), ["A#lost", "A#one", "A#two", "B"]);
-        merge(&mut all, outcomes(&["A one[1] failed", "A one[2] passed", "A two failed", "B three passed"]));
-        assert_eq!(failed(&all), ["A#lost", "A#two"]);
+        assert_eq!(Vec::from_iter(repeatable(&all)), ["A#one", "A#slow", "B"]);
+        merge(&mut all, outcomes(&["A one[1] timed-out", "A one[2] passed", "A slow timed-out", "B three passed"]));
+        assert_eq!(failed(&all), ["A#inside", "A#slow", "A#two", "A#two"]);
         assert!(has_no_test("C", &all) && !has_no_test("A#one", &all) && !has_no_test("tools", &all));
     }
 

@@ -2,12 +2,14 @@
 
 mod bench;
 mod bugs;
+mod cargo;
 mod chaos;
 mod clients;
 mod codegen;
 mod conformance;
 mod dist;
 mod ecosystem;
+mod lint;
 mod proto;
 mod root;
 mod sim;
@@ -26,12 +28,10 @@ const COMMANDS: &[(&str, &str, Command)] = &[
         |a| report(codegen::run(a)),
     ),
     ("proto", "generate crates/rpc from proto/ (--check: only check that it is up to date)", |a| report(proto::run(a))),
-    ("test", "run every test of the project; builds and installs what they need", |a| report(test::run(a))),
-    (
-        "bench",
-        "start-up, footprint, broker CPU and failover of a release build under librdkafka; log, replicas: these alone",
-        |a| report(bench::run(a)),
-    ),
+    ("test", "the tests that need only Rust; --rest or --long: the others; [-p CRATE] [part of a name]...", |a| {
+        report(test::run(a))
+    }),
+    ("bench", "benchmarks of a release build: [name]..., or --list", |a| report(bench::run(a))),
     (
         "chaos",
         "clusters of real processes under faults: [--runs N] [--fault F] [--workload W] [--seed S]; --kills N; --timings",
@@ -61,6 +61,9 @@ const COMMANDS: &[(&str, &str, Command)] = &[
     ("bugs", "reintroduce known bugs, one at a time, and check that the tests catch each ([name]..., --list)", |a| {
         report(bugs::run(a))
     }),
+    ("lint", "lint Python, JavaScript and shell scripts, and check their types; installs the tools", |_| {
+        report(lint::run())
+    }),
     (
         "tidy",
         "check crate dependencies, purity, sizes, forbidden code, and that the patches of known bugs apply",
@@ -88,5 +91,18 @@ fn report(result: Result<(), String>) -> ExitCode {
             eprintln!("{message}");
             ExitCode::FAILURE
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn generated_messages_are_up_to_date() {
+        crate::codegen::run(&["--check".to_owned()]).unwrap();
+    }
+
+    #[test]
+    fn generated_grpc_code_is_up_to_date() {
+        crate::proto::run(&["--check".to_owned()]).unwrap();
     }
 }

@@ -77,11 +77,19 @@ const GROUP_OPERATIONS: &[Operation] = &[
 
 const TRANSACTIONAL_ID_OPERATIONS: &[Operation] = &[Operation::Write, Operation::Describe];
 
+/// Forbids a principal one operation on one resource. No record adds one, so every cluster allows
+/// everything. Tests add them to an image, to see that each request is refused as Kafka refuses it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Denial {
+    pub principal: &'static str,
+    pub operation: Operation,
+    pub resource: Resource<'static>,
+}
+
 impl MetadataImage {
-    /// Whether a principal may do that. The metadata has no ACLs yet, and without any everyone may
-    /// do everything, as in Kafka without an authorizer.
-    pub fn is_authorized(&self, _principal: &str, _operation: Operation, _resource: Resource<'_>) -> bool {
-        true
+    /// Whether a principal may do that. Without a [`Denial`] it may, as in Kafka without an authorizer.
+    pub fn is_authorized(&self, principal: &str, operation: Operation, resource: Resource<'_>) -> bool {
+        !self.denials.iter().any(|d| d.principal == principal && d.operation == operation && d.resource == resource)
     }
 }
 

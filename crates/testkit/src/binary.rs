@@ -2,38 +2,33 @@ use std::path::PathBuf;
 use std::process::Command;
 use std::sync::OnceLock;
 
-static BINARY: OnceLock<PathBuf> = OnceLock::new();
+use crate::{execute, repository};
 
-/// Sets the `raftsman` binary that this process uses. Must be called before the first node starts.
-///
-/// # Panics
-/// A binary has already been used.
-pub fn use_raftsman_binary(path: PathBuf) {
-    assert!(BINARY.set(path).is_ok(), "a raftsman binary is in use already");
-}
-
-/// Builds the `raftsman` binary in the same profile as the calling test, and returns its path. The
-/// environment variable `RAFTSMAN_BINARY` can name another binary instead.
+/// The path of the `raftsman` program that is tested. `cargo xtask` names it in `RAFTSMAN_BINARY`.
+/// Without that it is built, in the same profile as the caller.
 ///
 /// # Panics
 /// The build fails.
 pub fn raftsman_binary() -> PathBuf {
-    BINARY.get_or_init(build).clone()
+    static BINARY: OnceLock<PathBuf> = OnceLock::new();
+    BINARY.get_or_init(|| std::env::var_os("RAFTSMAN_BINARY").map_or_else(build, PathBuf::from)).clone()
 }
 
 fn build() -> PathBuf {
-    if let Ok(given) = std::env::var("RAFTSMAN_BINARY") {
-        return PathBuf::from(given);
-    }
-    let test = std::env::current_exe().expect("a test knows its own path");
-    // The test is target/<profile>/deps/<test>, and the binary is in target/<profile>.
-    let profile = test.ancestors().nth(2).expect("tests run from the target directory").to_path_buf();
-    let mut cargo = Command::new(std::env::var("CARGO").unwrap_or_else(|_| "cargo".into()));
-    cargo.args(["build", "--quiet", "--package", "raftsman-cli", "--bin", "raftsman"]);
-    if profile.ends_with("release") {
-        cargo.arg("--release");
-    }
-    let status = cargo.status().expect("cargo can be started");
-    assert!(status.success(), "building the raftsman binary failed");
+    let caller = std::env::current_exe().expect("a program knows its own path");
+    let profile = caller.ancestors().find(|folder| folder.join(".fingerprint").exists());
+    let profile = profile.expect("tests run from the target directory");
+    let mut build = cargo();
+    build
+        .args(["build", "--quiet", "--package", "raftsman-cli"])
+        .args(profile.ends_with("release").then_some("--release"));
+    execute(&mut build).expect("the raftsman binary can be built");
     profile.join("raftsman")
+}
+
+/// A command that runs cargo in the repository.
+pub fn cargo() -> Command {
+    let mut cargo = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
+    cargo.current_dir(repository());
+    cargo
 }

@@ -1,36 +1,45 @@
-//! Tools for tests of the whole system: clusters of real `raftsman` processes, faults of their
-//! disks, networks and clocks, loads that check what clients saw, and the simulator.
+//! Tools for tests and benchmarks of the whole system. Nothing here is part of the product.
 //!
-//! Nothing here is part of the product. Tests wait for conditions with [`wait_until`], never for a
-//! fixed time.
+//! [`ProcessCluster`] is the one rig for clusters of real processes. Its nodes can be killed, and
+//! their disks, networks and clocks made to fail; [`Tools`] administers it, and a [`Load`] checks
+//! what clients saw. `simulation` runs the same code without processes.
+//!
+//! Tests wait for conditions with [`wait_until`], never for a fixed time, and [`require`] what they
+//! need besides Rust.
 
 mod binary;
-mod clients;
+mod crash;
 pub mod disk_faults;
+mod java;
 mod load;
 mod log_reader;
+mod need;
 mod node_clock;
 mod node_network;
+mod paths;
 pub mod power;
 mod process_cluster;
 mod process_node;
 mod released;
-mod require;
+mod running_command;
 #[cfg(feature = "simulation")]
 pub mod simulation;
 mod tools;
 mod wait;
 
-pub use binary::{raftsman_binary, use_raftsman_binary};
-pub use clients::{install_client, installed_clients, python};
+pub use binary::{cargo, raftsman_binary};
+pub use crash::{crash_below, crash_in, report_crash};
+pub use java::{ENDS_WITH_PARENT, apache_kafka, execute, java};
 pub use load::{Load, LoadOptions, LoadReport, key_of};
 pub use log_reader::{read_committed_log, read_log};
+pub use need::{Need, installed_clients, python, require, skip};
 pub use node_clock::NodeClock;
 pub use node_network::NodeNetwork;
+pub use paths::{repository, target};
 pub use process_cluster::{ClusterOptions, ProcessCluster, free_ports};
 pub use process_node::ProcessNode;
 pub use raftsman_client::{CommitFloor, Found, History, Indeterminate, Outcome, Reads, Verdict};
-pub use released::released_binary;
-pub use require::skip;
-pub use tools::{DescribedPartition, Tools};
-pub use wait::{wait_until, wait_until_some};
+pub use released::{RELEASES, released_binary};
+pub use running_command::{RunningCommand, is_alive, signal_process};
+pub use tools::Tools;
+pub use wait::{PATIENCE, timed_out, try_wait_until, try_wait_until_some, wait_until, wait_until_some};

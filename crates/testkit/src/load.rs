@@ -103,6 +103,7 @@ impl Load {
     ///
     /// # Panics
     /// They do not arrive within `at_most`.
+    #[track_caller]
     pub fn wait_for_acks(&self, more: usize, at_most: Duration) {
         let goal = self.acks() + more;
         crate::wait_until(&format!("{more} acks"), at_most, || self.acks() >= goal);
@@ -128,6 +129,17 @@ impl Load {
             given_up: take(&self.shared.given_up),
             longest_wait: *self.shared.longest_wait.lock().unwrap_or_else(PoisonError::into_inner),
         }
+    }
+
+    /// [Stops](Load::stop) the producers, and checks that every record was acknowledged and is in the
+    /// log once and in order.
+    #[track_caller]
+    pub fn stop_and_check(self) -> LoadReport {
+        let (report, found) = self.stop_and_read();
+        let verdict = report.history.judge(&found);
+        assert!(verdict.is_clean(), "of {} acked: {verdict}", report.history.len());
+        assert_eq!(report.given_up, Vec::<String>::new(), "every record is acknowledged in the end");
+        report
     }
 
     /// [Stops](Load::stop) the producers and reads all records of the topic, ordered by partition

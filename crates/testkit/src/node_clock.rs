@@ -9,17 +9,12 @@ pub struct NodeClock {
 }
 
 impl NodeClock {
-    /// What this machine lacks for it, if anything.
-    pub fn what_is_missing() -> Option<String> {
-        library().is_none().then(|| "moving a node's clock needs libfaketime (Debian's package faketime)".to_owned())
-    }
-
     /// Prepares a node that has not been started, so that its clock can be shifted.
     ///
     /// # Panics
     /// libfaketime is not installed.
     pub(crate) fn install(node: &mut ProcessNode) -> NodeClock {
-        let library = library().expect("libfaketime was looked for before");
+        let library = library().expect("libfaketime is installed");
         std::fs::create_dir_all(node.directory()).expect("the node's directory can be made");
         let clock = NodeClock { file: node.directory().join("clock") };
         clock.shift(0);

@@ -25,17 +25,6 @@ pub struct NodeNetwork {
 }
 
 impl NodeNetwork {
-    /// What this machine lacks for it, if anything.
-    pub fn what_is_missing() -> Option<String> {
-        if !rustix::process::geteuid().is_root() {
-            return Some("network namespaces need root".to_owned());
-        }
-        ["ip", "iptables", "nsenter"].iter().find_map(|program| {
-            let found = Command::new(program).arg("--version").stdout(Stdio::null()).stderr(Stdio::null()).status();
-            found.is_err().then(|| format!("network namespaces need {program}"))
-        })
-    }
-
     /// Creates the network for nodes 1 to `nodes`.
     ///
     /// # Errors

@@ -1,19 +1,13 @@
 use std::collections::BTreeSet;
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
-use raftsman_client::{Client, ClientOptions};
 use tempfile::TempDir;
 
 use crate::disk_faults::FaultyDisk;
-use crate::{NodeClock, NodeNetwork, ProcessNode, Tools};
-
-/// Longer than a cluster takes to form on a busy machine.
-const PATIENCE: Duration = Duration::from_secs(120);
-/// Timeout of a single request to a node that may not be ready yet.
-const ANSWER_PATIENCE: Duration = Duration::from_secs(2);
+use crate::{Load, LoadOptions, NodeClock, NodeNetwork, PATIENCE, ProcessNode, Tools, wait_until};
 
 /// Options of a [`ProcessCluster`].
 #[derive(Debug, Clone, Default)]
@@ -22,17 +16,48 @@ pub struct ClusterOptions {
     pub nodes: usize,
     /// Settings of every node, which override the defaults.
     pub settings: Vec<(String, String)>,
-    /// Whether each node gets its own network namespace, which needs root
-    /// ([`NodeNetwork::what_is_missing`]). Otherwise each gets its own loopback address.
+    /// Whether each node gets its own network namespace, which needs
+    /// [root](crate::Need::Root). Otherwise each gets its own loopback address.
     pub has_network: bool,
     /// The limit of open files of each node. If `None`, it is that of this process.
     pub open_files: Option<u64>,
-    /// Whether each node's wall clock can be shifted ([`NodeClock::what_is_missing`]).
+    /// Whether each node's wall clock can be shifted, which needs [libfaketime](crate::Need::Faketime).
     pub has_clocks: bool,
     /// Whether each node's disk can be made to fail.
     pub has_faulty_disks: bool,
     /// The program with which the nodes start. If `None`, it is the one that is tested.
     pub program: Option<PathBuf>,
+    /// Whether a node is killed when the thread that started it ends, whatever ends it.
+    pub ends_with_thread: bool,
+}
+
+impl ClusterOptions {
+    /// Options for this number of nodes with these settings.
+    pub fn new(nodes: usize, settings: &[(&str, &str)]) -> ClusterOptions {
+        let settings = settings.iter().map(|(key, value)| ((*key).to_owned(), (*value).to_owned())).collect();
+        ClusterOptions { nodes, settings, ..ClusterOptions::default() }
+    }
+
+    /// Options for Kafka's Java clients, on Raftsman or on [Apache Kafka](crate::apache_kafka). One
+    /// node coordinates all transactions, so that it can be found and killed.
+    pub fn for_java_clients(nodes: usize, program: Option<&Path>) -> ClusterOptions {
+        let replicas = nodes.min(3).to_string();
+        let settings = [
+            ("transaction.state.log.num.partitions", "1"),
+            ("transaction.state.log.replication.factor", &replicas),
+            ("transaction.state.log.min.isr", if nodes >= 3 { "2" } else { "1" }),
+            ("offsets.topic.num.partitions", "3"),
+            ("group.initial.rebalance.delay.ms", "0"),
+            // A killed member leaves its group sooner.
+            ("group.consumer.min.session.timeout.ms", "6000"),
+            ("group.consumer.session.timeout.ms", "6000"),
+            ("group.streams.min.session.timeout.ms", "6000"),
+            ("group.streams.session.timeout.ms", "6000"),
+            ("group.streams.min.heartbeat.interval.ms", "1500"),
+            ("group.streams.heartbeat.interval.ms", "1500"),
+        ];
+        ClusterOptions { program: program.map(Path::to_owned), ends_with_thread: true, ..Self::new(nodes, &settings) }
+    }
 }
 
 /// A cluster of `raftsman server` processes, with its data in a temporary folder.
@@ -59,12 +84,19 @@ impl ProcessCluster {
     /// This takes more than two minutes.
     pub fn start(options: &ClusterOptions) -> ProcessCluster {
         let mut cluster = ProcessCluster::prepare(options);
-        for node in &mut cluster.nodes {
-            node.start();
-        }
-        cluster.wait_until_listening(PATIENCE);
-        cluster.wait_until_complete(PATIENCE);
+        cluster.start_nodes();
         cluster
+    }
+
+    /// Starts the nodes that do not run, and waits until all brokers serve clients.
+    pub fn start_nodes(&mut self) {
+        for node in &mut self.nodes {
+            if !node.is_running() {
+                node.restart();
+            }
+        }
+        self.wait_until_listening();
+        self.wait_until_complete();
     }
 
     /// Configures a cluster without starting it.
@@ -102,7 +134,11 @@ impl ProcessCluster {
         for node in &mut nodes {
             let namespace = network.as_ref().map(|network| network.launcher(node.id));
             let limit = options.open_files.map(|limit| ["prlimit".to_owned(), format!("--nofile={limit}:{limit}")]);
-            let launcher: Vec<String> = namespace.into_iter().flatten().chain(limit.into_iter().flatten()).collect();
+            let mut launcher: Vec<String> =
+                namespace.into_iter().flatten().chain(limit.into_iter().flatten()).collect();
+            if options.ends_with_thread {
+                launcher.extend(crate::ENDS_WITH_PARENT.map(str::to_owned));
+            }
             node.launch_through(&launcher.iter().map(String::as_str).collect::<Vec<_>>());
             node.run_program(options.program.clone());
         }
@@ -156,6 +192,29 @@ impl ProcessCluster {
         }
     }
 
+    /// Kills a node and waits until it is in no ISR of a topic. Otherwise the ISRs that are seen after
+    /// its next start could be those from before the kill.
+    pub fn kill_and_wait_until_missed(&mut self, id: i32, topic: &str) {
+        self.node(id).kill();
+        self.tools().wait_for_partitions(&format!("node {id} to leave the ISR"), topic, |p| !p.isr.contains(&id));
+    }
+
+    /// Writes what each node has printed to `node-ID.log` in a folder, which is made.
+    ///
+    /// # Errors
+    /// The folder cannot be written.
+    pub fn keep_logs(&self, folder: &Path) -> std::io::Result<()> {
+        std::fs::create_dir_all(folder)?;
+        self.nodes
+            .iter()
+            .try_for_each(|node| std::fs::write(folder.join(format!("node-{}.log", node.id)), node.output()))
+    }
+
+    /// Starts a load on a topic.
+    pub fn load(&self, topic: &str, partitions: i32) -> Load {
+        Load::start(&self.bootstrap_servers(), LoadOptions::new(topic, partitions))
+    }
+
     pub fn tools(&self) -> Tools {
         Tools::at(self.bootstrap_servers())
     }
@@ -175,11 +234,11 @@ impl ProcessCluster {
     /// Waits until every node accepts connections.
     ///
     /// # Panics
-    /// A node has ended, or does not accept connections within `at_most`.
-    pub fn wait_until_listening(&mut self, at_most: Duration) {
+    /// A node has ended, or does not accept connections in time.
+    pub fn wait_until_listening(&mut self) {
         for node in &mut self.nodes {
             let address = node.client_address;
-            crate::wait_until(&format!("node {} to listen", node.id), at_most, || {
+            wait_until(&format!("node {} to listen", node.id), PATIENCE, || {
                 assert!(node.is_running(), "node {} ended instead of listening", node.id);
                 std::net::TcpStream::connect_timeout(&address, Duration::from_millis(200)).is_ok()
             });
@@ -190,23 +249,14 @@ impl ProcessCluster {
     /// that, but refuse to create a topic with more replicas than they know brokers.
     ///
     /// # Panics
-    /// A node has ended, or does not know all brokers within `at_most`.
-    pub fn wait_until_complete(&mut self, at_most: Duration) {
-        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-        let runtime = runtime.expect("a runtime can be made");
-        let options = ClientOptions {
-            connect_timeout: ANSWER_PATIENCE,
-            request_timeout: ANSWER_PATIENCE,
-            api_timeout: ANSWER_PATIENCE,
-            ..ClientOptions::default()
-        };
+    /// A node has ended, or does not know all brokers in time.
+    pub fn wait_until_complete(&mut self) {
         let count = self.nodes.len();
         for node in &mut self.nodes {
-            let address = node.client_address.to_string();
-            crate::wait_until(&format!("node {} to see {count} brokers", node.id), at_most, || {
+            let tools = Tools::at(node.client_address.to_string());
+            wait_until(&format!("node {} to see {count} brokers", node.id), PATIENCE, || {
                 assert!(node.is_running(), "node {} ended instead of serving", node.id);
-                let client = Client::unconnected(&address, options.clone()).expect("an address is well formed");
-                let described = runtime.block_on(client.describe_cluster());
+                let described = tools.ask(async |client| client.describe_cluster().await);
                 described.is_ok_and(|seen| seen.brokers.iter().filter(|broker| !broker.is_fenced).count() == count)
             });
         }

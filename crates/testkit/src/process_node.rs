@@ -5,11 +5,12 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Stdio};
 use std::time::Duration;
 
+use crate::crash::{is_crash, read_text};
 use crate::disk_faults::FaultyDisk;
-use crate::{free_ports, raftsman_binary, wait_until, wait_until_some};
+use crate::{PATIENCE, crash_in, free_ports, raftsman_binary, report_crash, wait_until_some};
 
 /// A `raftsman server` process that can be killed and started again with the same addresses and
-/// data.
+/// data. If it has ever panicked or aborted, dropping it fails the test.
 pub struct ProcessNode {
     pub id: i32,
     /// The address of its listener for clients.
@@ -21,6 +22,8 @@ pub struct ProcessNode {
     disk: Option<FaultyDisk>,
     environment: Vec<(String, String)>,
     child: Option<Child>,
+    /// How the process ended when it first aborted.
+    abort: Option<ExitStatus>,
 }
 
 impl ProcessNode {
@@ -41,6 +44,7 @@ impl ProcessNode {
             disk: None,
             environment: Vec::new(),
             child: None,
+            abort: None,
         }
     }
 
@@ -75,10 +79,39 @@ impl ProcessNode {
 
     /// Sends SIGKILL and waits until the process has ended.
     pub fn kill(&mut self) {
-        if let Some(mut child) = self.child.take() {
+        if let Some(child) = &mut self.child {
             child.kill().expect("a child can be killed");
-            child.wait().expect("a killed child can be waited for");
+            let status = child.wait().expect("a killed child can be waited for");
+            self.note_end(status);
         }
+    }
+
+    /// Kills the process and starts it again.
+    pub fn restart(&mut self) {
+        self.kill();
+        self.start();
+    }
+
+    /// Starts a node that must refuse to start, and returns what it printed.
+    #[track_caller]
+    pub fn start_in_vain(&mut self) -> String {
+        let before = self.output().len();
+        self.start();
+        let status = self.wait_for_exit(PATIENCE);
+        let printed = self.output()[before..].to_owned();
+        assert_eq!(status.code(), Some(1), "{printed}");
+        printed
+    }
+
+    fn note_end(&mut self, status: ExitStatus) {
+        self.child = None;
+        self.abort = self.abort.or(is_crash(status).then_some(status));
+    }
+
+    /// What shows that the node has panicked or aborted in any of its starts.
+    pub fn crash(&mut self) -> Option<String> {
+        let unnoticed = self.child.as_mut().and_then(|child| child.try_wait().ok()?).filter(|status| is_crash(*status));
+        crash_in(&self.output()).or_else(|| self.abort.or(unnoticed).map(|status| format!("it ended with {status}")))
     }
 
     /// Sends SIGTERM and waits until the process has ended.
@@ -86,14 +119,8 @@ impl ProcessNode {
     /// # Panics
     /// It takes longer than `at_most`.
     pub fn stop(&mut self, at_most: Duration) -> Option<ExitStatus> {
-        let mut child = self.child.take()?;
-        self.signal_child(&child, rustix::process::Signal::TERM);
-        let mut status = None;
-        wait_until(&format!("node {} to stop", self.id), at_most, || {
-            status = child.try_wait().expect("a child can be asked");
-            status.is_some()
-        });
-        status
+        crate::signal_process(self.process_id()?, rustix::process::Signal::TERM);
+        Some(self.wait_for_exit(at_most))
     }
 
     /// Sends a signal to the process.
@@ -101,7 +128,7 @@ impl ProcessNode {
     /// # Panics
     /// The process is not running.
     pub fn signal(&self, signal: rustix::process::Signal) {
-        self.signal_child(self.child.as_ref().expect("the node runs"), signal);
+        crate::signal_process(self.process_id().expect("the node runs"), signal);
     }
 
     /// Waits until the process ends by itself.
@@ -110,8 +137,9 @@ impl ProcessNode {
     /// It is still running after `at_most`.
     pub fn wait_for_exit(&mut self, at_most: Duration) -> ExitStatus {
         let child = self.child.as_mut().expect("the node was started");
-        let status = wait_until_some("the node to exit", at_most, || child.try_wait().expect("a child can be asked"));
-        self.child = None;
+        let what = format!("node {} to exit", self.id);
+        let status = wait_until_some(&what, at_most, || child.try_wait().expect("a child can be asked"));
+        self.note_end(status);
         status
     }
 
@@ -173,25 +201,39 @@ impl ProcessNode {
         &self.directory
     }
 
-    /// Everything that the node has printed, over all its starts.
-    pub fn output(&self) -> String {
-        std::fs::read_to_string(self.directory.join("output.log")).unwrap_or_default()
+    /// The node's log directory, if it has only one.
+    pub fn data(&self) -> PathBuf {
+        PathBuf::from(self.setting("log.dirs").expect("a node is told its directory"))
     }
 
-    /// Waits until the node has printed this text. The effects of an event can be visible before
-    /// its log line.
-    pub fn wait_until_said(&self, text: &str, at_most: Duration) {
-        wait_until(&format!("node {} to say {text:?}", self.id), at_most, || self.output().contains(text));
+    /// Deletes the log directory of a stopped node, as if its disk were lost.
+    pub fn wipe(&mut self) {
+        assert!(!self.is_running(), "a running node's disk stays");
+        std::fs::remove_dir_all(self.data()).expect("the directory can be removed");
+    }
+
+    /// Everything that the node has printed, over all its starts.
+    pub fn output(&self) -> String {
+        read_text(&self.directory.join("output.log"))
+    }
+
+    /// Waits until the node has printed a line with all these words, and returns the line. The
+    /// effects of an event can be visible before its log line.
+    #[track_caller]
+    pub fn wait_for_line(&self, words: &[&str]) -> String {
+        let what = format!("node {} to say {words:?}", self.id);
+        wait_until_some(&what, PATIENCE, || self.lines_with(words).into_iter().next())
+    }
+
+    /// The lines that the node has printed with all these words.
+    pub fn lines_with(&self, words: &[&str]) -> Vec<String> {
+        let has_words = |line: &&str| words.iter().all(|word| line.contains(word));
+        self.output().lines().filter(has_words).map(str::to_owned).collect()
     }
 
     fn output_file(&self) -> File {
         let path = self.directory.join("output.log");
         OpenOptions::new().create(true).append(true).open(path).expect("the node's log can be opened")
-    }
-
-    fn signal_child(&self, child: &Child, signal: rustix::process::Signal) {
-        let pid = rustix::process::Pid::from_raw(child.id() as i32).expect("a child has a process id");
-        rustix::process::kill_process(pid, signal).expect("a child can be signalled");
     }
 }
 
@@ -206,5 +248,41 @@ impl Drop for ProcessNode {
             }
         }
         self.kill();
+        if let Some(crash) = self.crash() {
+            report_crash(&format!("node {}", self.id), &crash);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Runs a shell script as a node until it ends, and drops the node without a look at it.
+    fn ignore_node_that(script: &str) {
+        let folder = tempfile::tempdir().unwrap();
+        let mut node = ProcessNode::new(1, "127.0.0.1:1".parse().unwrap(), folder.path().to_owned(), Vec::new());
+        node.launch_through(&["sh", "-c", script]);
+        node.run_program(Some("sh".into()));
+        node.start();
+        crate::wait_until("the script to end", PATIENCE, || !node.is_running());
+    }
+
+    #[test]
+    #[should_panic(expected = "crashed: node 1\nfatal runtime error")]
+    fn a_crash_in_the_output_fails_the_test() {
+        ignore_node_that("echo 'fatal runtime error: stack overflow'");
+    }
+
+    #[test]
+    #[should_panic(expected = "SIGABRT")]
+    fn a_silent_abort_fails_the_test() {
+        ignore_node_that("ulimit -c 0; kill -ABRT $$");
+    }
+
+    #[test]
+    fn a_node_may_end_with_an_error_or_be_killed() {
+        ignore_node_that("exit 1");
+        ignore_node_that("kill -KILL $$");
     }
 }

@@ -1,66 +1,59 @@
+//! Builds released versions from the repository's history.
+
+use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
-use std::sync::OnceLock;
+use std::process::Command;
 
-/// The release from which clusters are upgraded in tests. All later versions must open its data.
-const COMMIT: &str = "d5a8b3b";
+use crate::{Need, cargo, execute, repository, target};
 
-static BINARY: OnceLock<Result<PathBuf, String>> = OnceLock::new();
+/// The commits that count as released, the oldest first.
+pub const RELEASES: [&str; 2] = ["d5a8b3b", "30cb773"];
 
-/// The path of the released `raftsman` program. It is built from the repository's history, unless
-/// `RAFTSMAN_RELEASED_BINARY` names one.
+/// The path of a release's `raftsman` program. It is built on first use, in the target directory
+/// and the profile of this workspace, so that it shares the dependencies.
 ///
 /// # Errors
 /// The history does not contain the release, or the build fails.
-pub fn released_binary() -> Result<PathBuf, String> {
-    BINARY.get_or_init(find).clone()
-}
-
-fn find() -> Result<PathBuf, String> {
-    match std::env::var_os("RAFTSMAN_RELEASED_BINARY") {
-        Some(given) => Ok(PathBuf::from(given)),
-        None => build().map_err(|error| format!("the released program cannot be built: {error}")),
+pub fn released_binary(release: &str) -> Result<PathBuf, String> {
+    Need::History.provide()?;
+    let folder = target().join("released");
+    let (source, name) = (folder.join(release), format!("raftsman-{release}"));
+    let binary = folder.join(&name);
+    let failed = |error: io::Error| format!("{}: {error}", source.display());
+    fs::create_dir_all(&source).map_err(failed)?;
+    let lock = File::create(folder.join("lock")).map_err(failed)?;
+    lock.lock().map_err(failed)?;
+    if !binary.exists() {
+        let archive = folder.join("source.tar");
+        execute(Command::new("git").current_dir(repository()).args(["archive", release, "--output"]).arg(&archive))?;
+        execute(Command::new("tar").arg("-xf").arg(&archive).current_dir(&source))?;
+        adapt_manifests(&source, release, &name).map_err(failed)?;
+        let mut build = cargo();
+        build.args(["build", "--quiet", "--package", "raftsman-cli", "--target-dir"]).arg(target());
+        execute(build.current_dir(&source).env("CARGO_INCREMENTAL", "0"))?;
+        fs::rename(target().join("debug").join(&name), &binary).map_err(failed)?;
     }
+    Ok(binary)
 }
 
-/// Builds the release in the target directory of this workspace, which already has most of its
-/// dependencies.
-fn build() -> Result<PathBuf, String> {
-    let repository = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
-    let target = std::env::var_os("CARGO_TARGET_DIR").map_or_else(|| repository.join("target"), PathBuf::from);
-    let source = target.join(format!("released-{COMMIT}"));
-    if !source.exists() {
-        unpack(&repository, &source)?;
-    }
-    let mut cargo = Command::new(std::env::var("CARGO").unwrap_or_else(|_| "cargo".into()));
-    cargo.args(["build", "--quiet", "--locked", "--package", "raftsman-cli", "--target-dir"]).arg(&target);
-    run(cargo.current_dir(&source))?;
-    Ok(target.join("debug/raftsman-released"))
-}
-
-/// Extracts the release's files from the history. The final rename makes sure that `source` is
-/// complete if it exists.
-fn unpack(repository: &Path, source: &Path) -> Result<(), String> {
-    let unfinished = source.with_extension(std::process::id().to_string());
-    let place = |error: io::Error| format!("{}: {error}", unfinished.display());
-    std::fs::create_dir_all(&unfinished).map_err(place)?;
-    let mut git = Command::new("git");
-    git.current_dir(repository).args(["archive", COMMIT]).stdout(Stdio::piped());
-    let mut archive = git.spawn().map_err(|error| format!("git: {error}"))?;
-    let files = archive.stdout.take().map_or_else(Stdio::null, Stdio::from);
-    run(Command::new("tar").arg("-x").current_dir(&unfinished).stdin(files))?;
-    if !archive.wait().is_ok_and(|status| status.success()) {
-        return Err(format!("the repository has no commit {COMMIT}"));
-    }
-    // The program needs another name, because both versions are built in the same target directory.
-    let manifest = unfinished.join("crates/cli/Cargo.toml");
-    let text = std::fs::read_to_string(&manifest).map_err(place)?;
-    std::fs::write(&manifest, text.replace("name = \"raftsman\"", "name = \"raftsman-released\"")).map_err(place)?;
-    std::fs::rename(&unfinished, source).map_err(place)
-}
-
-fn run(command: &mut Command) -> Result<(), String> {
-    let status = command.status().map_err(|error| format!("{command:?}: {error}"))?;
-    if status.success() { Ok(()) } else { Err(format!("{command:?} failed")) }
+/// Gives the release today's profiles, and its program and crates a name and version of their own.
+/// Cargo would otherwise replace today's builds of them.
+fn adapt_manifests(source: &Path, release: &str, name: &str) -> io::Result<()> {
+    const PROFILES: &str = "[profile.dev]";
+    let today = fs::read_to_string(repository().join("Cargo.toml"))?;
+    let then = fs::read_to_string(source.join("Cargo.toml"))?;
+    let (Some((workspace, _)), Some((_, profiles))) = (then.split_once(PROFILES), today.split_once(PROFILES)) else {
+        return Err(io::Error::other(format!("a Cargo.toml has no {PROFILES}")));
+    };
+    let own_version = |line: &str| match line.starts_with("version = ") {
+        true => format!("{}+{release}\"\n", line.trim_end_matches('"')),
+        false => format!("{line}\n"),
+    };
+    let workspace: String = workspace.lines().map(own_version).collect();
+    // Optimizing the release's own crates would take longer than its tests.
+    let profiles: Vec<&str> = profiles.lines().filter(|line| !line.starts_with("raftsman-")).collect();
+    fs::write(source.join("Cargo.toml"), format!("{workspace}{PROFILES}{}", profiles.join("\n")))?;
+    let cli = source.join("crates/cli/Cargo.toml");
+    fs::write(&cli, fs::read_to_string(&cli)?.replace("name = \"raftsman\"", &format!("name = \"{name}\"")))
 }

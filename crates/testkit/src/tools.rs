@@ -1,23 +1,17 @@
 use std::process::Command;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use crate::raftsman_binary;
+use raftsman_client::{Client, ClientError, ClientOptions, NewTopic, PartitionMetadata};
+use raftsman_types::ErrorCode;
 
-/// How long to retry the creation of a topic.
-const PATIENCE: Duration = Duration::from_secs(120);
-const PAUSE: Duration = Duration::from_millis(10);
+use crate::{PATIENCE, crash_in, raftsman_binary, report_crash, wait_until, wait_until_some};
 
-/// Runs our command-line tools on a cluster.
+/// A node that is stopped or cut off holds a question up for this long.
+const ANSWER_PATIENCE: Duration = Duration::from_secs(3);
+
+/// Administers a cluster: asks about it, changes it, and waits for its states.
 pub struct Tools {
     bootstrap_servers: String,
-}
-
-/// A partition in the output of `kafka-topics --describe`.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct DescribedPartition {
-    pub partition: i32,
-    pub leader: Option<i32>,
-    pub isr: Vec<i32>,
 }
 
 impl Tools {
@@ -25,7 +19,8 @@ impl Tools {
         Tools { bootstrap_servers: bootstrap_servers.into() }
     }
 
-    /// Runs a tool and returns its output. `--bootstrap-server` is added to the arguments.
+    /// Runs one of our command-line tools and returns its output. `--bootstrap-server` is added to
+    /// the arguments.
     ///
     /// # Errors
     /// The tool failed. The error is what it printed.
@@ -35,43 +30,111 @@ impl Tools {
             .args(arguments)
             .output()
             .map_err(|error| format!("{tool} cannot be started: {error}"))?;
-        if output.status.success() {
-            Ok(String::from_utf8_lossy(&output.stdout).into_owned())
-        } else {
-            Err(format!("{tool} {arguments:?}: {}", String::from_utf8_lossy(&output.stderr)))
+        let errors = String::from_utf8_lossy(&output.stderr);
+        if let Some(crash) = crash_in(&errors) {
+            report_crash(tool, &crash);
+        }
+        match output.status.success() {
+            true => Ok(String::from_utf8_lossy(&output.stdout).into_owned()),
+            false => Err(format!("{tool} {arguments:?}: {errors}")),
         }
     }
 
-    /// Creates a topic. Retries for two minutes, because a broker that is needed for a replica may
-    /// be restarting.
+    /// Makes one call with a new client. Must not be called from asynchronous code.
     ///
     /// # Errors
-    /// The last attempt failed. The error is what the tool printed.
-    pub fn create_topic(&self, topic: &str, partitions: usize, replication_factor: usize) -> Result<(), String> {
-        let (partitions, replication_factor) = (partitions.to_string(), replication_factor.to_string());
-        let counts = ["--partitions", &partitions, "--replication-factor", &replication_factor];
-        let arguments = [&["--create", "--topic", topic], &counts[..]].concat();
-        let started = Instant::now();
-        let mut tried = false;
-        loop {
-            match self.run("kafka-topics", &arguments) {
-                Ok(_) => return Ok(()),
-                // An earlier attempt succeeded, but its response was lost.
-                Err(error) if tried && error.contains("already exists") => return Ok(()),
-                Err(error) if started.elapsed() > PATIENCE => return Err(error),
-                Err(_) => tried = true,
+    /// The call's error, or no node can be reached.
+    pub fn ask<T>(&self, call: impl AsyncFnOnce(&Client) -> Result<T, ClientError>) -> Result<T, ClientError> {
+        self.ask_within(ANSWER_PATIENCE, call)
+    }
+
+    fn ask_within<T>(
+        &self,
+        timeout: Duration,
+        call: impl AsyncFnOnce(&Client) -> Result<T, ClientError>,
+    ) -> Result<T, ClientError> {
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
+        let options = ClientOptions {
+            connect_timeout: ANSWER_PATIENCE,
+            request_timeout: timeout,
+            api_timeout: timeout,
+            ..ClientOptions::default()
+        };
+        let asking = async { call(&Client::unconnected(&self.bootstrap_servers, options)?).await };
+        runtime.expect("a runtime can be made").block_on(asking)
+    }
+
+    /// Repeats a change until it succeeds, because a node that it needs may be restarting. If the
+    /// answer to a successful attempt is lost, the next one fails with `done`.
+    #[track_caller]
+    fn persist(&self, what: &str, done: ErrorCode, change: impl AsyncFn(&Client) -> Result<(), ClientError>) {
+        let mut last_error = String::new();
+        wait_until(what, PATIENCE, || match self.ask_within(PATIENCE / 4, &change) {
+            Ok(()) => true,
+            Err(error) if error.code() == Some(done) => true,
+            Err(error) => {
+                if error.to_string() != last_error {
+                    last_error = error.to_string();
+                    eprintln!("waiting for {what}: {error}");
+                }
+                false
             }
-            std::thread::park_timeout(PAUSE);
-        }
+        });
     }
 
-    /// The current state of a topic's partitions.
+    /// Creates a topic whose replicas the controller places.
+    #[track_caller]
+    pub fn create_topic(&self, name: &str, partitions: usize, replication_factor: usize) {
+        self.create(&NewTopic {
+            name: name.to_owned(),
+            partitions: Some(partitions as i32),
+            replication_factor: Some(replication_factor as i16),
+            ..NewTopic::default()
+        });
+    }
+
+    #[track_caller]
+    pub fn create(&self, topic: &NewTopic) {
+        let what = format!("topic {} to be created", topic.name);
+        self.persist(&what, ErrorCode::TopicAlreadyExists, async |client| client.create_topic(topic, false).await);
+    }
+
+    #[track_caller]
+    pub fn delete_topic(&self, name: &str) {
+        let what = format!("topic {name} to be deleted");
+        self.persist(&what, ErrorCode::UnknownTopicOrPartition, async |client| client.delete_topic(name).await);
+    }
+
+    /// A topic's partitions as one of the nodes knows them. There is at least one.
     ///
     /// # Errors
-    /// The tool failed. The error is what it printed.
-    pub fn describe(&self, topic: &str) -> Result<Vec<DescribedPartition>, String> {
-        let printed = self.run("kafka-topics", &["--describe", "--topic", topic])?;
-        Ok(printed.lines().filter_map(described_partition).collect())
+    /// No node answers, or the one that does has no such topic.
+    pub fn describe(&self, topic: &str) -> Result<Vec<PartitionMetadata>, String> {
+        let described = self.ask(async |client| client.describe_topics(Some(&[topic])).await);
+        let partitions = described.map_err(|error| error.to_string())?.topics.remove(topic).map(|t| t.partitions);
+        partitions.filter(|partitions| !partitions.is_empty()).ok_or_else(|| format!("there is no topic {topic}"))
+    }
+
+    /// Waits until every partition of a topic meets a condition, which `what` describes.
+    #[track_caller]
+    pub fn wait_for_partitions(&self, what: &str, topic: &str, condition: impl Fn(&PartitionMetadata) -> bool) {
+        let is_met = || self.describe(topic).is_ok_and(|partitions| partitions.iter().all(&condition));
+        wait_until(&format!("{what}, in topic {topic}"), PATIENCE, is_met);
+    }
+
+    /// Waits until every partition of a topic has a leader and this number of replicas in sync.
+    #[track_caller]
+    pub fn wait_until_in_sync(&self, topic: &str, replicas: usize) {
+        let what = format!("{replicas} replicas in sync");
+        self.wait_for_partitions(&what, topic, |p| p.leader.is_some() && p.isr.len() == replicas);
+    }
+
+    /// Waits until a partition has a leader, and returns it.
+    #[track_caller]
+    pub fn leader(&self, topic: &str, partition: i32) -> i32 {
+        wait_until_some(&format!("a leader of {topic}-{partition}"), PATIENCE, || {
+            self.describe(topic).ok()?.iter().find(|p| p.index == partition)?.leader
+        })
     }
 
     /// The `node.id` of the active controller.
@@ -92,34 +155,4 @@ fn controller_of(printed: &str) -> Option<i32> {
         .split(['\n', '\t'])
         .find_map(|part| part.trim().strip_prefix("Controller:"))
         .and_then(|id| id.trim().parse().ok())
-}
-
-/// Parses a line such as `Topic: orders<tab>Partition: 0<tab>Leader: 1<tab>Replicas: 1,2,3<tab>Isr:
-/// 1,2,3`.
-fn described_partition(line: &str) -> Option<DescribedPartition> {
-    let word = |label: &str| line.split('\t').find_map(|part| part.trim().strip_prefix(label)).map(str::trim);
-    Some(DescribedPartition {
-        partition: word("Partition:")?.parse().ok()?,
-        leader: word("Leader:")?.parse().ok(),
-        isr: word("Isr:")?.split(',').filter_map(|id| id.trim().parse().ok()).collect(),
-    })
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_controller_is_parsed() {
-        assert_eq!(controller_of("Cluster: QOfR\tController: 12\nNode: 1\tAddress: x:1\tState: up\n"), Some(12));
-        assert_eq!(controller_of("Cluster: QOfR\tController: none\n"), None);
-    }
-
-    #[test]
-    fn a_described_partition_is_parsed() {
-        let line = "\tTopic: orders\tPartition: 2\tLeader: none\tReplicas: 1,2,3\tIsr: 3,1\tElr: \tLastKnownElr: ";
-        let expected = DescribedPartition { partition: 2, leader: None, isr: vec![3, 1] };
-        assert_eq!(described_partition(line), Some(expected));
-        assert_eq!(described_partition("Topic: orders\tTopicId: x\tPartitionCount: 3"), None);
-    }
 }

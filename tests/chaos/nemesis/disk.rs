@@ -1,15 +1,16 @@
+use std::thread::sleep;
 use std::time::{Duration, Instant};
 
-use raftsman_client::{Metadata, NewTopic};
+use raftsman_client::Metadata;
 use raftsman_testkit::disk_faults::{DiskCall, DiskFault, DiskFiles, FaultyDisk};
-use raftsman_types::ErrorCode;
 use rand::RngExt;
 use rustix::io::Errno;
 
+use raftsman_testkit::try_wait_until;
+
 use super::{Nemesis, PATIENCE};
-use crate::fault::{Disk, Target};
-use crate::waiting::{last, until, until_some};
-use crate::workload::{TOPIC, is_worth_a_try};
+use crate::chaos::fault::{Disk, Target};
+use crate::chaos::workload::TOPIC;
 
 impl Nemesis<'_> {
     /// Adds a fault to the disk of a node, and removes it after a while.
@@ -26,9 +27,9 @@ impl Nemesis<'_> {
             Disk::StalledFlush => {
                 let long = self.duration(500..6_000);
                 disk.add_fault(DiskFault::Stalled(DiskCall::Flush, DiskFiles::Logs));
-                last(long);
+                sleep(long);
                 // On a busy machine the load may write nothing for a while.
-                let met = until("a flush to meet the stall", PATIENCE, || disk.hits() > before);
+                let met = try_wait_until("a flush to meet the stall", PATIENCE, || disk.hits() > before);
                 disk.repair();
                 met?;
                 format!("flushes of node {target}'s logs stalled for {long:?}")
@@ -48,7 +49,7 @@ impl Nemesis<'_> {
         let write = flush / 20;
         disk.add_fault(DiskFault::Slow(DiskCall::Flush, DiskFiles::All, flush));
         disk.add_fault(DiskFault::Slow(DiskCall::Write, DiskFiles::All, write));
-        last(long);
+        sleep(long);
         disk.repair();
         format!("flushes of node {target} took {flush:?} and writes {write:?} more for {long:?}")
     }
@@ -61,7 +62,7 @@ impl Nemesis<'_> {
         self.wait_until_relieved(target)?;
         let relieved = broken.elapsed();
         let unseen = self.duration(0..2_500);
-        last(unseen);
+        sleep(unseen);
         disk.repair();
         self.cluster.node(target).stop(PATIENCE);
         self.cluster.node(target).start();
@@ -71,8 +72,8 @@ impl Nemesis<'_> {
     fn stall_store(&mut self, disk: &FaultyDisk, target: i32) -> Result<String, String> {
         let long = self.duration(500..5_000);
         disk.add_fault(DiskFault::Stalled(DiskCall::Flush, DiskFiles::Metadata));
-        let took = self.create_topic_beside()?;
-        last(long);
+        let took = self.create_topic_beside();
+        sleep(long);
         disk.repair();
         Ok(format!("store of controller {target} stalled, a topic took {took:?}, mended {long:?} later"))
     }
@@ -81,15 +82,15 @@ impl Nemesis<'_> {
     /// not know what it has written must not vote.
     fn fail_store(&mut self, disk: &FaultyDisk, target: i32) -> Result<String, String> {
         disk.add_fault(DiskFault::Failing(DiskCall::Flush, DiskFiles::Metadata, Errno::IO));
-        let took = self.create_topic_beside()?;
+        let took = self.create_topic_beside();
         let node = self.cluster.node(target);
-        until(&format!("node {target} to end"), PATIENCE, || !node.is_running())?;
+        try_wait_until(&format!("node {target} to end"), PATIENCE, || !node.is_running())?;
         let status = node.wait_for_exit(PATIENCE);
         if status.code() != Some(1) {
             return Err(format!("node {target} ended with {status} instead of saying why"));
         }
         let unseen = self.duration(0..2_500);
-        last(unseen);
+        sleep(unseen);
         disk.repair();
         self.cluster.node(target).start();
         Ok(format!(
@@ -99,7 +100,7 @@ impl Nemesis<'_> {
 
     /// Waits until a node leads no partition of the topic and is in none of its ISRs.
     fn wait_until_relieved(&self, node: i32) -> Result<(), String> {
-        until(&format!("node {node} to be relieved"), PATIENCE, || {
+        try_wait_until(&format!("node {node} to be relieved"), PATIENCE, || {
             let described = self.runtime.block_on(self.client.describe_topics(Some(&[TOPIC])));
             let is_relieved = |metadata: Metadata| {
                 let partitions = &metadata.topics.get(TOPIC)?.partitions;
@@ -113,26 +114,9 @@ impl Nemesis<'_> {
 
     /// Creates a topic, so that the controllers write to the metadata log. Returns how long that
     /// took.
-    fn create_topic_beside(&mut self) -> Result<Duration, String> {
-        let topic = NewTopic {
-            name: format!("beside-{}", self.random.random::<u32>()),
-            partitions: Some(1),
-            replication_factor: Some(2),
-            ..NewTopic::default()
-        };
+    fn create_topic_beside(&mut self) -> Duration {
         let begun = Instant::now();
-        let mut tries = 0;
-        until_some("a topic to be created beside", PATIENCE, || {
-            tries += 1;
-            match self.runtime.block_on(self.client.create_topic(&topic, false)) {
-                Ok(()) => Some(Ok(begun.elapsed())),
-                // An earlier attempt succeeded, but its response was lost.
-                Err(error) if error.code() == Some(ErrorCode::TopicAlreadyExists) && tries > 1 => {
-                    Some(Ok(begun.elapsed()))
-                }
-                Err(error) if is_worth_a_try(&error) => None,
-                Err(error) => Some(Err(format!("creating topic {}: {error}", topic.name))),
-            }
-        })?
+        self.cluster.tools().create_topic(&format!("beside-{}", self.random.random::<u32>()), 1, 2);
+        begun.elapsed()
     }
 }

@@ -1,15 +1,17 @@
 //! Partitions move to other brokers while a node dies.
 
 use std::collections::BTreeSet;
+use std::thread::sleep;
 
 use raftsman_types::TopicPartition;
 use rand::RngExt;
 use rand::seq::IndexedRandom;
 use rustix::process::Signal;
 
+use raftsman_testkit::try_wait_until;
+
 use super::{Nemesis, PATIENCE};
-use crate::waiting::{last, until};
-use crate::workload::TOPIC;
+use crate::chaos::workload::TOPIC;
 
 type Moves = Vec<(TopicPartition, Option<Vec<i32>>)>;
 
@@ -23,19 +25,19 @@ impl Nemesis<'_> {
         let moves = self.other_places()?;
         self.ask_for(&moves)?;
         let (before, dead) = (self.duration(0..600), self.duration(0..2_500));
-        last(before);
+        sleep(before);
         let ids: Vec<i32> = self.cluster.nodes.iter().map(|node| node.id).collect();
         let victim = *ids.choose(self.random).ok_or("there are no nodes")?;
         self.signal(&[victim], Signal::KILL);
         self.cluster.node(victim).kill();
-        last(dead);
+        sleep(dead);
         self.cluster.node(victim).start();
         let is_cancelled = self.random.random_range(0..2) == 0;
         if is_cancelled {
             let cancelled: Moves = moves.iter().map(|(at, _)| (at.clone(), None)).collect();
             self.ask_for(&cancelled)?;
         }
-        until("every move to end", PATIENCE, || {
+        try_wait_until("every move to end", PATIENCE, || {
             self.runtime.block_on(self.client.list_reassignments()).is_ok_and(|moving| moving.is_empty())
         })?;
         let end = if is_cancelled { ", then cancelled" } else { "" };
@@ -62,7 +64,7 @@ impl Nemesis<'_> {
 
     /// Repeats the request until the cluster answers. That a move is over already is no error.
     fn ask_for(&self, moves: &Moves) -> Result<(), String> {
-        until("the moves to be accepted", PATIENCE, || {
+        try_wait_until("the moves to be accepted", PATIENCE, || {
             self.runtime.block_on(self.client.alter_reassignments(moves)).is_ok_and(|results| {
                 results.values().all(|result| {
                     result

@@ -5,9 +5,10 @@ use raftsman_protocol::messages::incremental_alter_configs::{
 };
 use raftsman_types::ErrorCode;
 
+use raftsman_testkit::try_wait_until_some;
+
 use super::{Nemesis, PATIENCE};
-use crate::waiting::until_some;
-use crate::workload::impatient;
+use crate::chaos::workload::impatient;
 
 const TOPIC_RESOURCE: i8 = 2;
 const RETENTION: [&str; 2] = ["retention.ms", "7654321"];
@@ -47,7 +48,7 @@ impl Nemesis<'_> {
             client.create_partitions(name, 2).await
         })?;
         self.persist(&at("change settings of"), None, async || set_retention(&client, name).await)?;
-        until_some(&at("show the settings of"), PATIENCE, || {
+        try_wait_until_some(&at("show the settings of"), PATIENCE, || {
             let settings = self.runtime.block_on(client.describe_topic_configs(&[name])).ok()?;
             settings
                 .concat()
@@ -67,7 +68,7 @@ impl Nemesis<'_> {
         call: impl AsyncFn() -> Result<(), ClientError>,
     ) -> Result<(), String> {
         let mut last = None;
-        let outcome = until_some(what, PATIENCE, || match self.runtime.block_on(call()) {
+        let outcome = try_wait_until_some(what, PATIENCE, || match self.runtime.block_on(call()) {
             Ok(()) => Some(()),
             Err(error) if last.is_some() && done.is_some() && error.code() == done => Some(()),
             Err(error) => {

@@ -10,7 +10,7 @@ use raftsman_client::{
     Client, ClientError, Consumer, ConsumerOptions, ConsumerRecord, GroupConsumer, GroupOptions, OffsetReset,
     ProducerRecord, StartAt, TransactionalProducer,
 };
-use raftsman_testkit::{Found, History, Tools, read_committed_log};
+use raftsman_testkit::{Found, History, Tools, read_committed_log, try_wait_until};
 use raftsman_types::{ErrorCode, TopicPartition};
 use tokio::runtime::Handle;
 use tokio::task::JoinHandle;
@@ -21,7 +21,6 @@ use super::{
     Coordinated, GROUP, Judgement, PARTITIONS, READ_PATIENCE, TOPIC, Waits, Workload, ended, impatient, is_worth_a_try,
     judge, read_back,
 };
-use crate::waiting::until;
 
 const COPIES: &str = "copies";
 /// The time between two records of a partition. The members have to keep up on a busy machine.
@@ -49,7 +48,7 @@ impl Copy {
     /// # Errors
     /// The topic for the copies cannot be created.
     pub fn start(bootstrap: &str, runtime: &Handle) -> Result<Copy, String> {
-        Tools::at(bootstrap).create_topic(COPIES, PARTITIONS as usize, 3)?;
+        Tools::at(bootstrap).create_topic(COPIES, PARTITIONS as usize, 3);
         let client = Client::unconnected(bootstrap, impatient()).map_err(|error| error.to_string())?;
         runtime.block_on(client.topic(COPIES)).map_err(|error| error.to_string())?;
         let waits = Waits::of(PARTITIONS as usize);
@@ -79,7 +78,7 @@ impl Workload for Copy {
         let mut history = History::default();
         log.iter().for_each(|record| history.ack(record.partition, record.name.clone()));
         let mut copies: Result<Vec<Found>, String> = Err("never read".to_owned());
-        let copied = until("every record to be copied", PATIENCE, || {
+        let copied = try_wait_until("every record to be copied", PATIENCE, || {
             let read = self.runtime.block_on(read_committed_log(&self.bootstrap, COPIES, PARTITIONS, READ_PATIENCE));
             copies = read.map_err(|error| format!("the copies cannot be read: {error}"));
             copies.as_ref().is_ok_and(|copies| copies.len() >= log.len())

@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use raftsman_client::{Client, ClientError, ConsumerOptions, GroupConsumer, GroupOptions, OffsetReset};
-use raftsman_testkit::Found;
+use raftsman_testkit::{Found, try_wait_until};
 use tokio::runtime::Handle;
 use tokio::task::JoinHandle;
 
@@ -16,7 +16,6 @@ use super::{
     Coordinated, GROUP, Judgement, PARTITIONS, TOPIC, Waits, Workload, ended, impatient, judge, read_back,
     until_stopped,
 };
-use crate::waiting::until;
 
 const MEMBERS: usize = 2;
 const POLL: Duration = Duration::from_millis(100);
@@ -69,7 +68,7 @@ impl Workload for Group {
         let written = self.writers.finish(&self.runtime)?;
         let log = read_back(&self.runtime, &self.bootstrap, PARTITIONS)?;
         // If this fails, the verdict lists the records that were not read.
-        let read = until("the group to read everything", PATIENCE, || written.history().reads().has_all(&log));
+        let read = try_wait_until("the group to read everything", PATIENCE, || written.history().reads().has_all(&log));
         self.stop.store(true, Ordering::Relaxed);
         let mut faults: Vec<String> = read.err().into_iter().collect();
         faults.extend(ended(&self.runtime, self.members, PATIENCE)?);

@@ -7,15 +7,13 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
-use raftsman_testkit::{History, Outcome, install_client, python};
+use raftsman_testkit::{History, Need, Outcome, PATIENCE, python, try_wait_until};
 use tempfile::NamedTempFile;
 use tokio::runtime::Handle;
 
 use super::{Judgement, TOPIC, Waits, Workload, judge};
-use crate::waiting::until;
 
 const RECORDS_PER_SECOND: &str = "600";
-const PATIENCE: Duration = Duration::from_secs(120);
 
 /// The producer's process and its acks.
 pub struct Rdkafka {
@@ -36,9 +34,7 @@ impl Rdkafka {
     /// # Errors
     /// librdkafka cannot be installed or started.
     pub fn start(bootstrap: &str, runtime: &Handle, partitions: i32, settings: &[&str]) -> Result<Rdkafka, String> {
-        if !install_client("python") {
-            return Err("librdkafka cannot be installed".to_owned());
-        }
+        Need::Python.provide()?;
         let log = NamedTempFile::new().map_err(|error| error.to_string())?;
         let said = log.reopen().map_err(|error| error.to_string())?;
         let mut child = python("chaos/python/rdkafka_produce.py")
@@ -68,7 +64,8 @@ impl Workload for Rdkafka {
     fn finish(mut self: Box<Self>) -> Result<Judgement, String> {
         drop(self.child.stdin.take());
         let child = &mut self.child;
-        let ended = until("the producer to end", PATIENCE, || child.try_wait().is_ok_and(|status| status.is_some()));
+        let ended =
+            try_wait_until("the producer to end", PATIENCE, || child.try_wait().is_ok_and(|status| status.is_some()));
         if ended.is_err() {
             self.child.kill().map_err(|error| error.to_string())?;
             self.child.wait().map_err(|error| error.to_string())?;

@@ -10,13 +10,12 @@ use std::time::{Duration, Instant};
 use raftsman_client::{
     Acked, Client, ClientError, History, NewTopic, Outcome, Producer, ProducerOptions, ProducerRecord,
 };
-use raftsman_testkit::read_log;
+use raftsman_testkit::{read_log, try_wait_until_some};
 use raftsman_types::{ErrorCode, TopicId};
 use tokio::runtime::Handle;
 use tokio::task::JoinHandle;
 
 use super::{Judgement, Waits, Workload, impatient, is_worth_a_try};
-use crate::waiting::until_some;
 
 const CLIENTS: usize = 3;
 const RECORDS: usize = 5;
@@ -62,7 +61,7 @@ impl Topics {
     fn wait_for_agreement(&self, expected: &BTreeMap<String, TopicId>) -> Result<(), String> {
         for server in self.bootstrap.split(',') {
             let mut last = String::new();
-            let agrees = until_some(&format!("{server} to know what the others know"), PATIENCE, || {
+            let agrees = try_wait_until_some(&format!("{server} to know what the others know"), PATIENCE, || {
                 let known = self.runtime.block_on(topics_at(server));
                 last = format!("{known:?}");
                 (known.ok()? == *expected).then_some(())

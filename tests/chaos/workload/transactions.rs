@@ -10,14 +10,13 @@ use raftsman_client::{
     Client, ClientError, Consumer, ConsumerOptions, OffsetReset, ProducerOptions, ProducerRecord, StartAt, Transaction,
     TransactionHistory, TransactionOptions, TransactionOutcome, TransactionalProducer,
 };
-use raftsman_testkit::{Found, read_committed_log};
+use raftsman_testkit::{Found, read_committed_log, try_wait_until};
 use raftsman_types::{ErrorCode, TopicPartition};
 use tokio::runtime::Handle;
 use tokio::task::JoinHandle;
 use tokio::time::MissedTickBehavior;
 
 use super::{Coordinated, Judgement, PARTITIONS, READ_PATIENCE, TOPIC, Waits, Workload, impatient, is_worth_a_try};
-use crate::waiting::until;
 
 const PRODUCERS: usize = 2;
 /// One of this many transactions is aborted on purpose.
@@ -95,7 +94,7 @@ impl Workload for Transactions {
         let history = self.shared.history();
         let mut judgement = Judgement::default();
         // If this fails, the verdict has the records that are missing.
-        let _ = until("every transaction to be visible", READ_PATIENCE, || {
+        let _ = try_wait_until("every transaction to be visible", READ_PATIENCE, || {
             let log = self.runtime.block_on(read_committed_log(&self.bootstrap, TOPIC, PARTITIONS, READ_PATIENCE));
             let Ok(found) = log.inspect_err(|error| judgement.faults = vec![error.to_string()]) else { return false };
             let verdict = history.judge(&found);

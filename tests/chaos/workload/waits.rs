@@ -2,7 +2,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use crate::waiting::until;
+use raftsman_testkit::try_wait_until;
 
 /// The durations of the clients' operations. Each belongs to a lane, which is a partition or a
 /// client. Clones share the data.
@@ -66,7 +66,7 @@ impl Waits {
     /// This takes longer than `at_most`.
     pub fn wait_for_every_lane(&self, at_most: Duration) -> Result<(), String> {
         let now = Instant::now();
-        until("every client to go on", at_most, || self.behind(now).is_empty())
+        try_wait_until("every client to go on", at_most, || self.behind(now).is_empty())
             .map_err(|error| format!("{error}; {:?} of {} stand still", self.behind(now), self.lanes))
     }
 

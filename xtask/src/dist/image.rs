@@ -1,90 +1,31 @@
-//! The container image, as an archive for `docker load` and for everything that reads OCI images.
-//!
-//! Its paths and scripts are those that Testcontainers and compose files expect of the images of Kafka: they replace the
-//! command by a shell script that sets the advertised address and then calls the image's own start script.
+//! The container image, as an archive for `docker load` and for everything that reads OCI images. Its files are
+//! those of `deploy/image/assemble.sh`, as in `deploy/Dockerfile`.
 
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use serde_json::{Value, json};
 
 use super::compress::{gzip, sha256};
 use super::{Product, Tree};
+use crate::cargo::execute;
 
-/// Sets nothing: the program reads its variables itself.
-const NOTHING: &str = "#!/bin/sh\n";
-
-/// Starts the node. A cluster id that is given in the ways of other images is of no use here: a cluster gets its own.
-const RUN: &str = "#!/bin/sh\nexec /usr/local/bin/raftsman server \"$@\"\n";
-
-/// Runs a program of the image if there is one of that name, like `sh` or `kafka-topics`, else a command of Raftsman. Volumes
-/// for the data that are mounted where other images have them are used.
-const ENTRYPOINT: &str = r#"#!/bin/sh
-for folder in /bitnami/kafka /var/lib/kafka/data; do
-    if [ -d $folder ] && [ "$KAFKA_LOG_DIRS" = /var/lib/raftsman ]; then export KAFKA_LOG_DIRS=$folder/raftsman; fi
-done
-if command -v "$1" >/dev/null 2>&1; then exec "$@"; fi
-exec /usr/local/bin/raftsman "$@"
-"#;
-
-/// The paths of start scripts in the images of Apache, Confluent and Bitnami.
-const START_SCRIPTS: [&str; 4] = [
-    "etc/kafka/docker/run",
-    "etc/confluent/docker/run",
-    "etc/confluent/docker/launch",
-    "opt/bitnami/scripts/kafka/run.sh",
-];
-
-/// What is called, read or changed before the start.
-const PREPARING_SCRIPTS: [&str; 4] = [
-    "etc/confluent/docker/bash-config",
-    "etc/confluent/docker/configure",
-    "etc/confluent/docker/ensure",
-    "opt/bitnami/scripts/kafka/setup.sh",
-];
-
-/// Programs for the scripts that others bring.
-const APPLETS: [&str; 22] = [
-    "sh", "awk", "basename", "cat", "chmod", "chown", "cp", "cut", "date", "dirname", "echo", "env", "grep", "head",
-    "hostname", "id", "ls", "mkdir", "rm", "sed", "sleep", "tr",
-];
-
-fn files(product: &Product, busybox: Vec<u8>) -> Tree {
+fn layer(product: &Product, scratch: &Path) -> io::Result<Vec<u8>> {
+    let folder = tempfile::tempdir()?;
+    let files = folder.path().join("image");
+    let mut assemble = Command::new("sh");
+    assemble.arg("deploy/image/assemble.sh").arg(product.program.canonicalize()?).arg(busybox(scratch)?).arg(&files);
+    execute(&mut assemble).map_err(io::Error::other)?;
     let mut tree = Tree::default();
-    tree.file("usr/local/bin/raftsman", product.binary.as_slice(), 0o755);
-    for tool in &product.tools {
-        // Confluent's image has the tools without the ending.
-        for name in [tool.as_str(), tool.trim_end_matches(".sh")] {
-            tree.link(&format!("usr/local/bin/{name}"), "raftsman");
-            tree.link(&format!("opt/kafka/bin/{name}"), "/usr/local/bin/raftsman");
-            tree.link(&format!("opt/bitnami/kafka/bin/{name}"), "/usr/local/bin/raftsman");
-        }
-    }
-    tree.file("bin/busybox", busybox, 0o755);
-    for applet in APPLETS {
-        tree.link(&format!("bin/{applet}"), "busybox");
-    }
-    tree.link("usr/bin/env", "/bin/busybox");
-    tree.file("bin/bash", "#!/bin/busybox sh\nexec /bin/busybox sh \"$@\"\n", 0o755);
-    for path in ["entrypoint.sh", "opt/bitnami/scripts/kafka/entrypoint.sh", "__cacert_entrypoint.sh"] {
-        tree.file(path, ENTRYPOINT, 0o755);
-    }
-    START_SCRIPTS.iter().for_each(|path| tree.file(path, RUN, 0o755));
-    PREPARING_SCRIPTS.iter().for_each(|path| tree.file(path, NOTHING, 0o755));
-    // Users of any number may write here, as in Kafka's images and on OpenShift.
-    for path in ["var/lib/raftsman", "tmp", "etc/kafka/secrets", "usr/sbin", "run"] {
-        tree.folder(path, 0o1777);
-    }
-    tree.file("etc/passwd", "root:x:0:0::/root:/bin/sh\nappuser:x:1000:1000::/tmp:/bin/sh\n", 0o644);
-    tree.file("etc/group", "root:x:0:\nappuser:x:1000:\n", 0o644);
-    tree
+    tree.copy(&files, "")?;
+    tree.tar("")
 }
 
 /// # Errors
 /// There is no static busybox on this machine, and Debian's package cannot be fetched.
 pub(super) fn package(product: &Product, scratch: &Path) -> io::Result<Vec<u8>> {
-    let layer = files(product, busybox(scratch)?).tar("")?;
+    let layer = layer(product, scratch)?;
     let diff_id = sha256(&layer)?;
     let layer = gzip(&layer, product.level)?;
     let variables = [
@@ -145,7 +86,7 @@ fn blob(archive: &mut Tree, media_type: &str, bytes: Vec<u8>) -> io::Result<Valu
 }
 
 /// A static busybox, the shell of the image: this machine's, or that of Debian's package.
-fn busybox(scratch: &Path) -> io::Result<Vec<u8>> {
+fn busybox(scratch: &Path) -> io::Result<PathBuf> {
     let extracted = scratch.join("busybox");
     let is_static = |path: &Path| {
         let linked = Command::new("ldd").arg(path).output();
@@ -154,7 +95,7 @@ fn busybox(scratch: &Path) -> io::Result<Vec<u8>> {
     let places =
         [Path::new("/bin/busybox").to_owned(), extracted.join("bin/busybox"), extracted.join("usr/bin/busybox")];
     if let Some(path) = places.iter().find(|path| is_static(path)) {
-        return std::fs::read(path);
+        return Ok(path.clone());
     }
     std::fs::create_dir_all(&extracted)?;
     let fetch = "apt-get download busybox-static && dpkg-deb -x busybox-static_*.deb .";
@@ -164,5 +105,5 @@ fn busybox(scratch: &Path) -> io::Result<Vec<u8>> {
         let why = String::from_utf8_lossy(&fetched.stderr).trim().to_owned();
         io::Error::other(format!("the image needs a static busybox: install the package busybox-static ({why})"))
     };
-    std::fs::read(found.ok_or_else(missing)?)
+    found.cloned().ok_or_else(missing)
 }

@@ -66,14 +66,20 @@ impl Tree {
         Ok(archive)
     }
 
-    /// Adds all files of a folder on the disk, with their modes.
+    /// Adds everything below a folder on the disk, with its modes.
     pub(super) fn copy(&mut self, folder: &Path, into: &str) -> io::Result<()> {
         use std::os::unix::fs::PermissionsExt;
         for entry in fs::read_dir(folder)? {
-            let path = entry?.path();
-            let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
-            if path.is_file() {
-                self.file(&format!("{into}/{name}"), fs::read(&path)?, path.metadata()?.permissions().mode() & 0o777);
+            let entry = entry?;
+            let (path, metadata) = (Path::new(into).join(entry.file_name()).display().to_string(), entry.metadata()?);
+            let mode = metadata.permissions().mode() & 0o7777;
+            if metadata.is_symlink() {
+                self.link(&path, &fs::read_link(entry.path())?.display().to_string());
+            } else if metadata.is_dir() {
+                self.folder(&path, mode);
+                self.copy(&entry.path(), &path)?;
+            } else {
+                self.file(&path, fs::read(entry.path())?, mode);
             }
         }
         Ok(())

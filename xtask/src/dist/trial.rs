@@ -77,7 +77,7 @@ fn as_ordinary_user(package: &Path, folder: &Path, script: &str) -> Result<Outpu
 fn image(path: &Path, folder: &Path) -> Result<String, String> {
     let answers = Command::new("docker").arg("info").output().is_ok_and(|output| output.status.success());
     if !answers {
-        return Ok("not tried: no docker daemon answers".to_owned());
+        return Err("the image cannot be tried, because no docker daemon answers; --no-trial only makes it".to_owned());
     }
     let script = r#"set -e
 docker load --quiet --input "$package" >/dev/null

@@ -1,124 +1,91 @@
-//! `cargo xtask test`: runs every test of the project.
+//! `cargo xtask test`: builds once, and runs each test in a process of its own, side by side.
+//!
+//! Reading order: [`catalog`] (which tests there are), [`pool`] (how they run), [`verdict`] (what
+//! a test's output means), [`report`].
 
-mod failures;
+mod catalog;
+mod pool;
+mod report;
+mod verdict;
 
-use std::io::{BufRead, BufReader, PipeReader, Write};
-use std::process::Command;
+use std::time::Instant;
 
-use crate::root::root;
-use crate::test::failures::Failures;
+use catalog::{Test, Tier};
+use pool::Pool;
+use report::Report;
+use verdict::Verdict;
 
-/// Follows the last line that the tests print.
-const END: &[u8] = b"\n\0end of the tests\n";
+const USAGE: &str = "cargo xtask test [--rest | --long] [-p CRATE] [PART OF A NAME]...
+  without a flag  the tests that need only Rust
+  --rest          those that need clients, Java, Docker or root; installs what is missing, if it may
+  --long          those that take minutes each";
+/// If more waits run out, the reason is hardly a busy machine.
+const REPEATS_MAX: usize = 5;
 
-/// Runs all tests. The arguments are passed to `cargo test`.
-///
+#[derive(Debug)]
+struct Options {
+    tier: Tier,
+    package: Option<String>,
+    filters: Vec<String>,
+}
+
 /// # Errors
-/// Names the first step that failed.
+/// The build or a test failed, or a test was skipped in CI.
 pub fn run(arguments: &[String]) -> Result<(), String> {
-    step("generated messages are up to date", cargo(&["xtask", "codegen", "--check"]))?;
-    step("generated gRPC code is up to date", cargo(&["xtask", "proto", "--check"]))?;
-    // Built once here, so that tests that start processes do not each build it.
-    step("the binary", cargo(&["build", "--package", "raftsman-cli"]))?;
-    if let Err(missing) = raftsman_testkit::released_binary() {
-        eprintln!("skipped: upgrades from the released version: {missing}");
+    let options = parse(arguments)?;
+    let programs = crate::cargo::build(options.package.as_deref())?;
+    let mut tests = catalog::list(&programs)?;
+    if options.package.is_none() {
+        tests.push(catalog::kafkas_own_tests()?);
     }
-    let mut faults = Command::new("bash");
-    faults.args(["tests/compat/install.sh", "faults"]);
-    if let Err(error) = step("what tests of faults need", faults) {
-        if std::env::var("CI").as_deref() == Ok("true") {
-            return Err(error);
-        }
-        eprintln!("skipped: some tests of faults: {error}");
+    tests.retain(|test| options.filters.is_empty() || options.filters.iter().any(|part| test.name.contains(part)));
+    let (chosen, left_out): (Vec<Test>, Vec<Test>) = tests.into_iter().partition(|test| test.tier == options.tier);
+    if chosen.is_empty() {
+        return Err(format!("no test matches\n{}{USAGE}", report::left_out(&left_out)));
     }
-    let corpus = codec_corpus()?;
-    // One run should report all failures, not only those of the first test program that fails.
-    let mut tests = test(corpus.as_deref(), &["--no-fail-fast"]);
-    tests.args(arguments);
-    let failed = run_tests(tests)?;
-    if failed.is_empty() { Ok(()) } else { run_again(corpus.as_deref(), &failed) }
+    run_tests(chosen, &left_out, Pool::new(&programs)?)
 }
 
-fn test(corpus: Option<&str>, arguments: &[&str]) -> Command {
-    let mut test = cargo(&["test", "--workspace"]);
-    test.args(arguments).envs(corpus.map(|corpus| ("RAFTSMAN_CODEC_CORPUS", corpus)));
-    test
-}
-
-/// Runs the tests, and returns the failed ones that may run once more. Passes on what they print.
+/// Runs the tests of the whole system with exactly these names, one at a time, and shows their output.
 ///
 /// # Errors
-/// Something failed that must not run again, such as the build or a test that lost records.
-fn run_tests(mut tests: Command) -> Result<Vec<String>, String> {
-    let (output, mut input) = std::io::pipe().map_err(|error| error.to_string())?;
-    let copy = || input.try_clone().map_err(|error| error.to_string());
-    let running = tests.current_dir(root()).stdout(copy()?).stderr(copy()?).spawn();
-    let mut running = running.map_err(|error| format!("{tests:?} cannot be started: {error}"))?;
-    let reader = std::thread::spawn(move || pass_on(output));
-    let status = running.wait().map_err(|error| error.to_string())?;
-    input.write_all(END).map_err(|error| error.to_string())?;
-    let failures = reader.join().map_err(|_| "the tests' output cannot be read")?;
-    if status.success() {
-        return Ok(Vec::new());
+/// The build or a test failed.
+pub fn run_shown(names: &[String], environment: &[(&str, &str)]) -> Result<(), String> {
+    let programs = crate::cargo::build(Some("tests"))?;
+    let mut test = std::process::Command::new(&programs.first().ok_or("cargo built no test program")?.path);
+    test.args(["--ignored", "--nocapture", "--test-threads=1", "--exact"]).args(names);
+    test.env("RAFTSMAN_BINARY", crate::cargo::binary()).envs(environment.iter().copied());
+    crate::cargo::execute(&mut test).map_err(|_| "failed: the output above says why".to_owned())
+}
+
+fn run_tests(tests: Vec<Test>, left_out: &[Test], mut pool: Pool) -> Result<(), String> {
+    let began = Instant::now();
+    let mut report = Report::new(tests.len(), std::env::var("CI").as_deref() == Ok("true"));
+    let mut timed_out = Vec::new();
+    pool.run(tests, pool::SIDE_BY_SIDE, |run| match &run.verdict {
+        Verdict::TimedOut(wait) if timed_out.len() < REPEATS_MAX => {
+            report.add_repeat(&run, wait);
+            timed_out.push(run.test);
+        }
+        _ => report.add(&run),
+    })?;
+    pool.run(timed_out, pool::ALONE, |run| report.add(&run))?;
+    report.finish(left_out, began.elapsed())
+}
+
+fn parse(arguments: &[String]) -> Result<Options, String> {
+    let mut options = Options { tier: Tier::OnlyRust, package: None, filters: Vec::new() };
+    let mut arguments = arguments.iter();
+    while let Some(argument) = arguments.next() {
+        match argument.as_str() {
+            "--rest" if options.tier == Tier::OnlyRust => options.tier = Tier::Rest,
+            "--long" if options.tier == Tier::OnlyRust => options.tier = Tier::Long,
+            "-p" | "--package" if options.package.is_none() => {
+                options.package = Some(arguments.next().ok_or(USAGE)?.trim_start_matches("raftsman-").to_owned());
+            }
+            flag if flag.starts_with('-') => return Err(USAGE.to_owned()),
+            filter => options.filters.push(filter.to_owned()),
+        }
     }
-    failures.repeatable().ok_or_else(|| "the tests failed".to_owned())
-}
-
-/// Prints the tests' output and looks for failures.
-fn pass_on(output: PipeReader) -> Failures {
-    let mut failures = Failures::default();
-    // A process that a test left behind may hold the pipe open, so its end is a line of its own.
-    for line in BufReader::new(output).split(b'\n').map_while(Result::ok).take_while(|line| line != END.trim_ascii()) {
-        let line = String::from_utf8_lossy(&line);
-        println!("{line}");
-        failures.read(&line);
-    }
-    failures
-}
-
-/// Runs failed tests once more, one at a time. Beside other tests, those that start clusters can miss
-/// a time limit.
-fn run_again(corpus: Option<&str>, failed: &[String]) -> Result<(), String> {
-    let names = failed.join(", ");
-    println!("\nfailed beside other tests, and run once more alone: {names}");
-    let mut tests = test(corpus, &["--quiet", "--", "--exact", "--include-ignored", "--test-threads=1"]);
-    tests.args(failed);
-    step("tests that failed twice", tests)?;
-    println!("passed alone after failing beside other tests: {names}");
-    Ok(())
-}
-
-/// Generates every message in every version with Kafka's own classes. The tests compare our codec
-/// with them.
-fn codec_corpus() -> Result<Option<String>, String> {
-    let mut install = Command::new("bash");
-    install.args(["tests/compat/install.sh", "jdk"]);
-    if let Err(error) = step("a JDK and Maven", install) {
-        return if std::env::var("CI").as_deref() == Ok("true") {
-            Err(error)
-        } else {
-            eprintln!("skipped: the codec is not compared with Kafka's own: {error}");
-            Ok(None)
-        };
-    }
-    let mut oracle = Command::new("sh");
-    oracle.args(["tests/compat/codec-oracle/run.sh", "--corpus-only"]).current_dir(root());
-    let output = oracle.output().map_err(|error| format!("sh cannot be started: {error}"))?;
-    let printed = String::from_utf8_lossy(&output.stdout);
-    match printed.lines().last() {
-        Some(corpus) if output.status.success() => Ok(Some(corpus.to_owned())),
-        _ => Err(format!("Kafka's corpus was not written: {printed}{}", String::from_utf8_lossy(&output.stderr))),
-    }
-}
-
-fn cargo(arguments: &[&str]) -> Command {
-    let mut command = Command::new(std::env::var("CARGO").unwrap_or_else(|_| "cargo".into()));
-    command.args(arguments);
-    command
-}
-
-fn step(what: &str, mut command: Command) -> Result<(), String> {
-    command.current_dir(root());
-    let status = command.status().map_err(|error| format!("{what}: {command:?} cannot be started: {error}"))?;
-    if status.success() { Ok(()) } else { Err(format!("{what}: {command:?} failed")) }
+    Ok(options)
 }

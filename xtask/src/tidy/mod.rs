@@ -1,12 +1,13 @@
 //! `cargo xtask tidy`: checks the dependencies between crates, that pure code is pure, the sizes of
-//! files and functions, that shipped code has no stubs, and that the patches in `tests/bugs` still
-//! apply.
+//! files and functions, that shipped code has no stubs, that every test is run, and that the
+//! patches in `tests/bugs` still apply.
 
 mod arrows;
 mod purity;
 mod shipped;
 mod sizes;
 mod source;
+mod unrun_tests;
 
 use std::path::Path;
 use std::process::ExitCode;
@@ -26,6 +27,7 @@ pub fn run(root: &Path) -> ExitCode {
     findings.extend(purity::check(&files));
     findings.extend(sizes::check(&files));
     findings.extend(shipped::check(&files));
+    findings.extend(unrun_tests::check(&files));
     // A test checks this too, but even a changed comment can break a patch, and nobody runs all
     // tests after that.
     findings.extend(crate::bugs::check().err());

@@ -72,7 +72,7 @@ impl SourceFile {
         let in_folder = |folder: &str| self.path.starts_with(folder) || self.path.contains(&format!("/{folder}"));
         self.declared_for_tests
             || in_folder("tests/")
-            || in_folder("benches/")
+            || self.path.starts_with("crates/bench/")
             || self.path.ends_with("/tests.rs")
             || self.path.starts_with("crates/testkit/")
     }

@@ -7,6 +7,14 @@ impl<S: Node> Context<S> {
         self.state.metadata().load().is_authorized(&self.principal, operation, resource)
     }
 
+    /// The bit field for the cluster. It is empty for a client that may not describe the cluster.
+    pub fn cluster_operations(&self) -> i32 {
+        match self.is_authorized(Operation::Describe, Resource::Cluster) {
+            true => self.authorized_operations(Resource::Cluster),
+            false => 0,
+        }
+    }
+
     /// The bit field of what this client may do to the resource (KIP-430).
     pub fn authorized_operations(&self, resource: Resource<'_>) -> i32 {
         let allowed = resource.operations().iter().filter(|operation| self.is_authorized(**operation, resource));

@@ -17,6 +17,7 @@ mod story;
 mod tamper;
 mod topic_state;
 
+use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
 
@@ -105,7 +106,9 @@ async fn play(plan: Plan) -> Result<Ending, String> {
     let mut scratch = Scratch::make().map_err(failed)?;
     // The demo's own client dials a node that is back at once, so leadership may come back at once as well.
     let overrides = [("leader.imbalance.check.interval.seconds".to_owned(), "1".to_owned())];
-    let nodes = lay_out(scratch.places(NODES).map_err(failed)?, &overrides).into_iter().map(Node::new).collect();
+    let layouts = lay_out(scratch.places(NODES).map_err(failed)?, &overrides);
+    let logs: Vec<PathBuf> = layouts.iter().map(|layout| layout.log_file()).collect();
+    let nodes = layouts.into_iter().map(Node::new).collect();
     let screen = Screen::new();
     let mut story = Story::new(plan, nodes, screen);
     let played = tokio::select! {
@@ -114,7 +117,7 @@ async fn play(plan: Plan) -> Result<Ending, String> {
     };
     // The nodes die before their data goes.
     story.kill_all().await.map_err(|error| format!("the nodes cannot be killed: {error}"))?;
-    match played {
+    match played.map(|played| check_logs(&logs).and(played)) {
         None => {
             screen.say("Stopped before the end; nothing is left behind.");
             Ok(Ending::Interrupted)
@@ -134,6 +137,12 @@ async fn play(plan: Plan) -> Result<Ending, String> {
             Err(format!("{error} [the data and logs of the nodes are left in {}]", scratch.keep().display()))
         }
     }
+}
+
+/// Fails if a node has panicked. Its end would otherwise look like one of the demo's kills.
+fn check_logs(logs: &[PathBuf]) -> Result<(), String> {
+    let has_panic = |log: &&PathBuf| std::fs::read_to_string(log).is_ok_and(|text| text.contains("panicked at"));
+    logs.iter().find(has_panic).map_or(Ok(()), |log| Err(format!("a node has panicked, see {}", log.display())))
 }
 
 #[cfg(test)]

@@ -100,7 +100,7 @@ impl Form {
     fn show(self, bytes: &[u8]) -> Result<String, String> {
         let length = bytes.len();
         match self {
-            Form::Text => Ok(String::from_utf8_lossy(bytes).into_owned()),
+            Form::Text => Ok(java_text(bytes)),
             Form::Integer => match bytes.first_chunk() {
                 Some(first) => Ok(i32::from_be_bytes(*first).to_string()),
                 None => Err(format!("has {length} bytes and is no integer")),
@@ -113,9 +113,33 @@ impl Form {
     }
 }
 
+/// Decodes UTF-8 as Java does, which replaces an encoded surrogate by one character. Rust replaces each of its bytes.
+pub(super) fn java_text(mut bytes: &[u8]) -> String {
+    let mut text = String::new();
+    while let Some(chunk) = bytes.utf8_chunks().next() {
+        text += chunk.valid();
+        bytes = &bytes[chunk.valid().len()..];
+        let invalid = match bytes {
+            [] => break,
+            [0xed, 0xa0..=0xbf, 0x80..=0xbf, ..] => 3,
+            [0xed, 0xa0..=0xbf, ..] => 2,
+            _ => chunk.invalid().len(),
+        };
+        text.push(char::REPLACEMENT_CHARACTER);
+        bytes = &bytes[invalid..];
+    }
+    text
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn invalid_text_is_replaced_as_in_java() {
+        let replaced = java_text(b"a\xed\xa0\x80b\xed\xbfc\xff\xffd\xed\x9f\xbf\xe2\x82");
+        assert_eq!(replaced, "a\u{fffd}b\u{fffd}c\u{fffd}\u{fffd}d\u{d7ff}\u{fffd}");
+    }
 
     fn record(key: Option<&[u8]>, value: Option<&[u8]>) -> Record {
         let bytes = |bytes: Option<&[u8]>| bytes.map(Bytes::copy_from_slice);

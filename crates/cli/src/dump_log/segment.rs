@@ -7,7 +7,7 @@ use bytes::Bytes;
 use raftsman_records::{BatchHeader, ControlRecordType, NO_SEQUENCE, Record, RecordBatch};
 
 use super::arguments::DumpLogArguments;
-use super::decoder::Decoder;
+use super::decoder::{Decoder, java_text};
 use super::findings::Findings;
 use super::metadata_records::control_words;
 use super::segment_file::{SegmentFile, Stored};
@@ -140,7 +140,7 @@ fn record_line(
     let header = batch.header();
     let mut line = String::new();
     if !arguments.skip_record_metadata {
-        let keys: Vec<_> = record.headers.iter().map(|header| String::from_utf8_lossy(&header.key)).collect();
+        let keys: Vec<_> = record.headers.iter().map(|header| java_text(&header.key)).collect();
         line = format!(
             "{RECORD_INDENT} offset: {} {}: {} keySize: {} valueSize: {} sequence: {} headerKeys: [{}]",
             record.offset,

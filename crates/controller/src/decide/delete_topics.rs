@@ -49,9 +49,9 @@ pub(super) fn delete_topics(
             Ok(found) => {
                 draft.push(MetadataRecord::DeleteTopic { topic_id: found.id });
                 draft.may_split();
-                result(image, topic, ErrorCode::None, None, call.version)
+                result(call, topic, ErrorCode::None, None)
             }
-            Err(error) => result(image, topic, error.code, Some(error.message.into()), call.version),
+            Err(error) => result(call, topic, error.code, Some(error.message.into())),
         });
     }
     draft.with_response(DeleteTopicsResponse { responses, ..Default::default() }, false)
@@ -75,13 +75,23 @@ fn find<'a>(call: &Call<'a>, topic: &DeleteTopicState) -> Result<&'a Arc<TopicIm
     }
     let found = named(call.situation.image, topic);
     let name = topic.name.as_deref().or_else(|| found.map(|found| &*found.name));
-    if !name.is_none_or(|name| call.is_authorized(Operation::Delete, Resource::Topic(name))) {
+    let is_allowed = |name| match (&topic.name, found) {
+        (Some(_), Some(_)) => may(call, Operation::Describe, name) && may(call, Operation::Delete, name),
+        (Some(_), None) => may(call, Operation::Describe, name),
+        (None, _) => may(call, Operation::Delete, name),
+    };
+    if !name.is_none_or(is_allowed) {
         return Err(refusal(ErrorCode::TopicAuthorizationFailed, "Authorization failed."));
     }
     found.ok_or_else(|| match &topic.name {
         Some(_) => refusal(ErrorCode::UnknownTopicOrPartition, "This server does not host this topic-partition."),
         None => refusal(ErrorCode::UnknownTopicId, "This server does not host this topic ID."),
     })
+}
+
+/// The right to delete on the cluster stands for both rights on every topic.
+fn may(call: &Call<'_>, operation: Operation, name: &str) -> bool {
+    call.is_authorized(Operation::Delete, Resource::Cluster) || call.is_authorized(operation, Resource::Topic(name))
 }
 
 fn named<'a>(image: &'a MetadataImage, topic: &DeleteTopicState) -> Option<&'a Arc<TopicImage>> {
@@ -91,18 +101,15 @@ fn named<'a>(image: &'a MetadataImage, topic: &DeleteTopicState) -> Option<&'a A
     }
 }
 
-fn result(
-    image: &MetadataImage,
-    topic: &DeleteTopicState,
-    code: ErrorCode,
-    message: Option<Str>,
-    version: i16,
-) -> DeletableTopicResult {
-    let known = named(image, topic);
+fn result(call: &Call<'_>, topic: &DeleteTopicState, code: ErrorCode, message: Option<Str>) -> DeletableTopicResult {
+    // A refused client never learns a topic's id, and its name only if it may describe the topic.
+    let is_refused = code == ErrorCode::TopicAuthorizationFailed;
+    let known = named(call.situation.image, topic)
+        .filter(|known| !is_refused || topic.name.is_none() && may(call, Operation::Describe, &known.name));
     let name = topic.name.clone().or_else(|| known.map(|known| Str::copy_from(&known.name)));
     let known_id = known.map_or(topic.topic_id, |known| known.id.0);
     DeletableTopicResult {
-        name: if version < TOPIC_IDS_FROM { Some(name.unwrap_or_default()) } else { name },
+        name: if call.version < TOPIC_IDS_FROM { Some(name.unwrap_or_default()) } else { name },
         topic_id: if topic.topic_id.is_zero() { known_id } else { topic.topic_id },
         error_code: code.code(),
         error_message: message,

@@ -1,4 +1,4 @@
-//! The two halves of a power-cut test. `tests/chaos/power_cuts` runs them and cuts off the file
+//! The two halves of a power-cut test. `tests/power_cuts` runs them and cuts off the file
 //! system in between. Without its environment variables they do nothing.
 
 use std::fs::File;
@@ -14,13 +14,11 @@ use raftsman_types::{BrokerId, DirectoryId, Uuid};
 use super::storage::Storage;
 use super::types::{EncodedEntry, Entry, LogId, Vote};
 
-fn trial(role: &str) -> Option<(Storage, PathBuf)> {
-    if std::env::var("RAFTSMAN_POWER_CUT_ROLE").ok()? != role {
-        return None;
-    }
-    let home = PathBuf::from(std::env::var("RAFTSMAN_POWER_CUT_DIRECTORY").ok()?);
-    let acks = PathBuf::from(std::env::var("RAFTSMAN_POWER_CUT_ACKS").ok()?);
-    Some((Storage::open(&home, BrokerId(1), DirectoryId(Uuid([7; 16])), None).unwrap(), acks))
+/// The store of a trial, and the file in which the writer notes what was flushed.
+fn trial() -> (Storage, PathBuf) {
+    let path = |variable| PathBuf::from(std::env::var_os(variable).expect("tests/power_cuts sets the paths"));
+    let storage = Storage::open(&path("RAFTSMAN_POWER_CUT_DIRECTORY"), BrokerId(1), DirectoryId(Uuid([7; 16])), None);
+    (storage.unwrap(), path("RAFTSMAN_POWER_CUT_ACKS"))
 }
 
 fn log_id(index: u64) -> LogId {
@@ -39,9 +37,9 @@ fn entry(index: u64) -> Entry {
 
 /// Writes until it is killed, and records elsewhere what was reported as flushed.
 #[tokio::test]
-#[ignore = "a half of tests/chaos/power_cuts"]
+#[ignore = "run by tests/power_cuts"]
 async fn power_cut_writer() {
-    let Some((mut storage, acks)) = trial("write") else { return };
+    let (mut storage, acks) = trial();
     let mut acks = File::create(acks).unwrap();
     for index in 0.. {
         if index % 100 == 0 {
@@ -62,9 +60,9 @@ async fn power_cut_writer() {
 /// Reads what the writer left. Everything that was reported as flushed has to be there, in order
 /// and complete.
 #[tokio::test]
-#[ignore = "a half of tests/chaos/power_cuts"]
+#[ignore = "run by tests/power_cuts"]
 async fn power_cut_reader() {
-    let Some((mut storage, acks)) = trial("read") else { return };
+    let (mut storage, acks) = trial();
     let acks = std::fs::read_to_string(acks).unwrap();
     let acked = |what: &str| -> Option<u64> {
         let lines = acks.lines().filter_map(|line| line.strip_prefix(what)?.trim().parse().ok());

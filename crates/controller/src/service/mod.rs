@@ -15,6 +15,8 @@ mod driver;
 pub(crate) mod hostile;
 mod known;
 mod load_figures;
+#[cfg(test)]
+mod refusals;
 mod released;
 mod reply;
 mod session;

@@ -11,7 +11,7 @@ pub use broker::{BrokerRegistration, BrokerState, Listener};
 pub use partition::{Durability, PartitionImage, RecoveryState};
 pub use topic::TopicImage;
 
-use crate::{ConfigResource, Settings};
+use crate::{ConfigResource, Denial, Settings};
 
 /// All metadata at one version. It consists of persistent maps, so cloning it is cheap at any size.
 #[derive(Debug, Clone, Default, PartialEq)]
@@ -33,6 +33,7 @@ pub struct MetadataImage {
     pub configs: OrdMap<ConfigResource, Arc<Settings>>,
     /// The first producer id that has not been allocated to a broker.
     pub next_producer_id: i64,
+    pub denials: Arc<Vec<Denial>>,
 }
 
 impl MetadataImage {

@@ -1,12 +1,25 @@
 //! Compares with bodies written by Kafka's own classes, for every message and version that they
 //! know.
 
+use std::process::Command;
+
 use bytes::Bytes;
 
 use crate::entry::Entry;
 
-/// Names the corpus: a file of lines `<message> <version> <body in hexadecimal>`.
-const VARIABLE: &str = "RAFTSMAN_CODEC_CORPUS";
+/// Has Kafka's classes write lines `<message> <version> <body in hexadecimal>`.
+fn corpus() -> String {
+    let run = |script: &str, arguments: &[&str]| {
+        let path = format!("{}/../../tests/compat/{script}", env!("CARGO_MANIFEST_DIR"));
+        let output = Command::new("bash").arg(path).args(arguments).output().expect("bash can be started");
+        let [printed, errors] =
+            [output.stdout, output.stderr].map(|bytes| String::from_utf8_lossy(&bytes).into_owned());
+        if output.status.success() { Ok(printed) } else { Err(printed + &errors) }
+    };
+    run("install.sh", &["jdk"]).unwrap_or_else(|why| panic!("skipped: {why}"));
+    let printed = run("codec-oracle/corpus.sh", &[]).expect("Kafka's classes write the corpus");
+    std::fs::read_to_string(printed.lines().last().expect("its path is printed")).expect("the corpus can be read")
+}
 
 fn unhex(text: &str) -> Bytes {
     let digit = |c: u8| (c as char).to_digit(16).expect("the corpus is hexadecimal") as u8;
@@ -14,13 +27,9 @@ fn unhex(text: &str) -> Bytes {
 }
 
 #[test]
+#[ignore = "needs Java"]
 fn what_kafka_wrote_comes_back_byte_for_byte() {
-    let Some(path) = std::env::var_os(VARIABLE) else {
-        assert!(std::env::var_os("CI").is_none_or(|ci| ci != "true"), "{VARIABLE} is not set: run through run.sh");
-        eprintln!("skipped: {VARIABLE} is not set; tests/compat/codec-oracle/run.sh writes the corpus and sets it");
-        return;
-    };
-    let corpus = std::fs::read_to_string(path).expect("the corpus can be read");
+    let corpus = corpus();
     let mut seen = std::collections::BTreeSet::new();
     for (number, line) in corpus.lines().enumerate() {
         let mut words = line.split(' ');

@@ -5,12 +5,6 @@ use tempfile::TempDir;
 
 use super::LoopDisk;
 
-/// Whether this process may create and mount file systems, which needs root. If not, tests are
-/// skipped.
-pub fn power_can_be_cut() -> bool {
-    rustix::process::geteuid().is_root()
-}
-
 /// The folder in which the [`LoopDisk`]s of a test are mounted.
 ///
 /// It is a mount point with shared propagation. Nodes run in copies of this mount namespace, and

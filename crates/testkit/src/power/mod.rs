@@ -9,4 +9,4 @@ mod loop_disks;
 pub use boot::Boot;
 pub use freeze::freeze;
 pub use loop_disk::LoopDisk;
-pub use loop_disks::{LoopDisks, power_can_be_cut};
+pub use loop_disks::LoopDisks;

@@ -14,8 +14,8 @@ use raftsman_types::{ErrorCode, TopicPartition};
 
 use super::Group;
 use super::place::{Kind, Place, check, exchange, is_lost};
-use crate::workload::hazards::Pause;
-use crate::workload::{GROUP, TOPIC, impatient, is_worth_a_try};
+use crate::chaos::workload::hazards::Pause;
+use crate::chaos::workload::{GROUP, TOPIC, impatient, is_worth_a_try};
 
 const HEARTBEAT: Duration = Duration::from_millis(500);
 const COMMIT_EVERY: Duration = Duration::from_millis(250);

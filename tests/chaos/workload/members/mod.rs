@@ -15,10 +15,11 @@ use std::time::{Duration, Instant};
 use raftsman_client::{Client, ClientError};
 use tokio::runtime::Handle;
 
+use raftsman_testkit::try_wait_until;
+
 use super::hazards::{MEMBERS, RunningMembers, sessions_of};
 use super::produce::{Writers, Written};
 use super::{Coordinated, GROUP, Judgement, Waits, Workload, ended, impatient, judge, read_back};
-use crate::waiting::until;
 use member::Member;
 use ownership::Ownership;
 pub use place::Kind;
@@ -148,7 +149,7 @@ impl Workload for Members {
         let members = members.finish()?;
         let log = read_back(&runtime, &group.bootstrap, PARTITIONS)?;
         // If this fails, the verdict lists the records that were not read.
-        let read = until("the group to read everything", PATIENCE, || written.history().reads().has_all(&log));
+        let read = try_wait_until("the group to read everything", PATIENCE, || written.history().reads().has_all(&log));
         group.stop.store(true, Ordering::Relaxed);
         let mut faults: Vec<String> = read.err().into_iter().collect();
         faults.extend(ended(&runtime, members, PATIENCE)?);

@@ -15,12 +15,13 @@ use raftsman_client::{
 use raftsman_types::ErrorCode;
 use tokio::runtime::Handle;
 
+use raftsman_testkit::try_wait_until;
+
 use super::hazards::{self, Pause, RunningMembers, sessions_of};
 use super::produce::{PACE, Writers, Written};
 use super::{
     Coordinated, Judgement, PARTITIONS, TOPIC, Waits, Workload, ended, impatient, judge, read_back, until_stopped,
 };
-use crate::waiting::until;
 use ledger::{Hold, Ledger, Place};
 
 /// The share group.
@@ -92,7 +93,8 @@ fn wait_for_the_end(runtime: &Handle, bootstrap: &str) -> Result<(), String> {
         let is_done = |offset: &ShareOffset| offset.lag == Some(0);
         offsets.as_ref().is_some_and(|all| all.len() == PARTITIONS as usize && all.values().all(is_done))
     };
-    until("the share group to finish all records", PATIENCE, is_at_end).map_err(|error| format!("{error}: {offsets:?}"))
+    try_wait_until("the share group to finish all records", PATIENCE, is_at_end)
+        .map_err(|error| format!("{error}: {offsets:?}"))
 }
 
 async fn configure(bootstrap: &str) -> Result<(), ClientError> {
@@ -127,7 +129,7 @@ impl Workload for Queue {
             let ledger = lock(&self.ledger);
             log.iter().all(|found| ledger.has((found.partition, found.offset)))
         };
-        let processed = until("the share group to process everything", PATIENCE, is_processed);
+        let processed = try_wait_until("the share group to process everything", PATIENCE, is_processed);
         let processed = processed.and_then(|()| wait_for_the_end(&self.runtime, &self.bootstrap));
         self.stop.store(true, Ordering::Relaxed);
         let mut faults: Vec<String> = processed.err().into_iter().collect();

@@ -7,7 +7,6 @@ use raftsman_protocol::messages::describe_cluster::{
 };
 use raftsman_types::ErrorCode;
 
-use crate::api::authorize::{Operation, Resource};
 use crate::api::cluster::cluster_view::ClusterView;
 use crate::api::{Close, Context};
 
@@ -21,9 +20,6 @@ pub async fn handle(
     request: DescribeClusterRequest,
     _version: i16,
 ) -> Result<DescribeClusterResponse, Close> {
-    if !ctx.is_authorized(Operation::Describe, Resource::Cluster) {
-        return Ok(refused(ErrorCode::ClusterAuthorizationFailed, "Authorization failed."));
-    }
     if let Some(refusal) = check_endpoint_type(&request, BROKERS) {
         return Ok(refusal);
     }
@@ -46,7 +42,7 @@ pub async fn handle(
         cluster_id: Str::copy_from(image.cluster_id.as_deref().unwrap_or_default()),
         controller_id: view.controller().0,
         brokers,
-        cluster_authorized_operations: if operations { ctx.authorized_operations(Resource::Cluster) } else { i32::MIN },
+        cluster_authorized_operations: if operations { ctx.cluster_operations() } else { i32::MIN },
         ..Default::default()
     })
 }

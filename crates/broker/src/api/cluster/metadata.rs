@@ -31,9 +31,9 @@ pub async fn handle(ctx: &Context, request: MetadataRequest, version: i16) -> Re
     let named: Vec<_> = named.collect();
     await_new_topics(ctx, &named).await;
     let mut image = ctx.state.metadata.load();
+    let creates = request.allow_auto_topic_creation && ctx.state.config.auto_create_topics;
     if let Some(wanted) = &wanted
-        && request.allow_auto_topic_creation
-        && ctx.state.config.auto_create_topics
+        && creates
     {
         let missing = missing_topics(ctx, &image, wanted);
         if !missing.is_empty() {
@@ -45,7 +45,7 @@ pub async fn handle(ctx: &Context, request: MetadataRequest, version: i16) -> Re
         image = await_fresh_leaders(ctx, &named).await;
     }
     let view = ClusterView::new(ctx, &image);
-    let answer = Answer { ctx, view: &view, version, operations: request.include_topic_authorized_operations };
+    let answer = Answer { ctx, view: &view, version, creates, operations: request.include_topic_authorized_operations };
     let topics = match wanted {
         None => image.topic_ids.values().filter_map(|id| image.topic(*id)).filter_map(|t| answer.listed(t)).collect(),
         Some(wanted) => {
@@ -59,11 +59,8 @@ pub async fn handle(ctx: &Context, request: MetadataRequest, version: i16) -> Re
             once.map(|topic| answer.asked(&image, topic)).collect()
         }
     };
-    let cluster_authorized_operations = if request.include_cluster_authorized_operations {
-        ctx.authorized_operations(Resource::Cluster)
-    } else {
-        i32::MIN
-    };
+    let cluster_authorized_operations =
+        if request.include_cluster_authorized_operations { ctx.cluster_operations() } else { i32::MIN };
     Ok(MetadataResponse {
         brokers: brokers(ctx, &view),
         cluster_id: image.cluster_id.as_deref().map(Str::copy_from),
@@ -79,10 +76,15 @@ fn missing_topics(ctx: &Context, image: &MetadataImage, wanted: &[MetadataReques
     let names = wanted.iter().filter(|topic| topic.topic_id.is_zero()).filter_map(|topic| topic.name.as_ref());
     names
         .filter(|name| image.topic_by_name(name).is_none() && validate_topic_name(name).is_ok())
-        .filter(|name| ctx.is_authorized(Operation::Create, Resource::Topic(name)))
+        .filter(|name| ctx.is_authorized(Operation::Describe, Resource::Topic(name)) && may_create(ctx, name))
         .filter(|name| seen.insert((*name).clone()))
         .cloned()
         .collect()
+}
+
+fn may_create(ctx: &Context, name: &str) -> bool {
+    ctx.is_authorized(Operation::Create, Resource::Cluster)
+        || ctx.is_authorized(Operation::Create, Resource::Topic(name))
 }
 
 /// The brokers that a client can use, and those that were lost a moment ago. librdkafka removes a
@@ -110,6 +112,8 @@ struct Answer<'a> {
     ctx: &'a Context,
     view: &'a ClusterView<'a>,
     version: i16,
+    /// Whether missing topics are created for this request.
+    creates: bool,
     operations: bool,
 }
 
@@ -124,11 +128,14 @@ impl Answer<'_> {
         if topic.topic_id.is_zero() {
             return self.asked_by_name(image, topic.name);
         }
-        match image.topic(TopicId(topic.topic_id)).and_then(|topic| self.listed(topic)) {
+        let found = image.topic(TopicId(topic.topic_id));
+        match found.and_then(|topic| self.listed(topic)) {
             Some(described) => described,
             None => {
                 let name = if self.version >= NULL_NAME_FROM { None } else { Some(Str::default()) };
-                refused(ErrorCode::UnknownTopicId, name, TopicId(topic.topic_id))
+                let code =
+                    if found.is_some() { ErrorCode::TopicAuthorizationFailed } else { ErrorCode::UnknownTopicId };
+                refused(code, name, TopicId(topic.topic_id))
             }
         }
     }
@@ -140,6 +147,9 @@ impl Answer<'_> {
         }
         match image.topic_by_name(&name) {
             Some(topic) => self.describe(topic),
+            None if self.creates && !may_create(self.ctx, &name) => {
+                refused(ErrorCode::TopicAuthorizationFailed, Some(name), TopicId::ZERO)
+            }
             None if validate_topic_name(&name).is_err() => {
                 refused(ErrorCode::InvalidTopicException, Some(name), TopicId::ZERO)
             }

@@ -44,7 +44,7 @@ pub(super) async fn handle(
         cluster_id: Str::copy_from(&quorum.cluster_id),
         controller_id: quorum.active_controller.unwrap_or(-1),
         brokers: quorum.members.iter().filter_map(controller).collect(),
-        cluster_authorized_operations: if operations { ctx.authorized_operations(Resource::Cluster) } else { i32::MIN },
+        cluster_authorized_operations: if operations { ctx.cluster_operations() } else { i32::MIN },
         ..Default::default()
     })
 }

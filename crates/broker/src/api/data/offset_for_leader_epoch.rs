@@ -37,7 +37,8 @@ fn answer(ctx: &Context, topic: &str, asked: &OffsetForLeaderPartition) -> Epoch
     let partition = asked.partition;
     let image = ctx.state.metadata.load();
     let found = image.topic_by_name(topic).filter(|topic| topic.partition(partition).is_some());
-    let describable = ctx.is_authorized(Operation::Describe, Resource::Topic(topic));
+    let describable = ctx.is_authorized(Operation::ClusterAction, Resource::Cluster)
+        || ctx.is_authorized(Operation::Describe, Resource::Topic(topic));
     let found = if describable {
         found.ok_or(ErrorCode::UnknownTopicOrPartition)
     } else {

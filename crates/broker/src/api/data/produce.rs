@@ -189,14 +189,16 @@ pub(super) fn target(
     topic_id: TopicId,
     version: i16,
 ) -> Result<TopicId, ErrorCode> {
-    let topic = if version >= TOPIC_IDS_FROM {
-        image.topic(topic_id).ok_or(ErrorCode::UnknownTopicId)?
+    let found = if version >= TOPIC_IDS_FROM {
+        Some(image.topic(topic_id).ok_or(ErrorCode::UnknownTopicId)?)
     } else {
-        image.topic_by_name(name).ok_or(ErrorCode::UnknownTopicOrPartition)?
+        image.topic_by_name(name)
     };
-    if !ctx.is_authorized(Operation::Write, Resource::Topic(&topic.name)) {
+    // A refused client must not learn whether the name exists.
+    if !ctx.is_authorized(Operation::Write, Resource::Topic(found.map_or(name, |topic| &topic.name))) {
         return Err(ErrorCode::TopicAuthorizationFailed);
     }
+    let topic = found.ok_or(ErrorCode::UnknownTopicOrPartition)?;
     if is_internal_topic(&topic.name) { Err(ErrorCode::InvalidTopicException) } else { Ok(topic.id) }
 }
 

@@ -69,13 +69,17 @@ fn check(
     names_ids: bool,
 ) -> (OffsetCommitResponseTopic, Option<OffsetCommitRequestTopic>) {
     let found = if names_ids {
-        image.topic(TopicId(topic.topic_id)).ok_or(ErrorCode::UnknownTopicId)
+        image.topic(TopicId(topic.topic_id)).map(Some).ok_or(ErrorCode::UnknownTopicId)
     } else {
-        image.topic_by_name(&topic.name).ok_or(ErrorCode::UnknownTopicOrPartition)
+        Ok(image.topic_by_name(&topic.name))
     };
     let found = found.and_then(|found| {
-        let is_allowed = ctx.is_authorized(Operation::Read, Resource::Topic(&found.name));
-        if is_allowed { Ok(found) } else { Err(ErrorCode::TopicAuthorizationFailed) }
+        // A refused client must not learn whether the name exists.
+        let name = found.map_or(&*topic.name, |found| &found.name);
+        match ctx.is_authorized(Operation::Read, Resource::Topic(name)) {
+            true => found.ok_or(ErrorCode::UnknownTopicOrPartition),
+            false => Err(ErrorCode::TopicAuthorizationFailed),
+        }
     });
     let error_of = |partition: i32| match found {
         Err(error) => error,

@@ -71,7 +71,8 @@ fn may_see_topics(ctx: &Context, group: &DescribedGroup) -> bool {
     let subtopologies = group.topology.iter().flat_map(|topology| topology.subtopologies.iter().flatten());
     let mut topics = subtopologies.flat_map(|subtopology| {
         let internal = subtopology.repartition_source_topics.iter().chain(&subtopology.state_changelog_topics);
-        subtopology.source_topics.iter().chain(internal.map(|topic| &topic.name))
+        let named = subtopology.source_topics.iter().chain(&subtopology.repartition_sink_topics);
+        named.chain(internal.map(|topic| &topic.name))
     });
     topics.all(|topic| ctx.is_authorized(Operation::Describe, Resource::Topic(topic)))
 }

@@ -50,7 +50,8 @@ fn check(ctx: &Context, request: &StreamsGroupHeartbeatRequest) -> Result<(), Er
     let subtopologies = request.topology.iter().flat_map(|topology| &topology.subtopologies);
     let mut topics = subtopologies.flat_map(|subtopology| {
         let internal = subtopology.repartition_source_topics.iter().chain(&subtopology.state_changelog_topics);
-        subtopology.source_topics.iter().chain(internal.map(|topic| &topic.name))
+        let named = subtopology.source_topics.iter().chain(&subtopology.repartition_sink_topics);
+        named.chain(internal.map(|topic| &topic.name))
     });
     match topics.all(|topic| ctx.is_authorized(Operation::Describe, Resource::Topic(topic))) {
         true => Ok(()),

@@ -14,6 +14,7 @@ mod old_formats;
 mod produce_transactions;
 mod quotas;
 mod read_committed;
+mod refusals;
 mod share_groups;
 mod sole;
 mod stopping;
@@ -24,6 +25,7 @@ mod versions;
 mod waiting_room;
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
@@ -36,7 +38,7 @@ use raftsman_metadata::{
 };
 use raftsman_net::{ConnectionDispatcher, Dispatcher, Peer, Reply};
 use raftsman_protocol::{Request, RequestHeader, Str, decode_response, encode_request};
-use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId, IncarnationId, LeaderEpoch, TopicId, Uuid};
+use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId, IncarnationId, LeaderEpoch, ProducerId, TopicId, Uuid};
 use tempfile::TempDir;
 use tokio::runtime::Handle;
 
@@ -44,7 +46,7 @@ use super::registry::Registry;
 use super::{BrokerState, ClientQuotas, Close, FetchSessions, Unlimited, topic_creator};
 use crate::cluster::{ControllerClient, MetadataCache, ProducerIds, Standing};
 use crate::config::BrokerConfig;
-use crate::coordinator::{CoordinatorService, ShareStateService, TransactionService};
+use crate::coordinator::{CoordinatorService, NewProducerId, ShareStateService, TransactionService};
 use crate::metrics::RequestMetrics;
 use crate::share::{DeadLetterTopics, ShareService};
 use crate::telemetry::ClientMetrics;
@@ -93,7 +95,7 @@ impl TestBroker {
         let coordinator =
             CoordinatorService::new(&config, replicas.clone(), topic_creator(controller.clone()), Handle::current());
         let producer_ids = Arc::new(ProducerIds::new(controller.clone()));
-        let (groups, ids) = (coordinator.clone(), producer_ids.source());
+        let (groups, ids) = (coordinator.clone(), counted_producer_ids());
         let transactions = TransactionService::new(&config, replicas.clone(), groups, ids, Handle::current());
         let peers = transactions.peers().clone();
         let dead_letters = DeadLetterTopics::new(&config, peers.clone(), topic_creator(controller.clone()));
@@ -169,6 +171,12 @@ impl TestBroker {
     pub(super) async fn send(&self, frame: Vec<u8>) -> Result<Vec<u8>, Close> {
         Ok(self.dispatch(frame.into()).await?.frame.expect("an answer").into_contiguous().to_vec())
     }
+}
+
+/// Producer ids for transactions, from 1000 on. There is no controller to allocate them.
+fn counted_producer_ids() -> Arc<NewProducerId> {
+    let next = AtomicI64::new(1000);
+    Arc::new(move || Box::pin(std::future::ready(Ok(ProducerId(next.fetch_add(1, Ordering::Relaxed))))))
 }
 
 fn client(state: &Arc<BrokerState>, connected_at: Instant) -> Box<dyn ConnectionDispatcher> {

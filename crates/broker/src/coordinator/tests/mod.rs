@@ -1,6 +1,6 @@
 //! The driver over a log that does what a test says.
 
-#[path = "../../../../coordinator/tests/laws/errands.rs"]
+#[path = "../../../../coordinator/tests/suite/laws/errands.rs"]
 mod errands;
 mod fake_log;
 mod other_machines;

@@ -12,9 +12,9 @@ use raftsman_protocol::{Message, Reader, Str, Writer};
 use raftsman_types::ErrorCode;
 
 use super::{PATIENCE, Place, check, exchange, exchange_within, session_ms};
-use crate::workload::hazards::SESSION;
-use crate::workload::members::PARTITIONS;
-use crate::workload::{GROUP, TOPIC};
+use crate::chaos::workload::hazards::SESSION;
+use crate::chaos::workload::members::PARTITIONS;
+use crate::chaos::workload::{GROUP, TOPIC};
 
 const JOIN_GROUP_VERSION: i16 = 9;
 const SYNC_GROUP_VERSION: i16 = 5;

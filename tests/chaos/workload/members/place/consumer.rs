@@ -3,7 +3,7 @@ use raftsman_protocol::Str;
 use raftsman_protocol::messages::consumer_group_heartbeat::{ConsumerGroupHeartbeatRequest, TopicPartitions};
 
 use super::{Place, check, exchange, session_ms};
-use crate::workload::{GROUP, TOPIC};
+use crate::chaos::workload::{GROUP, TOPIC};
 
 /// The version with ids that members choose.
 const VERSION: i16 = 1;

@@ -12,7 +12,7 @@ use raftsman_client::{ClientError, Connection};
 use raftsman_protocol::Request;
 use raftsman_types::{ErrorCode, Uuid};
 
-use crate::workload::hazards::SESSION;
+use crate::chaos::workload::hazards::SESSION;
 
 /// How long a member waits for an answer.
 const PATIENCE: Duration = Duration::from_secs(3);

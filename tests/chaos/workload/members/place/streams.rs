@@ -5,7 +5,7 @@ use raftsman_protocol::messages::streams_group_heartbeat::{
 };
 
 use super::{Place, check, exchange, session_ms};
-use crate::workload::{GROUP, TOPIC};
+use crate::chaos::workload::{GROUP, TOPIC};
 
 const VERSION: i16 = 1;
 const SUBTOPOLOGY: &str = "0";

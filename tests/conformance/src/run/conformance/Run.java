@@ -14,10 +14,16 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Optional;
+import java.util.Queue;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.function.Supplier;
 import java.util.jar.JarEntry;
 import java.util.jar.JarFile;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import org.junit.platform.commons.support.HierarchyTraversalMode;
 import org.junit.platform.commons.support.ReflectionSupport;
 import org.junit.platform.engine.DiscoverySelector;
@@ -49,6 +55,11 @@ public final class Run implements TestExecutionListener {
     public static volatile int nodes;
     /** Warnings and errors in the logs of the running test's brokers. Added by the shim. */
     public static final StringBuffer LOG = new StringBuffer();
+
+    /** For each node of this process: what shows that it has panicked or aborted since it was last asked. Added by the shim. */
+    public static final Queue<Supplier<Optional<String>>> CRASHES = new ConcurrentLinkedQueue<>();
+    /** What the waits of Kafka's tests say when they run out, unless they throw a TimeoutException. */
+    private static final Pattern WAIT_RAN_OUT = Pattern.compile("Condition not met within timeout|[Tt]imed out|before timeout");
 
     private final String suite;
     private final long limit;
@@ -172,6 +183,12 @@ public final class Run implements TestExecutionListener {
     @Override
     public void executionFinished(TestIdentifier test, TestExecutionResult result) {
         running = null;
+        List<String> crashes = CRASHES.stream().flatMap(node -> node.get().stream()).toList();
+        if (!crashes.isEmpty()) {
+            write(test, "failed", crashes.get(0));
+            append(folder.resolve("failures.log"), "=== " + className(test) + " " + name(test) + "\n" + String.join("\n", crashes) + "\n" + LOG + "\n");
+            return;
+        }
         boolean passed = result.getStatus() == TestExecutionResult.Status.SUCCESSFUL;
         if (test.isContainer() && passed) {
             return;
@@ -180,14 +197,23 @@ public final class Run implements TestExecutionListener {
         String kind = switch (result.getStatus()) {
             case SUCCESSFUL -> "passed";
             case ABORTED -> "skipped";
-            case FAILED -> inProcess == null ? "failed" : "in-process";
+            case FAILED -> inProcess != null ? "in-process" : result.getThrowable().filter(Run::isTimeout).isPresent() ? "timed-out" : "failed";
         };
         write(test, kind, kind.equals("in-process") ? inProcess + ": " + reason : reason);
-        if (kind.equals("failed")) {
+        if (kind.equals("failed") || kind.equals("timed-out")) {
             StringWriter trace = new StringWriter();
             result.getThrowable().ifPresent(e -> e.printStackTrace(new PrintWriter(trace)));
             append(folder.resolve("failures.log"), "=== " + className(test) + " " + name(test) + "\n" + trace + LOG + "\n");
         }
+    }
+
+    /** Whether a wait ran out: one of the test, of a client, or of JUnit. */
+    private static boolean isTimeout(Throwable thrown) {
+        return Stream.iterate(thrown, cause -> cause != null, Throwable::getCause).limit(20).anyMatch(cause ->
+            cause.getClass().getSimpleName().endsWith("TimeoutException")
+                || WAIT_RAN_OUT.matcher(String.valueOf(cause.getMessage())).find()
+                || Stream.of(cause.getStackTrace()).filter(frame -> !frame.getClassName().startsWith("org.junit.")).limit(1)
+                    .anyMatch(frame -> frame.getMethodName().matches("waitUntilTrue|waitForCondition")));
     }
 
     private void write(TestIdentifier test, String result, String reason) {

@@ -144,13 +144,18 @@ fn is_at_end(partition: &FetchPartition, fetched: &Fetched, isolation: Isolation
 /// Finds a partition that the client may read.
 fn resolve(ctx: &Context, topic: &TopicKey, partition: i32) -> Result<TopicIdPartition, ErrorCode> {
     let image = ctx.state.metadata.load();
-    let topic = match topic {
-        TopicKey::Id(id) => image.topic(*id).ok_or(ErrorCode::UnknownTopicId)?,
-        TopicKey::Name(name) => image.topic_by_name(name).ok_or(ErrorCode::UnknownTopicOrPartition)?,
+    let (name, found): (&str, _) = match topic {
+        TopicKey::Id(id) => {
+            let found = image.topic(*id).ok_or(ErrorCode::UnknownTopicId)?;
+            (&found.name, Some(found))
+        }
+        TopicKey::Name(name) => (name, image.topic_by_name(name)),
     };
-    if !ctx.is_authorized(Operation::Read, Resource::Topic(&topic.name)) {
+    // A refused client must not learn whether the name exists.
+    if !ctx.is_authorized(Operation::Read, Resource::Topic(name)) {
         return Err(ErrorCode::TopicAuthorizationFailed);
     }
+    let topic = found.ok_or(ErrorCode::UnknownTopicOrPartition)?;
     topic.partition(partition).ok_or(ErrorCode::UnknownTopicOrPartition)?;
     Ok(TopicIdPartition { topic_id: topic.id, partition })
 }

@@ -1,0 +1,66 @@
+//! Kills leaders under load, and measures how long it takes until each partition that they led has
+//! a new ack.
+
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
+use raftsman_testkit::{ClusterOptions, PATIENCE, Tools, wait_until};
+
+use crate::Result;
+use crate::meter::monotonic_ms;
+use crate::processes::start_cluster;
+use crate::report::{figure, spread};
+use crate::steady::{SteadyProducer, TOPIC};
+
+const PARTITIONS: i32 = 6;
+const KILLS: usize = 10;
+/// The time between two kills. It is longer than librdkafka's `reconnect.backoff.max.ms` (10 s).
+/// With a shorter one, the client's own backoff would delay its connections to restarted nodes,
+/// whatever the cluster does.
+const SPACING: Duration = Duration::from_secs(12);
+const AIM: &str = "p50 250, max 1000 ms";
+
+pub fn run() -> Result {
+    figure("killed leader: kill to first new ack of its partitions", spread(kills(false)?, "ms"), AIM);
+    figure("the same when it is the active controller too", spread(kills(true)?, "ms"), AIM);
+    Ok(())
+}
+
+fn kills(of_controllers: bool) -> Result<Vec<f64>> {
+    let mut cluster = start_cluster(ClusterOptions::new(3, &[]));
+    let tools = cluster.tools();
+    tools.create_topic(TOPIC, PARTITIONS as usize, 3);
+    let producer = SteadyProducer::start(&cluster, PARTITIONS)?;
+    let mut times = Vec::new();
+    for _ in 0..KILLS {
+        let mut led = partitions_by_leader(&tools)?;
+        let victim = match of_controllers {
+            true => tools.active_controller()?,
+            false => *led.iter().max_by_key(|(_, partitions)| partitions.len()).ok_or("there is no leader")?.0,
+        };
+        let killed_at = monotonic_ms();
+        let next_kill = Instant::now() + SPACING;
+        cluster.node(victim).kill();
+        times.extend(producer.first_acks_after(killed_at, led.remove(&victim).unwrap_or_default())?);
+        cluster.node(victim).start();
+        tools.wait_until_in_sync(TOPIC, 3);
+        if !of_controllers {
+            wait_until("every node to lead", PATIENCE, || partitions_by_leader(&tools).is_ok_and(|led| led.len() == 3));
+        }
+        std::thread::sleep(next_kill.saturating_duration_since(Instant::now()));
+        // Before the next kill, the client must have found the leaders that have just moved back.
+        producer.wait_for_every_partition()?;
+    }
+    producer.stop()?;
+    Ok(times)
+}
+
+fn partitions_by_leader(tools: &Tools) -> Result<BTreeMap<i32, Vec<i32>>> {
+    let mut led: BTreeMap<i32, Vec<i32>> = BTreeMap::new();
+    for partition in tools.describe(TOPIC)? {
+        if let Some(leader) = partition.leader {
+            led.entry(leader).or_default().push(partition.index);
+        }
+    }
+    Ok(led)
+}

@@ -1,0 +1,83 @@
+//! Time, CPU and memory, of this process or of a cluster's nodes.
+
+use std::fs;
+use std::time::Instant;
+
+use raftsman_testkit::{ProcessCluster, ProcessNode};
+use rustix::time::{ClockId, clock_gettime};
+
+/// Measures elapsed time and CPU time from its start.
+pub struct Meter {
+    /// The process ids of the measured nodes, or `None` for this process.
+    nodes: Option<Vec<u32>>,
+    began: Instant,
+    cpu_before: f64,
+}
+
+#[derive(Clone, Copy)]
+pub struct Cost {
+    pub seconds: f64,
+    /// User and system time of all threads, without the kernel's own threads.
+    pub cpu_seconds: f64,
+}
+
+impl Meter {
+    pub fn of_this_process() -> Meter {
+        Meter::start(None)
+    }
+
+    /// Measures all nodes together, in steps of 10 ms of CPU. They must run until it is read.
+    pub fn of_nodes(cluster: &ProcessCluster) -> Meter {
+        Meter::start(Some(cluster.nodes.iter().filter_map(ProcessNode::process_id).collect()))
+    }
+
+    fn start(nodes: Option<Vec<u32>>) -> Meter {
+        Meter { cpu_before: cpu_seconds(nodes.as_deref()), began: Instant::now(), nodes }
+    }
+
+    pub fn read(&self) -> Cost {
+        let seconds = self.began.elapsed().as_secs_f64();
+        Cost { seconds, cpu_seconds: cpu_seconds(self.nodes.as_deref()) - self.cpu_before }
+    }
+}
+
+impl Cost {
+    pub fn percent_of_a_core(self) -> f64 {
+        self.cpu_seconds / self.seconds * 100.0
+    }
+}
+
+fn cpu_seconds(nodes: Option<&[u32]>) -> f64 {
+    const TICKS_PER_SECOND: f64 = 100.0;
+    match nodes {
+        Some(nodes) => nodes.iter().copied().filter_map(cpu_ticks).sum::<u64>() as f64 / TICKS_PER_SECOND,
+        None => seconds_of(ClockId::ProcessCPUTime),
+    }
+}
+
+fn cpu_ticks(process_id: u32) -> Option<u64> {
+    let stat = fs::read_to_string(format!("/proc/{process_id}/stat")).ok()?;
+    // User and system time are fields 14 and 15. Field 2, the name in parentheses, may contain
+    // spaces, so the count starts after it.
+    stat.rsplit(')').next()?.split_whitespace().skip(11).take(2).map(|field| field.parse::<u64>().ok()).sum()
+}
+
+/// The machine's monotonic clock, which is the same in all processes.
+pub fn monotonic_ms() -> f64 {
+    seconds_of(ClockId::Monotonic) * 1e3
+}
+
+fn seconds_of(clock: ClockId) -> f64 {
+    let now = clock_gettime(clock);
+    now.tv_sec as f64 + now.tv_nsec as f64 / 1e9
+}
+
+/// Resident memory of each running node.
+pub fn memory_mib(cluster: &ProcessCluster) -> Vec<f64> {
+    cluster.nodes.iter().filter_map(|node| Some(resident_kib(node.process_id()?)? / 1024.0)).collect()
+}
+
+pub fn resident_kib(process_id: u32) -> Option<f64> {
+    let status = fs::read_to_string(format!("/proc/{process_id}/status")).ok()?;
+    status.lines().find_map(|line| line.strip_prefix("VmRSS:"))?.split_whitespace().next()?.parse().ok()
+}

@@ -1,0 +1,42 @@
+//! Starts the clusters and clients of the benchmarks, and reads what clients print.
+
+use std::path::PathBuf;
+use std::process::Command;
+
+use raftsman_testkit::{ClusterOptions, ENDS_WITH_PARENT, ProcessCluster, apache_kafka};
+
+use crate::Result;
+
+/// Starts nodes that end with this program. A release build aborts on a panic, so dropping the
+/// cluster is not enough.
+pub fn start_cluster(options: ClusterOptions) -> ProcessCluster {
+    ProcessCluster::start(&ClusterOptions { ends_with_thread: true, ..options })
+}
+
+/// The name and [program](ClusterOptions::program) of each of the brokers that are compared.
+pub fn raftsman_and_kafka() -> Result<[(&'static str, Option<PathBuf>); 2]> {
+    Ok([("Raftsman", None), ("Apache Kafka", Some(apache_kafka()?))])
+}
+
+/// A command that runs a hidden subcommand of this program, and ends with it.
+pub fn subcommand(name: &str) -> Result<Command> {
+    let mut command = Command::new("env");
+    command.args(ENDS_WITH_PARENT).arg(std::env::current_exe()?).arg(name);
+    Ok(command)
+}
+
+/// Runs a command that must succeed, and returns its standard output.
+pub fn output(command: &mut Command) -> Result<String> {
+    let output = command.output().map_err(|error| format!("{command:?}: {error}"))?;
+    let [printed, errors] = [&output.stdout, &output.stderr].map(|bytes| String::from_utf8_lossy(bytes));
+    match output.status.success() {
+        true => Ok(printed.into_owned()),
+        false => Err(format!("{command:?} ended with {}:\n{printed}{errors}", output.status).into()),
+    }
+}
+
+/// The numbers among the words that a client printed. There must be exactly `N`.
+pub fn numbers<const N: usize>(printed: &str) -> Result<[f64; N]> {
+    let numbers: Vec<f64> = printed.split_whitespace().filter_map(|word| word.parse().ok()).collect();
+    numbers.try_into().map_err(|_| format!("expected {N} numbers, but the client printed {printed:?}").into())
+}

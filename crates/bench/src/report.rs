@@ -1,0 +1,14 @@
+/// Prints a result. `aim` is empty if it has none.
+pub fn figure(what: &str, measured: String, aim: &str) {
+    let label = if aim.is_empty() { "" } else { "   aim " };
+    println!("  {what:<62} {measured:>26}{label}{aim}");
+}
+
+/// Formats the median of the values, with the least and the greatest.
+pub fn spread(mut values: Vec<f64>, unit: &str) -> String {
+    values.sort_by(f64::total_cmp);
+    match values.len() {
+        0 => "nothing".into(),
+        count => format!("{:.1} {unit} ({:.1}–{:.1})", values[count / 2], values[0], values[count - 1]),
+    }
+}

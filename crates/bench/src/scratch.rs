@@ -1,0 +1,16 @@
+use std::fs;
+use std::path::Path;
+
+use crate::Result;
+
+/// Runs `measure` in an empty folder `name` below `parent`, and removes that folder afterwards.
+pub fn in_scratch_folder(parent: &Path, name: &str, measure: impl FnOnce(&Path) -> Result) -> Result {
+    let folder = parent.join(name);
+    if folder.exists() {
+        fs::remove_dir_all(&folder)?;
+    }
+    fs::create_dir_all(&folder).map_err(|error| format!("{}: {error}", folder.display()))?;
+    let outcome = measure(&folder);
+    fs::remove_dir_all(&folder)?;
+    outcome
+}

@@ -1,0 +1,74 @@
+//! Requests about the cluster and about settings, at brokers and at controllers.
+
+use std::time::Instant;
+
+use raftsman_net::{Dispatcher, Peer};
+
+use super::*;
+use crate::api::controllers::{ControllerApis, ControllerNode};
+
+#[tokio::test]
+async fn cluster() {
+    let sole = coordinator();
+    table! { &sole.broker;
+        alter_replica_log_dirs::AlterReplicaLogDirsRequest 2
+            { dirs: [{ path: "/no/such/directory", topics: [{ name: TOPIC, partitions: vec![0] }] }] }
+            [Alter C] => |r| r.results[0].partitions[0].error_code == 31;
+        describe_acls::DescribeAclsRequest 3 {}
+            [Describe C] => |r| r.error_code == 31;
+        describe_client_quotas::DescribeClientQuotasRequest 1 {}
+            [DescribeConfigs C] => |r| r.error_code == 31;
+        describe_cluster::DescribeClusterRequest 2 { include_cluster_authorized_operations: true }
+            [Describe C] => |r| (r.error_code, r.brokers.len(), r.cluster_authorized_operations) == (0, 1, 0);
+            [Alter C] => |r| lacks_only(r.cluster_authorized_operations, Operation::Alter, C);
+        describe_log_dirs::DescribeLogDirsRequest 4 {}
+            [Describe C] => |r| r.error_code == 31 && r.results.is_empty();
+        describe_quorum::DescribeQuorumRequest 2 {}
+            [Describe C] => |r| r.error_code == 31;
+        describe_user_scram_credentials::DescribeUserScramCredentialsRequest 0 {}
+            [Describe C] => |r| r.error_code == 31;
+        list_partition_reassignments::ListPartitionReassignmentsRequest 0 {}
+            [Describe C] => |r| r.error_code == 31;
+        metadata::MetadataRequest 10 { include_cluster_authorized_operations: true }
+            [Describe C] => |r| r.cluster_authorized_operations == 0;
+            [Alter C] => |r| lacks_only(r.cluster_authorized_operations, Operation::Alter, C);
+    }
+}
+
+#[tokio::test]
+async fn settings() {
+    let sole = coordinator();
+    table! { &sole.broker;
+        describe_configs::DescribeConfigsRequest 4 { resources: [{ resource_type: 2, resource_name: TOPIC }] }
+            [DescribeConfigs T] => |r| r.results[0].error_code == 29 && r.results[0].configs.is_empty();
+        describe_configs::DescribeConfigsRequest 4 { resources: [{ resource_type: 4, resource_name: "1" }] }
+            [DescribeConfigs C] => |r| r.results[0].error_code == 31 && r.results[0].configs.is_empty();
+        describe_configs::DescribeConfigsRequest 4 { resources: [{ resource_type: 8, resource_name: "1" }] }
+            [DescribeConfigs C] => |r| r.results[0].error_code == 31;
+        describe_configs::DescribeConfigsRequest 4 { resources: [{ resource_type: 16, resource_name: "metrics" }] }
+            [DescribeConfigs C] => |r| r.results[0].error_code == 31;
+        describe_configs::DescribeConfigsRequest 4 { resources: [{ resource_type: 32, resource_name: GROUP }] }
+            [DescribeConfigs G] => |r| r.results[0].error_code == 30;
+        incremental_alter_configs::IncrementalAlterConfigsRequest 1
+            { resources: [{ resource_type: 8, resource_name: "1" }], validate_only: true }
+            [AlterConfigs C] => |r| r.responses[0].error_code == 31;
+        list_config_resources::ListConfigResourcesRequest 1 {}
+            [DescribeConfigs C] => |r| r.error_code == 31 && r.config_resources.is_empty();
+    }
+}
+
+#[tokio::test]
+async fn at_a_controller() {
+    let broker = TestBroker::of_cluster();
+    let node = ControllerNode::new((*broker.state.config).clone(), broker.state.metadata.clone());
+    let address = "127.0.0.1:5000".parse().unwrap();
+    let peer = Peer { listener: "CONTROLLER".into(), address, connected_at: Instant::now() };
+    *broker.client.lock() = ControllerApis::new(Arc::new(node)).connected(&Arc::new(peer));
+    table! { &broker;
+        describe_cluster::DescribeClusterRequest 2 { endpoint_type: 2 }
+            [Alter C] => |r| r.error_code == 31;
+        incremental_alter_configs::IncrementalAlterConfigsRequest 1
+            { resources: [{ resource_type: 8, resource_name: "1" }], validate_only: true }
+            [ClusterAction C] => |r| r.responses[0].error_code == 31;
+    }
+}

@@ -1,0 +1,211 @@
+//! Every right that a request needs, denied one at a time.
+//!
+//! A table has a request and its version, then a row for each refusal: the denied rights, and what
+//! the answer must look like. A row with several rights means that any one of them is enough. The
+//! codes are Kafka's: 29 for topics, 30 for groups, 31 for the cluster, 53 for transactional ids.
+
+/// Sets fields of a message. `[{ .. }]` is a list of one item; a string also fills an option or a list.
+macro_rules! fill {
+    ($message:expr, {}) => { let _ = &mut $message; };
+    ($message:expr, { $field:ident: [{ $($item:tt)* }] $(, $($rest:tt)*)? }) => {
+        fill!(*List::only_item(&mut $message.$field), { $($item)* });
+        fill!($message, { $($($rest)*)? });
+    };
+    ($message:expr, { $field:ident: $value:expr $(, $($rest:tt)*)? }) => {
+        Field::set(&mut $message.$field, $value);
+        fill!($message, { $($($rest)*)? });
+    };
+}
+
+/// A message with these fields, and defaults in the others.
+macro_rules! message {
+    ($module:ident::$name:ident $fields:tt) => {{
+        let mut message = raftsman_protocol::messages::$module::$name::default();
+        fill!(message, $fields);
+        message
+    }};
+}
+
+/// Checks every row, in order, and fails with all rows that do not hold.
+macro_rules! table {
+    ($broker:expr; $(
+        $module:ident::$name:ident $version:literal $fields:tt
+        $([$($operation:ident $resource:ident),+] => $is_refusal:expr;)+
+    )+) => {
+        let mut failures: Vec<String> = Vec::new();
+        $(
+            let request = || message!($module::$name $fields);
+            $(
+                let rights = [$((Operation::$operation, $resource)),+];
+                failures.extend(check($broker, &request, $version, &rights, $is_refusal).await);
+            )+
+        )+
+        assert!(failures.is_empty(), "{}", failures.join("\n"));
+    };
+}
+
+mod cluster;
+mod groups;
+mod share;
+mod topics;
+mod transactions;
+
+use std::fmt::Debug;
+use std::sync::Arc;
+
+use raftsman_metadata::{Denial, MetadataImage, Operation, Resource, features};
+use raftsman_protocol::{Request, Str};
+use raftsman_types::{ErrorCode, TopicId, Uuid};
+
+use super::TestBroker;
+use super::sole::{AT, SoleBroker};
+
+const CLIENT: &str = "User:ANONYMOUS";
+const STRANGER: &str = "User:stranger";
+
+const TOPIC: &str = "orders";
+const TOPIC_ID: Uuid = AT.topic_id.0;
+/// A topic that does not exist.
+const MISSING: &str = "missing";
+const GROUP: &str = "readers";
+const TRANSACTION: &str = "payments";
+
+const C: Resource<'static> = Resource::Cluster;
+const T: Resource<'static> = Resource::Topic(TOPIC);
+const M: Resource<'static> = Resource::Topic(MISSING);
+const G: Resource<'static> = Resource::Group(GROUP);
+const X: Resource<'static> = Resource::TransactionalId(TRANSACTION);
+
+type Right = (Operation, Resource<'static>);
+
+/// A broker that leads `orders` and has all coordinators. It knows no controller, so what it asks
+/// of one fails at once.
+fn coordinator() -> SoleBroker {
+    let mut sole = SoleBroker::new(&[]);
+    sole.support(features::SUPPORTED);
+    sole.add_topic("__transaction_state", TopicId(Uuid([3; 16])));
+    sole.add_topic("__consumer_offsets", TopicId(Uuid([4; 16])));
+    sole.add_topic("__share_group_state", TopicId(Uuid([5; 16])));
+    for feature in [features::GROUP_VERSION, features::SHARE_VERSION, features::STREAMS_VERSION] {
+        sole.finalize(feature, 1);
+    }
+    sole
+}
+
+/// Changes the metadata that handlers see. Replicas and coordinators keep theirs.
+fn change_metadata(broker: &TestBroker, change: impl FnOnce(&mut MetadataImage)) {
+    let mut image = (*broker.state.metadata.load()).clone();
+    change(&mut image);
+    broker.state.metadata.publish(Arc::new(image));
+}
+
+/// Replaces all denials.
+fn deny(broker: &TestBroker, principal: &'static str, rights: &[Right]) {
+    let denials = rights.iter().map(|&(operation, resource)| Denial { principal, operation, resource });
+    change_metadata(broker, |image| image.denials = Arc::new(denials.collect()));
+}
+
+/// Checks a row: the request is refused without the rights, but not if the client keeps one of them
+/// or if they are denied to another principal. Returns the answers that differ.
+async fn check<R: Request<Response: Debug>>(
+    broker: &TestBroker,
+    request: &dyn Fn() -> R,
+    version: i16,
+    rights: &[Right],
+    is_refusal: fn(&R::Response) -> bool,
+) -> Vec<String> {
+    let mut cases = vec![(CLIENT, rights.to_vec(), true), (STRANGER, rights.to_vec(), false)];
+    cases.extend(rights.iter().map(|kept| (CLIENT, rights.iter().copied().filter(|r| r != kept).collect(), false)));
+    let mut failures = Vec::new();
+    for (principal, denied, is_refused) in cases {
+        deny(broker, principal, &denied);
+        let answer = broker.ask(&request(), version).await.unwrap();
+        if is_refusal(&answer) != is_refused {
+            failures.push(format!("version {version}, row {rights:?}, {principal} without {denied:?}: {answer:?}"));
+        }
+    }
+    failures
+}
+
+/// Sends a request that must succeed, again while its coordinator loads.
+async fn prepare<R: Request<Response: Debug>>(
+    broker: &TestBroker,
+    request: R,
+    version: i16,
+    code: fn(&R::Response) -> i16,
+) -> R::Response {
+    loop {
+        let answer = broker.ask(&request, version).await.unwrap();
+        match ErrorCode::from_code(code(&answer)) {
+            ErrorCode::None => return answer,
+            ErrorCode::CoordinatorLoadInProgress => tokio::task::yield_now().await,
+            _ => panic!("{answer:?}"),
+        }
+    }
+}
+
+/// Whether a bit field of authorized operations has all operations on the resource but this one.
+fn lacks_only(bits: i32, missing: Operation, resource: Resource<'_>) -> bool {
+    let others = resource.operations().iter().filter(|operation| **operation != missing);
+    bits == others.map(|operation| 1 << *operation as u8).sum::<i32>()
+}
+
+/// A list in a message.
+trait List {
+    type Item;
+
+    /// The first item, which is added with its defaults if the list is empty.
+    fn only_item(&mut self) -> &mut Self::Item;
+}
+
+impl<I: Default> List for Vec<I> {
+    type Item = I;
+
+    fn only_item(&mut self) -> &mut I {
+        self.resize_with(1, I::default);
+        &mut self[0]
+    }
+}
+
+impl<I: Default> List for Option<Vec<I>> {
+    type Item = I;
+
+    fn only_item(&mut self) -> &mut I {
+        self.get_or_insert_default().only_item()
+    }
+}
+
+/// A field of a message that can be set from a `V`.
+trait Field<V> {
+    fn set(&mut self, value: V);
+}
+
+impl<V> Field<V> for V {
+    fn set(&mut self, value: V) {
+        *self = value;
+    }
+}
+
+impl Field<&'static str> for Str {
+    fn set(&mut self, value: &'static str) {
+        *self = value.into();
+    }
+}
+
+impl Field<&'static str> for Option<Str> {
+    fn set(&mut self, value: &'static str) {
+        *self = Some(value.into());
+    }
+}
+
+impl Field<&'static str> for Vec<Str> {
+    fn set(&mut self, value: &'static str) {
+        *self = vec![value.into()];
+    }
+}
+
+impl Field<&'static str> for Option<Vec<Str>> {
+    fn set(&mut self, value: &'static str) {
+        *self = Some(vec![value.into()]);
+    }
+}

@@ -1,0 +1,9 @@
+//! Tests of the controller through its public interface.
+
+#![allow(clippy::unwrap_used, reason = "tests may panic")]
+
+mod properties;
+mod quorum;
+mod refusals;
+mod support;
+mod transcripts;

@@ -1,0 +1,119 @@
+//! Controllers that are far apart: all they say to each other takes 120 ms each way.
+
+use std::net::SocketAddr;
+use std::time::{Duration, Instant};
+
+use raftsman_controller::{ControllerConfig, Voter};
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
+use tokio::net::{TcpListener, TcpStream};
+use tokio::sync::mpsc;
+use tokio::task::JoinHandle;
+
+use crate::quorum::brokers::{create_topic, register, session};
+use crate::quorum::cluster::{LIMIT, Quorum};
+
+const ONE_WAY: Duration = Duration::from_millis(120);
+
+/// A way to a node on which everything takes its time. Connections are refused once it is dropped.
+struct FarAway {
+    address: SocketAddr,
+    accepting: JoinHandle<()>,
+}
+
+impl FarAway {
+    async fn to(node: SocketAddr) -> FarAway {
+        let listener = TcpListener::bind((node.ip(), 0)).await.unwrap();
+        let address = listener.local_addr().unwrap();
+        let accepting = tokio::spawn(async move {
+            let mut connections = tokio::task::JoinSet::new();
+            while let Ok((near, _)) = listener.accept().await {
+                connections.spawn(async move {
+                    let Ok(far) = TcpStream::connect(node).await else { return };
+                    let ((from_near, to_near), (from_far, to_far)) = (near.into_split(), far.into_split());
+                    // Either direction's end is the connection's.
+                    tokio::select! {
+                        () = carry(from_near, to_far) => {}
+                        () = carry(from_far, to_near) => {}
+                    }
+                });
+            }
+        });
+        FarAway { address, accepting }
+    }
+}
+
+impl Drop for FarAway {
+    fn drop(&mut self) {
+        self.accepting.abort();
+    }
+}
+
+async fn carry(mut from: impl AsyncRead + Unpin, mut to: impl AsyncWrite + Unpin) {
+    let (sender, mut receiver) = mpsc::unbounded_channel::<(tokio::time::Instant, Vec<u8>)>();
+    let read = async move {
+        let mut buffer = vec![0; 64 << 10];
+        while let Ok(count @ 1..) = from.read(&mut buffer).await {
+            if sender.send((tokio::time::Instant::now() + ONE_WAY, buffer[..count].to_vec())).is_err() {
+                return;
+            }
+        }
+    };
+    let write = async move {
+        while let Some((due, bytes)) = receiver.recv().await {
+            tokio::time::sleep_until(due).await;
+            if to.write_all(&bytes).await.is_err() {
+                return;
+            }
+        }
+    };
+    tokio::join!(read, write);
+}
+
+/// Three controllers, and the ways that each of them is reached by.
+async fn far_apart(quorum: &mut Quorum) -> Vec<Option<FarAway>> {
+    let mut ways = Vec::new();
+    for node in &quorum.nodes {
+        ways.push(Some(FarAway::to(format!("{}:{}", node.host, node.port).parse().unwrap()).await));
+    }
+    let voters: Vec<Voter> = quorum
+        .nodes
+        .iter()
+        .zip(ways.iter().flatten())
+        .map(|(node, way)| Voter { node_id: node.id, host: way.address.ip().to_string(), port: way.address.port() })
+        .collect();
+    for index in 0..quorum.nodes.len() {
+        let config = ControllerConfig { voters: voters.clone(), ..quorum.config(index) };
+        quorum.nodes[index].try_start(config).unwrap();
+    }
+    ways
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn controllers_far_apart_commit_and_replace_a_dead_one() {
+    let mut quorum = Quorum::of(3);
+    // A slow disk must not cause an election.
+    (quorum.timings.election_timeout_min_ms, quorum.timings.election_timeout_max_ms) = (1_000, 1_500);
+    let mut ways = far_apart(&mut quorum).await;
+    let active = tokio::time::timeout(LIMIT, quorum.until_whole()).await.expect("they form a cluster");
+    let mut client = quorum.nodes[active].client().await;
+    let epoch = register(&mut client, 1).await;
+    let mut broker = session(&mut client, 1, epoch).await;
+    broker.until_unfenced().await;
+    let started = Instant::now();
+    for number in 0..10 {
+        create_topic(&mut client, 1, epoch, &format!("topic-{number}")).await;
+    }
+    println!("ten topics took {:?}", started.elapsed());
+    assert!(quorum.nodes[active].health().is_active, "nobody is deposed for being far away");
+
+    ways[active] = None;
+    let stopped = Instant::now();
+    quorum.nodes[active].stop();
+    let next = quorum.active().await;
+    println!("another one was active after {:?}", stopped.elapsed());
+    let mut client = quorum.nodes[next].client().await;
+    let epoch = register(&mut client, 2).await;
+    let mut broker = session(&mut client, 2, epoch).await;
+    broker.until_unfenced().await;
+    create_topic(&mut client, 2, epoch, "after").await;
+}

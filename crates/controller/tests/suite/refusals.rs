@@ -1,0 +1,159 @@
+//! Every right that a forwarded request needs, denied one at a time.
+//!
+//! A row has the denied rights, the request, and what the answer must look like. Several rights
+//! mean that any one of them is enough. The codes are Kafka's: 29 for topics, 30 for groups, 31 for
+//! the cluster.
+
+use std::sync::Arc;
+
+use raftsman_controller::decide::{ClusterSettings, KafkaRequest, KafkaResponse, Reply, Request};
+use raftsman_metadata::Operation::{self, Alter, AlterConfigs, Create, Delete, Describe, DescribeConfigs};
+use raftsman_metadata::{Denial, Resource, features};
+use raftsman_protocol::messages::alter_partition_reassignments::{
+    AlterPartitionReassignmentsRequest, ReassignablePartition, ReassignableTopic,
+};
+use raftsman_protocol::messages::create_partitions::{CreatePartitionsRequest, CreatePartitionsTopic};
+use raftsman_protocol::messages::create_topics::CreateTopicsRequest;
+use raftsman_protocol::messages::delete_topics::{DeleteTopicState, DeleteTopicsRequest};
+use raftsman_protocol::messages::elect_leaders::{ElectLeadersRequest, TopicPartitions};
+use raftsman_protocol::messages::unregister_broker::UnregisterBrokerRequest;
+use raftsman_protocol::messages::update_features::{FeatureUpdateKey, UpdateFeaturesRequest};
+use raftsman_protocol::messages::{alter_configs, incremental_alter_configs};
+use raftsman_types::Uuid;
+
+use crate::support::{World, new_topic};
+
+/// The principal of [`World::forwarded`].
+const CLIENT: &str = "User:alice";
+
+const C: Resource<'static> = Resource::Cluster;
+const T: Resource<'static> = Resource::Topic("orders");
+/// A topic that does not exist.
+const M: Resource<'static> = Resource::Topic("missing");
+const G: Resource<'static> = Resource::Group("readers");
+
+type Right = (Operation, Resource<'static>);
+
+/// Two brokers, and `orders` with one replica.
+fn world() -> World {
+    let mut world = World::new(ClusterSettings::default());
+    world.start(1).start(2);
+    world.run(&world.create_topic(new_topic("orders", 1, 1, &[]), false));
+    world
+}
+
+/// The response, and whether there are records.
+fn decide(world: &mut World, principal: &'static str, denied: &[Right], request: &Request) -> (KafkaResponse, bool) {
+    let denials = denied.iter().map(|&(operation, resource)| Denial { principal, operation, resource });
+    world.image.denials = Arc::new(denials.collect());
+    let outcome = world.decide(request);
+    let Reply::Forwarded(Ok(response)) = outcome.reply else { panic!("{:?}", outcome.reply) };
+    (response, !outcome.entries.is_empty())
+}
+
+/// Checks a row: the request is refused without the rights and yields no records. It is not refused
+/// if the client keeps one of them or if they are denied to another principal.
+fn check(world: &mut World, rights: &[Right], request: &Request, is_refusal: fn(&KafkaResponse) -> bool) {
+    let (response, has_records) = decide(world, CLIENT, rights, request);
+    assert!(is_refusal(&response) && !has_records, "without {rights:?}: {response:?}, records: {has_records}");
+    let (response, _) = decide(world, "User:bob", rights, request);
+    assert!(!is_refusal(&response), "{rights:?} are denied to another principal: {response:?}");
+    for kept in rights {
+        let denied: Vec<Right> = rights.iter().copied().filter(|right| right != kept).collect();
+        let (response, _) = decide(world, CLIENT, &denied, request);
+        assert!(!is_refusal(&response), "with {kept:?}: {response:?}");
+    }
+}
+
+macro_rules! table {
+    ($world:ident; $($rights:expr, $api:ident $version:literal $request:expr => |$r:ident| $is_refusal:expr;)+) => {$(
+        let request = $world.forwarded($version, KafkaRequest::$api($request));
+        check(&mut $world, &$rights, &request, |response| matches!(response, KafkaResponse::$api($r) if $is_refusal));
+    )+};
+}
+
+#[test]
+fn topics() {
+    let mut world = world();
+    let create = CreateTopicsRequest { topics: vec![new_topic("missing", 1, 1, &[])], ..Default::default() };
+    let grown = CreatePartitionsTopic { name: "orders".into(), count: 2, assignments: None };
+    let grow = CreatePartitionsRequest { topics: vec![grown], ..Default::default() };
+    let delete = |topic| DeleteTopicsRequest { topics: vec![topic], ..Default::default() };
+    let by_name = |name: &'static str| delete(DeleteTopicState { name: Some(name.into()), topic_id: Uuid::ZERO });
+    let topic_id = world.at("orders", 0).topic_id.0;
+    let by_id = || delete(DeleteTopicState { name: None, topic_id });
+    table! { world;
+        [(Create, C), (Create, M)], CreateTopics 7 create => |r| r.topics[0].error_code == 29;
+        [(Alter, T)], CreatePartitions 3 grow => |r| r.results[0].error_code == 29;
+        [(Delete, C), (Delete, T)], DeleteTopics 6 by_name("orders")
+            => |r| r.responses[0].error_code == 29 && r.responses[0].topic_id.is_zero();
+        [(Delete, C), (Describe, T)], DeleteTopics 6 by_name("orders")
+            => |r| r.responses[0].error_code == 29 && r.responses[0].topic_id.is_zero();
+        [(Delete, C), (Describe, M)], DeleteTopics 6 by_name("missing") => |r| r.responses[0].error_code == 29;
+        [(Delete, C), (Delete, T)], DeleteTopics 6 by_id()
+            => |r| r.responses[0].error_code == 29 && r.responses[0].name.is_some();
+        [(Delete, C), (Delete, T), (Describe, T)], DeleteTopics 6 by_id()
+            => |r| r.responses[0].error_code == 29 && r.responses[0].name.is_none();
+    }
+}
+
+#[test]
+fn a_topic_is_created_without_showing_settings_that_may_not_be_described() {
+    let mut world = world();
+    let request = world.create_topic(new_topic("missing", 1, 1, &[]), false);
+    for (principal, code, shows_settings) in [(CLIENT, 29, false), ("User:bob", 0, true)] {
+        let (response, has_records) = decide(&mut world, principal, &[(DescribeConfigs, M)], &request);
+        let KafkaResponse::CreateTopics(response) = response else { panic!("{response:?}") };
+        let topic = &response.topics[0];
+        assert_eq!((topic.error_code, has_records), (0, true));
+        assert_eq!((topic.topic_config_error_code, topic.configs.is_some()), (code, shows_settings));
+    }
+}
+
+#[test]
+fn settings() {
+    let mut world = world();
+    let set = |resource_type, name: &'static str, key: &'static str| {
+        use incremental_alter_configs::{AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest};
+        let configs = vec![AlterableConfig { name: key.into(), config_operation: 0, value: Some("9000".into()) }];
+        let resources = vec![AlterConfigsResource { resource_type, resource_name: name.into(), configs }];
+        IncrementalAlterConfigsRequest { resources, validate_only: false }
+    };
+    let replace = |resource_type, name: &'static str, key: &'static str| {
+        use alter_configs::{AlterConfigsRequest, AlterConfigsResource, AlterableConfig};
+        let configs = vec![AlterableConfig { name: key.into(), value: Some("9000".into()) }];
+        let resources = vec![AlterConfigsResource { resource_type, resource_name: name.into(), configs }];
+        AlterConfigsRequest { resources, validate_only: false }
+    };
+    table! { world;
+        [(AlterConfigs, T)], AlterConfigs 2 replace(2, "orders", "retention.ms") => |r| r.responses[0].error_code == 29;
+        [(AlterConfigs, C)], AlterConfigs 2 replace(4, "", "log.retention.ms") => |r| r.responses[0].error_code == 31;
+        [(AlterConfigs, T)], IncrementalAlterConfigs 1 set(2, "orders", "retention.ms")
+            => |r| r.responses[0].error_code == 29;
+        [(AlterConfigs, C)], IncrementalAlterConfigs 1 set(4, "", "log.retention.ms")
+            => |r| r.responses[0].error_code == 31;
+        [(AlterConfigs, C)], IncrementalAlterConfigs 1 set(16, "metrics", "interval.ms")
+            => |r| r.responses[0].error_code == 31;
+        [(AlterConfigs, G)], IncrementalAlterConfigs 1 set(32, "readers", "consumer.heartbeat.interval.ms")
+            => |r| r.responses[0].error_code == 30;
+    }
+}
+
+#[test]
+fn cluster() {
+    let mut world = world();
+    let partitions = vec![ReassignablePartition { partition_index: 0, replicas: Some(vec![1, 2]) }];
+    let topics = vec![ReassignableTopic { name: "orders".into(), partitions }];
+    let reassign = AlterPartitionReassignmentsRequest { topics, ..Default::default() };
+    let topic_partitions = Some(vec![TopicPartitions { topic: "orders".into(), partitions: vec![0] }]);
+    let elect = ElectLeadersRequest { topic_partitions, ..Default::default() };
+    let downgrade = FeatureUpdateKey { feature: features::GROUP_VERSION.into(), upgrade_type: 2, ..Default::default() };
+    let update = UpdateFeaturesRequest { feature_updates: vec![downgrade], ..Default::default() };
+    table! { world;
+        [(Alter, C)], AlterPartitionReassignments 1 reassign => |r| r.error_code == 31;
+        [(Alter, C)], ElectLeaders 2 elect
+            => |r| r.error_code == 31 && r.replica_election_results[0].partition_result[0].error_code == 31;
+        [(Alter, C)], UpdateFeatures 2 update => |r| r.error_code == 31;
+        [(Alter, C)], UnregisterBroker 0 UnregisterBrokerRequest { broker_id: 2 } => |r| r.error_code == 31;
+    }
+}

@@ -1,0 +1,18 @@
+//! What the tests of machines share.
+
+mod bench;
+pub mod consumer;
+pub mod script;
+pub mod share;
+pub mod story;
+pub mod streams;
+pub mod transactions;
+
+use raftsman_coordinator::groups::Groups;
+
+pub use bench::{Answer as AnswerOf, Bench as BenchOf, Seen as SeenOf};
+
+/// For the tests of groups.
+pub type Bench = BenchOf<Groups>;
+pub type Seen = SeenOf<Groups>;
+pub type Answer = AnswerOf<Groups>;

@@ -1,0 +1,202 @@
+//! The laws of the runtime, which every machine has to keep whatever clients ask and the log does:
+//!
+//! 1. The records in the log add up to the state, compacted or not.
+//! 2. Everyone who asks is answered, once.
+//! 3. Nothing leaves a shard before the write it was judged by is committed.
+//!
+//! 4. Once nothing fails any more, what is under way ends.
+//!
+//! A new machine joins them with a [`Specimen`].
+
+mod errands;
+mod groups;
+mod kafkas_answers;
+mod transaction_state;
+mod transactions;
+
+use std::collections::BTreeSet;
+
+use crate::harness::{BenchOf, SeenOf};
+use errands::{Errands, Request};
+use proptest::prelude::*;
+use raftsman_coordinator::groups::Groups;
+use raftsman_coordinator::runtime::{DeletedTopic, Machine, RequestId, TransactionEnd, TransactionalProducer};
+use raftsman_coordinator::transactions::Transactions;
+use raftsman_metadata::MetadataImage;
+use raftsman_protocol::Str;
+use raftsman_types::{ErrorCode, ProducerEpoch, ProducerId, Uuid};
+
+/// What it takes to try a machine.
+trait Specimen: Machine {
+    /// Checks laws of its own.
+    type Witness: Witness<Self>;
+
+    fn config() -> Self::Config;
+    /// Requests with their versions. They name few things, so that they meet.
+    fn requests() -> BoxedStrategy<(i16, Self::Request)>;
+    /// What another broker answers. If `fails`, it cannot do all that it was asked.
+    fn answer(call: Self::Call, fails: bool) -> Self::Answer;
+    /// The metadata that the machine is told first.
+    fn image() -> MetadataImage {
+        MetadataImage::default()
+    }
+    /// Waits until nothing is under way. All calls succeed.
+    fn settle(_bench: &mut BenchOf<Self>) -> Vec<SeenOf<Self>> {
+        Vec::new()
+    }
+}
+
+trait Witness<M: Machine>: Default {
+    fn asked(&mut self, _id: RequestId, _request: &M::Request) {}
+    fn saw(&mut self, _seen: &SeenOf<M>) {}
+    fn check(&self, _state: &M::State) {}
+}
+
+impl<M: Machine> Witness<M> for () {}
+
+#[derive(Debug, Clone)]
+enum Step<R> {
+    Ask(i16, R),
+    Pass { ms: u64 },
+    HoldCommits(bool),
+    RefuseNext(ErrorCode),
+    TopicDeleted(&'static str),
+    EndTransaction(ProducerId, TransactionEnd),
+    AnswerCall { fails: bool },
+    Reload,
+}
+
+fn step<M: Specimen>() -> impl Strategy<Value = Step<M::Request>>
+where
+    M::Request: Clone + 'static,
+{
+    let error = prop_oneof![Just(ErrorCode::NotCoordinator), Just(ErrorCode::CoordinatorNotAvailable)];
+    let end = prop_oneof![Just(TransactionEnd::Committed), Just(TransactionEnd::Aborted)];
+    prop_oneof![
+        30 => M::requests().prop_map(|(version, request)| Step::Ask(version, request)),
+        4 => prop_oneof![Just(10), Just(3_000), Just(11_000), Just(700_000_000)].prop_map(|ms| Step::Pass { ms }),
+        6 => prop::bool::weighted(0.2).prop_map(|fails| Step::AnswerCall { fails }),
+        2 => (producer(), end).prop_map(|(producer, end)| Step::EndTransaction(producer.id, end)),
+        2 => any::<bool>().prop_map(Step::HoldCommits),
+        1 => error.prop_map(Step::RefuseNext),
+        1 => prop_oneof![Just("t"), Just("u")].prop_map(Step::TopicDeleted),
+        1 => Just(Step::Reload),
+    ]
+}
+
+fn producer() -> impl Strategy<Value = TransactionalProducer> {
+    (1..4_i64).prop_map(|id| TransactionalProducer { id: ProducerId(id), epoch: ProducerEpoch(0) })
+}
+
+/// A machine on its bench, with those who wait for an answer.
+struct Trial<M: Specimen> {
+    bench: BenchOf<M>,
+    open: BTreeSet<RequestId>,
+    witness: M::Witness,
+}
+
+impl<M: Specimen> Trial<M> {
+    fn run(&mut self, step: &Step<M::Request>) {
+        let bench = &mut self.bench;
+        let seen = match step {
+            Step::Ask(version, request) => {
+                self.open.insert(bench.next_request());
+                self.witness.asked(bench.next_request(), request);
+                bench.ask(*version, "c", request).1
+            }
+            Step::Pass { ms } => bench.pass_to(bench.now_ms() + ms).into_iter().flat_map(|(_, seen)| seen).collect(),
+            Step::HoldCommits(hold) => {
+                bench.commits = !hold;
+                if *hold { Vec::new() } else { bench.commit() }
+            }
+            Step::RefuseNext(error) => {
+                bench.refuse_next = Some(*error);
+                Vec::new()
+            }
+            Step::TopicDeleted(name) => bench.delete_topics(&[DeletedTopic { name: (*name).into(), id: Uuid::ZERO }]),
+            Step::EndTransaction(producer, end) => bench.end_transaction(*producer, *end),
+            Step::AnswerCall { fails } => match bench.calls.pop() {
+                Some(call) => bench.answer_call(M::answer(call, *fails)),
+                None => Vec::new(),
+            },
+            Step::Reload => {
+                let mut seen = bench.abandon(ErrorCode::NotCoordinator);
+                bench.reload();
+                seen.push(SeenOf::Reloaded);
+                seen
+            }
+        };
+        self.take(&seen);
+        assert_eq!(self.bench.replayed().state(), self.bench.shard.state(), "after {step:?}");
+        self.witness.check(self.bench.shard.state());
+    }
+
+    fn take(&mut self, seen: &[SeenOf<M>]) {
+        for seen in seen {
+            if let SeenOf::Answered(id, _) = seen {
+                assert!(self.open.remove(id), "{id:?} was answered twice, or never asked");
+            }
+            self.witness.saw(seen);
+        }
+    }
+
+    fn finish(mut self) {
+        for producer in 1..4 {
+            self.run(&Step::EndTransaction(ProducerId(producer), TransactionEnd::Committed));
+        }
+        self.run(&Step::HoldCommits(false));
+        let seen = M::settle(&mut self.bench);
+        self.take(&seen);
+        assert_eq!(&self.bench.compacted(), self.bench.shard.state(), "compaction changes what the log says");
+        let seen = self.bench.abandon(ErrorCode::NotCoordinator);
+        self.take(&seen);
+        assert!(self.open.is_empty(), "never answered: {:?}", self.open);
+    }
+}
+
+fn check<M: Specimen>(steps: &[Step<M::Request>]) {
+    let mut trial =
+        Trial::<M> { bench: BenchOf::new(M::config()), open: BTreeSet::new(), witness: M::Witness::default() };
+    assert!(trial.bench.change_topics(M::image()).is_empty(), "nothing happens before a request or a timer");
+    steps.iter().for_each(|step| trial.run(step));
+    trial.finish();
+}
+
+impl Specimen for Errands {
+    type Witness = ();
+
+    fn config() {}
+
+    fn requests() -> BoxedStrategy<(i16, Request)> {
+        let name = || prop_oneof![Just(Str::from("a")), Just(Str::from("b"))];
+        let request = prop_oneof![
+            4 => name().prop_map(Request::Run),
+            3 => (name(), 0..9, producer()).prop_map(|(name, result, by)| Request::Set(name, result, by)),
+            2 => name().prop_map(Request::Forget),
+        ];
+        request.prop_map(|request| (0, request)).boxed()
+    }
+
+    fn answer(name: Str, _fails: bool) -> (Str, i32) {
+        (name, 100)
+    }
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { cases: 300, max_shrink_iters: 2_000, failure_persistence: None, ..ProptestConfig::default() })]
+
+    #[test]
+    fn groups_keep_the_laws(steps in prop::collection::vec(step::<Groups>(), 1..120)) {
+        check::<Groups>(&steps);
+    }
+
+    #[test]
+    fn transactions_keep_the_laws(steps in prop::collection::vec(step::<Transactions>(), 1..120)) {
+        check::<Transactions>(&steps);
+    }
+
+    #[test]
+    fn errands_keep_the_laws(steps in prop::collection::vec(step::<Errands>(), 1..120)) {
+        check::<Errands>(&steps);
+    }
+}

@@ -1,0 +1,112 @@
+//! Each file under `transcripts/` is a story: commands, and after each what it led to (lines that start with `>`).
+//! `UPDATE_TRANSCRIPTS=1` writes down what happens now; the difference is for review.
+
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use crate::harness::script::{Line, show};
+use crate::harness::story::{Told, play};
+use crate::harness::{Bench, Seen, consumer, streams};
+use raftsman_coordinator::groups::{
+    Bounded, ConsumerGroupConfig, CoordinatorConfig, Groups, Request, ShareGroupConfig, StreamsGroupConfig,
+};
+use raftsman_coordinator::transactions::Transactions;
+
+#[test]
+fn groups_still_go_as_they_went() {
+    check::<Groups>("");
+}
+
+#[test]
+fn transactions_still_go_as_they_went() {
+    check::<Transactions>("transactions");
+}
+
+fn check<M: Told>(folder: &str) {
+    let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/transcripts").join(folder);
+    let entries = std::fs::read_dir(directory).expect("the folder of transcripts");
+    let mut files: Vec<PathBuf> = entries.map(|entry| entry.expect("an entry").path()).collect();
+    files.retain(|file| file.extension().is_some_and(|extension| extension == "txt"));
+    files.sort();
+    assert!(files.len() >= 8, "the transcripts are missing");
+    let mut changed = Vec::new();
+    for file in files {
+        let before = std::fs::read_to_string(&file).expect("a transcript");
+        let after = play::<M>(&before);
+        if before != after {
+            if std::env::var_os("UPDATE_TRANSCRIPTS").is_some() {
+                std::fs::write(&file, &after).expect("a transcript can be written");
+            }
+            changed.push(format!("{}:\n{after}", file.display()));
+        }
+    }
+    let updates = std::env::var_os("UPDATE_TRANSCRIPTS").is_some();
+    assert!(updates || changed.is_empty(), "transcripts differ; now:\n{}", changed.join("\n"));
+}
+
+impl Told for Groups {
+    fn config(line: Option<&Line>) -> CoordinatorConfig {
+        let plain = CoordinatorConfig::default();
+        let nothing = Line::default();
+        let line = line.unwrap_or(&nothing);
+        let default_delay_ms = plain.initial_rebalance_delay.as_millis() as u64;
+        CoordinatorConfig {
+            initial_rebalance_delay: Duration::from_millis(line.number("initial-delay", default_delay_ms)),
+            max_size: line.number("max-size", plain.max_size),
+            offsets_retention_check_interval: Duration::from_millis(line.number("expiry-check", 600_000)),
+            max_record_bytes: line.number("max-record", plain.max_record_bytes),
+            offset_metadata_max_bytes: line.number("max-metadata", plain.offset_metadata_max_bytes),
+            consumer: ConsumerGroupConfig {
+                assignment_interval: Bounded {
+                    default_ms: line.number("assignment-interval", 0),
+                    ..ConsumerGroupConfig::default().assignment_interval
+                },
+                max_size: line.number("consumer-max-size", usize::MAX),
+                allows_upgrade: line.text("upgrade").is_none(),
+                allows_downgrade: line.text("downgrade").is_none(),
+                ..ConsumerGroupConfig::default()
+            },
+            share: ShareGroupConfig {
+                assignment_interval: Bounded {
+                    default_ms: line.number("share-interval", 0),
+                    ..ShareGroupConfig::default().assignment_interval
+                },
+                ..ShareGroupConfig::default()
+            },
+            streams: StreamsGroupConfig {
+                initial_rebalance_delay: Bounded {
+                    default_ms: line.number("first-tasks", 0),
+                    ..StreamsGroupConfig::default().initial_rebalance_delay
+                },
+                assignment_interval: Bounded {
+                    default_ms: line.number("tasks-interval", 0),
+                    ..StreamsGroupConfig::default().assignment_interval
+                },
+                standby_replicas: line.number("standbys", 0),
+                ..StreamsGroupConfig::default()
+            },
+            ..plain
+        }
+    }
+
+    /// The newest version of each API that needs nothing more said.
+    fn request(line: &Line) -> Option<(i16, Request)> {
+        Some((if line.verb == "sync" { 4 } else { 5 }, line.request()?))
+    }
+
+    fn run(bench: &mut Bench, line: &Line) -> Vec<Seen> {
+        if line.verb == "created" {
+            let call = bench.calls.remove(0);
+            return bench.answer_call(streams::answer(&call, line.text("failure").map(String::from)));
+        }
+        let image = consumer::change(&bench.image, line).unwrap_or_else(|| panic!("{} is no command", line.verb));
+        bench.change_topics(image)
+    }
+
+    fn show(bench: &Bench, seen: &Seen) -> String {
+        match seen {
+            Seen::Called(call) => streams::show_call(&bench.calls[*call]),
+            other => show(other),
+        }
+    }
+}

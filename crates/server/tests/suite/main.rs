@@ -1,0 +1,9 @@
+//! Tests of nodes that run in the test's own process.
+
+#![allow(clippy::unwrap_used, reason = "tests may panic")]
+
+mod broker_settings;
+mod live_settings;
+mod read_committed;
+mod server;
+mod support;

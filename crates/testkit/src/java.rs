@@ -1,0 +1,113 @@
+//! Compiles and runs the Java programs below `tests/`, and Apache Kafka.
+
+use std::fs::{self, File};
+use std::path::PathBuf;
+use std::process::Command;
+
+use crate::{Need, repository, target};
+
+/// Words before a command, with which it is killed when the thread that started it ends.
+pub const ENDS_WITH_PARENT: [&str; 3] = ["setpriv", "--pdeathsig", "KILL"];
+
+/// Packages of the JDK that Spark and Flink use by reflection.
+const OPEN_PACKAGES: [&str; 8] = [
+    "java.lang",
+    "java.lang.invoke",
+    "java.net",
+    "java.nio",
+    "java.util",
+    "java.util.concurrent",
+    "sun.nio.ch",
+    "sun.util.calendar",
+];
+
+/// A command that runs a class of a folder below `tests`. Fetches what it needs and compiles it.
+///
+/// # Errors
+/// A dependency cannot be fetched, or the class does not compile.
+pub fn java(folder: &str, class: &str, memory: &str) -> Result<Command, String> {
+    let _turn = take_turn()?;
+    let jars = jars(folder)?;
+    let classes = target().join("java/classes").join(folder);
+    fs::create_dir_all(&classes).map_err(text)?;
+    let mut compile = Command::new("javac");
+    compile.args(["-J-XX:TieredStopAtLevel=1", "-d"]).arg(&classes).arg("-cp").arg(jars.join("*"));
+    for entry in fs::read_dir(sources(folder)).map_err(text)? {
+        let path = entry.map_err(text)?.path();
+        if path.extension().is_some_and(|extension| extension == "java") {
+            compile.arg(path);
+        }
+    }
+    execute(&mut compile)?;
+    let mut command = Command::new("env");
+    // Spark listens on the address of the machine's name otherwise.
+    command.arg("SPARK_LOCAL_IP=127.0.0.1").args(ENDS_WITH_PARENT);
+    command.args(["java", memory, "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"]);
+    command.args(OPEN_PACKAGES.map(|package| format!("--add-opens=java.base/{package}=ALL-UNNAMED")));
+    command.arg("-Dorg.slf4j.simpleLogger.defaultLogLevel=info");
+    command.arg(format!("-Dlog4j2.configurationFile={}", sources("ecosystem/log4j2.properties").display()));
+    command.arg("-cp").arg(format!("{}:{}/*", classes.display(), jars.display())).arg(class);
+    Ok(command)
+}
+
+/// The [program](crate::ClusterOptions::program) with which a cluster runs Apache Kafka.
+///
+/// # Errors
+/// Kafka cannot be installed.
+pub fn apache_kafka() -> Result<PathBuf, String> {
+    let _turn = take_turn()?;
+    jars("ecosystem/kafka")?;
+    Ok(sources("ecosystem/kafka-node.sh"))
+}
+
+/// Installs a JDK, and keeps other processes from fetching and compiling until the file is dropped.
+fn take_turn() -> Result<File, String> {
+    Need::Jdk.provide()?;
+    fs::create_dir_all(target().join("java")).map_err(text)?;
+    let lock = File::create(target().join("java/lock")).map_err(text)?;
+    lock.lock().map_err(text)?;
+    Ok(lock)
+}
+
+fn sources(path: &str) -> PathBuf {
+    repository().join("tests").join(path)
+}
+
+/// The folder with the dependencies that a folder's `pom.xml` names, or those of Kafka Streams if it
+/// has none.
+fn jars(folder: &str) -> Result<PathBuf, String> {
+    let pom = sources(folder).join("pom.xml");
+    if !pom.exists() {
+        return jars("ecosystem/streams");
+    }
+    let jars = target().join("java/jars").join(folder);
+    let fetched = jars.join("pom.xml");
+    let wanted = fs::read(&pom).map_err(text)?;
+    if fs::read(&fetched).is_ok_and(|of| of == wanted) {
+        return Ok(jars);
+    }
+    println!("fetching what {folder} needs");
+    if jars.exists() {
+        fs::remove_dir_all(&jars).map_err(text)?;
+    }
+    let mut maven = Command::new("mvn");
+    maven.args(["--quiet", "--batch-mode", "-f"]).arg(&pom);
+    maven.arg("org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies");
+    maven.arg("-DincludeScope=runtime").arg(format!("-DoutputDirectory={}", jars.display()));
+    execute(&mut maven)?;
+    fs::write(fetched, wanted).map_err(text)?;
+    Ok(jars)
+}
+
+/// Runs a command with this process's output.
+///
+/// # Errors
+/// It cannot be started, or fails.
+pub fn execute(command: &mut Command) -> Result<(), String> {
+    let status = command.status().map_err(|error| format!("{command:?}: {error}"))?;
+    if status.success() { Ok(()) } else { Err(format!("{command:?} ended with {status}")) }
+}
+
+fn text(error: std::io::Error) -> String {
+    error.to_string()
+}

@@ -1,0 +1,61 @@
+#!/bin/sh
+# Lays out the files of the container image, for deploy/Dockerfile and for `cargo xtask dist image`.
+# usage: assemble.sh RAFTSMAN BUSYBOX FOLDER    Both programs are linked statically. The folder must not exist.
+#
+# Testcontainers and compose files replace the command of Kafka's images by a script that sets the advertised address and then
+# calls the image's own start script. So this image has the scripts of Apache's, Confluent's and Bitnami's at their paths.
+set -eu
+umask 022
+here=$(dirname "$0")
+image=$3
+mkdir "$image"
+
+# program SOURCE PATH
+program() { install -D -m 755 "$1" "$image/$2"; }
+# script PATH LINE...
+script() {
+    path=$image/$1
+    shift
+    mkdir -p "$(dirname "$path")"
+    printf '%s\n' "$@" >"$path"
+    chmod 755 "$path"
+}
+# link TARGET PATH
+link() { mkdir -p "$(dirname "$image/$2")" && ln -s "$1" "$image/$2"; }
+
+program "$1" usr/local/bin/raftsman
+for file in "$here"/../../bin/kafka-*.sh "$here"/../../bin/zookeeper-*.sh; do
+    # Confluent's image has the tools without the ending.
+    for name in "$(basename "$file")" "$(basename "$file" .sh)"; do
+        link raftsman "usr/local/bin/$name"
+        link /usr/local/bin/raftsman "opt/kafka/bin/$name"
+        link /usr/local/bin/raftsman "opt/bitnami/kafka/bin/$name"
+    done
+done
+
+program "$2" bin/busybox
+for applet in sh awk basename cat chmod chown cp cut date dirname echo env grep head hostname id ls mkdir rm sed sleep tr; do
+    link busybox "bin/$applet"
+done
+link /bin/busybox usr/bin/env
+script bin/bash '#!/bin/busybox sh' 'exec /bin/busybox sh "$@"'
+
+for name in entrypoint.sh opt/bitnami/scripts/kafka/entrypoint.sh __cacert_entrypoint.sh; do
+    program "$here/entrypoint.sh" $name
+done
+for name in etc/kafka/docker/run etc/confluent/docker/run etc/confluent/docker/launch opt/bitnami/scripts/kafka/run.sh; do
+    script $name '#!/bin/sh' 'exec /usr/local/bin/raftsman server "$@"'
+done
+# These prepare a start in the other images. Raftsman reads its variables itself.
+for name in etc/confluent/docker/bash-config etc/confluent/docker/configure etc/confluent/docker/ensure \
+    opt/bitnami/scripts/kafka/setup.sh; do
+    script $name '#!/bin/sh'
+done
+
+# Any user id may write here, as in Kafka's images and on OpenShift.
+for name in var/lib/raftsman tmp etc/kafka/secrets usr/sbin run; do
+    mkdir -p "$image/$name"
+    chmod 1777 "$image/$name"
+done
+printf 'root:x:0:0::/root:/bin/sh\nappuser:x:1000:1000::/tmp:/bin/sh\n' >"$image/etc/passwd"
+printf 'root:x:0:\nappuser:x:1000:\n' >"$image/etc/group"

@@ -1,7 +1,0 @@
-//! The disk of one of three nodes is slow, stalls, fails or is full, under load. Clients must
-//! continue with other nodes, and no acknowledged record may be lost.
-
-mod failing;
-mod rig;
-mod slow;
-mod stalled;

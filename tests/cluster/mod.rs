@@ -1,0 +1,22 @@
+//! Clusters of real `raftsman` processes on loopback addresses: how they form, hostile requests,
+//! starts that must fail, killed nodes, failed and lost disks, and metrics.
+
+mod all_killed;
+mod bad_input;
+mod bad_start;
+mod balance;
+mod cluster_command;
+mod dead_letters;
+mod demo;
+mod failed_directories;
+mod formation;
+mod full_disk;
+mod identity;
+mod log_dirs;
+pub mod metrics;
+mod mistakes;
+mod transactions;
+mod voters;
+mod wiped;
+pub mod wire;
+mod without_controllers;

@@ -1,0 +1,27 @@
+//! Compatibility with unmodified Kafka clients, with Kafka's tools and with Kafka's files.
+//!
+//! Most clients write to a topic with replication factor 3 while a node is killed. Then they must
+//! read back every acked record, in order, and only once if the producer is idempotent.
+//! `install.sh` installs the clients in `target/compat`.
+
+mod browser;
+pub mod clients;
+mod confluent;
+mod console;
+mod consumer_groups;
+mod delete_records;
+mod dump_records;
+mod dump_tools;
+mod group_offsets;
+mod java_console;
+mod kafka_directory;
+mod kafka_python;
+mod kcat;
+mod log_dirs;
+pub mod log_files;
+pub mod lost_node;
+mod old_clients;
+mod real_kafka;
+mod sasl;
+mod throttle;
+mod tools;

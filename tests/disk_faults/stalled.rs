@@ -1,0 +1,72 @@
+use raftsman_testkit::disk_faults::{DiskCall, DiskFault, DiskFiles};
+use raftsman_testkit::{PATIENCE, wait_until, wait_until_some};
+
+use super::loaded_cluster::{LoadedCluster, TOPIC};
+
+#[test]
+fn a_leader_whose_flushes_stall_is_relieved_and_comes_back() {
+    let loaded = LoadedCluster::start(|_| {});
+    let leader = loaded.tools.leader(TOPIC, 0);
+    loaded.disk(leader).add_fault(DiskFault::Stalled(DiskCall::Flush, DiskFiles::Logs));
+    loaded.wait_until_relieved(leader);
+    loaded.wait_for_acks();
+    assert!(loaded.disk(leader).hits() > 0);
+
+    loaded.disk(leader).repair();
+    println!("a stalled leader: a partition waited for {:?} at the most", loaded.finish());
+}
+
+/// A client's stalled write blocks one of the threads that serve clients, and another thread must
+/// take its place.
+#[test]
+fn a_leader_whose_writes_stall_is_relieved_and_its_other_clients_are_served() {
+    let mut loaded = LoadedCluster::start(|_| {});
+    let leader = loaded.tools.leader(TOPIC, 0);
+    loaded.disk(leader).add_fault(DiskFault::Stalled(DiskCall::Write, DiskFiles::Logs));
+    loaded.wait_until_relieved(leader);
+    loaded.wait_for_acks();
+    assert!(loaded.disk(leader).hits() > 0);
+    loaded.wait_until_served(leader);
+
+    loaded.disk(leader).repair();
+    println!("stalled writes: a partition waited for {:?} at the most", loaded.finish());
+}
+
+#[test]
+fn a_stalled_disk_of_the_active_controller_does_not_block_the_cluster() {
+    let loaded = LoadedCluster::start(|_| {});
+    let controller = active_controller(&loaded);
+    loaded.disk(controller).add_fault(DiskFault::Stalled(DiskCall::Flush, DiskFiles::All));
+    loaded.wait_until_relieved(controller);
+    loaded.wait_for_acks();
+    let took = loaded.create_topic("made-meanwhile");
+    wait_for_another_controller(&loaded, controller);
+
+    loaded.disk(controller).repair();
+    println!("a stalled node: a topic took {took:?}; a partition waited for {:?} at the most", loaded.finish());
+}
+
+#[test]
+fn a_stalled_metadata_log_of_the_active_controller_does_not_block_the_quorum() {
+    let loaded = LoadedCluster::start(|_| {});
+    let controller = active_controller(&loaded);
+    loaded.disk(controller).add_fault(DiskFault::Stalled(DiskCall::Flush, DiskFiles::Metadata));
+    let took = loaded.create_topic("made-meanwhile");
+    loaded.wait_for_acks();
+    wait_for_another_controller(&loaded, controller);
+
+    loaded.disk(controller).repair();
+    loaded.create_topic("made-afterwards");
+    println!("a stalled controller: a topic took {took:?}; a partition waited for {:?} at the most", loaded.finish());
+}
+
+/// Waits until the node that is asked knows another active controller than `before`.
+fn wait_for_another_controller(loaded: &LoadedCluster, before: i32) {
+    wait_until("another active controller", PATIENCE, || {
+        loaded.tools.active_controller().is_ok_and(|active| active != before)
+    });
+}
+
+fn active_controller(loaded: &LoadedCluster) -> i32 {
+    wait_until_some("an active controller", PATIENCE, || loaded.tools.active_controller().ok())
+}

@@ -1,0 +1,120 @@
+//! `docker compose up` on a fresh checkout, with `deploy/Dockerfile` and a builder image that
+//! `builder.sh` makes on this machine. It is one test, because the nodes have fixed ports.
+
+mod checkout;
+
+use std::process::Command;
+
+use raftsman_testkit::{
+    Load, LoadOptions, Need, PATIENCE, Tools, crash_in, report_crash, repository, require, wait_until,
+};
+
+use crate::cluster::metrics::ask;
+use crate::compat::clients::python;
+use crate::compat::lost_node::{ProducerThroughAKill, RECORDS, read_all};
+use crate::quickstarts::document::Document;
+use checkout::Checkout;
+
+const BOOTSTRAP: &str = "127.0.0.1:9092,127.0.0.1:9093,127.0.0.1:9094";
+/// The README's first command. People leave it running and use another terminal.
+const UP: &str = "docker compose up";
+
+/// Stops the daemon on drop, if the tests have started it.
+struct Daemon;
+
+impl Drop for Daemon {
+    fn drop(&mut self) {
+        let stop = Command::new("bash").arg(repository().join("tests/compat/install.sh")).arg("docker-stop").status();
+        if !stop.is_ok_and(|status| status.success()) {
+            eprintln!("dockerd may still run");
+        }
+    }
+}
+
+#[test]
+#[ignore = "needs Docker and Python"]
+fn compose_builds_a_cluster_that_loses_nothing_with_a_container() {
+    require(&[Need::Python, Need::Docker]);
+    let _daemon = Daemon;
+    let checkout = Checkout::new();
+    checkout.write("target/large", "must not be sent to Docker");
+
+    up(&checkout, "docker compose");
+    follow_the_readme(&checkout);
+    checkout.run("docker compose start");
+    librdkafka_loses_nothing(&checkout);
+    check_logs(&checkout, "docker compose");
+    checkout.remove_everything();
+
+    up(&checkout, "docker-compose");
+    let load = Load::start(BOOTSTRAP, LoadOptions::new(created("payments"), 3));
+    load.wait_for_acks(100, PATIENCE);
+    checkout.run(&format!("docker-compose kill node{}", Tools::at(BOOTSTRAP).leader("payments", 0)));
+    load.wait_for_acks(500, PATIENCE);
+    load.stop_and_check();
+    check_logs(&checkout, "docker-compose");
+
+    dependencies_are_built_once(&checkout);
+}
+
+fn created(topic: &str) -> &str {
+    Tools::at(BOOTSTRAP).create_topic(topic, 3, 3);
+    topic
+}
+
+/// Builds the image and starts the nodes. All must become healthy, and the console must answer.
+fn up(checkout: &Checkout, compose: &str) {
+    let printed = checkout.run(&format!("{compose} up --detach 2>&1"));
+    assert_eq!(printed.matches("naming to docker.io/library/raftsman-test done").count(), 1, "{printed}");
+    let states = format!("docker inspect --format '{{{{.State.Health.Status}}}}' $({compose} ps --quiet)");
+    wait_until("three healthy containers", PATIENCE, || checkout.run(&states) == "healthy\n".repeat(3));
+    let console = checkout.run(&format!("{compose} port node1 7092")).trim().parse().expect("an address");
+    let page = ask(console, "/");
+    assert!(page.contains("<title>"), "{page}");
+}
+
+fn follow_the_readme(checkout: &Checkout) {
+    let readme = Document::read("README.md");
+    let commands: Vec<&str> = readme.commands().filter(|command| command.contains("docker ")).collect();
+    assert!(commands[0] == UP && commands.len() > 5, "{commands:?}");
+    let printed = checkout.run(&format!("set -eo pipefail\n{}", commands[1..].join("\n")));
+    assert!(printed.lines().any(|line| line == "hello"), "{printed}");
+    assert!(printed.contains("ReplicationFactor: 3") && printed.contains("Replicas: 2,"), "{printed}");
+    assert!(printed.contains("Leader: 1") || printed.contains("Leader: 3"), "{printed}");
+}
+
+fn librdkafka_loses_nothing(checkout: &Checkout) {
+    let (tools, topic) = (Tools::at(BOOTSTRAP), created("invoices"));
+    tools.wait_until_in_sync(topic, 3);
+    let mut producer = python("confluent_produce.py");
+    producer.args([BOOTSTRAP, topic, &RECORDS.to_string()]);
+    let history = ProducerThroughAKill::start(producer).run(|| {
+        checkout.run(&format!("docker compose kill node{}", tools.leader(topic, 0)));
+    });
+    checkout.run("docker compose start");
+    tools.wait_until_in_sync(topic, 3);
+    let mut reader = python("confluent_consume.py");
+    reader.args([BOOTSTRAP, topic, "readers"]);
+    let verdict = history.judge(&read_all(reader));
+    assert!(verdict.is_clean(), "{verdict}");
+}
+
+/// Docker restarts a node that has ended by itself, so only its log and a counter show that.
+fn check_logs(checkout: &Checkout, compose: &str) {
+    if let Some(crash) = crash_in(&checkout.run(&format!("{compose} logs --no-color"))) {
+        report_crash("a container", &crash);
+    }
+    let restarts = format!("docker inspect --format '{{{{.RestartCount}}}}' $({compose} ps --all --quiet)");
+    assert_eq!(checkout.run(&restarts), "0\n".repeat(3));
+}
+
+/// A changed and a new source file must leave the stage with the dependencies in the cache.
+fn dependencies_are_built_once(checkout: &Checkout) {
+    checkout.write("crates/broker/src/lib.rs", "changed");
+    checkout.write("crates/broker/src/new.rs", "new");
+    let build = "docker build --progress plain --file deploy/Dockerfile --build-arg BUILDER=$RAFTSMAN_BUILDER";
+    let printed = checkout.run(&format!("{build} --target dependencies --output type=cacheonly . 2>&1"));
+    assert!(printed.contains("RUN cargo build") && !printed.contains("Compiling"), "{printed}");
+    let context = checkout.run(&format!("docker run --rm $({build} --quiet --target skeleton .) ls /context"));
+    assert!(context.contains("crates") && !context.contains("target"), "{context}");
+}

@@ -1,0 +1,12 @@
+//! Tests of the whole system, in one program. `README.md` says what each folder holds.
+
+mod chaos;
+mod cluster;
+mod compat;
+mod disk_faults;
+mod docker;
+mod ecosystem;
+mod power_cuts;
+mod quickstarts;
+mod released;
+mod sim;

@@ -1,0 +1,109 @@
+//! Runs the commands that the README and the quick starts tell people to type, as they are written there.
+
+pub mod document;
+
+use std::process::Command;
+
+use raftsman_testkit::{
+    Need, crash_below, crash_in, execute, installed_clients, raftsman_binary, report_crash, repository, require,
+};
+
+use document::Document;
+
+const INSTALL: &str = "cargo install --locked --path crates/cli";
+
+/// Types the commands of a document in an empty folder, with a network of its own: all documents use the usual ports.
+fn follow(path: &str) {
+    require(&[Need::Python, Need::Namespaces]);
+    let document = Document::read(path);
+    let folder = tempfile::tempdir().expect("a temporary folder can be made");
+    std::os::unix::fs::symlink(repository().join("examples"), folder.path().join("examples"))
+        .expect("a link can be made");
+    let programs =
+        [raftsman_binary().parent().expect("it is in a folder").to_owned(), installed_clients().join("venv/bin")];
+    let before = std::env::var("PATH").unwrap_or_default();
+    let path_variable = programs.iter().map(|folder| format!("{}:", folder.display())).collect::<String>() + &before;
+    let mut shell = Command::new("unshare");
+    // With a process group of its own everything that still runs at the end is ended, too.
+    shell
+        .args(["--map-root-user", "--net", "--pid", "--fork", "--kill-child", "timeout", "600", "bash", "-c"])
+        .arg(document.script());
+    let output = shell.current_dir(folder.path()).env("PATH", path_variable).output().expect("a shell can be started");
+    let printed = String::from_utf8_lossy(&output.stdout);
+    let errors = String::from_utf8_lossy(&output.stderr);
+    if let Some(crash) = crash_in(&errors).or_else(|| crash_below(folder.path())) {
+        report_crash(path, &crash);
+    }
+    assert!(output.status.success(), "{path}: {}\n{printed}\n{errors}", output.status);
+    for line in document.expected() {
+        assert!(printed.lines().any(|printed| printed == line), "{path}: {line:?} is not in\n{printed}\n{errors}");
+    }
+}
+
+#[test]
+#[ignore = "needs Python and network namespaces"]
+fn the_readme_is_true() {
+    follow("README.md");
+}
+
+/// The script leaves out commands for Docker, which `tests/docker` runs, and those for cargo.
+#[test]
+fn each_cargo_command_of_the_readme_is_run_somewhere() {
+    let ci = std::fs::read_to_string(repository().join(".ci/run")).expect("the script can be read");
+    for command in Document::read("README.md").commands().filter(|command| command.starts_with("cargo ")) {
+        assert!(command == INSTALL || ci.lines().any(|line| line == format!("step {command}")), "{command}");
+    }
+}
+
+#[test]
+#[ignore = "long: a release build"]
+fn the_readme_installs_a_program() {
+    assert!(Document::read("README.md").commands().any(|command| command == INSTALL));
+    let folder = tempfile::tempdir().expect("a temporary folder can be made");
+    let mut install = Command::new("sh");
+    install.args(["-c", INSTALL]).current_dir(repository()).env("CARGO_INSTALL_ROOT", folder.path());
+    execute(&mut install).expect("the program is installed");
+    execute(Command::new(folder.path().join("bin/raftsman")).arg("demo")).expect("the program works");
+}
+
+#[test]
+#[ignore = "needs Python and network namespaces"]
+fn a_node_of_the_local_cluster_can_be_killed() {
+    follow("docs/quickstarts/local-cluster.md");
+}
+
+#[test]
+#[ignore = "needs Python and network namespaces"]
+fn one_node_is_enough() {
+    follow("docs/quickstarts/one-node.md");
+}
+
+#[test]
+#[ignore = "needs Python and network namespaces"]
+fn wiki_edits_are_counted() {
+    follow("docs/quickstarts/wiki-edits.md");
+}
+
+#[test]
+#[ignore = "needs Python and network namespaces"]
+fn recipes_raise_alerts() {
+    follow("docs/quickstarts/recipe-alerts.md");
+}
+
+#[test]
+#[ignore = "needs Python and network namespaces"]
+fn riders_get_receipts() {
+    follow("docs/quickstarts/ride-hailing.md");
+}
+
+#[test]
+#[ignore = "needs Python and network namespaces"]
+fn people_are_invented() {
+    follow("docs/quickstarts/people.md");
+}
+
+#[test]
+#[ignore = "needs Python and network namespaces"]
+fn a_consumer_group_in_python_reads_what_was_written() {
+    follow("docs/quickstarts/python.md");
+}

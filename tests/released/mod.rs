@@ -1,0 +1,72 @@
+//! The two promises to users of a release: what it stored opens whole, and what it offered to
+//! programs is still offered.
+//!
+//! `data/` has what each release wrote and offered; [`write`] makes it. The folder `shared/released`
+//! beside the repository, where there is one, has more of the same, written with librdkafka.
+
+mod check;
+mod content;
+mod surface;
+mod write;
+
+use std::path::PathBuf;
+
+use raftsman_testkit::Need;
+use raftsman_testkit::{RELEASES, execute, python, raftsman_binary, repository, require, skip};
+
+use content::Content;
+
+/// How the nodes of an archive were ended.
+const ENDINGS: [&str; 2] = ["stopped", "killed"];
+
+fn own_file(name: &str) -> PathBuf {
+    repository().join("tests/released/data").join(name)
+}
+
+fn shared_file(name: &str) -> PathBuf {
+    let folder = repository().join("../shared/released");
+    if !folder.exists() {
+        skip(&format!("there is no folder {}", folder.display()));
+    }
+    folder.join(name)
+}
+
+#[test]
+fn data_of_stopped_clusters_opens_whole() {
+    for release in RELEASES {
+        check::opens_whole(&own_file(&format!("{release}-stopped.tar.gz")), Content::own(release));
+    }
+}
+
+#[test]
+fn data_of_killed_clusters_opens_whole() {
+    for release in RELEASES {
+        check::opens_whole(&own_file(&format!("{release}-killed.tar.gz")), Content::own(release));
+    }
+}
+
+#[test]
+#[ignore = "needs shared/released"]
+fn data_that_librdkafka_wrote_opens_whole() {
+    for (release, ending) in RELEASES.into_iter().flat_map(|release| ENDINGS.map(|ending| (release, ending))) {
+        check::opens_whole(&shared_file(&format!("{release}-{ending}.tar.xz")), Content::shared(release));
+    }
+}
+
+#[test]
+fn everything_that_was_offered_still_is() {
+    let offered = surface::offered(&raftsman_binary());
+    let promised = std::fs::read_to_string(own_file("surface.txt")).expect("the list can be read");
+    assert!(promised.lines().count() > 1_000, "the list is incomplete");
+    let gone: Vec<&str> = promised.lines().filter(|line| !offered.contains(*line)).collect();
+    assert!(gone.is_empty(), "no longer offered:\n{}", gone.join("\n"));
+}
+
+#[test]
+#[ignore = "needs Python and shared/released"]
+fn the_shared_check_finds_everything_offered() {
+    let (script, list) = (shared_file("surface.py"), shared_file("30cb773-surface.txt"));
+    require(&[Need::Python]);
+    let mut check = python(&script.display().to_string());
+    execute(check.arg(raftsman_binary()).arg(list)).expect("nothing is gone");
+}

@@ -1,0 +1,103 @@
+//! Runs cargo. All commands that need a debug build use [`build`], so that they share one.
+
+use std::path::PathBuf;
+use std::process::{Command, Stdio};
+
+use serde_json::Value;
+
+use crate::root::{root, target};
+
+/// The tests of the whole system. This package has no library, and its dependencies turn on the same
+/// features as the workspace does.
+const SYSTEM_TESTS: &str = "raftsman-tests";
+
+/// A compiled test program.
+#[derive(Debug, Clone)]
+pub struct TestProgram {
+    /// The last part of its package's folder, such as `broker`.
+    pub package: String,
+    /// Whether it has the tests beside the code, and not those of the folder `tests`.
+    pub is_unit: bool,
+    pub path: PathBuf,
+    pub folder: PathBuf,
+}
+
+/// A cargo command in the folder of the workspace.
+pub fn cargo(arguments: &[&str]) -> Command {
+    let mut command = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
+    command.current_dir(root()).args(arguments);
+    // `cargo run` has set these for this program. Build scripts that watch them would run again.
+    let is_ours = |name: &str| name.starts_with("CARGO_PKG_") || name.starts_with("CARGO_MANIFEST_");
+    for (name, _) in std::env::vars_os().filter(|(name, _)| name.to_str().is_some_and(is_ours)) {
+        command.env_remove(name);
+    }
+    command
+}
+
+/// Runs a command in the folder of the workspace.
+pub fn execute(command: &mut Command) -> Result<(), String> {
+    let status = command.current_dir(root()).status().map_err(|error| format!("{command:?}: {error}"))?;
+    if status.success() { Ok(()) } else { Err(format!("{command:?} ended with {status}")) }
+}
+
+/// Builds the program and the tests of one package, or of all.
+pub fn build(package: Option<&str>) -> Result<Vec<TestProgram>, String> {
+    let own_tests = || programs(cargo(&["test", "--no-run", "--package", "xtask"]));
+    let mut build = cargo(&["build", "--package", SYSTEM_TESTS]);
+    match package {
+        None => {
+            build.args(["--workspace", "--exclude", "xtask", "--exclude", "raftsman-bench", "--bins", "--tests"]);
+            return Ok([programs(build)?, own_tests()?].concat());
+        }
+        Some("xtask") => return own_tests(),
+        Some("tests") => build.args(["--package", "raftsman-cli", "--bins", "--test", "system"]),
+        Some(name) if root().join("crates").join(name).join("Cargo.toml").exists() => {
+            build = cargo(&["test", "--no-run", "--package", SYSTEM_TESTS, "--package", &format!("raftsman-{name}")]);
+            build.args(test_targets(name))
+        }
+        Some(name) => return Err(format!("there is no crate {name}: name a folder of crates/, or tests, or xtask")),
+    };
+    programs(build)
+}
+
+/// The program that is tested: that of `RAFTSMAN_BINARY`, or the debug build.
+pub fn binary() -> PathBuf {
+    std::env::var_os("RAFTSMAN_BINARY").map_or_else(|| target().join("debug/raftsman"), |given| root().join(given))
+}
+
+/// Like [`binary`], but builds it first.
+pub fn built_binary() -> Result<PathBuf, String> {
+    if std::env::var_os("RAFTSMAN_BINARY").is_none() {
+        build(Some("tests"))?;
+    }
+    Ok(binary())
+}
+
+/// Cargo's arguments for the test programs of a crate. `--tests` would select the system's, too.
+fn test_targets(name: &str) -> Vec<String> {
+    let folder = root().join("crates").join(name);
+    let mut targets = vec![if folder.join("src/lib.rs").exists() { "--lib" } else { "--bins" }.to_owned()];
+    for path in std::fs::read_dir(folder.join("tests")).into_iter().flatten().flatten().map(|entry| entry.path()) {
+        if path.join("main.rs").exists() || path.extension().is_some_and(|extension| extension == "rs") {
+            targets.push(format!("--test={}", path.file_stem().unwrap_or_default().display()));
+        }
+    }
+    targets
+}
+
+fn programs(mut build: Command) -> Result<Vec<TestProgram>, String> {
+    build.args(["--locked", "--message-format=json-render-diagnostics"]).stderr(Stdio::inherit());
+    let output = build.output().map_err(|error| format!("cargo cannot be started: {error}"))?;
+    if !output.status.success() {
+        return Err("the build failed".to_owned());
+    }
+    let printed = String::from_utf8_lossy(&output.stdout);
+    Ok(printed.lines().filter_map(|line| test_program(&serde_json::from_str(line).ok()?)).collect())
+}
+
+fn test_program(message: &Value) -> Option<TestProgram> {
+    let path = message["executable"].as_str().filter(|_| message["profile"]["test"] == true)?;
+    let folder = PathBuf::from(message["manifest_path"].as_str()?).parent()?.to_owned();
+    let package = folder.file_name()?.to_str()?.to_owned();
+    Some(TestProgram { package, is_unit: message["target"]["kind"][0] != "test", path: path.into(), folder })
+}

@@ -1,0 +1,110 @@
+//! `cargo xtask lint`: lints Python, JavaScript and shell scripts, and checks the types of those that
+//! are no tests. The files in `.ci/older-scripts.txt` only have to pass ruff.
+
+use std::path::Path;
+use std::process::{Command, Output};
+
+use crate::cargo::execute;
+use crate::root::{root, target};
+
+/// # Errors
+/// A tool cannot be installed, or has findings.
+pub fn run() -> Result<(), String> {
+    install()?;
+    let older = std::fs::read_to_string(root().join(".ci/older-scripts.txt")).map_err(|error| error.to_string())?;
+    let mut git = Command::new("git");
+    let listed = output(git.args(["ls-files", "--cached", "--others", "--exclude-standard"]), &root())?;
+    if !listed.status.success() {
+        return Err(format!("git cannot list the files: {}", printed(&listed)));
+    }
+    let listed = printed(&listed);
+    let is_new = |file: &&str| !older.lines().any(|line| line == *file) && root().join(file).is_file();
+    let findings = check(&root(), &listed.lines().filter(is_new).collect::<Vec<_>>())?;
+    findings.iter().for_each(|(tool, finding)| eprintln!("--- {tool} ---\n{finding}"));
+    if findings.is_empty() { Ok(()) } else { Err("lint: there are findings".to_owned()) }
+}
+
+fn install() -> Result<(), String> {
+    ["python", "linters"]
+        .iter()
+        .try_for_each(|name| execute(Command::new("bash").args(["tests/compat/install.sh", name])))
+}
+
+/// Runs ruff on a folder and the other tools on these files in it. Returns the tools that found something, with their output.
+fn check(folder: &Path, files: &[&str]) -> Result<Vec<(&'static str, String)>, String> {
+    let (python, modules) = (target().join("compat/venv/bin"), target().join("compat/linters/node_modules"));
+    let select =
+        |is_wanted: &dyn Fn(&str) -> bool| files.iter().copied().filter(|file| is_wanted(file)).collect::<Vec<_>>();
+    let is_javascript = |file: &str| [".js", ".mjs", ".cjs"].iter().any(|ending| file.ends_with(ending));
+    let is_test = |file: &str| file.starts_with("tests/") || file.contains("/tests/");
+    let eslint = format!("--max-warnings=0 --config {}", root().join(".ci/eslint.config.cjs").display());
+    let mypy =
+        "--strict --follow-imports=silent --ignore-missing-imports --explicit-package-bases --cache-dir=/dev/null";
+    let tsc = "--noEmit --allowJs --checkJs --strict --skipLibCheck --target es2022 --module preserve --types node";
+    let tsc = format!("{tsc} --baseUrl {0} --typeRoots {0}/@types", modules.display());
+    let tools = [
+        ("ruff", python.join("ruff"), "check --no-cache", vec!["."]),
+        ("ruff format", python.join("ruff"), "format --check --no-cache", vec!["."]),
+        ("mypy", python.join("mypy"), mypy, select(&|file| file.ends_with(".py") && !is_test(file))),
+        ("shellcheck", "shellcheck".into(), "--", select(&|file| is_shell(&folder.join(file)))),
+        ("eslint", modules.join(".bin/eslint"), &eslint, select(&is_javascript)),
+        ("tsc", modules.join(".bin/tsc"), &tsc, select(&|file| is_javascript(file) && !is_test(file))),
+    ];
+    let mut findings = Vec::new();
+    for (name, program, flags, files) in tools.into_iter().filter(|(.., files)| !files.is_empty()) {
+        let ended =
+            output(Command::new(program).args(flags.split(' ')).args(&files).env("NODE_PATH", &modules), folder)?;
+        let said = printed(&ended);
+        // tsc also reports on the older files that new ones import.
+        let is_about_other_file = |line: &str| {
+            line.starts_with(' ')
+                || line.split_once('(').is_some_and(|(file, _)| is_javascript(file) && !files.contains(&file))
+        };
+        let is_excused = name == "tsc" && !said.is_empty() && said.lines().all(is_about_other_file);
+        if !ended.status.success() && !is_excused {
+            findings.push((name, said));
+        }
+    }
+    Ok(findings)
+}
+
+fn is_shell(path: &Path) -> bool {
+    let has_shebang =
+        |text: String| text.lines().next().is_some_and(|line| line.starts_with("#!") && line.ends_with("sh"));
+    path.extension().map_or_else(|| std::fs::read_to_string(path).is_ok_and(has_shebang), |extension| extension == "sh")
+}
+
+fn output(command: &mut Command, folder: &Path) -> Result<Output, String> {
+    command.current_dir(folder).output().map_err(|error| format!("{command:?}: {error}"))
+}
+
+fn printed(output: &Output) -> String {
+    String::from_utf8_lossy(&[&output.stdout[..], &output.stderr].concat()).into_owned()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    #[ignore = "needs Python and Node.js"]
+    fn each_tool_finds_what_is_planted_in_new_files_only() {
+        install().unwrap_or_else(|why| panic!("skipped: {why}"));
+        let folder = tempfile::tempdir().unwrap();
+        let files = [
+            ("older.js", "export function twice(n) {\n  return 2 * n;\n}\n"),
+            ("good.js", "import { twice } from \"./older.js\";\n\ndocument.title = String(twice(1));\n"),
+            ("bad.js", "const unused = 1;\ndocument.title = 2;\n"),
+            ("bad.py", "def twice(n):\n    return 2 * n\n"),
+            ("bad", "#!/bin/sh\nrm $1\n"),
+        ];
+        for (name, text) in files {
+            std::fs::write(folder.path().join(name), text).unwrap();
+        }
+        assert_eq!(check(folder.path(), &["good.js"]).unwrap(), []);
+        let findings = check(folder.path(), &["bad.js", "bad.py", "bad"]).unwrap();
+        let tools: Vec<&str> =
+            findings.iter().filter(|(_, said)| said.contains("bad")).map(|(tool, _)| *tool).collect();
+        assert_eq!(tools, ["mypy", "shellcheck", "eslint", "tsc"], "{findings:?}");
+    }
+}

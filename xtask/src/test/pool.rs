@@ -1,0 +1,151 @@
+//! Runs tests side by side, each in a process group and a temporary folder of its own.
+
+use std::collections::BTreeMap;
+use std::fs::{self, File};
+use std::io;
+use std::os::unix::process::CommandExt;
+use std::path::PathBuf;
+use std::process::{Child, Command, Stdio};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::{Duration, Instant};
+
+use rustix::process::{Pid, Signal, kill_process_group};
+use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
+use tempfile::TempDir;
+
+use super::catalog::{Test, Tier};
+use super::verdict::{Verdict, judge};
+use crate::cargo::{TestProgram, binary};
+use crate::root::target;
+
+/// Tests at a time for each core. Those with clusters wait about half of their time.
+pub const SIDE_BY_SIDE: usize = 2;
+pub const ALONE: usize = 0;
+const POLL_INTERVAL: Duration = Duration::from_millis(4);
+
+/// A test that has ended.
+pub struct Run {
+    pub test: Test,
+    pub verdict: Verdict,
+    pub took: Duration,
+    /// The file with its output.
+    pub log: PathBuf,
+}
+
+pub struct Pool {
+    folder: PathBuf,
+    environment: Vec<(&'static str, PathBuf)>,
+    /// How long each test took when it last ran, in milliseconds.
+    durations: BTreeMap<String, u64>,
+    is_interrupted: Arc<AtomicBool>,
+}
+
+/// Dropping it ends the test's processes, and removes its temporary files.
+struct Running {
+    test: Test,
+    child: Child,
+    began: Instant,
+    log: PathBuf,
+    _temporary: TempDir,
+}
+
+impl Pool {
+    pub fn new(programs: &[TestProgram]) -> Result<Pool, String> {
+        let folder = target().join("tests");
+        let mut environment = vec![("RAFTSMAN_BINARY", binary())];
+        let controller = programs.iter().find(|program| program.package == "controller" && program.is_unit);
+        environment.extend(controller.map(|program| ("RAFTSMAN_CONTROLLER_TESTS", program.path.clone())));
+        let durations =
+            fs::read(folder.join("durations.json")).ok().and_then(|json| serde_json::from_slice(&json).ok());
+        let is_interrupted = Arc::new(AtomicBool::new(false));
+        for signal in [SIGINT, SIGTERM, SIGHUP] {
+            signal_hook::flag::register(signal, is_interrupted.clone()).map_err(|error| error.to_string())?;
+        }
+        Ok(Pool { folder, environment, durations: durations.unwrap_or_default(), is_interrupted })
+    }
+
+    /// Runs tests, this many at a time for each core and at least one, and reports each as it ends.
+    pub fn run(&mut self, mut tests: Vec<Test>, per_core: usize, mut ended: impl FnMut(Run)) -> Result<(), String> {
+        let at_once = (per_core * std::thread::available_parallelism().map_or(1, usize::from)).max(1);
+        // The longest are taken first, from the end, so that no core is idle while the last one runs.
+        tests.sort_by_key(|test| self.durations.get(&test.name).copied().unwrap_or_else(|| guess_ms(test)));
+        let mut running: Vec<Running> = Vec::new();
+        while !tests.is_empty() || !running.is_empty() {
+            while running.len() < at_once
+                && let Some(test) = tests.pop()
+            {
+                let name = test.name.clone();
+                running.push(self.start(test).map_err(|error| format!("{name} cannot be started: {error}"))?);
+            }
+            std::thread::sleep(POLL_INTERVAL);
+            if self.is_interrupted.load(Ordering::Relaxed) {
+                return Err("interrupted".to_owned());
+            }
+            for at in (0..running.len()).rev() {
+                if let Some(run) = running[at].outcome().map_err(|error| error.to_string())? {
+                    running.swap_remove(at);
+                    self.durations.insert(run.test.name.clone(), run.took.as_millis() as u64);
+                    ended(run);
+                }
+            }
+        }
+        let durations = serde_json::to_vec_pretty(&self.durations).map_err(|error| error.to_string())?;
+        fs::write(self.folder.join("durations.json"), durations).map_err(|error| error.to_string())
+    }
+
+    fn start(&self, test: Test) -> io::Result<Running> {
+        let log = self.folder.join(format!("{}.log", test.name.replace("::", ".")));
+        fs::create_dir_all(log.parent().unwrap_or(&self.folder))?;
+        let output = File::create(&log)?;
+        let temporary = tempfile::Builder::new().prefix("raftsman-").tempdir()?;
+        let mut command = Command::new(&test.program);
+        command.args(&test.arguments).current_dir(&test.folder).process_group(0);
+        command.envs(self.environment.iter().cloned()).env("TMPDIR", temporary.path());
+        if test.tier == Tier::OnlyRust {
+            command.env("RAFTSMAN_TEST_NEEDS_ONLY_RUST", "1");
+        }
+        let child = command.stdin(Stdio::null()).stdout(output.try_clone()?).stderr(output).spawn()?;
+        Ok(Running { test, child, began: Instant::now(), log, _temporary: temporary })
+    }
+}
+
+/// For a test that has not run here yet: builds take longest, then the other tests of the whole system.
+fn guess_ms(test: &Test) -> u64 {
+    match &test.name {
+        name if ["docker", "upgrade", "conformance/", "kafka_directory"].iter().any(|part| name.contains(part)) => {
+            600_000
+        }
+        name if name.starts_with("tests/") => 10_000,
+        _ => 0,
+    }
+}
+
+impl Running {
+    fn outcome(&mut self) -> io::Result<Option<Run>> {
+        let took = self.began.elapsed();
+        let verdict = match self.child.try_wait()? {
+            Some(status) => judge(status.code(), &String::from_utf8_lossy(&fs::read(&self.log)?)),
+            None if took > self.limit() => Verdict::Failed(format!("it did not end within {:?}", self.limit())),
+            None => return Ok(None),
+        };
+        Ok(Some(Run { test: self.test.clone(), verdict, took, log: self.log.clone() }))
+    }
+
+    /// A test that takes longer hangs.
+    fn limit(&self) -> Duration {
+        Duration::from_mins(match self.test.tier {
+            Tier::OnlyRust => 10,
+            Tier::Rest => 40,
+            Tier::Long | Tier::RunByOthers => 120,
+        })
+    }
+}
+
+impl Drop for Running {
+    fn drop(&mut self) {
+        // Both fail only if nothing of the test is left.
+        let _ = kill_process_group(Pid::from_child(&self.child), Signal::KILL);
+        let _ = self.child.wait();
+    }
+}
