@@ -24,7 +24,6 @@ x-settings: &settings
   KAFKA_CONTROLLER_LISTENER_NAMES: CONTROLLER
   KAFKA_INTER_BROKER_LISTENER_NAME: INSIDE
   KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: INSIDE:PLAINTEXT,OUTSIDE:PLAINTEXT,CONTROLLER:PLAINTEXT
-  KAFKA_LISTENERS: INSIDE://:19092,OUTSIDE://:9092,CONTROLLER://:29092
   KAFKA_LOG_DIRS: /var/lib/raftsman
   KAFKA_DEFAULT_REPLICATION_FACTOR: "3"
   KAFKA_MIN_INSYNC_REPLICAS: "2"
@@ -47,24 +46,27 @@ services:
       <<: *settings
       KAFKA_NODE_ID: "1"
       KAFKA_CONSOLE_LISTENER: ":7092"
+      KAFKA_LISTENERS: INSIDE://:19092,OUTSIDE://:9092,CONTROLLER://:29092
       KAFKA_ADVERTISED_LISTENERS: INSIDE://node1:19092,OUTSIDE://127.0.0.1:9092
   node2:
     <<: *node
     hostname: node2
-    ports: ["127.0.0.1:9093:9092"]
+    ports: ["127.0.0.1:9093:9093"]
     volumes: ["node2:/var/lib/raftsman"]
     environment:
       <<: *settings
       KAFKA_NODE_ID: "2"
+      KAFKA_LISTENERS: INSIDE://:19092,OUTSIDE://:9093,CONTROLLER://:29092
       KAFKA_ADVERTISED_LISTENERS: INSIDE://node2:19092,OUTSIDE://127.0.0.1:9093
   node3:
     <<: *node
     hostname: node3
-    ports: ["127.0.0.1:9094:9092"]
+    ports: ["127.0.0.1:9094:9094"]
     volumes: ["node3:/var/lib/raftsman"]
     environment:
       <<: *settings
       KAFKA_NODE_ID: "3"
+      KAFKA_LISTENERS: INSIDE://:19092,OUTSIDE://:9094,CONTROLLER://:29092
       KAFKA_ADVERTISED_LISTENERS: INSIDE://node3:19092,OUTSIDE://127.0.0.1:9094
 
   prometheus:

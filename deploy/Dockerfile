@@ -15,7 +15,7 @@ RUN cd /context && for manifest in crates/*/Cargo.toml tests/Cargo.toml xtask/Ca
     done && cp Cargo.toml Cargo.lock /skeleton
 
 FROM ${BUILDER} AS dependencies
-RUN [ -x /bin/busybox ] || (apt-get update && apt-get install --yes --no-install-recommends busybox-static)
+RUN [ -x /bin/busybox ] && ! ldd /bin/busybox || (apt-get update && apt-get install --yes --no-install-recommends busybox-static)
 ENV RUSTFLAGS="-C target-feature=+crt-static"
 WORKDIR /src
 COPY --from=skeleton /skeleton .

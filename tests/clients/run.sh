@@ -148,6 +148,7 @@ restart_node() {
     local began=$SECONDS
     kill "${nodes[$1]}"
     await "node $1 ended" has_ended "${nodes[$1]}"
+    wait "${nodes[$1]}" || [ $? = 143 ] || { echo "node $1 did not stop cleanly, see $out" >&2; exit 2; }
     start_node "$1"
     await "the cluster was well after a restart of node $1" is_well
     echo "node $1 was stopped at $began s, and all was well at $SECONDS s" >> "$out/restarts.log"

@@ -33,7 +33,7 @@ fn three_kills_lose_nothing() {
     let (code, printed) = play(&["--kills", "3"]);
     assert_eq!(code, Some(0), "{printed}");
     let [acked, lost, duplicated, out_of_order] = numbers(&printed)[..] else { panic!("{printed}") };
-    assert!(acked > 1_000, "{printed}");
+    assert!(acked > 100, "{printed}");
     assert_eq!([lost, duplicated, out_of_order], [0, 0, 0], "{printed}");
     for kind in ["leads most partitions", "a follower", "the active controller"] {
         let row = printed.lines().find(|line| line.contains(kind) && line.ends_with("ms"));

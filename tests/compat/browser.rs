@@ -5,7 +5,7 @@ use std::process::{Child, ChildStdin, Command, Stdio};
 use std::sync::mpsc;
 use std::time::Duration;
 
-use raftsman_testkit::wait_until;
+use raftsman_testkit::{timed_out, wait_until};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
@@ -70,7 +70,8 @@ impl Browser {
         let pipe = self.requests.as_mut().expect("the browser runs");
         pipe.write_all(format!("{request}\0").as_bytes()).expect("the browser reads its commands");
         loop {
-            let message = self.messages.recv_timeout(PATIENCE).unwrap_or_else(|_| panic!("no answer to {method}"));
+            let message =
+                self.messages.recv_timeout(PATIENCE).unwrap_or_else(|_| panic!("{}", timed_out(method, PATIENCE)));
             if message["id"] == self.sent {
                 assert!(message["error"].is_null(), "{method}: {}", message["error"]);
                 return message["result"].clone();

@@ -78,7 +78,7 @@ case $1 in
   docker)
     command -v dockerd >/dev/null || apt_install docker.io
     command -v docker-compose >/dev/null || apt_install docker-compose
-    command -v busybox >/dev/null && ! ldd "$(command -v busybox)" >/dev/null 2>&1 || apt_install busybox-static
+    if ! command -v busybox >/dev/null || ldd "$(command -v busybox)" >/dev/null 2>&1; then apt_install busybox-static; fi
     # The tests use this folder as DOCKER_CONFIG. Debian 12 has no Compose 2, so its plugins may have to come from conda-forge.
     plugins=$target/docker-config/cli-plugins
     mkdir -p "$plugins"
@@ -89,7 +89,7 @@ case $1 in
     fi
     if ! docker info >/dev/null 2>&1; then
       [ "$(id -u)" = 0 ] || lack "the docker daemon does not answer and only root can start it: start dockerd"
-      dockerd --pidfile "$target/dockerd.pid" >"$target/dockerd.log" 2>&1 </dev/null 9>&- &
+      setsid dockerd --pidfile "$target/dockerd.pid" >"$target/dockerd.log" 2>&1 </dev/null 9>&- &
       for _ in $(seq 1200); do
         docker info >/dev/null 2>&1 && exit 0
         read -r -t 0.1 <> <(:) || true
@@ -99,7 +99,8 @@ case $1 in
     ;;
   docker-stop)
     # Ends only a daemon that this script started.
-    [ -e "$target/dockerd.pid" ] && daemon=$(cat "$target/dockerd.pid") && kill "$daemon" || exit 0
+    [ -e "$target/dockerd.pid" ] && daemon=$(cat "$target/dockerd.pid") && grep -qs dockerd.pid "/proc/$daemon/cmdline" \
+      && kill "$daemon" || exit 0
     timeout 60 tail --pid "$daemon" --follow /dev/null
     ;;
   *)

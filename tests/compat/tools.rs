@@ -5,9 +5,8 @@ use std::collections::BTreeMap;
 use std::io::Write;
 use std::path::Path;
 use std::process::{Child, Command, Output, Stdio};
-use std::time::{Duration, Instant};
 
-use raftsman_testkit::{ClusterOptions, Need, ProcessCluster, raftsman_binary, require};
+use raftsman_testkit::{ClusterOptions, Need, PATIENCE, ProcessCluster, raftsman_binary, require, wait_until};
 
 use crate::compat::clients::java;
 
@@ -223,13 +222,11 @@ fn prepare(bootstrap: &str, files: &Path) -> Live {
     succeed("kafka-consumer-groups --reset-offsets --group done --topic orders --to-offset 5 --execute", "");
     let live = own("kafka-console-consumer --topic orders --group live --from-beginning").spawn();
     let live = Live(live.expect("a consumer can be started"));
-    let started = Instant::now();
     // It must have committed, or the tools would see different offsets.
     let has_no_lag = |line: &&str| line.split_whitespace().nth(5) == Some("0");
-    while succeed("kafka-consumer-groups --describe --group live", "").lines().filter(has_no_lag).count() < 2 {
-        assert!(started.elapsed() < Duration::from_secs(60), "the consumer commits nothing");
-        std::thread::sleep(Duration::from_millis(200));
-    }
+    wait_until("the consumer to commit", PATIENCE, || {
+        succeed("kafka-consumer-groups --describe --group live", "").lines().filter(has_no_lag).count() >= 2
+    });
     for (name, text) in [
         ("plan.csv", "orders,0,0\norders,1,2\n"),
         ("topic.properties", "segment.ms=100000\n"),

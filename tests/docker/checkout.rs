@@ -1,5 +1,6 @@
+use std::os::unix::process::CommandExt;
 use std::path::Path;
-use std::process::Command;
+use std::process::{Child, Command, Stdio};
 
 use raftsman_testkit::{installed_clients, repository};
 use tempfile::TempDir;
@@ -9,19 +10,29 @@ use crate::compat::clients::succeed;
 /// Names the test's containers, volumes and image, so that those of the user stay untouched.
 const PROJECT: &str = "raftsman-test";
 
+/// Removes the containers, the volumes and the image. Docker's build cache stays.
+const REMOVE: &str =
+    "cd / && docker compose down --volumes --timeout 1; docker image rm --force --no-prune $RAFTSMAN_IMAGE";
+
 /// A copy of the repository at its worst: with CRLF line ends and no executable file, as Windows may
 /// have it. Its containers, volumes and image are removed on drop.
 pub struct Checkout {
     folder: TempDir,
     builder: String,
+    /// Cleans up when its input is closed, which also happens if the test is killed.
+    cleaner: Option<Child>,
 }
 
 impl Checkout {
     pub fn new() -> Checkout {
+        let folder = tempfile::tempdir().expect("a temporary folder can be made");
+        let mut checkout = Checkout { folder, builder: String::new(), cleaner: None };
+        let mut cleaner = checkout.shell(&format!("cat; {REMOVE}; bash \"$0\" docker-stop"));
+        cleaner.arg(repository().join("tests/compat/install.sh")).stdin(Stdio::piped()).process_group(0);
+        checkout.cleaner = Some(cleaner.spawn().expect("bash can be started"));
         let mut make_builder = Command::new("bash");
         make_builder.arg(repository().join("tests/docker/builder.sh"));
-        let builder = succeed(make_builder).trim().to_owned();
-        let checkout = Checkout { folder: tempfile::tempdir().expect("a temporary folder can be made"), builder };
+        checkout.builder = succeed(make_builder).trim().to_owned();
         let mut list = Command::new("git");
         list.current_dir(repository()).args(["ls-files", "--cached", "--others", "--exclude-standard"]);
         for name in succeed(list).lines() {
@@ -64,12 +75,8 @@ impl Checkout {
         succeed(self.shell(script))
     }
 
-    /// Removes the containers, the volumes and the image. Docker's build cache stays.
     pub fn remove_everything(&self) {
-        let remove = "docker compose down --volumes --timeout 1; docker image rm --force --no-prune $RAFTSMAN_IMAGE";
-        if let Err(error) = self.shell(remove).output() {
-            eprintln!("the containers of {PROJECT} may be left: {error}");
-        }
+        self.shell(REMOVE).output().expect("bash can be started");
     }
 }
 
@@ -79,6 +86,9 @@ impl Drop for Checkout {
             // The test has failed, with or without these lines.
             let _ = self.shell("docker compose logs --tail 40").status();
         }
-        self.remove_everything();
+        // Waiting closes its input.
+        if let Some(Err(error)) = self.cleaner.as_mut().map(Child::wait) {
+            eprintln!("the containers of {PROJECT} may be left: {error}");
+        }
     }
 }

@@ -3,11 +3,9 @@
 
 mod checkout;
 
-use std::process::Command;
+use std::net::TcpListener;
 
-use raftsman_testkit::{
-    Load, LoadOptions, Need, PATIENCE, Tools, crash_in, report_crash, repository, require, wait_until,
-};
+use raftsman_testkit::{Load, LoadOptions, Need, PATIENCE, Tools, crash_in, report_crash, require, skip, wait_until};
 
 use crate::cluster::metrics::ask;
 use crate::compat::clients::python;
@@ -19,23 +17,13 @@ const BOOTSTRAP: &str = "127.0.0.1:9092,127.0.0.1:9093,127.0.0.1:9094";
 /// The README's first command. People leave it running and use another terminal.
 const UP: &str = "docker compose up";
 
-/// Stops the daemon on drop, if the tests have started it.
-struct Daemon;
-
-impl Drop for Daemon {
-    fn drop(&mut self) {
-        let stop = Command::new("bash").arg(repository().join("tests/compat/install.sh")).arg("docker-stop").status();
-        if !stop.is_ok_and(|status| status.success()) {
-            eprintln!("dockerd may still run");
-        }
-    }
-}
-
 #[test]
 #[ignore = "needs Docker and Python"]
 fn compose_builds_a_cluster_that_loses_nothing_with_a_container() {
+    if BOOTSTRAP.split(',').any(|address| TcpListener::bind(address).is_err()) {
+        skip(&format!("one of {BOOTSTRAP} is in use: stop the cluster that runs there"));
+    }
     require(&[Need::Python, Need::Docker]);
-    let _daemon = Daemon;
     let checkout = Checkout::new();
     checkout.write("target/large", "must not be sent to Docker");
 
@@ -47,7 +35,8 @@ fn compose_builds_a_cluster_that_loses_nothing_with_a_container() {
     checkout.remove_everything();
 
     up(&checkout, "docker-compose");
-    let load = Load::start(BOOTSTRAP, LoadOptions::new(created("payments"), 3));
+    Tools::at(BOOTSTRAP).create_topic("payments", 3, 3);
+    let load = Load::start(BOOTSTRAP, LoadOptions::new("payments", 3));
     load.wait_for_acks(100, PATIENCE);
     checkout.run(&format!("docker-compose kill node{}", Tools::at(BOOTSTRAP).leader("payments", 0)));
     load.wait_for_acks(500, PATIENCE);
@@ -57,15 +46,11 @@ fn compose_builds_a_cluster_that_loses_nothing_with_a_container() {
     dependencies_are_built_once(&checkout);
 }
 
-fn created(topic: &str) -> &str {
-    Tools::at(BOOTSTRAP).create_topic(topic, 3, 3);
-    topic
-}
-
 /// Builds the image and starts the nodes. All must become healthy, and the console must answer.
 fn up(checkout: &Checkout, compose: &str) {
     let printed = checkout.run(&format!("{compose} up --detach 2>&1"));
-    assert_eq!(printed.matches("naming to docker.io/library/raftsman-test done").count(), 1, "{printed}");
+    let is_new_image = |line: &&str| line.contains("naming to ") && line.ends_with(" done");
+    assert_eq!(printed.lines().filter(is_new_image).count(), 1, "{printed}");
     let states = format!("docker inspect --format '{{{{.State.Health.Status}}}}' $({compose} ps --quiet)");
     wait_until("three healthy containers", PATIENCE, || checkout.run(&states) == "healthy\n".repeat(3));
     let console = checkout.run(&format!("{compose} port node1 7092")).trim().parse().expect("an address");
@@ -84,8 +69,8 @@ fn follow_the_readme(checkout: &Checkout) {
 }
 
 fn librdkafka_loses_nothing(checkout: &Checkout) {
-    let (tools, topic) = (Tools::at(BOOTSTRAP), created("invoices"));
-    tools.wait_until_in_sync(topic, 3);
+    let (tools, topic) = (Tools::at(BOOTSTRAP), "invoices");
+    tools.wait_until_in_sync("orders", 3);
     let mut producer = python("confluent_produce.py");
     producer.args([BOOTSTRAP, topic, &RECORDS.to_string()]);
     let history = ProducerThroughAKill::start(producer).run(|| {

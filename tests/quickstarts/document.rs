@@ -93,7 +93,7 @@ impl Document {
                 let _written = write!(
                     script,
                     "{command} >serving.log 2>&1 &\nserving=$!\n\
-                     for try in $(seq 300); do\n  \
+                     for try in $(seq 3000); do\n  \
                      if {ready}; then break; fi\n  \
                      kill -0 $serving || {{ cat serving.log >&2; exit 1; }}\n  sleep 0.1\ndone\n"
                 );

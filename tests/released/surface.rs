@@ -13,7 +13,8 @@ use crate::compat::clients::succeed;
 /// One line for each thing, such as `flag kafka-topics --create` or `request 0 13`.
 pub fn offered(program: &Path) -> BTreeSet<String> {
     let mut lines = commands(program);
-    let options = ClusterOptions { program: Some(program.to_owned()), ..ClusterOptions::new(1, &[]) };
+    let options =
+        ClusterOptions { program: Some(program.to_owned()), ..ClusterOptions::new(1, &[("console.listener", "none")]) };
     let mut cluster = ProcessCluster::prepare(&options);
     let health = cluster.node(1).free_address();
     cluster.node(1).set("health.listener", &health.to_string());

@@ -60,17 +60,21 @@ pub fn build(package: Option<&str>) -> Result<Vec<TestProgram>, String> {
     programs(build)
 }
 
-/// The program that is tested: that of `RAFTSMAN_BINARY`, or the debug build.
-pub fn binary() -> PathBuf {
-    std::env::var_os("RAFTSMAN_BINARY").map_or_else(|| target().join("debug/raftsman"), |given| root().join(given))
+/// The program that is tested: that of `RAFTSMAN_BINARY`, or the one that was built with these tests.
+pub fn binary(programs: &[TestProgram]) -> PathBuf {
+    if let Some(given) = std::env::var_os("RAFTSMAN_BINARY") {
+        println!("RAFTSMAN_BINARY is set, so {} is tested", given.display());
+        return root().join(given);
+    }
+    // Test programs are in the folder `deps` beside it.
+    let profile = programs.first().and_then(|program| program.path.ancestors().nth(2));
+    profile.map_or_else(|| target().join("debug"), PathBuf::from).join("raftsman")
 }
 
 /// Like [`binary`], but builds it first.
 pub fn built_binary() -> Result<PathBuf, String> {
-    if std::env::var_os("RAFTSMAN_BINARY").is_none() {
-        build(Some("tests"))?;
-    }
-    Ok(binary())
+    let is_given = std::env::var_os("RAFTSMAN_BINARY").is_some();
+    Ok(binary(&if is_given { Vec::new() } else { build(Some("tests"))? }))
 }
 
 /// Cargo's arguments for the test programs of a crate. `--tests` would select the system's, too.

@@ -114,7 +114,9 @@ fn check(library: &str, plan: &Plan, tests: &[String]) -> Result<usize, String> 
 }
 
 fn is_timeout(reason: &str) -> bool {
-    ["timeout", "timed out", "timedout"].iter().any(|words| reason.to_lowercase().contains(words))
+    ["timeouterror", "timeoutexception", "timeout >", "timeout of", "timed out", "timedout"]
+        .iter()
+        .any(|words| reason.to_lowercase().contains(words))
 }
 
 /// The tests that failed and are not excluded.

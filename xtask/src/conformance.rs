@@ -22,6 +22,7 @@ struct Options {
     selection: Vec<String>,
     /// Whether excluded tests are run, too.
     runs_all: bool,
+    jobs_per_core: usize,
 }
 
 /// One line of a run's `results.tsv`.
@@ -46,7 +47,7 @@ pub(crate) fn run(arguments: &[String]) -> Result<(), String> {
     let excluded = if options.runs_all { Vec::new() } else { exclusions(&read(&folder().join("excluded.tsv"))?)? };
     let skip = out.join("skip.txt");
     fs::write(&skip, excluded.join("\n")).map_err(|error| format!("{}: {error}", skip.display()))?;
-    let jobs = JOBS_PER_CORE * std::thread::available_parallelism().map_or(1, usize::from);
+    let jobs = options.jobs_per_core * std::thread::available_parallelism().map_or(1, usize::from);
     let mut outcomes = run_tests(&binary, &out.join("results"), &options.selection, &skip, jobs)?;
     if let Some(name) = options.selection.iter().find(|name| has_no_test(name, &outcomes)) {
         return Err(format!(
@@ -54,7 +55,7 @@ pub(crate) fn run(arguments: &[String]) -> Result<(), String> {
         ));
     }
     let again = repeatable(&outcomes);
-    if !again.is_empty() {
+    if (1..=again_max(&outcomes)).contains(&again.len()) {
         for (test, outcome) in failures(&outcomes).filter(|(test, _)| again.contains(&selector(test))) {
             println!("repeated: {}: {}", selector(test), outcome.reason);
         }
@@ -72,10 +73,14 @@ pub(crate) fn run(arguments: &[String]) -> Result<(), String> {
 }
 
 fn parse(arguments: &[String]) -> Result<Options, String> {
-    let mut options = Options { selection: Vec::new(), runs_all: false };
+    let mut options = Options { selection: Vec::new(), runs_all: false, jobs_per_core: JOBS_PER_CORE };
     for argument in arguments {
         match argument.as_str() {
-            "--quick" => options.selection.extend(quick_classes()?),
+            "--quick" => {
+                options.selection.extend(quick_classes()?);
+                // These run beside other tests.
+                options.jobs_per_core = 1;
+            }
             "--all" => options.runs_all = true,
             name if name.starts_with('-') => return Err(USAGE.to_owned()),
             name => options.selection.push(name.to_owned()),
@@ -151,6 +156,11 @@ fn has_no_test(name: &str, outcomes: &BTreeMap<Test, Outcome>) -> bool {
 /// The tests that have not passed, except those that were left out.
 fn failures(outcomes: &BTreeMap<Test, Outcome>) -> impl Iterator<Item = (&Test, &Outcome)> {
     outcomes.iter().filter(|(_, outcome)| !["passed", "skipped"].contains(&outcome.result.as_str()))
+}
+
+/// How many tests may be repeated: as many as in `cargo xtask test`, or one in a hundred.
+fn again_max(outcomes: &BTreeMap<Test, Outcome>) -> usize {
+    crate::test::REPEATS_MAX.max(outcomes.len() / 100)
 }
 
 /// The methods and classes in which nothing went wrong but waits that ran out. Many of Kafka's tests

@@ -1,6 +1,7 @@
 //! `cargo xtask lint`: lints Python, JavaScript and shell scripts, and checks the types of those that
 //! are no tests. The files in `.ci/older-scripts.txt` only have to pass ruff.
 
+use std::ffi::OsString;
 use std::path::Path;
 use std::process::{Command, Output};
 
@@ -37,23 +38,24 @@ fn check(folder: &Path, files: &[&str]) -> Result<Vec<(&'static str, String)>, S
         |is_wanted: &dyn Fn(&str) -> bool| files.iter().copied().filter(|file| is_wanted(file)).collect::<Vec<_>>();
     let is_javascript = |file: &str| [".js", ".mjs", ".cjs"].iter().any(|ending| file.ends_with(ending));
     let is_test = |file: &str| file.starts_with("tests/") || file.contains("/tests/");
-    let eslint = format!("--max-warnings=0 --config {}", root().join(".ci/eslint.config.cjs").display());
+    let words = |flags: &str| flags.split(' ').map(OsString::from).collect::<Vec<_>>();
+    let eslint = [words("--max-warnings=0 --config"), vec![root().join(".ci/eslint.config.cjs").into()]].concat();
     let mypy =
         "--strict --follow-imports=silent --ignore-missing-imports --explicit-package-bases --cache-dir=/dev/null";
     let tsc = "--noEmit --allowJs --checkJs --strict --skipLibCheck --target es2022 --module preserve --types node";
-    let tsc = format!("{tsc} --baseUrl {0} --typeRoots {0}/@types", modules.display());
+    let places = ["--baseUrl".into(), modules.clone().into(), "--typeRoots".into(), modules.join("@types").into()];
+    let tsc = [words(tsc), places.to_vec()].concat();
     let tools = [
-        ("ruff", python.join("ruff"), "check --no-cache", vec!["."]),
-        ("ruff format", python.join("ruff"), "format --check --no-cache", vec!["."]),
-        ("mypy", python.join("mypy"), mypy, select(&|file| file.ends_with(".py") && !is_test(file))),
-        ("shellcheck", "shellcheck".into(), "--", select(&|file| is_shell(&folder.join(file)))),
-        ("eslint", modules.join(".bin/eslint"), &eslint, select(&is_javascript)),
-        ("tsc", modules.join(".bin/tsc"), &tsc, select(&|file| is_javascript(file) && !is_test(file))),
+        ("ruff", python.join("ruff"), words("check --no-cache"), vec!["."]),
+        ("ruff format", python.join("ruff"), words("format --check --no-cache"), vec!["."]),
+        ("mypy", python.join("mypy"), words(mypy), select(&|file| file.ends_with(".py") && !is_test(file))),
+        ("shellcheck", "shellcheck".into(), words("--"), select(&|file| is_shell(&folder.join(file)))),
+        ("eslint", modules.join(".bin/eslint"), eslint, select(&is_javascript)),
+        ("tsc", modules.join(".bin/tsc"), tsc, select(&|file| is_javascript(file) && !is_test(file))),
     ];
     let mut findings = Vec::new();
     for (name, program, flags, files) in tools.into_iter().filter(|(.., files)| !files.is_empty()) {
-        let ended =
-            output(Command::new(program).args(flags.split(' ')).args(&files).env("NODE_PATH", &modules), folder)?;
+        let ended = output(Command::new(program).args(flags).args(&files).env("NODE_PATH", &modules), folder)?;
         let said = printed(&ended);
         // tsc also reports on the older files that new ones import.
         let is_about_other_file = |line: &str| {

@@ -5,11 +5,13 @@ use std::time::{Duration, Instant};
 
 use raftsman_client::{
     Client, ClientOptions, Consumer, ConsumerOptions, Delivery, Found, History, OffsetReset, Outcome, Producer,
-    ProducerOptions, ProducerRecord, StartAt,
+    ProducerOptions, ProducerRecord, StartAt, Verdict,
 };
 use raftsman_types::TopicPartition;
 use tokio::runtime::Runtime;
 use tokio::task::JoinHandle;
+
+use crate::read_log;
 
 /// How long to wait for records of a partition before reading ends.
 const READ_PATIENCE: Duration = Duration::from_secs(60);
@@ -152,6 +154,27 @@ impl Load {
         let reading = read_all(&self.bootstrap, &self.options, &report.history);
         let found = self.runtime.block_on(reading);
         (report, found)
+    }
+}
+
+/// A test that fails while its load runs may have lost records before, and must not be repeated then.
+impl Drop for Load {
+    fn drop(&mut self) {
+        if !std::thread::panicking() || self.writers.is_empty() {
+            return;
+        }
+        let reading = read_log(&self.bootstrap, &self.options.topic, self.options.partitions, LOSS_PATIENCE * 2);
+        match self.runtime.block_on(reading) {
+            Ok(mut found) => {
+                found.iter_mut().for_each(|record| record.name.truncate(record.name.trim_end().len()));
+                let verdict = self.shared.history.lock().unwrap_or_else(PoisonError::into_inner).judge(&found);
+                // Records go on being acknowledged behind what was read.
+                if !(Verdict { unseen: Vec::new(), ..verdict.clone() }).is_clean() {
+                    eprintln!("broken: the log of {}: {verdict}", self.options.topic);
+                }
+            }
+            Err(error) => eprintln!("the log of {} cannot be checked: {error}", self.options.topic),
+        }
     }
 }
 

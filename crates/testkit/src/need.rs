@@ -1,5 +1,5 @@
 //! What a test needs besides Rust. Such a test has `#[ignore = "needs …"]`, which leaves it to
-//! `cargo xtask test --all`, and calls [`require`].
+//! `cargo xtask test --rest`, and calls [`require`].
 
 use std::process::Command;
 

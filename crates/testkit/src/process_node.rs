@@ -10,7 +10,7 @@ use crate::disk_faults::FaultyDisk;
 use crate::{PATIENCE, crash_in, free_ports, raftsman_binary, report_crash, wait_until_some};
 
 /// A `raftsman server` process that can be killed and started again with the same addresses and
-/// data. If it has ever panicked or aborted, dropping it fails the test.
+/// data. If it has ever panicked, aborted or ended unexpectedly, dropping it fails the test.
 pub struct ProcessNode {
     pub id: i32,
     /// The address of its listener for clients.
@@ -22,8 +22,9 @@ pub struct ProcessNode {
     disk: Option<FaultyDisk>,
     environment: Vec<(String, String)>,
     child: Option<Child>,
-    /// How the process ended when it first aborted.
+    /// How the process ended when it first aborted or ended unexpectedly.
     abort: Option<ExitStatus>,
+    may_end: bool,
 }
 
 impl ProcessNode {
@@ -45,6 +46,7 @@ impl ProcessNode {
             environment: Vec::new(),
             child: None,
             abort: None,
+            may_end: false,
         }
     }
 
@@ -83,7 +85,14 @@ impl ProcessNode {
             child.kill().expect("a child can be killed");
             let status = child.wait().expect("a killed child can be waited for");
             self.note_end(status);
+            // An exit code means that it had ended before, and that the test has not waited for that.
+            self.abort = self.abort.or((status.code().is_some() && !self.may_end).then_some(status));
         }
+    }
+
+    /// Allows the node to end by itself with an error, as it does when its disk fails.
+    pub fn allow_to_end(&mut self) {
+        self.may_end = true;
     }
 
     /// Kills the process and starts it again.
@@ -108,10 +117,9 @@ impl ProcessNode {
         self.abort = self.abort.or(is_crash(status).then_some(status));
     }
 
-    /// What shows that the node has panicked or aborted in any of its starts.
-    pub fn crash(&mut self) -> Option<String> {
-        let unnoticed = self.child.as_mut().and_then(|child| child.try_wait().ok()?).filter(|status| is_crash(*status));
-        crash_in(&self.output()).or_else(|| self.abort.or(unnoticed).map(|status| format!("it ended with {status}")))
+    /// What shows that the node has crashed in any of its starts.
+    fn crash(&self) -> Option<String> {
+        crash_in(&self.output()).or_else(|| self.abort.map(|status| format!("it ended with {status}")))
     }
 
     /// Sends SIGTERM and waits until the process has ended.
@@ -194,6 +202,7 @@ impl ProcessNode {
     /// Makes the next starts use a disk that can be made to fail.
     pub fn use_disk(&mut self, disk: &FaultyDisk) {
         self.disk = Some(disk.clone());
+        self.allow_to_end();
     }
 
     /// The folder with the node's data and output.
@@ -281,8 +290,13 @@ mod tests {
     }
 
     #[test]
-    fn a_node_may_end_with_an_error_or_be_killed() {
+    #[should_panic(expected = "exit status: 1")]
+    fn an_unexpected_end_fails_the_test() {
         ignore_node_that("exit 1");
+    }
+
+    #[test]
+    fn a_node_may_be_killed() {
         ignore_node_that("kill -KILL $$");
     }
 }

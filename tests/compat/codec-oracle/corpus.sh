@@ -9,6 +9,8 @@ work="${CARGO_TARGET_DIR:-$root/target}/codec-oracle"
 # 3.9.1 is the last release that knows every version down to 0.
 releases="3.9.1 4.3.1 4.4.0"
 
+# Maven starts once for each jar, and most of its time goes into that.
+export MAVEN_OPTS="-XX:TieredStopAtLevel=1 -XX:+UseSerialGC"
 fetch() { # <artifact> <directory>
     name=$(echo "$1" | cut -d: -f2)-$(echo "$1" | cut -d: -f3).jar
     [ -s "$2/$name" ] || mvn -q -B -Dstyle.color=never dependency:copy -Dartifact="$1" -DoutputDirectory="$2"

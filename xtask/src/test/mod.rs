@@ -20,7 +20,7 @@ const USAGE: &str = "cargo xtask test [--rest | --long] [-p CRATE] [PART OF A NA
   --rest          those that need clients, Java, Docker or root; installs what is missing, if it may
   --long          those that take minutes each";
 /// If more waits run out, the reason is hardly a busy machine.
-const REPEATS_MAX: usize = 5;
+pub const REPEATS_MAX: usize = 5;
 
 #[derive(Debug)]
 struct Options {
@@ -38,6 +38,9 @@ pub fn run(arguments: &[String]) -> Result<(), String> {
     if options.package.is_none() {
         tests.push(catalog::kafkas_own_tests()?);
     }
+    if let Some(part) = options.filters.iter().find(|part| tests.iter().all(|test| !test.name.contains(*part))) {
+        return Err(format!("no test has {part:?} in its name\n{USAGE}"));
+    }
     tests.retain(|test| options.filters.is_empty() || options.filters.iter().any(|part| test.name.contains(part)));
     let (chosen, left_out): (Vec<Test>, Vec<Test>) = tests.into_iter().partition(|test| test.tier == options.tier);
     if chosen.is_empty() {
@@ -52,9 +55,13 @@ pub fn run(arguments: &[String]) -> Result<(), String> {
 /// The build or a test failed.
 pub fn run_shown(names: &[String], environment: &[(&str, &str)]) -> Result<(), String> {
     let programs = crate::cargo::build(Some("tests"))?;
+    let known = catalog::list(&programs)?;
+    if let Some(name) = names.iter().find(|name| known.iter().all(|test| test.name != format!("tests/{name}"))) {
+        return Err(format!("there is no test {name}"));
+    }
     let mut test = std::process::Command::new(&programs.first().ok_or("cargo built no test program")?.path);
     test.args(["--ignored", "--nocapture", "--test-threads=1", "--exact"]).args(names);
-    test.env("RAFTSMAN_BINARY", crate::cargo::binary()).envs(environment.iter().copied());
+    test.env("RAFTSMAN_BINARY", crate::cargo::binary(&programs)).envs(environment.iter().copied());
     crate::cargo::execute(&mut test).map_err(|_| "failed: the output above says why".to_owned())
 }
 

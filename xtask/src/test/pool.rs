@@ -4,14 +4,14 @@ use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io;
 use std::os::unix::process::CommandExt;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use rustix::process::{Pid, Signal, kill_process_group};
-use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
+use signal_hook::consts::{SIGHUP, SIGINT, SIGQUIT, SIGTERM};
 use tempfile::TempDir;
 
 use super::catalog::{Test, Tier};
@@ -47,19 +47,19 @@ struct Running {
     child: Child,
     began: Instant,
     log: PathBuf,
-    _temporary: TempDir,
+    temporary: TempDir,
 }
 
 impl Pool {
     pub fn new(programs: &[TestProgram]) -> Result<Pool, String> {
         let folder = target().join("tests");
-        let mut environment = vec![("RAFTSMAN_BINARY", binary())];
+        let mut environment = vec![("RAFTSMAN_BINARY", binary(programs)), ("CARGO_TARGET_DIR", target())];
         let controller = programs.iter().find(|program| program.package == "controller" && program.is_unit);
         environment.extend(controller.map(|program| ("RAFTSMAN_CONTROLLER_TESTS", program.path.clone())));
         let durations =
             fs::read(folder.join("durations.json")).ok().and_then(|json| serde_json::from_slice(&json).ok());
         let is_interrupted = Arc::new(AtomicBool::new(false));
-        for signal in [SIGINT, SIGTERM, SIGHUP] {
+        for signal in [SIGINT, SIGTERM, SIGHUP, SIGQUIT] {
             signal_hook::flag::register(signal, is_interrupted.clone()).map_err(|error| error.to_string())?;
         }
         Ok(Pool { folder, environment, durations: durations.unwrap_or_default(), is_interrupted })
@@ -106,14 +106,17 @@ impl Pool {
             command.env("RAFTSMAN_TEST_NEEDS_ONLY_RUST", "1");
         }
         let child = command.stdin(Stdio::null()).stdout(output.try_clone()?).stderr(output).spawn()?;
-        Ok(Running { test, child, began: Instant::now(), log, _temporary: temporary })
+        Ok(Running { test, child, began: Instant::now(), log, temporary })
     }
 }
 
 /// For a test that has not run here yet: builds take longest, then the other tests of the whole system.
 fn guess_ms(test: &Test) -> u64 {
     match &test.name {
-        name if ["docker", "upgrade", "conformance/", "kafka_directory"].iter().any(|part| name.contains(part)) => {
+        name if ["docker", "upgrade", "conformance/", "kafka_directory", "corpus"]
+            .iter()
+            .any(|part| name.contains(part)) =>
+        {
             600_000
         }
         name if name.starts_with("tests/") => 10_000,
@@ -147,5 +150,13 @@ impl Drop for Running {
         // Both fail only if nothing of the test is left.
         let _ = kill_process_group(Pid::from_child(&self.child), Signal::KILL);
         let _ = self.child.wait();
+        // A test that was killed has not unmounted its disks.
+        let mounts = fs::read_to_string("/proc/self/mounts").unwrap_or_default();
+        let places = mounts.lines().rev().filter_map(|line| line.split(' ').nth(1));
+        for place in places.filter(|place| Path::new(place).starts_with(self.temporary.path())) {
+            if !Command::new("umount").args(["--lazy", place]).status().is_ok_and(|status| status.success()) {
+                eprintln!("{place} stays mounted");
+            }
+        }
     }
 }

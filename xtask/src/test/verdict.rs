@@ -5,8 +5,8 @@
 
 /// Precedes the place of a panic. Its message is in the next line.
 const PANIC: &str = " panicked at ";
-/// Starts the line in which the testkit reports a node that has panicked or aborted.
-const CRASH: &str = "crashed: ";
+/// Start the lines in which the testkit reports a crashed node or a wrong log, while a test fails for another reason.
+const FINDINGS: [&str; 2] = ["crashed: ", "broken: "];
 const SKIP: &str = "skipped: ";
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -31,7 +31,7 @@ pub fn judge(exit_code: Option<i32>, output: &str) -> Verdict {
         (Some(0), [_]) if output.contains(" - should panic ... ") => Verdict::Passed,
         (Some(0), [first, ..]) => Verdict::Failed(format!("the test did not notice a panic: {first}")),
         (None, _) => Verdict::Failed("it was ended by a signal".to_owned()),
-        _ if let Some(crash) = lines.iter().find(|line| line.starts_with(CRASH)) => {
+        _ if let Some(crash) = lines.iter().find(|line| FINDINGS.iter().any(|start| line.starts_with(start))) => {
             Verdict::Failed((*crash).to_owned())
         }
         (_, [only]) if let Some(why) = only.strip_prefix(SKIP) => Verdict::Skipped(why.to_owned()),
@@ -75,6 +75,7 @@ mod tests {
             (Some(101), panic(WAIT) + "crashed: node 2\nit ended with signal: 6 (SIGABRT)\n"),
             (Some(101), panic("index out of bounds") + &panic("skipped: root")),
             (Some(101), "Error: refused\n".to_owned()),
+            (Some(101), panic(WAIT) + "broken: the log of orders: 1 lost [0-7]\n"),
             (None, panic(WAIT)),
             (Some(0), panic("index out of bounds")),
             (Some(0), panic("expected") + &panic("not expected") + "test a - should panic ... ok"),

@@ -352,7 +352,7 @@ mod tests {
     }
 
     /// Uses the kernel's own flag, if the kernel and the file system of one of these directories
-    /// support it.
+    /// support it. Elsewhere the same bytes must be written without it.
     #[test]
     #[cfg(target_os = "linux")]
     fn the_kernels_flag_is_used_where_it_has_one() {
@@ -380,8 +380,7 @@ mod tests {
         // CI runs on a newer kernel with a file system that supports the flag.
         assert!(
             !has_flag || std::env::var("CI").as_deref() != Ok("true"),
-            "CI must not skip: {release} and {refused:?}"
+            "the flag is refused by {release} in {refused:?}"
         );
-        eprintln!("skipped: RWF_DONTCACHE is refused by Linux {} in {refused:?}", release.trim());
     }
 }

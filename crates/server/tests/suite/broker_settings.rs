@@ -24,7 +24,7 @@ async fn refuses_connections(address: &str) -> bool {
 
 async fn until_refused(address: &str, refused: bool) {
     let wait = async { while refuses_connections(address).await != refused {} };
-    assert!(tokio::time::timeout(PATIENCE, wait).await.is_ok(), "connections are refused: {}", !refused);
+    tokio::time::timeout(PATIENCE, wait).await.expect("the limit of connections changes");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -126,7 +126,7 @@ async fn until(what: &str, mut holds: impl AsyncFnMut() -> bool) {
             tokio::time::sleep(Duration::from_millis(10)).await;
         }
     };
-    assert!(tokio::time::timeout(PATIENCE, wait).await.is_ok(), "gave up waiting until {what}");
+    tokio::time::timeout(PATIENCE, wait).await.expect(what);
 }
 
 /// Whether the file system can preallocate space for a file.

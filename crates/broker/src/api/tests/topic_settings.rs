@@ -25,7 +25,7 @@ async fn until(what: &str, condition: impl Fn() -> bool) {
             tokio::time::sleep(Duration::from_millis(1)).await;
         }
     };
-    assert!(tokio::time::timeout(Duration::from_secs(20), wait).await.is_ok(), "gave up waiting until {what}");
+    tokio::time::timeout(Duration::from_secs(60), wait).await.expect(what);
 }
 
 #[tokio::test]

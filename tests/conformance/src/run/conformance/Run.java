@@ -59,7 +59,7 @@ public final class Run implements TestExecutionListener {
     /** For each node of this process: what shows that it has panicked or aborted since it was last asked. Added by the shim. */
     public static final Queue<Supplier<Optional<String>>> CRASHES = new ConcurrentLinkedQueue<>();
     /** What the waits of Kafka's tests say when they run out, unless they throw a TimeoutException. */
-    private static final Pattern WAIT_RAN_OUT = Pattern.compile("Condition not met within timeout|[Tt]imed out|before timeout");
+    private static final Pattern WAIT_RAN_OUT = Pattern.compile("^Condition not met within timeout|^Timed out |before timeout");
 
     private final String suite;
     private final long limit;
@@ -209,6 +209,9 @@ public final class Run implements TestExecutionListener {
 
     /** Whether a wait ran out: one of the test, of a client, or of JUnit. */
     private static boolean isTimeout(Throwable thrown) {
+        if (String.valueOf(thrown.getMessage()).contains("expected: <") && !WAIT_RAN_OUT.matcher(thrown.getMessage()).find()) {
+            return false;
+        }
         return Stream.iterate(thrown, cause -> cause != null, Throwable::getCause).limit(20).anyMatch(cause ->
             cause.getClass().getSimpleName().endsWith("TimeoutException")
                 || WAIT_RAN_OUT.matcher(String.valueOf(cause.getMessage())).find()
