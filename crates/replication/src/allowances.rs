@@ -154,6 +154,15 @@ mod tests {
     }
 
     #[test]
+    fn clearing_ends_every_throttle() {
+        let mut allowances = throttled([7, 3]);
+        assert!(!allowances.is_empty());
+        assert_eq!(Vec::from_iter(allowances.throttled()), [3, 7]);
+        allowances.clear();
+        assert_eq!((allowances.received(3, 70), allowances.distribute(100, 10)), (None, Vec::new()));
+    }
+
+    #[test]
     fn revoked_allowances_are_given_again() {
         let mut allowances = throttled([1]);
         assert_eq!(allowances.distribute(1_000_000, 10), [(1, 1_000_000)]);

@@ -201,6 +201,25 @@ mod tests {
     }
 
     #[test]
+    fn a_deposed_broker_serves_again_after_it_has_registered() {
+        let mut contact = ControllerContact::new(at(100), SESSION);
+        contact.depose();
+        assert!(contact.is_deposed());
+        contact.registered();
+        assert!(!contact.is_deposed() && contact.may_serve(at(200), FollowerConfirmation::Missing));
+        assert_eq!(contact.last(), at(100), "a registration is no answered heartbeat");
+    }
+
+    #[test]
+    fn pauses_are_looked_for_four_times_in_a_session_and_listening_can_end_early() {
+        let mut contact = ControllerContact::new(at(0), SESSION);
+        assert!(contact.detect_pause(at(4500)));
+        assert_eq!(contact.next_pause_check(), at(4750));
+        contact.stop_listening();
+        assert!(!contact.is_listening(at(4501)));
+    }
+
+    #[test]
     fn after_a_pause_a_broker_reads_its_messages_before_it_decides() {
         let mut contact = ControllerContact::new(at(0), SESSION);
         for ms in (250..=2000).step_by(250) {

@@ -135,6 +135,10 @@ impl Stage {
         if line.verb == "follow" {
             return self.follow(line);
         }
+        if line.verb == "state?" {
+            let leader = self.leader.as_ref().map(|leader| leader_state(leader, self.now));
+            return leader.into_iter().chain(self.follower.as_ref().map(follower_state)).collect();
+        }
         if self.leader.is_some() { self.step_leader(line) } else { self.step_follower(line) }
     }
 
@@ -173,10 +177,38 @@ impl Stage {
 
     fn step_follower(&mut self, line: &Line<'_>) -> Vec<String> {
         let follower = self.follower.as_mut().expect("follow comes first");
+        if line.verb == "view" {
+            follower.set_durability(line.durability());
+            return Vec::new();
+        }
         let mut effects = Vec::new();
         follower.step(self.now, follower_event(line), &mut effects);
         effects.iter().map(show_follower).collect()
     }
+}
+
+/// What the driver reads from a leader between steps.
+fn leader_state(leader: &Leader, now: MonotonicTime) -> String {
+    let ids = |brokers: Vec<BrokerId>| brokers.iter().map(BrokerId::to_string).collect::<Vec<_>>().join(",");
+    let (epoch, start, high_watermark) = (leader.leader_epoch(), leader.epoch_start_offset(), leader.high_watermark());
+    format!(
+        "epoch {epoch} from {start}, hw {high_watermark}{}, low {}, waits for [{}], [{}] have the rest, {:?}{}",
+        if leader.high_watermark_is_current() { "" } else { " (old)" },
+        leader.low_watermark(),
+        ids((1..=3).map(BrokerId).filter(|broker| leader.waits_for(*broker, now)).collect()),
+        ids(leader.followers_with(high_watermark).collect()),
+        leader.durability(),
+        if leader.needs_tick() { ", needs ticks" } else { "" },
+    )
+}
+
+fn follower_state(follower: &Follower) -> String {
+    let (leader, epoch, high_watermark) = (follower.leader(), follower.leader_epoch(), follower.high_watermark());
+    let (subscription, waits) = (follower.subscription(), if follower.waits() { ", waits" } else { "" });
+    format!(
+        "follows {leader} in epoch {epoch}, hw {high_watermark}, {subscription:?}, {:?}{waits}",
+        follower.durability()
+    )
 }
 
 fn leader_event(line: &Line<'_>) -> Option<LeaderEvent> {
