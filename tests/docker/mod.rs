@@ -98,7 +98,8 @@ fn dependencies_are_built_once(checkout: &Checkout) {
     checkout.write("crates/broker/src/lib.rs", "changed");
     checkout.write("crates/broker/src/new.rs", "new");
     let build = "docker build --file deploy/Dockerfile --build-arg BUILDER=$RAFTSMAN_BUILDER";
-    let printed = checkout.run(&format!("{build} --progress plain --target dependencies --output type=cacheonly . 2>&1"));
+    let printed =
+        checkout.run(&format!("{build} --progress plain --target dependencies --output type=cacheonly . 2>&1"));
     assert!(printed.contains("RUN cargo build") && !printed.contains("Compiling"), "{printed}");
     let skeleton = checkout.run(&format!("{build} --quiet --target skeleton ."));
     let context = checkout.run(&format!("docker run --rm --pull never {} ls /context", skeleton.trim()));
