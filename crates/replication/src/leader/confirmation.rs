@@ -205,7 +205,9 @@ mod tests {
     fn a_later_leader_epoch_ends_the_confirmation() {
         let mut leader = leader(&[1], &[], Some(false));
         assert_eq!(leader.confirmation(false, probed), FollowerConfirmation::NotNeeded);
+        assert!(!leader.is_superseded());
         subscribe(&mut leader, key(3, 1), 6);
         assert_eq!(leader.confirmation(false, probed), FollowerConfirmation::Missing);
+        assert!(leader.is_superseded());
     }
 }
