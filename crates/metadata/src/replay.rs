@@ -3,17 +3,33 @@
 //!
 //! A record for something that does not exist has no effect. A record that would break an invariant
 //! of the image (the leader is in the ISR, the ISR is part of the replicas, epochs never fall) is a
-//! bug in `decide` and stops the process.
+//! bug in `decide`. The active controller finds it with [`MetadataImage::try_replay_record`] and
+//! does not write it, so a node that meets one in a log or a snapshot stops.
 
 use std::sync::Arc;
 
 use imbl::OrdMap;
-use raftsman_types::{BrokerEpoch, BrokerId, TopicId, TopicIdPartition};
+use raftsman_types::{BrokerEpoch, BrokerId, TopicId};
 
 use crate::{
     BrokerRegistration, BrokerState, ConfigResource, EntryOutcome, MetadataEntry, MetadataImage, MetadataRecord,
     PartitionChange, PartitionImage, Settings, TopicImage,
 };
+
+/// Why a record cannot be replayed.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("{0}")]
+pub struct BrokenInvariant(String);
+
+/// Returns a [`BrokenInvariant`] with this message unless the condition holds.
+macro_rules! ensure {
+    ($condition:expr, $($message:tt)+) => {{
+        let holds: bool = $condition;
+        if !holds {
+            return Err(BrokenInvariant(format!($($message)+)));
+        }
+    }};
+}
 
 impl MetadataImage {
     /// Replays an entry if it was decided on this version of the image, and raises the version by
@@ -32,9 +48,21 @@ impl MetadataImage {
 
     /// Replays one record of an entry that is still being decided. The version does not change
     /// until [`MetadataImage::close_entry`].
+    ///
+    /// # Panics
+    /// The record breaks an invariant.
     pub fn replay_record(&mut self, record: &MetadataRecord) {
+        let replayed = self.try_replay_record(record);
+        assert!(replayed.is_ok(), "a metadata record cannot be replayed: {replayed:?}");
+    }
+
+    /// Like [`MetadataImage::replay_record`], for a record that has not been checked yet.
+    ///
+    /// # Errors
+    /// The record breaks an invariant. The image is unchanged.
+    pub fn try_replay_record(&mut self, record: &MetadataRecord) -> Result<(), BrokenInvariant> {
         match record {
-            MetadataRecord::Activate { controller, epoch } => self.activate(*controller, *epoch),
+            MetadataRecord::Activate { controller, epoch } => self.activate(*controller, *epoch)?,
             MetadataRecord::FormCluster { cluster_id } => self.cluster_id = Some(cluster_id.clone()),
             MetadataRecord::SetFeatureLevel { name, level: 0 } => {
                 self.features.remove(name);
@@ -42,7 +70,7 @@ impl MetadataImage {
             MetadataRecord::SetFeatureLevel { name, level } => {
                 self.features.insert(name.clone(), *level);
             }
-            MetadataRecord::RegisterBroker(registration) => self.register(registration),
+            MetadataRecord::RegisterBroker(registration) => self.register(registration)?,
             MetadataRecord::UnregisterBroker { broker, broker_epoch } => {
                 if self.broker_epoch(*broker) == Some(*broker_epoch) {
                     self.brokers.remove(broker);
@@ -61,15 +89,16 @@ impl MetadataImage {
             MetadataRecord::CreateTopic { name, topic_id } => self.create_topic(name, *topic_id),
             MetadataRecord::DeleteTopic { topic_id } => self.delete_topic(*topic_id),
             MetadataRecord::CreatePartition { topic_id, partition, state } => {
-                self.create_partition(*topic_id, *partition, state);
+                self.create_partition(*topic_id, *partition, state)?;
             }
-            MetadataRecord::ChangePartition(change) => self.change_partition(change),
+            MetadataRecord::ChangePartition(change) => self.change_partition(change)?,
             MetadataRecord::SetConfig { resource, key, value } => self.set_config(resource, key, value.as_ref()),
             MetadataRecord::AllocateProducerIds { next_producer_id, .. } => {
-                assert!(*next_producer_id >= self.next_producer_id, "producer ids must never be handed out twice");
+                ensure!(*next_producer_id >= self.next_producer_id, "producer ids must never be handed out twice");
                 self.next_producer_id = *next_producer_id;
             }
         }
+        Ok(())
     }
 
     /// Completes an entry whose records were replayed one by one, and raises the version by one.
@@ -77,19 +106,21 @@ impl MetadataImage {
         self.version += 1;
     }
 
-    fn activate(&mut self, controller: BrokerId, epoch: Option<u64>) {
+    fn activate(&mut self, controller: BrokerId, epoch: Option<u64>) -> Result<(), BrokenInvariant> {
         let epoch = epoch.unwrap_or(self.version + 1);
         let before = self.controller.map_or(0, |(_, epoch)| epoch);
-        assert!(epoch >= before, "controller epoch must never fall: {before} to {epoch}");
+        ensure!(epoch >= before, "controller epoch must never fall: {before} to {epoch}");
         self.controller = Some((controller, epoch));
+        Ok(())
     }
 
-    fn register(&mut self, registration: &Arc<BrokerRegistration>) {
+    fn register(&mut self, registration: &Arc<BrokerRegistration>) -> Result<(), BrokenInvariant> {
         if let Some(before) = self.broker_epoch(registration.id) {
             let now = registration.broker_epoch;
-            assert!(now >= before, "epoch of broker {} must never fall: {before} to {now}", registration.id);
+            ensure!(now >= before, "epoch of broker {} must never fall: {before} to {now}", registration.id);
         }
         self.brokers.insert(registration.id, registration.clone());
+        Ok(())
     }
 
     fn set_broker_state(&mut self, broker: BrokerId, broker_epoch: BrokerEpoch, state: BrokerState) {
@@ -116,22 +147,27 @@ impl MetadataImage {
         }
     }
 
-    fn create_partition(&mut self, topic_id: TopicId, partition: i32, state: &Arc<PartitionImage>) {
-        let Some(topic) = self.topics.get_mut(&topic_id) else { return };
-        if topic.partitions.contains_key(&partition) {
-            return;
+    fn create_partition(
+        &mut self,
+        topic_id: TopicId,
+        partition: i32,
+        state: &Arc<PartitionImage>,
+    ) -> Result<(), BrokenInvariant> {
+        let Some(topic) = self.topics.get_mut(&topic_id) else { return Ok(()) };
+        if !topic.partitions.contains_key(&partition) {
+            check(&topic.name, partition, state)?;
+            Arc::make_mut(topic).partitions.insert(partition, state.clone());
         }
-        assert_valid(TopicIdPartition { topic_id, partition }, state);
-        Arc::make_mut(topic).partitions.insert(partition, state.clone());
+        Ok(())
     }
 
-    fn change_partition(&mut self, change: &PartitionChange) {
-        let at = TopicIdPartition { topic_id: change.topic_id, partition: change.partition };
-        let Some(topic) = self.topics.get_mut(&at.topic_id) else { return };
-        let Some(before) = topic.partitions.get(&at.partition) else { return };
+    fn change_partition(&mut self, change: &PartitionChange) -> Result<(), BrokenInvariant> {
+        let Some(topic) = self.topics.get_mut(&change.topic_id) else { return Ok(()) };
+        let Some(before) = topic.partitions.get(&change.partition) else { return Ok(()) };
         let after = change.applied_to(before);
-        assert_valid(at, &after);
-        Arc::make_mut(topic).partitions.insert(at.partition, Arc::new(after));
+        check(&topic.name, change.partition, &after)?;
+        Arc::make_mut(topic).partitions.insert(change.partition, Arc::new(after));
+        Ok(())
     }
 
     fn set_config(&mut self, resource: &ConfigResource, key: &Arc<str>, value: Option<&Arc<str>>) {
@@ -182,14 +218,16 @@ impl PartitionChange {
     }
 }
 
-fn assert_valid(at: TopicIdPartition, state: &PartitionImage) {
-    let PartitionImage { replicas, isr, elr, leader, .. } = state;
-    assert!(!replicas.is_empty(), "{at} has no replicas");
-    assert!(isr.iter().all(|member| replicas.contains(member)), "{at}: ISR {isr:?} outside of replicas {replicas:?}");
-    assert!(elr.iter().all(|member| replicas.contains(member)), "{at}: ELR {elr:?} outside of replicas {replicas:?}");
-    assert!(!elr.iter().any(|member| isr.contains(member)), "{at}: ELR {elr:?} and ISR {isr:?} share a member");
+fn check(topic: &str, index: i32, state: &PartitionImage) -> Result<(), BrokenInvariant> {
+    let PartitionImage { replicas, isr, elr, leader, directories, .. } = state;
+    let are_replicas = |members: &[BrokerId]| members.iter().all(|member| replicas.contains(member));
+    ensure!(!replicas.is_empty(), "{topic}-{index} has no replicas");
+    ensure!(are_replicas(isr), "{topic}-{index}: ISR {isr:?} outside of replicas {replicas:?}");
+    ensure!(are_replicas(elr), "{topic}-{index}: ELR {elr:?} outside of replicas {replicas:?}");
+    ensure!(!elr.iter().any(|id| isr.contains(id)), "{topic}-{index}: ELR {elr:?} and ISR {isr:?} share a member");
     if let Some(leader) = leader {
-        assert!(isr.contains(leader), "{at}: leader {leader} outside of ISR {isr:?}");
+        ensure!(isr.contains(leader), "{topic}-{index}: leader {leader} outside of ISR {isr:?}");
     }
-    assert_eq!(state.directories.len(), replicas.len(), "{at}: one directory for each replica");
+    ensure!(directories.len() == replicas.len(), "{topic}-{index}: not one directory for each replica");
+    Ok(())
 }

@@ -13,6 +13,8 @@ use super::parts::Parts;
 use crate::api::BrokerState;
 use crate::config::NetworkConfig;
 
+/// How long a controlled shutdown waits for the other brokers, as in Kafka.
+const HANDOVER_TIMEOUT: Duration = Duration::from_secs(5 * 60);
 /// How long a controlled shutdown continues without a controller, which may be stopping too.
 const WITHOUT_CONTROLLER: Duration = Duration::from_secs(2);
 /// How long a controlled shutdown waits for the commit of records that were acknowledged before it.
@@ -115,8 +117,7 @@ impl BrokerHandle {
     }
 
     /// Stops the broker. Returns whether its logs were closed cleanly. In a controlled shutdown the
-    /// controller first moves its leaderships, while it still serves, for at most the configured
-    /// time.
+    /// controller first moves its leaderships, while it still serves.
     pub async fn shutdown(mut self, controlled: bool) -> bool {
         self.state.standing.set_stopping();
         if controlled && self.state.config.controlled_shutdown {
@@ -142,12 +143,11 @@ impl BrokerHandle {
         let (replicas, until) = (&self.state.replicas, Instant::now() + COMMIT_PATIENCE);
         join_all(replicas.partitions().into_iter().map(|at| replicas.acked_committed(at, until))).await;
         self.wants_shutdown.send_replace(true);
-        let timeout = Duration::from_millis(self.state.config.controlled_shutdown_timeout_ms);
         let mut statuses = self.state.standing.status_changes();
         let done = statuses.wait_for(|status| status.may_shut_down || status.failure.is_some());
         tokio::select! {
             _ = done => {}
-            () = tokio::time::sleep(timeout) => {
+            () = tokio::time::sleep(HANDOVER_TIMEOUT) => {
                 tracing::warn!("leaderships could not all be moved in time: stopping all the same");
             }
             () = self.out_of_contact() => {

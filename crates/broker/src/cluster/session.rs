@@ -87,7 +87,7 @@ impl Session {
                             let epoch = BrokerEpoch(reply.broker_epoch);
                             self.standing.registered(&reply.cluster_id, epoch);
                             self.tell_registered(epoch).await;
-                            tracing::info!(broker = %self.standing.node_id, %epoch, "registered");
+                            tracing::debug!(broker = %self.standing.node_id, %epoch, "registered");
                             return Ok(());
                         }
                         ErrorCode::InconsistentClusterId => return Err(reply.error_message),
@@ -234,6 +234,7 @@ impl Session {
             code => return Err(broken(address, &format!("a heartbeat was answered with {code}"))),
         }
         self.client.controllers().answered(address);
+        self.client.controllers().has_committed(reply.metadata_version);
         let answer = HeartbeatAnswer {
             fenced: reply.fenced,
             metadata_version: reply.metadata_version,

@@ -19,7 +19,7 @@ const MAX_UPDATE_BYTES: usize = 16 << 20;
 /// Follows the cluster's metadata: replays the stream of a controller and offers each new image.
 ///
 /// Any controller will do, active or not. If a stream ends, the next controller continues from the
-/// version reached.
+/// version reached. If it falls behind what heartbeats report, the active controller continues.
 pub(crate) struct MetadataWatch {
     controllers: Arc<Controllers>,
     standing: Arc<Standing>,
@@ -35,6 +35,8 @@ enum WatchError {
     Attempt(AttemptError),
     #[error("it sent metadata this broker cannot read: {0}")]
     Unreadable(#[from] ConvertError),
+    #[error("it lacks metadata that the active controller has; it may be cut off from the other controllers")]
+    Outdated,
     #[error("it skipped from version {have} to {got}")]
     Gap { have: u64, got: u64 },
     #[error("its snapshot has version {got}, this broker is at {have} already")]
@@ -77,6 +79,10 @@ impl MetadataWatch {
                     tracing::debug!("the metadata stream ended: {error:?}");
                     self.controllers.failed(Purpose::Watch, &address, &error, &mut search);
                 }
+                WatchError::Outdated => {
+                    tracing::info!("metadata no longer comes from the controller at {address}, because {error}");
+                    search = self.controllers.search();
+                }
                 error => {
                     tracing::warn!(controller = address, "the metadata stream was given up: {error}");
                     let again = AttemptError::Unknown(error.to_string());
@@ -93,7 +99,12 @@ impl MetadataWatch {
         };
         tracing::debug!(controller = address, version = self.image.version, "following metadata");
         loop {
-            match updates.message().await {
+            let message = tokio::select! {
+                biased;
+                message = updates.message() => message,
+                () = self.controllers.outdated(address, self.image.version) => return WatchError::Outdated,
+            };
+            match message {
                 Ok(Some(update)) => {
                     if let Err(error) = self.apply(update).await {
                         return error;

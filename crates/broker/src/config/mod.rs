@@ -93,9 +93,6 @@ pub struct BrokerConfig {
     pub durability: Durability,
     /// `controlled.shutdown.enable`.
     pub controlled_shutdown: bool,
-    /// How long a controlled shutdown may take before the broker stops all the same, in milliseconds. Moving leaderships
-    /// takes milliseconds; container runtimes kill after ten seconds.
-    pub controlled_shutdown_timeout_ms: u64,
     /// `delete.topic.enable`.
     pub delete_topic: bool,
     /// Every key of the file as it was given, for DescribeConfigs and for keys that other modules read themselves.
@@ -143,7 +140,6 @@ impl Default for BrokerConfig {
             producer_id_expiration_ms: 86_400_000,
             durability: Durability::Flushed,
             controlled_shutdown: true,
-            controlled_shutdown_timeout_ms: 5_000,
             delete_topic: true,
             raw: BTreeMap::new(),
             in_force: BTreeMap::new(),

@@ -2,6 +2,7 @@ use std::sync::Arc;
 
 use raftsman_metadata::{MetadataEntry, MetadataImage};
 
+use super::Incident;
 use crate::decide::{ProposedMove, Reply, Request};
 use crate::heartbeat::{HeartbeatReply, ProbeId, SessionEvent, StreamId};
 
@@ -76,6 +77,8 @@ pub enum Effect {
     /// Whether the controller is active now. When it is, its `Activate` record is applied and it
     /// decides requests.
     Active(bool),
+    /// Write a line to the log.
+    Report(Incident),
 }
 
 /// Why a request was not decided.

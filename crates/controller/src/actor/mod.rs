@@ -9,6 +9,10 @@
 //! - If an entry was not applied, everything decided on top of it is dropped. The image is loaded
 //!   again, never rolled back, and the controller activates itself again before it decides. Old
 //!   proposals that are still open are stale from then on.
+//! - Records that would break an invariant of the metadata are not proposed. Their request is
+//!   refused.
+//! - Leaderships of live brokers move in steps. A step waits until all brokers have applied the one
+//!   before.
 //! - "Not done" is only reported if that is certain; otherwise the outcome is unknown.
 //!
 //! # Driving it
@@ -43,7 +47,11 @@
 mod balancer;
 #[cfg(test)]
 mod balancer_tests;
+mod deciding;
 mod event;
+#[cfg(test)]
+mod handover_tests;
+mod incident;
 mod pipeline;
 mod returns;
 #[cfg(test)]
@@ -53,14 +61,16 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftsman_metadata::{MetadataEntry, MetadataImage};
+use raftsman_metadata::MetadataImage;
 use raftsman_types::{BrokerId, MonotonicTime};
 use rand::Rng;
 
-use crate::decide::{self, ClusterSettings, LEADERS_MOVED_AT_ONCE, Outcome, Reply, Request, Situation};
-use crate::heartbeat::{BrokerPosition, SessionEffect, Sessions};
+use crate::decide::{ClusterSettings, Request};
+use crate::heartbeat::{BrokerPosition, HEARTBEAT_INTERVAL, SessionEffect, Sessions};
 use balancer::{Balancer, BalancerStep};
 pub use event::{Effect, Event, NotDecided, ProposalId, ProposalOutcome, RequestId};
+use incident::Incidents;
+pub use incident::{Incident, Severity};
 use pipeline::{Origin, Own, Parked, Pipeline};
 use returns::Returns;
 
@@ -123,7 +133,12 @@ pub struct Actor<R> {
     sessions: Sessions,
     returns: Returns,
     rebalance_at: Option<MonotonicTime>,
+    /// The version after the last step in which leaderships of live brokers moved.
+    last_handover: u64,
+    /// When the next step no longer waits for brokers that lack that version.
+    handover_due: MonotonicTime,
     balancer: Balancer,
+    incidents: Incidents,
 }
 
 impl<R: Rng> Actor<R> {
@@ -146,7 +161,10 @@ impl<R: Rng> Actor<R> {
             sessions,
             returns: Returns::default(),
             rebalance_at: None,
+            last_handover: 0,
+            handover_due: MonotonicTime::default(),
             balancer: Balancer::default(),
+            incidents: Incidents::default(),
         }
     }
 
@@ -171,13 +189,13 @@ impl<R: Rng> Actor<R> {
             Event::Session(event) => {
                 let mut wanted = Vec::new();
                 self.sessions.step(now, &self.applied, event, &mut wanted);
-                self.carry_out(wanted, effects);
+                self.carry_out(now, wanted, effects);
             }
             Event::ImageAdvanced(image) => self.image_advanced(now, image, effects),
             Event::Proposed { proposal, outcome } => self.proposed(now, proposal, outcome, effects),
             Event::LeadershipGained if self.phase == Phase::Inactive => self.phase = Phase::Waiting(now),
             Event::LeadershipGained => {}
-            Event::LeadershipLost => self.stand_down(effects),
+            Event::LeadershipLost => self.stand_down(now, effects),
             Event::MovesPlanned(moves) => {
                 if self.is_active() && self.balancer.planned(now, &self.applied, &moves) {
                     self.ask_oneself(Own::Balance(moves));
@@ -217,11 +235,21 @@ impl<R: Rng> Actor<R> {
         }
         let mut wanted = Vec::new();
         self.sessions.tick(now, &self.applied, &mut wanted);
-        self.carry_out(wanted, effects);
+        self.carry_out(now, wanted, effects);
         if self.rebalance_at.is_some_and(|at| now >= at) {
-            self.rebalance_at = None;
-            self.ask_oneself(Own::Rebalance);
+            if self.may_hand_over(now) {
+                self.rebalance_at = None;
+                self.ask_oneself(Own::Rebalance);
+            } else {
+                self.rebalance_at = Some(now + HEARTBEAT_INTERVAL / 2);
+            }
         }
+    }
+
+    /// Whether the next step may move leaderships of live brokers.
+    fn may_hand_over(&self, now: MonotonicTime) -> bool {
+        let is_applied = self.sessions.have_applied(&self.applied, self.last_handover);
+        !self.own.iter().any(Own::is_handover) && (is_applied || now >= self.handover_due)
     }
 
     fn balance(&mut self, now: MonotonicTime, effects: &mut Vec<Effect>) {
@@ -235,16 +263,20 @@ impl<R: Rng> Actor<R> {
         }
     }
 
-    fn carry_out(&mut self, wanted: Vec<SessionEffect>, effects: &mut Vec<Effect>) {
+    fn carry_out(&mut self, now: MonotonicTime, wanted: Vec<SessionEffect>, effects: &mut Vec<Effect>) {
         for effect in wanted {
             match effect {
                 SessionEffect::Answer { stream, reply } => effects.push(Effect::AnswerHeartbeat { stream, reply }),
                 SessionEffect::Close { stream } => effects.push(Effect::CloseStream { stream }),
                 SessionEffect::Probe { probe, host, port } => effects.push(Effect::Probe { probe, host, port }),
-                SessionEffect::Expire(broker) => self.ask_oneself(Own::Fence(broker)),
+                SessionEffect::Expire(broker, expiry) => self.ask_oneself(Own::Fence(broker, expiry)),
                 SessionEffect::StandAside(broker) => self.ask_oneself(Own::StandAside(broker)),
                 SessionEffect::Unfence(broker) => self.ask_oneself(Own::Unfence(broker)),
-                SessionEffect::StartShutdown(broker) => self.ask_oneself(Own::Shutdown(broker)),
+                SessionEffect::StartShutdown(broker) if self.may_hand_over(now) => {
+                    self.ask_oneself(Own::Shutdown(broker))
+                }
+                // The broker asks again with its next heartbeat.
+                SessionEffect::StartShutdown(_) => {}
                 SessionEffect::DirectoriesOffline(broker, directories) => {
                     self.ask_oneself(Own::DirectoriesOffline(broker, directories));
                 }
@@ -332,7 +364,7 @@ impl<R: Rng> Actor<R> {
         effects.push(Effect::Active(true));
         let mut wanted = Vec::new();
         self.sessions.activate(now, &self.applied, &mut wanted);
-        self.carry_out(wanted, effects);
+        self.carry_out(now, wanted, effects);
         if self.applied.cluster_id.is_none() {
             self.ask_oneself(Own::FormCluster);
         }
@@ -358,7 +390,7 @@ impl<R: Rng> Actor<R> {
         self.phase = Phase::Waiting(retry);
     }
 
-    fn stand_down(&mut self, effects: &mut Vec<Effect>) {
+    fn stand_down(&mut self, now: MonotonicTime, effects: &mut Vec<Effect>) {
         if self.phase == Phase::Inactive {
             return;
         }
@@ -374,7 +406,7 @@ impl<R: Rng> Actor<R> {
         self.phase = Phase::Inactive;
         let mut wanted = Vec::new();
         self.sessions.deactivate(&mut wanted);
-        self.carry_out(wanted, effects);
+        self.carry_out(now, wanted, effects);
     }
 
     /// The outcome of the open entry is unknown. Its replies wait until the driver reports it.
@@ -384,7 +416,7 @@ impl<R: Rng> Actor<R> {
         }
     }
 
-    /// These requests were never proposed, so nothing was done.
+    /// Drops the entries that were never proposed.
     fn drop_undecided(&mut self, effects: &mut Vec<Effect>) {
         let version = self.applied.version;
         for parked in std::mem::take(&mut self.pipeline).into_parked() {
@@ -394,100 +426,24 @@ impl<R: Rng> Actor<R> {
         self.own.clear();
         self.rebalance_at = None;
         self.balancer = Balancer::default();
+        self.incidents = Incidents::default();
     }
 
     fn release(&mut self, parked: Parked, failure: Option<NotDecided>, version: u64, effects: &mut Vec<Effect>) {
         self.parked = self.parked.saturating_sub(1);
+        effects.extend(parked.incident.filter(|_| failure.is_none()).map(Effect::Report));
         match parked.origin {
             Origin::Asked(id) => {
+                let failure = failure.map(|failure| if parked.is_split { NotDecided::Unknown } else { failure });
                 let reply = failure.map_or(Ok(parked.reply), Err);
                 effects.push(Effect::Reply { id, reply, version });
             }
             Origin::Own(own) => {
+                if own.is_handover() {
+                    self.last_handover = version;
+                }
                 self.own.remove(&own);
             }
         }
-    }
-
-    /// Decides requests and proposes entries as far as possible.
-    fn advance(&mut self, now: MonotonicTime, effects: &mut Vec<Effect>) {
-        if let Phase::Waiting(at) = self.phase
-            && now >= at
-        {
-            self.phase = Phase::Activating;
-            let records = decide::activate(self.config.node_id);
-            let entry = MetadataEntry { base_version: self.applied.version, records };
-            self.propose(entry, Vec::new(), effects);
-        }
-        if !self.is_active() {
-            return;
-        }
-        while !self.pipeline.is_full() {
-            if let Some(own) = self.urgent.pop_front() {
-                let request = own.request();
-                self.decide(now, Origin::Own(own), request, effects);
-            } else if let Some((id, request)) = self.queue.pop_front() {
-                self.decide(now, Origin::Asked(id), Some(request), effects);
-            } else {
-                break;
-            }
-        }
-        if self.in_flight.is_none()
-            && let Some(decided) = self.pipeline.next()
-        {
-            self.propose(decided.entry, decided.parked, effects);
-        }
-    }
-
-    fn decide(&mut self, now: MonotonicTime, origin: Origin, request: Option<Request>, effects: &mut Vec<Effect>) {
-        self.pipeline.prepare();
-        let outcome = match &request {
-            Some(request) => {
-                let situation = Situation {
-                    settings: &self.config.settings,
-                    image: self.pipeline.image(),
-                    liveness: &|broker| self.sessions.liveness(broker),
-                    is_just_back: &|broker| self.returns.is_just_back(now, broker),
-                    is_offline: &|broker, directory| self.sessions.is_offline(broker, directory),
-                };
-                decide::decide(&situation, request, &mut self.rng)
-            }
-            None => Outcome {
-                entries: vec![decide::form_cluster(&self.config.settings, &self.config.cluster_id)],
-                reply: Reply::Done(Ok(())),
-            },
-        };
-        let changed = outcome.records().count();
-        match request {
-            Some(Request::RebalanceLeaders) if changed < LEADERS_MOVED_AT_ONCE => {}
-            // Clients do not reconnect at once to a broker that has come back.
-            Some(Request::UnfenceBroker(_)) if changed > 0 => {
-                self.rebalance_at = None;
-                self.rebalance_soon(now);
-            }
-            Some(Request::AlterPartition(_) | Request::RebalanceLeaders | Request::Balance(_)) if changed > 0 => {
-                self.rebalance_soon(now)
-            }
-            _ => {}
-        }
-        self.parked += 1;
-        let Some(parked) = self.pipeline.accept(origin, outcome) else { return };
-        match &mut self.in_flight {
-            Some(in_flight) => in_flight.parked.push(parked),
-            None => self.release(parked, None, self.applied.version, effects),
-        }
-    }
-
-    fn rebalance_soon(&mut self, now: MonotonicTime) {
-        if self.config.settings.auto_leader_rebalance && self.rebalance_at.is_none() {
-            self.rebalance_at = Some(now + self.config.settings.leader_rebalance_delay);
-        }
-    }
-
-    fn propose(&mut self, entry: MetadataEntry, parked: Vec<Parked>, effects: &mut Vec<Effect>) {
-        let proposal = ProposalId(self.next_proposal);
-        self.next_proposal += 1;
-        self.in_flight = Some(InFlight { proposal, parked, applied_as: None });
-        effects.push(Effect::Propose { proposal, entry });
     }
 }

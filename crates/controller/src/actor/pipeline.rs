@@ -2,11 +2,12 @@ use std::collections::VecDeque;
 
 use raftsman_metadata::{MetadataEntry, MetadataImage, MetadataRecord};
 
-use super::RequestId;
-use crate::decide::{Outcome, ProposedMove, Reply, Request};
+use super::{Incident, RequestId};
+use crate::decide::{BrokerReference, Outcome, ProposedMove, Reply, Request};
+use crate::heartbeat::Expiry;
 
 /// Records join an open entry up to this size. With one more outcome the entry stays within 256
-/// KiB.
+/// KiB, unless that is a large change of one topic.
 const JOIN_BYTES: usize = 64 * 1024;
 
 /// The most entries that may wait behind the open one. After that, requests wait undecided.
@@ -22,21 +23,26 @@ pub(super) enum Origin {
 /// What the controller asks of itself, each at most once at a time.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Own {
-    Fence(crate::decide::BrokerReference),
-    StandAside(crate::decide::BrokerReference),
-    Unfence(crate::decide::BrokerReference),
-    Shutdown(crate::decide::BrokerReference),
-    DirectoriesOffline(crate::decide::BrokerReference, Vec<raftsman_types::DirectoryId>),
+    Fence(BrokerReference, Expiry),
+    StandAside(BrokerReference),
+    Unfence(BrokerReference),
+    Shutdown(BrokerReference),
+    DirectoriesOffline(BrokerReference, Vec<raftsman_types::DirectoryId>),
     Rebalance,
     Balance(Vec<ProposedMove>),
     FormCluster,
 }
 
 impl Own {
+    /// Whether it moves leaderships away from brokers that still serve.
+    pub(super) fn is_handover(&self) -> bool {
+        matches!(self, Own::Shutdown(_) | Own::Rebalance)
+    }
+
     /// The request for `decide`. Forming the cluster is decided elsewhere.
     pub(super) fn request(&self) -> Option<Request> {
         Some(match self {
-            Own::Fence(broker) => Request::FenceBroker(*broker),
+            Own::Fence(broker, _) => Request::FenceBroker(*broker),
             Own::StandAside(broker) => Request::StandAside(*broker),
             Own::Unfence(broker) => Request::UnfenceBroker(*broker),
             Own::Shutdown(broker) => Request::ControlledShutdown(*broker),
@@ -55,6 +61,10 @@ impl Own {
 pub(super) struct Parked {
     pub(super) origin: Origin,
     pub(super) reply: Reply,
+    /// What the log says once the records are committed.
+    pub(super) incident: Option<Incident>,
+    /// Whether the records are in several entries, of which a failure may leave the first ones.
+    pub(super) is_split: bool,
 }
 
 #[derive(Debug)]
@@ -97,9 +107,9 @@ impl Pipeline {
         }
     }
 
-    /// Adds an outcome. Returns its reply if that does not have to wait for an entry.
-    pub(super) fn accept(&mut self, origin: Origin, outcome: Outcome) -> Option<Parked> {
-        let parked = Parked { origin, reply: outcome.reply };
+    /// Adds a checked outcome. Returns its reply if that does not have to wait for an entry.
+    pub(super) fn accept(&mut self, origin: Origin, outcome: Outcome, incident: Option<Incident>) -> Option<Parked> {
+        let parked = Parked { origin, reply: outcome.reply, incident, is_split: outcome.entries.len() > 1 };
         for (at, records) in outcome.entries.into_iter().enumerate() {
             if at > 0 || self.waiting.is_empty() {
                 self.open_entry();

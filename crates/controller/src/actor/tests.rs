@@ -1,11 +1,13 @@
-use raftsman_metadata::{Durability, EntryOutcome, Listener, MetadataRecord};
+use raftsman_metadata::{Durability, EntryOutcome, Listener, MetadataEntry, MetadataRecord};
 use raftsman_protocol::messages::create_topics::{CreatableReplicaAssignment, CreatableTopic, CreateTopicsRequest};
 use raftsman_types::{BrokerEpoch, DirectoryId, ErrorCode, IncarnationId, Uuid};
 use rand::SeedableRng;
 use rand::rngs::StdRng;
 
 use super::*;
-use crate::decide::{BrokerReference, Client, Forwarded, KafkaRequest, KafkaResponse, RegisterBroker, RequestError};
+use crate::decide::{
+    self, BrokerReference, Client, Forwarded, KafkaRequest, KafkaResponse, RegisterBroker, Reply, RequestError,
+};
 use crate::heartbeat::{Heartbeat, ProbeResult, SessionEvent, StreamId};
 
 fn at(ms: u64) -> MonotonicTime {
@@ -99,7 +101,7 @@ impl Bench {
     }
 
     /// The one reply to a request.
-    fn reply(&self, id: u64) -> (Result<Reply, NotDecided>, u64) {
+    pub(super) fn reply(&self, id: u64) -> (Result<Reply, NotDecided>, u64) {
         let found: Vec<_> = self.replies.iter().filter(|(of, _, _)| *of == id).collect();
         assert_eq!(found.len(), 1, "one reply to request {id}: {found:?}");
         (found[0].1.clone(), found[0].2)
@@ -119,11 +121,11 @@ impl Bench {
         (proposal, outcome)
     }
 
-    fn tell_image(&mut self) {
+    pub(super) fn tell_image(&mut self) {
         self.step(Event::ImageAdvanced(self.log.clone()));
     }
 
-    fn commit(&mut self) {
+    pub(super) fn commit(&mut self) {
         let (proposal, outcome) = self.append();
         self.tell_image();
         self.step(Event::Proposed { proposal, outcome });
@@ -135,7 +137,7 @@ impl Bench {
         }
     }
 
-    fn fail(&mut self, outcome: ProposalOutcome) -> MetadataEntry {
+    pub(super) fn fail(&mut self, outcome: ProposalOutcome) -> MetadataEntry {
         let (proposal, entry) = self.open.remove(0);
         self.step(Event::Proposed { proposal, outcome });
         entry
@@ -173,7 +175,7 @@ pub(super) fn create(bench: &Bench, name: &str) -> Request {
 }
 
 /// One partition on these brokers.
-fn create_on(bench: &Bench, name: &str, brokers: &[i32]) -> Request {
+pub(super) fn create_on(bench: &Bench, name: &str, brokers: &[i32]) -> Request {
     let assignment = CreatableReplicaAssignment { partition_index: 0, broker_ids: brokers.to_vec() };
     let topic = CreatableTopic {
         name: name.to_owned().into(),
@@ -182,7 +184,11 @@ fn create_on(bench: &Bench, name: &str, brokers: &[i32]) -> Request {
         assignments: vec![assignment],
         configs: Vec::new(),
     };
-    let request = KafkaRequest::CreateTopics(CreateTopicsRequest { topics: vec![topic], ..Default::default() });
+    create_all(bench, vec![topic])
+}
+
+pub(super) fn create_all(bench: &Bench, topics: Vec<CreatableTopic>) -> Request {
+    let request = KafkaRequest::CreateTopics(CreateTopicsRequest { topics, ..Default::default() });
     let (sender, client) = (bench.reference(1), Client::broker());
     Request::Forwarded(Box::new(Forwarded { sender, client, version: 7, request }))
 }
@@ -431,6 +437,7 @@ fn a_preferred_replica_leads_again_once_clients_have_had_time_to_dial_it() {
             partition_epoch: state.partition_epoch,
             new_isr: vec![bench.reference(1), bench.reference(2)],
             recovered: false,
+            log_epoch: None,
         }],
     };
     bench.ask(Request::AlterPartition(alter));

@@ -14,7 +14,7 @@ use super::brokers::refusal;
 use super::election::change_between;
 use super::forwarded::Call;
 use super::outcome::{Decision, Draft};
-use super::reassignment::{cancelled, completed, is_moving, started};
+use super::reassignment::{cancelled, completed, is_moving, remaining, started};
 
 pub(super) fn alter_partition_reassignments(
     call: &Call<'_>,
@@ -33,15 +33,18 @@ pub(super) fn alter_partition_reassignments(
     let mut draft = Draft::new(call.situation.image);
     let mut responses = Vec::with_capacity(request.topics.len());
     for topic in &request.topics {
-        let partitions = topic.partitions.iter().map(|wanted| {
-            let error = alter(call, &mut draft, &topic.name, wanted, allow_replication_factor_change).err();
-            ReassignablePartitionResponse {
-                partition_index: wanted.partition_index,
-                error_code: error.as_ref().map_or(ErrorCode::None, |error| error.code).code(),
-                error_message: error.map(|error| error.message.into()),
-            }
+        let partitions = draft.as_one_entry(|draft| {
+            let answer = |wanted: &ReassignablePartition| {
+                let error = alter(call, draft, &topic.name, wanted, allow_replication_factor_change).err();
+                ReassignablePartitionResponse {
+                    partition_index: wanted.partition_index,
+                    error_code: error.as_ref().map_or(ErrorCode::None, |error| error.code).code(),
+                    error_message: error.map(|error| error.message.into()),
+                }
+            };
+            topic.partitions.iter().map(answer).collect()
         });
-        responses.push(ReassignableTopicResponse { name: topic.name.clone(), partitions: partitions.collect() });
+        responses.push(ReassignableTopicResponse { name: topic.name.clone(), partitions });
     }
     let response =
         AlterPartitionReassignmentsResponse { allow_replication_factor_change, responses, ..Default::default() };
@@ -59,11 +62,12 @@ fn alter(
     let unknown = |message| refusal(ErrorCode::UnknownTopicOrPartition, message);
     let topic = image.topic_by_name(name).ok_or_else(|| unknown(format!("Unable to find a topic named {name}.")))?;
     let before = topic.partition(index).ok_or_else(|| unknown(format!("Unable to find partition {name}:{index}.")))?;
+    let may_lose = image.unclean_leader_election(name, call.situation.settings.unclean_leader_election);
     let after = match &wanted.replicas {
         None if !is_moving(before) => {
             return Err(refusal(ErrorCode::NoReassignmentInProgress, "No partition reassignment is in progress."));
         }
-        None => cancelled(call.situation, draft, (topic, index), before).ok_or_else(|| {
+        None => cancelled(call.situation, draft, (topic, index), before, may_lose).ok_or_else(|| {
             let message = format!(
                 "Unable to revert partition assignment for {name}:{index} because it would require an unclean leader election."
             );
@@ -74,7 +78,7 @@ fn alter(
             check_by_hand(image, index, &target, None)?;
             check_not_cordoned(image, target.iter().filter(|id| !before.has_replica(**id)))?;
             // During a move, what counts is where it leads.
-            let factor = before.replicas.iter().filter(|id| !before.removing_replicas.contains(id)).count();
+            let factor = remaining(before).len();
             if !may_change_factor && target.len() != factor {
                 let message = format!("The replication factor is changed from {factor} to {}", target.len());
                 return Err(refusal(ErrorCode::InvalidReplicationFactor, message));

@@ -13,8 +13,29 @@ use super::reassignment::new_directory;
 /// The most partitions that one request may create. This is Kafka's limit.
 pub(super) const MAX_PARTITIONS_PER_REQUEST: usize = 10_000;
 
+/// The most replicas that one request may add to a topic. They have to fit into one entry of the
+/// metadata log.
+const MAX_REPLICAS_PER_TOPIC: usize = 200_000;
+
 /// The most replicas of a partition. Kafka stores the number in 16 bits.
 const MAX_REPLICAS: usize = 32_767;
+
+/// Checks the size of what a request adds to a topic. `room` is the number of partitions that the
+/// request may still create.
+pub(super) fn check_room(partitions: usize, replication_factor: usize, room: usize) -> Result<(), RequestError> {
+    let message = if partitions > room {
+        format!(
+            "Excessively large number of partitions per request: {MAX_PARTITIONS_PER_REQUEST} is the most, spread them over more requests."
+        )
+    } else if partitions.saturating_mul(replication_factor) > MAX_REPLICAS_PER_TOPIC {
+        format!(
+            "One request adds at most {MAX_REPLICAS_PER_TOPIC} replicas to a topic: ask for fewer partitions, and add the others afterwards."
+        )
+    } else {
+        return Ok(());
+    };
+    Err(refusal(ErrorCode::PolicyViolation, message))
+}
 
 pub(super) fn broker_ids(ids: &[i32]) -> Vec<BrokerId> {
     ids.iter().copied().map(BrokerId).collect()
@@ -94,5 +115,4 @@ pub(super) fn create(draft: &mut Draft, topic_id: TopicId, topic: &str, partitio
         replicas,
     };
     draft.push(MetadataRecord::CreatePartition { topic_id, partition, state: Arc::new(state) });
-    draft.may_split();
 }

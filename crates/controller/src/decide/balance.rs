@@ -18,7 +18,7 @@ use raftsman_types::{BrokerId, TopicIdPartition, TopicPartition};
 
 use super::election::change_between;
 use super::outcome::{Draft, Outcome};
-use super::reassignment::{cancelled, completed, is_moving, started};
+use super::reassignment::{cancelled, completed, is_moving, remaining, started};
 use super::{Reply, Situation};
 
 /// Partitions that the balancer moves at the same time.
@@ -87,11 +87,6 @@ fn broker(image: &MetadataImage, registration: &BrokerRegistration, figures: &Lo
             .get(&registration.id)
             .map(|(space, held)| space.capacity(*held, image.balancer_max_disk_usage())),
     }
-}
-
-/// The replicas that a partition has after a move that is under way.
-fn remaining(state: &PartitionImage) -> Vec<BrokerId> {
-    state.replicas.iter().copied().filter(|id| !state.removing_replicas.contains(id)).collect()
 }
 
 /// Whether every partition has a leader and all its replicas in sync, apart from those that come.
@@ -183,7 +178,7 @@ fn start(situation: &Situation<'_>, draft: &mut Draft, proposal: &ProposedMove) 
 fn cancel(situation: &Situation<'_>, draft: &mut Draft, at: &TopicPartition) -> bool {
     let Some(topic) = draft.image().topic_by_name(&at.topic).cloned() else { return true };
     let Some(before) = topic.partition(at.partition) else { return true };
-    let Some(after) = cancelled(situation, draft, (&topic, at.partition), before) else { return false };
+    let Some(after) = cancelled(situation, draft, (&topic, at.partition), before, false) else { return false };
     if let Some(change) = change_between(&topic, at.partition, before, &after) {
         draft.push(MetadataRecord::ChangePartition(change));
     }

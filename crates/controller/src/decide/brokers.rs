@@ -1,11 +1,13 @@
 //! Brokers that are fenced or unfenced, stop, lose a disk or leave for good.
 
+use std::sync::Arc;
+
 use raftsman_metadata::{BrokerState, MetadataRecord, PartitionImage, TopicImage};
 use raftsman_types::{BrokerId, DirectoryId, ErrorCode};
 
 use super::election::{Electorate, Wanted, partitions_where, without};
 use super::outcome::{Draft, Outcome, check_sender};
-use super::{BrokerReference, Reply, RequestError, Situation};
+use super::{BrokerReference, LEADERS_MOVED_AT_ONCE, Reply, RequestError, Situation};
 
 /// Fences a dead broker: removes it from every ISR and moves its leaderships.
 pub(super) fn fence(situation: &Situation<'_>, broker: BrokerReference) -> Outcome {
@@ -30,14 +32,35 @@ pub(super) fn stand_aside(situation: &Situation<'_>, broker: BrokerReference) ->
     if helps { fence(situation, broker) } else { Outcome::unchanged(Reply::Done(Ok(()))) }
 }
 
-/// Starts a broker's controlled shutdown. Does the same as fencing, while the broker still serves.
+/// The next step of a broker's controlled shutdown, while the broker still serves. The last step
+/// does the same as fencing. If that would change many partitions, earlier steps move the
+/// leaderships: a partition is not served until its next leader has applied the whole step.
 pub(super) fn controlled_shutdown(situation: &Situation<'_>, broker: BrokerReference) -> Outcome {
-    retire(
-        situation,
-        broker,
-        |state| state == BrokerState::Unfenced,
-        |broker| MetadataRecord::StartControlledShutdown { broker: broker.broker, broker_epoch: broker.broker_epoch },
-    )
+    let (image, id) = (situation.image, broker.broker);
+    let stays = |other: BrokerId| other != id && image.is_active(other) && !(situation.is_stopping)(other);
+    let mut movable = partitions_where(image, |p| p.isr.contains(&id));
+    let is_large = movable.len() > LEADERS_MOVED_AT_ONCE;
+    let can_move = |p: &PartitionImage| p.leader == Some(id) && p.isr.iter().any(|other| stays(*other));
+    movable.retain(|(topic, index)| topic.partition(*index).is_some_and(|p| can_move(p)));
+    if !is_large || movable.is_empty() || check_sender(image, broker).is_err() {
+        return retire(
+            situation,
+            broker,
+            |state| state == BrokerState::Unfenced,
+            |broker| MetadataRecord::StartControlledShutdown { broker: id, broker_epoch: broker.broker_epoch },
+        );
+    }
+    let mut draft = Draft::new(image);
+    for (topic, partition) in movable.into_iter().take(LEADERS_MOVED_AT_ONCE) {
+        let Some(before) = topic.partition(partition) else { continue };
+        let electorate = Electorate { situation, draft: &draft, acceptable: &stays };
+        let wanted = Wanted { isr: before.isr.clone(), ..Wanted::default() };
+        if let Some(change) = electorate.settle(&topic, partition, before, &wanted) {
+            draft.push(MetadataRecord::ChangePartition(change));
+            draft.may_split();
+        }
+    }
+    draft.with_reply(Reply::Done(Ok(())))
 }
 
 /// Changes the partitions first and the broker's state last. So no fenced broker is in an ISR,
@@ -54,17 +77,28 @@ fn retire(
     let mut draft = Draft::new(situation.image);
     let state = situation.image.broker(broker.broker).map(|registration| registration.state);
     if state.is_some_and(&concerns) {
-        leave_isrs(situation, &mut draft, broker.broker);
+        leave(situation, &mut draft, broker.broker, Absence::Temporary);
         draft.push(last(broker));
     }
     draft.with_reply(Reply::Done(Ok(())))
 }
 
-pub(super) fn leave_isrs(situation: &Situation<'_>, draft: &mut Draft, broker: BrokerId) {
-    let concerned = partitions_where(draft.image(), |p| p.isr.contains(&broker) || p.leader == Some(broker));
-    for (topic, partition) in concerned {
+/// Whether partitions wait for a broker that leaves.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Absence {
+    /// It stays eligible where it has all committed records.
+    Temporary,
+    /// It leaves the ELR, too.
+    Permanent,
+}
+
+/// Takes a broker out of every ISR, and moves its leaderships.
+pub(super) fn leave(situation: &Situation<'_>, draft: &mut Draft, broker: BrokerId, absence: Absence) {
+    let unsure = if absence == Absence::Permanent { vec![broker] } else { Vec::new() };
+    let counts_on_it = |p: &PartitionImage| p.isr.contains(&broker) || p.elr.iter().any(|id| unsure.contains(id));
+    for (topic, partition) in partitions_where(draft.image(), counts_on_it) {
         let Some(before) = topic.partition(partition) else { continue };
-        let wanted = Wanted { isr: without(&before.isr, broker), ..Wanted::default() };
+        let wanted = Wanted { isr: without(&before.isr, broker), unsure: unsure.clone(), ..Wanted::default() };
         let image = draft.image();
         let electorate = Electorate { situation, draft, acceptable: &|id| id != broker && image.is_active(id) };
         if let Some(change) = electorate.settle(&topic, partition, before, &wanted) {
@@ -83,19 +117,15 @@ pub(super) fn unfence(situation: &Situation<'_>, broker: BrokerReference) -> Out
     let is_fenced = situation.image.broker(broker.broker).is_some_and(|b| b.state == BrokerState::Fenced);
     if is_fenced {
         draft.push(MetadataRecord::UnfenceBroker { broker: broker.broker, broker_epoch: broker.broker_epoch });
-        let waiting = |p: &PartitionImage| p.leader.is_none() && p.has_replica(broker.broker);
+        let waiting = partitions_where(draft.image(), |p| p.leader.is_none() && p.has_replica(broker.broker));
         elect_leaderless(situation, &mut draft, waiting);
     }
     draft.with_reply(Reply::Done(Ok(())))
 }
 
-/// Elects leaders for partitions without one, where that is possible now.
-pub(super) fn elect_leaderless(
-    situation: &Situation<'_>,
-    draft: &mut Draft,
-    concerned: impl Fn(&PartitionImage) -> bool,
-) {
-    for (topic, partition) in partitions_where(draft.image(), |p| p.leader.is_none() && concerned(p)) {
+/// Elects leaders for these partitions, which have none, where that is possible now.
+pub(super) fn elect_leaderless(situation: &Situation<'_>, draft: &mut Draft, leaderless: Vec<(Arc<TopicImage>, i32)>) {
+    for (topic, partition) in leaderless {
         let Some(before) = topic.partition(partition) else { continue };
         let image = draft.image();
         let electorate = Electorate { situation, draft, acceptable: &|id| image.is_active(id) };

@@ -6,13 +6,14 @@ use std::sync::Arc;
 
 use raftsman_metadata::{
     BrokerConfigScope, ConfigKey, ConfigResource, ConfigResourceType, DynamicBrokerConfig, GroupSettings,
-    InvalidConfig, MetadataImage, MetadataRecord, MetricsSubscription, Operation, Resource, Settings, TopicConfig,
+    InvalidConfig, MetadataImage, MetadataRecord, MetricsSubscription, Operation, PartitionImage, Resource, Settings,
+    TopicConfig, TopicImage,
 };
 use raftsman_protocol::Str;
 use raftsman_types::{BrokerId, ErrorCode};
 
 use super::brokers::{elect_leaderless, refusal};
-use super::election::{change_between, partitions_where};
+use super::election::{change_between, partitions_of, partitions_where};
 use super::forwarded::Call;
 use super::outcome::{Decision, Draft};
 use super::thread_counts::check_thread_count;
@@ -85,6 +86,10 @@ pub(super) fn alter(
                 .and_then(|resource| Ok((plan(call.situation, draft.image(), &resource, alteration)?, resource)))
         };
         outcomes.push(match planned {
+            Ok((after, resource)) if resource.resource_type == ConfigResourceType::Topic => {
+                draft.as_one_entry(|draft| carry_out(call.situation, draft, &resource, &after));
+                (ErrorCode::None, None)
+            }
             Ok((after, resource)) => {
                 carry_out(call.situation, &mut draft, &resource, &after);
                 (ErrorCode::None, None)
@@ -346,22 +351,30 @@ fn carry_out(situation: &Situation<'_>, draft: &mut Draft, resource: &ConfigReso
     }
     settings.into_iter().for_each(|setting| draft.push(setting));
     if changed(&["unclean.leader.election.enable"]) {
-        elect_leaderless(situation, draft, |_| true);
+        let leaderless = concerned(draft.image(), resource, |p| p.leader.is_none());
+        elect_leaderless(situation, draft, leaderless);
     }
     draft.may_split();
 }
 
-/// Whether the settings of this resource apply to the topic.
-fn concerns(resource: &ConfigResource, topic: &str) -> bool {
-    resource.resource_type != ConfigResourceType::Topic || &*resource.name == topic
+/// The partitions to which the settings of this resource apply, and that satisfy the condition.
+fn concerned(
+    image: &MetadataImage,
+    resource: &ConfigResource,
+    condition: impl Fn(&PartitionImage) -> bool,
+) -> Vec<(Arc<TopicImage>, i32)> {
+    match resource.resource_type {
+        ConfigResourceType::Topic => partitions_of(image.topic_by_name(&resource.name), condition),
+        _ => partitions_where(image, condition),
+    }
 }
 
 /// Replicas that were eligible under another minimum may not be under this one (KIP-966).
 /// Partitions without a leader keep theirs: nothing is committed there whatever the minimum is, and
 /// otherwise nobody could ever lead them.
 pub(super) fn clear_elr(draft: &mut Draft, resource: &ConfigResource) {
-    for (topic, partition) in partitions_where(draft.image(), |p| !p.elr.is_empty() && p.leader.is_some()) {
-        let Some(before) = topic.partition(partition).filter(|_| concerns(resource, &topic.name)) else { continue };
+    for (topic, partition) in concerned(draft.image(), resource, |p| !p.elr.is_empty() && p.leader.is_some()) {
+        let Some(before) = topic.partition(partition) else { continue };
         let mut after = (**before).clone();
         after.elr.clear();
         if let Some(change) = change_between(&topic, partition, before, &after) {
@@ -374,8 +387,8 @@ pub(super) fn clear_elr(draft: &mut Draft, resource: &ConfigResource) {
 /// A weaker durability applies from now on to everything it may have acknowledged. A stronger one
 /// does not repair what was acknowledged before, so the recorded one stays.
 fn record_durability(draft: &mut Draft, resource: &ConfigResource, settings: &MetadataImage) {
-    for (topic, partition) in partitions_where(draft.image(), |_| true) {
-        let Some(before) = topic.partition(partition).filter(|_| concerns(resource, &topic.name)) else { continue };
+    for (topic, partition) in concerned(draft.image(), resource, |_| true) {
+        let Some(before) = topic.partition(partition) else { continue };
         let mut after = (**before).clone();
         after.durability = before.durability.min(settings.durability_of(&topic.name, &before.replicas));
         if let Some(change) = change_between(&topic, partition, before, &after) {

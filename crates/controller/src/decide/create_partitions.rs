@@ -12,12 +12,14 @@ use raftsman_types::{BrokerId, ErrorCode};
 use rand::Rng;
 
 use super::RequestError;
-use super::assignment::{MAX_PARTITIONS_PER_REQUEST, broker_ids, check_by_hand, check_not_cordoned, create};
+use super::assignment::{
+    MAX_PARTITIONS_PER_REQUEST, broker_ids, check_by_hand, check_not_cordoned, check_room, create,
+};
 use super::brokers::refusal;
-use super::create_topics::check_room;
 use super::forwarded::Call;
 use super::outcome::{Decision, Draft};
 use super::placement::Placement;
+use super::reassignment::remaining;
 
 pub(super) fn create_partitions(
     call: &Call<'_>,
@@ -41,9 +43,11 @@ pub(super) fn create_partitions(
         };
         let (code, message) = match planned {
             Ok((known, added)) => {
-                for (partition, replicas) in (known.partitions.len() as i32..).zip(added) {
-                    create(&mut draft, known.id, &known.name, partition, replicas);
-                }
+                draft.as_one_entry(|draft| {
+                    for (partition, replicas) in (known.partitions.len() as i32..).zip(added) {
+                        create(draft, known.id, &known.name, partition, replicas);
+                    }
+                });
                 (ErrorCode::None, None)
             }
             Err(error) => (error.code, Some(error.message.into())),
@@ -81,8 +85,9 @@ fn plan(
         return Err(refusal(ErrorCode::InvalidPartitions, message));
     }
     let added = (topic.count - present) as usize;
-    check_room(added, *room)?;
-    let replication_factor = known.partitions.values().next().map_or(1, |partition| partition.replicas.len());
+    // During a move, what counts is where it leads.
+    let replication_factor = known.partitions.values().next().map_or(1, |partition| remaining(partition).len());
+    check_room(added, replication_factor, *room)?;
     let Some(assignments) = &topic.assignments else {
         let mut placement = Placement::new(image, rng);
         if let Some(problem) = placement.problem(replication_factor) {

@@ -1,6 +1,7 @@
 //! Creates topics.
 
 use std::collections::BTreeMap;
+use std::ops::Bound;
 use std::sync::Arc;
 
 use raftsman_metadata::{ConfigResource, MetadataImage, MetadataRecord, Operation, Resource, Settings, TopicConfig};
@@ -11,7 +12,9 @@ use raftsman_protocol::messages::create_topics::{
 use raftsman_types::{BrokerId, ErrorCode, TopicId, Uuid, validate_topic_name};
 use rand::Rng;
 
-use super::assignment::{MAX_PARTITIONS_PER_REQUEST, broker_ids, check_by_hand, check_not_cordoned, create};
+use super::assignment::{
+    MAX_PARTITIONS_PER_REQUEST, broker_ids, check_by_hand, check_not_cordoned, check_room, create,
+};
 use super::brokers::refusal;
 use super::configs::check_size;
 use super::forwarded::Call;
@@ -52,7 +55,7 @@ pub(super) fn create_topics(
             plan(call.situation, draft.image(), topic, &mut room, rng)
         };
         topics.push(match planned {
-            Ok(plan) => carry_out(call, &mut draft, topic, plan, rng),
+            Ok(plan) => draft.as_one_entry(|draft| carry_out(call, draft, topic, plan, rng)),
             Err(RequestError { code, message }) => CreatableTopicResult {
                 name: topic.name.clone(),
                 error_code: code.code(),
@@ -168,16 +171,27 @@ fn check_name(image: &MetadataImage, name: &str) -> Result<(), RequestError> {
     if image.topic_ids.contains_key(name) {
         return Err(refusal(ErrorCode::TopicAlreadyExists, format!("Topic '{name}' already exists.")));
     }
-    if name.contains(['.', '_']) {
-        // Names that differ only in these characters would collide in names of metrics.
-        let folded = name.replace('.', "_");
-        let collides = |other: &&Arc<str>| other.len() == name.len() && other.replace('.', "_") == folded;
-        if let Some(other) = image.topic_ids.keys().find(collides) {
-            let message = format!("Topic '{name}' collides with existing topic: {other}");
-            return Err(refusal(ErrorCode::InvalidTopicException, message));
-        }
+    if let Some(other) = colliding_name(image, name) {
+        let message = format!("Topic '{name}' collides with existing topic: {other}");
+        return Err(refusal(ErrorCode::InvalidTopicException, message));
     }
     Ok(())
+}
+
+/// A topic whose name differs from this one only in dots and underscores. Both would have the same
+/// metrics. Only spellings with which some name begins are followed.
+fn colliding_name(image: &MetadataImage, name: &str) -> Option<String> {
+    let begins_a_name = |start: &String| {
+        let mut from_there = image.topic_ids.range::<_, str>((Bound::Included(start.as_str()), Bound::Unbounded));
+        from_there.next().is_some_and(|(name, _)| name.starts_with(start.as_str()))
+    };
+    let mut words = name.split(['.', '_']);
+    let mut spellings = vec![words.next()?.to_owned()];
+    for word in words {
+        let longer = spellings.iter().flat_map(|start| ['.', '_'].map(|joint| format!("{start}{joint}{word}")));
+        spellings = longer.filter(begins_a_name).collect();
+    }
+    spellings.into_iter().find(|spelling| image.topic_ids.contains_key(spelling.as_str()))
 }
 
 fn check_configs(
@@ -233,18 +247,8 @@ fn place(
     if let Some(problem) = placement.problem(replication_factor as usize) {
         return Err(refusal(ErrorCode::InvalidReplicationFactor, problem));
     }
-    check_room(partition_count as usize, room)?;
+    check_room(partition_count as usize, replication_factor as usize, room)?;
     Ok((0..partition_count).map(|_| placement.place(replication_factor as usize)).collect())
-}
-
-pub(super) fn check_room(partition_count: usize, room: usize) -> Result<(), RequestError> {
-    if partition_count <= room {
-        return Ok(());
-    }
-    let message = format!(
-        "Excessively large number of partitions per request: {MAX_PARTITIONS_PER_REQUEST} is the most, spread them over more requests."
-    );
-    Err(refusal(ErrorCode::PolicyViolation, message))
 }
 
 fn by_hand(image: &MetadataImage, topic: &CreatableTopic, room: usize) -> Result<Vec<Vec<BrokerId>>, RequestError> {
@@ -256,7 +260,7 @@ fn by_hand(image: &MetadataImage, topic: &CreatableTopic, room: usize) -> Result
         let message = "A manual partition assignment was specified, but numPartitions was not set to -1.";
         return Err(refusal(ErrorCode::InvalidRequest, message));
     }
-    check_room(topic.assignments.len(), room)?;
+    check_room(topic.assignments.len(), topic.assignments.first().map_or(0, |first| first.broker_ids.len()), room)?;
     let invalid = |message: String| refusal(ErrorCode::InvalidReplicaAssignment, message);
     let mut by_partition = BTreeMap::new();
     let mut replication_factor = None;

@@ -80,7 +80,8 @@ pub(super) fn assign(situation: &Situation<'_>, request: &AssignDirectories) -> 
     if situation.image.broker(id).is_some_and(|broker| !broker.offline_directories.is_empty()) {
         let is_placed =
             |p: &PartitionImage| directory_of(p, id).is_some_and(|directory| directory != DirectoryId::ZERO);
-        elect_leaderless(situation, &mut draft, is_placed);
+        let leaderless = partitions_where(draft.image(), |p| p.leader.is_none() && is_placed(p));
+        elect_leaderless(situation, &mut draft, leaderless);
     }
     draft.with_reply(Reply::Done(Ok(())))
 }

@@ -44,11 +44,8 @@ pub(super) fn elect_leaders(
         Some(topics) => topics
             .iter()
             .map(|topic| {
-                let results = topic
-                    .partitions
-                    .iter()
-                    .map(|partition| result(*partition, elect(call, &mut draft, &topic.topic, *partition, election)));
-                ReplicaElectionResult { topic: topic.topic.clone(), partition_result: results.collect() }
+                let outcomes = elect_in(call, &mut draft, &topic.topic, topic.partitions.iter(), election);
+                ReplicaElectionResult { topic: topic.topic.clone(), partition_result: outcomes }
             })
             .collect(),
         None => elect_everywhere(call, &mut draft, election),
@@ -62,12 +59,21 @@ fn elect_everywhere(call: &Call<'_>, draft: &mut Draft, election: Election) -> V
     let mut results = Vec::with_capacity(image.topic_ids.len());
     for (name, id) in &image.topic_ids {
         let partitions = image.topic(*id).into_iter().flat_map(|topic| topic.partitions.keys());
-        let outcomes = partitions.map(|partition| (*partition, elect(call, draft, name, *partition, election)));
-        let outcomes = outcomes.filter(|(_, (code, _))| *code != ErrorCode::ElectionNotNeeded);
-        let partition_result = outcomes.map(|(partition, outcome)| result(partition, outcome)).collect();
+        let mut partition_result = elect_in(call, draft, name, partitions, election);
+        partition_result.retain(|result| result.error_code != ErrorCode::ElectionNotNeeded.code());
         results.push(ReplicaElectionResult { topic: Str::copy_from(name), partition_result });
     }
     results
+}
+
+fn elect_in<'a>(
+    call: &Call<'_>,
+    draft: &mut Draft,
+    topic: &str,
+    partitions: impl Iterator<Item = &'a i32>,
+    election: Election,
+) -> Vec<PartitionResult> {
+    draft.as_one_entry(|draft| partitions.map(|at| result(*at, elect(call, draft, topic, *at, election))).collect())
 }
 
 fn result(partition_id: i32, (code, message): PartitionOutcome) -> PartitionResult {

@@ -1,5 +1,7 @@
 //! Decides who leads a partition, who is in sync and who is eligible (KIP-966).
 
+use std::sync::Arc;
+
 use raftsman_metadata::{
     Durability, MetadataImage, PartitionChange, PartitionImage, RecoveryState, TopicImage, features,
 };
@@ -89,7 +91,9 @@ impl Electorate<'_> {
             before.replicas.iter().filter(|id| after.isr.contains(id) || after.elr.contains(id)).copied().collect();
         after.isr.clear();
         after.elr = waiting;
-        let last_known = before.leader.or(before.last_known_leader).filter(|id| !wanted.lost.contains(id));
+        // A reassignment may have taken the last leader's replica away.
+        let still_has_it = |id: &BrokerId| before.has_replica(*id) && !wanted.lost.contains(id);
+        let last_known = before.leader.or(before.last_known_leader).filter(still_has_it);
         if let Some(leader) = self.successor(after.elr.iter().copied().filter(|id| (self.acceptable)(*id))) {
             self.elect_alone(topic, after, leader);
             return;
@@ -109,9 +113,10 @@ impl Electorate<'_> {
         after.last_known_leader = last_known;
     }
 
-    /// The best candidate to take over. The candidates come in the order of the assignment.
+    /// The best candidate to take over. The candidates come in the order of the assignment. One
+    /// that is stopping is the last choice.
     fn successor(&self, candidates: impl Iterator<Item = BrokerId>) -> Option<BrokerId> {
-        candidates.min_by_key(|id| self.rank(*id))
+        candidates.min_by_key(|id| ((self.situation.is_stopping)(*id), self.rank(*id)))
     }
 
     /// Orders candidates; the lowest is the best. Clients do not reconnect for several seconds to a
@@ -178,16 +183,19 @@ pub(super) fn change_between(
 pub(super) fn partitions_where(
     image: &MetadataImage,
     condition: impl Fn(&PartitionImage) -> bool,
-) -> Vec<(std::sync::Arc<TopicImage>, i32)> {
+) -> Vec<(Arc<TopicImage>, i32)> {
+    partitions_of(image.topics.values(), condition)
+}
+
+/// The partitions of these topics that satisfy the condition.
+pub(super) fn partitions_of<'a>(
+    topics: impl IntoIterator<Item = &'a Arc<TopicImage>>,
+    condition: impl Fn(&PartitionImage) -> bool,
+) -> Vec<(Arc<TopicImage>, i32)> {
     let mut found = Vec::new();
-    for topic in image.topics.values() {
-        found.extend(
-            topic
-                .partitions
-                .iter()
-                .filter(|(_, state)| condition(state))
-                .map(|(partition, _)| (topic.clone(), *partition)),
-        );
+    for topic in topics {
+        let matching = topic.partitions.iter().filter(|(_, state)| condition(state));
+        found.extend(matching.map(|(partition, _)| (topic.clone(), *partition)));
     }
     found
 }

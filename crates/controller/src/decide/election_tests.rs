@@ -82,6 +82,7 @@ fn check(case: &Case<'_>) {
         image: &image,
         liveness: &|_| Liveness::Gone,
         is_just_back: &|broker| case.just_back.contains(&broker.0),
+        is_stopping: &|_| false,
         is_offline: &|_, _| false,
     };
     let draft = Draft::new(&image);

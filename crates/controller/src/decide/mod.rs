@@ -5,8 +5,8 @@
 //! Requests of Kafka's clients arrive as Kafka's own messages. `forwarded` has the table of them,
 //! and each API has its own file.
 //!
-//! A large change is split into entries at points where the image is valid, so that no entry is
-//! larger than 256 KiB.
+//! A large change is split into entries at points where the image is valid, so that an entry
+//! has at most 256 KiB. What a client changes in one topic is not split.
 
 mod alter_configs;
 mod alter_partition;
@@ -64,6 +64,8 @@ pub struct Situation<'a> {
     pub liveness: &'a dyn Fn(BrokerId) -> Liveness,
     /// Whether a broker has returned so recently that clients may still avoid it.
     pub is_just_back: &'a dyn Fn(BrokerId) -> bool,
+    /// Whether a broker has asked for a controlled shutdown.
+    pub is_stopping: &'a dyn Fn(BrokerId) -> bool,
     /// Whether a broker has reported that one of its log directories went offline.
     pub is_offline: &'a dyn Fn(BrokerId, DirectoryId) -> bool,
 }

@@ -1,7 +1,7 @@
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
 
-use raftsman_metadata::{MetadataImage, MetadataRecord};
+use raftsman_metadata::{BrokenInvariant, MetadataImage, MetadataRecord};
 use raftsman_types::{BrokerId, ErrorCode, TopicIdPartition};
 
 use super::{BrokerReference, Reply, RequestError};
@@ -20,6 +20,15 @@ pub struct Outcome {
 impl Outcome {
     pub(super) fn unchanged(reply: Reply) -> Outcome {
         Outcome { entries: Vec::new(), reply }
+    }
+
+    /// Replays the records on a copy of the image that they were decided on.
+    ///
+    /// # Errors
+    /// One of them is invalid. The outcome must not be written, because no node could replay it.
+    pub fn check(&self, image: &MetadataImage) -> Result<(), BrokenInvariant> {
+        let mut image = image.clone();
+        self.records().try_for_each(|record| image.try_replay_record(record))
     }
 
     /// The records of all entries.
@@ -47,7 +56,11 @@ impl<R> Decision<R> {
 
 /// The size of records at which an outcome starts another entry. With records that may already be
 /// in it, an entry stays within 256 KiB.
-pub(super) const DRAFT_BYTES: usize = 160 * 1024;
+const DRAFT_BYTES: usize = 160 * 1024;
+
+/// The same within the changes of one topic, which belong together. A message between controllers
+/// has at most 8 MiB.
+const TOPIC_BYTES: usize = 6 * 1024 * 1024;
 
 /// Records that are being decided, and the image that includes them.
 #[derive(Debug)]
@@ -56,6 +69,7 @@ pub(super) struct Draft {
     entries: Vec<Vec<MetadataRecord>>,
     open: Vec<MetadataRecord>,
     open_bytes: usize,
+    split_bytes: usize,
     /// The number of partitions that each broker leads. Counted when first needed.
     leaderships: OnceCell<BTreeMap<BrokerId, usize>>,
 }
@@ -67,6 +81,7 @@ impl Draft {
             entries: Vec::new(),
             open: Vec::new(),
             open_bytes: 0,
+            split_bytes: DRAFT_BYTES,
             leaderships: OnceCell::new(),
         }
     }
@@ -98,7 +113,7 @@ impl Draft {
         let Some(after) = change.leader else { return };
         let at = TopicIdPartition { topic_id: change.topic_id, partition: change.partition };
         if let Some(before) = self.image.partition(at).and_then(|partition| partition.leader) {
-            led.entry(before).and_modify(|count| *count -= 1);
+            led.entry(before).and_modify(|count| *count = count.saturating_sub(1));
         }
         if let Some(after) = after {
             *led.entry(after).or_default() += 1;
@@ -107,18 +122,29 @@ impl Draft {
 
     pub(super) fn push(&mut self, record: MetadataRecord) {
         self.count_leadership(&record);
-        self.image.replay_record(&record);
+        // An invalid record stays in the outcome, so that `Outcome::check` refuses all of it.
+        let _ = self.image.try_replay_record(&record);
         self.open_bytes += record.size_bound();
         self.open.push(record);
     }
 
     /// Call this where the image is valid. If the entry is full, later records go into another one.
     pub(super) fn may_split(&mut self) {
-        if self.open_bytes >= DRAFT_BYTES {
+        if self.open_bytes >= self.split_bytes {
             self.image.close_entry();
             self.entries.push(std::mem::take(&mut self.open));
             self.open_bytes = 0;
         }
+    }
+
+    /// Makes the changes that a client asked for in one topic. They go into one entry, so that no
+    /// broker sees a part of them and a controller that fails leaves all or none.
+    pub(super) fn as_one_entry<T>(&mut self, change: impl FnOnce(&mut Draft) -> T) -> T {
+        self.split_bytes = TOPIC_BYTES;
+        let result = change(self);
+        self.split_bytes = DRAFT_BYTES;
+        self.may_split();
+        result
     }
 
     pub(super) fn with_reply(self, reply: Reply) -> Outcome {

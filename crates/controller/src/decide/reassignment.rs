@@ -16,6 +16,11 @@ pub(super) fn is_moving(state: &PartitionImage) -> bool {
     !state.adding_replicas.is_empty() || !state.removing_replicas.is_empty()
 }
 
+/// The replicas that a partition has after a move that is under way.
+pub(super) fn remaining(state: &PartitionImage) -> Vec<BrokerId> {
+    state.replicas.iter().copied().filter(|id| !state.removing_replicas.contains(id)).collect()
+}
+
 /// The partition on its way to these replicas. A second move goes on from where the first one is.
 pub(super) fn started(
     image: &MetadataImage,
@@ -67,16 +72,21 @@ pub(super) fn completed(
     reduced(situation, draft, (topic, index), &state, &stays)
 }
 
-/// The partition with its old replicas alone, if one of them can lead.
+/// The partition with its old replicas alone, if that loses no committed record or `may_lose`.
 pub(super) fn cancelled(
     situation: &Situation<'_>,
     draft: &Draft,
     place: (&TopicImage, i32),
     state: &PartitionImage,
+    may_lose: bool,
 ) -> Option<PartitionImage> {
     let after = reduced(situation, draft, place, state, &|id| !state.adding_replicas.contains(id));
-    // Without a leader it is enough that somebody is left who has everything.
-    (after.leader.is_some() || (state.leader.is_none() && !after.elr.is_empty())).then_some(after)
+    let is_complete = |id: &BrokerId| state.isr.contains(id) || state.elr.contains(id);
+    let is_possible = match after.leader {
+        Some(leader) => is_complete(&leader) || may_lose,
+        None => state.leader.is_none() && !after.elr.is_empty(),
+    };
+    is_possible.then_some(after)
 }
 
 /// The partition with some of its replicas. If the leader is not among them, another one in sync leads.

@@ -6,8 +6,9 @@ use super::election::{Electorate, Wanted, partitions_where};
 use super::outcome::{Draft, Outcome};
 use super::{Reply, Situation};
 
-/// The most leaderships that move at a time. For each, clients have to refresh their metadata.
-pub const LEADERS_MOVED_AT_ONCE: usize = 1000;
+/// The most leaderships that move in one step while their leaders still serve. The next step
+/// follows when all brokers have applied this one.
+pub const LEADERS_MOVED_AT_ONCE: usize = 2000;
 
 /// Whether the preferred replica could lead the partition but does not.
 pub fn is_imbalanced(image: &MetadataImage, partition: &PartitionImage) -> bool {
@@ -19,7 +20,8 @@ pub fn is_imbalanced(image: &MetadataImage, partition: &PartitionImage) -> bool 
 pub(super) fn rebalance(situation: &Situation<'_>) -> Outcome {
     let image = situation.image;
     let mut draft = Draft::new(image);
-    let imbalanced = partitions_where(image, |p| is_imbalanced(image, p));
+    let stays = |p: &PartitionImage| p.preferred_replica().is_some_and(|id| !(situation.is_stopping)(id));
+    let imbalanced = partitions_where(image, |p| is_imbalanced(image, p) && stays(p));
     for (topic, partition) in imbalanced.into_iter().take(LEADERS_MOVED_AT_ONCE) {
         let Some(before) = topic.partition(partition) else { continue };
         let electorate = Electorate { situation, draft: &draft, acceptable: &|id| image.is_active(id) };

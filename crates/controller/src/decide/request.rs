@@ -5,7 +5,7 @@ use raftsman_types::{
     BrokerEpoch, BrokerId, DirectoryId, IncarnationId, LeaderEpoch, PartitionEpoch, TopicIdPartition,
 };
 
-use super::{Forwarded, ProposedMove};
+use super::{Forwarded, ProposedMove, Reply, RequestError};
 
 /// A request to the active controller, from a broker or from the controller itself.
 #[derive(Debug, Clone, PartialEq)]
@@ -39,6 +39,26 @@ pub enum Request {
     Balance(Vec<ProposedMove>),
     /// A client's Kafka request that a broker forwards.
     Forwarded(Box<Forwarded>),
+}
+
+impl Request {
+    /// The reply that refuses this request as a whole.
+    pub fn refused(&self, error: RequestError) -> Reply {
+        match self {
+            Request::RegisterBroker(_) => Reply::RegisterBroker(Err(error)),
+            Request::AlterPartition(_) => Reply::AlterPartition(Err(error)),
+            Request::AllocateProducerIds(_) => Reply::AllocateProducerIds(Err(error)),
+            Request::Forwarded(_) => Reply::Forwarded(Err(error)),
+            Request::UnfenceBroker(_)
+            | Request::FenceBroker(_)
+            | Request::StandAside(_)
+            | Request::ControlledShutdown(_)
+            | Request::DirectoriesOffline { .. }
+            | Request::AssignDirectories(_)
+            | Request::RebalanceLeaders
+            | Request::Balance(_) => Reply::Done(Err(error)),
+        }
+    }
 }
 
 /// One registration of a broker. Messages of an older one are refused.
@@ -113,4 +133,6 @@ pub struct PartitionIsr {
     pub new_isr: Vec<BrokerReference>,
     /// Whether the leader has recovered from an unclean election.
     pub recovered: bool,
+    /// The last epoch in the leader's log, if it asks for a higher one instead of another ISR.
+    pub log_epoch: Option<LeaderEpoch>,
 }

@@ -5,11 +5,12 @@ use raftsman_protocol::messages::unregister_broker::{UnregisterBrokerRequest, Un
 use raftsman_types::{BrokerId, ErrorCode};
 use rand::Rng;
 
-use super::brokers::leave_isrs;
+use super::brokers::{Absence, leave};
 use super::forwarded::Call;
 use super::outcome::{Decision, Draft};
 
-/// The broker's replicas stay assigned to it, in case a broker with its id comes back.
+/// The broker's replicas stay assigned to it, in case a broker with its id comes back. No partition
+/// waits for it any more.
 pub(super) fn unregister_broker(
     call: &Call<'_>,
     request: &UnregisterBrokerRequest,
@@ -28,7 +29,7 @@ pub(super) fn unregister_broker(
         return refused(ErrorCode::BrokerIdNotRegistered, message);
     };
     let mut draft = Draft::new(call.situation.image);
-    leave_isrs(call.situation, &mut draft, broker);
+    leave(call.situation, &mut draft, broker, Absence::Permanent);
     draft.push(MetadataRecord::UnregisterBroker { broker, broker_epoch });
     draft.with_response(UnregisterBrokerResponse { error_message: None, ..Default::default() }, false)
 }

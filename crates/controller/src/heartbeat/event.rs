@@ -1,4 +1,5 @@
 use std::sync::Arc;
+use std::time::Duration;
 
 use raftsman_types::{BrokerId, DirectoryId, ErrorCode};
 
@@ -71,6 +72,17 @@ pub struct HeartbeatReply {
     pub unclean_leader_election: bool,
 }
 
+/// Why a broker counts as dead.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Expiry {
+    /// No heartbeat came for this long.
+    Silent(Duration),
+    /// It has no connection to the controller, and refuses one.
+    Refused,
+    /// It does not answer an attempt to connect.
+    Unanswered,
+}
+
 /// What the sessions want done.
 #[derive(Debug, Clone, PartialEq)]
 pub enum SessionEffect {
@@ -88,7 +100,7 @@ pub enum SessionEffect {
         host: Arc<str>,
         port: u16,
     },
-    Expire(BrokerReference),
+    Expire(BrokerReference, Expiry),
     /// The broker asks to be fenced because its disk does not respond.
     StandAside(BrokerReference),
     /// The broker may be unfenced.

@@ -12,7 +12,7 @@ mod tests;
 
 use std::time::Duration;
 
-pub use event::{Heartbeat, HeartbeatReply, ProbeId, ProbeResult, SessionEffect, SessionEvent, StreamId};
+pub use event::{Expiry, Heartbeat, HeartbeatReply, ProbeId, ProbeResult, SessionEffect, SessionEvent, StreamId};
 pub use sessions::{BrokerPosition, Sessions};
 
 /// How long a broker may take to accept a connection. A killed container never refuses one.

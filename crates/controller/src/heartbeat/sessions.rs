@@ -5,8 +5,8 @@ use raftsman_metadata::{BrokerRegistration, BrokerState, MetadataImage};
 use raftsman_types::{BrokerId, DirectoryId, ErrorCode, MonotonicTime, PauseDetector};
 
 use super::{
-    HEARTBEAT_INTERVAL, Heartbeat, HeartbeatReply, PROBE_TIMEOUT, ProbeId, ProbeResult, SessionEffect, SessionEvent,
-    StreamId,
+    Expiry, HEARTBEAT_INTERVAL, Heartbeat, HeartbeatReply, PROBE_TIMEOUT, ProbeId, ProbeResult, SessionEffect,
+    SessionEvent, StreamId,
 };
 use crate::decide::{BrokerReference, Liveness};
 
@@ -54,6 +54,7 @@ struct Session {
     /// Whether the session was reported as expired. It is reported again only after another
     /// heartbeat.
     has_expired: bool,
+    wants_shutdown: bool,
     /// While the broker stops: the first version in which it leads nothing.
     leads_nothing_at: Option<u64>,
 }
@@ -95,6 +96,18 @@ impl Sessions {
     /// Whether a broker has reported that this log directory went offline.
     pub fn is_offline(&self, broker: BrokerId, directory: DirectoryId) -> bool {
         self.by_broker.get(&broker).is_some_and(|session| session.offline_directories.contains(&directory))
+    }
+
+    pub fn is_stopping(&self, broker: BrokerId) -> bool {
+        self.by_broker.get(&broker).is_some_and(|session| session.wants_shutdown)
+    }
+
+    /// Whether all live brokers that may lead have applied this version of the metadata.
+    pub fn have_applied(&self, image: &MetadataImage, version: u64) -> bool {
+        let is_live = |session: &&Session| {
+            session.stream.is_some() && !session.has_expired && image.is_active(session.reference.broker)
+        };
+        self.by_broker.values().filter(is_live).all(|session| session.metadata_version >= version)
     }
 
     /// The connected brokers whose heartbeats arrive.
@@ -186,7 +199,7 @@ impl Sessions {
                 Some(BrokerState::Unfenced | BrokerState::ControlledShutdown) => {
                     if is_due && !session.has_expired {
                         session.has_expired = true;
-                        effects.push(SessionEffect::Expire(session.reference));
+                        effects.push(SessionEffect::Expire(session.reference, Expiry::Silent(timeout)));
                     }
                     true
                 }
@@ -260,6 +273,7 @@ impl Sessions {
         session.note_version(now, heartbeat.metadata_version, image.version);
         session.last_heard = now;
         session.has_expired = false;
+        session.wants_shutdown = heartbeat.wants_shutdown;
         session.metadata_version = heartbeat.metadata_version;
         if session.offline_directories != heartbeat.offline_directories {
             session.offline_directories.clone_from(&heartbeat.offline_directories);
@@ -292,11 +306,8 @@ impl Sessions {
         if session.leads_nothing_at.is_none() && !leads_any(image, broker.id) {
             session.leads_nothing_at = Some(image.version);
         }
-        let Some(version) = session.leads_nothing_at else { return false };
-        let others = self.by_broker.iter().filter(|(id, session)| {
-            **id != broker.id && session.stream.is_some() && !session.has_expired && image.is_active(**id)
-        });
-        others.into_iter().all(|(_, session)| session.metadata_version >= version)
+        let leads_nothing_at = session.leads_nothing_at;
+        leads_nothing_at.is_some_and(|version| self.have_applied(image, version))
     }
 
     fn stream_broken(
@@ -362,7 +373,8 @@ impl Sessions {
             return;
         }
         session.has_expired = true;
-        effects.push(SessionEffect::Expire(session.reference));
+        let expiry = if result == ProbeResult::Refused { Expiry::Refused } else { Expiry::Unanswered };
+        effects.push(SessionEffect::Expire(session.reference, expiry));
     }
 }
 
@@ -378,6 +390,7 @@ impl Session {
             unfenced_from: None,
             offline_directories: Vec::new(),
             has_expired: false,
+            wants_shutdown: false,
             leads_nothing_at: None,
         }
     }

@@ -10,6 +10,8 @@ use raftsman_types::{BrokerEpoch, BrokerId, ErrorCode, MonotonicTime};
 
 const SESSION: Duration = Duration::from_secs(1);
 
+const SILENT: Expiry = Expiry::Silent(SESSION);
+
 fn at(ms: u64) -> MonotonicTime {
     MonotonicTime::from_millis(ms)
 }
@@ -137,13 +139,19 @@ fn on_activation_every_broker_that_may_lead_is_dialled_and_the_unreachable_expir
     let ports: Vec<u16> =
         effects.iter().map(|e| if let SessionEffect::Probe { port, .. } = e { *port } else { 0 }).collect();
     assert_eq!(ports, [9001, 9003, 9004]);
-    assert_eq!(bench.probed(5, ProbeId(0), ProbeResult::Refused), [SessionEffect::Expire(reference(1, 10))]);
-    assert_eq!(bench.probed(100, ProbeId(1), ProbeResult::Unanswered), [SessionEffect::Expire(reference(3, 12))]);
+    assert_eq!(
+        bench.probed(5, ProbeId(0), ProbeResult::Refused),
+        [SessionEffect::Expire(reference(1, 10), Expiry::Refused)]
+    );
+    assert_eq!(
+        bench.probed(100, ProbeId(1), ProbeResult::Unanswered),
+        [SessionEffect::Expire(reference(3, 12), Expiry::Unanswered)]
+    );
     assert_eq!(bench.probed(6, ProbeId(2), ProbeResult::Answered), []);
     // Whoever answers has a full session to be heard, and no longer.
     assert_eq!(bench.tick(999), []);
     assert_eq!(bench.sessions.next_deadline(), Some(at(1000)));
-    assert_eq!(bench.tick(1000), [SessionEffect::Expire(reference(4, 13))]);
+    assert_eq!(bench.tick(1000), [SessionEffect::Expire(reference(4, 13), SILENT)]);
     assert_eq!(bench.tick(5000), [], "once is enough");
 }
 
@@ -160,16 +168,16 @@ fn a_broken_stream_alone_is_no_death() {
     bench.hear(220, 8, reference(1, 10));
     assert_eq!(bench.broken(230, 7), []);
     assert_eq!(bench.tick(1219), []);
-    assert_eq!(bench.tick(1220), [SessionEffect::Expire(reference(1, 10))]);
+    assert_eq!(bench.tick(1220), [SessionEffect::Expire(reference(1, 10), SILENT)]);
 }
 
 #[test]
 fn a_broken_stream_and_a_refused_or_unanswered_redial_are() {
-    for result in [ProbeResult::Refused, ProbeResult::Unanswered] {
+    for (result, expiry) in [(ProbeResult::Refused, Expiry::Refused), (ProbeResult::Unanswered, Expiry::Unanswered)] {
         let (mut bench, _) = Bench::new(&[(1, 10, BrokerState::Unfenced)]);
         bench.hear(100, 7, reference(1, 10));
         let probe = only_probe(&bench.broken(150, 7));
-        assert_eq!(bench.probed(151, probe, result), [SessionEffect::Expire(reference(1, 10))]);
+        assert_eq!(bench.probed(151, probe, result), [SessionEffect::Expire(reference(1, 10), expiry)]);
     }
 }
 
@@ -200,7 +208,10 @@ fn a_peers_report_only_makes_this_controller_look_for_itself() {
     assert_eq!(bench.probed(350, probe, ProbeResult::Unanswered), []);
     // It went silent, and a dial is refused.
     let probe = only_probe(&bench.step(400, report));
-    assert_eq!(bench.probed(401, probe, ProbeResult::Refused), [SessionEffect::Expire(reference(1, 10))]);
+    assert_eq!(
+        bench.probed(401, probe, ProbeResult::Refused),
+        [SessionEffect::Expire(reference(1, 10), Expiry::Refused)]
+    );
 }
 
 #[test]
@@ -208,7 +219,7 @@ fn a_stopped_process_is_noticed_by_its_silence_and_may_come_back() {
     let (mut bench, _) = Bench::new(&[(1, 10, BrokerState::Unfenced)]);
     bench.probed(1, ProbeId(0), ProbeResult::Answered);
     bench.hear(100, 7, reference(1, 10));
-    assert_eq!(bench.tick(1100), [SessionEffect::Expire(reference(1, 10))]);
+    assert_eq!(bench.tick(1100), [SessionEffect::Expire(reference(1, 10), SILENT)]);
     bench.image.replay_record(&MetadataRecord::FenceBroker { broker: BrokerId(1), broker_epoch: BrokerEpoch(10) });
     assert_eq!(bench.tick(9000), []);
     assert_eq!(bench.sessions.next_deadline(), None);
@@ -236,7 +247,7 @@ fn a_broker_is_unfenced_once_it_has_caught_up_and_wants_to() {
 fn a_broker_that_was_fenced_in_its_absence_has_to_know_that_first() {
     let (mut bench, _) = Bench::new(&[(1, 10, BrokerState::Unfenced)]);
     bench.hear(100, 7, reference(1, 10));
-    assert_eq!(bench.tick(1100), [SessionEffect::Expire(reference(1, 10))]);
+    assert_eq!(bench.tick(1100), [SessionEffect::Expire(reference(1, 10), SILENT)]);
     bench.image.replay_record(&MetadataRecord::FenceBroker { broker: BrokerId(1), broker_epoch: BrokerEpoch(10) });
     bench.image.version = 51;
     // It is back, and believes to lead what it led; others do by now.
@@ -325,7 +336,11 @@ fn a_controller_that_stood_still_listens_before_it_judges() {
     assert_eq!(bench.probed(3120, again, ProbeResult::Answered), []);
     bench.hear(3130, 7, reference(1, 10));
     assert_eq!(bench.tick(4099), []);
-    assert_eq!(bench.tick(4100), [SessionEffect::Expire(reference(2, 11))], "what it was silent for before counts");
+    assert_eq!(
+        bench.tick(4100),
+        [SessionEffect::Expire(reference(2, 11), SILENT)],
+        "what it was silent for before counts"
+    );
 }
 
 #[test]
@@ -372,7 +387,7 @@ fn activated_anew_it_keeps_the_streams_that_stand() {
 fn a_probe_nobody_reports_on_counts_as_unanswered() {
     let (mut bench, _) = Bench::new(&[(1, 10, BrokerState::Unfenced)]);
     assert_eq!(bench.tick(499), []);
-    assert_eq!(bench.tick(500), [SessionEffect::Expire(reference(1, 10))]);
+    assert_eq!(bench.tick(500), [SessionEffect::Expire(reference(1, 10), Expiry::Unanswered)]);
 }
 
 #[test]

@@ -90,7 +90,10 @@ impl Quorum {
         // If the leader lost its disk, the new member in its place answers.
         let is_gone = somebody_else && *stood_on == Some(leader);
         if is_gone || self.is_dead_everywhere(node).await {
-            tracing::info!(leader = %node.node_id, "the active controller is dead");
+            tracing::info!(
+                "the active controller, node {}, no longer accepts connections: electing another one",
+                node.node_id
+            );
             self.replace(leader).await;
         } else {
             tokio::time::sleep(REOPEN).await;

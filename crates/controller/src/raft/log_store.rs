@@ -17,7 +17,7 @@ use super::types::{Entry, LogId, StorageError, StorageIOError, TypeConfig, Vote}
 const VOTE: &[u8] = b"mvote";
 const COMMITTED: &[u8] = b"mcommitted";
 const PURGED: &[u8] = b"mpurged";
-/// The most bytes that one AppendEntries request carries. Its deadline is the heartbeat interval.
+/// The size at which an AppendEntries request takes no further entry.
 const MAX_READ_BYTES: usize = 256 << 10;
 
 /// Raft's log and vote in a [`MetaStore`].

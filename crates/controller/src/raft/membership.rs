@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use openraft::error::{ChangeMembershipError, ClientWriteError, RaftError};
 use openraft::{ChangeMembers, ServerState};
 use raftsman_types::BrokerId;
 use tokio::time::{Instant, sleep, timeout};
@@ -22,7 +23,7 @@ const LOOK_EVERY: Duration = Duration::from_millis(100);
 const COMPARE_EVERY: Duration = Duration::from_secs(5);
 /// A learner that is at most this many entries behind may become a voter.
 const CLOSE_ENTRIES: u64 = 64;
-/// The most members. Prevents a node that joins again and again from filling the membership.
+/// The most members. When it is reached, learners that do not answer make room.
 const MAX_MEMBERS: usize = 64;
 
 const ASKED_IF_ALIVE: usize = 3;
@@ -53,9 +54,6 @@ impl Quorum {
                 return Joining::Refused(format!("member {raft_id} is another node's"));
             }
             Some(_) => ChangeMembers::SetNodes(BTreeMap::from([(raft_id, node)])),
-            None if membership.nodes().count() >= MAX_MEMBERS => {
-                return Joining::Refused(format!("the quorum has {MAX_MEMBERS} members already"));
-            }
             None => {
                 if let Some(taken) = self.lives_elsewhere(membership, &node).await {
                     return Joining::Refused(taken);
@@ -65,7 +63,17 @@ impl Quorum {
                 }
                 let learners: BTreeSet<RaftId> = membership.learner_ids().collect();
                 let namesakes = membership.nodes().filter(|(id, n)| n.node_id == node.node_id && learners.contains(id));
-                let gone: BTreeSet<RaftId> = namesakes.map(|(id, _)| *id).collect();
+                let mut gone: BTreeSet<RaftId> = namesakes.map(|(id, _)| *id).collect();
+                if membership.nodes().count() - gone.len() >= MAX_MEMBERS {
+                    // Controllers that were removed and stopped are still listed as learners.
+                    let answers = self.describe_members(&metrics).await;
+                    gone.extend(learners.iter().filter(|id| answers.iter().all(|answer| answer.raft_id != **id)));
+                }
+                if membership.nodes().count() - gone.len() >= MAX_MEMBERS {
+                    return Joining::Refused(format!(
+                        "{MAX_MEMBERS} controllers vote or are running, which is the most"
+                    ));
+                }
                 if !gone.is_empty() && !self.change(ChangeMembers::RemoveNodes(gone), false).await {
                     return Joining::NotLeader(None);
                 }
@@ -139,6 +147,13 @@ impl Quorum {
         let what = format!("{change:?}");
         match timeout(CHANGE_TIMEOUT, self.raft.change_membership(change, retain)).await {
             Ok(Ok(_)) => true,
+            Ok(Err(RaftError::APIError(
+                error @ (ClientWriteError::ForwardToLeader(_)
+                | ClientWriteError::ChangeMembershipError(ChangeMembershipError::InProgress(_))),
+            ))) => {
+                tracing::debug!(%what, %error, "a change of the quorum's membership has to wait");
+                false
+            }
             Ok(Err(error)) => {
                 tracing::warn!(%what, %error, "the quorum's membership was not changed");
                 false

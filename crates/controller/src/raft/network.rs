@@ -11,9 +11,11 @@ use openraft::raft::{
     AppendEntriesRequest, AppendEntriesResponse, InstallSnapshotRequest, InstallSnapshotResponse, VoteRequest,
     VoteResponse,
 };
+use prost::Message;
 use raftsman_rpc::ConvertError;
 use raftsman_rpc::raft as pb;
 use raftsman_rpc::raft::raft_client::RaftClient;
+use tokio::task::JoinSet;
 use tonic::transport::Channel;
 use tonic::{Code, Response, Status};
 
@@ -26,11 +28,15 @@ use super::directory::Directory;
 use super::identity::Identity;
 use super::pace::real;
 use super::peers::{channel, client};
-use super::types::{QuorumNode, RaftId, TypeConfig};
+use super::types::{LogId, QuorumNode, RaftId, TypeConfig, Vote};
 
 /// The pause before an unreachable member is tried again. With openraft's 500 ms a restarted member
 /// would lag behind.
 const RETRY: Duration = Duration::from_millis(50);
+
+/// The size from which an append may take longer than a heartbeat interval, and how long it may take.
+const LARGE_APPEND_BYTES: usize = 32 << 10;
+const LARGE_APPEND_TIMEOUT: Duration = Duration::from_secs(10);
 
 type RpcError<E = openraft::error::Infallible> = RPCError<RaftId, QuorumNode, RaftError<RaftId, E>>;
 
@@ -46,7 +52,7 @@ impl RaftNetworkFactory<TypeConfig> for NetworkFactory {
 
     async fn new_client(&mut self, target: RaftId, node: &QuorumNode) -> Network {
         let (identity, directory, contacts) = (self.identity.clone(), self.directory.clone(), self.contacts.clone());
-        Network { identity, directory, contacts, target, node: node.clone(), connection: None }
+        Network { identity, directory, contacts, target, node: node.clone(), connection: None, large_append: None }
     }
 }
 
@@ -59,6 +65,22 @@ pub(super) struct Network {
     node: QuorumNode,
     /// The address at which the member was last looked for, and a client for it.
     connection: Option<(String, RaftClient<Channel>)>,
+    large_append: Option<LargeAppend>,
+}
+
+/// An append that may outlast its deadline, the heartbeat interval. When openraft repeats it, the
+/// first attempt is awaited. Otherwise a large entry would never get across a slow link.
+struct LargeAppend {
+    /// The sender's vote, the entry before the first one, and the last one.
+    identity: (Vote, Option<LogId>, Option<LogId>),
+    call: JoinSet<Result<Response<pb::AppendEntriesReply>, Status>>,
+}
+
+impl LargeAppend {
+    async fn reply(&mut self) -> Result<Response<pb::AppendEntriesReply>, Status> {
+        let ended = self.call.join_next().await.and_then(Result::ok);
+        ended.unwrap_or_else(|| Err(Status::cancelled("the append was given up")))
+    }
 }
 
 impl Network {
@@ -119,7 +141,21 @@ impl RaftNetwork<TypeConfig> for Network {
     ) -> Result<AppendEntriesResponse<RaftId>, RpcError> {
         let request = append_to_pb(&rpc, self.envelope());
         let mut client = self.client()?;
-        let reply = answer(client.append_entries(request), &option).await;
+        let reply = if request.encoded_len() < LARGE_APPEND_BYTES {
+            answer(client.append_entries(request), &option).await
+        } else {
+            let identity = (rpc.vote, rpc.prev_log_id, rpc.entries.last().map(|entry| entry.log_id));
+            self.large_append.take_if(|earlier| earlier.identity != identity || earlier.call.is_empty());
+            let append = self.large_append.get_or_insert_with(|| {
+                let mut call = JoinSet::new();
+                call.spawn(async move {
+                    let reply = tokio::time::timeout(LARGE_APPEND_TIMEOUT, client.append_entries(request)).await;
+                    reply.unwrap_or_else(|_| Err(Status::deadline_exceeded("a large append took too long")))
+                });
+                LargeAppend { identity, call }
+            });
+            answer(append.reply(), &option).await
+        };
         self.learn(&reply);
         let reply = reply?;
         append_reply_from_pb(&reply).map_err(|e| garbled(&e))

@@ -165,7 +165,7 @@ impl Quorum {
     }
 
     /// Asks all members, this one included. Those that do not answer now are left out.
-    async fn describe_members(&self, metrics: &Metrics) -> Vec<Described> {
+    pub(super) async fn describe_members(&self, metrics: &Metrics) -> Vec<Described> {
         let nodes = metrics.membership_config.membership().nodes();
         let addresses: BTreeSet<String> = nodes.map(|(_, node)| self.directory.address_of(node)).collect();
         self.describe(addresses).await

@@ -11,7 +11,9 @@ use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::{Instant, sleep_until};
 
 use super::load_figures::LoadSurvey;
-use crate::actor::{Actor, ActorConfig, Effect, Event, NotDecided, ProposalId, ProposalOutcome, RequestId};
+use crate::actor::{
+    Actor, ActorConfig, Effect, Event, Incident, NotDecided, ProposalId, ProposalOutcome, RequestId, Severity,
+};
 use crate::decide::{ProposedMove, Reply, Request, propose_moves};
 use crate::heartbeat::{BrokerPosition, HeartbeatReply, PROBE_TIMEOUT, ProbeId, ProbeResult, SessionEvent, StreamId};
 use crate::raft::{Binding, Dial, Proposal, Quorum, QuorumState, dial};
@@ -241,9 +243,15 @@ impl Driver {
             Effect::Probe { probe, host, port } => self.probe(probe, host, port),
             Effect::PlanMoves(image) => self.plan_moves(image),
             Effect::Active(active) => {
-                tracing::info!(active, "this controller's role changed");
+                let role = if active { "is the active one now" } else { "is no longer the active one" };
+                tracing::info!(active, "this controller {role}");
                 self.active.send_replace(active);
             }
+            Effect::Report(Incident { severity, text }) => match severity {
+                Severity::Info => tracing::info!("{text}"),
+                Severity::Warning => tracing::warn!("{text}"),
+                Severity::Error => tracing::error!("{text}"),
+            },
         }
     }
 

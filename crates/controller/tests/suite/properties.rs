@@ -2,181 +2,23 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::support::{World, directory, new_topic, registration};
 use proptest::prelude::*;
-use raftsman_controller::decide::{ClusterSettings, KafkaRequest, Request};
-use raftsman_metadata::{BrokerState, Durability, EntryOutcome, MetadataDelta, MetadataEntry, MetadataImage};
-use raftsman_protocol::Str;
-use raftsman_protocol::messages::create_partitions::{CreatePartitionsRequest, CreatePartitionsTopic};
-use raftsman_protocol::messages::delete_topics::{DeleteTopicState, DeleteTopicsRequest};
-use raftsman_protocol::messages::elect_leaders::ElectLeadersRequest;
-use raftsman_protocol::messages::incremental_alter_configs::{
-    AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,
+use proptest::test_runner::TestRunner;
+use raftsman_controller::decide::{ClusterSettings, KafkaRequest, KafkaResponse, Reply, Request};
+use raftsman_metadata::{
+    BrokerState, EntryOutcome, MetadataDelta, MetadataEntry, MetadataImage, PartitionImage, RecoveryState,
 };
-use raftsman_protocol::messages::unregister_broker::UnregisterBrokerRequest;
-use raftsman_types::{BrokerEpoch, BrokerId, TopicIdPartition};
+use raftsman_protocol::messages::create_partitions::{CreatePartitionsRequest, CreatePartitionsTopic};
+use raftsman_types::{BrokerEpoch, BrokerId, ErrorCode, TopicIdPartition};
 
-#[derive(Debug, Clone)]
-enum Op {
-    Register { broker: i32, start: u8, disk: u8, boot: bool, clean: bool, written: bool, damaged: bool },
-    Unfence(i32),
-    Fence(i32),
-    Shutdown(i32),
-    Unregister(i32),
-    DiskOffline(i32, u8),
-    Create { name: u8, partitions: i32, replicas: i16 },
-    Delete(u8),
-    Grow(u8, i32),
-    Isr { pick: u8, members: u8, stale: bool, recovered: bool },
-    MinIsr { topic: Option<u8>, value: Option<i32> },
-    Unclean { topic: Option<u8>, on: bool },
-    Durability { topic: Option<u8>, written: bool },
-    Rebalance,
-    Elect { unclean: bool },
-    ProducerIds(i32),
-}
-
-fn broker() -> impl Strategy<Value = i32> {
-    1..6i32
-}
-
-fn op() -> impl Strategy<Value = Op> {
-    let flag = any::<bool>();
-    prop_oneof![
-        4 => (broker(), 0..4u8, 0..2u8, flag, flag, any::<bool>(), prop::bool::weighted(0.2)).prop_map(
-            |(broker, start, disk, boot, clean, written, damaged)| {
-                Op::Register { broker, start, disk: disk / 2, boot, clean, written, damaged }
-            }
-        ),
-        1 => (broker(), 0..4u8).prop_map(|(broker, start)| {
-            Op::Register { broker, start, disk: 1, boot: true, clean: false, written: false, damaged: false }
-        }),
-        6 => broker().prop_map(Op::Unfence),
-        3 => broker().prop_map(Op::Fence),
-        1 => broker().prop_map(Op::Shutdown),
-        1 => broker().prop_map(Op::Unregister),
-        1 => (broker(), 0..2u8).prop_map(|(broker, disk)| Op::DiskOffline(broker, disk)),
-        3 => (0..4u8, 1..4i32, 1..4i16).prop_map(|(name, partitions, replicas)| Op::Create { name, partitions, replicas }),
-        1 => (0..4u8).prop_map(Op::Delete),
-        1 => (0..4u8, 1..6i32).prop_map(|(name, count)| Op::Grow(name, count)),
-        8 => (any::<u8>(), any::<u8>(), prop::bool::weighted(0.1), flag)
-            .prop_map(|(pick, members, stale, recovered)| Op::Isr { pick, members, stale, recovered }),
-        1 => (prop::option::of(0..4u8), prop::option::of(1..4i32)).prop_map(|(topic, value)| Op::MinIsr { topic, value }),
-        1 => (prop::option::of(0..4u8), flag).prop_map(|(topic, on)| Op::Unclean { topic, on }),
-        1 => (prop::option::of(0..4u8), flag).prop_map(|(topic, written)| Op::Durability { topic, written }),
-        1 => Just(Op::Rebalance),
-        1 => flag.prop_map(|unclean| Op::Elect { unclean }),
-        1 => broker().prop_map(Op::ProducerIds),
-    ]
-}
-
-fn name(number: u8) -> String {
-    format!("topic{number}")
-}
-
-fn configs(world: &World, topic: Option<u8>, key: &str, cluster_key: &str, value: Option<String>) -> Request {
-    let (resource_type, resource_name, key) = match topic {
-        Some(topic) => (2, name(topic), key),
-        None => (4, String::new(), cluster_key),
-    };
-    let (name, config_operation) = (Str::copy_from(key), i8::from(value.is_none()));
-    let configs = vec![AlterableConfig { name, config_operation, value: value.map(Str::from) }];
-    let resources = vec![AlterConfigsResource { resource_type, resource_name: resource_name.into(), configs }];
-    let request = IncrementalAlterConfigsRequest { resources, validate_only: false };
-    world.forwarded(1, KafkaRequest::IncrementalAlterConfigs(request))
-}
-
-fn isr_request(world: &World, pick: u8, members: u8, stale: bool, recovered: bool) -> Option<Request> {
-    let partitions: Vec<(String, i32)> = world
-        .image
-        .topics
-        .values()
-        .flat_map(|topic| topic.partitions.keys().map(|p| (topic.name.to_string(), *p)).collect::<Vec<_>>())
-        .collect();
-    let (topic, partition) = partitions.get(usize::from(pick) % partitions.len().max(1))?;
-    let state = world.partition(topic, *partition);
-    // Mostly sensible: the leader and some of the other replicas.
-    let chosen = state.replicas.iter().enumerate();
-    let chosen = chosen.filter(|(at, id)| members & (1 << at) != 0 || (members < 250 && state.leader == Some(**id)));
-    let isr: Vec<i32> = chosen.map(|(_, id)| id.0).collect();
-    let mut request = world.alter_isr(topic, *partition, &isr);
-    request.partitions[0].recovered = recovered;
-    if stale {
-        request.partitions[0].partition_epoch.0 -= 1;
-    }
-    Some(Request::AlterPartition(request))
-}
-
-fn request(world: &World, op: &Op) -> Option<Request> {
-    Some(match op {
-        Op::Register { broker, start, disk, boot, clean, written, damaged } => {
-            let mut request = registration(*broker, *start);
-            request.directories = vec![directory(*broker, *disk)];
-            request.boot_id = if *boot { "boot".into() } else { "other".into() };
-            if *clean {
-                request.clean_shutdown_epoch = world.image.broker_epoch(BrokerId(*broker)).unwrap_or(BrokerEpoch::NONE);
-            }
-            if *written {
-                request.log_durability = Durability::Written;
-            }
-            if *damaged {
-                let ids = world.image.topics.keys();
-                request.damaged = ids.map(|id| TopicIdPartition { topic_id: *id, partition: 0 }).collect();
-            }
-            Request::RegisterBroker(request)
-        }
-        Op::Unfence(broker) => Request::UnfenceBroker(world.reference(*broker)),
-        Op::Fence(broker) => Request::FenceBroker(world.reference(*broker)),
-        Op::Shutdown(broker) => Request::ControlledShutdown(world.reference(*broker)),
-        Op::Unregister(broker) => {
-            let request = UnregisterBrokerRequest { broker_id: *broker };
-            world.forwarded(0, KafkaRequest::UnregisterBroker(request))
-        }
-        Op::DiskOffline(broker, disk) => Request::DirectoriesOffline {
-            broker: world.reference(*broker),
-            directories: vec![directory(*broker, *disk)],
-        },
-        Op::Create { name: number, partitions, replicas } => {
-            world.create_topic(new_topic(&name(*number), *partitions, *replicas, &[]), false)
-        }
-        Op::Delete(number) => {
-            let topics = vec![DeleteTopicState { name: Some(name(*number).into()), ..Default::default() }];
-            let request = DeleteTopicsRequest { topics, ..Default::default() };
-            world.forwarded(6, KafkaRequest::DeleteTopics(request))
-        }
-        Op::Grow(number, count) => {
-            let topics = vec![CreatePartitionsTopic { name: name(*number).into(), count: *count, assignments: None }];
-            let request = CreatePartitionsRequest { topics, ..Default::default() };
-            world.forwarded(3, KafkaRequest::CreatePartitions(request))
-        }
-        Op::Elect { unclean } => {
-            let election_type = i8::from(*unclean);
-            let request = ElectLeadersRequest { election_type, topic_partitions: None, ..Default::default() };
-            world.forwarded(2, KafkaRequest::ElectLeaders(request))
-        }
-        Op::Isr { pick, members, stale, recovered } => return isr_request(world, *pick, *members, *stale, *recovered),
-        Op::MinIsr { topic, value } => {
-            let key = "min.insync.replicas";
-            configs(world, *topic, key, key, value.map(|value| value.to_string()))
-        }
-        Op::Unclean { topic, on } => {
-            let key = "unclean.leader.election.enable";
-            configs(world, *topic, key, key, Some(on.to_string()))
-        }
-        Op::Durability { topic, written } => {
-            let value = if *written { "written" } else { "flushed" };
-            configs(world, *topic, "durability", "log.durability", Some(value.to_owned()))
-        }
-        Op::Rebalance => Request::RebalanceLeaders,
-        Op::ProducerIds(broker) => Request::AllocateProducerIds(world.reference(*broker)),
-    })
-}
+use crate::support::operations::{Op, op, request};
+use crate::support::{World, new_topic, registration};
 
 fn check_image(image: &MetadataImage) {
     for topic in image.topics.values() {
         assert_eq!(image.topic_ids.get(&topic.name), Some(&topic.id));
         for (index, p) in &topic.partitions {
-            let at = format!("{}-{index}: {p:?}", topic.name);
+            let at = std::fmt::from_fn(|f| write!(f, "{}-{index}: {p:?}", topic.name));
             assert!(p.isr.iter().all(|id| p.replicas.contains(id)), "ISR outside of replicas: {at}");
             assert!(p.elr.iter().all(|id| p.replicas.contains(id)), "ELR outside of replicas: {at}");
             assert!(!p.elr.iter().any(|id| p.isr.contains(id)), "ELR and ISR share a member: {at}");
@@ -186,10 +28,39 @@ fn check_image(image: &MetadataImage) {
             assert!(p.leader.is_none() || p.last_known_leader.is_none(), "led, yet a last known leader: {at}");
             let minimum = image.min_insync_replicas(topic, p);
             assert!(p.isr.len() < minimum || p.elr.is_empty(), "eligible replicas beside a full ISR: {at}");
+            assert!(p.elr.iter().all(|id| image.broker(*id).is_some()), "an unregistered broker is eligible: {at}");
+            assert!(p.last_known_leader.is_none_or(|id| p.has_replica(id)), "last led by no replica: {at}");
+            let is_moved = |id: &BrokerId| p.adding_replicas.contains(id) || p.removing_replicas.contains(id);
+            let moved = p.adding_replicas.len() + p.removing_replicas.len();
+            assert_eq!(p.replicas.iter().filter(|id| is_moved(id)).count(), moved, "a move of no replica: {at}");
             let unique: BTreeSet<_> = p.replicas.iter().collect();
             assert_eq!(unique.len(), p.replicas.len(), "a replica twice: {at}");
             assert!(p.durability <= image.durability_of(&topic.name, &p.replicas), "durability not recorded: {at}");
         }
+    }
+}
+
+fn is_complete(partition: &PartitionImage, id: BrokerId) -> bool {
+    partition.isr.contains(&id) || partition.elr.contains(&id)
+}
+
+fn check_elections(before: &MetadataImage, after: &MetadataImage) {
+    for change in MetadataDelta::between(before, after).partitions {
+        let (Some(old), Some(now)) = (change.before, change.after) else { continue };
+        let is_clean = now.leader.is_none_or(|leader| is_complete(&old, leader));
+        let is_marked = now.recovery_state == RecoveryState::Recovering;
+        assert!(is_clean || is_marked, "an unclean election is not marked: {old:?} {now:?}");
+    }
+}
+
+/// Moves and their cancellation never cost a leader or committed records, unless the topic allows
+/// unclean elections.
+fn check_move(before: &MetadataImage, after: &MetadataImage) {
+    for change in MetadataDelta::between(before, after).partitions {
+        let (Some(old), Some(now)) = (change.before, change.after) else { panic!("{} came or went", change.at) };
+        assert!(now.leader.is_some() || old.leader.is_none(), "the leader is lost: {old:?} {now:?}");
+        let is_clean = now.leader.is_none_or(|leader| is_complete(&old, leader));
+        assert!(is_clean || after.unclean_leader_election(&change.topic, false), "records are lost: {old:?} {now:?}");
     }
 }
 
@@ -242,13 +113,14 @@ fn check_step(before: &MetadataImage, after: &MetadataImage) {
 }
 
 fn run_checked(world: &mut World, request: &Request) {
+    world.note_directories(request);
     let outcome = world.decide(request);
+    assert_eq!(outcome.check(&world.image), Ok(()));
     for records in outcome.entries {
         assert!(!records.is_empty(), "an empty entry");
-        assert!(
-            records.iter().map(|r| r.size_bound()).sum::<usize>() <= 256 * 1024 - 64 * 1024,
-            "an entry is too large"
-        );
+        let is_by_client = matches!(request, Request::Forwarded(_));
+        let bytes: usize = records.iter().map(|r| r.size_bound()).sum();
+        assert!(is_by_client || bytes <= 256 * 1024 - 64 * 1024, "an entry is too large");
         let entry = MetadataEntry { base_version: world.image.version, records };
         let before = world.image.clone();
         assert_eq!(world.image.replay(&entry), EntryOutcome::Applied);
@@ -257,34 +129,113 @@ fn run_checked(world: &mut World, request: &Request) {
     }
 }
 
+fn run_operations(ops: &[Op], min_isr: i32) {
+    let mut world = World::new(ClusterSettings { min_insync_replicas: Some(min_isr), ..ClusterSettings::default() });
+    for broker in 1..5 {
+        world.start(broker);
+    }
+    for op in ops {
+        if let Op::Stopping(broker) = op {
+            world.stopping = [BrokerId(*broker)].into();
+        }
+        let Some(request) = request(&world, op) else { continue };
+        let before = world.image.clone();
+        run_checked(&mut world, &request);
+        // A leader that reports a replica in sync may complete a move with that.
+        if !matches!(op, Op::Isr { .. }) {
+            check_elections(&before, &world.image);
+        }
+        if matches!(op, Op::Move { .. } | Op::Cancel(_) | Op::Balance { .. }) {
+            check_move(&before, &world.image);
+        }
+    }
+    assert_eq!(MetadataImage::from_snapshot(world.image.version, world.image.to_records()), world.image);
+}
+
+fn try_sequences(cases: u32) {
+    let mut runner = TestRunner::new(ProptestConfig { cases, failure_persistence: None, ..ProptestConfig::default() });
+    let result = runner.run(&(prop::collection::vec(op(), 1..100), 1..4), |(ops, min_isr)| {
+        run_operations(&ops, min_isr);
+        Ok(())
+    });
+    assert!(result.is_ok(), "{result:?}");
+}
+
+#[test]
+fn any_sequence_of_requests_keeps_the_image_valid() {
+    try_sequences(600);
+}
+
+#[test]
+#[ignore = "long: 100,000 sequences"]
+fn many_sequences_of_requests_keep_the_image_valid() {
+    try_sequences(100_000);
+}
+
+fn three_brokers() -> World {
+    let mut world = World::new(ClusterSettings::default());
+    world.start(1).start(2).start(3);
+    world
+}
+
+#[test]
+fn what_a_client_changes_in_one_topic_is_one_entry() {
+    let mut world = three_brokers();
+    let topics = vec![CreatePartitionsTopic { name: "large".into(), count: 3000, assignments: None }];
+    let grow = KafkaRequest::CreatePartitions(CreatePartitionsRequest { topics, ..Default::default() });
+    let requests = [
+        world.create_topic(new_topic("large", 1500, 2, &[]), false),
+        world.forwarded(3, grow),
+        world.reassign("large", 0..3000, Some(vec![3, 2, 1])),
+        world.reassign("large", 0..3000, None),
+        request(&world, &Op::Elect { unclean: false }).expect("an election"),
+    ];
+    for request in requests {
+        let outcome = world.run(&request);
+        assert!(outcome.entries.len() == 1 && outcome.records().count() > 1000, "{}", outcome.entries.len());
+    }
+}
+
+fn creation_error(world: &mut World, name: &str, partitions: i32, replicas: i16) -> ErrorCode {
+    let request = world.create_topic(new_topic(name, partitions, replicas, &[]), false);
+    let Reply::Forwarded(Ok(KafkaResponse::CreateTopics(response))) = world.run(&request).reply else {
+        panic!("no answer to CreateTopics")
+    };
+    ErrorCode::from_code(response.topics[0].error_code)
+}
+
+#[test]
+fn a_topic_that_fits_into_no_entry_is_refused() {
+    let mut world = World::new(ClusterSettings::default());
+    for broker in 1..=21 {
+        world.start(broker);
+    }
+    assert_eq!(creation_error(&mut world, "t", 10_000, 21), ErrorCode::PolicyViolation);
+}
+
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 400, failure_persistence: None, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { cases: 100, failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn any_sequence_of_requests_keeps_the_image_valid(ops in prop::collection::vec(op(), 1..80), min_isr in 1..3i32) {
-        let mut world = World::new(ClusterSettings { min_insync_replicas: Some(min_isr), ..ClusterSettings::default() });
-        for broker in 1..4 {
-            world.start(broker);
+    fn names_collide_if_they_differ_only_in_dots_and_underscores(names in prop::collection::vec("[a._]{0,3}[b._]?[ab]", 1..30)) {
+        let mut world = three_brokers();
+        let mut taken = BTreeMap::new();
+        for name in names {
+            let expected = match taken.get(&name.replace('.', "_")) {
+                Some(other) if *other == name => ErrorCode::TopicAlreadyExists,
+                Some(_) => ErrorCode::InvalidTopicException,
+                None => ErrorCode::None,
+            };
+            prop_assert_eq!(creation_error(&mut world, &name, 1, 1), expected);
+            taken.entry(name.replace('.', "_")).or_insert(name);
         }
-        for op in &ops {
-            if let Some(request) = request(&world, op) {
-                run_checked(&mut world, &request);
-            }
-        }
-        let image = &world.image;
-        let rebuilt = MetadataImage::from_snapshot(image.version, image.to_records());
-        prop_assert_eq!(&rebuilt, image);
     }
 }
 
 #[test]
 fn a_large_change_is_cut_into_entries_that_are_each_valid() {
-    let mut world = World::new(ClusterSettings::default());
-    for broker in 1..4 {
-        world.start(broker);
-    }
+    let mut world = three_brokers();
     let create = world.create_topic(new_topic("large", 9_000, 3, &[]), false);
-    assert!(world.decide(&create).entries.len() > 5);
     run_checked(&mut world, &create);
     assert_eq!(world.image.topic_by_name("large").map(|topic| topic.partitions.len()), Some(9_000));
 

@@ -2,7 +2,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftsman_controller::actor::{Actor, ActorConfig, Effect, Event as ActorEvent, RequestId};
+use raftsman_controller::actor::{Actor, ActorConfig, Effect, Event as ActorEvent, RequestId, Severity};
 use raftsman_controller::decide::{ClusterSettings, LoadFigures, Request, propose_moves};
 use raftsman_controller::heartbeat::{PROBE_TIMEOUT, ProbeId, ProbeResult, SessionEvent, StreamId};
 use raftsman_metadata::{MetadataEntry, MetadataImage};
@@ -264,6 +264,10 @@ impl ControllerProcess {
             Effect::PlanMoves(image) => {
                 let moves = propose_moves(&image, &LoadFigures::default());
                 self.step(ActorEvent::MovesPlanned(moves), fabric);
+            }
+            Effect::Report(incident) => {
+                assert_ne!(incident.severity, Severity::Error, "{}", incident.text);
+                fabric.trace.say(fabric.now(), || incident.text);
             }
             Effect::Active(active) => {
                 fabric.trace.note(fabric.now(), "active", &[self.setup.node.into(), active.into()]);

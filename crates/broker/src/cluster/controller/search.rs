@@ -5,6 +5,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use raftsman_net::root_cause;
 use raftsman_rpc::ACTIVE_CONTROLLER_KEY;
+use tokio::sync::watch;
 use tokio::time::Instant;
 use tonic::transport::Channel;
 use tonic::{Code, Status};
@@ -18,8 +19,8 @@ const REDIAL_BACKOFF: Duration = Duration::from_millis(30);
 const SHORTEST_ATTEMPT: Duration = Duration::from_millis(100);
 /// A controller that failed within this time is asked last.
 const FAILED_LATELY: Duration = Duration::from_secs(2);
-/// The interval and timeout of pings. They reveal a controller that is stopped or cut off.
-const KEEP_ALIVE: Duration = Duration::from_millis(500);
+/// How long a controller that is stopped or cut off goes unnoticed.
+const SILENCE_LIMIT: Duration = Duration::from_secs(1);
 const MAX_HINTS: usize = 3;
 /// The response to CreateTopics contains all settings of up to 10,000 topics.
 const MAX_REPLY_BYTES: usize = 64 << 20;
@@ -51,6 +52,8 @@ pub(crate) struct Controllers {
     endpoints: Vec<String>,
     channels: Mutex<HashMap<(Purpose, String), Channel>>,
     active: Mutex<Option<String>>,
+    /// The newest version of the metadata that an active controller has reported.
+    committed: watch::Sender<u64>,
     /// When each controller last failed to answer. Only contains configured addresses and the hints
     /// of one round.
     failures: Mutex<HashMap<String, Instant>>,
@@ -71,7 +74,13 @@ pub(crate) struct Search {
 impl Controllers {
     pub(crate) fn new(endpoints: Vec<(String, u16)>) -> Controllers {
         let endpoints = endpoints.into_iter().map(|(host, port)| raftsman_net::join_host_port(&host, port)).collect();
-        Controllers { endpoints, channels: Mutex::default(), active: Mutex::default(), failures: Mutex::default() }
+        Controllers {
+            endpoints,
+            channels: Mutex::default(),
+            active: Mutex::default(),
+            committed: watch::Sender::new(0),
+            failures: Mutex::default(),
+        }
     }
 
     /// Starts with the controller that answered last.
@@ -117,9 +126,9 @@ impl Controllers {
         if let Some(channel) = self.channels.lock().get(&key) {
             return Ok(channel.clone());
         }
-        let endpoint = raftsman_net::endpoint(address, KEEP_ALIVE, KEEP_ALIVE)
+        let endpoint = raftsman_net::endpoint(address)
             .map_err(|e| AttemptError::Unsent(format!("{address} is no address: {e}")))?;
-        let connecting = endpoint.connect_with_connector(raftsman_net::connector());
+        let connecting = endpoint.connect_with_connector(raftsman_net::connector(SILENCE_LIMIT, None));
         let channel = connecting.await.map_err(|e| AttemptError::Unsent(format!("{address}: {}", root_cause(&e))))?;
         self.channels.lock().insert(key, channel.clone());
         Ok(channel)
@@ -131,6 +140,25 @@ impl Controllers {
         let mut active = self.active.lock();
         if active.as_deref() != Some(address) {
             *active = Some(address.to_owned());
+        }
+    }
+
+    /// Records the version of the metadata that the active controller has.
+    pub(crate) fn has_committed(&self, version: u64) {
+        self.committed.send_if_modified(|known| std::mem::replace(known, version) != version);
+    }
+
+    /// Returns when an active controller at another address has had a newer version than this one
+    /// for a while.
+    pub(crate) async fn outdated(&self, address: &str, version: u64) {
+        let mut committed = self.committed.subscribe();
+        loop {
+            // The sender is a part of `self`, so the wait cannot fail.
+            let _ = committed.wait_for(|committed| *committed > version).await;
+            tokio::time::sleep(OUTDATED_AFTER).await;
+            if self.active.lock().as_deref().is_some_and(|active| active != address) {
+                return;
+            }
         }
     }
 

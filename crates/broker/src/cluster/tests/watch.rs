@@ -82,6 +82,22 @@ async fn the_next_controller_goes_on_where_the_last_one_died() {
 }
 
 #[tokio::test]
+async fn a_controller_that_falls_behind_the_active_one_is_left() {
+    let cut_off = FakeController::start(Script { feeds: vec![vec![batch(0, 1)]], ..Script::default() });
+    let active = FakeController::start(Script { feeds: vec![vec![batch(1, 2)]], ..Script::default() });
+    let controllers = Arc::new(Controllers::new(vec![cut_off.endpoint(), active.endpoint()]));
+    let standing = Arc::new(Standing::new(BrokerId(1), IncarnationId::default(), None));
+    let (watch, mut images) = MetadataWatch::new(controllers.clone(), standing);
+    let following = tokio::spawn(watch.follow());
+    images.wait_for(|image| image.version == 1).await.unwrap();
+    controllers.answered(&active.address.to_string());
+    controllers.has_committed(2);
+    images.wait_for(|image| image.version == 2).await.unwrap();
+    assert_eq!(active.script(|script| script.watches[0].from_version), 1);
+    following.abort();
+}
+
+#[tokio::test]
 async fn a_record_of_a_newer_release_stops_the_broker_with_a_line() {
     let unknown = pb::Batch { base_version: 0, records: vec![pb::Record { record_version: 99, record: None }] };
     let update = MetadataUpdate { update: Some(Update::Batch(unknown)) };

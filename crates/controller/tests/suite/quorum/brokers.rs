@@ -39,7 +39,18 @@ pub async fn register(client: &mut ControllerClient<Channel>, broker: i32) -> i6
 }
 
 pub async fn create_topic(client: &mut ControllerClient<Channel>, broker: i32, epoch: i64, name: &str) {
-    let assignments = vec![pb::ReplicaAssignment { partition: 0, broker_ids: vec![broker] }];
+    create_topic_of(client, broker, epoch, name, 1).await;
+}
+
+pub async fn create_topic_of(
+    client: &mut ControllerClient<Channel>,
+    broker: i32,
+    epoch: i64,
+    name: &str,
+    partitions: i32,
+) {
+    let assignments =
+        (0..partitions).map(|partition| pb::ReplicaAssignment { partition, broker_ids: vec![broker] }).collect();
     let topic =
         pb::NewTopic { name: name.into(), partition_count: -1, replication_factor: -1, assignments, configs: vec![] };
     let request = pb::AdministerRequest {

@@ -1,4 +1,4 @@
-//! Controllers that are far apart: all they say to each other takes 120 ms each way.
+//! Controllers that are far apart, or connected by a slow link.
 
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
@@ -9,10 +9,18 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
 
-use crate::quorum::brokers::{create_topic, register, session};
+use crate::quorum::brokers::{create_topic, create_topic_of, register, session};
 use crate::quorum::cluster::{LIMIT, Quorum};
 
-const ONE_WAY: Duration = Duration::from_millis(120);
+#[derive(Clone, Copy)]
+struct Link {
+    one_way: Duration,
+    per_byte: Duration,
+}
+
+const LONG: Link = Link { one_way: Duration::from_millis(120), per_byte: Duration::ZERO };
+/// 500 KB a second.
+const SLOW: Link = Link { one_way: Duration::ZERO, per_byte: Duration::from_micros(2) };
 
 /// A way to a node on which everything takes its time. Connections are refused once it is dropped.
 struct FarAway {
@@ -21,7 +29,7 @@ struct FarAway {
 }
 
 impl FarAway {
-    async fn to(node: SocketAddr) -> FarAway {
+    async fn to(node: SocketAddr, link: Link) -> FarAway {
         let listener = TcpListener::bind((node.ip(), 0)).await.unwrap();
         let address = listener.local_addr().unwrap();
         let accepting = tokio::spawn(async move {
@@ -32,8 +40,8 @@ impl FarAway {
                     let ((from_near, to_near), (from_far, to_far)) = (near.into_split(), far.into_split());
                     // Either direction's end is the connection's.
                     tokio::select! {
-                        () = carry(from_near, to_far) => {}
-                        () = carry(from_far, to_near) => {}
+                        () = carry(from_near, to_far, link) => {}
+                        () = carry(from_far, to_near, link) => {}
                     }
                 });
             }
@@ -48,19 +56,19 @@ impl Drop for FarAway {
     }
 }
 
-async fn carry(mut from: impl AsyncRead + Unpin, mut to: impl AsyncWrite + Unpin) {
+async fn carry(mut from: impl AsyncRead + Unpin, mut to: impl AsyncWrite + Unpin, link: Link) {
     let (sender, mut receiver) = mpsc::unbounded_channel::<(tokio::time::Instant, Vec<u8>)>();
     let read = async move {
         let mut buffer = vec![0; 64 << 10];
         while let Ok(count @ 1..) = from.read(&mut buffer).await {
-            if sender.send((tokio::time::Instant::now() + ONE_WAY, buffer[..count].to_vec())).is_err() {
+            if sender.send((tokio::time::Instant::now() + link.one_way, buffer[..count].to_vec())).is_err() {
                 return;
             }
         }
     };
     let write = async move {
         while let Some((due, bytes)) = receiver.recv().await {
-            tokio::time::sleep_until(due).await;
+            tokio::time::sleep_until(due.max(tokio::time::Instant::now() + link.per_byte * bytes.len() as u32)).await;
             if to.write_all(&bytes).await.is_err() {
                 return;
             }
@@ -70,10 +78,10 @@ async fn carry(mut from: impl AsyncRead + Unpin, mut to: impl AsyncWrite + Unpin
 }
 
 /// Three controllers, and the ways that each of them is reached by.
-async fn far_apart(quorum: &mut Quorum) -> Vec<Option<FarAway>> {
+async fn far_apart(quorum: &mut Quorum, link: Link) -> Vec<Option<FarAway>> {
     let mut ways = Vec::new();
     for node in &quorum.nodes {
-        ways.push(Some(FarAway::to(format!("{}:{}", node.host, node.port).parse().unwrap()).await));
+        ways.push(Some(FarAway::to(format!("{}:{}", node.host, node.port).parse().unwrap(), link).await));
     }
     let voters: Vec<Voter> = quorum
         .nodes
@@ -93,7 +101,7 @@ async fn controllers_far_apart_commit_and_replace_a_dead_one() {
     let mut quorum = Quorum::of(3);
     // A slow disk must not cause an election.
     (quorum.timings.election_timeout_min_ms, quorum.timings.election_timeout_max_ms) = (1_000, 1_500);
-    let mut ways = far_apart(&mut quorum).await;
+    let mut ways = far_apart(&mut quorum, LONG).await;
     let active = tokio::time::timeout(LIMIT, quorum.until_whole()).await.expect("they form a cluster");
     let mut client = quorum.nodes[active].client().await;
     let epoch = register(&mut client, 1).await;
@@ -116,4 +124,16 @@ async fn controllers_far_apart_commit_and_replace_a_dead_one() {
     let mut broker = session(&mut client, 2, epoch).await;
     broker.until_unfenced().await;
     create_topic(&mut client, 2, epoch, "after").await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_entry_that_takes_several_heartbeat_intervals_on_the_link_is_committed() {
+    let mut quorum = Quorum::patient(3);
+    let _ways = far_apart(&mut quorum, SLOW).await;
+    let active = tokio::time::timeout(LIMIT, quorum.until_whole()).await.expect("they form a cluster");
+    let mut client = quorum.nodes[active].client().await;
+    let epoch = register(&mut client, 1).await;
+    let mut broker = session(&mut client, 1, epoch).await;
+    broker.until_unfenced().await;
+    create_topic_of(&mut client, 1, epoch, "large", 3000).await;
 }

@@ -167,3 +167,17 @@ async fn a_list_of_voters_is_followed_and_no_request() {
         assert!(code == ErrorCode::UnsupportedVersion && message.contains("controller.quorum.voters"), "{message}");
     }
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "long: starts and stops 70 controllers"]
+async fn controllers_that_are_gone_leave_room_for_new_ones() {
+    let [first, running, _third] = one_and_observers(false).await;
+    for id in 4..74 {
+        let mut node = Node::new(id);
+        let bootstrap_servers = vec![(first.host.clone(), first.port)];
+        node.try_start(ControllerConfig { bootstrap_servers, ..node.config() }).unwrap();
+        node.until("a member", |health| health.cluster_id.is_some()).await;
+        node.stop();
+    }
+    assert_eq!(add(&[&first], &running, 10_000).await, DONE, "one that runs has kept its place");
+}

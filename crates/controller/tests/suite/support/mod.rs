@@ -1,5 +1,6 @@
 //! A cluster's metadata without a cluster: requests are decided and replayed at once.
 
+pub mod operations;
 pub mod text;
 
 use std::collections::BTreeSet;
@@ -11,6 +12,9 @@ use raftsman_controller::decide::{
 };
 use raftsman_metadata::{Durability, EntryOutcome, Listener, MetadataEntry, MetadataImage, PartitionImage, features};
 use raftsman_protocol::Str;
+use raftsman_protocol::messages::alter_partition_reassignments::{
+    AlterPartitionReassignmentsRequest, ReassignablePartition, ReassignableTopic,
+};
 use raftsman_protocol::messages::create_topics::{CreatableTopic, CreatableTopicConfig, CreateTopicsRequest};
 use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId, IncarnationId, PartitionEpoch, TopicIdPartition, Uuid};
 use rand::SeedableRng;
@@ -22,6 +26,7 @@ pub struct World {
     pub live: BTreeSet<BrokerId>,
     pub unheard: BTreeSet<BrokerId>,
     pub just_back: BTreeSet<BrokerId>,
+    pub stopping: BTreeSet<BrokerId>,
     /// Log directories that brokers have reported as offline since they registered.
     pub offline: BTreeSet<(BrokerId, DirectoryId)>,
     pub rng: StdRng,
@@ -38,6 +43,7 @@ impl World {
             live: BTreeSet::new(),
             unheard: BTreeSet::new(),
             just_back: BTreeSet::new(),
+            stopping: BTreeSet::new(),
             offline: BTreeSet::new(),
             rng: StdRng::seed_from_u64(7),
             log: Vec::new(),
@@ -66,13 +72,14 @@ impl World {
             image: &self.image,
             liveness: &liveness,
             is_just_back: &|broker| self.just_back.contains(&broker),
+            is_stopping: &|broker| self.stopping.contains(&broker),
             is_offline: &|broker, directory| self.offline.contains(&(broker, directory)),
         };
         decide::decide(&situation, request, &mut self.rng)
     }
 
-    /// Decides a request and replays what was decided.
-    pub fn run(&mut self, request: &Request) -> Outcome {
+    /// Keeps track of failed directories, as the controller's sessions do.
+    pub fn note_directories(&mut self, request: &Request) {
         match request {
             Request::DirectoriesOffline { broker, directories } => {
                 self.offline.extend(directories.iter().map(|directory| (broker.broker, *directory)));
@@ -80,6 +87,11 @@ impl World {
             Request::RegisterBroker(request) => self.offline.retain(|(broker, _)| *broker != request.broker),
             _ => {}
         }
+    }
+
+    /// Decides a request and replays what was decided.
+    pub fn run(&mut self, request: &Request) -> Outcome {
+        self.note_directories(request);
         let outcome = self.decide(request);
         for records in &outcome.entries {
             self.replay(records.clone());
@@ -116,6 +128,16 @@ impl World {
         self.forwarded(7, KafkaRequest::CreateTopics(request))
     }
 
+    /// Moves partitions to these replicas, or cancels their moves.
+    pub fn reassign(&self, topic: &str, partitions: impl IntoIterator<Item = i32>, to: Option<Vec<i32>>) -> Request {
+        let partition = |partition_index| ReassignablePartition { partition_index, replicas: to.clone() };
+        let partitions = partitions.into_iter().map(partition).collect();
+        let topics = vec![ReassignableTopic { name: Str::copy_from(topic), partitions }];
+        let request =
+            AlterPartitionReassignmentsRequest { allow_replication_factor_change: true, topics, ..Default::default() };
+        self.forwarded(1, KafkaRequest::AlterPartitionReassignments(request))
+    }
+
     pub fn at(&self, topic: &str, partition: i32) -> TopicIdPartition {
         let topic_id = self.image.topic_by_name(topic).expect("the test created it").id;
         TopicIdPartition { topic_id, partition }
@@ -137,6 +159,7 @@ impl World {
                 partition_epoch: PartitionEpoch(state.partition_epoch.0),
                 new_isr: isr.iter().map(|id| self.reference(*id)).collect(),
                 recovered: false,
+                log_epoch: None,
             }],
         }
     }

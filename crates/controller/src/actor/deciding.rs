@@ -1,0 +1,125 @@
+//! Turns waiting requests into entries, and plans what follows from a decision.
+
+use std::time::Duration;
+
+use raftsman_metadata::MetadataEntry;
+use raftsman_net::panics::contain;
+use raftsman_types::{ErrorCode, MonotonicTime};
+use rand::Rng;
+
+use super::pipeline::{Origin, Parked};
+use super::{Actor, Effect, InFlight, Phase, ProposalId};
+use crate::decide::{self, LEADERS_MOVED_AT_ONCE, Outcome, Reply, Request, RequestError, Situation};
+
+/// How long a broker that lags may delay the next step of a handover.
+const HANDOVER_PATIENCE: Duration = Duration::from_secs(5);
+
+impl<R: Rng> Actor<R> {
+    /// Decides requests and proposes entries as far as possible.
+    pub(super) fn advance(&mut self, now: MonotonicTime, effects: &mut Vec<Effect>) {
+        if let Phase::Waiting(at) = self.phase
+            && now >= at
+        {
+            self.phase = Phase::Activating;
+            let records = decide::activate(self.config.node_id);
+            let entry = MetadataEntry { base_version: self.applied.version, records };
+            self.propose(entry, Vec::new(), effects);
+        }
+        if !self.is_active() {
+            return;
+        }
+        while !self.pipeline.is_full() {
+            if let Some(own) = self.urgent.pop_front() {
+                if own.is_handover() {
+                    self.handover_due = now + HANDOVER_PATIENCE;
+                }
+                let request = own.request();
+                self.decide(now, Origin::Own(own), request, effects);
+            } else if let Some((id, request)) = self.queue.pop_front() {
+                self.decide(now, Origin::Asked(id), Some(request), effects);
+            } else {
+                break;
+            }
+        }
+        if self.in_flight.is_none()
+            && let Some(decided) = self.pipeline.next()
+        {
+            self.propose(decided.entry, decided.parked, effects);
+        }
+    }
+
+    fn decide(&mut self, now: MonotonicTime, origin: Origin, request: Option<Request>, effects: &mut Vec<Effect>) {
+        self.pipeline.prepare();
+        let (outcome, incident) = match &request {
+            Some(request) => {
+                let outcome = self.checked_outcome(now, request, effects);
+                self.plan_rebalance(now, request, outcome.records().count());
+                let incident = self.incidents.describe(&origin, request, self.pipeline.image(), &outcome);
+                (outcome, incident)
+            }
+            None => {
+                let records = decide::form_cluster(&self.config.settings, &self.config.cluster_id);
+                (Outcome { entries: vec![records], reply: Reply::Done(Ok(())) }, None)
+            }
+        };
+        self.parked += 1;
+        let Some(parked) = self.pipeline.accept(origin, outcome, incident) else { return };
+        match &mut self.in_flight {
+            Some(in_flight) => in_flight.parked.push(parked),
+            None => self.release(parked, None, self.applied.version, effects),
+        }
+    }
+
+    /// Decides a request, or refuses it if no node could replay its records. Deciding changes no
+    /// state, so a panic in it ends only this request.
+    fn checked_outcome(&mut self, now: MonotonicTime, request: &Request, effects: &mut Vec<Effect>) -> Outcome {
+        let situation = Situation {
+            settings: &self.config.settings,
+            image: self.pipeline.image(),
+            liveness: &|broker| self.sessions.liveness(broker),
+            is_just_back: &|broker| self.returns.is_just_back(now, broker),
+            is_stopping: &|broker| self.sessions.is_stopping(broker),
+            is_offline: &|broker, directory| self.sessions.is_offline(broker, directory),
+        };
+        let fault = match contain("a decision of the controller", || decide::decide(&situation, request, &mut self.rng))
+        {
+            Ok(outcome) => match outcome.check(situation.image) {
+                Ok(()) => return outcome,
+                Err(broken) => {
+                    format!("it would have made the metadata invalid ({broken}), which is a bug in Raftsman")
+                }
+            },
+            Err(panicked) => panicked.to_string(),
+        };
+        let message = format!("the controller refused a request and changed nothing: {fault}");
+        effects.extend(self.incidents.refusal(&message).map(Effect::Report));
+        let error = RequestError { code: ErrorCode::UnknownServerError, message };
+        Outcome { entries: Vec::new(), reply: request.refused(error) }
+    }
+
+    fn plan_rebalance(&mut self, now: MonotonicTime, request: &Request, changed: usize) {
+        match request {
+            Request::RebalanceLeaders if changed >= LEADERS_MOVED_AT_ONCE => self.rebalance_at = Some(now),
+            // Clients do not reconnect at once to a broker that has come back.
+            Request::UnfenceBroker(_) if changed > 0 => {
+                self.rebalance_at = None;
+                self.rebalance_soon(now);
+            }
+            Request::AlterPartition(_) | Request::Balance(_) if changed > 0 => self.rebalance_soon(now),
+            _ => {}
+        }
+    }
+
+    pub(super) fn rebalance_soon(&mut self, now: MonotonicTime) {
+        if self.config.settings.auto_leader_rebalance && self.rebalance_at.is_none() {
+            self.rebalance_at = Some(now + self.config.settings.leader_rebalance_delay);
+        }
+    }
+
+    fn propose(&mut self, entry: MetadataEntry, parked: Vec<Parked>, effects: &mut Vec<Effect>) {
+        let proposal = ProposalId(self.next_proposal);
+        self.next_proposal += 1;
+        self.in_flight = Some(InFlight { proposal, parked, applied_as: None });
+        effects.push(Effect::Propose { proposal, entry });
+    }
+}

@@ -1,0 +1,186 @@
+//! Changes of many partitions, refused changes, and what the log says about them.
+
+use std::sync::Arc;
+
+use raftsman_protocol::messages::create_topics::{CreatableReplicaAssignment, CreatableTopic};
+use raftsman_types::ErrorCode;
+
+use super::tests::{Bench, create_all, create_on, register};
+use super::*;
+use crate::decide::{LEADERS_MOVED_AT_ONCE, Reply};
+use crate::heartbeat::{Heartbeat, ProbeResult, SessionEvent, StreamId};
+
+const PARTITIONS: usize = 2 * LEADERS_MOVED_AT_ONCE + 500;
+
+fn topic(name: &str, partitions: usize) -> CreatableTopic {
+    let on_both = |index| CreatableReplicaAssignment { partition_index: index as i32, broker_ids: vec![2, 1] };
+    let assignments = (0..partitions).map(on_both).collect();
+    let name = name.to_owned().into();
+    CreatableTopic { name, num_partitions: -1, replication_factor: -1, assignments, configs: Vec::new() }
+}
+
+/// Two brokers and a topic `t`, which broker 2 leads.
+fn cluster(partitions: usize) -> Bench {
+    let mut bench = Bench::with_broker();
+    bench.ask(register(2));
+    bench.commit_all();
+    bench.unfence(2);
+    bench.ask(create_all(&bench, vec![topic("t", partitions)]));
+    bench.commit_all();
+    bench.other.clear();
+    bench
+}
+
+fn send(bench: &mut Bench, heartbeat: Heartbeat) {
+    let stream = StreamId(heartbeat.sender.broker.0 as u64);
+    bench.step(Event::Session(SessionEvent::Heartbeat { stream, heartbeat }));
+    bench.commit_all();
+}
+
+fn beat(bench: &mut Bench, broker: i32, wants_shutdown: bool) {
+    let heartbeat = Heartbeat { wants_shutdown, ..bench.beat(broker) };
+    send(bench, heartbeat);
+}
+
+fn led_by(bench: &Bench, broker: i32) -> usize {
+    let partitions = bench.log.topics.values().flat_map(|topic| topic.partitions.values());
+    partitions.filter(|partition| partition.leader == Some(BrokerId(broker))).count()
+}
+
+fn lines(bench: &mut Bench) -> Vec<(Severity, String)> {
+    let line = |effect| match effect {
+        Effect::Report(incident) => Some((incident.severity, incident.text)),
+        _ => None,
+    };
+    bench.other.drain(..).filter_map(line).collect()
+}
+
+#[test]
+fn a_stopping_broker_hands_over_as_fast_as_the_others_take_over() {
+    let mut bench = cluster(PARTITIONS);
+    for left in [PARTITIONS - LEADERS_MOVED_AT_ONCE, 500, 0] {
+        beat(&mut bench, 2, true);
+        beat(&mut bench, 2, true);
+        assert_eq!(led_by(&bench, 2), left, "the next step waits for broker 1");
+        assert!(bench.log.is_active(BrokerId(2)));
+        bench.ask(Request::RebalanceLeaders);
+        bench.commit_all();
+        assert_eq!(led_by(&bench, 2), left, "nothing returns to a broker that stops");
+        beat(&mut bench, 1, false);
+    }
+    beat(&mut bench, 2, true);
+    assert_eq!((led_by(&bench, 1), bench.log.is_active(BrokerId(2))), (PARTITIONS, false));
+    let all = "4500 partitions (t-0, t-1, t-2, ...)";
+    let expected = format!("broker 2 was told to stop. New leader: {all}. Smaller ISR: {all}");
+    assert_eq!(lines(&mut bench), [(Severity::Info, expected)]);
+}
+
+#[test]
+fn a_broker_that_lags_delays_a_handover_only_for_a_while() {
+    let mut bench = cluster(PARTITIONS);
+    let lagging = bench.beat(1);
+    for _ in 0..60 {
+        bench.now += 100;
+        send(&mut bench, lagging.clone());
+        beat(&mut bench, 2, true);
+    }
+    assert_eq!(led_by(&bench, 2), 500);
+}
+
+#[test]
+fn brokers_that_stop_together_do_not_pass_leaderships_back_and_forth() {
+    let mut bench = cluster(PARTITIONS);
+    for _ in 0..3 {
+        beat(&mut bench, 2, true);
+        beat(&mut bench, 1, true);
+    }
+    assert!(!bench.log.is_active(BrokerId(1)) && !bench.log.is_active(BrokerId(2)));
+}
+
+#[test]
+fn leaderships_return_as_fast_as_the_brokers_take_them() {
+    let mut bench = cluster(PARTITIONS);
+    for _ in 0..3 {
+        bench.ask(Request::ControlledShutdown(bench.reference(2)));
+        bench.commit_all();
+    }
+    let mut led = vec![led_by(&bench, 2)];
+    for round in 0..140 {
+        bench.now += 100;
+        // Broker 1 needs five rounds to apply a step.
+        let heartbeat = bench.beat(1);
+        let metadata_version = if round % 5 == 0 { heartbeat.metadata_version } else { 1 };
+        send(&mut bench, Heartbeat { metadata_version, ..heartbeat });
+        beat(&mut bench, 2, false);
+        bench.step(Event::Tick);
+        bench.commit_all();
+        if led.last() != Some(&led_by(&bench, 2)) {
+            assert!(led.len() == 1 || round % 5 == 0, "a step in round {round}");
+            led.push(led_by(&bench, 2));
+        }
+    }
+    assert_eq!(led, [0, 2000, 4000, PARTITIONS]);
+    let expected = "preferred replicas take their leaderships back. New leader: 4500 partitions (t-0, t-1, t-2, ...)";
+    assert_eq!(lines(&mut bench), [(Severity::Info, expected.to_owned())]);
+}
+
+#[test]
+fn a_controller_that_fails_leaves_whole_topics_and_does_not_say_that_nothing_was_done() {
+    let mut bench = cluster(1);
+    let id = bench.ask(create_all(&bench, ["a", "b", "c"].map(|name| topic(name, 1000)).into()));
+    bench.commit();
+    bench.fail(ProposalOutcome::NotProposed);
+    let sizes = ["a", "b", "c"].map(|name| bench.log.topic_by_name(name).map(|topic| topic.partitions.len()));
+    assert_eq!(sizes, [Some(1000), None, None]);
+    assert_eq!(bench.reply(id).0, Err(NotDecided::Unknown));
+}
+
+#[test]
+fn a_change_that_cannot_be_replayed_is_refused_and_logged_once() {
+    let mut bench = cluster(1);
+    // Every change of this partition is invalid, as if `decide` had a bug.
+    let id = bench.log.topic_ids["t"];
+    let topic = Arc::make_mut(bench.log.topics.get_mut(&id).expect("created"));
+    Arc::make_mut(topic.partitions.get_mut(&0).expect("created")).directories.clear();
+    bench.log.version += 1;
+    bench.tell_image();
+    bench.actor.pipeline = Pipeline::new(&bench.log);
+    let before = bench.log.clone();
+    for _ in 0..2 {
+        let id = bench.ask(Request::FenceBroker(bench.reference(2)));
+        bench.commit_all();
+        let (Ok(Reply::Done(Err(error))), _) = bench.reply(id) else { panic!("{:?}", bench.reply(id)) };
+        assert_eq!(error.code, ErrorCode::UnknownServerError);
+    }
+    assert_eq!(bench.log, before);
+    let lines = lines(&mut bench);
+    assert!(matches!(&lines[..], [(Severity::Error, text)] if text.contains("t-0")), "{lines:?}");
+    bench.ask(create_on(&bench, "other", &[2]));
+    bench.commit_all();
+    assert!(bench.log.topic_by_name("other").is_some());
+}
+
+#[test]
+fn the_log_says_why_a_broker_is_fenced_and_what_follows_once_it_is_committed() {
+    let mut bench = cluster(5);
+    bench.ask(create_on(&bench, "alone", &[2]));
+    bench.commit_all();
+    bench.step(Event::Session(SessionEvent::StreamBroken { stream: StreamId(2) }));
+    let Some(Effect::Probe { probe, .. }) = bench.other.pop() else { panic!("no probe") };
+    bench.step(Event::Session(SessionEvent::ProbeResult { probe, result: ProbeResult::Refused }));
+    assert_eq!(lines(&mut bench), []);
+    bench.commit_all();
+    let Request::RegisterBroker(mut again) = register(2) else { panic!("no registration") };
+    again.incarnation.0.0[0] += 1;
+    bench.ask(Request::RegisterBroker(again));
+    bench.commit_all();
+    bench.unfence(2);
+    let fenced = "broker 2 is fenced, because its process has ended: it refuses connections. No leader: alone-0. \
+                  New leader: 5 partitions (t-0, t-1, t-2, ...). Smaller ISR: 5 partitions (t-0, t-1, t-2, ...)";
+    let expected = [
+        (Severity::Warning, fenced),
+        (Severity::Info, "broker 2 has started again; it had not stopped cleanly"),
+        (Severity::Info, "broker 2 is in service. Led again: alone-0"),
+    ];
+    assert_eq!(lines(&mut bench), expected.map(|(severity, text)| (severity, text.to_owned())));
+}

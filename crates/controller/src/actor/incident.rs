@@ -1,0 +1,238 @@
+//! What the active controller writes to the log: one line for each incident, with its cause and
+//! its effect on all partitions.
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use raftsman_metadata::{BrokerState, MetadataImage, MetadataRecord, PartitionChange, RecoveryState};
+use raftsman_types::BrokerId;
+
+use super::pipeline::{Origin, Own};
+use crate::decide::{Forwarded, KafkaRequest, LEADERS_MOVED_AT_ONCE, Outcome, RegisterBroker, Request};
+use crate::heartbeat::Expiry;
+
+/// How many partitions a line names.
+const NAMED: usize = 3;
+
+/// A line of the log.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Incident {
+    pub severity: Severity,
+    pub text: String,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Severity {
+    Info,
+    Warning,
+    Error,
+}
+
+/// Describes decisions. Changes that are made in steps get one line, after their last step.
+#[derive(Debug, Default)]
+pub(super) struct Incidents {
+    /// What earlier steps did: of a broker that stops, or of a rebalance (`None`).
+    steps: BTreeMap<Option<BrokerId>, Changes>,
+    last_refusal: Option<String>,
+}
+
+impl Incidents {
+    /// The line for a refused change, unless it repeats the last one. Brokers repeat some requests
+    /// with every heartbeat.
+    pub(super) fn refusal(&mut self, text: &str) -> Option<Incident> {
+        let is_new = self.last_refusal.replace(text.to_owned()).is_none_or(|last| last != text);
+        is_new.then(|| Incident { severity: Severity::Error, text: text.to_owned() })
+    }
+
+    /// The line for an outcome that was decided on `image`, if it is worth one.
+    pub(super) fn describe(
+        &mut self,
+        origin: &Origin,
+        request: &Request,
+        image: &MetadataImage,
+        outcome: &Outcome,
+    ) -> Option<Incident> {
+        let (key, goes_on) = match request {
+            // Leaders log their own changes of the ISR, and the balancer has its own figures.
+            Request::AlterPartition(_) | Request::Balance(_) | Request::AllocateProducerIds(_) => return None,
+            Request::RebalanceLeaders => (Some(None), outcome.records().count() >= LEADERS_MOVED_AT_ONCE),
+            _ if outcome.entries.is_empty() => return None,
+            Request::ControlledShutdown(broker) => {
+                let is_step = matches!(outcome.records().last(), Some(MetadataRecord::ChangePartition(_)));
+                (Some(Some(broker.broker)), is_step)
+            }
+            Request::FenceBroker(broker) => (Some(Some(broker.broker)), false),
+            _ => (None, false),
+        };
+        let mut changes = key.and_then(|key| self.steps.remove(&key)).unwrap_or_default();
+        for record in outcome.records() {
+            if let MetadataRecord::ChangePartition(change) = record {
+                changes.add(image, change);
+            }
+        }
+        if let Some(key) = key.filter(|_| goes_on) {
+            self.steps.insert(key, changes);
+            return None;
+        }
+        let (severity, cause) = cause(origin, request, image, &changes)?;
+        let is_harmful = changes.leaderless.count + changes.unclean.count > 0;
+        let severity = if is_harmful { Severity::Warning } else { severity };
+        Some(Incident { severity, text: format!("{cause}{changes}") })
+    }
+}
+
+fn cause(origin: &Origin, request: &Request, image: &MetadataImage, changes: &Changes) -> Option<(Severity, String)> {
+    let info = |text| Some((Severity::Info, text));
+    let warning = |text| Some((Severity::Warning, text));
+    match request {
+        Request::FenceBroker(fenced) => {
+            let id = fenced.broker;
+            if image.broker(id)?.state == BrokerState::ControlledShutdown {
+                return info(format!("broker {id} has stopped"));
+            }
+            warning(match origin {
+                Origin::Own(Own::Fence(_, expiry)) => format!("broker {id} is fenced, because {}", reason(*expiry)),
+                _ => format!("broker {id} is fenced"),
+            })
+        }
+        Request::StandAside(broker) => {
+            warning(format!("broker {} is fenced, because it reports a disk that does not respond", broker.broker))
+        }
+        Request::UnfenceBroker(broker) => info(format!("broker {} is in service", broker.broker)),
+        Request::ControlledShutdown(broker) => info(format!("broker {} was told to stop", broker.broker)),
+        Request::RegisterBroker(request) => restart(request, image),
+        Request::DirectoriesOffline { broker, .. } => {
+            warning(format!("a log directory of broker {} has failed", broker.broker))
+        }
+        Request::Forwarded(forwarded) => by_client(forwarded, image, changes),
+        _ if !changes.has_leader_changes() => None,
+        Request::AssignDirectories(request) => {
+            info(format!("broker {} has reported which of its directories hold its replicas", request.sender.broker))
+        }
+        _ => info("preferred replicas take their leaderships back".to_owned()),
+    }
+}
+
+fn reason(expiry: Expiry) -> String {
+    match expiry {
+        Expiry::Silent(time) => format!("it has sent no heartbeat for {} ms: it hangs or is cut off", time.as_millis()),
+        Expiry::Refused => "its process has ended: it refuses connections".to_owned(),
+        Expiry::Unanswered => "its machine is down or cut off: it does not answer attempts to connect".to_owned(),
+    }
+}
+
+/// `None` for a broker's first registration.
+fn restart(request: &RegisterBroker, image: &MetadataImage) -> Option<(Severity, String)> {
+    let (id, before) = (request.broker, image.broker(request.broker)?);
+    let has_new_disk = request.offline_directories == 0
+        && before.directories.iter().any(|directory| !request.directories.contains(directory));
+    let lacking = request.damaged.len() + request.missing.len();
+    Some(if has_new_disk {
+        (Severity::Warning, format!("broker {id} has started again without a log directory that it had"))
+    } else if lacking > 0 {
+        (
+            Severity::Warning,
+            format!("broker {id} has started again, and {lacking} of its replicas are damaged or missing"),
+        )
+    } else if request.clean_shutdown_epoch == before.broker_epoch {
+        (Severity::Info, format!("broker {id} has started again after a clean stop"))
+    } else {
+        (Severity::Info, format!("broker {id} has started again; it had not stopped cleanly"))
+    })
+}
+
+fn by_client(forwarded: &Forwarded, image: &MetadataImage, changes: &Changes) -> Option<(Severity, String)> {
+    let client = &forwarded.client.address;
+    let asked = match &forwarded.request {
+        KafkaRequest::UnregisterBroker(request) => {
+            let id = BrokerId(request.broker_id);
+            let partitions = image.topics.values().flat_map(|topic| topic.partitions.values());
+            return Some(match partitions.filter(|partition| partition.has_replica(id)).count() {
+                0 => (Severity::Info, format!("broker {id} was unregistered by {client}")),
+                held => (
+                    Severity::Warning,
+                    format!(
+                        "broker {id} was unregistered by {client}, and its {held} replicas are out of sync until they are \
+                         reassigned"
+                    ),
+                ),
+            });
+        }
+        _ if !changes.has_leader_changes() => return None,
+        KafkaRequest::ElectLeaders(_) => "asked for an election",
+        KafkaRequest::AlterPartitionReassignments(_) => "changed reassignments",
+        _ => "changed settings",
+    };
+    Some((Severity::Info, format!("the client at {client} {asked}")))
+}
+
+/// What happened to partitions.
+#[derive(Debug, Default)]
+struct Changes {
+    new_leader: Partitions,
+    led_again: Partitions,
+    unclean: Partitions,
+    leaderless: Partitions,
+    shrunk: Partitions,
+}
+
+impl Changes {
+    fn add(&mut self, image: &MetadataImage, change: &PartitionChange) {
+        let Some(topic) = image.topic(change.topic_id) else { return };
+        let Some(before) = topic.partition(change.partition) else { return };
+        let leadership = match change.leader {
+            Some(None) => Some(&mut self.leaderless),
+            Some(_) if change.recovery_state == Some(RecoveryState::Recovering) => Some(&mut self.unclean),
+            Some(_) if before.leader.is_none() => Some(&mut self.led_again),
+            Some(_) => Some(&mut self.new_leader),
+            None => None,
+        };
+        if let Some(partitions) = leadership {
+            partitions.add(&topic.name, change.partition);
+        }
+        if change.isr.as_ref().is_some_and(|isr| !isr.is_empty() && isr.len() < before.isr.len()) {
+            self.shrunk.add(&topic.name, change.partition);
+        }
+    }
+
+    fn has_leader_changes(&self) -> bool {
+        self.new_leader.count + self.led_again.count + self.unclean.count + self.leaderless.count > 0
+    }
+}
+
+impl fmt::Display for Changes {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let kinds = [
+            ("No leader", &self.leaderless),
+            ("Leader that may lack acknowledged records", &self.unclean),
+            ("New leader", &self.new_leader),
+            ("Led again", &self.led_again),
+            ("Smaller ISR", &self.shrunk),
+        ];
+        for (kind, Partitions { count, names }) in kinds {
+            let names = names.join(", ");
+            match *count {
+                0 => {}
+                1..=NAMED => write!(f, ". {kind}: {names}")?,
+                _ => write!(f, ". {kind}: {count} partitions ({names}, ...)")?,
+            }
+        }
+        Ok(())
+    }
+}
+
+/// A number of partitions, and the names of the first ones.
+#[derive(Debug, Default)]
+struct Partitions {
+    count: usize,
+    names: Vec<String>,
+}
+
+impl Partitions {
+    fn add(&mut self, topic: &str, partition: i32) {
+        self.count += 1;
+        if self.names.len() < NAMED {
+            self.names.push(format!("{topic}-{partition}"));
+        }
+    }
+}
