@@ -367,7 +367,7 @@ fn a_node_leaves_it_alone(left: &Left) {
     node.start();
     assert_eq!(node.wait_for_exit(PATIENCE).code(), Some(1), "{}", node.output());
     let said = node.output();
-    assert!(said.contains("metadata log of this node is empty") && said.contains("-0 is there"), "{said}");
+    assert!(said.contains("has the data of an Apache Kafka"), "{said}");
     for topic in TOPICS {
         let name = format!("{topic}-0");
         assert_eq!(segments(&data.join(&name)), segments(&left.directory.join(&name)), "{topic}");
@@ -389,10 +389,6 @@ fn a_node_serves(left: &Left) {
         cluster.tools().run("kafka-topics", &[&create[..], &keep].concat()).expect("a topic can be created");
     }
     let data = cluster.node(1).directory().join("data");
-    stop(&mut cluster);
-    // Each start raises the leader epochs. They must be higher than those in Kafka's logs.
-    cluster.node(1).start();
-    cluster.wait_until_listening();
     TOPICS.iter().for_each(|topic| wait_for_leader(&cluster, topic));
     stop(&mut cluster);
     for topic in TOPICS {

@@ -20,6 +20,7 @@ use tokio::time::timeout;
 use tonic::transport::{Endpoint, Uri};
 use tower::{Service, service_fn};
 
+use crate::liveness::{Liveness, PING_INTERVAL, PING_TIMEOUT};
 use crate::sasl::{Login, log_in};
 
 /// How long a lookup may take where addresses are known from before.
@@ -49,17 +50,15 @@ pub async fn resolve(host: &str) -> io::Result<Vec<IpAddr>> {
     DIALER.resolve(host).await
 }
 
-type Connecting = Pin<Box<dyn Future<Output = io::Result<TokioIo<TcpStream>>> + Send>>;
+type Socket = TokioIo<Liveness<TcpStream>>;
+type Connecting = Pin<Box<dyn Future<Output = io::Result<Socket>> + Send>>;
 
-/// Makes the connections of a [`tonic::transport::Endpoint`], with limits of time of its own.
-pub fn connector() -> impl Service<Uri, Response = TokioIo<TcpStream>, Error = io::Error, Future = Connecting> + Clone {
-    connector_as(None)
-}
-
-/// As [`connector`], for a listener where this node has to authenticate first.
-pub fn connector_as(
+/// Makes the connections of an [`endpoint`], with limits of time of its own. A connection ends when
+/// nothing has arrived on it for `silence_limit`. `login` is for listeners that ask for one.
+pub fn connector(
+    silence_limit: Duration,
     login: Option<Login>,
-) -> impl Service<Uri, Response = TokioIo<TcpStream>, Error = io::Error, Future = Connecting> + Clone {
+) -> impl Service<Uri, Response = Socket, Error = io::Error, Future = Connecting> + Clone {
     service_fn(move |uri: Uri| -> Connecting {
         let login = login.clone();
         Box::pin(async move {
@@ -68,24 +67,20 @@ pub fn connector_as(
                 let logged_in = timeout(LOGIN_TIMEOUT, log_in(&mut stream, login)).await;
                 logged_in.map_err(|_| io::Error::new(io::ErrorKind::TimedOut, "no answer to the login"))??;
             }
-            Ok(TokioIo::new(stream))
+            Ok(TokioIo::new(Liveness::new(stream, silence_limit)))
         })
     })
 }
 
-/// The gRPC services at `host:port`. The connection ends when the other side has answered nothing for both times together.
+/// The gRPC services at `host:port`. Connect with a [`connector`].
 ///
 /// # Errors
 /// It is no address.
-pub fn endpoint(
-    address: &str,
-    keep_alive_interval: Duration,
-    keep_alive_timeout: Duration,
-) -> Result<Endpoint, tonic::transport::Error> {
+pub fn endpoint(address: &str) -> Result<Endpoint, tonic::transport::Error> {
     Ok(Endpoint::from_shared(format!("http://{address}"))?
         .tcp_nodelay(true)
-        .http2_keep_alive_interval(keep_alive_interval)
-        .keep_alive_timeout(keep_alive_timeout)
+        .http2_keep_alive_interval(PING_INTERVAL)
+        .keep_alive_timeout(PING_TIMEOUT)
         .keep_alive_while_idle(true))
 }
 

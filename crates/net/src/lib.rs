@@ -5,7 +5,7 @@
 //! the [`Dispatcher`] and sends the answers in order. [`connect`] opens connections to other nodes;
 //! gRPC uses an [`endpoint`].
 //!
-//! Reading order: `dispatcher`, `connection`, `threads`, `listener`, `connector`.
+//! Reading order: `dispatcher`, `connection`, `threads`, `listener`, `connector`, `liveness`.
 
 mod close;
 mod config;
@@ -13,7 +13,9 @@ mod connection;
 mod connector;
 mod dispatcher;
 mod listener;
+mod liveness;
 mod metrics;
+pub mod panics;
 mod root_cause;
 mod sasl;
 #[cfg(test)]
@@ -21,13 +23,14 @@ mod tests;
 mod threads;
 
 pub use close::Close;
-pub use config::{BROKERS_ROOM, MAX_CONNECTIONS, NetworkConfig};
+pub use config::{BROKERS_ROOM, LimitsOfListener, MAX_CONNECTIONS, NetworkConfig};
 pub use connection::BROKER_CLIENT_PREFIX;
 pub use connection::grpc::GrpcService;
-pub use connector::{connect, connector, connector_as, endpoint, join_host_port, resolve};
+pub use connector::{connect, connector, endpoint, join_host_port, resolve};
 pub use dispatcher::{Answer, ConnectionDispatcher, Dispatched, Dispatcher, Peer, Reply};
 pub use listener::acceptor::Acceptor;
 pub use listener::per_address::{Counted, PerAddress};
+pub use liveness::{Liveness, PING_INTERVAL, PING_TIMEOUT};
 pub use metrics::{ListenerMetrics, NetworkMetrics};
 pub use root_cause::root_cause;
 pub use sasl::{Login, PLAIN, SaslServer, log_in};

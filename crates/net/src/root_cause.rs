@@ -20,8 +20,8 @@ mod tests {
         let address = listener.local_addr().unwrap().to_string();
         drop(listener);
         let second = std::time::Duration::from_secs(1);
-        let endpoint = crate::endpoint(&address, second, second).unwrap();
-        let error = endpoint.connect_with_connector(crate::connector()).await.unwrap_err();
+        let endpoint = crate::endpoint(&address).unwrap();
+        let error = endpoint.connect_with_connector(crate::connector(second, None)).await.unwrap_err();
         assert!(root_cause(&error).starts_with("Connection refused"), "{}", root_cause(&error));
     }
 }

@@ -12,6 +12,7 @@ use crate::contact::heartbeats::{Contact, HeartbeatAnswer};
 use crate::contact::link::ControllerLink;
 use crate::disk::directory::Directory;
 use crate::follower_stream::fetch_stream::FetchStream;
+use crate::incidents::Incidents;
 use crate::leader_stream::follower_streams::FollowerStreams;
 use crate::leader_stream::send_stream::SendStream;
 use crate::metrics::ReplicaMetrics;
@@ -28,6 +29,7 @@ pub(crate) struct Core {
     pub contact: Contact,
     pub followers: FollowerStreams,
     pub metrics: ReplicaMetrics,
+    pub incidents: Incidents,
     /// The metadata image that was published last.
     image: RwLock<Arc<MetadataImage>>,
     broker_epoch: AtomicI64,
@@ -47,6 +49,7 @@ impl Core {
             contact,
             followers: FollowerStreams::default(),
             metrics: ReplicaMetrics::default(),
+            incidents: Incidents::default(),
             image: RwLock::default(),
             broker_epoch: AtomicI64::new(BrokerEpoch::NONE.0),
             clock,
@@ -133,6 +136,8 @@ pub(crate) struct HousekeepingWork {
     pub checkpoints: Vec<Arc<Directory>>,
     /// Log directories that failed and whose partitions have to go offline.
     pub failed: Vec<Arc<Directory>>,
+    /// Whether the thread has to compute again when its next work is due.
+    is_woken: bool,
     pub stop: bool,
 }
 
@@ -151,6 +156,10 @@ impl HousekeepingQueue {
 
     pub fn checkpoint(&self, directory: Arc<Directory>) {
         self.add(|work| work.checkpoints.push(directory));
+    }
+
+    pub fn wake(&self) {
+        self.add(|work| work.is_woken = true);
     }
 
     pub fn failed(&self, directory: Arc<Directory>) {
@@ -210,7 +219,7 @@ impl HousekeepingWork {
 
     fn is_empty(&self) -> bool {
         let no_ticks = self.leaders.is_empty() && self.send_streams.is_empty() && self.streams.is_empty();
-        no_ticks && self.checkpoints.is_empty() && !self.is_urgent()
+        no_ticks && self.checkpoints.is_empty() && !self.is_woken && !self.is_urgent()
     }
 
     fn is_urgent(&self) -> bool {

@@ -7,7 +7,7 @@
 //! `leader_stream` and `follower_stream` (the two ends of replication), `contact` (whether leaders
 //! may answer while no controller does), `disk` (log directories and their group commit), `moves`
 //! (replicas that move between them), `startup` (opening and closing all replicas), `background`
-//! (compaction, ISR changes and periodic work).
+//! (compaction, ISR changes and periodic work), `incidents` (what the log says).
 //! All of that is synchronous. The threads, the tasks and the transport around it are in
 //! `background::drivers`, `leader_stream::service` and `follower_stream::dialer`. In a simulation
 //! [`stepped`] replaces them.
@@ -22,6 +22,7 @@ mod core;
 mod description;
 mod disk;
 mod follower_stream;
+mod incidents;
 mod leader_stream;
 mod manager;
 mod metrics;
@@ -48,7 +49,7 @@ pub use metrics::{Assigned, LedPartition, ReplicaMeasures, ReplicaMetrics, Topic
 pub use moves::request::MoveReplicaError;
 pub use raftsman_log::TransactionMarker;
 pub use requests::append::{Acks, AppendError, AppendOrigin, Appended};
-pub use requests::data_waiter::DataWaiter;
+pub use requests::data_waiter::{DataWaiter, NewsSender};
 pub use requests::deletion::{DeleteRecordsError, RecordsDeleted};
 pub use requests::read::{
     FetchError, FetchRead, FetchTerms, Fetched, Isolation, ListedOffset, OffsetReader, PartitionState, ReplicaRole,

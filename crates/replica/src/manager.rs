@@ -20,6 +20,7 @@ use crate::follower_stream::fetch_stream::FetchStream;
 use crate::leader_stream::service::ReplicationService;
 use crate::moves::Moves;
 use crate::partition::Partition;
+use crate::publish::{AwaitedReplicas, SharedPartitions};
 use crate::startup::absent::{Absence, Absent};
 use crate::startup::opening::DamagedReplica;
 use crate::startup::replicas;
@@ -71,6 +72,7 @@ pub(crate) struct Inner {
     pub record_times: RecordTimes,
     /// Locked while the set of replicas or their roles change.
     pub publishing: Mutex<Publishing>,
+    pub awaited: AwaitedReplicas,
     stuck_writes: watch::Sender<bool>,
     clean_shutdown_epoch: BrokerEpoch,
     drivers: Drivers,
@@ -79,11 +81,10 @@ pub(crate) struct Inner {
 /// What [`publish`](ReplicaManager::publish) remembers between calls.
 #[derive(Default)]
 pub(crate) struct Publishing {
-    /// Whether replicas of deleted topics were looked for since this broker registered.
-    pub strays_removed: bool,
-    /// Whether missing replicas were looked for since this broker registered.
-    pub absent_searched: bool,
+    /// Whether missing and stray replicas were looked for since this broker registered.
+    pub disks_inspected: bool,
     pub was_ever_registered: bool,
+    pub shared: SharedPartitions,
     pub stopped: bool,
 }
 
@@ -139,6 +140,7 @@ impl ReplicaManager {
                 memory,
                 record_times: RecordTimes::default(),
                 publishing: Mutex::default(),
+                awaited: AwaitedReplicas::default(),
                 stuck_writes: watch::Sender::new(false),
                 clean_shutdown_epoch: opened.clean_shutdown_epoch,
                 drivers,
@@ -392,6 +394,7 @@ impl ReplicaManager {
         self.inner.moves.finish(&self.inner);
         let clean = replicas::close(&self.inner);
         self.inner.partitions.write().clear();
+        self.inner.core.incidents.log_all(self.inner.core.now());
         clean
     }
 

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
-use raftsman_metadata::{MetadataDelta, MetadataImage, PartitionImage};
-use raftsman_types::{BrokerId, Counter, Histogram, Offset, TopicIdPartition};
+use raftsman_metadata::{MetadataImage, PartitionImage};
+use raftsman_types::{Counter, Histogram, Offset, TopicIdPartition};
 
 use crate::{AppendError, Appended, FetchError, ReplicaManager};
 
@@ -102,23 +102,10 @@ impl ReplicaMetrics {
         self.topics.lock().entry(name.clone()).or_default().clone()
     }
 
-    /// Removes topics that were deleted.
-    fn forget_deleted(&self, image: &MetadataImage) {
-        self.topics.lock().retain(|name, traffic| Arc::strong_count(traffic) > 1 || image.topic_ids.contains_key(name));
-    }
-
-    /// Counts the changes of ISRs in partitions that this broker leads, whether it or the
-    /// controller decided them.
-    pub(crate) fn count_isr_changes(&self, delta: &MetadataDelta, me: BrokerId) {
-        for change in &delta.partitions {
-            let (Some(before), Some(after)) = (&change.before, &change.after) else { continue };
-            if after.leader != Some(me) {
-                continue;
-            }
-            let left = before.isr.iter().any(|id| !after.isr.contains(id));
-            let joined = after.isr.iter().any(|id| !before.isr.contains(id));
-            self.isr_shrinks.add(u64::from(left));
-            self.isr_expands.add(u64::from(joined));
+    /// Removes the counters of a topic, unless the image has one of this name.
+    pub(crate) fn forget_if_deleted(&self, name: &str, image: &MetadataImage) {
+        if image.topic_by_name(name).is_none() {
+            self.topics.lock().remove(name);
         }
     }
 }
@@ -145,7 +132,6 @@ impl ReplicaManager {
     /// All replicas that are online, except those whose disk does not answer. Waits for the locks of
     /// all replicas, one after the other, so do not call it on a thread that serves clients.
     pub fn measure(&self) -> Vec<ReplicaMeasures> {
-        self.metrics().forget_deleted(&self.inner.core.image());
         let answers = |partition: &Arc<crate::partition::Partition>| !partition.directory().disk.is_write_stuck();
         self.inner.replicas().iter().filter(|partition| answers(partition)).filter_map(|p| p.measure()).collect()
     }

@@ -8,6 +8,9 @@ use raftsman_types::WallTime;
 
 use crate::{AppendError, AppendOrigin, FetchTerms, ReplicaConfig};
 
+/// The only setting of replicas that brokers have and topics do not.
+pub(crate) const PRODUCER_ID_EXPIRATION_MS: &str = "producer.id.expiration.ms";
+
 /// A topic's settings, in the form that its replicas here need.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct TopicSettings {
@@ -79,7 +82,7 @@ impl TopicSettings {
 /// The value that was altered while the broker runs, else that of its start.
 fn producer_id_expiration_ms(image: &MetadataImage, config: &ReplicaConfig) -> i64 {
     let resources = [ConfigResource::broker(config.broker_id), ConfigResource::cluster()];
-    let altered = resources.iter().find_map(|resource| image.config(resource, "producer.id.expiration.ms"));
+    let altered = resources.iter().find_map(|resource| image.config(resource, PRODUCER_ID_EXPIRATION_MS));
     altered.and_then(|value| value.trim().parse().ok()).unwrap_or(config.producer_id_expiration_ms)
 }
 

@@ -16,6 +16,7 @@
 
 mod allowances;
 pub mod catch_up_quota;
+mod compaction_guard;
 pub mod contact;
 pub mod epochs;
 pub mod follower;
@@ -26,10 +27,11 @@ mod position;
 
 pub use allowances::Allowances;
 pub use catch_up_quota::CatchUpQuota;
+pub use compaction_guard::CompactionGuard;
 pub use contact::ControllerContact;
 pub use follower::{Follower, FollowerEffect, FollowerEvent};
 pub use leader::{
-    FollowerConfirmation, IsrAnswer, IsrProposal, Leader, LeaderEffect, LeaderEvent, LeaderSettings, LeadershipView,
-    NotEnoughReplicas, ReplicaView, SubscribeRequest, SubscriptionKey,
+    FollowerConfirmation, FollowerTrouble, IsrAnswer, IsrProposal, Leader, LeaderEffect, LeaderEvent, LeaderSettings,
+    LeadershipView, NotEnoughReplicas, ReplicaView, SubscribeRequest, SubscriptionKey,
 };
 pub use position::{Durability, LogPosition};

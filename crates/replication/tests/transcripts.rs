@@ -158,6 +158,9 @@ impl Stage {
         if line.verb == "may-append?" {
             return vec![format!("{:?}", leader.check_append())];
         }
+        if line.verb == "needs-tick?" {
+            return vec![leader.needs_tick().to_string()];
+        }
         leader.step(self.now, event.expect("an event"), &mut effects);
         effects.iter().map(show_leader).collect()
     }
@@ -247,7 +250,7 @@ fn leader_event(line: &Line<'_>) -> Option<LeaderEvent> {
         "refused" => answered(IsrAnswer::Refused(line.error())),
         "not-taken" => answered(IsrAnswer::NotTaken),
         "unknown" => answered(IsrAnswer::Unknown),
-        "may-append?" => None,
+        "may-append?" | "needs-tick?" => None,
         other => panic!("{other} is no event of a leader"),
     }
 }

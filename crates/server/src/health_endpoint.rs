@@ -1,6 +1,7 @@
 //! The HTTP server of `health.listener`. `GET /health` answers 200 once the node has started, until
-//! it fails; otherwise 503. `GET /ready` answers 200 while clients should be sent to the node. `GET
-//! /metrics` returns the metrics.
+//! it fails; otherwise 503. `GET /serving` answers 200 while clients may be sent to the node, and
+//! `GET /ready` if its replicas have also caught up since its start, so that a rolling update may go
+//! on. `GET /metrics` returns the metrics.
 //!
 //! A node with a full disk stays ready: it still serves everything but Produce, and taking it out
 //! of service would not help anybody.
@@ -23,6 +24,7 @@ use tokio::sync::watch;
 use tokio::task::AbortHandle;
 use tokio::time::{sleep, timeout};
 
+use crate::bind::{into_async, listen};
 use crate::metrics::{self, Measured};
 use crate::supervisor::Status;
 
@@ -52,8 +54,7 @@ const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 /// Serves until the node stops. If the port cannot be opened, that is only logged, because the node
 /// works without this endpoint.
 pub(crate) async fn serve(host: String, port: u16, node: NodeHandles) {
-    let host = if host.is_empty() { "0.0.0.0".to_owned() } else { host };
-    let listener = match TcpListener::bind((host.as_str(), port)).await {
+    let listener = match listen(&host, port).and_then(into_async) {
         Ok(listener) => listener,
         Err(error) => {
             tracing::error!(%error, "health.listener {host}:{port} cannot be opened, so /health, /ready and /metrics are not served: choose a free port and an \
@@ -66,11 +67,13 @@ pub(crate) async fn serve(host: String, port: u16, node: NodeHandles) {
 
 fn router(node: NodeHandles) -> Router {
     let routes = Router::new().route("/health", get(health)).route("/ready", get(ready));
-    routes.route("/metrics", get(metrics)).with_state(node)
+    routes.route("/serving", get(serving)).route("/metrics", get(metrics)).with_state(node)
 }
 
-/// Accepts connections and serves each in its own task.
+/// Accepts connections and serves each in its own task. The router may only read: a panic in it
+/// ends one request.
 pub(crate) async fn accept(listener: TcpListener, router: Router, limits: Limits) {
+    let router = router.layer(axum::middleware::from_fn(crate::panics::contain_request));
     let mut http = http1::Builder::new();
     http.timer(TokioTimer::new()).header_read_timeout(limits.request_timeout).max_buf_size(limits.request_bytes);
     let mut open: VecDeque<AbortHandle> = VecDeque::new();
@@ -107,13 +110,25 @@ async fn health(State(node): State<NodeHandles>) -> (StatusCode, String) {
     answer(&status, &full)
 }
 
+async fn serving(State(node): State<NodeHandles>) -> (StatusCode, String) {
+    readiness(&node, Some(0))
+}
+
 async fn ready(State(node): State<NodeHandles>) -> (StatusCode, String) {
-    let broker = node.measured.broker.map(|broker| broker.standing.status());
-    let reason = why_not_ready(&node.status.borrow(), broker.as_ref());
-    match reason {
-        None => (StatusCode::OK, "ready\n".to_owned()),
-        Some(reason) => (StatusCode::SERVICE_UNAVAILABLE, format!("not ready: {reason}\n")),
-    }
+    let catching_up = node.measured.broker.as_ref().map_or(Some(0), |broker| broker.replicas.catching_up());
+    readiness(&node, catching_up)
+}
+
+/// `catching_up` is the number of replicas to wait for; `None` if that is not known yet.
+fn readiness(node: &NodeHandles, catching_up: Option<usize>) -> (StatusCode, String) {
+    let broker = node.measured.broker.as_ref().map(|broker| broker.standing.status());
+    let reason = match (why_not_ready(&node.status.borrow(), broker.as_ref()), catching_up) {
+        (Some(reason), _) => reason.to_owned(),
+        (None, None) => "the node is starting".to_owned(),
+        (None, Some(0)) => return (StatusCode::OK, "ready\n".to_owned()),
+        (None, Some(replicas)) => format!("{replicas} of its replicas are still catching up"),
+    };
+    (StatusCode::SERVICE_UNAVAILABLE, format!("not ready: {reason}\n"))
 }
 
 /// Why clients should not be sent to the node now.
@@ -127,9 +142,10 @@ fn why_not_ready(status: &Status, broker: Option<&BrokerStatus>) -> Option<&'sta
     }
 }
 
-async fn metrics(State(node): State<NodeHandles>) -> ([(HeaderName, &'static str); 1], String) {
+async fn metrics(State(node): State<NodeHandles>) -> Result<([(HeaderName, &'static str); 1], String), StatusCode> {
     let is_ready = node.status.borrow().is_ready;
-    ([(CONTENT_TYPE, metrics::CONTENT_TYPE)], metrics::text(node.measured, is_ready).await)
+    let text = metrics::text(node.measured, is_ready).await.ok_or(StatusCode::INTERNAL_SERVER_ERROR)?;
+    Ok(([(CONTENT_TYPE, metrics::CONTENT_TYPE)], text))
 }
 
 fn answer(status: &Status, full_directories: &[PathBuf]) -> (StatusCode, String) {

@@ -9,6 +9,10 @@ use super::outcome::{Draft, Outcome, check_sender};
 use super::reassignment::completed;
 use super::{AlterPartition, BrokerReference, PartitionIsr, PartitionIsrResult, Reply, Situation};
 
+/// The most records with which one request raises leader epochs. Each raises an epoch by one, which
+/// is all that nodes of every release can replay. A leader asks again for the rest.
+const EPOCH_RECORDS_MAX: usize = 10_000;
+
 pub(super) fn alter_partition(situation: &Situation<'_>, request: &AlterPartition) -> Outcome {
     if let Err(error) = check_sender(situation.image, request.sender) {
         return Outcome::unchanged(Reply::AlterPartition(Err(error)));
@@ -18,8 +22,11 @@ pub(super) fn alter_partition(situation: &Situation<'_>, request: &AlterPartitio
     for wanted in &request.partitions {
         errors.push(match alter_one(situation, &draft, request.sender, wanted) {
             Ok(change) => {
-                change.into_iter().for_each(|change| draft.push(MetadataRecord::ChangePartition(change)));
-                draft.may_split();
+                let times = epochs_missing(wanted).min(EPOCH_RECORDS_MAX / request.partitions.len()).max(1);
+                for change in change.iter().cycle().take(times) {
+                    draft.push(MetadataRecord::ChangePartition(change.clone()));
+                    draft.may_split();
+                }
                 ErrorCode::None
             }
             Err(error) => error,
@@ -36,6 +43,13 @@ pub(super) fn alter_partition(situation: &Situation<'_>, request: &AlterPartitio
     draft.with_reply(Reply::AlterPartition(Ok(results)))
 }
 
+/// By how much the leader epoch has to rise to be above those in the leader's log. Logs have higher
+/// epochs after the metadata was restored from a backup, or if they come from another cluster.
+fn epochs_missing(wanted: &PartitionIsr) -> usize {
+    let missing = wanted.log_epoch.map_or(0, |epoch| i64::from(epoch.0) + 1 - i64::from(wanted.leader_epoch.0));
+    usize::try_from(missing).unwrap_or(0)
+}
+
 fn alter_one(
     situation: &Situation<'_>,
     draft: &Draft,
@@ -46,6 +60,10 @@ fn alter_one(
     let topic = image.topic(wanted.at.topic_id).ok_or(ErrorCode::UnknownTopicId)?;
     let before = topic.partition(wanted.at.partition).ok_or(ErrorCode::UnknownTopicOrPartition)?;
     check_epochs(sender.broker, before, wanted)?;
+    if epochs_missing(wanted) > 0 {
+        let (topic_id, partition) = (topic.id, wanted.at.partition);
+        return Ok(Some(PartitionChange { topic_id, partition, bump_leader_epoch: true, ..Default::default() }));
+    }
     check_members(situation, image, sender, before, wanted)?;
     let isr: Vec<BrokerId> = wanted.new_isr.iter().map(|member| member.broker).collect();
     let is_same = isr.len() == before.isr.len() && isr.iter().all(|id| before.isr.contains(id));

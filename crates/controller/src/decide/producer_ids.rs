@@ -18,13 +18,17 @@ const BLOCK: i32 = 1000;
 /// store ids as floating-point numbers.
 const FIRST_IDS: Range<i64> = 1 << 40..1 << 52;
 
+/// The range of the number of ids that are skipped before a block, chosen at random. Metadata that is
+/// restored from a backup would otherwise hand out the ids again that logs remember from before.
+const SKIPPED_IDS: Range<i64> = 0..1 << 24;
+
 pub(super) fn allocate(situation: &Situation<'_>, sender: BrokerReference, rng: &mut impl Rng) -> Outcome {
     if let Err(error) = check_sender(situation.image, sender) {
         return Outcome::unchanged(Reply::AllocateProducerIds(Err(error)));
     }
     let first_producer_id = match situation.image.next_producer_id {
         0 => rng.random_range(FIRST_IDS),
-        next => next,
+        next => next.saturating_add(rng.random_range(SKIPPED_IDS)),
     };
     let Some(next_producer_id) = first_producer_id.checked_add(i64::from(BLOCK)) else {
         let error = refusal(ErrorCode::UnknownServerError, "all producer ids are taken");

@@ -9,8 +9,7 @@ use tokio::net::TcpStream;
 use tonic::Status;
 use tonic::transport::Channel;
 
-const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(1);
-const KEEP_ALIVE_TIMEOUT: Duration = Duration::from_secs(2);
+const SILENCE_LIMIT: Duration = Duration::from_secs(3);
 /// How long a new connection is watched before its other end counts as alive.
 const WATCHED: Duration = Duration::from_millis(50);
 /// The size limit of a message between controllers: entries of 256 KiB or a part of a snapshot,
@@ -19,7 +18,7 @@ pub(super) const MAX_MESSAGE_BYTES: usize = 8 << 20;
 
 /// A channel that connects when it is first used.
 pub(super) fn channel(address: &str) -> Result<Channel, tonic::transport::Error> {
-    Ok(endpoint(address, KEEP_ALIVE_INTERVAL, KEEP_ALIVE_TIMEOUT)?.connect_with_connector_lazy(connector()))
+    Ok(endpoint(address)?.connect_with_connector_lazy(connector(SILENCE_LIMIT, None)))
 }
 
 /// A client with our size limits.

@@ -3,7 +3,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftsman_net::Peer;
+use raftsman_net::{PING_INTERVAL, PING_TIMEOUT, Peer};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
@@ -53,8 +53,8 @@ pub(crate) async fn serve(
     };
     let serving = tonic::transport::Server::builder()
         .max_concurrent_streams(MAX_STREAMS)
-        .http2_keepalive_interval(Some(Duration::from_secs(2)))
-        .http2_keepalive_timeout(Some(Duration::from_secs(2)))
+        .http2_keepalive_interval(Some(PING_INTERVAL))
+        .http2_keepalive_timeout(Some(PING_TIMEOUT))
         .add_routes(routes)
         .serve_with_incoming(ReceiverStream::new(connections));
     tokio::select! {

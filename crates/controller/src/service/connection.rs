@@ -2,7 +2,9 @@ use std::io;
 use std::net::SocketAddr;
 use std::pin::Pin;
 use std::task::{Context, Poll, ready};
+use std::time::Duration;
 
+use raftsman_net::Liveness;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::TcpStream;
 use tokio::time::{Instant, Sleep};
@@ -13,10 +15,12 @@ use super::connection_limiter::Place;
 /// The length of HTTP/2's preface and the header of the SETTINGS frame that follows. A peer that
 /// has sent these gets pings, and is disconnected if it does not answer.
 const BEGINNING_BYTES: usize = 24 + 9;
+/// How long a peer that is stopped or cut off goes unnoticed.
+const SILENCE_LIMIT: Duration = Duration::from_secs(4);
 
 /// An accepted connection. It counts against the limits until it is dropped.
 pub(super) struct Connection {
-    stream: TcpStream,
+    stream: Liveness<TcpStream>,
     /// `None` once HTTP/2 has begun.
     beginning: Option<Beginning>,
     _place: Place,
@@ -32,6 +36,7 @@ impl Connection {
     /// Closes the connection if its peer has not started HTTP/2 by then.
     pub(super) fn new(stream: TcpStream, place: Place, until: Instant) -> Connection {
         let until = Box::pin(tokio::time::sleep_until(until));
+        let stream = Liveness::new(stream, SILENCE_LIMIT);
         Connection { stream, beginning: Some(Beginning { missing_bytes: BEGINNING_BYTES, until }), _place: place }
     }
 }
@@ -40,7 +45,7 @@ impl Connected for Connection {
     type ConnectInfo = Option<SocketAddr>;
 
     fn connect_info(&self) -> Option<SocketAddr> {
-        self.stream.peer_addr().ok()
+        self.stream.get_ref().peer_addr().ok()
     }
 }
 

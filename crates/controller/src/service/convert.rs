@@ -91,6 +91,7 @@ pub(super) fn alter_partition(request: &pb::AlterPartitionRequest) -> Result<Req
                     })
                     .collect(),
                 recovered: p.recovered,
+                log_epoch: p.log_epoch.map(LeaderEpoch),
             })
         })?,
     }))

@@ -82,12 +82,12 @@ impl LogDirectory {
         self.write_offsets(COMPACTED_OFFSETS, offsets)
     }
 
-    /// Removes a partition from all four files.
-    pub(super) fn forget_offsets(&self, partition: &TopicPartition) -> Result<(), DirectoryError> {
+    /// Removes partitions from all four files.
+    pub(super) fn forget_offsets(&self, partitions: &[TopicPartition]) -> Result<(), DirectoryError> {
         let _guard = self.checkpoints.lock().unwrap_or_else(PoisonError::into_inner);
         for name in [RECOVERY_POINTS, HIGH_WATERMARKS, LOG_START_OFFSETS, COMPACTED_OFFSETS] {
             let mut offsets = self.read_offsets(name)?;
-            if offsets.remove(partition).is_some() {
+            if partitions.iter().filter_map(|partition| offsets.remove(partition)).count() > 0 {
                 self.replace_offsets(name, &offsets)?;
             }
         }

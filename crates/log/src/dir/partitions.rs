@@ -91,36 +91,42 @@ impl LogDirectory {
         Ok(self.fs.sync_directory(&self.path).context("sync", &self.path)?)
     }
 
-    /// Renames the directory of a deleted partition to `<topic>-<partition>.<id>-delete` durably,
-    /// and removes the partition from the checkpoint files. Its log must be closed or dropped.
-    /// Returns the new path, for [`remove_retired`](LogDirectory::remove_retired).
-    pub fn retire_partition(&self, directory: &Path) -> Result<PathBuf, DirectoryError> {
-        self.set_aside(directory, DELETE_SUFFIX)
+    /// Renames the directories of deleted partitions to `<topic>-<partition>.<id>-delete` durably,
+    /// and removes the partitions from the checkpoint files. Their logs must be closed or dropped.
+    /// Returns the new paths, for [`remove_retired`](LogDirectory::remove_retired). Each call reads
+    /// and writes the checkpoint files, so pass all partitions at once.
+    pub fn retire_partitions(&self, directories: &[PathBuf]) -> Result<Vec<PathBuf>, DirectoryError> {
+        self.set_aside(directories, DELETE_SUFFIX)
     }
 
-    /// Renames the directory of a partition that is not in the metadata to
-    /// `<topic>-<partition>.<id>-stray`. It is never removed automatically: its
-    /// `partition.metadata` may be wrong, and it may be the only copy.
-    pub fn set_stray_aside(&self, directory: &Path) -> Result<PathBuf, DirectoryError> {
-        self.set_aside(directory, STRAY_SUFFIX)
+    /// Renames the directories of partitions that are not in the metadata to
+    /// `<topic>-<partition>.<id>-stray`. They are never removed automatically: a
+    /// `partition.metadata` may be wrong, and the directory may be the only copy.
+    pub fn set_strays_aside(&self, directories: &[PathBuf]) -> Result<Vec<PathBuf>, DirectoryError> {
+        self.set_aside(directories, STRAY_SUFFIX)
     }
 
-    fn set_aside(&self, directory: &Path, suffix: &str) -> Result<PathBuf, DirectoryError> {
-        let mut name = directory.file_name().and_then(|name| name.to_str()).unwrap_or_default().to_owned();
-        if let Some(partition) = parse_name(&name).or_else(|| future_of(&name)) {
-            match self.forget_offsets(&partition) {
-                // The next checkpoint leaves the lines out. Until then the note in a new log's
-                // directory overrules them.
-                Err(error) if error.is_out_of_space() => tracing::debug!(%partition, "offsets stay for now: {error}"),
-                forgotten => forgotten?,
-            }
-            name = partition.to_string();
+    fn set_aside(&self, directories: &[PathBuf], suffix: &str) -> Result<Vec<PathBuf>, DirectoryError> {
+        let name_of = |path: &Path| path.file_name().and_then(|name| name.to_str()).unwrap_or_default().to_owned();
+        let partition_of = |name: &str| parse_name(name).or_else(|| future_of(name));
+        let partitions: Vec<_> = directories.iter().filter_map(|path| partition_of(&name_of(path))).collect();
+        match self.forget_offsets(&partitions) {
+            // The next checkpoint leaves the lines out. Until then the note in a new log's directory
+            // overrules them.
+            Err(error) if error.is_out_of_space() => tracing::debug!("offsets of partitions stay for now: {error}"),
+            forgotten => forgotten?,
         }
-        let topic_id = read_topic_id(&*self.fs, directory).ok().flatten().unwrap_or(TopicId::ZERO);
-        let aside = self.free_path(&name, topic_id, suffix)?;
-        self.fs.rename(directory, &aside).context("rename", directory)?;
+        let mut renamed = Vec::with_capacity(directories.len());
+        for directory in directories {
+            let name = name_of(directory);
+            let name = partition_of(&name).map_or(name, |partition| partition.to_string());
+            let topic_id = read_topic_id(&*self.fs, directory).ok().flatten().unwrap_or(TopicId::ZERO);
+            let aside = self.free_path(&name, topic_id, suffix)?;
+            self.fs.rename(directory, &aside).context("rename", directory)?;
+            renamed.push(aside);
+        }
         self.sync_names()?;
-        Ok(aside)
+        Ok(renamed)
     }
 
     /// A path of the form `<name>.<id><suffix>` that does not exist. Kafka uses a random id. It only

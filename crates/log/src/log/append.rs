@@ -264,14 +264,14 @@ impl Log {
             }
             expected = header.next_offset();
         }
-        let version = self.epoch_version + u64::from(epochs.is_some());
+        let version = self.epoch_version + u64::from(epochs.is_some() || self.empty_epoch_changed);
         let entries = epochs.as_ref().unwrap_or(&self.epochs).entries();
         if self.epoch_file.has(version) {
             return Ok(());
         }
         let written = self.epoch_file.write_unsynced(&*self.storage.fs, version, entries);
         self.take_offline_unless_transient(written)?;
-        self.epoch_version = version;
+        (self.epoch_version, self.empty_epoch_changed) = (version, false);
         if let Some(noted) = epochs {
             self.epochs = noted;
         }

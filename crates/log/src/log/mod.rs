@@ -69,6 +69,9 @@ pub struct Log {
     epoch_file: Arc<EpochFile>,
     epoch_version: u64,
     epoch_version_durable: u64,
+    /// Whether an epoch without batches was added or removed since the last version. The file is
+    /// written only when a batch follows.
+    empty_epoch_changed: bool,
     producers: ProducerState,
     tail: TailCache,
     /// Whether appends may be written by the next flush, and the budget for the memory that takes.
@@ -206,15 +209,14 @@ impl Log {
     }
 
     /// Records that `epoch` starts at `start`, which must be the log's end. A new leader does this
-    /// first, even with nothing to append (KIP-101). The checkpoint file is written when this
-    /// returns, so the epoch survives the end of the process; the next flush makes it survive a
-    /// power cut. Until then nothing can be lost: after a power cut this broker no longer leads
-    /// `epoch`, and as long as it has no flushed batch of `epoch`, the previous epoch ends at the
-    /// same offset either way.
+    /// first, even with nothing to append (KIP-101). No file is touched before the epoch's first
+    /// batch, so that a broker can take over thousands of partitions at once. An epoch without
+    /// batches may be forgotten at a restart: this broker no longer leads it then, and the previous
+    /// epoch ends at the same offset either way.
     ///
     /// # Errors
     /// `OffsetOutOfRange` if `start` is not the log's end, `StaleLeaderEpoch` for an older epoch,
-    /// or storage.
+    /// or the error that took the log offline.
     pub fn assign_epoch_start(&mut self, epoch: LeaderEpoch, start: Offset) -> Result<(), LogError> {
         self.check_online()?;
         if let Some(latest) = self.latest_epoch()
@@ -226,18 +228,7 @@ impl Log {
             let (log_start, end) = (self.log_start_offset, self.log_end_offset);
             return Err(LogError::OffsetOutOfRange { offset: start, start: log_start, end });
         }
-        if self.epochs.assign(epoch, start) {
-            self.epoch_version += 1;
-        }
-        let fs = &*self.storage.fs;
-        match self.epoch_file.write_unsynced(fs, self.epoch_version, self.epochs.entries()) {
-            // The next flush writes it. If the process ends before that, the effect is that of a
-            // power cut.
-            Err(error) if error.is_transient() => {
-                tracing::warn!(log = %self.storage.directory.display(), %error, "could not write leader epoch {}; the next flush tries again", epoch.0);
-            }
-            written => self.take_offline_on_error(written)?,
-        }
+        self.empty_epoch_changed |= self.epochs.assign(epoch, start);
         Ok(())
     }
 

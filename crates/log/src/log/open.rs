@@ -204,7 +204,7 @@ impl Log {
         }
         // The checkpoint file may still have the high watermark of an earlier partition of this name.
         log.transactions_replicated(high_watermark.min(log.caps.map_or(Offset::MAX, |caps| caps.recovery_point)));
-        log.restore_producers(snapshots_among(&entries), now)?;
+        log.restore_producers(snapshots_among(&entries))?;
         // Many logs are opened at once, and most of them are not used soon.
         log.segments.iter_mut().for_each(Segment::close_file);
         Ok((log, recovery))
@@ -279,6 +279,7 @@ impl Log {
             epochs: EpochCache::default(),
             epoch_version: 0,
             epoch_version_durable: 0,
+            empty_epoch_changed: false,
             producers: crate::producer::ProducerState::default(),
             tail: TailCache::default(),
             defers_writes: false,

@@ -10,8 +10,8 @@ impl Log {
     /// Truncates the log so that nothing at or after `offset` is left, and removes epochs that
     /// start there. A batch that contains `offset` is removed as a whole. Returns the new log end
     /// offset. Everything is durable when this returns, except for the epochs if no record was
-    /// removed or an error was transient: the next flush writes those. After a power cut before that
-    /// flush, the epochs (not the records) have to be truncated again.
+    /// removed or an error was transient: the next append writes those. After a restart before
+    /// that, the epochs (not the records) have to be truncated again.
     ///
     /// # Errors
     /// Storage. The log goes offline, unless the error is transient: then it is unchanged, and the
@@ -29,18 +29,17 @@ impl Log {
             let cut = self.cut(offset);
             self.take_offline_unless_transient(cut)?;
             let producers = list_snapshots(&self.storage)
-                .and_then(|snapshots| self.restore_producers(snapshots, self.last_flush))
+                .and_then(|snapshots| self.restore_producers(snapshots))
                 .map_err(StorageError::into_permanent);
             self.take_offline_on_error(producers)?;
             cut_at = self.log_end_offset;
         }
         // The truncation may have removed a batch that begins below `offset`.
-        if self.epochs.truncate_from_end(offset.min(cut_at)) {
-            self.epoch_version += 1;
-        }
+        self.empty_epoch_changed |= self.epochs.truncate_from_end(offset.min(cut_at));
         // After a leader's restart all its partitions get here one after another, most of them with
         // every record of the new leader.
         if removes_records {
+            self.epoch_version += u64::from(std::mem::take(&mut self.empty_epoch_changed));
             self.write_epochs_or_later()?;
         }
         Ok(self.log_end_offset)

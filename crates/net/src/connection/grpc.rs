@@ -8,6 +8,8 @@ use hyper_util::service::TowerToHyperService;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tower::util::BoxCloneSyncService;
 
+use crate::liveness::{Liveness, PING_INTERVAL, PING_TIMEOUT};
+
 /// The gRPC services of the inter-broker listener.
 pub type GrpcService = BoxCloneSyncService<Request<Incoming>, Response<tonic::body::Body>, Infallible>;
 
@@ -15,8 +17,8 @@ pub type GrpcService = BoxCloneSyncService<Request<Incoming>, Response<tonic::bo
 /// once.
 const WINDOW_BYTES: u32 = 4 << 20;
 const MAX_STREAMS: u32 = 256;
-/// Interval of pings. A peer that is stopped or cut off is noticed within two intervals.
-const KEEP_ALIVE: Duration = Duration::from_secs(1);
+/// How long a peer that is stopped or cut off goes unnoticed.
+const SILENCE_LIMIT: Duration = Duration::from_secs(2);
 
 /// Serves HTTP/2 on a connection until it ends.
 pub(crate) async fn serve_grpc<S>(socket: S, service: GrpcService) -> Result<(), hyper::Error>
@@ -29,8 +31,8 @@ where
         .initial_connection_window_size(2 * WINDOW_BYTES)
         .max_frame_size(64 << 10)
         .max_concurrent_streams(MAX_STREAMS)
-        .keep_alive_interval(KEEP_ALIVE)
-        .keep_alive_timeout(KEEP_ALIVE)
-        .serve_connection(TokioIo::new(socket), TowerToHyperService::new(service))
+        .keep_alive_interval(PING_INTERVAL)
+        .keep_alive_timeout(PING_TIMEOUT)
+        .serve_connection(TokioIo::new(Liveness::new(socket, SILENCE_LIMIT)), TowerToHyperService::new(service))
         .await
 }

@@ -16,6 +16,8 @@ use crate::startup::replicas::write_checkpoints;
 /// The interval between checks of leaders that have to act when time passes, and of streams that
 /// wait for a quota or have a new high watermark to send.
 pub(crate) const TICK: Duration = Duration::from_millis(100);
+/// How long files of deleted replicas are removed before other work has its turn.
+const REMOVAL_TIME: Duration = Duration::from_millis(25);
 
 pub(crate) struct Housekeeping {
     checkpoint_at: MonotonicTime,
@@ -45,7 +47,7 @@ impl Housekeeping {
     /// When to wake even if no work is queued.
     pub fn next_deadline(&self, core: &Core) -> MonotonicTime {
         let due = self.checkpoint_at.min(self.retention_at).min(self.expiration_at);
-        let due = due.min(self.removal_at.unwrap_or(due));
+        let due = [self.removal_at, core.incidents.next_due()].into_iter().flatten().fold(due, Ord::min);
         due.min(core.contact.next_pause_check(core.now()))
     }
 
@@ -54,6 +56,7 @@ impl Housekeeping {
         let core = &inner.core;
         check_cut_off_leaders(inner);
         self.report_lost_contact(core);
+        core.incidents.log_due(core.now());
         for directory in work.failed {
             for partition in inner.replicas_and_copies() {
                 if Arc::ptr_eq(partition.directory(), &directory) {
@@ -86,7 +89,7 @@ impl Housekeeping {
                 write_checkpoints(directory, &replicas, core);
             }
         }
-        self.remove_retired(inner, now);
+        self.remove_retired(inner);
         if now >= self.retention_at {
             self.retention_at = now + core.config.retention_check_interval;
             for partition in inner.replicas() {
@@ -135,13 +138,15 @@ impl Housekeeping {
         }
     }
 
-    /// Removes files of deleted replicas whose delay is over: a limited number now, the rest at the
-    /// next ticks.
-    fn remove_retired(&mut self, inner: &Inner, now: MonotonicTime) {
+    /// Removes files of deleted replicas whose delay is over, for a limited time. It goes on with the
+    /// rest after the other work that is due.
+    fn remove_retired(&mut self, inner: &Inner) {
         let online = || inner.directories.iter().filter(|directory| !directory.is_offline());
-        online().for_each(|directory| directory.retired.remove_due(&directory.files, now));
-        let next = online().filter_map(|directory| directory.retired.next_due()).min();
-        self.removal_at = next.map(|due| due.max(now + TICK));
+        let until = inner.core.now() + REMOVAL_TIME;
+        for directory in online() {
+            while directory.retired.remove_some(&directory.files, inner.core.now()) && inner.core.now() < until {}
+        }
+        self.removal_at = online().filter_map(|directory| directory.retired.next_due()).min();
     }
 }
 

@@ -8,6 +8,7 @@ use tokio::sync::Notify;
 
 use crate::contact::link::{IsrChange, IsrChangeFailure, IsrChangeResult};
 use crate::core::Core;
+use crate::incidents::Incident;
 use crate::partition::Partition;
 
 /// The most changes in one request, so that they fit into one metadata entry.
@@ -56,15 +57,13 @@ impl IsrBatch {
         match answer {
             Ok(results) => deliver(self.0, &results),
             Err(failure) => {
-                tracing::warn!(
-                    partitions = self.0.len(),
-                    "cannot confirm ISR changes, the leaders will propose them again: {failure}"
-                );
+                let incident = Incident::IsrChangeUnconfirmed(failure.to_string());
                 let answer = match failure {
                     IsrChangeFailure::NotTaken(_) => IsrAnswer::NotTaken,
                     IsrChangeFailure::Unknown(_) => IsrAnswer::Unknown,
                 };
                 for (partition, proposal) in self.0 {
+                    partition.incident(incident.clone());
                     partition.isr_answered(proposal.leader_epoch, proposal.partition_epoch, answer);
                 }
             }
@@ -91,6 +90,7 @@ fn change(at: TopicIdPartition, proposal: &IsrProposal) -> IsrChange {
         partition_epoch: proposal.partition_epoch,
         new_isr: proposal.new_isr.clone(),
         recovered: proposal.recovered,
+        log_epoch: proposal.log_epoch,
     }
 }
 

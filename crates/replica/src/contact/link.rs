@@ -50,6 +50,8 @@ pub struct IsrChange {
     pub new_isr: Vec<(BrokerId, BrokerEpoch)>,
     /// Whether the leader has recovered from an unclean election (KIP-704).
     pub recovered: bool,
+    /// The last epoch in the leader's log, if it asks for a higher one instead of another ISR.
+    pub log_epoch: Option<LeaderEpoch>,
 }
 
 /// The controller's answer to one change. The partition's new state arrives with the metadata.

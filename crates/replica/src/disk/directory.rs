@@ -1,7 +1,7 @@
 use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::Duration;
 
 use parking_lot::Mutex;
@@ -15,6 +15,7 @@ use crate::disk::flush_queue::FlushQueue;
 use crate::disk::retired::RetiredReplicas;
 use crate::disk::space::{DiskSpace, SpaceLevel};
 use crate::disk::watch::DiskWatch;
+use crate::incidents::Incident;
 use crate::partition::Partition;
 use crate::startup::progress::LogInterval;
 
@@ -35,6 +36,8 @@ pub(crate) struct Directory {
     pub unopened: Mutex<BTreeMap<TopicPartition, Offset>>,
     /// Deleted replicas whose files still exist.
     pub retired: RetiredReplicas,
+    /// The number of replicas and copies in it.
+    pub replicas: AtomicUsize,
     space: DiskSpace,
     /// Limits how often too many open files are logged.
     open_files_log: Mutex<LogInterval>,
@@ -70,6 +73,7 @@ impl Directory {
             checkpoint_queued: AtomicBool::new(false),
             unopened: Mutex::default(),
             retired: RetiredReplicas::default(),
+            replicas: AtomicUsize::new(0),
             space: DiskSpace::new(reserve_bytes),
             open_files_log: Mutex::new(LogInterval::starting_now(OPEN_FILES_LOG_INTERVAL)),
             offline: AtomicBool::new(false),
@@ -168,38 +172,26 @@ impl Directory {
         }
     }
 
-    /// Deletes a replica that is no longer in use. Its files are removed after `delay`. Returns
-    /// whether its path is free.
-    pub fn retire(self: &Arc<Self>, core: &Core, replica: &Path, delay: Duration) -> bool {
-        match self.files.retire_partition(replica) {
-            Ok(retired) => {
-                self.retired.add(retired, core.now() + delay);
-                true
-            }
-            Err(error) => {
-                self.fail(core, &error);
-                false
-            }
-        }
+    /// Deletes replicas that are no longer in use. Their files are removed after `delay`. Returns
+    /// whether their paths are free.
+    pub fn retire(self: &Arc<Self>, core: &Core, replicas: &[PathBuf], delay: Duration) -> bool {
+        let Ok(retired) = self.files.retire_partitions(replicas).inspect_err(|error| self.fail(core, error)) else {
+            return false;
+        };
+        let due = core.now() + delay;
+        retired.into_iter().for_each(|path| self.retired.add(path, due));
+        core.housekeeping.wake();
+        true
     }
 
-    /// Renames a replica whose topic the metadata does not know, and keeps it. Returns whether its
-    /// path is free.
-    pub fn set_stray_aside(self: &Arc<Self>, core: &Core, replica: &Path) -> bool {
-        match self.files.set_stray_aside(replica) {
-            Ok(aside) => {
-                tracing::warn!(
-                    replica = %replica.display(),
-                    kept = %aside.display(),
-                    "the cluster has no topic with the id in its partition.metadata, so the replica is renamed and kept; remove it if its topic was deleted"
-                );
-                true
-            }
-            Err(error) => {
-                self.fail(core, &error);
-                false
-            }
-        }
+    /// Renames replicas whose topics the metadata does not know, and keeps them. Returns whether
+    /// their paths are free.
+    pub fn set_strays_aside(self: &Arc<Self>, core: &Core, replicas: &[PathBuf]) -> bool {
+        let Ok(kept) = self.files.set_strays_aside(replicas).inspect_err(|error| self.fail(core, error)) else {
+            return false;
+        };
+        kept.iter().for_each(|path| core.incident(Incident::SetAside, || path.display().to_string()));
+        true
     }
 
     /// Takes the directory offline until the broker restarts. After a failed write or flush the

@@ -25,8 +25,8 @@ const CONNECTION_WINDOW_BYTES: u32 = 8 << 20;
 /// The largest HTTP/2 frame that the leader may send. Each frame costs it a system call, and the
 /// default of 16 KiB would split an ordinary batch into eight.
 const HTTP2_FRAME_BYTES_MAX: u32 = 1 << 20;
-const KEEP_ALIVE_INTERVAL: Duration = Duration::from_millis(500);
-const KEEP_ALIVE_TIMEOUT: Duration = Duration::from_millis(1000);
+/// How long a leader that is stopped or cut off goes unnoticed.
+const SILENCE_LIMIT: Duration = Duration::from_millis(1500);
 
 /// Space in a frame for everything but batches.
 const FRAME_OVERHEAD_BYTES_MAX: usize = 1 << 20;
@@ -54,12 +54,12 @@ pub(crate) async fn drive(core: Arc<Core>, stream: Arc<FetchStream>) {
         match ended {
             Ended::Superseded => {}
             Ended::Refused(status) => {
-                tracing::warn!(leader = %stream.leader, "the leader refused the replication stream, trying again: {status}");
+                core.connection_lost(stream.leader, &format!("it refuses this broker: {}", status.message()));
                 backoff = core.config.reconnect_backoff_max;
             }
             Ended::Broken(reason) => {
                 if was_connected || reported.is_none_or(|at| at.elapsed() >= REPORT_INTERVAL) {
-                    tracing::info!(leader = %stream.leader, "no replication stream to the leader, trying again: {reason}");
+                    core.connection_lost(stream.leader, &reason);
                     core.link.report_unreachable(stream.leader);
                     reported = Some(Instant::now());
                 }
@@ -95,7 +95,7 @@ async fn run_connection(
         tokio::select! {
             received = incoming.message() => match received {
                 Ok(Some(frame)) => connection.receive(frame),
-                Ok(None) => return Ended::Broken("the leader closed it".to_owned()),
+                Ok(None) => return Ended::Broken("it ended the stream".to_owned()),
                 Err(status) => return ended(status),
             },
             () = until(core, connection.retry_at()) => connection.retry(),
@@ -118,12 +118,12 @@ async fn connect(
 ) -> Result<tonic::Streaming<pb::LeaderFrame>, Ended> {
     let host_port = raftsman_net::join_host_port(&address.host, address.port);
     let broken = |error: &(dyn std::error::Error + 'static)| Ended::Broken(raftsman_net::root_cause(error));
-    let channel = raftsman_net::endpoint(&host_port, KEEP_ALIVE_INTERVAL, KEEP_ALIVE_TIMEOUT)
+    let channel = raftsman_net::endpoint(&host_port)
         .map_err(|e| broken(&e))?
         .initial_stream_window_size(STREAM_WINDOW_BYTES)
         .initial_connection_window_size(CONNECTION_WINDOW_BYTES)
         .max_frame_size(HTTP2_FRAME_BYTES_MAX)
-        .connect_with_connector(raftsman_net::connector_as(core.config.login.clone()))
+        .connect_with_connector(raftsman_net::connector(SILENCE_LIMIT, core.config.login.clone()))
         .await
         .map_err(|e| broken(&e))?;
     // Batches are not split: the last one in a frame may be as large as the largest batch.
@@ -133,7 +133,7 @@ async fn connect(
     match replied {
         Ok(Ok(response)) => Ok(response.into_inner()),
         Ok(Err(status)) => Err(ended(status)),
-        Err(_) => Err(Ended::Broken("the leader did not answer in time".to_owned())),
+        Err(_) => Err(Ended::Broken("it did not answer in time".to_owned())),
     }
 }
 

@@ -189,10 +189,10 @@ impl FetchStream {
     /// Ends a subscription because this broker's disk is full.
     pub fn report_disk_full(&self, subscription: u32) {
         let mut state = self.state.lock();
-        if !state.connected || !state.by_subscription.contains_key(&subscription) {
+        let Some(at) = state.by_subscription.get(&subscription).filter(|_| state.connected).map(|p| p.at) else {
             return;
-        }
-        state.by_partition.retain(|_, named| *named != subscription);
+        };
+        state.by_partition.remove(&at);
         self.refund(state.forget(subscription));
         state.without_room.push(subscription);
         drop(state);

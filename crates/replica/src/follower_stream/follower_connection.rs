@@ -57,6 +57,7 @@ impl FollowerConnection {
 
     /// The leader has answered: all partitions subscribe.
     pub fn connected(&mut self) {
+        self.core.connection_opened(self.stream.leader);
         for partition in self.stream.connected() {
             let waits = partition.stream_event(&self.stream, FollowerEvent::Connected);
             self.retry_if_waiting(&partition, waits);

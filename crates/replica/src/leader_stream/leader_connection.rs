@@ -24,6 +24,7 @@ impl LeaderConnection {
         let hello = check_hello(manager, first.hello.take())?;
         let send_stream =
             SendStream::new(manager.core(), BrokerId(hello.broker_id), BrokerEpoch(hello.broker_epoch), hello.stream);
+        manager.core().connection_opened(send_stream.follower);
         let connection = LeaderConnection { manager: manager.clone(), send_stream };
         connection.receive(first);
         Ok(connection)
@@ -65,6 +66,11 @@ impl LeaderConnection {
             send_stream.probe_answered(frame.echo);
             self.manager.probe_answered();
         }
+    }
+
+    /// The follower did not end the connection itself.
+    pub fn broke(&self, cause: &str) {
+        self.manager.core().connection_lost(self.send_stream.follower, cause);
     }
 
     pub fn ended(&self) {

@@ -56,6 +56,8 @@ struct StreamState {
     /// Bytes that the followers' own quotas allow, for throttled subscriptions.
     allowances: BTreeMap<u32, u64>,
     answers: VecDeque<pb::SubscriptionState>,
+    /// The bytes of producer states in `answers`.
+    answer_bytes: usize,
     /// Subscriptions whose followers do not know the current high watermark.
     stale: Vec<u32>,
     /// Whether to send those high watermarks now, even without other data.
@@ -171,8 +173,7 @@ impl SendStream {
         log_start_offset: Offset,
         producers: Bytes,
     ) {
-        let queued = self.state.lock().answers.iter().map(producers_in).sum::<usize>();
-        if !producers.is_empty() && queued > QUEUED_BYTES_MAX {
+        if !producers.is_empty() && self.state.lock().answer_bytes > QUEUED_BYTES_MAX {
             // The follower subscribes again in a moment.
             return self.refuse(subscription, ErrorCode::NotLeaderOrFollower, log_start_offset);
         }
@@ -185,7 +186,9 @@ impl SendStream {
         let mut state = self.state.lock();
         state.forget(subscription);
         if !state.closed {
-            state.answers.push_back(pb::SubscriptionState { subscription, state: Some(answer) });
+            let answer = pb::SubscriptionState { subscription, state: Some(answer) };
+            state.answer_bytes += producers_in(&answer);
+            state.answers.push_back(answer);
         }
         drop(state);
         self.waker.wake();
@@ -319,6 +322,7 @@ impl SendStream {
             bytes += producers_in(&answer);
             frame.states.push(answer);
         }
+        state.answer_bytes -= bytes;
         if std::mem::take(&mut state.probe_requested) {
             frame.probe = micros(self.core.now()).max(1);
         }
@@ -354,6 +358,7 @@ impl SendStream {
                 records: piece.records,
                 high_watermark: piece.high_watermark,
                 log_start_offset: piece.log_start_offset,
+                replicated_offset: piece.replicated_offset,
             });
         }
     }
@@ -437,8 +442,7 @@ impl SendStream {
         }
         drop(state);
         for (subscription, partition) in due {
-            let (high_watermark, log_start_offset) = partition.watermarks();
-            let answer = Answer::Watermarks(pb::Watermarks { high_watermark, log_start_offset });
+            let answer = Answer::Watermarks(partition.watermarks());
             frame.states.push(pb::SubscriptionState { subscription, state: Some(answer) });
         }
     }

@@ -54,9 +54,14 @@ impl Replication for ReplicationService {
         // A task of its own receives the acks, so that they are not delayed while the transport has
         // no room for data.
         tokio::spawn(async move {
-            // A broken stream and one that ended mean the same: the follower will open another one.
-            while let Ok(Some(frame)) = incoming.message().await {
-                connection.receive(frame);
+            while let Some(received) = incoming.message().await.transpose() {
+                match received {
+                    Ok(frame) => connection.receive(frame),
+                    Err(status) => {
+                        connection.broke(&raftsman_net::root_cause(&status));
+                        break;
+                    }
+                }
             }
             connection.ended();
         });

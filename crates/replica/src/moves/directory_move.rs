@@ -220,7 +220,7 @@ impl DirectoryMove {
                     "moved the replica to another log directory"
                 );
                 if !from.is_offline() {
-                    from.retire(core, old, self.replica.file_delete_delay());
+                    from.retire(core, &[old.to_path_buf()], self.replica.file_delete_delay());
                 }
             }
         }

@@ -52,7 +52,7 @@ impl Inner {
                 return self.discard(&copy, Some(&replica));
             }
             tracing::info!(partition = %replica.name(), to = %copy.directory().path.display(), "the replica's move to another log directory goes on");
-            copy.set_settings(replica.settings_for_copy());
+            copy.set_settings(&Arc::new(replica.settings_for_copy()));
             return self.begin_move(replica, copy, to);
         }
         // Both have a replica's name. The metadata knew the new directory before the copy got it.
@@ -77,8 +77,8 @@ impl Inner {
         copy.end_copy();
         self.moves.forget(copy);
         match has_more && !copy.is_future() {
-            true => copy.directory().set_stray_aside(&self.core, &copy.path()),
-            false => copy.directory().retire(&self.core, &copy.path(), Duration::ZERO),
+            true => copy.directory().set_strays_aside(&self.core, &[copy.path()]),
+            false => copy.directory().retire(&self.core, &[copy.path()], Duration::ZERO),
         };
     }
 

@@ -194,7 +194,7 @@ impl Inner {
         let is_left = copy.end_copy();
         self.moves.forget(copy);
         if is_left {
-            copy.directory().retire(&self.core, &copy.path(), Duration::ZERO);
+            copy.directory().retire(&self.core, &[copy.path()], Duration::ZERO);
         }
         let Some(replica) = replica else { return is_left };
         replica.set_copied(false);

@@ -11,6 +11,7 @@ use super::{Availability, FollowerRole, Partition, ReplicaState, Role};
 use crate::AppendError;
 use crate::disk::flush_queue::FlushUrgency;
 use crate::follower_stream::fetch_stream::FetchStream;
+use crate::incidents::Incident;
 
 impl Partition {
     /// Starts to follow a leader, or continues with changed settings.
@@ -36,12 +37,14 @@ impl Partition {
         state.leader_epoch = epoch;
         self.leave_role(&mut state, &AppendError::NotLeaderOrFollower);
         if state.latest_epoch() > epoch {
-            tracing::warn!(
-                partition = %self.name(),
-                "waits for newer metadata: the log has leader epoch {}, the metadata only {epoch}",
-                state.latest_epoch()
-            );
-            return;
+            // Removes that epoch if it has no records.
+            let end = state.log.log_end_offset();
+            if let Err(error) = state.log.truncate_to(end) {
+                return self.directory().log_failed(&self.core, &error);
+            }
+        }
+        if state.latest_epoch() > epoch {
+            return self.incident(Incident::FollowerAheadOfMetadata);
         }
         self.prepare_acks(&mut state, durability);
         let epochs = (state.latest_epoch(), state.last_record_epoch());
@@ -73,6 +76,7 @@ impl Partition {
             return false;
         }
         self.core.metrics.replicated_in.add(data.records.len() as u64);
+        state.compaction_guard.set_replicated_offset(data.replicated_offset);
         let event = FollowerEvent::Data {
             subscription: data.subscription,
             previous_offset: data.previous_offset,
@@ -117,11 +121,10 @@ impl Partition {
                 let (error, log_start_offset) = (error_code(refused.error_code), refused.log_start_offset);
                 FollowerEvent::Refused { subscription, error, log_start_offset }
             }
-            Some(Answer::Watermarks(watermarks)) => FollowerEvent::Watermark {
-                subscription,
-                high_watermark: watermarks.high_watermark,
-                log_start_offset: watermarks.log_start_offset,
-            },
+            Some(Answer::Watermarks(pb::Watermarks { high_watermark, log_start_offset, replicated_offset })) => {
+                state.compaction_guard.set_replicated_offset(replicated_offset);
+                FollowerEvent::Watermark { subscription, high_watermark, log_start_offset }
+            }
             // A newer version of the leader sends a message that this version does not know. It
             // answers nothing that was asked.
             None => return false,
@@ -151,7 +154,7 @@ impl Partition {
             let Role::Follower(FollowerRole { machine, stream }) = &mut state.role else { return };
             let mut effects = Vec::new();
             machine.step(self.core.now(), event, &mut effects);
-            let leader_epoch = machine.leader_epoch();
+            let (leader, leader_epoch) = (machine.leader(), machine.leader_epoch());
             let stream = Arc::clone(stream);
             for effect in effects {
                 match effect {
@@ -174,21 +177,18 @@ impl Partition {
                         let end = state.log.log_end_offset();
                         // Otherwise only epochs without records go.
                         if to < end {
-                            tracing::info!(
-                                partition = %self.name(),
-                                "truncating the log from {end} to {to}: its end differs from the leader's log"
-                            );
+                            let example = || format!("{} from offset {end} to {to}", self.name());
+                            self.core.incident(Incident::Truncated { leader }, example);
                         }
                         let done = state.log.truncate_to(to).map(|_| ());
                         events.extend(self.truncated(state, done));
                     }
                     FollowerEffect::Restart { at } => {
-                        tracing::warn!(
-                            partition = %self.name(),
-                            "restarting the log at offset {at}: the leader has none of its records {}..{}",
-                            state.log.log_start_offset(),
-                            state.log.log_end_offset()
-                        );
+                        let (start, end) = (state.log.log_start_offset(), state.log.log_end_offset());
+                        if start < end {
+                            let example = || format!("{} from offsets {start}..{end} to {at}", self.name());
+                            self.core.incident(Incident::Restarted { leader }, example);
+                        }
                         let producers = payload.take().unwrap_or_default();
                         let done = state.log.reset_to(at).and_then(|()| state.log.adopt_producers(&producers));
                         events.extend(self.truncated(state, done));

@@ -17,6 +17,7 @@ struct Moved {
 
 impl Home {
     pub fn new(directory: Arc<Directory>) -> Home {
+        directory.replicas.fetch_add(1, Ordering::Relaxed);
         Home { first: directory, moved: OnceLock::new() }
     }
 
@@ -30,7 +31,15 @@ impl Home {
     /// The replica is in the directory with this index from now on. `directories` are all that the
     /// broker has, always the same.
     pub fn move_to(&self, directories: &Arc<[Arc<Directory>]>, index: usize) {
+        self.directory().replicas.fetch_sub(1, Ordering::Relaxed);
+        directories[index].replicas.fetch_add(1, Ordering::Relaxed);
         let moved = || Moved { directories: Arc::clone(directories), current: AtomicUsize::new(index) };
         self.moved.get_or_init(moved).current.store(index, Ordering::Release);
+    }
+}
+
+impl Drop for Home {
+    fn drop(&mut self) {
+        self.directory().replicas.fetch_sub(1, Ordering::Relaxed);
     }
 }

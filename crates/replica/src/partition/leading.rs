@@ -4,18 +4,22 @@ use std::sync::atomic::Ordering;
 use bytes::Bytes;
 use raftsman_log::Log;
 use raftsman_replication::{
-    IsrAnswer, IsrProposal, Leader, LeaderEffect, LeaderEvent, LeaderSettings, LeadershipView, SubscribeRequest,
-    SubscriptionKey,
+    FollowerTrouble, IsrAnswer, IsrProposal, Leader, LeaderEffect, LeaderEvent, LeaderSettings, LeadershipView,
+    SubscribeRequest, SubscriptionKey,
 };
 use raftsman_rpc::replica as pb;
-use raftsman_types::{ErrorCode, LeaderEpoch, Offset, PartitionEpoch};
+use raftsman_types::{BrokerId, ErrorCode, LeaderEpoch, Offset, PartitionEpoch};
 use tokio::sync::oneshot;
 
 use super::{Availability, LeaderRole, Partition, ReplicaState, Role};
 use crate::AppendError;
 use crate::disk::flush_queue::FlushUrgency;
+use crate::incidents::Incident;
 use crate::leader_stream::send_stream::SendStream;
 use crate::requests::waiters::CommitOutcome;
+
+/// How far the controller is asked to raise a leader epoch. It writes a record for each step.
+const EPOCHS_BEHIND_MAX: i32 = 100_000;
 
 impl Partition {
     /// Starts to lead, or continues with changed metadata.
@@ -35,21 +39,12 @@ impl Partition {
         state.leader_epoch = epoch;
         self.leave_role(&mut state, &AppendError::NotLeaderOrFollower);
         if state.latest_epoch() >= epoch {
-            // This broker led in this epoch before it registered again, and may have lost records
-            // that it had sent to others.
-            tracing::warn!(
-                partition = %self.name(),
-                "waits for a new leader epoch: the log already has epoch {}, so this broker must not lead in epoch {epoch}",
-                state.latest_epoch()
-            );
-            return;
+            // Records of this epoch exist already, and other replicas may have more of them.
+            return self.request_higher_epoch(&mut state, &view);
         }
         let view = self.prepare_to_lead(&mut state, view);
         let end = state.log.log_end_offset();
-        let write = self.directory().disk.begin_write(self.core.now());
-        let assigned = state.log.assign_epoch_start(epoch, end);
-        drop(write);
-        if let Err(error) = assigned {
+        if let Err(error) = state.log.assign_epoch_start(epoch, end) {
             self.directory().fail(&self.core, &error);
             return;
         }
@@ -65,6 +60,26 @@ impl Partition {
         self.log_start_moved(&mut state);
         drop(state);
         self.queue_flush();
+    }
+
+    /// Asks the controller for a leader epoch above those in the log. The replica leads when the
+    /// metadata has one.
+    fn request_higher_epoch(self: &Arc<Self>, state: &mut ReplicaState, view: &LeadershipView) {
+        let (log_epoch, epoch) = (state.latest_epoch(), view.leader_epoch);
+        let example = || format!("{} with epoch {log_epoch} in the log and {epoch} in the metadata", self.name());
+        if log_epoch.0.saturating_sub(epoch.0) > EPOCHS_BEHIND_MAX {
+            return self.core.incident(Incident::LeaderEpochFarBehindLog, example);
+        }
+        self.core.incident(Incident::LeaderEpochBehindLog, example);
+        let request = IsrProposal::for_epoch_above(log_epoch, view);
+        state.epoch_request = Some(Box::new(request.clone()));
+        self.core.isr_queue.push(Arc::clone(self), request);
+    }
+
+    /// Why this leader would not keep a follower in the ISR, if the follower itself is the reason.
+    pub fn follower_trouble(&self, follower: BrokerId) -> Option<FollowerTrouble> {
+        let Role::Leader(leader) = &self.state.lock().role else { return None };
+        leader.machine.follower_trouble(follower, self.core.now())
     }
 
     /// Waits for a commit; `None` if the record is committed already.
@@ -104,7 +119,7 @@ impl Partition {
             return;
         };
         leader.subscribers.push((request.key, Arc::clone(send_stream)));
-        let epoch_end = state.log.known_end_offset_for(request.last_epoch);
+        let epoch_end = self.epoch_end_for(&state, &request);
         self.step_leader(&mut state, LeaderEvent::Subscribed { request, log_start_offset, epoch_end });
     }
 
@@ -150,6 +165,9 @@ impl Partition {
             && leader.machine.leader_epoch() == leader_epoch
         {
             self.step_leader(&mut state, LeaderEvent::IsrAnswered { partition_epoch, answer });
+        } else if state.epoch_request.is_some() && !self.housekeeping_queued.swap(true, Ordering::AcqRel) {
+            // The request is repeated until the metadata shows its result.
+            self.core.housekeeping.leader(Arc::clone(self));
         }
     }
 
@@ -158,6 +176,9 @@ impl Partition {
         let mut state = self.state.lock();
         self.housekeeping_queued.store(false, Ordering::Release);
         self.check_held_flushes(&mut state);
+        if let Some(request) = state.epoch_request.as_deref() {
+            self.core.isr_queue.push(Arc::clone(self), request.clone());
+        }
         if matches!(state.role, Role::Leader(_)) {
             self.step_leader(&mut state, LeaderEvent::Tick);
         }

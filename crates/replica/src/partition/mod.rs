@@ -28,8 +28,8 @@ use std::time::Duration;
 
 use parking_lot::{Mutex, RwLock};
 use raftsman_log::{FlushTicket, Log, LogError};
-use raftsman_replication::SubscriptionKey;
-use raftsman_replication::{Durability, Follower, Leader, LeadershipView, LogPosition};
+use raftsman_replication::{CompactionGuard, SubscriptionKey};
+use raftsman_replication::{Durability, Follower, IsrProposal, Leader, LeadershipView, LogPosition};
 use raftsman_types::{LeaderEpoch, Offset, TopicIdPartition, WallTime};
 
 use self::availability::Availability;
@@ -43,6 +43,7 @@ pub(crate) use self::sending::{FollowerRead, SendDelay};
 use crate::core::Core;
 use crate::disk::directory::Directory;
 use crate::follower_stream::fetch_stream::FetchStream;
+use crate::incidents::Incident;
 use crate::leader_stream::send_stream::SendStream;
 use crate::metrics::TopicTraffic;
 use crate::requests::waiters::{CommitWaiters, ReadWaiters};
@@ -87,11 +88,14 @@ struct ReplicaState {
     cuts: u64,
     /// How often compacted segments replaced others.
     swaps: u64,
+    compaction_guard: CompactionGuard,
     /// The end of the records that producers were told are written, committed or not.
     acked_end: Offset,
     /// New metadata for this leader that says that acks are for written records. It is applied once
     /// all records are written.
     pending_view: Option<Box<LeadershipView>>,
+    /// Set while the metadata names this replica as leader in an epoch that its log has already.
+    epoch_request: Option<Box<IsrProposal>>,
     /// Set while this replica is copied to another log directory. Compaction waits then: it could
     /// remove the deletion of a record that the copy already has.
     is_copied: bool,
@@ -143,6 +147,7 @@ impl Partition {
             core,
             settings: RwLock::new(Arc::new(settings)),
             state: Mutex::new(ReplicaState {
+                compaction_guard: CompactionGuard::new(log.compacted_upto()),
                 log,
                 role: Role::Idle,
                 leader_epoch: LeaderEpoch::NONE,
@@ -157,6 +162,7 @@ impl Partition {
                 swaps: 0,
                 acked_end: 0,
                 pending_view: None,
+                epoch_request: None,
                 is_copied: false,
                 held_flushes: None,
             }),
@@ -172,12 +178,17 @@ impl Partition {
     }
 
     /// Applies a topic's changed settings.
-    pub fn set_settings(&self, settings: TopicSettings) {
-        if **self.settings.read() != settings {
+    pub fn set_settings(&self, settings: &Arc<TopicSettings>) {
+        if **self.settings.read() != **settings {
             let mut state = self.state.lock();
             state.log.set_config(settings.log.clone());
-            *self.settings.write() = Arc::new(settings);
+            *self.settings.write() = Arc::clone(settings);
         }
+    }
+
+    /// Counts this partition for a line in the log.
+    pub fn incident(&self, incident: Incident) {
+        self.core.incident(incident, || self.name());
     }
 
     /// The topic's settings for fetch requests of old versions.
@@ -317,7 +328,7 @@ impl Partition {
     }
 
     fn leave_role(self: &Arc<Self>, state: &mut ReplicaState, error: &AppendError) {
-        state.pending_view = None;
+        (state.pending_view, state.epoch_request) = (None, None);
         match std::mem::replace(&mut state.role, Role::Idle) {
             Role::Idle => {}
             Role::Leader(leader) => self.stop_leading(leader),

@@ -17,6 +17,7 @@ use parking_lot::Mutex;
 use raftsman_metadata::{MetadataImage, PartitionImage};
 use raftsman_types::{DirectoryId, TopicIdPartition, TopicPartition};
 
+use crate::incidents::Incident;
 use crate::publish::recorded_directory;
 use crate::{AppendError, DeleteRecordsError, FetchError, ReplicaManager};
 
@@ -127,11 +128,11 @@ impl ReplicaManager {
                 continue;
             } else if absent.gone.contains(&name) || is_taken(&name) {
                 if is_counted_on || state.last_known_leader == Some(me) {
-                    tracing::error!(partition = %name, "the replica is lost, and its records: this broker registers without it");
+                    self.inner.core.incident(Incident::Lost, || name.to_string());
                     missing.gone.insert(at);
                 }
             } else if is_counted_on {
-                tracing::warn!(partition = %name, "the replica was never created: this broker registers without it");
+                self.inner.core.incident(Incident::NeverCreated, || name.to_string());
                 missing.never_made.insert(at);
             }
         }

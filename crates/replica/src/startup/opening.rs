@@ -86,7 +86,7 @@ impl Opening<'_> {
     /// are made again.
     pub fn open_copies(&self, found: Vec<PartitionDirectory>, threads: usize, together: usize) -> Vec<Arc<Partition>> {
         let remove = |path: &Path| {
-            self.directory.retire(self.core, path, Duration::ZERO);
+            self.directory.retire(self.core, &[path.to_owned()], Duration::ZERO);
         };
         let (found, unfinished): (Vec<_>, Vec<_>) = found.into_iter().partition(|copy| copy.topic_id.is_some());
         unfinished.iter().for_each(|copy| remove(&copy.path));

@@ -135,7 +135,8 @@ impl Opened {
     fn set_damaged_doubles_aside(&mut self, core: &Core) {
         let partitions = &self.partitions;
         self.damaged.retain(|at, replica| {
-            !partitions.contains_key(at) || !replica.directory.set_stray_aside(core, &replica.path)
+            !partitions.contains_key(at)
+                || !replica.directory.set_strays_aside(core, std::slice::from_ref(&replica.path))
         });
     }
 
@@ -213,7 +214,7 @@ impl OpenedDirectory {
                 readable.push(found);
                 continue;
             };
-            let kept = files.set_stray_aside(&found.path)?;
+            let kept = files.set_strays_aside(std::slice::from_ref(&found.path))?.remove(0);
             tracing::error!(
                 replica = %found.path.display(),
                 kept = %kept.display(),

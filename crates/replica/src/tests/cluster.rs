@@ -105,6 +105,10 @@ impl Controller {
         if change.partition_epoch != current.partition_epoch {
             return refuse(ErrorCode::InvalidUpdateVersion);
         }
+        if let Some(log_epoch) = change.log_epoch {
+            self.change_partition(|partition| partition.leader_epoch = log_epoch.next());
+            return refuse(ErrorCode::None);
+        }
         let image = self.state.lock().image.clone();
         let eligible =
             |(id, epoch): &(BrokerId, BrokerEpoch)| image.is_active(*id) && image.broker_epoch(*id) == Some(*epoch);

@@ -1,6 +1,6 @@
 //! A replica moves to another log directory, step by step.
 
-mod broker;
+pub(super) mod broker;
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

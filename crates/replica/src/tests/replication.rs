@@ -410,11 +410,9 @@ fn a_clean_stop_is_recorded_and_the_old_leader_epoch_is_not_resumed() {
     cluster.stop(1);
     cluster.boot(1);
     assert_ne!(cluster.manager(1).clean_shutdown_epoch().0, -1);
-    // The controller has not elected a leader again, and the broker must not lead in its old epoch.
-    assert_eq!(cluster.state(1).role, ReplicaRole::Idle);
-    assert_eq!(cluster.produce(1, Acks::Leader, &["b"]), Err(AppendError::NotLeaderOrFollower));
-    cluster.controller.elect(1, &[1]);
-    cluster.produce(1, Acks::All, &["b"]).unwrap();
+    // The controller has not elected a leader again, so the broker asks it for a new epoch.
+    await_condition("it leads", || cluster.state(1).role == ReplicaRole::Leader);
+    assert_eq!(cluster.produce(1, Acks::All, &["b"]).unwrap().leader_epoch.0, 1);
     assert_eq!(cluster.values(1), ["a", "b"]);
     cluster.kill(1);
     cluster.boot(1);

@@ -38,9 +38,9 @@ pub(super) async fn ask(
 async fn request(core: &Core, address: &LeaderAddress, positions: &[Position]) -> Result<Vec<Option<Unread>>, Status> {
     let host_port = raftsman_net::join_host_port(&address.host, address.port);
     let failed = |error: tonic::transport::Error| Status::unavailable(raftsman_net::root_cause(&error));
-    let channel = raftsman_net::endpoint(&host_port, TIMEOUT, TIMEOUT)
+    let channel = raftsman_net::endpoint(&host_port)
         .map_err(failed)?
-        .connect_with_connector(raftsman_net::connector_as(core.config.login.clone()))
+        .connect_with_connector(raftsman_net::connector(2 * TIMEOUT, core.config.login.clone()))
         .await
         .map_err(failed)?;
     let reply = ReplicationClient::new(channel).unread(request_to_pb(positions)).await?;

@@ -13,6 +13,7 @@ use raftsman_types::{BrokerId, ErrorCode, LeaderEpoch, MonotonicTime, Offset};
 pub use confirmation::FollowerConfirmation;
 pub use effect::{IsrProposal, LeaderEffect};
 pub use event::{IsrAnswer, LeaderEvent, LeadershipView, ReplicaView, SubscribeRequest, SubscriptionKey};
+pub use proposals::FollowerTrouble;
 
 use crate::epochs::{self, LeaderLog, LogComparison, LogEnd};
 use crate::isr::Isr;
@@ -81,8 +82,7 @@ pub struct Leader {
 }
 
 impl Leader {
-    /// Starts to lead. The driver must have stored the epoch's start offset, the log end, on the
-    /// disk before.
+    /// Starts to lead. The driver must have told the log that the epoch starts at its end.
     ///
     /// `high_watermark` is the one that this replica knew. Consumers may have read up to it, so it
     /// never falls, but the previous leader's may have been higher.
@@ -153,6 +153,20 @@ impl Leader {
     /// reported its log start.
     pub fn low_watermark(&self) -> Offset {
         self.low_watermark
+    }
+
+    /// The offset below which all replicas have flushed the committed records, in sync or not. 0
+    /// while one of them has not reported to this leader.
+    pub fn replicated_offset(&self) -> Offset {
+        let followers = self.replicas.iter().filter(|replica| replica.broker != self.me);
+        followers
+            .map(|replica| replica.counted(Durability::Flushed).unwrap_or(0))
+            .fold(self.high_watermark, Offset::min)
+    }
+
+    /// Whether a follower has all its records from this leader, and was a replica all the time.
+    pub fn is_sole_source_of(&self, follower: BrokerId) -> bool {
+        self.replicas.iter().any(|replica| replica.broker == follower && replica.began_empty)
     }
 
     pub fn isr(&self) -> &Isr {
@@ -267,6 +281,7 @@ impl Leader {
         }
         let (durability, log_end) = (self.durability, self.log.end);
         let Some(replica) = self.replica_mut(key.broker) else { return };
+        replica.began_empty |= request.log_end_offset == log_start_offset;
         let flushed = request.flushed_offset.min(request.log_end_offset);
         replica.subscribed(key, request.log_end_offset, flushed, request.log_start_offset);
         replica.observe(durability, log_end, now);

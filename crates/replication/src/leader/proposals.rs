@@ -5,6 +5,13 @@ use raftsman_types::{BrokerEpoch, BrokerId, ErrorCode, MonotonicTime, PartitionE
 use super::progress::Progress;
 use super::{IsrAnswer, IsrProposal, Leader, LeaderEffect};
 
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum FollowerTrouble {
+    DiskFull,
+    /// It has not caught up for `replica.lag.time.max.ms`.
+    Lags,
+}
+
 impl Leader {
     /// Proposes followers that may join the ISR, if no other proposal is under way.
     pub(super) fn propose(&mut self, now: MonotonicTime, effects: &mut Vec<LeaderEffect>) {
@@ -37,6 +44,7 @@ impl Leader {
             partition_epoch: self.isr.partition_epoch(),
             new_isr: proposed.iter().map(|&id| (id, epoch_of(id))).collect(),
             recovered: self.recovering,
+            log_epoch: None,
         }
     }
 
@@ -98,6 +106,17 @@ impl Leader {
         if staying.len() < self.isr.committed().len() {
             self.send(staying, effects);
         }
+    }
+
+    /// Why this leader would not keep a follower in the ISR, if the follower itself is the reason.
+    pub fn follower_trouble(&self, broker: BrokerId, now: MonotonicTime) -> Option<FollowerTrouble> {
+        let replica = self.replicas.iter().find(|r| r.broker == broker)?;
+        if replica.disk_full {
+            return Some(FollowerTrouble::DiskFull);
+        }
+        let is_behind = replica.counted(self.durability).is_none_or(|offset| offset < self.log.end);
+        let lags = is_behind && !replica.is_caught_up(now, self.settings.replica_lag_time_max);
+        lags.then_some(FollowerTrouble::Lags)
     }
 
     pub(super) fn isr_answered(

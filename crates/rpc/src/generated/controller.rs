@@ -152,6 +152,9 @@ pub struct PartitionIsr {
     /// The leader has recovered from an unclean election.
     #[prost(bool, tag = "5")]
     pub recovered: bool,
+    /// The leader's log has this epoch already, so it asks for a higher one. The ISR stays as it is.
+    #[prost(int32, optional, tag = "6")]
+    pub log_epoch: ::core::option::Option<i32>,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct IsrMember {

@@ -51,6 +51,7 @@ fn request(sender: pb::Sender, changes: &[IsrChange]) -> pb::AlterPartitionReque
         partition_epoch: change.partition_epoch.0,
         new_isr: change.new_isr.iter().map(member).collect(),
         recovered: change.recovered,
+        log_epoch: change.log_epoch.map(|epoch| epoch.0),
     });
     pb::AlterPartitionRequest { sender: Some(sender), partitions: partitions.collect() }
 }

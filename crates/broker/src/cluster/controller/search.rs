@@ -21,6 +21,9 @@ const SHORTEST_ATTEMPT: Duration = Duration::from_millis(100);
 const FAILED_LATELY: Duration = Duration::from_secs(2);
 /// How long a controller that is stopped or cut off goes unnoticed.
 const SILENCE_LIMIT: Duration = Duration::from_secs(1);
+/// How long a controller may take to pass on what the active one has committed. The others learn of
+/// a commit with the active one's next message.
+const OUTDATED_AFTER: Duration = Duration::from_millis(500);
 const MAX_HINTS: usize = 3;
 /// The response to CreateTopics contains all settings of up to 10,000 topics.
 const MAX_REPLY_BYTES: usize = 64 << 20;

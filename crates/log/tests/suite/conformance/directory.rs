@@ -196,7 +196,7 @@ fn deletion_is_atomic_and_continues_after_a_crash() {
     make_log(&fs, &dir, "a", 1, TOPIC_ID);
     let offsets = BTreeMap::from([(partition("a", 0), 5), (partition("a", 1), 7)]);
     dir.write_recovery_points(&offsets).expect("written");
-    let retired = dir.retire_partition(&dir.partition_path("a", 0)).expect("retired");
+    let retired = dir.retire_partitions(&[dir.partition_path("a", 0)]).expect("retired").remove(0);
     assert_eq!(retired, Path::new("/data/a-0.07070707070707070707070707070707-delete"));
     assert_eq!(dir.read_recovery_points().expect("read"), BTreeMap::from([(partition("a", 1), 7)]));
     let names: Vec<String> = dir.partitions().expect("listed").into_iter().map(|p| p.topic).collect();
@@ -223,7 +223,7 @@ fn renamed_directories_get_unused_names() {
     let mut strays = Vec::new();
     for _ in 0..3 {
         make_log(&fs, &dir, "a", 0, TOPIC_ID);
-        strays.push(dir.set_stray_aside(&dir.partition_path("a", 0)).expect("set aside"));
+        strays.push(dir.set_strays_aside(&[dir.partition_path("a", 0)]).expect("set aside").remove(0));
     }
     strays.dedup();
     assert_eq!(strays.len(), 3, "{strays:?}");
@@ -240,7 +240,7 @@ fn the_longest_topic_name_can_be_deleted() {
     let dir = directory(&fs);
     let topic = "x".repeat(249);
     make_log(&fs, &dir, &topic, 3, TOPIC_ID);
-    let retired = dir.retire_partition(&dir.partition_path(&topic, 3)).expect("retired");
+    let retired = dir.retire_partitions(&[dir.partition_path(&topic, 3)]).expect("retired").remove(0);
     assert_eq!(retired.file_name().map(|name| name.len()), Some(255));
     assert!(dir.partitions().expect("listed").is_empty());
 }
@@ -261,7 +261,7 @@ fn a_recreated_topic_is_not_confused_with_the_old_one() {
     let (log, _) = Log::open(Arc::new(fs.clone()), path, TopicId::ZERO, config, true, 0, NOW).expect("adopted");
     assert_eq!(log.topic_id(), TOPIC_ID);
     // The recovery point of the old topic must have no effect on the new one.
-    dir.retire_partition(&dir.partition_path("t", 0)).expect("retired");
+    dir.retire_partitions(&[dir.partition_path("t", 0)]).expect("retired").remove(0);
     make_log(&fs, &dir, "t", 0, other);
     fs.kill();
     let path = dir.partition_path("t", 0);

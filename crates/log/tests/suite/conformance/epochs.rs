@@ -10,18 +10,20 @@ fn ask(rig: &Rig, epoch: i32) -> Option<(i32, Offset)> {
 }
 
 #[test]
-fn a_leader_that_wrote_nothing_is_remembered() {
+fn an_epoch_touches_no_file_before_its_first_batch() {
     let mut rig = Rig::new(LogConfig::default());
-    rig.log.assign_epoch_start(LeaderEpoch(0), 0).expect("assigned");
     rig.append_batches(3, 2);
+    rig.log.flush(NOW).expect("flushed");
+    let before = rig.fs.changes();
+    rig.log.assign_epoch_start(LeaderEpoch(3), 6).expect("assigned");
+    rig.log.truncate_to(6).expect("truncated");
     rig.log.assign_epoch_start(LeaderEpoch(4), 6).expect("assigned");
-    // The epoch was written before the call returned. It survives a power cut, unlike the unflushed
-    // batches.
-    let written = rig.content("leader-epoch-checkpoint");
-    assert_eq!(String::from_utf8_lossy(&written), "0\n2\n0 0\n4 6\n");
-    rig.restart();
     assert_eq!((ask(&rig, 0), ask(&rig, 4)), (Some((0, 6)), Some((4, 6))));
-    assert_eq!(rig.log.latest_epoch(), Some(LeaderEpoch(4)));
+    assert!(rig.log.begin_flush().is_none());
+    assert_eq!(rig.fs.changes(), before);
+    rig.append(batch(1, 0), 4);
+    assert_eq!(rig.fs.changes(), before + 2, "one write for the epoch and one for the batch");
+    assert_eq!(rig.content("leader-epoch-checkpoint"), b"0\n2\n0 0\n4 6\n");
     rig.fs.kill();
     rig.open_again(false, 0);
     assert_eq!(rig.log.latest_epoch(), Some(LeaderEpoch(4)));
@@ -51,7 +53,10 @@ fn a_truncation_at_the_end_still_removes_epochs() {
 fn an_epoch_removed_at_the_end_is_gone_for_good_when_records_follow() {
     let mut rig = Rig::new(LogConfig::default());
     rig.append_batches(2, 1);
-    rig.log.assign_epoch_start(LeaderEpoch(3), 2).expect("assigned");
+    rig.log.close(NOW).expect("closed");
+    // Kafka and earlier releases store epochs without batches.
+    rig.replace("leader-epoch-checkpoint", b"0\n2\n0 0\n3 2\n");
+    rig.open_again(true, 2);
     rig.log.truncate_to(2).expect("truncated");
     // The truncation did not write the file, the next append does.
     assert_eq!(rig.content("leader-epoch-checkpoint"), b"0\n2\n0 0\n3 2\n");

@@ -106,7 +106,7 @@ fn an_old_flush_does_not_bring_old_epochs_back() {
     rig.append(batch(2, 1), 3);
     let ticket = rig.log.begin_flush().expect("something to flush");
     rig.log.truncate_to(2).expect("truncated");
-    rig.log.assign_epoch_start(LeaderEpoch(7), 2).expect("assigned");
+    rig.append(batch(1, 2), 7);
     ticket.sync().expect("synced");
     rig.log.complete_flush(ticket).expect("completed");
     rig.restart();

@@ -71,12 +71,12 @@ fn a_leader_epoch_can_start_on_a_full_disk() {
     rig.append_batches(2, 1);
     rig.log.flush(NOW).expect("flushed");
     rig.fs.set_capacity(Some(0));
-    rig.log.assign_epoch_start(LeaderEpoch(5), 2).expect("the next flush writes the epoch");
+    rig.log.assign_epoch_start(LeaderEpoch(5), 2).expect("nothing is written");
     assert_eq!(rig.log.latest_epoch(), Some(LeaderEpoch(5)));
-    let error = rig.log.flush(NOW).expect_err("the epoch cannot be written yet");
-    assert!(error.is_out_of_space(), "{error}");
+    assert!(rig.log.append_as_leader(batch(1, 2), LeaderEpoch(5), NOW).is_err());
     assert!(rig.log.offline_error().is_none());
     rig.fs.set_capacity(None);
+    rig.append(batch(1, 2), 5);
     rig.log.flush(NOW).expect("there is room");
     rig.fs.crash();
     rig.open_again(false, 2);

@@ -44,7 +44,7 @@ fn any_failed_change_takes_the_log_offline() {
     let acts: [(&str, Act); 5] = [
         ("truncate", |rig| rig.log.truncate_to(3).is_err()),
         ("reset", |rig| rig.log.reset_to(50).is_err()),
-        ("assign", |rig| rig.log.assign_epoch_start(LeaderEpoch(2), 40).is_err()),
+        ("new epoch", |rig| rig.log.append_as_leader(batch(1, 1), LeaderEpoch(2), NOW).is_err()),
         ("advance", |rig| rig.log.advance_log_start_offset(30, NOW).is_err()),
         ("close", |rig| rig.log.close(NOW).is_err()),
     ];

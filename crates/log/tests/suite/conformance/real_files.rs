@@ -61,7 +61,7 @@ fn all_operations_work_on_a_real_disk() {
     assert_eq!(log.complete_flush(ticket).expect("completed"), half + 4);
     assert!(log.release_files());
     drop(log);
-    let retired = directory.retire_partition(&directory.partition_path("real", 0)).expect("retired");
+    let retired = directory.retire_partitions(&[directory.partition_path("real", 0)]).expect("retired").remove(0);
     assert!(directory.partitions().expect("listed").is_empty());
     assert_eq!(directory.retired_partitions().expect("listed"), std::slice::from_ref(&retired));
     assert!(directory.remove_retired(&retired, 100).expect("removed") && !retired.exists());

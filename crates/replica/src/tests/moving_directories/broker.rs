@@ -19,14 +19,14 @@ use crate::{
     IsrChangeResult, MoveReplicaError, ReplicaConfig,
 };
 
-pub(super) const PATHS: [&str; 2] = ["/a", "/b"];
-pub(super) const A: DirectoryId = DirectoryId(Uuid([1; 16]));
-pub(super) const B: DirectoryId = DirectoryId(Uuid([2; 16]));
+pub(crate) const PATHS: [&str; 2] = ["/a", "/b"];
+pub(crate) const A: DirectoryId = DirectoryId(Uuid([1; 16]));
+pub(crate) const B: DirectoryId = DirectoryId(Uuid([2; 16]));
 /// More steps than any move here takes.
-pub(super) const STEPS_MAX: usize = 2000;
+pub(crate) const STEPS_MAX: usize = 2000;
 
 #[derive(Default)]
-pub(super) struct TestClock(pub(super) AtomicU64);
+pub(crate) struct TestClock(pub(crate) AtomicU64);
 
 impl Clock for TestClock {
     fn monotonic(&self) -> MonotonicTime {
@@ -40,7 +40,11 @@ impl Clock for TestClock {
 
 /// What the replicas tell the controller.
 #[derive(Default)]
-pub(super) struct Link(Mutex<Option<DirectoryId>>);
+pub(crate) struct Link {
+    place: Mutex<Option<DirectoryId>>,
+    /// How often a role was applied to a replica, which names its directory each time.
+    pub(crate) places_named: AtomicU64,
+}
 
 impl ControllerLink for Link {
     fn alter_partition(&self, _: Vec<IsrChange>) -> BoxFuture<'_, Result<Vec<IsrChangeResult>, IsrChangeFailure>> {
@@ -52,27 +56,28 @@ impl ControllerLink for Link {
     fn directory_offline(&self, _: DirectoryId) {}
 
     fn replica_is_in(&self, at: TopicIdPartition, actual: DirectoryId, recorded: DirectoryId) {
+        self.places_named.fetch_add(1, Ordering::Relaxed);
         if at != AT {
             return;
         }
-        *self.0.lock() = (actual != recorded).then_some(actual);
+        *self.place.lock() = (actual != recorded).then_some(actual);
     }
 }
 
 /// A broker with two log directories and one partition, which it leads alone.
-pub(super) struct Broker {
-    pub(super) fs: MemoryFs,
-    pub(super) clock: Arc<TestClock>,
-    link: Arc<Link>,
+pub(crate) struct Broker {
+    pub(crate) fs: MemoryFs,
+    pub(crate) clock: Arc<TestClock>,
+    pub(crate) link: Arc<Link>,
     image: MetadataImage,
-    pub(super) replicas: SteppedReplicas,
+    pub(crate) replicas: SteppedReplicas,
     /// Whether the controllers hear and answer.
-    pub(super) has_controllers: bool,
-    pub(super) acked: Vec<String>,
+    pub(crate) has_controllers: bool,
+    pub(crate) acked: Vec<String>,
 }
 
 impl Broker {
-    pub(super) fn start() -> Broker {
+    pub(crate) fn start() -> Broker {
         let (fs, clock, link) = (MemoryFs::new(), Arc::<TestClock>::default(), Arc::<Link>::default());
         let replicas = open(&fs, &clock, &link);
         let image = MetadataImage::default();
@@ -98,7 +103,7 @@ impl Broker {
         self.settle();
     }
 
-    pub(super) fn change(&mut self, change: impl FnOnce(&mut MetadataImage)) {
+    pub(crate) fn change(&mut self, change: impl FnOnce(&mut MetadataImage)) {
         let before = if self.image.version == 0 { MetadataImage::default() } else { self.image.clone() };
         change(&mut self.image);
         self.image.version += 1;
@@ -106,7 +111,7 @@ impl Broker {
         self.replicas.manager().publish(&delta, &Arc::new(self.image.clone()));
     }
 
-    pub(super) fn change_partition(&mut self, change: impl FnOnce(&mut PartitionImage)) {
+    pub(crate) fn change_partition(&mut self, change: impl FnOnce(&mut PartitionImage)) {
         self.change(|image| {
             let mut topic = (**image.topic(AT.topic_id).unwrap()).clone();
             let mut partition = (**topic.partition(0).unwrap()).clone();
@@ -118,7 +123,7 @@ impl Broker {
     }
 
     /// Ends the process, or the power, and starts the broker again.
-    pub(super) fn restart(&mut self, loses_power: bool) {
+    pub(crate) fn restart(&mut self, loses_power: bool) {
         // Nothing of the old process writes after this.
         if loses_power {
             self.fs.crash()
@@ -135,19 +140,19 @@ impl Broker {
     }
 
     /// Does what other threads and the controller would do until now.
-    pub(super) fn settle(&mut self) {
+    pub(crate) fn settle(&mut self) {
         self.clock.0.fetch_add(100, Ordering::Relaxed);
         self.replicas.keep_house();
         for _ in 0..3 {
             self.replicas.begin_flush().into_iter().for_each(crate::stepped::Flush::complete);
         }
-        let place = self.link.0.lock().take();
+        let place = self.link.place.lock().take();
         if let Some(directory) = place.filter(|_| self.has_controllers) {
             self.change_partition(|partition| partition.directories = vec![directory]);
         }
     }
 
-    pub(super) fn produce(&mut self, value: &str) {
+    pub(crate) fn produce(&mut self, value: &str) {
         let appended = self.replicas.manager().append(AT, batch(&[value]), Acks::All, AppendOrigin::Client).unwrap();
         for _ in 0..20 {
             self.settle();
@@ -159,13 +164,13 @@ impl Broker {
         panic!("{value} is not committed");
     }
 
-    pub(super) fn move_to(&self, path: &str) -> Result<(), MoveReplicaError> {
+    pub(crate) fn move_to(&self, path: &str) -> Result<(), MoveReplicaError> {
         let replica = TopicPartition { topic: "orders".into(), partition: 0 };
         self.replicas.manager().move_replica(&replica, path)
     }
 
     /// Takes steps until the move is over. Produces meanwhile.
-    pub(super) fn finish_move(&mut self) {
+    pub(crate) fn finish_move(&mut self) {
         for step in 0..STEPS_MAX {
             self.replicas.move_on();
             if step % 5 == 0 {
@@ -181,19 +186,19 @@ impl Broker {
         panic!("the move does not end");
     }
 
-    pub(super) fn copies(&self) -> usize {
+    pub(crate) fn copies(&self) -> usize {
         let directories = self.replicas.manager().describe_directories();
         directories.iter().flat_map(|directory| &directory.replicas).filter(|replica| replica.is_future).count()
     }
 
     /// The directory that the replica is in, according to the broker.
-    pub(super) fn place(&self) -> PathBuf {
+    pub(crate) fn place(&self) -> PathBuf {
         let directories = self.replicas.manager().describe_directories();
         let holds = |d: &&crate::DirectoryDescription| d.replicas.iter().any(|replica| !replica.is_future);
         directories.iter().find(holds).expect("it is somewhere").path.clone()
     }
 
-    pub(super) fn values(&self) -> Vec<String> {
+    pub(crate) fn values(&self) -> Vec<String> {
         let (mut values, mut fetch_offset) =
             (Vec::new(), self.replicas.manager().partition_state(AT).unwrap().log_start_offset);
         loop {
@@ -220,7 +225,7 @@ impl Broker {
     }
 
     /// Everything that was acknowledged is there, and nothing is left of the move.
-    pub(super) fn check(&mut self, what: &str, path: &str) {
+    pub(crate) fn check(&mut self, what: &str, path: &str) {
         self.produce("last");
         assert_eq!(self.values(), self.acked, "{what}");
         assert_eq!(self.place(), Path::new(path), "{what}");
@@ -238,7 +243,7 @@ impl Broker {
 }
 
 /// A topic with one partition, which is on broker 1.
-pub(super) fn create_topic(image: &mut MetadataImage, at: TopicIdPartition, name: &str, directory: DirectoryId) {
+pub(crate) fn create_topic(image: &mut MetadataImage, at: TopicIdPartition, name: &str, directory: DirectoryId) {
     let partition = PartitionImage {
         replicas: ids(&[1]),
         directories: vec![directory],
@@ -252,7 +257,7 @@ pub(super) fn create_topic(image: &mut MetadataImage, at: TopicIdPartition, name
     image.topic_ids.insert(name.into(), at.topic_id);
 }
 
-pub(super) fn open(fs: &MemoryFs, clock: &Arc<TestClock>, link: &Arc<Link>) -> SteppedReplicas {
+pub(crate) fn open(fs: &MemoryFs, clock: &Arc<TestClock>, link: &Arc<Link>) -> SteppedReplicas {
     let directory = |(path, id): (&str, DirectoryId)| {
         let files = LogDirectory::open(Arc::new(fs.clone()), path).unwrap();
         if files.read_meta_properties().unwrap().is_none() {

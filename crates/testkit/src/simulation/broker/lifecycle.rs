@@ -289,5 +289,6 @@ fn partition_isr(change: IsrChange) -> PartitionIsr {
         partition_epoch: change.partition_epoch,
         new_isr: change.new_isr.into_iter().map(member).collect(),
         recovered: change.recovered,
+        log_epoch: change.log_epoch,
     }
 }

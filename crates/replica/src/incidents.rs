@@ -1,0 +1,210 @@
+//! What the replicas tell an operator at the default log level.
+//!
+//! One cause often hits thousands of partitions within a moment. They are counted, and logged in one
+//! line when no more follow.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use raftsman_types::{BrokerId, MonotonicTime};
+use tracing::Level;
+
+use crate::core::Core;
+
+/// An incident is logged when it has not happened again for this long.
+const QUIET: Duration = Duration::from_millis(500);
+/// An incident that keeps happening is logged at this interval.
+const DELAY_MAX: Duration = Duration::from_secs(5);
+const EXAMPLES_MAX: usize = 3;
+/// The least time between two lines about a lost connection to one broker.
+const LOST_INTERVAL: Duration = Duration::from_secs(1);
+
+/// Something that happened to a partition.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Incident {
+    LeftIsr {
+        broker: BrokerId,
+        cause: &'static str,
+        /// Whether fewer replicas than `min.insync.replicas` are left.
+        too_few: bool,
+    },
+    JoinedIsr(BrokerId),
+    IsrChangeUnconfirmed(String),
+    Truncated {
+        leader: BrokerId,
+    },
+    Restarted {
+        leader: BrokerId,
+    },
+    LeaderEpochBehindLog,
+    LeaderEpochFarBehindLog,
+    FollowerAheadOfMetadata,
+    Deleted(&'static str),
+    SetAside,
+    Lost,
+    NeverCreated,
+}
+
+impl Incident {
+    fn level(&self) -> Level {
+        match self {
+            Incident::JoinedIsr(_) | Incident::Truncated { .. } | Incident::Deleted(_) => Level::INFO,
+            Incident::LeftIsr { cause: STOPS, too_few: false, .. } => Level::INFO,
+            Incident::LeaderEpochFarBehindLog | Incident::Lost => Level::ERROR,
+            _ => Level::WARN,
+        }
+    }
+
+    fn line(&self, partitions: &str) -> String {
+        match self {
+            Incident::LeftIsr { broker, cause, too_few } => {
+                let effect =
+                    if *too_few { "; fewer than min.insync.replicas are left, so acks=all is refused" } else { "" };
+                format!("broker {broker} left the in-sync replicas of {partitions}: {cause}{effect}")
+            }
+            Incident::JoinedIsr(broker) => {
+                format!("broker {broker} joined the in-sync replicas of {partitions}: it has caught up")
+            }
+            Incident::IsrChangeUnconfirmed(why) => {
+                format!("cannot change the in-sync replicas of {partitions} yet, trying again: {why}")
+            }
+            Incident::Truncated { leader } => {
+                format!(
+                    "truncated the logs of {partitions}: their leader, broker {leader}, does not have these records"
+                )
+            }
+            Incident::Restarted { leader } => format!(
+                "emptied the logs of {partitions} to copy them again: their leader, broker {leader}, has none of their records"
+            ),
+            Incident::LeaderEpochBehindLog => format!(
+                "asking the controller for higher leader epochs of {partitions}: the logs are newer than the metadata, as \
+                 after a restored backup"
+            ),
+            Incident::LeaderEpochFarBehindLog => format!(
+                "this broker does not lead {partitions} and waits for a new leader epoch: that of the log is so far above \
+                 the metadata's that the files are probably damaged"
+            ),
+            Incident::FollowerAheadOfMetadata => format!(
+                "this broker does not follow {partitions} until their leader epochs rise: its records are newer than the \
+                 metadata, as after a restored backup; if that lasts, the leader lacks these records"
+            ),
+            Incident::Deleted(reason) => format!("deleted the replicas of {partitions}: {reason}"),
+            Incident::SetAside => format!(
+                "the replicas of {partitions} are renamed and kept: the cluster has no topic with the id in their \
+                 partition.metadata; remove them if their topics were deleted"
+            ),
+            Incident::Lost => {
+                format!("the replicas of {partitions} are lost, and their records: this broker registers without them")
+            }
+            Incident::NeverCreated => {
+                format!("the replicas of {partitions} were never created: this broker registers without them")
+            }
+        }
+    }
+}
+
+/// The cause of [`Incident::LeftIsr`] that needs no warning.
+pub(crate) const STOPS: &str = "it is stopping";
+
+struct Tally {
+    count: usize,
+    examples: Vec<String>,
+    first: MonotonicTime,
+    last: MonotonicTime,
+}
+
+impl Tally {
+    fn due(&self) -> MonotonicTime {
+        (self.last + QUIET).min(self.first + DELAY_MAX)
+    }
+
+    fn partitions(&self) -> String {
+        let (plural, more) =
+            (if self.count == 1 { "" } else { "s" }, if self.count > EXAMPLES_MAX { ", …" } else { "" });
+        format!("{} partition{plural} ({}{more})", self.count, self.examples.join(", "))
+    }
+}
+
+/// What was logged last about the connections to another broker.
+struct LostConnection {
+    at: MonotonicTime,
+    is_back: bool,
+}
+
+#[derive(Default)]
+pub(crate) struct Incidents {
+    tallies: Mutex<BTreeMap<Incident, Tally>>,
+    connections: Mutex<BTreeMap<BrokerId, LostConnection>>,
+}
+
+impl Incidents {
+    pub fn next_due(&self) -> Option<MonotonicTime> {
+        self.tallies.lock().values().map(Tally::due).min()
+    }
+
+    /// Takes the lines that are due, in the order in which their incidents began.
+    pub fn take_due(&self, now: MonotonicTime) -> Vec<(Level, String)> {
+        let mut due: Vec<_> = self.tallies.lock().extract_if(.., |_, tally| tally.due() <= now).collect();
+        due.sort_by_key(|(_, tally)| tally.first);
+        due.iter().map(|(incident, tally)| (incident.level(), incident.line(&tally.partitions()))).collect()
+    }
+
+    pub fn log_due(&self, now: MonotonicTime) {
+        for (level, line) in self.take_due(now) {
+            match level {
+                Level::ERROR => tracing::error!("{line}"),
+                Level::WARN => tracing::warn!("{line}"),
+                _ => tracing::info!("{line}"),
+            }
+        }
+    }
+
+    /// Logs everything, because the broker stops.
+    pub fn log_all(&self, now: MonotonicTime) {
+        self.log_due(now + QUIET);
+    }
+}
+
+impl Core {
+    /// Counts a partition that something happened to. `example` names it, with any details.
+    pub fn incident(&self, incident: Incident, example: impl FnOnce() -> String) {
+        let now = self.now();
+        let mut tallies = self.incidents.tallies.lock();
+        let tally = tallies.entry(incident).or_insert(Tally { count: 0, examples: Vec::new(), first: now, last: now });
+        (tally.count, tally.last) = (tally.count + 1, now);
+        if tally.count <= EXAMPLES_MAX {
+            tally.examples.push(example());
+            drop(tallies);
+            self.housekeeping.wake();
+        }
+    }
+
+    /// A stream to or from another broker broke or cannot be opened. That is logged once for both
+    /// directions, and not at all if the metadata says already that one of the two is stopping or
+    /// fenced.
+    pub fn connection_lost(&self, broker: BrokerId, cause: &str) {
+        let (image, now) = (self.image(), self.now());
+        let mut connections = self.incidents.connections.lock();
+        let is_news = connections.get(&broker).is_none_or(|lost| lost.is_back && now.since(lost.at) >= LOST_INTERVAL);
+        if !is_news || !image.is_active(broker) || !image.is_active(self.me()) {
+            return tracing::debug!(%broker, "no replication stream: {cause}");
+        }
+        connections.insert(broker, LostConnection { at: now, is_back: false });
+        drop(connections);
+        // These are the words of HTTP/2 and of the system for a socket that the other side closed.
+        let is_closed = ["broken pipe", "connection reset"].iter().any(|words| cause.to_lowercase().contains(words));
+        let cause = if is_closed { "it closed the connection without notice, as a killed process does" } else { cause };
+        tracing::warn!("lost the replication connection to broker {broker}: {cause}");
+    }
+
+    /// A stream to or from another broker was opened.
+    pub fn connection_opened(&self, broker: BrokerId) {
+        let mut connections = self.incidents.connections.lock();
+        if let Some(lost) = connections.get_mut(&broker).filter(|lost| !lost.is_back) {
+            lost.is_back = true;
+            let seconds = self.now().since(lost.at).as_secs_f64();
+            tracing::info!("replicating with broker {broker} again, after {seconds:.1} s");
+        }
+    }
+}

@@ -1,0 +1,154 @@
+//! Creates the replicas that the metadata newly assigns to this broker.
+
+use std::path::Path;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use raftsman_log::Log;
+use raftsman_metadata::{MetadataImage, PartitionImage, TopicImage};
+use raftsman_types::{TopicIdPartition, TopicPartition};
+
+use super::recorded_directory;
+use crate::ReplicaManager;
+use crate::disk::directory::Directory;
+use crate::partition::Partition;
+use crate::settings::TopicSettings;
+
+impl ReplicaManager {
+    /// Creates a replica that is not on this broker yet.
+    pub(super) fn create(
+        &self,
+        at: TopicIdPartition,
+        topic: &TopicImage,
+        state: &PartitionImage,
+        image: &MetadataImage,
+    ) -> Option<Arc<Partition>> {
+        let core = &self.inner.core;
+        if self.must_not_create(at, state) || !self.discard_damaged(at, state) {
+            return None;
+        }
+        let name = TopicPartition { topic: Arc::clone(&topic.name), partition: at.partition };
+        let left = self.inner.moves.copy_of(at).filter(|copy| !copy.directory().is_offline());
+        let in_use = left.as_ref().map(|copy| Arc::clone(copy.directory()));
+        let Some(directory) = in_use.or_else(|| self.choose_directory(state, &name)) else {
+            tracing::error!(topic = %topic.name, partition = at.partition, "cannot create the replica: no log directory is online");
+            return None;
+        };
+        let settings = TopicSettings::of(&topic.name, image, &core.config);
+        let fs = Arc::clone(directory.files.file_system());
+        let path = directory.files.partition_path(&topic.name, at.partition);
+        if !self.free_path(&directory, &path, at) {
+            return None;
+        }
+        let flushed_offset = left.map_or(Some(0), |copy| self.inner.adopt_copy(&copy, &path))?;
+        match Log::open(fs, path, at.topic_id, settings.log.clone(), false, flushed_offset, core.wall_time()) {
+            Ok((mut log, _)) => {
+                self.inner.memory.grant(&mut log);
+                self.inner.moves.forget_chosen(&name);
+                let partition = Partition::new(Arc::clone(core), at, name.topic, directory, log, 0, settings);
+                self.inner.partitions.write().insert(at, Arc::clone(&partition));
+                Some(partition)
+            }
+            Err(error) if error.is_out_of_space() => {
+                tracing::error!(topic = %topic.name, partition = at.partition, "the replica will be created when the disk has space: {error}");
+                directory.out_of_space();
+                self.inner.pending_replicas.lock().insert(at);
+                None
+            }
+            Err(error) if error.is_out_of_files() => {
+                directory.out_of_files(core, &error);
+                self.inner.pending_replicas.lock().insert(at);
+                None
+            }
+            Err(error) => {
+                directory.fail(core, &error);
+                None
+            }
+        }
+    }
+
+    /// Creates the replicas for which there was no disk space or no file descriptor before, if
+    /// there is now.
+    pub(crate) fn create_pending(&self) {
+        if self.inner.pending_replicas.lock().is_empty() {
+            return;
+        }
+        let publishing = self.inner.publishing.lock();
+        if !publishing.stopped {
+            let pending = std::mem::take(&mut *self.inner.pending_replicas.lock());
+            self.apply_states(&pending, &self.inner.core.image());
+        }
+    }
+
+    /// Removes a damaged replica, or renames one of an unsupported format, so that it can be copied
+    /// again. Only done when the metadata no longer depends on it: another broker leads, and this
+    /// one is in neither the ISR nor the ELR. Returns whether the replica's path is free.
+    fn discard_damaged(&self, at: TopicIdPartition, state: &PartitionImage) -> bool {
+        let me = self.inner.core.me();
+        let mut damaged = self.inner.damaged.lock();
+        let Some(replica) = damaged.get(&at) else { return true };
+        let counted = state.isr.contains(&me) || state.elr.contains(&me);
+        if counted || state.leader.is_none() || state.leader == Some(me) {
+            return false;
+        }
+        let path = std::slice::from_ref(&replica.path);
+        let is_gone = match replica.is_intact {
+            // Its files may be the only copy of its records, whatever the metadata says.
+            true => replica.directory.set_strays_aside(&self.inner.core, path),
+            // Deleted at once: the new copy needs the disk space.
+            false => replica.directory.retire(&self.inner.core, path, Duration::ZERO),
+        };
+        if is_gone {
+            damaged.remove(&at);
+        }
+        is_gone
+    }
+
+    /// Frees the path of a new replica if a directory of that name is left from another topic.
+    /// Either that topic was deleted while this broker was away, or the directory has a damaged
+    /// topic id. Returns whether the path is free.
+    fn free_path(&self, directory: &Arc<Directory>, path: &Path, at: TopicIdPartition) -> bool {
+        if !directory.files.file_system().exists(path).unwrap_or(true) {
+            return true;
+        }
+        let found: Vec<TopicIdPartition> = self
+            .inner
+            .partitions
+            .read()
+            .values()
+            .filter(|p| p.at != at && Arc::ptr_eq(p.directory(), directory))
+            .filter(|p| directory.files.partition_path(&p.topic, p.at.partition) == *path)
+            .map(|p| p.at)
+            .collect();
+        if !self.set_strays_aside(found) {
+            return false;
+        }
+        let mut damaged = self.inner.damaged.lock();
+        let in_the_way = damaged.iter().find(|(other, replica)| **other != at && replica.path == *path);
+        let Some(stray) = in_the_way.map(|(stray, _)| *stray) else { return true };
+        damaged.remove(&stray);
+        directory.set_strays_aside(&self.inner.core, &[path.to_owned()])
+    }
+
+    /// Returns the directory that an administrator has chosen or the metadata names, otherwise the
+    /// online one with the fewest replicas.
+    fn choose_directory(&self, state: &PartitionImage, replica: &TopicPartition) -> Option<Arc<Directory>> {
+        let me = self.inner.core.me();
+        let named = [self.inner.moves.chosen(replica), recorded_directory(state, me)];
+        let online = || self.inner.directories.iter().filter(|d| !d.is_offline());
+        if let Some(directory) = named.into_iter().flatten().find_map(|id| online().find(|d| d.id == id)) {
+            return Some(Arc::clone(directory));
+        }
+        if self.inner.directories.len() == 1 {
+            return online().next().cloned();
+        }
+        // The controller gives a broker no new replicas if all its directories are cordoned.
+        let any_is_open = online().any(|d| !d.is_cordoned());
+        let online = || online().filter(|d| !any_is_open || !d.is_cordoned());
+        // Uses a full directory only if all are full.
+        let any_has_room = online().any(|d| !d.is_full());
+        let online = || online().filter(|d| !any_has_room || !d.is_full());
+        online().min_by_key(|d| d.replicas.load(Ordering::Relaxed)).cloned()
+    }
+}

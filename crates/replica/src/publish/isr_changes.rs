@@ -1,0 +1,53 @@
+//! Counts and logs the changes of ISRs in partitions that this broker leads, whether it or the
+//! controller decided them.
+
+use raftsman_metadata::{BrokerState, MetadataDelta, MetadataImage};
+use raftsman_replication::FollowerTrouble;
+use raftsman_types::{BrokerId, TopicIdPartition};
+
+use crate::ReplicaManager;
+use crate::incidents::{Incident, STOPS};
+
+impl ReplicaManager {
+    /// Call it before the leaders learn of the change, while they still know its cause.
+    pub(super) fn report_isr_changes(&self, delta: &MetadataDelta, earlier: &MetadataImage, image: &MetadataImage) {
+        let (core, me) = (&self.inner.core, self.inner.core.me());
+        for change in &delta.partitions {
+            let (Some(before), Some(after)) = (&change.before, &change.after) else { continue };
+            let Some(topic) = image.topic(change.at.topic_id).filter(|_| after.leader == Some(me)) else { continue };
+            let left = || before.isr.iter().copied().filter(|id| !after.isr.contains(id));
+            let joined = || after.isr.iter().copied().filter(|id| !before.isr.contains(id));
+            core.metrics.isr_shrinks.add(u64::from(left().next().is_some()));
+            core.metrics.isr_expands.add(u64::from(joined().next().is_some()));
+            let name = || format!("{}-{}", change.topic, change.at.partition);
+            // A replica that was moved away is not missed.
+            for broker in left().filter(|id| after.has_replica(*id)) {
+                let cause = self.why_out_of_sync(change.at, broker, earlier, image);
+                let too_few = after.isr.len() < image.min_insync_replicas(topic, after);
+                core.incident(Incident::LeftIsr { broker, cause, too_few }, name);
+            }
+            joined().filter(|id| *id != me).for_each(|broker| core.incident(Incident::JoinedIsr(broker), name));
+        }
+    }
+
+    fn why_out_of_sync(
+        &self,
+        at: TopicIdPartition,
+        broker: BrokerId,
+        earlier: &MetadataImage,
+        image: &MetadataImage,
+    ) -> &'static str {
+        let state = |image: &MetadataImage| image.broker(broker).map(|registration| registration.state);
+        match (state(earlier), state(image)) {
+            (_, None) => "it was unregistered",
+            _ if earlier.broker_epoch(broker) != image.broker_epoch(broker) => "it has registered again",
+            (Some(BrokerState::ControlledShutdown), _) | (_, Some(BrokerState::ControlledShutdown)) => STOPS,
+            (Some(BrokerState::Fenced), _) | (_, Some(BrokerState::Fenced)) => "the controller has fenced it",
+            _ => match self.partition(at).and_then(|partition| partition.follower_trouble(broker)) {
+                Some(FollowerTrouble::DiskFull) => "its disk is full",
+                Some(FollowerTrouble::Lags) => "it has not caught up for replica.lag.time.max.ms",
+                None => "the controller took it out, as it does when a disk fails or stalls",
+            },
+        }
+    }
+}

@@ -1,0 +1,217 @@
+//! Applies changes of the metadata to the replicas on this broker. A change costs what it touches.
+//!
+//! This file gives replicas their roles. `creating`, `removing` and `reconfiguring` do the rest,
+//! `isr_changes` reports what happened, and `awaited` says whether the broker has caught up.
+
+mod awaited;
+mod creating;
+mod isr_changes;
+mod reconfiguring;
+mod removing;
+mod shared;
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use raftsman_metadata::{BrokerRegistration, BrokerState, Durability, MetadataDelta, MetadataImage, PartitionImage};
+use raftsman_metadata::{RecoveryState, TopicImage};
+use raftsman_replication::{LeadershipView, ReplicaView};
+use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId, TopicIdPartition};
+
+pub(crate) use self::awaited::AwaitedReplicas;
+pub(crate) use self::shared::SharedPartitions;
+use crate::ReplicaManager;
+use crate::follower_stream::fetch_stream::LeaderAddress;
+use crate::manager::Publishing;
+
+impl ReplicaManager {
+    /// Applies a change of the metadata: replicas are created or deleted, and start to lead or to
+    /// follow. Call it with every image, in order, on one thread. The first delta starts from the
+    /// empty image.
+    pub fn publish(&self, delta: &MetadataDelta, image: &Arc<MetadataImage>) {
+        let mut publishing = self.inner.publishing.lock();
+        if publishing.stopped {
+            return;
+        }
+        let (before, me) = (self.inner.core.image(), self.inner.core.me());
+        self.inner.core.set_image(image);
+        publishing.shared.update(delta, me);
+        self.report_isr_changes(delta, &before, image);
+        self.update_leader_addresses(delta, image);
+        self.delete_with_topics(delta, image);
+        let mut affected: BTreeSet<TopicIdPartition> = delta.partitions.iter().map(|change| change.at).collect();
+        for broker in &delta.brokers {
+            let (old, new) = (before.broker(*broker), image.broker(*broker));
+            let durability = |registration: &Arc<BrokerRegistration>| registration.log_durability;
+            // Followers only have to know what acks guarantee.
+            let concerns_all = *broker == me || old.map(durability) != new.map(durability);
+            let is_led = |at: &TopicIdPartition| image.partition(*at).is_some_and(|state| state.leader == Some(me));
+            affected.extend(publishing.shared.with(*broker).filter(|at| concerns_all || is_led(at)));
+        }
+        self.reconfigure(delta, &before, image, &mut affected);
+        self.inspect_disks_once(&mut publishing, image);
+        self.apply_states(&affected, image);
+        self.inner.awaited.update(delta, me);
+        self.inner.core.contact.metadata_applied(image.version);
+    }
+
+    /// This broker has registered under a new epoch. Roles taken under an earlier epoch end.
+    pub fn registered(&self, broker_epoch: BrokerEpoch) {
+        self.take_broker_epoch(broker_epoch);
+        self.inner.core.contact.registered();
+    }
+
+    fn take_broker_epoch(&self, broker_epoch: BrokerEpoch) {
+        let mut publishing = self.inner.publishing.lock();
+        if publishing.stopped || !self.inner.core.set_broker_epoch(broker_epoch) {
+            return;
+        }
+        publishing.disks_inspected = false;
+        self.inner.absent.registered();
+        for stream in self.inner.streams.lock().values() {
+            stream.restart();
+        }
+        let image = self.inner.core.image();
+        let mut affected: BTreeSet<TopicIdPartition> = self.partitions().into_iter().collect();
+        affected.extend(self.assigned(&image));
+        self.inspect_disks_once(&mut publishing, &image);
+        self.apply_states(&affected, &image);
+    }
+
+    fn update_leader_addresses(&self, delta: &MetadataDelta, image: &MetadataImage) {
+        let streams = self.inner.streams.lock();
+        for broker in &delta.brokers {
+            if let (Some(stream), Some(address)) = (streams.get(broker), address_of(image, *broker)) {
+                stream.set_address(address);
+            }
+        }
+    }
+
+    /// Compares the disks with the first image that has this broker's current registration.
+    fn inspect_disks_once(&self, publishing: &mut Publishing, image: &MetadataImage) {
+        if !publishing.disks_inspected && self.is_registered_in(image) {
+            publishing.disks_inspected = true;
+            let (at_start, me) = (!std::mem::replace(&mut publishing.was_ever_registered, true), self.inner.core.me());
+            if at_start {
+                self.resolve_copies(image);
+                self.inner.awaited.begin(publishing.shared.with(me), image, me);
+            }
+            self.find_absent(image, at_start);
+            self.remove_strays(image);
+        }
+    }
+
+    /// Whether the image has this broker's current registration. An older image shows the roles of
+    /// this broker's previous run.
+    fn is_registered_in(&self, image: &MetadataImage) -> bool {
+        let core = &self.inner.core;
+        core.broker_epoch() != BrokerEpoch::NONE && image.broker_epoch(core.me()) == Some(core.broker_epoch())
+    }
+
+    /// Every partition of the image with a replica on this broker.
+    pub(crate) fn assigned(&self, image: &MetadataImage) -> Vec<TopicIdPartition> {
+        let me = self.inner.core.me();
+        let mut assigned = Vec::new();
+        for topic in image.topics.values() {
+            let mine = topic.partitions.iter().filter(|(_, partition)| partition.has_replica(me));
+            assigned.extend(mine.map(|(index, _)| TopicIdPartition { topic_id: topic.id, partition: *index }));
+        }
+        assigned
+    }
+
+    fn apply_states(&self, affected: &BTreeSet<TopicIdPartition>, image: &MetadataImage) {
+        if self.is_registered_in(image) {
+            self.delete_moved(affected.iter().copied(), image);
+        }
+        for at in affected {
+            if let Some(topic) = image.topic(at.topic_id)
+                && let Some(state) = topic.partition(at.partition)
+            {
+                self.apply_state(*at, topic, state, image);
+            }
+        }
+    }
+
+    /// Gives a replica the role that the image says, and creates it if necessary.
+    fn apply_state(&self, at: TopicIdPartition, topic: &TopicImage, state: &PartitionImage, image: &MetadataImage) {
+        let core = &self.inner.core;
+        let me = core.me();
+        let existing = self.inner.partitions.read().get(&at).cloned();
+        // The image shows the roles of this broker's previous run, which must not be taken up
+        // again. A replica that it does not give to this broker may be here by a newer one.
+        if !self.is_registered_in(image) {
+            if let Some(partition) = existing {
+                partition.resign();
+            }
+            return;
+        }
+        if !state.has_replica(me) {
+            return;
+        }
+        let Some(partition) = existing.or_else(|| self.create(at, topic, state, image)) else {
+            return self.report_failed_directory(at, state);
+        };
+        let directory = self.inner.moves.announced(at).unwrap_or(partition.directory().id);
+        core.link.replica_is_in(at, directory, recorded_directory(state, me).unwrap_or(DirectoryId::ZERO));
+        match state.leader {
+            Some(leader) if leader == me => partition.lead(view(topic, state, image)),
+            Some(leader) => {
+                let stream = self.inner.stream(leader);
+                if let Some(address) = address_of(image, leader) {
+                    stream.set_address(address);
+                }
+                partition.follow(leader, state.leader_epoch, durability(topic, state, image), &stream);
+            }
+            None => partition.become_idle(state.leader_epoch),
+        }
+    }
+}
+
+/// The log directory that the metadata records for a broker's replica.
+pub(crate) fn recorded_directory(state: &PartitionImage, broker: BrokerId) -> Option<DirectoryId> {
+    let index = state.replicas.iter().position(|id| *id == broker)?;
+    state.directories.get(index).copied()
+}
+
+pub(crate) fn address_of(image: &MetadataImage, broker: BrokerId) -> Option<LeaderAddress> {
+    let listener = image.broker(broker)?.inter_broker()?;
+    Some(LeaderAddress { host: Arc::clone(&listener.host), port: listener.port })
+}
+
+/// What an acknowledgement guarantees now. (The partition's own record keeps the weakest guarantee
+/// that ever applied, for restarts.)
+fn durability(topic: &TopicImage, state: &PartitionImage, image: &MetadataImage) -> raftsman_replication::Durability {
+    match image.durability_of(&topic.name, &state.replicas) {
+        Durability::Written => raftsman_replication::Durability::Written,
+        Durability::Flushed => raftsman_replication::Durability::Flushed,
+    }
+}
+
+/// Whether the metadata allows unclean elections for a topic; `None` if that depends on the
+/// controllers' own settings.
+fn unclean_election(topic: &str, image: &MetadataImage) -> Option<bool> {
+    let allowed = image.unclean_leader_election(topic, true);
+    (allowed == image.unclean_leader_election(topic, false)).then_some(allowed)
+}
+
+fn view(topic: &TopicImage, state: &PartitionImage, image: &MetadataImage) -> LeadershipView {
+    let replica_view = |id: &BrokerId| {
+        let registration = image.broker(*id);
+        ReplicaView {
+            broker: *id,
+            broker_epoch: registration.map_or(BrokerEpoch::NONE, |r| r.broker_epoch),
+            eligible: registration.is_some_and(|r| r.state == BrokerState::Unfenced),
+        }
+    };
+    LeadershipView {
+        leader_epoch: state.leader_epoch,
+        partition_epoch: state.partition_epoch,
+        replicas: state.replicas.iter().map(replica_view).collect(),
+        isr: state.isr.clone(),
+        elr: state.elr.clone(),
+        unclean_election: unclean_election(&topic.name, image),
+        min_insync_replicas: image.min_insync_replicas(topic, state),
+        durability: durability(topic, state, image),
+        recovering: state.recovery_state == RecoveryState::Recovering,
+    }
+}

@@ -1,0 +1,74 @@
+//! Applies changed settings to the replicas that they concern.
+
+use std::cell::LazyCell;
+use std::collections::{BTreeSet, HashMap};
+use std::sync::Arc;
+
+use raftsman_metadata::{ConfigResource, ConfigResourceType, MetadataDelta, MetadataImage, TopicConfig};
+use raftsman_types::TopicIdPartition;
+
+use crate::ReplicaManager;
+use crate::partition::Partition;
+use crate::settings::{PRODUCER_ID_EXPIRATION_MS, TopicSettings};
+
+/// The settings of topics and brokers on which leaders and followers act.
+const OF_ROLES: [&str; 4] = ["min.insync.replicas", "unclean.leader.election.enable", "durability", "log.durability"];
+
+impl ReplicaManager {
+    /// Adds the partitions to `affected` whose roles have to be applied again.
+    pub(super) fn reconfigure(
+        &self,
+        delta: &MetadataDelta,
+        before: &MetadataImage,
+        image: &MetadataImage,
+        affected: &mut BTreeSet<TopicIdPartition>,
+    ) {
+        let core = &self.inner.core;
+        let of = |topic: &str| Arc::new(TopicSettings::of(topic, image, &core.config));
+        // No topic has an empty name.
+        let (defaults, mut of_topics) = (LazyCell::new(|| of("")), HashMap::new());
+        for resource in &delta.configs {
+            let changed = changed_keys(resource, before, image);
+            let replicas = self.reconfigure_broker_or_topic(resource, &changed, image);
+            for replica in &replicas {
+                let has_own = |topic: &str| image.configs.contains_key(&ConfigResource::topic(topic));
+                let topic = &replica.topic;
+                let settings = || if has_own(topic) { of(topic) } else { Arc::clone(&defaults) };
+                replica.set_settings(of_topics.entry(Arc::clone(topic)).or_insert_with(settings));
+            }
+            if changed.iter().any(|key| OF_ROLES.contains(key)) {
+                affected.extend(replicas.iter().map(|replica| replica.at));
+            }
+        }
+    }
+
+    /// Applies what is not a setting of replicas, and returns the replicas whose settings may have
+    /// changed.
+    fn reconfigure_broker_or_topic(
+        &self,
+        resource: &ConfigResource,
+        changed: &[&str],
+        image: &MetadataImage,
+    ) -> Vec<Arc<Partition>> {
+        let core = &self.inner.core;
+        if resource.resource_type == ConfigResourceType::Topic {
+            let Some(topic) = image.topic_by_name(&resource.name) else { return Vec::new() };
+            let partitions = self.inner.partitions.read();
+            let here = |index: &i32| partitions.get(&TopicIdPartition { topic_id: topic.id, partition: *index });
+            return topic.partitions.keys().filter_map(here).cloned().collect();
+        }
+        if *resource != ConfigResource::cluster() && *resource != ConfigResource::broker(core.me()) {
+            return Vec::new();
+        }
+        core.throttle.set_rates(image, core.me(), core.now());
+        self.apply_cordons(image);
+        let is_of_replicas = |key: &&str| *key == PRODUCER_ID_EXPIRATION_MS || TopicConfig::defaulted_by(key).is_some();
+        if changed.iter().any(is_of_replicas) { self.inner.replicas() } else { Vec::new() }
+    }
+}
+
+/// The settings of a resource that were set, changed or removed.
+fn changed_keys<'a>(resource: &ConfigResource, before: &'a MetadataImage, after: &'a MetadataImage) -> Vec<&'a str> {
+    let keys = [before, after].into_iter().filter_map(|image| image.configs.get(resource)).flat_map(|set| set.keys());
+    keys.map(|key| &**key).filter(|key| before.config(resource, key) != after.config(resource, key)).collect()
+}

@@ -1,0 +1,96 @@
+//! Deletes replicas or sets them aside. Each removal rewrites the checkpoint files of its log
+//! directory, so all replicas of one change are removed together.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+use raftsman_metadata::{MetadataDelta, MetadataImage};
+use raftsman_types::{DirectoryId, TopicIdPartition};
+
+use crate::ReplicaManager;
+use crate::disk::directory::Directory;
+use crate::incidents::Incident;
+use crate::partition::Partition;
+
+impl ReplicaManager {
+    pub(super) fn delete_with_topics(&self, delta: &MetadataDelta, image: &MetadataImage) {
+        let deleted = || delta.partitions.iter().filter(|change| change.after.is_none());
+        self.delete(deleted().map(|change| change.at), "their topics were deleted");
+        deleted().for_each(|change| self.metrics().forget_if_deleted(&change.topic, image));
+    }
+
+    /// Deletes those of these replicas that the image assigns to other brokers only.
+    pub(super) fn delete_moved(&self, replicas: impl Iterator<Item = TopicIdPartition>, image: &MetadataImage) {
+        let me = self.inner.core.me();
+        let moved = replicas.filter(|at| image.partition(*at).is_some_and(|state| !state.has_replica(me)));
+        self.delete(moved, "they were moved to other brokers");
+    }
+
+    fn delete(&self, replicas: impl Iterator<Item = TopicIdPartition>, reason: &'static str) {
+        let ended = self.end(replicas.inspect(|at| self.inner.absent.forget(*at)));
+        ended.iter().for_each(|partition| partition.incident(Incident::Deleted(reason)));
+        for ((_, delay), (directory, paths)) in grouped(&ended, Partition::file_delete_delay) {
+            directory.retire(&self.inner.core, &paths, delay);
+        }
+    }
+
+    /// Renames replicas whose topics the metadata does not know. Returns whether their paths are
+    /// free.
+    pub(super) fn set_strays_aside(&self, strays: Vec<TopicIdPartition>) -> bool {
+        let (core, ended) = (&self.inner.core, self.end(strays.into_iter()));
+        let mut are_free = true;
+        for (directory, paths) in grouped(&ended, |_| ()).into_values() {
+            are_free &= directory.set_strays_aside(core, &paths);
+        }
+        ended.iter().for_each(|partition| core.metrics.forget_if_deleted(&partition.topic, &core.image()));
+        are_free
+    }
+
+    /// Closes those of these replicas that are on this broker, and returns them.
+    fn end(&self, replicas: impl Iterator<Item = TopicIdPartition>) -> Vec<Arc<Partition>> {
+        let end = |at| {
+            self.inner.end_move(at);
+            let partition = self.inner.partitions.write().remove(&at)?;
+            partition.end();
+            Some(partition)
+        };
+        replicas.filter_map(end).collect()
+    }
+
+    /// Removes replicas that this broker should not have: their topics were deleted while it was
+    /// away, or they were moved to other brokers. Only an image with this broker's registration is
+    /// certain to contain every topic that was ever here. If a topic is in no image, its id may
+    /// have been damaged on the disk. Such a replica is renamed and kept, as in Kafka.
+    pub(super) fn remove_strays(&self, image: &MetadataImage) {
+        let core = &self.inner.core;
+        let (known, strays): (Vec<_>, _) = self.partitions().into_iter().partition(|at| image.partition(*at).is_some());
+        self.set_strays_aside(strays);
+        self.delete_moved(known.into_iter(), image);
+        self.inner.damaged.lock().retain(|at, replica| {
+            let path = std::slice::from_ref(&replica.path);
+            match image.partition(*at) {
+                None => !replica.directory.set_strays_aside(core, path),
+                Some(state) if !state.has_replica(core.me()) => !replica.directory.retire(core, path, Duration::ZERO),
+                Some(_) => true,
+            }
+        });
+    }
+}
+
+type Group<'a> = (&'a Arc<Directory>, Vec<PathBuf>);
+
+/// The paths of replicas, by log directory and by another key.
+fn grouped<K: Ord>(
+    replicas: &[Arc<Partition>],
+    key: impl Fn(&Partition) -> K,
+) -> BTreeMap<(DirectoryId, K), Group<'_>> {
+    let mut groups = BTreeMap::new();
+    for replica in replicas {
+        let directory = replica.directory();
+        let (_, paths) = groups.entry((directory.id, key(replica))).or_insert_with(|| (directory, Vec::new()));
+        paths.push(replica.path());
+    }
+    groups
+}

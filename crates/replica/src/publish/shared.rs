@@ -1,0 +1,32 @@
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use raftsman_metadata::{MetadataDelta, PartitionImage};
+use raftsman_types::{BrokerId, TopicIdPartition};
+
+/// The partitions with a replica on this broker, by each broker that has one, including this one.
+#[derive(Default)]
+pub(crate) struct SharedPartitions(BTreeMap<BrokerId, BTreeSet<TopicIdPartition>>);
+
+impl SharedPartitions {
+    pub fn update(&mut self, delta: &MetadataDelta, me: BrokerId) {
+        for change in &delta.partitions {
+            let (before, after) = (replicas_with(change.before.as_ref(), me), replicas_with(change.after.as_ref(), me));
+            for broker in before.iter().filter(|broker| !after.contains(broker)) {
+                self.0.entry(*broker).or_default().remove(&change.at);
+            }
+            for broker in after.iter().filter(|broker| !before.contains(broker)) {
+                self.0.entry(*broker).or_default().insert(change.at);
+            }
+        }
+    }
+
+    pub fn with(&self, broker: BrokerId) -> impl Iterator<Item = TopicIdPartition> {
+        self.0.get(&broker).into_iter().flatten().copied()
+    }
+}
+
+/// The replicas of a partition if `me` is among them, otherwise none.
+fn replicas_with(state: Option<&Arc<PartitionImage>>, me: BrokerId) -> &[BrokerId] {
+    state.filter(|state| state.has_replica(me)).map_or(&[], |state| &state.replicas)
+}
