@@ -1,3 +1,5 @@
+use std::collections::HashMap;
+
 use parking_lot::Mutex;
 
 use super::ShareService;
@@ -6,23 +8,18 @@ use super::sessions::Member;
 /// The sessions of share groups' members that use a connection. They end with it.
 #[derive(Default)]
 pub struct ShareConnection {
-    sessions: Mutex<Vec<(ShareService, Member, u64)>>,
+    sessions: Mutex<HashMap<Member, (ShareService, u64)>>,
 }
 
 impl ShareConnection {
     pub(super) fn remember(&self, service: &ShareService, member: Member, id: u64) {
-        let mut sessions = self.sessions.lock();
-        if sessions.iter().all(|(_, known, known_id)| (known, *known_id) != (&member, id)) {
-            // A member has one session at a time.
-            sessions.retain(|(_, known, _)| *known != member);
-            sessions.push((service.clone(), member, id));
-        }
+        self.sessions.lock().insert(member, (service.clone(), id));
     }
 }
 
 impl Drop for ShareConnection {
     fn drop(&mut self) {
-        for (service, member, id) in self.sessions.get_mut().drain(..) {
+        for (member, (service, id)) in self.sessions.get_mut().drain() {
             service.close(&member, Some(id));
         }
     }

@@ -1,15 +1,16 @@
+use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use raftsman_coordinator::share_partition::{DeadLetters, KeptPartition, SharePartition};
+use raftsman_coordinator::share_partition::{DeadLetters, KeptPartition, Limits, SharePartition};
 use raftsman_coordinator::share_state::{Action, Key, NOT_BEGUN, Request};
 use raftsman_metadata::ShareBegin;
 use raftsman_protocol::Str;
-use raftsman_replica::{Clock, Isolation, ReplicaManager, ReplicaRole, SystemClock};
+use raftsman_replica::{Clock, Isolation, NewsSender, ReplicaManager, ReplicaRole, SystemClock};
 use raftsman_types::{ErrorCode, LeaderEpoch, MonotonicTime, Offset, TopicIdPartition};
 use tokio::runtime::Handle;
-use tokio::sync::{Notify, watch};
+use tokio::sync::watch;
 
 use super::{DeadLetterTopics, Terms};
 use crate::coordinator::{ShareStateService, is_temporary};
@@ -28,8 +29,6 @@ pub(super) struct Shared {
     pub states: ShareStateService,
     pub dead_letters: DeadLetterTopics,
     pub write_timeout: Duration,
-    /// Wakes when records were given back, or there is room for others.
-    pub released: Notify,
     pub clock: SystemClock,
     pub tokio: Handle,
 }
@@ -40,6 +39,8 @@ pub(crate) struct Driver {
     pub(super) at: TopicIdPartition,
     pub(super) leader_epoch: LeaderEpoch,
     pub(super) key: Key,
+    /// Held while a member reads and acquires, so that two members do not read the same records.
+    pub(super) fetching: tokio::sync::Mutex<()>,
     inner: Mutex<Inner>,
     progress: watch::Sender<Progress>,
 }
@@ -50,6 +51,16 @@ struct Inner {
     is_archiving: bool,
     /// Whether another driver goes on with what was stored.
     has_ended: bool,
+    /// The members that have fetched since members were last woken.
+    waiting: HashMap<Str, NewsSender>,
+    /// The group's limits at the last fetch.
+    limits: Limits,
+}
+
+impl Inner {
+    fn wake_members(&mut self) {
+        std::mem::take(&mut self.waiting).values().for_each(NewsSender::send);
+    }
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -90,7 +101,14 @@ impl Driver {
             at,
             leader_epoch,
             key,
-            inner: Mutex::new(Inner { kept, is_archiving: false, has_ended: false }),
+            fetching: tokio::sync::Mutex::default(),
+            inner: Mutex::new(Inner {
+                kept,
+                is_archiving: false,
+                has_ended: false,
+                waiting: HashMap::new(),
+                limits: terms.limits,
+            }),
             progress: watch::Sender::new(Progress::Stored(0)),
         });
         // The last leader may not have written all dead letters.
@@ -101,11 +119,14 @@ impl Driver {
     /// Changes the machine, and has the change stored. Returns the number to wait for with [`stored`](Self::stored).
     pub fn change<T>(self: &Arc<Self>, change: impl FnOnce(&mut SharePartition, MonotonicTime) -> T) -> (T, u64) {
         let mut inner = self.inner.lock();
-        let before = inner.kept.machine().changes();
-        let result = change(inner.kept.machine_mut(), self.shared.clock.monotonic());
-        let after = inner.kept.machine().changes();
-        if after != before {
-            self.shared.released.notify_waiters();
+        let limits = inner.limits;
+        let machine = inner.kept.machine_mut();
+        let (before, was_full) = (machine.changes(), machine.next_offset(&limits).is_none());
+        let result = change(machine, self.shared.clock.monotonic());
+        let after = machine.changes();
+        // Members hear of new records from the replica.
+        if after != before && (machine.has_available() || was_full && machine.next_offset(&limits).is_some()) {
+            inner.wake_members();
         }
         if inner.has_ended {
             return (result, after);
@@ -117,6 +138,23 @@ impl Driver {
             self.shared.tokio.spawn(Arc::clone(self).archive());
         }
         (result, after)
+    }
+
+    /// Has a member woken once, when records are given back or there is room for new ones again.
+    pub(super) fn watch(&self, member: &Str, news: NewsSender, limits: Limits) {
+        let mut inner = self.inner.lock();
+        inner.waiting.insert(member.detached(), news);
+        inner.limits = limits;
+    }
+
+    pub(super) fn wake_members(&self) {
+        self.inner.lock().wake_members();
+    }
+
+    /// A member's session has ended: others get the records that it holds.
+    pub(super) fn release(self: &Arc<Self>, member: &Str, limits: &Limits) {
+        self.inner.lock().waiting.remove(member);
+        self.change(|machine, _| machine.release(member, limits));
     }
 
     /// Completes when the share coordinator has a change.
@@ -181,7 +219,7 @@ impl Driver {
                     let error = if is_temporary(error) { ErrorCode::NotLeaderOrFollower } else { error };
                     tracing::info!(group = %self.key.group, partition = %self.at, %error, "a share group's state is loaded again");
                     self.progress.send_replace(Progress::Lost(error));
-                    self.shared.released.notify_waiters();
+                    self.wake_members();
                     return;
                 }
             }

@@ -6,13 +6,14 @@
 //!
 //! Nothing runs while nobody fetches: locks that have expired are noticed by the next request.
 //!
-//! Reading order: [`ShareService`], `driver`, `reading`, `dead_letters`, `sessions`, `settings`.
+//! Reading order: [`ShareService`], `driver`, `reading`, `dead_letters`, `sessions`, `session_partitions`, `settings`.
 
 mod connection;
 mod dead_letters;
 mod driver;
 mod metrics;
 mod reading;
+mod session_partitions;
 mod sessions;
 mod settings;
 pub mod stepped;
@@ -27,7 +28,7 @@ use raftsman_protocol::Str;
 use raftsman_replica::{ReplicaManager, ReplicaRole, SystemClock};
 use raftsman_types::{ErrorCode, LeaderEpoch, TopicIdPartition};
 use tokio::runtime::Handle;
-use tokio::sync::{Notify, OnceCell};
+use tokio::sync::OnceCell;
 
 use crate::config::ShareConfig;
 use crate::coordinator::ShareStateService;
@@ -37,12 +38,18 @@ pub(crate) use driver::Driver;
 use driver::Shared;
 pub use metrics::AcknowledgedRecords;
 pub(crate) use reading::Portion;
-pub(crate) use sessions::{Change, FINAL, FIRST};
+pub(crate) use session_partitions::SessionPartitions;
+pub(crate) use sessions::{FINAL, FIRST};
 use sessions::{Member, Sessions};
 pub(crate) use settings::Terms;
 
 /// A partition that no member has asked for is forgotten after this time.
 const IDLE: Duration = Duration::from_secs(300);
+/// The least time between two searches for such partitions.
+const SWEEP_INTERVAL: Duration = Duration::from_secs(60);
+
+/// A session's partitions. A fetch holds the lock until it is answered.
+pub(crate) type SharedPartitions = Arc<tokio::sync::Mutex<SessionPartitions>>;
 
 /// What share groups do with the partitions that this broker leads. Cheap to clone.
 #[derive(Clone)]
@@ -50,9 +57,14 @@ pub struct ShareService(Arc<Inner>);
 
 struct Inner {
     shared: Arc<Shared>,
-    sessions: Sessions,
+    sessions: Sessions<SharedPartitions>,
     acknowledged: AcknowledgedRecords,
-    partitions: Mutex<HashMap<(Str, TopicIdPartition), Slot>>,
+    slots: Mutex<Slots>,
+}
+
+struct Slots {
+    by_group: HashMap<Str, HashMap<TopicIdPartition, Slot>>,
+    swept: Instant,
 }
 
 /// A machine in a leader epoch, loaded by the first who asks for it.
@@ -77,7 +89,6 @@ impl ShareService {
             states,
             dead_letters,
             write_timeout: config.write_timeout,
-            released: Notify::new(),
             clock: SystemClock::start(),
             tokio,
         });
@@ -85,17 +96,12 @@ impl ShareService {
             shared,
             sessions: Sessions::new(config.sessions_max),
             acknowledged: AcknowledgedRecords::default(),
-            partitions: Mutex::default(),
+            slots: Mutex::new(Slots { by_group: HashMap::new(), swept: Instant::now() }),
         }))
     }
 
     pub fn acknowledged(&self) -> &AcknowledgedRecords {
         &self.0.acknowledged
-    }
-
-    /// Wakes when members have given back records, or made room for others.
-    pub(crate) fn released(&self) -> &Notify {
-        &self.0.shared.released
     }
 
     /// What a group does with a partition that this broker leads. It is loaded if nobody has asked for it before.
@@ -117,19 +123,20 @@ impl ShareService {
     }
 
     fn slot(&self, group: &Str, at: TopicIdPartition, leader_epoch: LeaderEpoch) -> Slot {
-        let (mut partitions, used) = (self.0.partitions.lock(), Instant::now());
-        let key = (group.detached(), at);
+        let (mut slots, used) = (self.0.slots.lock(), Instant::now());
         let is_current =
             |slot: &Slot| slot.leader_epoch == leader_epoch && slot.driver.get().is_none_or(|driver| !driver.is_lost());
-        if let Some(slot) = partitions.get_mut(&key).filter(|slot| is_current(slot)) {
+        let known = slots.by_group.get_mut(group).and_then(|own| own.get_mut(&at));
+        if let Some(slot) = known.filter(|slot| is_current(slot)) {
             slot.used = used;
             return slot.clone();
         }
-        partitions.retain(|_, slot| {
-            slot.used.elapsed() < IDLE || slot.driver.get().is_some_and(|driver| driver.is_busy() && !driver.is_lost())
-        });
+        slots.sweep_if_due();
         let slot = Slot { leader_epoch, used, driver: Arc::default() };
-        partitions.insert(key, slot.clone());
+        let replaced = slots.by_group.entry(group.detached()).or_default().insert(at, slot.clone());
+        if let Some(driver) = replaced.as_ref().and_then(|replaced| replaced.driver.get()) {
+            driver.wake_members();
+        }
         slot
     }
 
@@ -142,16 +149,15 @@ impl ShareService {
         connection: &ShareConnection,
         (group, member): (&Str, &Str),
         epoch: i32,
-        change: Change,
         limits: Limits,
-    ) -> Result<Vec<TopicIdPartition>, ErrorCode> {
+    ) -> Result<SharedPartitions, ErrorCode> {
         let member = Member { group: group.detached(), member: member.detached() };
         if epoch == FIRST {
             // What it held in its last session is for others.
             self.close(&member, None);
             self.forget_rested(&member.group);
         }
-        let (id, partitions) = self.0.sessions.advance(&member, epoch, change, limits)?;
+        let (id, partitions) = self.0.sessions.advance(&member, epoch, limits, |partitions| Arc::clone(partitions))?;
         connection.remember(self, member, id);
         Ok(partitions)
     }
@@ -165,14 +171,14 @@ impl ShareService {
     fn close(&self, member: &Member, id: Option<u64>) {
         let Some(limits) = self.0.sessions.remove(member, id) else { return };
         for driver in self.drivers_of(&member.group) {
-            driver.change(|machine, _| machine.release(&member.member, &limits));
+            driver.release(&member.member, &limits);
         }
     }
 
     fn drivers_of(&self, group: &Str) -> Vec<Arc<Driver>> {
-        let partitions = self.0.partitions.lock();
-        let own = partitions.iter().filter(|((of, _), _)| of == group);
-        own.filter_map(|(_, slot)| slot.driver.get().cloned()).collect()
+        let slots = self.0.slots.lock();
+        let own = slots.by_group.get(group).into_iter().flat_map(HashMap::values);
+        own.filter_map(|slot| slot.driver.get().cloned()).collect()
     }
 
     /// When a group begins to read again, an administrator may have set other offsets.
@@ -180,7 +186,23 @@ impl ShareService {
         if self.0.sessions.has(group) {
             return;
         }
-        let goes_on = |slot: &Slot| slot.driver.get().is_some_and(|driver| !driver.end_if_idle());
-        self.0.partitions.lock().retain(|(of, _), slot| of != group || goes_on(slot));
+        if let Some(own) = self.0.slots.lock().by_group.get_mut(group) {
+            own.retain(|_, slot| slot.driver.get().is_some_and(|driver| !driver.end_if_idle()));
+        }
+    }
+}
+
+impl Slots {
+    /// Forgets the partitions that no member has asked for lately.
+    fn sweep_if_due(&mut self) {
+        if self.swept.elapsed() < SWEEP_INTERVAL {
+            return;
+        }
+        self.swept = Instant::now();
+        let is_busy = |slot: &Slot| slot.driver.get().is_some_and(|driver| driver.is_busy() && !driver.is_lost());
+        self.by_group.retain(|_, own| {
+            own.retain(|_, slot| slot.used.elapsed() < IDLE || is_busy(slot));
+            !own.is_empty()
+        });
     }
 }

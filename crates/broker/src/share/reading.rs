@@ -1,15 +1,22 @@
 use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::Bytes;
-use raftsman_coordinator::share_partition::{Acquired, Found, Wish};
+use raftsman_coordinator::share_partition::{Acquired, Found, SharePartition, Wish};
 use raftsman_records::{RecordBatch, split_batches};
-use raftsman_replica::{FetchError, FetchRead, Fetched};
-use raftsman_types::{ErrorCode, Offset};
+use raftsman_replica::{FetchError, FetchRead, Fetched, NewsSender};
+use raftsman_types::{ErrorCode, MonotonicTime, Offset};
 
 use super::{Driver, Terms};
 
-/// How often records are read that others have acquired meanwhile, before the member is asked to wait.
+/// How often a fetch goes on behind records that are deleted or aborted, before other partitions
+/// get their turn.
 const TRIES: usize = 10;
+/// The bytes of a fetch's first read, which shows how large the records are.
+const FIRST_READ: usize = 16 * 1024;
+/// A read has at most this many times the bytes of all reads before it, in case the first records
+/// were unusually large.
+const GROWTH_MAX: usize = 8;
 
 /// Records that a member has acquired.
 #[derive(Debug, Default)]
@@ -29,55 +36,136 @@ impl Portion {
     }
 }
 
+/// Reads batches in growing steps until they have enough records. The size of records is not known
+/// in advance, and the bytes that a request allows are usually far more than it can acquire.
+struct Reading {
+    /// The offset of the next read.
+    next: Offset,
+    /// Offsets with visible records: how many are wanted, and how many were read.
+    wanted: usize,
+    seen: usize,
+    max_bytes: usize,
+    at_least_one: bool,
+    bytes: usize,
+    is_over: bool,
+    batches: Vec<RecordBatch>,
+    found: Vec<Found>,
+    /// Whether the last read found no batch, although any size was allowed.
+    is_at_end: bool,
+    log_start: Offset,
+}
+
+impl Reading {
+    fn new(from: Offset, offsets: i64, max_bytes: usize, at_least_one: bool) -> Reading {
+        Reading {
+            next: from,
+            wanted: usize::try_from(offsets).unwrap_or(0),
+            seen: 0,
+            max_bytes,
+            at_least_one,
+            bytes: 0,
+            is_over: false,
+            batches: Vec::new(),
+            found: Vec::new(),
+            is_at_end: false,
+            log_start: 0,
+        }
+    }
+
+    /// The bytes of the next read, which returns at least one batch. `None` if enough was read.
+    fn step(&self) -> Option<usize> {
+        if self.is_over || self.seen >= self.wanted {
+            return None;
+        }
+        let estimate = self.bytes.div_ceil(self.seen.max(1)).saturating_mul(self.wanted - self.seen);
+        let step = estimate.min(self.bytes.saturating_mul(GROWTH_MAX)) + FIRST_READ;
+        Some(step.min(self.max_bytes.saturating_sub(self.bytes)))
+    }
+
+    /// Takes the result of a read. `end` is the offset up to which the group may read.
+    fn add(&mut self, fetched: &Fetched, end: Offset) -> Result<(), ErrorCode> {
+        let is_allowed = self.bytes + fetched.bytes() <= self.max_bytes || self.bytes == 0 && self.at_least_one;
+        (self.is_at_end, self.log_start) = (fetched.bytes() == 0, fetched.log_start_offset);
+        if self.is_at_end || !is_allowed {
+            self.is_over = true;
+            return Ok(());
+        }
+        for batch in batches(fetched)? {
+            let found = found(&batch, fetched);
+            if found.is_visible {
+                self.seen += usize::try_from(found.last - found.first.max(self.next) + 1).unwrap_or(0);
+            }
+            self.found.push(found);
+            self.batches.push(batch);
+        }
+        (self.next, self.bytes) = (fetched.next_offset, self.bytes + fetched.bytes());
+        self.is_over = self.next >= end || self.bytes >= self.max_bytes;
+        Ok(())
+    }
+}
+
 impl Driver {
-    /// Acquires the next available records for a member. There may be none.
+    /// Acquires the next available records for a member. There may be none. Also returns after what
+    /// time the member has to look again even if neither `news` nor the replica wakes it.
     pub async fn fetch(
         self: &Arc<Self>,
         terms: &Terms,
         wish: Wish<'_>,
-        max_bytes: usize,
-        at_least_one: bool,
-    ) -> Result<Portion, ErrorCode> {
+        (max_bytes, at_least_one): (usize, bool),
+        news: NewsSender,
+    ) -> Result<(Portion, Option<Duration>), ErrorCode> {
+        let _turn = self.fetching.lock().await;
+        self.watch(wish.member, news, terms.limits);
         for _ in 0..TRIES {
-            let next = |machine: &mut raftsman_coordinator::share_partition::SharePartition, now| {
+            let plan = |machine: &mut SharePartition, now: MonotonicTime| {
                 machine.expire(now, &terms.limits);
-                machine.next_offset(&terms.limits)
+                let offsets = machine.offsets_to_read(&terms.limits, wish.records_max);
+                (machine.next_offset(&terms.limits), offsets, machine.next_deadline().map(|until| until.since(now)))
             };
-            let Some(from) = self.change(next).0 else { return Ok(Portion::default()) };
-            let read = FetchRead {
-                fetch_offset: from,
-                current_leader_epoch: Some(self.leader_epoch),
-                last_fetched_epoch: None,
-                max_bytes,
-                at_least_one,
-                isolation: terms.isolation,
-                allows_follower: false,
-            };
-            let fetched = match self.shared.replicas.fetched(self.at, read).await {
-                Ok(fetched) => fetched,
-                Err(FetchError::OffsetOutOfRange { start, .. }) if from < start => {
-                    self.change(|machine, _| machine.trim(start));
-                    continue;
-                }
-                Err(error) => return Err(error.error_code()),
-            };
+            let (from, offsets, until_a_lock_expires) = self.change(plan).0;
+            let Some(from) = from else { return Ok((Portion::default(), until_a_lock_expires)) };
+            let mut reading = Reading::new(from, offsets, max_bytes, at_least_one);
+            self.read(terms, &mut reading).await?;
             if self.is_lost() {
                 return Err(ErrorCode::NotLeaderOrFollower);
             }
-            let batches = batches(&fetched)?;
-            if batches.is_empty() {
-                return Ok(Portion::default());
-            }
-            let found: Vec<Found> = batches.iter().map(|batch| found(batch, &fetched)).collect();
             let (acquired, _) = self.change(|machine, now| {
-                machine.trim(fetched.log_start_offset);
-                machine.acquire(now, &terms.limits, wish, from, &found)
+                machine.trim(reading.log_start);
+                machine.acquire(now, &terms.limits, wish, from, &reading.found)
             });
             if !acquired.is_empty() {
-                return Ok(Portion { records: with_any(batches, &acquired), acquired });
+                return Ok((Portion { records: with_any(reading.batches, &acquired), acquired }, Some(Duration::ZERO)));
+            }
+            if reading.found.is_empty() && from >= reading.log_start {
+                let look_again = if reading.is_at_end { until_a_lock_expires } else { Some(Duration::ZERO) };
+                return Ok((Portion::default(), look_again));
             }
         }
-        Ok(Portion::default())
+        Ok((Portion::default(), Some(Duration::ZERO)))
+    }
+
+    async fn read(&self, terms: &Terms, reading: &mut Reading) -> Result<(), ErrorCode> {
+        while let Some(max_bytes) = reading.step() {
+            let read = FetchRead {
+                fetch_offset: reading.next,
+                current_leader_epoch: Some(self.leader_epoch),
+                last_fetched_epoch: None,
+                max_bytes,
+                at_least_one: true,
+                isolation: terms.isolation,
+                allows_follower: false,
+            };
+            match self.shared.replicas.fetched(self.at, read).await {
+                Ok(fetched) => reading.add(&fetched, fetched.end_for(terms.isolation))?,
+                Err(FetchError::OffsetOutOfRange { start, .. }) if reading.next < start => {
+                    (reading.log_start, reading.is_over) = (start, true);
+                }
+                // The records before a damaged batch are delivered. A later fetch reports the error.
+                Err(FetchError::Damaged) if !reading.found.is_empty() => reading.is_over = true,
+                Err(error) => return Err(error.error_code()),
+            }
+        }
+        Ok(())
     }
 }
 
@@ -110,4 +198,46 @@ pub fn with_any(batches: Vec<RecordBatch>, acquired: &[Acquired]) -> Vec<Bytes> 
         .filter(|batch| has_any(batch.base_offset(), batch.last_offset()))
         .map(RecordBatch::into_bytes)
         .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use raftsman_records::{BatchBuilder, Compression};
+    use raftsman_types::LeaderEpoch;
+
+    use super::*;
+
+    /// Reads a long log of batches with ten records of 1,000 bytes. Returns the records that were
+    /// kept, and the number of reads.
+    fn read(offsets: i64, max_bytes: usize, at_least_one: bool) -> (usize, usize) {
+        let batch_at = |offset| {
+            let mut builder = BatchBuilder::new(Compression::None);
+            for _ in 0..10 {
+                builder.append(0, None, Some(&[0; 1000]), &[]);
+            }
+            builder.build(offset, LeaderEpoch(0))
+        };
+        let (mut reading, mut reads) = (Reading::new(0, offsets, max_bytes, at_least_one), 0);
+        while let Some(step) = reading.step() {
+            let count = (step / batch_at(0).len()).max(1) as i64;
+            let chunks = (0..count).map(|index| batch_at(reading.next + 10 * index)).collect();
+            let fetched = Fetched { chunks, next_offset: reading.next + 10 * count, ..Fetched::default() };
+            reading.add(&fetched, 1_000_000).unwrap();
+            reads += 1;
+        }
+        (10 * reading.batches.len(), reads)
+    }
+
+    #[test]
+    fn little_more_is_read_than_can_be_acquired() {
+        assert_eq!(read(1, 50 << 20, true), (10, 1));
+        assert_eq!(read(500, 50 << 20, true), (510, 3));
+    }
+
+    #[test]
+    fn only_the_first_batch_of_an_answer_may_exceed_its_bytes() {
+        assert_eq!(read(500, 35_000, false).0, 30);
+        assert_eq!(read(500, 100, true).0, 10);
+        assert_eq!(read(500, 100, false).0, 0);
+    }
 }

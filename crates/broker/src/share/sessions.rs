@@ -1,16 +1,14 @@
-use std::collections::{HashMap, HashSet};
+use std::collections::HashMap;
 
 use parking_lot::Mutex;
 use raftsman_coordinator::share_partition::Limits;
 use raftsman_protocol::Str;
-use raftsman_types::{ErrorCode, TopicIdPartition};
+use raftsman_types::ErrorCode;
 
 /// The epoch of a request that begins a session.
 pub const FIRST: i32 = 0;
 /// The epoch of a request that ends it.
 pub const FINAL: i32 = -1;
-/// The most partitions in one session.
-const PARTITIONS_MAX: usize = 100_000;
 
 /// A member of a share group.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
@@ -19,58 +17,55 @@ pub struct Member {
     pub member: Str,
 }
 
-/// What a request changes in its session.
-#[derive(Debug, Clone, Default)]
-pub struct Change {
-    pub added: Vec<TopicIdPartition>,
-    pub removed: Vec<TopicIdPartition>,
-}
-
-/// The partitions that each member fetches from.
-pub struct Sessions {
+/// The sessions of all members. `P` holds the partitions that a member fetches from.
+pub struct Sessions<P> {
     capacity: usize,
-    all: Mutex<AllSessions>,
+    all: Mutex<AllSessions<P>>,
 }
 
 #[derive(Default)]
-struct AllSessions {
-    by_member: HashMap<Member, Session>,
+struct AllSessions<P> {
+    by_member: HashMap<Member, Session<P>>,
+    /// The number of sessions of each group that has any.
+    counts: HashMap<Str, usize>,
     last_id: u64,
 }
 
-struct Session {
+struct Session<P> {
     id: u64,
-    /// That of the member's next request.
+    /// The epoch of the member's next request.
     epoch: i32,
-    partitions: Vec<TopicIdPartition>,
-    /// The group's limits when it last fetched.
+    partitions: P,
+    /// The group's limits at the member's last request.
     limits: Limits,
 }
 
-impl Sessions {
-    pub fn new(capacity: usize) -> Sessions {
+impl<P: Default> Sessions<P> {
+    pub fn new(capacity: usize) -> Sessions<P> {
         Sessions { capacity, all: Mutex::default() }
     }
 
-    /// Goes on with a session, or starts one. Returns its id, and its partitions in the order in which they should be read.
+    /// Goes on with a session, or starts one. Returns its id, and what `with` makes of its partitions.
     ///
     /// # Errors
     /// The session is not known, another request was expected, or there are too many.
-    pub fn advance(
+    pub fn advance<T>(
         &self,
         member: &Member,
         epoch: i32,
-        change: Change,
         limits: Limits,
-    ) -> Result<(u64, Vec<TopicIdPartition>), ErrorCode> {
+        with: impl FnOnce(&mut P) -> T,
+    ) -> Result<(u64, T), ErrorCode> {
         let mut all = self.all.lock();
         if epoch == FIRST {
             if all.by_member.len() >= self.capacity {
                 return Err(ErrorCode::ShareSessionLimitReached);
             }
             all.last_id += 1;
-            let session = Session { id: all.last_id, epoch: FIRST, partitions: Vec::new(), limits };
-            all.by_member.insert(member.clone(), session);
+            let session = Session { id: all.last_id, epoch: FIRST, partitions: P::default(), limits };
+            if all.by_member.insert(member.clone(), session).is_none() {
+                *all.counts.entry(member.group.clone()).or_default() += 1;
+            }
         }
         let session = all.by_member.get_mut(member).ok_or(ErrorCode::ShareSessionNotFound)?;
         if epoch != FINAL && epoch != session.epoch {
@@ -78,18 +73,7 @@ impl Sessions {
         }
         session.epoch = if epoch == i32::MAX { FIRST + 1 } else { epoch + 1 };
         session.limits = limits;
-        let removed: HashSet<TopicIdPartition> = change.removed.into_iter().collect();
-        session.partitions.retain(|at| !removed.contains(at));
-        if !change.added.is_empty() {
-            let mut known: HashSet<TopicIdPartition> = session.partitions.iter().copied().collect();
-            let room = PARTITIONS_MAX - known.len();
-            session.partitions.extend(change.added.into_iter().filter(|at| known.insert(*at)).take(room));
-        }
-        // Each partition is the first one in its turn.
-        if !session.partitions.is_empty() {
-            session.partitions.rotate_left(1);
-        }
-        Ok((session.id, session.partitions.clone()))
+        Ok((session.id, with(&mut session.partitions)))
     }
 
     /// Ends a session, if it has this id. Returns its limits.
@@ -99,12 +83,19 @@ impl Sessions {
         if id.is_some_and(|id| id != session.id) {
             return None;
         }
-        all.by_member.remove(member).map(|session| session.limits)
+        match all.counts.get_mut(&member.group) {
+            Some(count) if *count > 1 => *count -= 1,
+            _ => drop(all.counts.remove(&member.group)),
+        }
+        let session = all.by_member.remove(member);
+        // Dropping the partitions takes the locks of their replicas.
+        drop(all);
+        session.map(|session| session.limits)
     }
 
     /// Whether any member of the group has a session.
     pub fn has(&self, group: &Str) -> bool {
-        self.all.lock().by_member.keys().any(|member| member.group == *group)
+        self.all.lock().counts.contains_key(group)
     }
 }
 
@@ -112,29 +103,25 @@ impl Sessions {
 mod tests {
     use std::time::Duration;
 
-    use raftsman_types::{TopicId, Uuid};
-
     use super::*;
 
     #[test]
-    fn a_session_knows_its_partitions_and_its_next_request() {
-        let sessions = Sessions::new(1);
+    fn a_session_knows_its_next_request() {
+        let sessions = Sessions::<u32>::new(2);
         let limits = Limits { lock: Duration::from_secs(1), deliveries: 5, records: 10, keeps_dead_letters: false };
-        let at = |partition| TopicIdPartition { topic_id: TopicId(Uuid([1; 16])), partition };
         let member = |name: &'static str| Member { group: "g".into(), member: name.into() };
-        let ask = |name, epoch, added: &[i32], removed: &[i32]| {
-            let all = |partitions: &[i32]| partitions.iter().map(|partition| at(*partition)).collect();
-            let change = Change { added: all(added), removed: all(removed) };
-            let partitions = sessions.advance(&member(name), epoch, change, limits)?.1;
-            Ok(partitions.into_iter().map(|at| at.partition).collect::<Vec<_>>())
-        };
-        assert_eq!(ask("a", 1, &[], &[]), Err(ErrorCode::ShareSessionNotFound));
-        assert_eq!(ask("a", FIRST, &[0, 1, 2], &[]), Ok(vec![1, 2, 0]));
-        assert_eq!(ask("b", FIRST, &[0], &[]), Err(ErrorCode::ShareSessionLimitReached));
-        assert_eq!(ask("a", 1, &[3], &[2]), Ok(vec![0, 3, 1]));
-        assert_eq!(ask("a", 1, &[], &[]), Err(ErrorCode::InvalidShareSessionEpoch));
-        assert!(sessions.has(&"g".into()) && sessions.remove(&member("a"), Some(7)).is_none());
-        assert_eq!(sessions.remove(&member("a"), None), Some(limits));
+        let count = |requests: &mut u32| std::mem::replace(requests, *requests + 1);
+        let ask = |name, epoch| sessions.advance(&member(name), epoch, limits, count).map(|(_, before)| before);
+        assert_eq!(ask("a", 1), Err(ErrorCode::ShareSessionNotFound));
+        assert_eq!((ask("a", FIRST), ask("b", FIRST)), (Ok(0), Ok(0)));
+        assert_eq!(ask("c", FIRST), Err(ErrorCode::ShareSessionLimitReached));
+        assert_eq!(ask("a", 1), Ok(1));
+        assert_eq!(ask("a", 1), Err(ErrorCode::InvalidShareSessionEpoch));
+        assert_eq!(sessions.remove(&member("a"), Some(7)), None);
+        for name in ["a", "b"] {
+            assert!(sessions.has(&"g".into()));
+            assert_eq!(sessions.remove(&member(name), None), Some(limits));
+        }
         assert!(!sessions.has(&"g".into()));
     }
 }

@@ -1,4 +1,4 @@
 //! The parts that need no tasks and no clock, for simulations.
 
 pub use super::reading::{batches, found, with_any};
-pub use super::sessions::{Change, FINAL, FIRST, Member, Sessions};
+pub use super::sessions::{FINAL, FIRST, Member, Sessions};

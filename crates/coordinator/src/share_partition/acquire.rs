@@ -41,6 +41,23 @@ struct Taken {
 }
 
 impl SharePartition {
+    /// How many offsets from [`next_offset`](Self::next_offset) on have to be read to acquire
+    /// `records_max` records, or all that the limits allow.
+    pub fn offsets_to_read(&self, limits: &Limits, records_max: i64) -> i64 {
+        let Some(from) = self.next_offset(limits) else { return 0 };
+        let (mut left, mut end) = (records_max, from);
+        for (first, span) in self.spans.iter().filter(|(_, span)| span.status == Status::Available) {
+            left = left.min(suspects(limits.deliveries, span.deliveries, span.together).unwrap_or(left));
+            let count = left.min(span.last - first + 1);
+            (left, end) = (left - count, first + count);
+            if left == 0 {
+                break;
+            }
+        }
+        let new = left.min(limits.records - (self.end - self.start));
+        if new > 0 { self.end + new - from } else { end - from }
+    }
+
     /// Gives a member the available records among those that were read from `from` on. Offsets between the batches have no record
     /// any more, and are finished.
     pub fn acquire(

@@ -198,6 +198,11 @@ impl SharePartition {
         self.changes += u64::from(has_changed);
     }
 
+    /// Whether records that members had before can be acquired again.
+    pub fn has_available(&self) -> bool {
+        self.spans.iter().any(|(_, span)| span.status == Status::Available)
+    }
+
     /// Whether any member holds records.
     pub fn is_held(&self) -> bool {
         self.next_deadline().is_some()

@@ -51,6 +51,19 @@ fn members_share_the_records_and_finish_them() {
 }
 
 #[test]
+fn only_what_can_be_acquired_has_to_be_read() {
+    let mut partition = partition();
+    assert_eq!([1, 30, 500].map(|max| partition.offsets_to_read(&LIMITS, max)), [1, 30, 100]);
+    acquire(&mut partition, "a", 90, &[(10, 99)]);
+    partition.acknowledge(at(1), &LIMITS, "a", &say(20, 22, Acknowledgement::Release)).unwrap();
+    assert_eq!([1, 3, 4, 500].map(|max| partition.offsets_to_read(&LIMITS, max)), [1, 3, 81, 90]);
+    acquire(&mut partition, "b", 500, &[(10, 99), (100, 109)]);
+    assert_eq!(partition.offsets_to_read(&LIMITS, 500), 0);
+    partition.acknowledge(at(1), &LIMITS, "a", &say(10, 10, Acknowledgement::Release)).unwrap();
+    assert_eq!(partition.offsets_to_read(&LIMITS, 500), 1, "there is no room for new records");
+}
+
+#[test]
 fn a_member_is_refused_that_comes_after_another_has_finished_its_record() {
     let mut partition = partition();
     acquire(&mut partition, "a", 1, &[(10, 10)]);

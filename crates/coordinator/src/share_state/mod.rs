@@ -31,12 +31,12 @@ const SWEEP_AFTER: Duration = Duration::from_secs(600);
 /// The offset of a partition that the group has not begun to read.
 pub const NOT_BEGUN: Offset = -1;
 
-/// A partition as one share group reads it.
+/// A partition as one share group reads it. Keys are ordered by topic first.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Key {
-    pub group: Str,
     pub topic: Uuid,
     pub partition: i32,
+    pub group: Str,
 }
 
 /// What is stored of a partition.
@@ -167,11 +167,14 @@ impl Machine for ShareState {
                 turn.reply(caller.request, reply);
             }
             Input::TopicsDeleted(topics) => {
-                let deleted: BTreeSet<Uuid> = topics.iter().map(|topic| topic.id).collect();
-                forget(turn, |topic| deleted.contains(topic));
+                let (state, deleted) = (turn.state, topics.iter().map(|topic| topic.id).collect::<BTreeSet<Uuid>>());
+                forget(turn, deleted.into_iter().flat_map(|topic| keys_of(state, topic)));
             }
             Input::TopicsChanged(image) => self.image = Arc::clone(image),
-            Input::Timer(_, Sweep) => forget(turn, |topic| self.image.topic(TopicId(*topic)).is_none()),
+            Input::Timer(_, Sweep) => {
+                let all = turn.state.keys();
+                forget(turn, all.filter(|key| self.image.topic(TopicId(key.topic)).is_none()));
+            }
             Input::Answer(answer) => match answer {},
         }
     }
@@ -190,9 +193,11 @@ impl Key {
     }
 }
 
-/// Forgets the states of topics that are gone.
-fn forget(turn: &mut Turn<'_>, is_gone: impl Fn(&Uuid) -> bool) {
-    let gone = turn.state.keys().filter(|key| is_gone(&key.topic));
-    let records = gone.map(|key| Record { key: key.clone(), value: None }).collect();
-    turn.write(records);
+fn keys_of(state: &State, topic: Uuid) -> impl Iterator<Item = &Key> {
+    let first = Key { topic, partition: i32::MIN, group: Str::default() };
+    state.range(first..).map(|(key, _)| key).take_while(move |key| key.topic == topic)
+}
+
+fn forget<'a>(turn: &mut Turn<'_>, keys: impl Iterator<Item = &'a Key>) {
+    turn.write(keys.map(|key| Record { key: key.clone(), value: None }).collect());
 }

@@ -1,5 +1,5 @@
 use std::collections::{HashMap, HashSet};
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 
 use raftsman_types::TopicIdPartition;
 
@@ -13,6 +13,22 @@ use crate::requests::waiters::News;
 pub struct DataWaiter {
     news: Arc<News>,
     watched: HashMap<u32, Arc<Partition>>,
+}
+
+/// Reports other news than commits about one partition of a [`DataWaiter`].
+#[derive(Clone)]
+pub struct NewsSender {
+    news: Weak<News>,
+    number: u32,
+}
+
+impl NewsSender {
+    /// Does nothing if the waiter was dropped.
+    pub fn send(&self) {
+        if let Some(news) = self.news.upgrade() {
+            news.add(self.number);
+        }
+    }
 }
 
 impl DataWaiter {
@@ -30,6 +46,10 @@ impl DataWaiter {
             found.add_reader(number, &self.news);
             self.watched.insert(number, found);
         }
+    }
+
+    pub fn sender(&self, number: u32) -> NewsSender {
+        NewsSender { news: Arc::downgrade(&self.news), number }
     }
 
     pub fn forget(&mut self, number: u32) {

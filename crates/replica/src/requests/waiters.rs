@@ -64,7 +64,7 @@ pub(crate) struct News {
 }
 
 impl News {
-    fn add(&self, partition: u32) {
+    pub fn add(&self, partition: u32) {
         if self.partitions.lock().insert(partition) {
             // A reader that is not waiting keeps the notification and returns at once from its next
             // wait.

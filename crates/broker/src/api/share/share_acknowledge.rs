@@ -12,7 +12,7 @@ use super::acknowledging::{Said, batch, check_renewals, note};
 use super::check_member;
 use crate::api::cluster::leader_hints::LeaderHints;
 use crate::api::{Close, Context};
-use crate::share::{Change, FINAL, FIRST, Terms};
+use crate::share::{FINAL, FIRST, Terms};
 
 /// Answers once everything is stored.
 ///
@@ -46,7 +46,7 @@ async fn acknowledge(
     if epoch == FIRST {
         return Err(ErrorCode::InvalidShareSessionEpoch);
     }
-    ctx.state.share.advance(&ctx.share, (group, member), epoch, Change::default(), terms.limits)?;
+    ctx.state.share.advance(&ctx.share, (group, member), epoch, terms.limits)?;
     let noted = note(ctx, group, member, &terms, said).await;
     if epoch == FINAL {
         ctx.state.share.end(group, member);

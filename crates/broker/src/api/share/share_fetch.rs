@@ -1,17 +1,16 @@
 //! ShareFetch (key 78): a member of a share group gets records, and says what has become of earlier ones (KIP-932).
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::pin::pin;
 use std::time::Duration;
 
 use futures::future::join_all;
+use futures::{StreamExt, stream};
 use raftsman_coordinator::share_partition::{Acquired, Wish};
 use raftsman_protocol::messages::share_fetch::{
     AcquiredRecords, LeaderIdAndEpoch, NodeEndpoint, PartitionData, ShareFetchRequest, ShareFetchResponse,
     ShareFetchableTopicResponse,
 };
 use raftsman_protocol::{Records, Str};
-use raftsman_replica::DataWaiter;
 use raftsman_types::{ErrorCode, TopicId, TopicIdPartition};
 use tokio::time::Instant;
 
@@ -20,12 +19,14 @@ use super::{check_member, resolve};
 use crate::api::cluster::leader_hints::LeaderHints;
 use crate::api::groups::internal_topics;
 use crate::api::{Close, Context};
-use crate::share::{Change, FINAL, FIRST, Portion, Terms};
+use crate::share::{FINAL, FIRST, Portion, SessionPartitions, Terms};
 
 /// The mode in which a member gets at most as many records as it asks for (KIP-1206).
 const RECORD_LIMIT: i8 = 1;
-/// How often locks that may have expired are looked at while a member waits.
+/// The pause before a partition is read again whose share coordinator was not available.
 const LOOK_AGAIN: Duration = Duration::from_millis(500);
+/// How many of the partitions that a request adds to its session are loaded at a time.
+const LOADING_MAX: usize = 256;
 
 /// What was found in each partition.
 type Portions = BTreeMap<TopicIdPartition, Result<Portion, ErrorCode>>;
@@ -64,17 +65,25 @@ async fn fetch(
         // What members do is stored there.
         internal_topics::create_share_state_topic(ctx).await;
     }
-    let (change, mut portions) = changes(ctx, request);
-    let partitions = ctx.state.share.advance(&ctx.share, (group, member), epoch, change, terms.limits)?;
+    let session = ctx.state.share.advance(&ctx.share, (group, member), epoch, terms.limits)?;
+    let (named, mut portions) = named_partitions(ctx, request);
     let noted = note(ctx, group, member, &terms, said).await;
     if epoch == FINAL {
         ctx.state.share.end(group, member);
-    } else if !request.is_renew_ack {
-        let answers_soon = !noted.is_empty() || !portions.is_empty();
-        read(ctx, (group, member), request, &terms, &partitions, answers_soon, &mut portions).await;
-        if epoch == FIRST {
+    } else {
+        let mut partitions = session.lock_owned().await;
+        partitions.remove(&forgotten_partitions(request));
+        let added: Vec<TopicIdPartition> = named.into_iter().filter(|at| partitions.add(*at)).collect();
+        if !request.is_renew_ack {
+            let wait = if noted.is_empty() { request.max_wait_ms.max(0).unsigned_abs() } else { 0 };
+            let deadline = Instant::now() + Duration::from_millis(wait.into());
+            let failed = load(ctx, group, &terms, &added).await;
+            let mut fetch =
+                Fetch { ctx, group, member, request, terms: &terms, partitions: &mut partitions, portions, failed };
+            fetch.read_until(deadline).await;
+            portions = fetch.portions;
             // As in Kafka, the first answer names all partitions.
-            for at in partitions {
+            for at in added.into_iter().filter(|_| epoch == FIRST) {
                 portions.entry(at).or_insert_with(|| Ok(Portion::default()));
             }
         }
@@ -99,94 +108,116 @@ fn said(request: &ShareFetchRequest) -> Result<Vec<Said>, ErrorCode> {
     said.collect()
 }
 
-/// What the request changes in the session, and the partitions that it cannot have.
-fn changes(ctx: &Context, request: &ShareFetchRequest) -> (Change, Portions) {
-    let (mut change, mut refused) = (Change::default(), Portions::new());
+/// The partitions that the request names: those that the member may read, and the others.
+fn named_partitions(ctx: &Context, request: &ShareFetchRequest) -> (Vec<TopicIdPartition>, Portions) {
+    let (mut allowed, mut refused) = (Vec::new(), Portions::new());
     for topic in &request.topics {
         for asked in &topic.partitions {
             let partition = asked.partition_index;
             match resolve(ctx, topic.topic_id, partition) {
-                Ok(at) => change.added.push(at),
+                Ok(at) => allowed.push(at),
                 Err(error) => {
                     drop(refused.insert(TopicIdPartition { topic_id: TopicId(topic.topic_id), partition }, Err(error)));
                 }
             }
         }
     }
-    for topic in &request.forgotten_topics_data {
-        let gone = topic.partitions.iter();
-        change.removed.extend(gone.map(|at| TopicIdPartition { topic_id: TopicId(topic.topic_id), partition: *at }));
-    }
-    (change, refused)
+    (allowed, refused)
 }
 
-/// Acquires records until there are some, or the member's time is over.
-async fn read(
-    ctx: &Context,
-    who: (&Str, &Str),
-    request: &ShareFetchRequest,
-    terms: &Terms,
-    partitions: &[TopicIdPartition],
-    answers_soon: bool,
-    portions: &mut Portions,
-) {
-    let deadline = Instant::now() + Duration::from_millis(request.max_wait_ms.max(0).unsigned_abs().into());
-    let mut waiter = DataWaiter::default();
-    for (number, at) in (0..).zip(partitions) {
-        waiter.watch(&ctx.state.replicas, *at, number);
-    }
-    loop {
-        let mut released = pin!(ctx.state.share.released().notified());
-        released.as_mut().enable();
-        waiter.take_news();
-        read_once(ctx, who, request, terms, partitions, portions).await;
-        if !portions.is_empty() || answers_soon || partitions.is_empty() || Instant::now() >= deadline {
-            return;
-        }
-        tokio::select! {
-            () = waiter.woken() => {}
-            () = released => {}
-            () = tokio::time::sleep_until(deadline.min(Instant::now() + LOOK_AGAIN)) => {}
-        }
-    }
+fn forgotten_partitions(request: &ShareFetchRequest) -> Vec<TopicIdPartition> {
+    let all = request.forgotten_topics_data.iter().flat_map(|topic| {
+        topic.partitions.iter().map(|at| TopicIdPartition { topic_id: TopicId(topic.topic_id), partition: *at })
+    });
+    all.collect()
 }
 
-/// Goes through the partitions once, within the request's limits.
-async fn read_once(
+/// Loads partitions that are new in a session, and returns the errors. A group that begins at the
+/// latest offset would skip records if a partition had to wait for its turn behind busy ones.
+async fn load(
     ctx: &Context,
-    (group, member): (&Str, &Str),
-    request: &ShareFetchRequest,
+    group: &Str,
     terms: &Terms,
     partitions: &[TopicIdPartition],
-    portions: &mut Portions,
-) {
-    let bytes_max = usize::try_from(request.max_bytes).unwrap_or(0).min(ctx.state.config.fetch_max_bytes);
-    let (mut bytes, mut count) = (0, 0);
-    for at in partitions {
-        let room = i64::from(request.max_records) - count;
-        if room <= 0 || bytes > 0 && bytes >= bytes_max {
-            return;
+) -> BTreeMap<TopicIdPartition, ErrorCode> {
+    let each = stream::iter(partitions.to_vec())
+        .map(|at| async move { ctx.state.share.partition(group, at, terms).await.err().map(|error| (at, error)) });
+    let failed: Vec<_> = each.buffer_unordered(LOADING_MAX).collect().await;
+    failed.into_iter().flatten().collect()
+}
+
+/// One request while it acquires records.
+struct Fetch<'a> {
+    ctx: &'a Context,
+    group: &'a Str,
+    member: &'a Str,
+    request: &'a ShareFetchRequest,
+    terms: &'a Terms,
+    partitions: &'a mut SessionPartitions,
+    portions: Portions,
+    /// Errors of [`load`] that were not handled yet.
+    failed: BTreeMap<TopicIdPartition, ErrorCode>,
+}
+
+impl Fetch<'_> {
+    /// Acquires records until there is something to answer, or the member's time is over.
+    async fn read_until(&mut self, deadline: Instant) {
+        self.partitions.use_terms(self.terms);
+        loop {
+            self.partitions.collect_due(Instant::now());
+            self.read_due().await;
+            if !self.portions.is_empty() || self.partitions.is_empty() || Instant::now() >= deadline {
+                return;
+            }
+            self.partitions.wait(deadline).await;
         }
-        let wish = Wish {
-            member,
-            records_max: room,
-            is_strict: request.share_acquire_mode == RECORD_LIMIT,
-            batch_size: i64::from(request.batch_size.max(1)),
-        };
-        let portion = match ctx.state.share.partition(group, *at, terms).await {
-            Ok(driver) => driver.fetch(terms, wish, bytes_max.saturating_sub(bytes), bytes == 0).await,
-            Err(error) => Err(error),
-        };
-        match portion.or_else(|error| known_error(error).map_or_else(|| Ok(Portion::default()), Err)) {
-            Ok(portion) if portion.acquired.is_empty() => {}
-            portion => {
-                if let Ok(portion) = &portion {
-                    (bytes, count) = (bytes + portion.bytes(), count + portion.count());
-                    ctx.state.replicas.count_sent(*at, portion.bytes());
+    }
+
+    /// Reads each partition that is due once, within the request's limits.
+    async fn read_due(&mut self) {
+        let Fetch { ctx, request, .. } = *self;
+        let bytes_max = usize::try_from(request.max_bytes).unwrap_or(0).min(ctx.state.config.fetch_max_bytes);
+        let (mut bytes, mut room) = (0, i64::from(request.max_records));
+        while room > 0
+            && (bytes == 0 || bytes < bytes_max)
+            && let Some(at) = self.partitions.take_due()
+        {
+            // If the request is dropped while it reads, the next one reads this partition.
+            self.partitions.look_again(at, Some(Duration::ZERO));
+            match self.read_one(at, room, (bytes_max.saturating_sub(bytes), bytes == 0)).await {
+                Ok((portion, look_again)) => {
+                    self.partitions.look_again(at, look_again);
+                    if !portion.acquired.is_empty() {
+                        (bytes, room) = (bytes + portion.bytes(), room - portion.count());
+                        ctx.state.replicas.count_sent(at, portion.bytes());
+                        self.portions.insert(at, Ok(portion));
+                    }
                 }
-                portions.insert(*at, portion);
+                Err(error) => match known_error(error) {
+                    Some(error) => drop(self.portions.insert(at, Err(error))),
+                    None => self.partitions.look_again(at, Some(LOOK_AGAIN)),
+                },
             }
         }
+    }
+
+    async fn read_one(
+        &mut self,
+        at: TopicIdPartition,
+        records_max: i64,
+        bytes: (usize, bool),
+    ) -> Result<(Portion, Option<Duration>), ErrorCode> {
+        if let Some(error) = self.failed.remove(&at) {
+            return Err(error);
+        }
+        let news = self.partitions.watch(&self.ctx.state.replicas, at).ok_or(ErrorCode::UnknownTopicOrPartition)?;
+        let wish = Wish {
+            member: self.member,
+            records_max,
+            is_strict: self.request.share_acquire_mode == RECORD_LIMIT,
+            batch_size: i64::from(self.request.batch_size.max(1)),
+        };
+        self.ctx.state.share.partition(self.group, at, self.terms).await?.fetch(self.terms, wish, bytes, news).await
     }
 }
 

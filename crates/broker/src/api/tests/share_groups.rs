@@ -1,11 +1,16 @@
 //! Share groups (KIP-932), from the first heartbeat to what is stored of acknowledgements.
 
+use std::pin::pin;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::task::{Context, Wake, Waker};
 use std::time::Instant;
 
 use raftsman_metadata::{ConfigResource, features};
 use raftsman_protocol::messages::describe_share_group_offsets::{
     DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsRequestGroup,
 };
+use raftsman_protocol::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
 use raftsman_protocol::messages::share_acknowledge::{
     AcknowledgePartition, AcknowledgeTopic, AcknowledgementBatch, ShareAcknowledgeRequest,
 };
@@ -36,11 +41,11 @@ async fn leader() -> SoleBroker {
 }
 
 /// Asks until the group's partition is loaded.
-async fn join(sole: &SoleBroker, member: &'static str) -> ShareGroupHeartbeatResponse {
+async fn join(sole: &SoleBroker, member: &'static str, topic: &'static str) -> ShareGroupHeartbeatResponse {
     let request = ShareGroupHeartbeatRequest {
         group_id: GROUP.into(),
         member_id: member.into(),
-        subscribed_topic_names: Some(vec!["orders".into()]),
+        subscribed_topic_names: Some(vec![topic.into()]),
         ..Default::default()
     };
     loop {
@@ -52,18 +57,21 @@ async fn join(sole: &SoleBroker, member: &'static str) -> ShareGroupHeartbeatRes
     }
 }
 
-async fn fetch(sole: &SoleBroker, member: &'static str, epoch: i32) -> ShareFetchResponse {
+fn fetch_request(group: &'static str, member: &'static str, epoch: i32, topic_id: Uuid) -> ShareFetchRequest {
     let partitions = vec![FetchPartition { partition_index: 0, ..Default::default() }];
-    let request = ShareFetchRequest {
-        group_id: Some(GROUP.into()),
+    ShareFetchRequest {
+        group_id: Some(group.into()),
         member_id: Some(member.into()),
         share_session_epoch: epoch,
         max_records: 500,
         batch_size: 500,
-        topics: if epoch == 0 { vec![FetchTopic { topic_id: AT.topic_id.0, partitions }] } else { Vec::new() },
+        topics: if epoch == 0 { vec![FetchTopic { topic_id, partitions }] } else { Vec::new() },
         ..Default::default()
-    };
-    sole.broker.ask(&request, 2).await.unwrap()
+    }
+}
+
+async fn fetch(sole: &SoleBroker, member: &'static str, epoch: i32) -> ShareFetchResponse {
+    sole.broker.ask(&fetch_request(GROUP, member, epoch, AT.topic_id.0), 2).await.unwrap()
 }
 
 fn acquired(response: ShareFetchResponse) -> Vec<(i64, i64, i16)> {
@@ -96,7 +104,7 @@ async fn say(sole: &SoleBroker, member: &'static str, epoch: i32, first_offset: 
 #[tokio::test]
 async fn members_hold_different_records_and_what_they_say_lasts() {
     let mut sole = leader().await;
-    let joined = join(&sole, "m1").await;
+    let joined = join(&sole, "m1", "orders").await;
     assert_eq!((joined.error_code, joined.assignment.unwrap().topic_partitions[0].topic_id), (0, AT.topic_id.0));
     assert_eq!(acquired(fetch(&sole, "m1", 0).await), [(0, 2, 1)]);
     assert_eq!(acquired(fetch(&sole, "m2", 0).await), []);
@@ -121,4 +129,59 @@ async fn members_hold_different_records_and_what_they_say_lasts() {
     let described = sole.broker.ask(&DescribeShareGroupOffsetsRequest { groups }, 1).await.unwrap().groups.remove(0);
     let partition = &described.topics[0].partitions[0];
     assert_eq!((partition.start_offset, partition.lag, partition.error_code), (3, 0, 0), "{described:?}");
+}
+
+#[tokio::test]
+async fn a_topic_that_appears_after_the_subscription_is_read_from_its_first_offset() {
+    let (mut sole, topic_id) = (leader().await, Uuid([6; 16]));
+    let settings = [("share.auto.offset.reset", "latest"), ("share.assignment.interval.ms", "0")];
+    sole.set_of(ConfigResource::group(GROUP), &settings);
+    assert!(join(&sole, "m1", "jobs").await.assignment.unwrap().topic_partitions.is_empty());
+    sole.add_topic("jobs", TopicId(topic_id));
+    let records = Some(batch(Compression::None, &["first", "second"]).into());
+    let partition_data = vec![PartitionProduceData { index: 0, records }];
+    let topic_data = vec![TopicProduceData { name: "jobs".into(), topic_id, partition_data }];
+    sole.broker
+        .ask(&ProduceRequest { acks: -1, timeout_ms: 30_000, topic_data, ..Default::default() }, 9)
+        .await
+        .unwrap();
+    while join(&sole, "m1", "jobs").await.assignment.unwrap().topic_partitions.is_empty() {
+        tokio::task::yield_now().await;
+    }
+    assert_eq!(acquired(sole.broker.ask(&fetch_request(GROUP, "m1", 0, topic_id), 2).await.unwrap()), [(0, 1, 1)]);
+}
+
+#[derive(Default)]
+struct WakeUps(AtomicUsize);
+
+impl Wake for WakeUps {
+    fn wake(self: Arc<Self>) {
+        self.0.fetch_add(1, Ordering::Relaxed);
+    }
+}
+
+#[tokio::test]
+async fn a_waiting_member_is_only_woken_for_records_that_it_can_get() {
+    let sole = leader().await;
+    assert_eq!(acquired(fetch(&sole, "m1", 0).await), [(0, 2, 1)]);
+    let mut waiting = Vec::new();
+    for group in [GROUP, "others"] {
+        assert_eq!(acquired(sole.broker.ask(&fetch_request(group, "m2", 0, AT.topic_id.0), 2).await.unwrap()), []);
+        waiting.push(ShareFetchRequest { max_wait_ms: 60_000, ..fetch_request(group, "m2", 1, AT.topic_id.0) });
+    }
+    let (mut same, mut other) = (pin!(sole.broker.ask(&waiting[0], 2)), pin!(sole.broker.ask(&waiting[1], 2)));
+    let wake_ups = [same.as_mut(), other.as_mut()].map(|answer| {
+        let wake_ups = Arc::new(WakeUps::default());
+        assert!(answer.poll(&mut Context::from_waker(&Waker::from(Arc::clone(&wake_ups)))).is_pending());
+        wake_ups
+    });
+    let counts = || wake_ups.each_ref().map(|count| count.0.load(Ordering::Relaxed));
+
+    assert_eq!(say(&sole, "m1", 1, 0, &[ACCEPT]).await, ErrorCode::None);
+    assert_eq!(counts(), [0, 0]);
+    assert_eq!(say(&sole, "m1", 2, 1, &[RELEASE]).await, ErrorCode::None);
+    assert_eq!(counts(), [1, 0]);
+    assert_eq!(acquired(same.await.unwrap()), [(1, 1, 2)]);
+    sole.produce(batch(Compression::None, &["d"]), 9).await;
+    assert_eq!(acquired(other.await.unwrap()), [(3, 3, 1)]);
 }

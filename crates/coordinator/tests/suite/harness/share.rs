@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use raftsman_coordinator::groups::{Reply, Request, ShareChange, ShareTopicsChange};
+use raftsman_coordinator::groups::{NewSharePartitions, Reply, Request, ShareChange, ShareTopicsChange};
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::share_group_heartbeat::ShareGroupHeartbeatRequest;
 use raftsman_types::{ErrorCode, Uuid};
@@ -40,6 +40,11 @@ fn partitions(partitions: &BTreeMap<Uuid, BTreeSet<i32>>) -> String {
     partitions.iter().map(topic).collect::<Vec<_>>().join(",")
 }
 
+pub fn show_call(asked: &NewSharePartitions) -> String {
+    let each = asked.partitions.iter().map(|(topic, partition)| format!(" {}:{partition}", char::from(topic.0[0])));
+    format!("initialize for {}{}", asked.group_id, each.collect::<String>())
+}
+
 pub fn show_change(group: &str, change: &ShareChange) -> String {
     let text = match change {
         ShareChange::Epoch(Some(value)) => format!("epoch {}", value.epoch),
@@ -59,7 +64,9 @@ pub fn show_change(group: &str, change: &ShareChange) -> String {
         ShareChange::Current(member, None) => format!("current {member} tombstone"),
         ShareChange::Topics(Some(value)) => {
             let names: Vec<&str> = value.initialized_topics.iter().map(|topic| topic.topic_name.as_str()).collect();
-            format!("topics {}", names.join(","))
+            let new = value.initializing_topics.iter();
+            let new = new.map(|topic| format!(" initializing {}:{:?}", topic.topic_name, topic.partitions));
+            format!("topics {}{}", names.join(","), new.collect::<String>())
         }
         ShareChange::Topics(None) => "topics tombstone".to_owned(),
     };

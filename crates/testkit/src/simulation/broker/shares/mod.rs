@@ -5,7 +5,7 @@ mod leading;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use raftsman_broker::share::stepped::{Change, FINAL, FIRST, Member, Sessions};
+use raftsman_broker::share::stepped::{FINAL, FIRST, Member, Sessions};
 use raftsman_protocol::Str;
 use raftsman_types::{ErrorCode, TopicIdPartition};
 
@@ -20,7 +20,7 @@ const SESSIONS_MAX: usize = 1000;
 
 /// What share groups do with the partitions that this broker leads.
 pub(super) struct Shares {
-    sessions: Sessions,
+    sessions: Sessions<Vec<TopicIdPartition>>,
     /// The sessions that use a connection. They end with it.
     connections: BTreeMap<ConnectionId, Vec<(Member, u64)>>,
     /// The machines by their numbers. Those that were replaced go on until all is stored.
@@ -81,8 +81,14 @@ impl BrokerProcess {
             self.end_share_session(&member, None, fabric);
             self.forget_rested(&member.group);
         }
-        let change = Change { added: request.added.clone(), removed: Vec::new() };
-        match self.shares.sessions.advance(&member, request.epoch, change, request.limits) {
+        let in_turn = |partitions: &mut Vec<TopicIdPartition>| {
+            let new: Vec<_> = request.added.iter().filter(|at| !partitions.contains(at)).collect();
+            partitions.extend(new);
+            let first = partitions.len().min(1);
+            partitions.rotate_left(first);
+            partitions.clone()
+        };
+        match self.shares.sessions.advance(&member, request.epoch, request.limits, in_turn) {
             Err(error) => self.answer_share(connection, correlation, Err(error), fabric),
             Ok((id, partitions)) => {
                 let sessions = self.shares.connections.entry(connection).or_default();

@@ -1,0 +1,153 @@
+//! Which partitions a share group knows, and where it begins to read new ones.
+//!
+//! `share.auto.offset.reset` is for partitions that exist when the group subscribes. All records of
+//! a later partition are newer than the subscription, so the group begins at its first offset
+//! (KAFKA-20742). That applies to partitions added to a topic that the group knows, and to a topic
+//! that is created, or created again, while a member subscribes to its name.
+//!
+//! Such a partition is *initializing* until the share coordinator has stored its start offset.
+//! Members do not get it before, because its leader would apply the setting.
+
+use std::borrow::Cow;
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::sync::Arc;
+use std::time::Duration;
+
+use raftsman_metadata::TopicImage;
+use raftsman_protocol::Str;
+use raftsman_protocol::messages::share_group_records::{ShareGroupStatePartitionMetadataValue, TopicPartitionsInfo};
+use raftsman_types::{TopicId, Uuid};
+
+use super::heartbeat::Draft;
+use super::{ShareChange, ShareGroup, share_group};
+use crate::groups::{Call, Groups, ShareTopicsChange, Subject, Turn};
+
+/// How long a group waits for the answer to an initialization before it asks again.
+const ASK_AGAIN: Duration = Duration::from_secs(10);
+
+/// Partitions that a share group reads from their first offsets.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct NewSharePartitions {
+    pub group_id: Str,
+    pub partitions: Vec<(Uuid, i32)>,
+}
+
+/// Where the group begins in a topic that it does not know yet.
+#[derive(Clone, Copy, PartialEq)]
+enum Start {
+    AsConfigured,
+    FirstOffset,
+}
+
+impl Draft<'_> {
+    /// Notes the topics and partitions that were created since the group's last epoch. Call it
+    /// before subscriptions change, and before an epoch starts.
+    pub fn note_created_partitions(&mut self) {
+        let (names, image) = (self.group.subscribed_topics(), self.image);
+        let existing = names.iter().filter_map(|name| image.topic_by_name(name)).map(|topic| &**topic);
+        self.note(existing, Start::FirstOffset, &[]);
+    }
+
+    /// Notes the topics that a member has just subscribed to.
+    pub fn note_subscribed_topics(&mut self, names: &[Str]) {
+        let image = self.image;
+        let existing = names.iter().filter_map(|name| image.topic_by_name(name)).map(|topic| &**topic);
+        self.note(existing, Start::AsConfigured, &[]);
+    }
+
+    /// Notes an administrator's change.
+    pub fn change_topics(&mut self, change: &ShareTopicsChange) {
+        let image = self.image;
+        let existing = change.added.iter().filter_map(|id| image.topic(TopicId(*id))).map(|topic| &**topic);
+        self.note(existing, Start::AsConfigured, &change.removed);
+    }
+
+    /// Changes the topics of which something is stored for the group. Deleted topics are dropped.
+    fn note<'t>(&mut self, added: impl Iterator<Item = &'t TopicImage>, start: Start, removed: &[Uuid]) {
+        let nothing = ShareGroupStatePartitionMetadataValue::default();
+        let known = self.group.topics.as_deref().unwrap_or(&nothing);
+        let stays = |topic: &TopicPartitionsInfo| {
+            !removed.contains(&topic.topic_id) && self.image.topic(TopicId(topic.topic_id)).is_some()
+        };
+        let mut counts: HashMap<Uuid, usize> =
+            known.initialized_topics.iter().map(|topic| (topic.topic_id, topic.partitions.len())).collect();
+        let (mut grown, mut initializing) = (Vec::new(), Vec::new());
+        for topic in added {
+            let before = counts.insert(topic.id.0, topic.partitions.len());
+            if before.is_some_and(|before| before >= topic.partitions.len()) {
+                continue;
+            }
+            grown.push(partitions_from(topic, 0));
+            if before.is_some() || start == Start::FirstOffset {
+                initializing.push(partitions_from(topic, before.unwrap_or(0)));
+            }
+        }
+        if grown.is_empty() && known.initialized_topics.iter().all(stays) {
+            return;
+        }
+        let replaced: BTreeSet<Uuid> = grown.iter().map(|topic| topic.topic_id).collect();
+        let mut next = known.clone();
+        next.initialized_topics.retain(|topic| stays(topic) && !replaced.contains(&topic.topic_id));
+        next.initialized_topics.extend(grown);
+        next.initializing_topics.retain(stays);
+        next.initializing_topics.extend(initializing);
+        self.write(ShareChange::Topics(Some(Arc::new(next))));
+    }
+}
+
+/// A topic's partitions from this index on.
+fn partitions_from(topic: &TopicImage, first: usize) -> TopicPartitionsInfo {
+    let partitions = (0..).take(topic.partitions.len()).skip(first).collect();
+    TopicPartitionsInfo { topic_id: topic.id.0, topic_name: Str::copy_from(&topic.name), partitions }
+}
+
+impl ShareGroup {
+    /// The partitions whose start offsets the share coordinator may not have yet.
+    fn initializing(&self) -> impl Iterator<Item = (Uuid, i32)> {
+        let topics = self.topics.iter().flat_map(|value| &value.initializing_topics);
+        topics.flat_map(|topic| topic.partitions.iter().map(|partition| (topic.topic_id, *partition)))
+    }
+
+    /// Lowers the topics' partition counts, so that no initializing partition is assigned.
+    pub(super) fn withhold_initializing(&self, counts: &mut BTreeMap<Uuid, i32>) {
+        for (topic, partition) in self.initializing() {
+            counts.entry(topic).and_modify(|count| *count = partition.min(*count));
+        }
+    }
+}
+
+impl Groups {
+    /// Has the start offsets of a group's new partitions stored, unless that is under way.
+    pub(super) fn initialize_share_partitions(&mut self, turn: &mut Turn<'_>, group_id: &Str, group: &ShareGroup) {
+        let now = turn.now.monotonic;
+        let is_under_way = self.share_initializations.get(group_id).is_some_and(|until| now < *until);
+        if is_under_way || group.initializing().next().is_none() {
+            return;
+        }
+        self.share_initializations.insert(group_id.clone(), now + ASK_AGAIN);
+        let asked = NewSharePartitions { group_id: group_id.clone(), partitions: group.initializing().collect() };
+        turn.call_if_written(Call::InitializeSharePartitions(asked));
+    }
+
+    /// Starts an epoch in which these partitions are assigned. The next heartbeat asks again for the rest.
+    pub(in crate::groups) fn share_partitions_initialized(&mut self, turn: &mut Turn<'_>, done: NewSharePartitions) {
+        let NewSharePartitions { group_id, partitions } = done;
+        self.share_initializations.remove(&group_id);
+        turn.judge_by([Subject::Members(group_id.clone())]);
+        let Some(group) = share_group(turn.state, &group_id) else { return };
+        let Some(known) = group.topics.as_deref() else { return };
+        let (done, mut next) = (BTreeSet::from_iter(partitions), known.clone());
+        next.initializing_topics.retain_mut(|topic| {
+            topic.partitions.retain(|partition| !done.contains(&(topic.topic_id, *partition)));
+            !topic.partitions.is_empty()
+        });
+        if next != *known {
+            let (group, now) = (Cow::Borrowed(group), turn.now.wall);
+            let mut draft = Draft { id: group_id, group, records: Vec::new(), image: &self.image, now };
+            draft.write(ShareChange::Topics(Some(Arc::new(next))));
+            draft.note_created_partitions();
+            draft.start_epoch();
+            turn.write(draft.records);
+        }
+    }
+}
