@@ -1,8 +1,9 @@
+use std::collections::{HashMap, HashSet};
 use std::path::PathBuf;
 use std::sync::Arc;
 
 use raftsman_log::ActiveProducer;
-use raftsman_types::{Offset, TopicIdPartition};
+use raftsman_types::{DirectoryId, Offset, TopicIdPartition};
 
 use crate::disk::directory::Directory;
 use crate::moves::request::absolute;
@@ -69,16 +70,28 @@ impl ReplicaManager {
     }
 
     pub fn describe_directories(&self) -> Vec<DirectoryDescription> {
-        let replicas = self.inner.replicas();
+        self.describe(self.inner.replicas(), self.inner.moves.copies())
+    }
+
+    /// Describes all directories with only these replicas.
+    pub fn describe_directories_with(&self, wanted: &HashSet<TopicIdPartition>) -> Vec<DirectoryDescription> {
+        let mut copies = self.inner.moves.copies();
+        copies.retain(|copy| wanted.contains(&copy.at));
+        self.describe(wanted.iter().filter_map(|at| self.partition(*at)).collect(), copies)
+    }
+
+    fn describe(&self, replicas: Vec<Arc<Partition>>, copies: Vec<Arc<Partition>>) -> Vec<DirectoryDescription> {
+        let mut by_directory: HashMap<DirectoryId, Vec<ReplicaDescription>> = HashMap::new();
+        for replica in replicas {
+            by_directory.entry(replica.directory().id).or_default().extend(replica.describe());
+        }
+        for copy in copies {
+            by_directory.entry(copy.directory().id).or_default().extend(self.describe_copy(&copy));
+        }
         let describe = |directory: &Arc<Directory>| {
             let is_offline = directory.is_offline();
-            let mut held = Vec::new();
-            if !is_offline {
-                let here = replicas.iter().filter(|replica| Arc::ptr_eq(replica.directory(), directory));
-                held.extend(here.filter_map(|replica| replica.describe()));
-                held.extend(self.inner.moves.copies().iter().filter_map(|copy| self.describe_copy(copy, directory)));
-                held.sort_by(|a, b| (&a.topic, a.partition).cmp(&(&b.topic, b.partition)));
-            }
+            let mut held = by_directory.remove(&directory.id).filter(|_| !is_offline).unwrap_or_default();
+            held.sort_by(|a, b| (&a.topic, a.partition).cmp(&(&b.topic, b.partition)));
             let space = (!is_offline).then(|| directory.files.file_system().space(&directory.path));
             let volume = space.and_then(|space| match space {
                 Ok(space) => Some((space.total, space.free)),
@@ -100,8 +113,8 @@ impl ReplicaManager {
         self.inner.directories.iter().map(describe).chain(self.inner.unusable.iter().map(unusable)).collect()
     }
 
-    fn describe_copy(&self, copy: &Arc<Partition>, directory: &Arc<Directory>) -> Option<ReplicaDescription> {
-        let described = copy.describe().filter(|_| Arc::ptr_eq(copy.directory(), directory) && copy.is_future())?;
+    fn describe_copy(&self, copy: &Arc<Partition>) -> Option<ReplicaDescription> {
+        let described = copy.describe().filter(|_| copy.is_future())?;
         let replica = self.inner.partitions.read().get(&copy.at).cloned();
         let offset_lag = replica.map_or(0, |replica| replica.log_end().end - copy.log_end().end);
         Some(ReplicaDescription { offset_lag, is_future: true, ..described })

@@ -3,19 +3,17 @@
 
 use std::collections::HashSet;
 
+use raftsman_metadata::MetadataImage;
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::describe_log_dirs::{
     DescribableLogDirTopic, DescribeLogDirsPartition, DescribeLogDirsRequest, DescribeLogDirsResponse,
     DescribeLogDirsResult, DescribeLogDirsTopic,
 };
-use raftsman_types::ErrorCode;
+use raftsman_types::{ErrorCode, TopicIdPartition};
 
 use crate::api::authorize::{Operation, Resource};
 use crate::api::{Close, Context};
-use raftsman_replica::{DirectoryDescription, ReplicaDescription};
-
-/// The replicas that are asked for. `None` means all.
-type Wanted<'a> = Option<HashSet<(&'a str, i32)>>;
+use raftsman_replica::DirectoryDescription;
 
 /// Describes every directory, even those without any of the replicas.
 ///
@@ -26,30 +24,29 @@ pub async fn handle(ctx: &Context, request: DescribeLogDirsRequest, _: i16) -> R
         let error_code = ErrorCode::ClusterAuthorizationFailed.code();
         return Ok(DescribeLogDirsResponse { error_code, ..Default::default() });
     }
-    let wanted = request.topics.as_deref().map(names);
-    let directories = ctx.state.replicas.describe_directories();
-    let results = directories.iter().map(|directory| describe(directory, &wanted)).collect();
-    Ok(DescribeLogDirsResponse { results, ..Default::default() })
+    let directories = match &request.topics {
+        Some(topics) => ctx.state.replicas.describe_directories_with(&resolve(&ctx.state.metadata.load(), topics)),
+        None => ctx.state.replicas.describe_directories(),
+    };
+    Ok(DescribeLogDirsResponse { results: directories.iter().map(describe).collect(), ..Default::default() })
 }
 
-fn names(topics: &[DescribableLogDirTopic]) -> HashSet<(&str, i32)> {
-    topics
-        .iter()
-        .flat_map(|topic| topic.partitions.iter().map(|partition| (topic.topic.as_str(), *partition)))
+/// The partitions that are asked for, without those of unknown topics.
+fn resolve(image: &MetadataImage, topics: &[DescribableLogDirTopic]) -> HashSet<TopicIdPartition> {
+    let known = topics.iter().filter_map(|asked| Some((image.topic_by_name(&asked.topic)?.id, &asked.partitions)));
+    known
+        .flat_map(|(topic_id, indexes)| indexes.iter().map(move |&partition| TopicIdPartition { topic_id, partition }))
         .collect()
 }
 
-fn describe(directory: &DirectoryDescription, wanted: &Wanted<'_>) -> DescribeLogDirsResult {
+fn describe(directory: &DirectoryDescription) -> DescribeLogDirsResult {
     let log_dir = Str::from(directory.path.display().to_string());
     if directory.is_offline {
         let error_code = ErrorCode::KafkaStorageError.code();
         return DescribeLogDirsResult { error_code, log_dir, ..Default::default() };
     }
-    let is_wanted = |replica: &&ReplicaDescription| {
-        wanted.as_ref().is_none_or(|wanted| wanted.contains(&(&*replica.topic, replica.partition)))
-    };
     let mut topics: Vec<DescribeLogDirsTopic> = Vec::new();
-    for replica in directory.replicas.iter().filter(is_wanted) {
+    for replica in &directory.replicas {
         let partition = DescribeLogDirsPartition {
             partition_index: replica.partition,
             partition_size: bytes(replica.size_bytes),
@@ -89,7 +86,7 @@ mod tests {
             is_cordoned: false,
             replicas: Vec::new(),
         };
-        let described = describe(&failed, &None);
+        let described = describe(&failed);
         assert_eq!((described.error_code, &*described.log_dir), (ErrorCode::KafkaStorageError.code(), "/gone"));
         assert_eq!((described.topics.len(), described.total_bytes, described.usable_bytes), (0, -1, -1));
     }

@@ -59,8 +59,7 @@ fn names(ctx: &Context, resource_type: ConfigResourceType) -> Vec<Str> {
             ClusterView::new(ctx, &image).brokers().map(|(broker, _)| Str::from(broker.id.to_string())).collect()
         }
         ConfigResourceType::ClientMetrics | ConfigResourceType::Group => {
-            let of_type = image.configs.keys().filter(|resource| resource.resource_type == resource_type);
-            of_type.map(|resource| Str::copy_from(&resource.name)).collect()
+            image.configs_of(resource_type).map(|(name, _)| Str::copy_from(name)).collect()
         }
     }
 }

@@ -1,8 +1,9 @@
 //! ListPartitionReassignments (key 46, KIP-455): partitions whose replicas are being moved.
 
-use std::collections::HashSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
-use raftsman_metadata::TopicImage;
+use raftsman_metadata::PartitionImage;
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::list_partition_reassignments::{
     ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse, OngoingPartitionReassignment,
@@ -30,34 +31,37 @@ pub async fn handle(
             ..Default::default()
         });
     }
-    let wanted: Option<HashSet<(Str, i32)>> = request.topics.map(|topics| {
-        let partitions = topics.into_iter().flat_map(|topic| {
-            topic.partition_indexes.into_iter().map(move |partition| (topic.name.clone(), partition))
-        });
-        partitions.collect()
-    });
-    let is_wanted =
-        |name: &Str, partition: i32| wanted.as_ref().is_none_or(|wanted| wanted.contains(&(name.clone(), partition)));
     let image = ctx.state.metadata().load();
-    let topics = image.topics.values().map(|topic| ongoing(topic, is_wanted));
-    Ok(ListPartitionReassignmentsResponse {
-        topics: topics.filter(|topic| !topic.partitions.is_empty()).collect(),
-        ..Default::default()
-    })
+    let topics = match &request.topics {
+        None => image.topics.values().filter_map(|topic| ongoing(&topic.name, topic.partitions.iter())).collect(),
+        Some(asked) => {
+            let mut wanted: BTreeMap<&str, BTreeSet<i32>> = BTreeMap::new();
+            for topic in asked {
+                wanted.entry(topic.name.as_str()).or_default().extend(&topic.partition_indexes);
+            }
+            let listed = wanted.iter().filter_map(|(name, indexes)| {
+                let topic = image.topic_by_name(name)?;
+                ongoing(name, indexes.iter().filter_map(|index| Some((index, topic.partition(*index)?))))
+            });
+            listed.collect()
+        }
+    };
+    Ok(ListPartitionReassignmentsResponse { topics, ..Default::default() })
 }
 
-fn ongoing(topic: &TopicImage, is_wanted: impl Fn(&Str, i32) -> bool) -> OngoingTopicReassignment {
-    let name = Str::copy_from(&topic.name);
-    let moving = topic
-        .partitions
-        .iter()
-        .filter(|(_, partition)| !(partition.adding_replicas.is_empty() && partition.removing_replicas.is_empty()));
-    let partitions =
-        moving.filter(|(index, _)| is_wanted(&name, **index)).map(|(index, partition)| OngoingPartitionReassignment {
-            partition_index: *index,
-            replicas: node_ids(&partition.replicas),
-            adding_replicas: node_ids(&partition.adding_replicas),
-            removing_replicas: node_ids(&partition.removing_replicas),
-        });
-    OngoingTopicReassignment { partitions: partitions.collect(), name }
+/// Those of a topic's partitions that are being moved, if there are any.
+fn ongoing<'a>(
+    name: &str,
+    partitions: impl Iterator<Item = (&'a i32, &'a Arc<PartitionImage>)>,
+) -> Option<OngoingTopicReassignment> {
+    let moving =
+        partitions.filter(|(_, state)| !(state.adding_replicas.is_empty() && state.removing_replicas.is_empty()));
+    let partitions = moving.map(|(index, partition)| OngoingPartitionReassignment {
+        partition_index: *index,
+        replicas: node_ids(&partition.replicas),
+        adding_replicas: node_ids(&partition.adding_replicas),
+        removing_replicas: node_ids(&partition.removing_replicas),
+    });
+    let partitions: Vec<_> = partitions.collect();
+    (!partitions.is_empty()).then(|| OngoingTopicReassignment { name: Str::copy_from(name), partitions })
 }

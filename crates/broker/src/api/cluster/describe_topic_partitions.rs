@@ -2,6 +2,7 @@
 //! pages.
 
 use std::collections::BTreeSet;
+use std::ops::Bound;
 use std::sync::Arc;
 
 use raftsman_metadata::{MetadataImage, PartitionImage, TopicImage};
@@ -29,12 +30,6 @@ pub async fn handle(
     let named: Vec<_> = request.topics.iter().map(|topic| (Some(topic.name.clone()), TopicId::ZERO)).collect();
     await_new_topics(ctx, &named).await;
     let image = ctx.state.metadata.load();
-    let asked_all = request.topics.is_empty();
-    let names: BTreeSet<Str> = if asked_all {
-        image.topic_ids.keys().map(|name| Str::copy_from(name)).collect()
-    } else {
-        request.topics.into_iter().map(|topic| topic.name).collect()
-    };
     let (from_topic, from_partition) = match &request.cursor {
         Some(cursor) if cursor.partition_index < 0 => {
             return Err(Close::because("DescribeTopicPartitions with a negative partition in its cursor"));
@@ -44,9 +39,12 @@ pub async fn handle(
     };
     let limit = usize::try_from(request.response_partition_limit).unwrap_or(0).clamp(1, MOST_PARTITIONS);
     let mut page = Page { ctx, view: ClusterView::new(ctx, &image), left: limit, topics: Vec::new(), next: None };
-    for name in names.range(from_topic.clone()..) {
-        let first = if *name == from_topic { from_partition } else { 0 };
-        if !page.add(&image, name, first, asked_all) {
+    let asked: BTreeSet<&str> = request.topics.iter().map(|topic| topic.name.as_str()).collect();
+    let from = (Bound::Included(from_topic.as_str()), Bound::Unbounded);
+    let all = image.topic_ids.range::<_, str>(from).take_while(|_| asked.is_empty()).map(|(name, _)| &**name);
+    for name in asked.range(from_topic.as_str()..).copied().chain(all) {
+        let first = if name == from_topic.as_str() { from_partition } else { 0 };
+        if !page.add(&image, &Str::copy_from(name), first, asked.is_empty()) {
             break;
         }
     }

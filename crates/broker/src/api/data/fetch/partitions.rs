@@ -136,21 +136,29 @@ impl Partitions {
         }
     }
 
-    /// The partitions to read now. Those that have more to read must be made due again.
-    pub fn take_due(&mut self) -> VecDeque<Number> {
-        let due = std::mem::take(&mut self.due);
-        for number in &due {
-            if let Some(wanted) = &mut self.wanted[*number as usize] {
-                wanted.is_due = false;
-            }
+    /// Takes the partition to read next. If it has more to read, it must be put back.
+    pub fn next_due(&mut self) -> Option<Number> {
+        let number = self.due.pop_front()?;
+        if let Some(wanted) = &mut self.wanted[number as usize] {
+            wanted.is_due = false;
         }
-        due
+        Some(number)
+    }
+
+    /// Makes partitions that were taken due again, in this order and before all others.
+    pub fn put_back(&mut self, numbers: &[Number]) {
+        let others = self.due.len();
+        numbers.iter().for_each(|number| self.make_due(*number));
+        self.due.rotate_right(self.due.len() - others);
     }
 
     /// Puts the partitions whose records were sent behind the others, so that each gets its turn.
-    pub fn rotate(&mut self, was_sent: impl Fn(Number) -> bool) {
-        let (sent, rest): (Vec<Number>, Vec<Number>) = self.due.iter().partition(|number| was_sent(**number));
-        self.due = rest.into_iter().chain(sent).collect();
+    /// They are among the first `read` ones.
+    pub fn rotate(&mut self, read: usize, was_sent: impl Fn(Number) -> bool) {
+        let first = self.due.drain(..read.min(self.due.len()));
+        let (sent, rest): (Vec<Number>, Vec<Number>) = first.partition(|number| was_sent(*number));
+        rest.into_iter().rev().for_each(|number| self.due.push_front(number));
+        self.due.extend(sent);
     }
 
     /// Notes what the client is told about a partition. Returns whether that is new to it.
@@ -194,7 +202,7 @@ mod tests {
     }
 
     fn due(partitions: &mut Partitions) -> Vec<(i32, i64)> {
-        let numbers = partitions.take_due();
+        let numbers: Vec<Number> = std::iter::from_fn(|| partitions.next_due()).collect();
         let wanted = numbers.iter().map(|number| &partitions.get(*number).unwrap().partition);
         wanted.map(|partition| (partition.partition, partition.fetch_offset)).collect()
     }
@@ -237,7 +245,7 @@ mod tests {
     #[test]
     fn sent_partitions_go_behind_the_others() {
         let mut partitions = Partitions::new(vec![topic("a", &[(0, 0), (1, 0), (2, 0)])], VERSION);
-        partitions.rotate(|number| number < 2);
+        partitions.rotate(3, |number| number < 2);
         assert_eq!(due(&mut partitions), [(2, 0), (0, 0), (1, 0)]);
     }
 }

@@ -22,7 +22,7 @@ pub(super) fn respond(ctx: &Context, mut fetch: Fetch<'_>, answers: Answers, ver
     let mut hints = LeaderHints::new(ctx, &image, version >= LEADER_HINTS_FROM);
     let is_incremental = fetch.is_incremental();
     let partitions = &mut fetch.session.partitions;
-    partitions.rotate(|number| {
+    partitions.rotate(answers.len(), |number| {
         let result = answers.get(&number).map(|answer| &answer.result);
         matches!(result, Some(Ok(fetched)) if fetched.bytes() > 0)
     });
