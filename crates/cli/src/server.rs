@@ -2,6 +2,7 @@
 
 use std::process::ExitCode;
 
+use raftsman_server::config::process_environment;
 use raftsman_server::{Server, ServerConfig, ServerHandle, Warning, logging};
 use tokio::signal::unix::{SignalKind, signal};
 
@@ -10,16 +11,21 @@ use crate::failure::Failure;
 
 /// Starts the node and runs it until SIGTERM or SIGINT (then it hands its leaderships over first; a
 /// second signal ends it at once), or until it cannot go on.
-pub fn run(arguments: ServerArguments, log_level: Option<&str>) -> Result<ExitCode, Failure> {
+pub fn run(arguments: &ServerArguments, log_level: Option<&str>) -> ExitCode {
     // Before any thread: a node that belongs to `cluster` or `demo` ends with it.
     if let Err(error) = crate::cluster::die_with_parent() {
         crate::output::complain!("this node may outlive the cluster that started it: {error}");
     }
-    logging::start(log_level, "info");
-    // Names that are no UTF-8 are nobody's settings.
-    let environment =
-        std::env::vars_os().filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)));
-    let (config, warnings) = ServerConfig::load(arguments.properties.as_deref(), &arguments.overrides, environment)?;
+    logging::start_for_node(log_level, arguments.log_format);
+    serve(arguments).unwrap_or_else(|failure| {
+        logging::last_words(&failure.to_string());
+        ExitCode::FAILURE
+    })
+}
+
+fn serve(arguments: &ServerArguments) -> Result<ExitCode, Failure> {
+    let (path, overrides) = (arguments.properties.as_deref(), &arguments.overrides);
+    let (config, warnings) = ServerConfig::load(path, overrides, process_environment())?;
     print_warnings(&warnings);
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
@@ -62,12 +68,12 @@ async fn wait_for_end(node: &ServerHandle) -> Result<End, Failure> {
 }
 
 /// Logs the text of RAFTSMAN_READY_MESSAGE once the node serves. The container image sets it to
-/// lines of Kafka's log that other programs wait for.
+/// lines of Kafka's log that other programs wait for, so the log level does not hide it.
 async fn announce(node: &ServerHandle) {
     if let Ok(message) = std::env::var("RAFTSMAN_READY_MESSAGE")
         && node.wait_ready().await.is_ok()
     {
-        tracing::info!("{message}");
+        logging::always(tracing::Level::INFO, &message);
     }
 }
 

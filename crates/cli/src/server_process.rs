@@ -42,7 +42,8 @@ pub struct ServerStopArguments {
 pub fn start(arguments: ServerStartArguments, log_level: Option<&str>) -> Result<ExitCode, Failure> {
     let ServerStartArguments { daemon, properties, overrides } = arguments;
     if !daemon {
-        return crate::server::run(ServerArguments { properties: Some(properties), overrides }, log_level);
+        let arguments = ServerArguments { properties: Some(properties), overrides, log_format: None };
+        return Ok(crate::server::run(&arguments, log_level));
     }
     let directory = std::env::var_os("LOG_DIR").map_or_else(|| PathBuf::from("logs"), PathBuf::from);
     let path = directory.join("server.log");

@@ -28,6 +28,8 @@ pub struct NetworkConfig {
     /// `max.connection.creation.rate`: connections accepted per second. Further clients wait in the
     /// socket's queue.
     pub max_connection_creation_rate: u32,
+    /// Further limits of single listeners, by their names in lower case.
+    pub listeners: HashMap<String, LimitsOfListener>,
     /// `connections.max.idle.ms`.
     pub connections_max_idle: Duration,
     /// Time for a new connection to send its first request, plus one second for every 64 KiB of it.
@@ -35,6 +37,21 @@ pub struct NetworkConfig {
     /// Time for each 512 KiB of a frame. While the byte budget is used up, a sender has ten seconds
     /// and must send a mebibyte per second, so that slow senders do not hold the budget.
     pub frame_timeout: Duration,
+}
+
+/// Limits that hold for one listener, in addition to those for all together.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct LimitsOfListener {
+    /// `listener.name.NAME.max.connections`.
+    pub max_connections: usize,
+    /// `listener.name.NAME.max.connection.creation.rate`.
+    pub max_connection_creation_rate: u32,
+}
+
+impl Default for LimitsOfListener {
+    fn default() -> LimitsOfListener {
+        LimitsOfListener { max_connections: usize::MAX, max_connection_creation_rate: u32::MAX }
+    }
 }
 
 /// Default of [`NetworkConfig::max_connections`] if the number of open files is not limited.
@@ -54,6 +71,7 @@ impl Default for NetworkConfig {
             max_connections_per_ip: MAX_CONNECTIONS / 2,
             max_connections_per_ip_overrides: HashMap::new(),
             max_connection_creation_rate: i32::MAX as u32,
+            listeners: HashMap::new(),
             connections_max_idle: Duration::from_secs(600),
             first_request_timeout: Duration::from_secs(30),
             frame_timeout: Duration::from_secs(30),

@@ -20,6 +20,13 @@ pub struct Peer {
     pub connected_at: Instant,
 }
 
+impl Peer {
+    /// A socket for both versions of IP reports IPv4 clients as `::ffff:a.b.c.d`. This undoes that.
+    pub(crate) fn canonical(self) -> Peer {
+        Peer { address: SocketAddr::new(self.address.ip().to_canonical(), self.address.port()), ..self }
+    }
+}
+
 /// What a request is answered with.
 pub struct Reply {
     /// The response; `None` for a request that gets none.
@@ -70,6 +77,7 @@ pub trait Dispatcher: Send + Sync {
 /// Turns the frames of one connection into requests, and keeps what it has to remember between them.
 pub trait ConnectionDispatcher: Send {
     /// Reads the header of a frame (without its length) and prepares the request. `principal` is who sends it.
+    /// This must change nothing but the connection: a panic here ends only the connection.
     ///
     /// # Errors
     /// [`Close`] for a frame that is no request this broker serves.

@@ -27,31 +27,34 @@ pub enum BindError {
 }
 
 pub fn bind(listener: &Endpoint) -> Result<TcpListener, BindError> {
-    addresses(listener)
-        .and_then(|addresses| {
-            let mut last = io::Error::new(io::ErrorKind::NotFound, "the host does not resolve");
-            for address in addresses {
-                match open(address) {
-                    Ok(bound) => return Ok(bound),
-                    Err(error) if error.kind() == io::ErrorKind::AddrInUse => return Err(error),
-                    // Try the next address: a machine without IPv6 can still bind the IPv4 one.
-                    Err(error) => last = error,
-                }
-            }
-            Err(last)
-        })
-        .map_err(|error| match error.kind() {
-            io::ErrorKind::AddrInUse => BindError::InUse { listener: listener.clone(), port: listener.port },
-            _ => BindError::Refused { listener: listener.clone(), error },
-        })
+    listen(&listener.host, listener.port).map_err(|error| match error.kind() {
+        io::ErrorKind::AddrInUse => BindError::InUse { listener: listener.clone(), port: listener.port },
+        _ => BindError::Refused { listener: listener.clone(), error },
+    })
 }
 
-fn addresses(listener: &Endpoint) -> io::Result<Vec<SocketAddr>> {
-    if listener.host.is_empty() {
-        // An empty host means all IPv6 and IPv4 addresses, as Java's wildcard address does.
-        return Ok(vec![(Ipv6Addr::UNSPECIFIED, listener.port).into(), (Ipv4Addr::UNSPECIFIED, listener.port).into()]);
+/// Hands a socket to the runtime of the caller.
+pub(crate) fn into_async(listener: TcpListener) -> io::Result<tokio::net::TcpListener> {
+    listener.set_nonblocking(true)?;
+    tokio::net::TcpListener::from_std(listener)
+}
+
+pub(crate) fn listen(host: &str, port: u16) -> io::Result<TcpListener> {
+    // Both mean all IPv6 and IPv4 addresses, as in Java. Many clients find ::1 for localhost.
+    if matches!(host, "" | "0.0.0.0") {
+        // The machine may have no IPv6, or another listener may have this port of an IPv6 address.
+        return open((Ipv6Addr::UNSPECIFIED, port).into()).or_else(|_| open((Ipv4Addr::UNSPECIFIED, port).into()));
     }
-    Ok((listener.host.as_str(), listener.port).to_socket_addrs()?.collect())
+    let mut last = io::Error::new(io::ErrorKind::NotFound, "the host does not resolve");
+    for address in (host, port).to_socket_addrs()? {
+        match open(address) {
+            Ok(bound) => return Ok(bound),
+            Err(error) if error.kind() == io::ErrorKind::AddrInUse => return Err(error),
+            // Try the next address: a machine without IPv6 can still bind the IPv4 one.
+            Err(error) => last = error,
+        }
+    }
+    Err(last)
 }
 
 fn open(address: SocketAddr) -> io::Result<TcpListener> {
@@ -91,9 +94,13 @@ mod tests {
     }
 
     #[test]
-    fn an_empty_host_binds_all_addresses() {
-        let bound = bind(&endpoint("PLAINTEXT://:0")).unwrap();
-        let port = bound.local_addr().unwrap().port();
-        std::net::TcpStream::connect(("127.0.0.1", port)).unwrap();
+    fn a_wildcard_takes_ipv4_and_ipv6() {
+        let has_ipv6 = TcpListener::bind("[::1]:0").is_ok();
+        for wildcard in ["A://:0", "A://0.0.0.0:0"] {
+            let bound = bind(&endpoint(wildcard)).unwrap();
+            let port = bound.local_addr().unwrap().port();
+            std::net::TcpStream::connect(("127.0.0.1", port)).unwrap();
+            assert_eq!(std::net::TcpStream::connect(("::1", port)).is_ok(), has_ipv6, "{wildcard}");
+        }
     }
 }

@@ -94,6 +94,8 @@ pub struct Directories {
     node_id: i32,
     formatted: Vec<(PathBuf, MetaProperties)>,
     failed: Vec<PathBuf>,
+    /// Directories that this start has formatted.
+    new: Vec<PathBuf>,
     /// Directories that the broker has not taken over. Each holds its lock until it is dropped.
     locked: Vec<LogDirectory>,
     /// The folder of some replica, if there is one.
@@ -174,7 +176,7 @@ impl Directories {
         if properties.directory_id.is_none() {
             properties.directory_id = Some(DirectoryId(Uuid::from_random(random())));
             directory.write_meta_properties(&properties).map_err(unusable)?;
-            tracing::info!(directory = %path.display(), node_id = self.node_id, "formatted a data directory");
+            self.new.push(path.to_owned());
         }
         Ok((directory, properties))
     }
@@ -221,6 +223,11 @@ impl Directories {
     /// The directories of `log.dirs` that cannot be used at present.
     pub fn failed(&self) -> &[PathBuf] {
         &self.failed
+    }
+
+    /// Whether this start has formatted the directory.
+    pub fn is_new(&self, path: &Path) -> bool {
+        self.new.iter().any(|new| new == path)
     }
 
     pub fn directory_id(&self, path: &Path) -> Option<DirectoryId> {

@@ -1,6 +1,6 @@
 //! Kafka's protocol on the controllers' listener, for tools that are given `--bootstrap-controller`.
 
-use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr, TcpListener};
+use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -66,10 +66,7 @@ pub(crate) fn start(
 
 /// The controllers to send requests to, this one first.
 fn controllers(config: &ServerConfig, own: SocketAddr) -> Vec<(String, u16)> {
-    let host = match own {
-        SocketAddr::V4(own) if own.ip().is_unspecified() => Ipv4Addr::LOCALHOST.to_string(),
-        SocketAddr::V6(own) if own.ip().is_unspecified() => Ipv6Addr::LOCALHOST.to_string(),
-        own => own.ip().to_string(),
-    };
+    // A socket on all addresses takes IPv4, while the machine may lack ::1.
+    let host = if own.ip().is_unspecified() { Ipv4Addr::LOCALHOST.into() } else { own.ip() }.to_string();
     std::iter::once((host, own.port())).chain(config.controller_endpoints()).collect()
 }

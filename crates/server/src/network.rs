@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use raftsman_broker::config::{BROKERS_ROOM, MAX_CONNECTIONS, NetworkConfig};
 use raftsman_controller::ListenerLimits;
+use raftsman_net::LimitsOfListener;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
 use crate::config::{ConfigError, Settings};
@@ -86,6 +87,7 @@ pub(crate) fn network(settings: &Settings, machine: Machine) -> Result<NetworkCo
         },
         max_connections_per_ip_overrides: overrides(settings)?,
         max_connection_creation_rate: settings.number("max.connection.creation.rate")?,
+        listeners: limits_of_listeners(settings)?,
         // In Kafka a negative time means "never".
         connections_max_idle: u64::try_from(idle)
             .map_or(Duration::from_secs(u64::from(u32::MAX)), Duration::from_millis),
@@ -109,6 +111,20 @@ fn max_connections(settings: &Settings, machine: Machine) -> Result<usize, Confi
         );
     }
     Ok(wanted.min(possible))
+}
+
+/// The limits behind `listener.name.NAME.`, by that name.
+fn limits_of_listeners(settings: &Settings) -> Result<HashMap<String, LimitsOfListener>, ConfigError> {
+    let mut limits: HashMap<String, LimitsOfListener> = HashMap::new();
+    for (key, _) in settings.keys() {
+        let listener = |end| Some(key.strip_prefix("listener.name.")?.strip_suffix(end)?.to_owned());
+        if let Some(name) = listener(".max.connections") {
+            limits.entry(name).or_default().max_connections = settings.number(key)?;
+        } else if let Some(name) = listener(".max.connection.creation.rate") {
+            limits.entry(name).or_default().max_connection_creation_rate = settings.number(key)?;
+        }
+    }
+    Ok(limits)
 }
 
 /// How many segment files all logs together keep open: an eighth of the files that may be open.
@@ -208,6 +224,15 @@ mod tests {
         assert_eq!(with(&[("max.connections", "2147483647")], SMALL).unwrap().max_connections, 128);
         let rate = with(&[("max.connection.creation.rate", "30")], LARGE).unwrap();
         assert_eq!(rate.max_connection_creation_rate, 30);
+    }
+
+    #[test]
+    fn single_listeners_have_limits_of_their_own() {
+        let pairs =
+            [("listener.name.out.max.connections", "3"), ("listener.name.out.max.connection.creation.rate", "5")];
+        let expected = LimitsOfListener { max_connections: 3, max_connection_creation_rate: 5 };
+        assert_eq!(with(&pairs, LARGE).unwrap().listeners, [("out".to_owned(), expected)].into());
+        assert!(with(&[("listener.name.out.max.connections", "-1")], LARGE).is_err());
     }
 
     #[test]

@@ -2,7 +2,7 @@
 //! replication are not among them: the replicas read those from the metadata themselves.
 
 use raftsman_broker::BrokerHandle;
-use raftsman_metadata::{ConfigResource, MetadataImage, Settings as Altered};
+use raftsman_metadata::{ConfigResource, MetadataImage, MissingProtection, Settings as Altered};
 use raftsman_types::BrokerId;
 use tokio::sync::oneshot;
 
@@ -19,6 +19,12 @@ pub(crate) async fn follow(broker: &BrokerHandle, started: &Settings) {
         let altered = altered(&images.borrow_and_update(), node_id);
         if altered != applied {
             let changes = altered.iter().flatten().map(|(key, value)| (&**key, &**value));
+            // An earlier release accepted these.
+            for (key, value) in changes.clone() {
+                if let Some(MissingProtection { consequence, .. }) = MissingProtection::promised_by(key, value) {
+                    tracing::error!("{key} is set and protects nothing: {consequence}; delete it with kafka-configs");
+                }
+            }
             apply(broker, started.altered(changes)).await;
             applied = altered;
         }

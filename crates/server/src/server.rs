@@ -1,4 +1,5 @@
 use std::net::{SocketAddr, TcpListener};
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::thread::JoinHandle;
 
@@ -7,14 +8,14 @@ use raftsman_controller::{Controller, ControllerHandle};
 use tokio::sync::{oneshot, watch};
 
 use crate::bind::{BindError, bind};
-use crate::config::{ConfigError, ServerConfig};
+use crate::config::{ConfigError, ServerConfig, join_host_port};
 use crate::console::Console;
 use crate::directories::{Directories, DirectoriesError};
-use crate::kafka_clients;
 use crate::network::raise_open_files;
 use crate::self_check::AdvertisedAddress;
 use crate::supervisor::{Status, Supervisor};
 use crate::wiring::{broker_config, controller_config};
+use crate::{kafka_clients, kafka_directory};
 
 /// Why a node cannot start. Each message says what to do.
 #[derive(Debug, thiserror::Error)]
@@ -23,6 +24,12 @@ pub enum StartError {
     Config(#[from] ConfigError),
     #[error(transparent)]
     Directories(#[from] DirectoriesError),
+    #[error(
+        "data directory {} has the data of an Apache Kafka, whose metadata Raftsman cannot read; nothing in it was \
+         changed: give this node empty directories in log.dirs, and see docs/moving-from-kafka.md for the records",
+        .0.display()
+    )]
+    KafkaDirectory(PathBuf),
     #[error(transparent)]
     Bind(#[from] BindError),
     #[error(transparent)]
@@ -66,6 +73,10 @@ impl Server {
             .map(|socket| Ok((socket.name.to_string(), socket.listener.local_addr()?)))
             .collect::<Result<Vec<_>, std::io::Error>>()?;
         fill_in_controller_port(&mut config, &addresses);
+        let mut named = config.log_dirs.iter().chain([&config.metadata_log_dir]);
+        if let Some(path) = named.find(|path| kafka_directory::is_kafkas(path)) {
+            return Err(StartError::KafkaDirectory(path.clone()));
+        }
         let mut directories = prepare_directories(&config)?;
         let controller = start_controller(&config, &directories, &mut sockets)?;
         let broker = match config.roles.broker {
@@ -77,7 +88,7 @@ impl Server {
         };
         let console = broker.as_ref().and_then(|broker| Console::start(&config, broker));
         let advertised = advertised_addresses(&config, &addresses);
-        log_addresses_and_directories(&config, &addresses, &advertised, &directories);
+        tracing::info!("{}", start_line(&config, &addresses, &advertised, &directories, console.as_ref()));
         let (stop, stopped) = oneshot::channel();
         let (status_sender, status) = watch::channel(Status::default());
         let settings = config.settings;
@@ -95,8 +106,11 @@ fn prepare_directories(config: &ServerConfig) -> Result<Directories, Directories
 }
 
 fn bind_all(config: &ServerConfig) -> Result<Vec<BoundListener>, BindError> {
-    let all = config.listeners.broker.iter().chain(config.listeners.controller.as_ref());
-    all.map(|endpoint| Ok(BoundListener { name: Arc::from(endpoint.name.as_str()), listener: bind(endpoint)? }))
+    let mut all: Vec<_> = config.listeners.broker.iter().chain(config.listeners.controller.as_ref()).collect();
+    // Wildcards come last, so that they leave IPv6 to a listener that has the same port there.
+    all.sort_by_key(|endpoint| endpoint.is_wildcard());
+    all.into_iter()
+        .map(|endpoint| Ok(BoundListener { name: Arc::from(endpoint.name.as_str()), listener: bind(endpoint)? }))
         .collect()
 }
 
@@ -140,25 +154,38 @@ fn advertised_addresses(config: &ServerConfig, addresses: &[(String, SocketAddr)
         .collect()
 }
 
-/// Logs where the node listens, what it advertises and where its data is. A wrong advertised
+/// Says where the node listens, what it advertises and where its data is. A wrong advertised
 /// address is the most common problem of new users.
-fn log_addresses_and_directories(
+fn start_line(
     config: &ServerConfig,
     addresses: &[(String, SocketAddr)],
     advertised: &[AdvertisedAddress],
     directories: &Directories,
-) {
-    for (name, address) in addresses {
+    console: Option<&Console>,
+) -> String {
+    let listeners = addresses.iter().map(|(name, address)| {
         match advertised.iter().find(|advertised| advertised.listener == *name) {
             Some(AdvertisedAddress { host, port, .. }) => {
-                tracing::info!(listener = %name, %address, "clients will be told to connect to {host}:{port}");
+                format!("{name} on {address}, clients will be told to connect to {}", join_host_port(host, *port))
             }
-            None => tracing::info!(listener = %name, %address, "for controllers"),
+            None => format!("{name} on {address}"),
         }
-    }
-    for directory in config.directories().iter().filter(|directory| !directories.failed().contains(directory)) {
-        tracing::info!(directory = %directory.display(), "data");
-    }
+    });
+    let usable = config.directories().into_iter().filter(|directory| !directories.failed().contains(directory));
+    let data = usable.map(|directory| {
+        format!(
+            "data in {}{}",
+            directory.display(),
+            if directories.is_new(&directory) { " (newly formatted)" } else { "" }
+        )
+    });
+    let console = match (console, &config.console) {
+        (Some(console), _) => Some(format!("console at http://{}", console.address)),
+        (None, Some(wanted)) => Some(format!("no console, port {} of console.listener cannot be opened", wanted.port)),
+        (None, None) => None,
+    };
+    let parts: Vec<String> = listeners.chain(data).chain(console).collect();
+    format!("node {} starts, version {}: {}", config.node_id, env!("CARGO_PKG_VERSION"), parts.join("; "))
 }
 
 impl ServerHandle {

@@ -9,7 +9,7 @@ use raftsman_broker::config::{
     CleanerConfig, GroupConfig, ListenerConfig, Login, SecurityProtocol, TransactionConfig, TransactionsConfig,
 };
 use raftsman_controller::decide::ClusterSettings;
-use raftsman_controller::{ControllerConfig, RaftTimings, Voter};
+use raftsman_controller::{ControllerConfig, ListenerLimits, RaftTimings, Voter};
 use raftsman_metadata::Durability;
 use raftsman_types::{BrokerId, DirectoryId};
 
@@ -136,9 +136,20 @@ pub fn controller_config(config: &ServerConfig, directories: &Directories) -> Re
         },
         raft: RaftTimings::with_fetch_timeout(settings.number("controller.quorum.fetch.timeout.ms")?),
         broker_login: broker_login(config)?,
-        listener_limits: controller_listener(Machine::detect(), config.roles.broker),
+        listener_limits: listener_limits(config)?,
         joins_as_voter: settings.flag("controller.quorum.auto.join.enable"),
     })
+}
+
+/// What the machine allows, or `listener.name.NAME.max.connections` if that is less.
+fn listener_limits(config: &ServerConfig) -> Result<ListenerLimits, ConfigError> {
+    let mut limits = controller_listener(Machine::detect(), config.roles.broker);
+    if let Some(listener) = &config.listeners.controller {
+        let key = format!("listener.name.{}.max.connections", listener.name.to_ascii_lowercase());
+        limits.max_connections =
+            limits.max_connections.min(config.settings.optional_number(&key)?.unwrap_or(usize::MAX));
+    }
+    Ok(limits)
 }
 
 /// # Errors

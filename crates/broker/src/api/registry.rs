@@ -5,6 +5,7 @@ use std::time::Instant;
 
 use bytes::Bytes;
 use futures::FutureExt;
+use raftsman_net::panics::{contain, contain_future};
 use raftsman_net::{Answer, ConnectionDispatcher, Dispatched, Dispatcher, Peer, Reply};
 use raftsman_protocol::messages::add_raft_voter::AddRaftVoterRequest;
 use raftsman_protocol::messages::alter_configs::AlterConfigsRequest;
@@ -42,32 +43,42 @@ pub(super) struct Call {
 }
 
 /// Declares a line of the table. `overlapping` requests may run at the same time on a connection.
+/// A panic in a `reading` request ends only its connection, so its handler must change no
+/// replicated state. Handlers that ask a coordinator do not qualify: they run its state machine.
 macro_rules! api {
+    (reading $key:path, $versions:expr, $handle:path) => {
+        api!(@ $key, $versions, false, |context, call| Box::pin($crate::api::registry::reading(call.serve(context, $handle))))
+    };
     ($key:path, $versions:expr, $handle:path) => {
-        api!(@ $key, $versions, false, $handle)
+        api!(@ $key, $versions, false, |context, call| Box::pin(call.serve(context, $handle)))
     };
     (overlapping $key:path, $versions:expr, $handle:path) => {
-        api!(@ $key, $versions, true, $handle)
+        api!(@ $key, $versions, true, |context, call| Box::pin(call.serve(context, $handle)))
     };
-    (@ $key:path, $versions:expr, $overlaps:expr, $handle:path) => {
+    (@ $key:path, $versions:expr, $overlaps:expr, $begin:expr) => {
         $crate::api::registry::Api {
             key: $key,
             min_version: *$versions.start(),
             max_version: *$versions.end(),
             overlaps: $overlaps,
-            begin: |context, call| Box::pin(call.serve(context, $handle)),
+            begin: $begin,
         }
     };
 }
 
 pub(super) use api;
 
+/// Answers a request that only reads.
+pub(super) async fn reading(answer: impl Future<Output = Result<Reply, Close>>) -> Result<Reply, Close> {
+    contain_future("a request that only reads", answer).await?
+}
+
 /// All APIs that this broker serves. ApiVersions is computed from this table.
 pub static APIS: &[Api] = &[
     api!(overlapping ApiKey::Produce, 0..=13, data::produce::handle),
     api!(ApiKey::Fetch, 0..=18, data::fetch::handle),
     api!(ApiKey::ListOffsets, 0..=11, data::list_offsets::handle),
-    api!(ApiKey::Metadata, 0..=13, cluster::metadata::handle),
+    api!(reading ApiKey::Metadata, 0..=13, cluster::metadata::handle),
     api!(ApiKey::OffsetCommit, 0..=10, groups::offset_commit::handle),
     api!(ApiKey::OffsetFetch, 0..=10, groups::offset_fetch::handle),
     api!(ApiKey::FindCoordinator, 0..=6, groups::find_coordinator::handle),
@@ -78,7 +89,7 @@ pub static APIS: &[Api] = &[
     api!(ApiKey::DescribeGroups, 0..=6, groups::describe_groups::handle),
     api!(ApiKey::ListGroups, 0..=5, groups::list_groups::handle),
     api!(ApiKey::SaslHandshake, 0..=1, security::sasl::handshake),
-    api!(ApiKey::ApiVersions, 0..=5, cluster::api_versions::handle),
+    api!(reading ApiKey::ApiVersions, 0..=5, cluster::api_versions::handle),
     api!(ApiKey::CreateTopics, 0..=7, admin::forward::<CreateTopicsRequest>),
     api!(ApiKey::DeleteTopics, 0..=6, admin::forward::<DeleteTopicsRequest>),
     api!(ApiKey::DeleteRecords, 0..=2, data::delete_records::handle),
@@ -91,10 +102,10 @@ pub static APIS: &[Api] = &[
     api!(overlapping ApiKey::WriteTxnMarkers, 1..=2, transactions::write_txn_markers::handle),
     api!(ApiKey::ListTransactions, 0..=2, transactions::list_transactions::handle),
     api!(ApiKey::OffsetForLeaderEpoch, 0..=4, data::offset_for_leader_epoch::handle),
-    api!(ApiKey::DescribeConfigs, 0..=4, admin::describe_configs::handle),
+    api!(reading ApiKey::DescribeConfigs, 0..=4, admin::describe_configs::handle),
     api!(ApiKey::AlterConfigs, 0..=2, admin::forward::<AlterConfigsRequest>),
     api!(ApiKey::AlterReplicaLogDirs, 1..=2, admin::alter_replica_log_dirs::handle),
-    api!(ApiKey::DescribeLogDirs, 0..=5, admin::describe_log_dirs::handle),
+    api!(reading ApiKey::DescribeLogDirs, 0..=5, admin::describe_log_dirs::handle),
     api!(ApiKey::SaslAuthenticate, 0..=2, security::sasl::authenticate),
     api!(ApiKey::CreatePartitions, 0..=3, admin::forward::<CreatePartitionsRequest>),
     api!(ApiKey::DeleteGroups, 0..=3, groups::delete_groups::handle),
@@ -103,9 +114,9 @@ pub static APIS: &[Api] = &[
     api!(ApiKey::AlterPartitionReassignments, 0..=1, admin::forward::<AlterPartitionReassignmentsRequest>),
     api!(ApiKey::IncrementalAlterConfigs, 0..=1, admin::incremental_alter_configs::handle),
     api!(ApiKey::UpdateFeatures, 0..=2, admin::forward::<UpdateFeaturesRequest>),
-    api!(ApiKey::DescribeCluster, 0..=2, cluster::describe_cluster::handle),
+    api!(reading ApiKey::DescribeCluster, 0..=2, cluster::describe_cluster::handle),
     api!(ApiKey::UnregisterBroker, 0..=0, admin::forward::<UnregisterBrokerRequest>),
-    api!(ApiKey::DescribeTopicPartitions, 0..=0, cluster::describe_topic_partitions::handle),
+    api!(reading ApiKey::DescribeTopicPartitions, 0..=0, cluster::describe_topic_partitions::handle),
     api!(ApiKey::ConsumerGroupHeartbeat, 0..=1, groups::consumer_group_heartbeat::handle),
     api!(ApiKey::ConsumerGroupDescribe, 0..=1, groups::consumer_group_describe::handle),
     api!(ApiKey::ShareGroupHeartbeat, 1..=1, share::share_group_heartbeat::handle),
@@ -122,15 +133,15 @@ pub static APIS: &[Api] = &[
     api!(ApiKey::DescribeShareGroupOffsets, 0..=1, share::describe_share_group_offsets::handle),
     api!(ApiKey::AlterShareGroupOffsets, 0..=0, share::alter_share_group_offsets::handle),
     api!(ApiKey::DeleteShareGroupOffsets, 0..=0, share::delete_share_group_offsets::handle),
-    api!(ApiKey::DescribeAcls, 0..=3, security::describe_acls::handle),
-    api!(ApiKey::ListPartitionReassignments, 0..=0, admin::list_partition_reassignments::handle),
-    api!(ApiKey::DescribeClientQuotas, 0..=1, admin::describe_client_quotas::handle),
-    api!(ApiKey::DescribeUserScramCredentials, 0..=0, security::describe_user_scram_credentials::handle),
-    api!(ApiKey::DescribeQuorum, 0..=2, cluster::describe_quorum::handle),
-    api!(ApiKey::DescribeProducers, 0..=0, data::describe_producers::handle),
-    api!(ApiKey::GetTelemetrySubscriptions, 0..=0, cluster::telemetry::subscriptions),
-    api!(ApiKey::PushTelemetry, 0..=0, cluster::telemetry::push),
-    api!(ApiKey::ListConfigResources, 0..=1, admin::list_config_resources::handle),
+    api!(reading ApiKey::DescribeAcls, 0..=3, security::describe_acls::handle),
+    api!(reading ApiKey::ListPartitionReassignments, 0..=0, admin::list_partition_reassignments::handle),
+    api!(reading ApiKey::DescribeClientQuotas, 0..=1, admin::describe_client_quotas::handle),
+    api!(reading ApiKey::DescribeUserScramCredentials, 0..=0, security::describe_user_scram_credentials::handle),
+    api!(reading ApiKey::DescribeQuorum, 0..=2, cluster::describe_quorum::handle),
+    api!(reading ApiKey::DescribeProducers, 0..=0, data::describe_producers::handle),
+    api!(reading ApiKey::GetTelemetrySubscriptions, 0..=0, cluster::telemetry::subscriptions),
+    api!(reading ApiKey::PushTelemetry, 0..=0, cluster::telemetry::push),
+    api!(reading ApiKey::ListConfigResources, 0..=1, admin::list_config_resources::handle),
     api!(ApiKey::AddRaftVoter, 0..=1, admin::forward::<AddRaftVoterRequest>),
     api!(ApiKey::RemoveRaftVoter, 0..=0, admin::forward::<RemoveRaftVoterRequest>),
 ];
@@ -163,12 +174,12 @@ impl Call {
         // As in Kafka, bytes after the request are ignored. They are released, so that the request
         // is the only owner of its frame.
         let mut body = std::mem::replace(&mut self.body, Reader::new(Bytes::new()));
-        R::decode(&mut body, self.version)
+        contain("decoding a request", || R::decode(&mut body, self.version))?
             .map_err(|e| Close::because(format!("a malformed {} request of version {}: {e}", R::KEY, self.version)))
     }
 
     pub(super) fn respond<M: Message>(&self, key: ApiKey, response: &M) -> Result<Frame, Close> {
-        encode_response(key, self.version, self.correlation_id, response)
+        contain("encoding an answer", || encode_response(key, self.version, self.correlation_id, response))?
             .map_err(|e| Close::because(format!("the {key} answer cannot be written in version {}: {e}", self.version)))
     }
 }

@@ -34,6 +34,16 @@ pub struct ReportingClient {
     pub source_port: Arc<str>,
 }
 
+impl ReportingClient {
+    /// The id that a client without one is told. librdkafka prints a line to standard error when it
+    /// gets an id, so it gets none until metrics are wanted of it. Java's client insists on one.
+    pub fn first_id(&self, wanted: &Subscription) -> Uuid {
+        let is_librdkafka = self.software_name.starts_with("confluent-kafka-")
+            || [&self.software_name, &self.software_version].iter().any(|text| text.contains("rdkafka"));
+        if is_librdkafka && wanted.metrics.is_empty() { Uuid::ZERO } else { self.instance_id }
+    }
+}
+
 /// What a client should send.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Subscription {
@@ -57,8 +67,7 @@ impl Subscription {
             ClientTrait::SourcePort => &client.source_port,
         };
         let all =
-            image.configs.iter().filter(|(resource, _)| resource.resource_type == ConfigResourceType::ClientMetrics);
-        let all = all.map(|(_, settings)| MetricsSubscription::of(settings));
+            image.configs_of(ConfigResourceType::ClientMetrics).map(|(_, settings)| MetricsSubscription::of(settings));
         let wanted: Vec<MetricsSubscription> =
             all.filter(|wanted| !wanted.metrics.is_empty() && wanted.matches(about)).collect();
         let interval = wanted.iter().map(|wanted| wanted.interval).min().unwrap_or(UNWANTED_INTERVAL);
@@ -181,6 +190,20 @@ mod tests {
             image.configs.insert(resource, Arc::new(settings));
         }
         image
+    }
+
+    #[test]
+    fn librdkafka_gets_an_id_only_when_metrics_are_wanted_of_it() {
+        let gets_id = |name: &str, version: &str, image: &MetadataImage| {
+            let client =
+                ReportingClient { software_name: name.into(), software_version: version.into(), ..client("app") };
+            !client.first_id(&Subscription::of(image, &client)).is_zero()
+        };
+        let (nothing, all) = (wanting(&[]), wanting(&[&[("metrics", "*")]]));
+        for (name, version) in [("librdkafka", "2.11"), ("confluent-kafka-go", "2.11"), ("ruby", "1-librdkafka-2.11")] {
+            assert!(!gets_id(name, version, &nothing) && gets_id(name, version, &all), "{name}");
+        }
+        assert!(gets_id("apache-kafka-java", "4.1.0", &nothing));
     }
 
     #[test]

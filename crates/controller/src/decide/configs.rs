@@ -129,10 +129,13 @@ fn resource_of(call: &Call<'_>, alteration: &Alteration<'_>) -> Result<ConfigRes
 fn warn_of_ineffective(call: &Call<'_>, alterations: &[Alteration<'_>]) {
     const MOST_NAMED: usize = 5;
     let of_brokers = alterations.iter().filter(|a| a.resource_type == ConfigResourceType::Broker.code());
-    let set = of_brokers.flat_map(|a| &a.changes).filter(|change| change.value.is_some()).map(|change| change.key);
+    let is_taken = |key, value| DynamicBrokerConfig::validate(key, value, BrokerConfigScope::Cluster).is_ok();
+    let changes = of_brokers.flat_map(|a| &a.changes);
+    let set =
+        changes.filter(|change| change.value.is_some_and(|value| is_taken(change.key, value))).map(|change| change.key);
     let ineffective = set.filter_map(|name| match ConfigKey::of_node(name) {
         Some(known) => (!known.has_effect).then(|| name.to_owned()),
-        None if ConfigKey::is_of_listener(name) => Some(name.to_owned()),
+        None if ConfigKey::is_of_listener(name) => ConfigKey::overridden(name).is_none().then(|| name.to_owned()),
         None => Some(match ConfigKey::similar_to(name) {
             Some(similar) => format!("{name:?} (did you mean {similar}?)"),
             None => format!("{name:?} (unknown)"),

@@ -53,5 +53,4 @@ pub(crate) use peers::{Dial, dial};
 pub(crate) use quorum::{Proposal, Quorum, QuorumState};
 pub(crate) use service::RaftService;
 pub(crate) use snapshot_file::parts as snapshot_parts;
-use storage::what_to_do;
 pub(crate) use storage::{OpenError, Storage};

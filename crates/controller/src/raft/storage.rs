@@ -58,7 +58,7 @@ pub(super) fn lack(error: &io::Error) -> Option<(&'static str, &'static str)> {
 }
 
 /// What an operator can do with a metadata directory that cannot be opened.
-pub(super) fn what_to_do(path: &Path) -> String {
+fn what_to_do(path: &Path) -> String {
     let path = path.display();
     format!(
         "The metadata log in {path} cannot be opened. If another process uses it, stop that one. Otherwise, if a majority of the other \

@@ -1,5 +1,7 @@
 use super::key::{ConfigKey, ConfigUpdate};
 use super::kind::InvalidConfig;
+use super::placeholder::Placeholder;
+use super::protection::MissingProtection;
 use super::topic_config::TopicConfig;
 
 /// Whether a broker setting is altered for one broker or for all.
@@ -15,6 +17,9 @@ pub enum BrokerConfigScope {
 pub struct DynamicBrokerConfig;
 
 impl DynamicBrokerConfig {
+    /// The settings that can be altered for a single listener, behind `listener.name.NAME.`.
+    pub const OF_LISTENERS: [&str; 2] = ["max.connections", "max.connection.creation.rate"];
+
     /// Checks a new value of a broker setting. Unknown settings are accepted, as in Kafka, where
     /// they may belong to a plugin.
     ///
@@ -22,6 +27,9 @@ impl DynamicBrokerConfig {
     /// The setting cannot be altered while brokers run, or not for one broker, or the value is not
     /// allowed.
     pub fn validate(name: &str, value: &str, scope: BrokerConfigScope) -> Result<(), InvalidConfig> {
+        if let Some(&MissingProtection { consequence, .. }) = MissingProtection::promised_by(name, value) {
+            return Err(InvalidConfig::MissingProtection { name: name.to_owned(), consequence });
+        }
         let of_listener = ConfigKey::overridden(name);
         let Some(key) = of_listener.or_else(|| ConfigKey::of_node(name)) else { return Ok(()) };
         if of_listener.is_none()
@@ -31,9 +39,10 @@ impl DynamicBrokerConfig {
         }
         match key.update {
             ConfigUpdate::AtStart => Err(InvalidConfig::NotDynamic(name.to_owned())),
-            // Settings for a single listener have no effect yet, even if the general setting has
-            // one.
-            _ if of_listener.is_some() => Err(InvalidConfig::NoEffectYet(name.to_owned())),
+            _ if Placeholder::find(value).is_some() => Err(InvalidConfig::Placeholder(name.to_owned())),
+            _ if ConfigKey::of_listener(name).is_some_and(|(_, rest)| !Self::OF_LISTENERS.contains(&rest)) => {
+                Err(InvalidConfig::NoEffectYet(name.to_owned()))
+            }
             ConfigUpdate::NotYet if key.has_effect => Err(InvalidConfig::NotDynamicYet(name.to_owned())),
             ConfigUpdate::ClusterWide if scope == BrokerConfigScope::Broker => {
                 Err(InvalidConfig::ClusterWideOnly(name.to_owned()))

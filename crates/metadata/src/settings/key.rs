@@ -71,10 +71,15 @@ impl ConfigKey {
         name.starts_with(LISTENER_PREFIX)
     }
 
+    /// Splits the name of a setting for a single listener into the listener's name and the rest.
+    pub fn of_listener(name: &str) -> Option<(&str, &str)> {
+        name.strip_prefix(LISTENER_PREFIX)?.split_once('.')
+    }
+
     /// The general setting that a setting for a single listener overrides. Its name may contain a
     /// SASL mechanism between the listener's name and the name of the general setting.
     pub fn overridden(name: &str) -> Option<&'static ConfigKey> {
-        let (_, rest) = name.strip_prefix(LISTENER_PREFIX)?.split_once('.')?;
+        let (_, rest) = ConfigKey::of_listener(name)?;
         let without_mechanism = || rest.split_once('.').and_then(|(_, rest)| ConfigKey::of_node(rest));
         ConfigKey::of_node(rest).or_else(without_mechanism)
     }

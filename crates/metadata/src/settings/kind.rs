@@ -20,6 +20,13 @@ pub enum InvalidConfig {
     NotDynamicYet(String),
     #[error("{0} has no effect in this version yet")]
     NoEffectYet(String),
+    #[error("{name} promises a protection that this version does not give: {consequence}")]
+    MissingProtection { name: String, consequence: &'static str },
+    /// Resolving it would let everybody who may alter settings read the node's files.
+    #[error(
+        "{0} has a placeholder, and those are resolved only in the settings that a node starts with: give the value itself"
+    )]
+    Placeholder(String),
     /// All brokers must have the same value.
     #[error("{0} cannot be set for a single broker: alter the cluster-wide default (empty broker name) instead")]
     ClusterWideOnly(String),

@@ -5,7 +5,7 @@
 use std::fmt::Write;
 use std::path::Path;
 
-use raftsman_metadata::{ConfigGroup, ConfigKey, ConfigUpdate, GroupSettings, TopicConfig};
+use raftsman_metadata::{ConfigGroup, ConfigKey, ConfigUpdate, GroupSettings, MissingProtection, TopicConfig};
 
 /// The part of the page above this line is written by hand.
 const GENERATED: &str = "<!-- From here on generated from crates/metadata/src/settings/table -->\n";
@@ -30,11 +30,16 @@ fn tables() -> String {
     section(&mut text, "Single groups", GroupSettings::KEYS, &columns);
     let columns = ["setting", "values", "default", "counts", "what it is for"];
     ConfigGroup::OF_NODES.iter().for_each(|group| section(&mut text, group.title, group.keys, &columns));
+    text += "\n## Settings that end the start\n\n| setting | why it is not ignored |\n|---|---|\n";
+    for MissingProtection { name, consequence, .. } in MissingProtection::ALL {
+        let _written = writeln!(text, "| `{name}` | {consequence} |");
+    }
     text
 }
 
 fn section(text: &mut String, title: &str, keys: &[ConfigKey], columns: &[&str]) {
-    let (live, idle): (Vec<&ConfigKey>, Vec<&ConfigKey>) = keys.iter().partition(|key| key.has_effect);
+    let taken = keys.iter().filter(|key| MissingProtection::ALL.iter().all(|refused| refused.name != key.name));
+    let (live, idle): (Vec<&ConfigKey>, Vec<&ConfigKey>) = taken.partition(|key| key.has_effect);
     // Writing to a string cannot fail.
     let _written = write!(text, "\n## {title}\n\n");
     if !live.is_empty() {

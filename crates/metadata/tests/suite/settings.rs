@@ -256,7 +256,7 @@ fn only_some_broker_settings_can_be_altered_while_brokers_run() {
     assert_eq!(refused("node.id", "2", Cluster).as_deref(), Some("Cannot update these configs dynamically: [node.id]"));
     let only_prefixed = refused("ssl.truststore.type", "PKCS12", Broker);
     assert!(only_prefixed.is_some_and(|message| message.contains("listener.name.NAME.ssl.truststore.type")));
-    for of_listener in ["ssl.keystore.location", "scram-sha-256.sasl.jaas.config", "max.connections"] {
+    for of_listener in ["ssl.keystore.location", "scram-sha-256.sasl.jaas.config", "max.connections.per.ip"] {
         let name = format!("listener.name.outside.{of_listener}");
         assert!(refused(&name, "2", Broker).is_some_and(|message| message.contains("no effect")), "{name}");
     }
@@ -316,4 +316,30 @@ fn the_deprecated_timestamp_bound_applies_if_the_newer_ones_are_not_set() {
     assert_eq!(bounds(&image), (500, 7));
     set(&mut image, ConfigResource::topic("t"), "message.timestamp.before.max.ms", "8");
     assert_eq!(bounds(&image), (8, 7));
+}
+
+#[test]
+fn protection_and_placeholders_cannot_be_set_while_brokers_run_but_limits_of_listeners_can() {
+    let refusal = |key, value| {
+        let checked = DynamicBrokerConfig::validate(key, value, BrokerConfigScope::Cluster);
+        checked.err().map(|error| error.to_string()).unwrap_or_default()
+    };
+    for (key, value) in [
+        ("ssl.client.auth", "required"),
+        ("principal.builder.class", "com.example.Strict"),
+        ("super.users", "User:admin"),
+        ("allow.everyone.if.no.acl.found", "false"),
+        ("listener.name.outside.ssl.client.auth", "required"),
+    ] {
+        assert!(refusal(key, value).contains("promises a protection"), "{key}");
+    }
+    assert!(refusal("ssl.provider", "${file:/secrets:key}").contains("placeholder"));
+    assert!(refusal("listener.name.outside.max.connections", "-1").contains("at least 0"));
+    for (key, value) in [
+        ("ssl.client.auth", "none"),
+        ("listener.name.outside.max.connections", "3"),
+        ("listener.name.outside.max.connection.creation.rate", "3"),
+    ] {
+        assert_eq!(refusal(key, value), "", "{key}");
+    }
 }

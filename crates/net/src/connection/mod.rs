@@ -29,6 +29,7 @@ use crate::dispatcher::{ConnectionDispatcher, Dispatched, Dispatcher, Peer};
 use crate::listener::creation_rate::CreationRate;
 use crate::listener::limits::ConnectionLimits;
 use crate::metrics::{ListenerMetrics, NetworkMetrics};
+use crate::panics::contain;
 use crate::sasl::{Authenticator, SaslServer, Step};
 
 /// Principal of clients that do not authenticate.
@@ -270,7 +271,8 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
                 }
             };
             taken = true;
-            if let Err(close) = self.take_frame(frame, charge) {
+            let took = contain("reading a request", || self.take_frame(frame, charge));
+            if let Err(close) = took.unwrap_or_else(|panicked| Err(panicked.into())) {
                 self.end(close.into());
             }
         }

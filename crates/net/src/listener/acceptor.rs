@@ -41,13 +41,12 @@ impl Acceptor {
     /// Accepts until the network threads are gone or the task is dropped.
     pub async fn accept_all(self) {
         let (limits, rate) = self.threads.limits();
+        let own = limits.of_listener(&self.name);
         let metrics = self.threads.metrics().listener(&self.name);
         let mut trouble = Trouble::new();
         let mut spare = SpareFile::new();
         let with_brokers = self.grpc.is_some();
         loop {
-            let Some(room) = limits.room(with_brokers).await else { return };
-            rate.turn().await;
             let (socket, address) = match self.listener.accept().await {
                 Ok(accepted) => accepted,
                 Err(error) => {
@@ -59,6 +58,9 @@ impl Acceptor {
                 }
             };
             trouble.over();
+            // Only now, so that a listener without clients holds no place that another could use.
+            let Some(room) = limits.room(&own, with_brokers).await else { return };
+            tokio::join!(rate.turn(), own.rate.turn());
             let Some(place) = limits.admit(address.ip(), room, with_brokers) else {
                 metrics.refused.add(1);
                 trouble.say(
@@ -74,7 +76,8 @@ impl Acceptor {
                     continue;
                 }
             };
-            let peer = Arc::new(Peer { listener: self.name.clone(), address, connected_at: std::time::Instant::now() });
+            let peer = Peer { listener: self.name.clone(), address, connected_at: std::time::Instant::now() };
+            let peer = Arc::new(peer.canonical());
             let accepted = Accepted {
                 socket,
                 peer,

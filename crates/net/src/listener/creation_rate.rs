@@ -4,7 +4,7 @@ use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
-/// `max.connection.creation.rate`: connections accepted per second, over all listeners. As many as
+/// `max.connection.creation.rate`: connections accepted per second. As many as
 /// belong to one second may come at once.
 pub(crate) struct CreationRate {
     per_second: watch::Sender<u32>,
@@ -26,8 +26,12 @@ impl CreationRate {
     pub(crate) async fn turn(&self) {
         // The sender lives as long as this, so this only waits.
         let _ = self.per_second.subscribe().wait_for(|rate| *rate > 0).await;
-        let due = self.book(Instant::now());
-        tokio::time::sleep_until(due).await;
+        let now = Instant::now();
+        let due = self.book(now);
+        // Even a timer that is due waits for the next millisecond.
+        if due > now {
+            tokio::time::sleep_until(due).await;
+        }
     }
 
     fn book(&self, now: Instant) -> Instant {

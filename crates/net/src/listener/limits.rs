@@ -1,19 +1,21 @@
 use std::collections::HashMap;
 use std::net::IpAddr;
+use std::sync::Arc;
 
-use parking_lot::RwLock;
+use parking_lot::{Mutex, RwLock};
 
-use crate::NetworkConfig;
+use crate::listener::creation_rate::CreationRate;
 use crate::listener::per_address::PerAddress;
 use crate::listener::seats::{Seat, Seats};
+use crate::{LimitsOfListener, NetworkConfig};
 
 /// Places reserved for brokers that one address may use; at most half of them. Any client can use
 /// one until its first bytes show that it is no broker.
 const BROKERS_ROOM_PER_IP: usize = 32;
 
-/// Limits on the number of connections: of all listeners together (`max.connections`), and from one
-/// address on any listener (`max.connections.per.ip`). Brokers always find room on their listener,
-/// however many clients are connected.
+/// Limits on the number of connections: of all listeners together (`max.connections`), of each
+/// listener, and from one address on any listener (`max.connections.per.ip`). Brokers always find
+/// room on their listener, however many clients are connected.
 pub(crate) struct ConnectionLimits {
     clients: Seats,
     brokers: Seats,
@@ -21,6 +23,21 @@ pub(crate) struct ConnectionLimits {
     per_ip: RwLock<PerIp>,
     all: PerAddress,
     in_brokers_room: PerAddress,
+    /// By name in lower case.
+    listeners: Mutex<HashMap<String, Arc<ListenerLimiter>>>,
+}
+
+/// Enforces the limits of one listener.
+pub(crate) struct ListenerLimiter {
+    seats: Seats,
+    pub(crate) rate: CreationRate,
+}
+
+impl ListenerLimiter {
+    fn new(limits: LimitsOfListener) -> Arc<ListenerLimiter> {
+        let rate = CreationRate::new(limits.max_connection_creation_rate);
+        Arc::new(ListenerLimiter { seats: Seats::new(limits.max_connections), rate })
+    }
 }
 
 /// How many connections one address may have.
@@ -38,7 +55,8 @@ impl PerIp {
 
 /// Permission to accept one more connection.
 pub(crate) struct Room {
-    permit: Seat,
+    /// The seats that it takes: of all listeners and of its own, or one of the brokers'.
+    permit: (Seat, Option<Seat>),
     for_brokers: bool,
 }
 
@@ -62,7 +80,9 @@ impl Place {
 
 impl ConnectionLimits {
     pub(crate) fn new(config: &NetworkConfig) -> ConnectionLimits {
+        let listeners = config.listeners.iter().map(|(name, limits)| (name.clone(), ListenerLimiter::new(*limits)));
         ConnectionLimits {
+            listeners: Mutex::new(listeners.collect()),
             clients: Seats::new(config.max_connections),
             brokers: Seats::new(config.brokers_room),
             brokers_per_ip: BROKERS_ROOM_PER_IP.min(config.brokers_room.div_ceil(2)),
@@ -76,6 +96,20 @@ impl ConnectionLimits {
     pub(crate) fn reconfigure(&self, config: &NetworkConfig) {
         self.clients.resize(config.max_connections);
         *self.per_ip.write() = PerIp::of(config);
+        let mut listeners = self.listeners.lock();
+        for (name, limits) in &config.listeners {
+            listeners.entry(name.clone()).or_insert_with(|| ListenerLimiter::new(*limits));
+        }
+        for (name, listener) in listeners.iter() {
+            let limits = config.listeners.get(name).copied().unwrap_or_default();
+            listener.seats.resize(limits.max_connections);
+            listener.rate.set(limits.max_connection_creation_rate);
+        }
+    }
+
+    pub(crate) fn of_listener(&self, name: &str) -> Arc<ListenerLimiter> {
+        let unlimited = || ListenerLimiter::new(LimitsOfListener::default());
+        self.listeners.lock().entry(name.to_ascii_lowercase()).or_insert_with(unlimited).clone()
     }
 
     /// Whether more than half of `max.connections` are in use. Then connections that send nothing
@@ -84,18 +118,19 @@ impl ConnectionLimits {
         self.clients.is_crowded()
     }
 
-    /// Waits until a listener may accept another connection. The inter-broker listener
+    /// Waits until a listener may serve another connection. The inter-broker listener
     /// (`with_brokers`) can also use the reserved places.
-    pub(crate) async fn room(&self, with_brokers: bool) -> Option<Room> {
-        if let Some(permit) = self.clients.try_take() {
-            return Some(Room { permit, for_brokers: false });
-        }
-        if !with_brokers {
-            return Some(Room { permit: self.clients.take().await?, for_brokers: false });
-        }
+    pub(crate) async fn room(&self, listener: &ListenerLimiter, with_brokers: bool) -> Option<Room> {
+        // In this order a full listener holds no seat that another one could use.
+        let for_clients = async {
+            let own = listener.seats.take().await?;
+            Some(Room { permit: (self.clients.take().await?, Some(own)), for_brokers: false })
+        };
         tokio::select! {
-            permit = self.clients.take() => Some(Room { permit: permit?, for_brokers: false }),
-            permit = self.brokers.take() => Some(Room { permit: permit?, for_brokers: true }),
+            biased;
+            // Tokio's budget must not make a free seat look taken.
+            room = tokio::task::unconstrained(for_clients) => room,
+            permit = self.brokers.take(), if with_brokers => Some(Room { permit: (permit?, None), for_brokers: true }),
         }
     }
 
@@ -114,7 +149,7 @@ impl ConnectionLimits {
             if !with_brokers {
                 return None;
             }
-            room = Room { permit: self.brokers.try_take()?, for_brokers: true };
+            room = Room { permit: (self.brokers.try_take()?, None), for_brokers: true };
         }
         let of_brokers = self.in_brokers_room.count(address, self.brokers_per_ip)?;
         let of_address = self.all.count(address, usize::MAX)?;
@@ -130,9 +165,9 @@ mod tests {
     async fn where_files_are_few_one_address_has_half_of_the_brokers_room() {
         let config = NetworkConfig { max_connections: 1, brokers_room: 4, ..NetworkConfig::default() };
         let limits = ConnectionLimits::new(&config);
-        let mut places = Vec::new();
+        let (listener, mut places) = (limits.of_listener("A"), Vec::new());
         for (last, admitted) in [(1, true), (1, true), (1, true), (1, false), (2, true), (2, true)] {
-            let room = limits.room(true).await.expect("there is room");
+            let room = limits.room(&listener, true).await.expect("there is room");
             let place = limits.admit([192, 0, 2, last].into(), room, true);
             assert_eq!(place.is_some(), admitted, "after {}", places.len());
             places.extend(place);
@@ -140,7 +175,32 @@ mod tests {
         let for_brokers: Vec<bool> = places.iter().map(Place::is_for_brokers).collect();
         assert_eq!(for_brokers, [false, true, true, true, true]);
         places.truncate(2);
-        let room = limits.room(true).await.expect("there is room again");
+        let room = limits.room(&listener, true).await.expect("there is room again");
         assert!(limits.admit([192, 0, 2, 1].into(), room, true).is_some());
+    }
+
+    #[tokio::test]
+    async fn a_listener_has_its_own_limit_which_can_change_and_keeps_no_broker_out() {
+        let config = |max_connections| {
+            let limits = LimitsOfListener { max_connections, ..LimitsOfListener::default() };
+            NetworkConfig { listeners: [("outside".to_owned(), limits)].into(), ..NetworkConfig::default() }
+        };
+        let limits = ConnectionLimits::new(&config(1));
+        let (outside, inside) = (limits.of_listener("OUTSIDE"), limits.of_listener("INSIDE"));
+        let room = async |listener, with_brokers| {
+            tokio::select! {
+                biased;
+                room = limits.room(listener, with_brokers) => room,
+                () = std::future::ready(()) => None,
+            }
+        };
+        let first = room(&outside, false).await;
+        assert!(first.is_some() && room(&outside, false).await.is_none() && room(&inside, false).await.is_some());
+        assert!(room(&outside, true).await.is_some_and(|room| room.for_brokers));
+        limits.reconfigure(&config(2));
+        let second = room(&outside, false).await;
+        assert!(second.is_some() && room(&outside, false).await.is_none());
+        limits.reconfigure(&NetworkConfig::default());
+        assert!(room(&outside, false).await.is_some());
     }
 }

@@ -30,7 +30,7 @@ struct Log {
 }
 
 /// A frame is `[kind, id, ...]` padded to 8 bytes: `e`cho, `w`ait (overlapping) until released, `s`ilent, `c`lose,
-/// `b`ig answer, `h`old the thread until released, `t`hrottle, `m`ute without an answer.
+/// `b`ig answer, `h`old the thread until released, `t`hrottle, `m`ute without an answer, `p`anic.
 #[derive(Clone)]
 struct TestDispatcher {
     log: Arc<Log>,
@@ -55,6 +55,9 @@ impl ConnectionDispatcher for TestDispatcher {
         let (kind, id, log) = (frame[0], frame[1], self.log.clone());
         if kind == b'x' {
             return Err(Close::because("refused by the test"));
+        }
+        if kind == b'p' {
+            std::panic::resume_unwind(Box::new(()));
         }
         let answer = async move {
             log.begun.lock().push(id);
@@ -399,4 +402,20 @@ fn limits_and_threads_change_while_connections_are_open() {
     assert!(is_closed(&mut net.connect()), "the address has two connections");
     first.write_all(&request(b'e', 3)).unwrap();
     assert_eq!(response(&mut first)[1], 3, "open connections stay");
+}
+
+#[test]
+fn a_panic_while_a_request_is_read_ends_its_connection_after_the_earlier_answers() {
+    let net = serve(config());
+    let mut socket = net.connect();
+    socket.write_all(&[request(b'e', 1), request(b'p', 2)].concat()).unwrap();
+    assert_eq!(response(&mut socket)[1], 1);
+    assert!(is_closed(&mut socket));
+}
+
+#[test]
+fn an_ipv4_client_of_a_socket_for_both_versions_has_its_own_address() {
+    let address = "[::ffff:192.0.2.1]:7".parse().unwrap();
+    let peer = Peer { listener: "TEST".into(), address, connected_at: Instant::now() };
+    assert_eq!(peer.canonical().address.to_string(), "192.0.2.1:7");
 }

@@ -124,7 +124,7 @@ impl NetworkThreads {
     /// the connection ends. Returns false after a stop.
     pub fn adopt(&self, socket: std::net::TcpStream, peer: Peer, place: Box<dyn Send>) -> bool {
         let counted = OpenConnection::count(&self.metrics().listener(&peer.listener));
-        let (peer, place) = (Arc::new(peer), Place::counted_elsewhere(place));
+        let (peer, place) = (Arc::new(peer.canonical()), Place::counted_elsewhere(place));
         self.assign(Accepted { socket, peer, place, grpc: None, sasl: None, counted })
     }
 

@@ -39,7 +39,8 @@ impl Partition {
         let end = state.high_watermark;
         let first = offset.max(state.log.log_start_offset());
         let time_ms = if first < end { state.log.recent_time_of(first) } else { None };
-        Some(Ahead { records: (end - offset).max(0), first, time_ms })
+        // Groups may commit any number as their offset.
+        Some(Ahead { records: end.saturating_sub(offset).max(0), first, time_ms })
     }
 
     /// The time of any record, as in [`raftsman_log::Log::time_of_without_waiting`].

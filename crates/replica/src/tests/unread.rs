@@ -51,6 +51,7 @@ fn every_broker_can_tell_what_a_consumer_has_not_read() {
         await_unread(&cluster, broker, 4, (16, 3));
         await_unread(&cluster, broker, 10, (10, 2));
         await_unread(&cluster, broker, 20, (0, 0));
+        await_unread(&cluster, broker, i64::MIN, (i64::MAX, 3));
     }
     let unknown = TopicIdPartition { topic_id: TopicId(Uuid([9; 16])), partition: 0 };
     assert_eq!(cluster.block_on(1, cluster.manager(1).unread(vec![(unknown, 0)])), [None]);

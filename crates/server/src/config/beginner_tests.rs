@@ -97,3 +97,15 @@ fn a_first_consumer_of_a_single_node_does_not_wait_for_others() {
     assert_eq!(delay("group.initial.rebalance.delay.ms=70"), 70);
     assert_eq!(delay("node.id=1\ncontroller.quorum.voters=1@a:9093,2@b:9093,3@c:9093"), 3000);
 }
+
+#[test]
+fn one_of_several_brokers_of_a_zookeeper_does_not_form_a_new_cluster_of_its_own() {
+    let data = tempfile::tempdir().unwrap();
+    let file = |line| format!("zookeeper.connect=zookeeper:2181\nlog.dirs={}\n{line}", data.path().display());
+    for line in ["broker.id=2", "default.replication.factor=3", "offsets.topic.replication.factor=2"] {
+        let error = load(&file(line), &[]).unwrap_err().to_string();
+        assert!(error.contains(line) && error.contains("controller.quorum.voters=1@"), "{error}");
+    }
+    std::fs::write(data.path().join("meta.properties"), "").unwrap();
+    assert!(load(&file("broker.id=2"), &[]).is_ok(), "one that has run before goes on");
+}

@@ -37,12 +37,6 @@ impl Endpoint {
     pub fn is_wildcard(&self) -> bool {
         matches!(self.host.as_str(), "" | "0.0.0.0" | "::" | "0:0:0:0:0:0:0:0")
     }
-
-    /// The `host:port` to bind, with `0.0.0.0` for an empty host.
-    pub fn bind_address(&self) -> String {
-        let host = if self.host.is_empty() { "0.0.0.0" } else { &self.host };
-        join_host_port(host, self.port)
-    }
 }
 
 impl fmt::Display for Endpoint {
@@ -128,7 +122,5 @@ mod tests {
             assert!(Endpoint::parse(wildcard).unwrap().is_wildcard(), "{wildcard}");
         }
         assert!(!Endpoint::parse("A://127.0.0.1:1").unwrap().is_wildcard());
-        assert_eq!(Endpoint::parse("A://:1").unwrap().bind_address(), "0.0.0.0:1");
-        assert_eq!(Endpoint::parse("A://[::1]:1").unwrap().bind_address(), "[::1]:1");
     }
 }

@@ -2,6 +2,16 @@
 //! `KAFKA_NUM_PARTITIONS`, as in Kafka's own container image, or `KAFKA_CFG_NUM_PARTITIONS`, as in
 //! another popular one. In its name `_` means `.`, `__` means `_` and `___` means `-`.
 
+use std::collections::BTreeMap;
+
+/// Environment variables by name.
+pub(super) type Variables = BTreeMap<String, String>;
+
+/// The environment of this process, without variables that are not UTF-8.
+pub fn of_this_process() -> impl Iterator<Item = (String, String)> {
+    std::env::vars_os().filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)))
+}
+
 /// Variables with the prefix `KAFKA_` that are not settings of a node. They belong to the JVM, to
 /// Kafka's start scripts and to container images.
 const NOT_SETTINGS: &[&str] = &[

@@ -29,6 +29,13 @@ pub enum ConfigError {
         /// A description of the allowed values.
         allowed: String,
     },
+    #[error("{key} ({from}): {why}")]
+    Placeholder { key: String, from: Source, why: String },
+    #[error(
+        "this version cannot give the protection that is configured: {0}. Keep this cluster on Kafka, or protect it in \
+         another way and remove what is named here"
+    )]
+    MissingProtection(String),
     /// A key that is required because of other settings.
     #[error("{key} is not set: {why}")]
     Missing {

@@ -1,5 +1,8 @@
-//! Login settings in the format of Java's JAAS files, as in `sasl.jaas.config`:
+//! Java's syntax for logins, as in `sasl.jaas.config`:
 //! `org.apache.kafka.common.security.plain.PlainLoginModule required username="admin" password="secret";`
+//! A JAAS file has such modules in sections: `KafkaServer { … };`.
+//!
+//! Errors never quote the text, because it contains passwords.
 
 use std::collections::BTreeMap;
 use std::iter::Peekable;
@@ -13,114 +16,175 @@ pub struct LoginModule {
     pub options: BTreeMap<String, String>,
 }
 
+#[derive(Debug, PartialEq, Eq)]
+enum Token {
+    /// A word, or a text in quotes.
+    Text(String),
+    /// One of `=;{}`.
+    Sign(char),
+}
+
 /// Reads login modules, each ended by a semicolon; the last one may lack it.
 ///
 /// # Errors
-/// What is wrong with the text. Never quotes it, because it contains passwords.
+/// What is wrong with the text.
 pub fn parse(text: &str) -> Result<Vec<LoginModule>, &'static str> {
-    let (mut modules, mut module) = (Vec::new(), Vec::new());
-    let mut characters = text.chars().peekable();
-    while let Some(word) = next_word(&mut characters)? {
-        if word == Word::End {
-            modules.extend(login_module(std::mem::take(&mut module))?);
-        } else {
-            module.push(word);
-        }
+    modules(&tokens(text)?)
+}
+
+/// Reads the sections of a JAAS file.
+///
+/// # Errors
+/// What is wrong with the text.
+pub fn parse_file(text: &str) -> Result<BTreeMap<String, Vec<LoginModule>>, &'static str> {
+    let (tokens, mut sections) = (tokens(text)?, BTreeMap::new());
+    let mut rest = tokens.as_slice();
+    loop {
+        rest = match rest {
+            [] => return Ok(sections),
+            [Token::Sign(';'), rest @ ..] => rest,
+            [Token::Text(name), Token::Sign('{'), rest @ ..] => {
+                let end = rest.iter().position(|token| *token == Token::Sign('}')).ok_or("a section lacks its }")?;
+                if sections.insert(name.clone(), modules(&rest[..end])?).is_some() {
+                    return Err("two sections have the same name");
+                }
+                &rest[end + 1..]
+            }
+            _ => return Err("a section begins with its name and {, as in KafkaServer {"),
+        };
     }
-    modules.extend(login_module(module)?);
-    Ok(modules)
 }
 
-#[derive(Debug, PartialEq, Eq)]
-enum Word {
-    Plain(String),
-    Option(String, String),
-    End,
+fn modules(tokens: &[Token]) -> Result<Vec<LoginModule>, &'static str> {
+    tokens.split(|token| *token == Token::Sign(';')).filter(|tokens| !tokens.is_empty()).map(module).collect()
 }
 
-fn login_module(words: Vec<Word>) -> Result<Option<LoginModule>, &'static str> {
-    let mut words = words.into_iter();
-    let Some(first) = words.next() else { return Ok(None) };
-    let (Word::Plain(class), Some(Word::Plain(flag))) = (first, words.next()) else {
+fn module(tokens: &[Token]) -> Result<LoginModule, &'static str> {
+    let [Token::Text(class), Token::Text(flag), options @ ..] = tokens else {
         return Err("a login module begins with its class and the word required");
     };
-    let flags = ["required", "requisite", "sufficient", "optional"];
-    if !flags.iter().any(|known| known.eq_ignore_ascii_case(&flag)) {
+    if !["required", "requisite", "sufficient", "optional"].iter().any(|known| known.eq_ignore_ascii_case(flag)) {
         return Err("after the class of a login module comes the word required");
     }
-    let mut options = BTreeMap::new();
-    for word in words {
-        let Word::Option(name, value) = word else { return Err("an option of a login module lacks its value") };
-        options.insert(name, value);
-    }
+    let options = options.chunks(3).map(|option| match option {
+        [Token::Text(name), Token::Sign('='), Token::Text(value)] => Ok((name.clone(), value.clone())),
+        _ => Err("an option of a login module lacks its value"),
+    });
     let class = class.rsplit('.').next().unwrap_or_default().to_owned();
-    Ok(Some(LoginModule { class, options }))
+    Ok(LoginModule { class, options: options.collect::<Result<_, _>>()? })
 }
 
-fn next_word(characters: &mut Peekable<Chars<'_>>) -> Result<Option<Word>, &'static str> {
-    while characters.next_if(|c| c.is_whitespace()).is_some() {}
-    let Some(first) = characters.peek() else { return Ok(None) };
-    if *first == ';' {
-        characters.next();
-        return Ok(Some(Word::End));
-    }
-    let name = text(characters, |c| c == '=')?;
-    while characters.next_if(|c| c.is_whitespace()).is_some() {}
-    if characters.next_if_eq(&'=').is_none() {
-        return Ok(Some(Word::Plain(name)));
-    }
-    while characters.next_if(|c| c.is_whitespace()).is_some() {}
-    Ok(Some(Word::Option(name, text(characters, |_| false)?)))
-}
-
-/// A text in double quotes, where a backslash takes the next character as it is, or one that ends at a blank, a
-/// semicolon or where `ends` says.
-fn text(characters: &mut Peekable<Chars<'_>>, ends: fn(char) -> bool) -> Result<String, &'static str> {
-    let mut text = String::new();
-    if characters.next_if_eq(&'"').is_none() {
-        while let Some(c) = characters.next_if(|c| !c.is_whitespace() && *c != ';' && !ends(*c)) {
-            text.push(c);
-        }
-        return Ok(text);
-    }
+fn tokens(mut text: &str) -> Result<Vec<Token>, &'static str> {
+    let mut tokens = Vec::new();
     loop {
-        match characters.next() {
-            Some('"') => return Ok(text),
-            Some('\\') => text.extend(characters.next()),
-            Some(c) => text.push(c),
-            None => return Err("a text in double quotes has no end"),
-        }
+        text = text.trim_start();
+        let Some(first) = text.chars().next() else { return Ok(tokens) };
+        let is_value = tokens.last() == Some(&Token::Sign('='));
+        text = if let Some(comment) = text.strip_prefix("/*") {
+            comment.split_once("*/").ok_or("a comment has no end")?.1
+        } else if text.starts_with("//") {
+            text.split_once(['\n', '\r']).map_or("", |(_, rest)| rest)
+        } else if matches!(first, '"' | '\'') {
+            let (quoted, length) = quoted(&text[1..], first)?;
+            tokens.push(Token::Text(quoted));
+            &text[length + 2..]
+        } else if ends_word(text, is_value) {
+            tokens.push(Token::Sign(first));
+            &text[1..]
+        } else {
+            let end = text.char_indices().map(|(at, _)| at).find(|at| ends_word(&text[*at..], is_value));
+            let (word, rest) = text.split_at(end.unwrap_or(text.len()));
+            tokens.push(Token::Text(word.to_owned()));
+            rest
+        };
     }
+}
+
+/// A value without quotes may have more characters than Java allows, such as the `=` of base64.
+fn ends_word(rest: &str, is_value: bool) -> bool {
+    rest.starts_with(|c: char| c.is_whitespace() || c == ';' || (!is_value && matches!(c, '=' | '{' | '}')))
+        || rest.starts_with("//")
+        || rest.starts_with("/*")
+}
+
+/// The text up to the closing quote with its escapes resolved, and its length as written.
+fn quoted(text: &str, quote: char) -> Result<(String, usize), &'static str> {
+    let mut is_escaped = false;
+    let end = text.find(|c: char| {
+        let ends = !is_escaped && (c == quote || c == '\n' || c == '\r');
+        is_escaped = !is_escaped && c == '\\';
+        ends
+    });
+    let end = end.filter(|end| text[*end..].starts_with(quote)).ok_or("a text in quotes has no end on its line")?;
+    let (mut characters, mut plain) = (text[..end].chars().peekable(), String::new());
+    while let Some(character) = characters.next() {
+        plain.extend(if character == '\\' { escaped(&mut characters) } else { Some(character) });
+    }
+    Ok((plain, end))
+}
+
+/// What follows a backslash, as Java's `StreamTokenizer` reads it.
+fn escaped(characters: &mut Peekable<Chars<'_>>) -> Option<char> {
+    Some(match characters.next()? {
+        'a' => '\x07',
+        'b' => '\x08',
+        'f' => '\x0c',
+        'n' => '\n',
+        'r' => '\r',
+        't' => '\t',
+        'v' => '\x0b',
+        first @ '0'..='7' => {
+            let more = std::iter::from_fn(|| characters.next_if(|c| c.is_digit(8)));
+            let digits = std::iter::once(first).chain(more.take(if first <= '3' { 2 } else { 1 }));
+            char::from_u32(digits.filter_map(|digit| digit.to_digit(8)).fold(0, |code, digit| code * 8 + digit))?
+        }
+        other => other,
+    })
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn option<'a>(module: &'a LoginModule, name: &str) -> Option<&'a str> {
-        module.options.get(name).map(String::as_str)
-    }
-
     #[test]
-    fn modules_are_read_as_people_write_them() {
-        let text = "org.apache.kafka.common.security.plain.PlainLoginModule required\n  username=\"admin\" \
-                    password = \"a;b=\\\"c\"\n user_alice=secret;\n ScramLoginModule REQUIRED";
-        let modules = parse(text).unwrap();
-        assert_eq!(
-            modules.iter().map(|module| &*module.class).collect::<Vec<_>>(),
-            ["PlainLoginModule", "ScramLoginModule"]
-        );
-        assert_eq!(option(&modules[0], "username"), Some("admin"));
-        assert_eq!(option(&modules[0], "password"), Some("a;b=\"c"));
-        assert_eq!(option(&modules[0], "user_alice"), Some("secret"));
+    fn options_are_read_as_java_reads_them() {
+        for (written, value) in [
+            (r#"a = "x;y=\"z\\""#, r#"x;y="z\"#),
+            (r#"a='it\'s "so"'"#, r#"it's "so""#),
+            (r#"a="\t\101\477\q""#, "\tA'7q"),
+            (r#""a"="http://h/* */""#, "http://h/* */"),
+            ("a=c2VjcmV0==", "c2VjcmV0=="),
+            ("/* a=no; */ a=yes// a=no;\n", "yes"),
+            ("a=\"\" // it's empty\r", ""),
+        ] {
+            let modules = parse(&format!("org.PlainLoginModule required\n{written}; Scram REQUIRED")).unwrap();
+            assert_eq!((&*modules[0].class, &*modules[1].class), ("PlainLoginModule", "Scram"), "{written}");
+            assert_eq!(modules[0].options, [("a".to_owned(), value.to_owned())].into(), "{written}");
+        }
         assert_eq!(parse(" ; \n"), Ok(Vec::new()));
     }
 
     #[test]
+    fn a_file_has_sections() {
+        let sections = parse_file("// x\nKafkaServer{A required a=\"}\";B optional;};\nout.KafkaServer {\n};").unwrap();
+        let sizes: Vec<_> = sections.iter().map(|(name, modules)| (name.as_str(), modules.len())).collect();
+        assert_eq!(sizes, [("KafkaServer", 2), ("out.KafkaServer", 0)]);
+        for (text, word) in [("A required;", "section begins"), ("S { A required;", "}"), ("S {}; S {};", "same")] {
+            assert!(parse_file(text).unwrap_err().contains(word), "{text}");
+        }
+    }
+
+    #[test]
     fn mistakes_are_named_without_the_text() {
-        assert!(parse("PlainLoginModule").unwrap_err().contains("required"));
-        assert!(parse("PlainLoginModule username=a").unwrap_err().contains("required"));
-        assert!(parse("PlainLoginModule required username").unwrap_err().contains("value"));
-        assert!(parse("PlainLoginModule required password=\"secret").unwrap_err().contains("no end"));
+        for (text, word) in [
+            ("A", "required"),
+            ("A username=a", "required"),
+            ("A required username", "value"),
+            ("A required password=\"secret", "no end"),
+            ("A required password=\"secret\n user_a=\"b\";", "no end"),
+            ("A required /* user_a=b;", "no end"),
+        ] {
+            assert!(parse(text).unwrap_err().contains(word), "{text}");
+        }
     }
 }

@@ -53,11 +53,14 @@ impl ListenerMap {
         refuse_repeats(settings, &listeners)?;
         let controller_names: Vec<String> =
             settings.list("controller.listener.names").iter().map(|name| name.to_ascii_uppercase()).collect();
-        for listener in &listeners {
-            let protocol = protocol_of(settings, &listener.name, &controller_names)?;
-            if protocol != SecurityProtocol::Plaintext && controller_names.contains(&listener.name) {
-                return Err(not_served(&listener.name, "controllers have no security protocol yet", "PLAINTEXT"));
+        // Also without the controller role: such a broker would connect to them without protection.
+        for name in &controller_names {
+            if mapped_protocol(settings, name)?.is_some_and(|protocol| protocol != "PLAINTEXT") {
+                return Err(not_served(name, "controllers have no security protocol yet", "PLAINTEXT"));
             }
+        }
+        for listener in &listeners {
+            protocol_of(settings, &listener.name, &controller_names)?;
         }
         let (controllers, brokers): (Vec<_>, Vec<_>) =
             listeners.into_iter().partition(|listener| controller_names.contains(&listener.name));
@@ -149,8 +152,8 @@ fn refuse_repeats(settings: &Settings, listeners: &[Endpoint]) -> Result<(), Con
     Ok(())
 }
 
-/// The listener's security protocol according to `listener.security.protocol.map`.
-fn protocol_of(settings: &Settings, name: &str, controllers: &[String]) -> Result<SecurityProtocol, ConfigError> {
+/// The listener's entry in `listener.security.protocol.map`, in upper case.
+fn mapped_protocol(settings: &Settings, name: &str) -> Result<Option<String>, ConfigError> {
     let key = "listener.security.protocol.map";
     let mut protocol = None;
     for entry in split_list(settings.get(key).unwrap_or_default()) {
@@ -159,6 +162,12 @@ fn protocol_of(settings: &Settings, name: &str, controllers: &[String]) -> Resul
             protocol = Some(value.trim().to_ascii_uppercase());
         }
     }
+    Ok(protocol)
+}
+
+fn protocol_of(settings: &Settings, name: &str, controllers: &[String]) -> Result<SecurityProtocol, ConfigError> {
+    let key = "listener.security.protocol.map";
+    let protocol = mapped_protocol(settings, name)?;
     // A controller listener needs no entry while the map has its default (KIP-901), or while controllers are not
     // configured.
     let is_default = !settings.is_given(key) || !settings.is_given("controller.listener.names");

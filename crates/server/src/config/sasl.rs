@@ -5,8 +5,10 @@ use std::time::Duration;
 
 use raftsman_broker::config::{Login, PLAIN, SaslServer};
 
+use super::environment::of_this_process;
 use super::error::ConfigError;
 use super::jaas::{self, LoginModule};
+use super::jaas_file::JaasFile;
 use super::settings::{Settings, split_list};
 
 const MODULE: &str = "PlainLoginModule";
@@ -14,20 +16,23 @@ const MODULE: &str = "PlainLoginModule";
 const USER_PREFIX: &str = "user_";
 const EXAMPLE: &str = "org.apache.kafka.common.security.plain.PlainLoginModule required username=\"admin\" password=\"...\" user_admin=\"...\";";
 
+/// The options of a login module, by name.
+type Options = BTreeMap<String, String>;
+
 /// The users of a listener with SASL.
 ///
 /// # Errors
 /// No mechanism is enabled that this version serves, or there are no users.
 pub fn sasl_server(settings: &Settings, listener: &str) -> Result<SaslServer, ConfigError> {
-    let (key, enabled) = of_listener(settings, listener, "sasl.enabled.mechanisms");
+    let key = of_listener(settings, listener, "sasl.enabled.mechanisms");
+    let enabled = settings.get(&key).unwrap_or_default();
     if !split_list(enabled).any(|mechanism| mechanism.eq_ignore_ascii_case(PLAIN)) {
         return Err(ConfigError::Contradiction(format!(
             "listener {listener} authenticates with {enabled}, and this version serves {PLAIN}: set {key}={PLAIN}"
         )));
     }
-    let (key, module) = login_module(settings, listener)?;
-    let users: BTreeMap<String, String> = module
-        .options
+    let (key, options) = server_options(settings, listener)?;
+    let users: BTreeMap<String, String> = options
         .iter()
         .filter_map(|(option, password)| Some((option.strip_prefix(USER_PREFIX)?.to_owned(), password.clone())))
         .collect();
@@ -36,11 +41,11 @@ pub fn sasl_server(settings: &Settings, listener: &str) -> Result<SaslServer, Co
             "{key} has no users, so nobody could connect to listener {listener}: add user_NAME=\"PASSWORD\" for each"
         )));
     }
-    let millis = |key| settings.number(key).map(Duration::from_millis);
+    let millis = |key| settings.number(&of_listener(settings, listener, key)).map(Duration::from_millis);
     let session_lifetime = millis("connections.max.reauth.ms")?;
     Ok(SaslServer {
         users,
-        max_receive_bytes: settings.number("sasl.server.max.receive.size")?,
+        max_receive_bytes: settings.number(&of_listener(settings, listener, "sasl.server.max.receive.size"))?,
         session_lifetime: (!session_lifetime.is_zero()).then_some(session_lifetime),
         failure_delay: millis("connection.failed.authentication.delay.ms")?,
     })
@@ -55,54 +60,78 @@ pub fn login(settings: &Settings, inter_broker_listener: &str) -> Result<Login, 
     if !settings.get(key).is_some_and(|mechanism| mechanism.eq_ignore_ascii_case(PLAIN)) {
         return Err(settings.refuse(key, format!("{PLAIN}, which is what this version serves between brokers")));
     }
-    let (key, module) = login_module(settings, inter_broker_listener)?;
-    match (module.options.get("username"), module.options.get("password")) {
-        (Some(name), Some(password)) => Ok(Login { name: name.clone(), password: password.clone() }),
-        _ => Err(ConfigError::Contradiction(format!(
+    let (key, options) = server_options(settings, inter_broker_listener)?;
+    login_in(options).ok_or_else(|| {
+        ConfigError::Contradiction(format!(
             "{key} has no username and password, which this broker needs to connect to others"
-        ))),
-    }
+        ))
+    })
 }
 
-/// A client's name and password, from its `sasl.jaas.config`.
+/// A client's name and password, from its `sasl.jaas.config`. If that is empty, they come from the
+/// section `KafkaClient` of the JAAS file that the environment names.
 ///
 /// # Errors
 /// What is missing. The text is not quoted, because it has a password.
 pub fn client_login(jaas_config: &str) -> Result<Login, String> {
-    let modules = jaas::parse(jaas_config)?;
-    let module = modules.into_iter().find(|module| module.class == MODULE);
-    let mut options = module.ok_or_else(|| format!("expected a login module as in {EXAMPLE}"))?.options;
-    match (options.remove("username"), options.remove("password")) {
-        (Some(name), Some(password)) => Ok(Login { name, password }),
-        _ => Err("the login module has no username or no password".to_owned()),
-    }
-}
-
-fn login_module(settings: &Settings, listener: &str) -> Result<(String, LoginModule), ConfigError> {
-    let name = listener.to_ascii_lowercase();
-    let keys = [
-        format!("listener.name.{name}.plain.sasl.jaas.config"),
-        format!("listener.name.{name}.sasl.jaas.config"),
-        "plain.sasl.jaas.config".to_owned(),
-        "sasl.jaas.config".to_owned(),
-    ];
-    let Some(key) = keys.iter().find(|key| settings.is_given(key)) else {
-        return Err(ConfigError::Contradiction(format!("listener {listener} needs users: set {}={EXAMPLE}", keys[0])));
+    let file = JaasFile::named_in(&of_this_process().collect()).filter(|_| jaas_config.is_empty());
+    let modules = match file {
+        Some(file) => file.section(&["KafkaClient"])?.ok_or_else(|| format!("{} has no KafkaClient", file.path))?.1,
+        None => jaas::parse(jaas_config)?,
     };
-    let modules = jaas::parse(settings.get(key).unwrap_or_default()).map_err(|why| settings.refuse(key, why))?;
-    match modules.into_iter().find(|module| module.class == MODULE) {
-        Some(module) => Ok((key.clone(), module)),
-        None => Err(settings.refuse(key, format!("a login module as in {EXAMPLE}"))),
+    login_in(plain_options(modules)?).ok_or_else(|| "the login module has no username or no password".to_owned())
+}
+
+fn login_in(mut options: Options) -> Option<Login> {
+    Some(Login { name: options.remove("username")?, password: options.remove("password")? })
+}
+
+/// The options for PLAIN on a listener, and where they are set. The order is Kafka's, followed by
+/// the keys without a mechanism, which Kafka ignores.
+fn server_options(settings: &Settings, listener: &str) -> Result<(String, Options), ConfigError> {
+    let name = listener.to_ascii_lowercase();
+    let own = format!("listener.name.{name}.plain.sasl.jaas.config");
+    let in_settings = |keys: [&str; 2]| {
+        let Some(key) = keys.into_iter().find(|key| settings.is_given(key)) else { return Ok(None) };
+        let modules = jaas::parse(settings.get(key).unwrap_or_default()).map_err(|why| settings.refuse(key, why))?;
+        Ok::<_, ConfigError>(Some((key.to_owned(), modules)))
+    };
+    let mut found = in_settings([&own, "plain.sasl.jaas.config"])?;
+    if let Some(file) = settings.jaas_file().filter(|_| found.is_none()) {
+        found = file.section(&[&format!("{name}.KafkaServer"), "KafkaServer"]).map_err(ConfigError::Contradiction)?;
+    }
+    if found.is_none() {
+        found = in_settings([&format!("listener.name.{name}.sasl.jaas.config"), "sasl.jaas.config"])?;
+    }
+    let Some((place, modules)) = found else {
+        return Err(ConfigError::Contradiction(format!(
+            "listener {listener} needs users: set {own}={EXAMPLE} or name a JAAS file with a section KafkaServer in \
+             KAFKA_OPTS=-Djava.security.auth.login.config=FILE"
+        )));
+    };
+    let options = plain_options(modules).map_err(|why| ConfigError::Contradiction(format!("{place}: {why}")))?;
+    Ok((place, options))
+}
+
+/// The options of all modules for PLAIN. As in Kafka, the first module that has an option counts.
+fn plain_options(modules: Vec<LoginModule>) -> Result<Options, String> {
+    let plain = modules.into_iter().filter(|module| module.class == MODULE).map(|module| module.options);
+    let options = plain.reduce(|first, later| later.into_iter().chain(first).collect());
+    let options = options.ok_or_else(|| format!("expected a login module as in {EXAMPLE}"))?;
+    // A template that nobody has filled in gives a password that everybody can guess.
+    match options.iter().find(|(_, value)| value.starts_with("${") && value.ends_with('}')) {
+        Some((name, _)) => Err(format!(
+            "the value of {name} is a placeholder that nothing has replaced: write ${{env:NAME}} and set config.providers"
+        )),
+        None => Ok(options),
     }
 }
 
-/// The value for one listener, else that for all, with the key to change.
-fn of_listener<'a>(settings: &'a Settings, listener: &str, key: &str) -> (String, &'a str) {
-    let own = format!("listener.name.{}.{key}", listener.to_ascii_lowercase());
-    match settings.get(&own) {
-        Some(value) => (own, value),
-        None => (key.to_owned(), settings.get(key).unwrap_or_default()),
-    }
+/// The most specific key that is set for PLAIN on a listener, else the general one.
+fn of_listener(settings: &Settings, listener: &str, key: &str) -> String {
+    let prefix = format!("listener.name.{}", listener.to_ascii_lowercase());
+    let own = [format!("{prefix}.plain.{key}"), format!("{prefix}.{key}")];
+    own.into_iter().find(|own| settings.is_given(own)).unwrap_or_else(|| key.to_owned())
 }
 
 #[cfg(test)]

@@ -9,6 +9,7 @@ use super::listeners::{ListenerMap, RolesWanted};
 use super::quorum::Quorum;
 use super::settings::Settings;
 use super::source::Warning;
+use super::{own_cluster, per_listener};
 
 /// The data directory of a node that is started without a file, relative to the working directory.
 pub const DEFAULT_DATA_DIRECTORY: &str = "raftsman-data/single";
@@ -98,7 +99,8 @@ impl ServerConfig {
         let group_initial_rebalance_delay_ms =
             if alone && !settings.is_given(key) { 0 } else { settings.number(key)? };
         check_sessions(&settings)?;
-        warnings.extend(own_cluster(&settings, alone));
+        warnings.extend(own_cluster::check(&settings, alone, &log_dirs)?);
+        warnings.extend(per_listener::warnings(&settings, &listeners));
         let console = ConsoleConfig::derive(&settings, &listeners, warnings)?;
         Ok(ServerConfig {
             roles,
@@ -162,25 +164,6 @@ fn node_id(settings: &Settings) -> Result<i32, ConfigError> {
         }),
         (false, false) => settings.number("node.id"),
     }
-}
-
-/// A warning for a node that forms a cluster of its own although its configuration looks like that
-/// of one node of several: it sets a node id or names a ZooKeeper ensemble. Otherwise each of those
-/// nodes would form its own cluster without notice.
-fn own_cluster(settings: &Settings, alone: bool) -> Option<Warning> {
-    let zookeeper = settings.source("zookeeper.connect").filter(|_| settings.is_given("zookeeper.connect"));
-    let is_numbered = settings.is_given("node.id") || settings.is_given("broker.id");
-    let names_controllers =
-        settings.is_given("controller.quorum.voters") || settings.is_given("controller.quorum.bootstrap.servers");
-    let ignored = zookeeper.map(|from| format!("zookeeper.connect ({from}) is ignored: there is no ZooKeeper"));
-    if !alone || names_controllers || (zookeeper.is_none() && !is_numbered) {
-        return ignored.map(Warning::Assumed);
-    }
-    let ignored = ignored.map(|ignored| ignored + ", and ").unwrap_or_default();
-    Some(Warning::Assumed(format!(
-        "{ignored}this node is a cluster of its own; for one of several nodes give each its own node.id and all the same \
-         controller.quorum.voters=1@HOST1:9093,2@HOST2:9093,3@HOST3:9093"
-    )))
 }
 
 fn log_dirs(settings: &Settings) -> Result<Vec<PathBuf>, ConfigError> {

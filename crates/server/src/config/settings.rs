@@ -2,28 +2,33 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::str::FromStr;
 
-use raftsman_metadata::{ConfigKey, ConfigUpdate, TopicConfig};
+use raftsman_metadata::{ConfigKey, ConfigUpdate, MissingProtection, Placeholder, TopicConfig};
 
-use super::environment;
+use super::environment::{self, Variables};
 use super::error::ConfigError;
+use super::jaas_file::JaasFile;
 use super::properties;
+use super::providers::{Providers, is_of_provider};
 use super::source::{Source, Warning};
 use super::text_file::{is_invisible, read_text};
 
-/// The settings that a single listener can have, behind `listener.name.NAME.`.
-const PER_LISTENER: &[&str] = &[".sasl.jaas.config", ".sasl.enabled.mechanisms"];
+/// The end of all keys that hold users and passwords.
+pub(super) const JAAS: &str = "sasl.jaas.config";
 
 /// The keys that were set, each with its value and where it was set. Each value has been checked
 /// against the table of settings in `raftsman_metadata`.
 #[derive(Debug, Clone, Default)]
 pub struct Settings {
     given: BTreeMap<String, (String, Source)>,
+    /// The values with placeholders, as they were written. Messages show these.
+    unresolved: BTreeMap<String, String>,
+    jaas_file: Option<JaasFile>,
     has_file: bool,
 }
 
 impl Settings {
     /// Reads the file, the environment and the overrides, each of which overrides the one before,
-    /// and checks each value by itself.
+    /// resolves placeholders, and checks each value by itself.
     ///
     /// # Errors
     /// The first mistake, in one line that says where it is and what is allowed.
@@ -32,32 +37,32 @@ impl Settings {
         overrides: &[(String, String)],
         env: impl Iterator<Item = (String, String)>,
     ) -> Result<(Settings, Vec<Warning>), ConfigError> {
-        let mut settings = Settings { has_file: path.is_some(), ..Settings::default() };
+        let env: Variables = env.collect();
+        let jaas_file = JaasFile::named_in(&env);
+        let mut settings = Settings { has_file: path.is_some(), jaas_file, ..Settings::default() };
         if let Some(path) = path {
             settings.read_file(path)?;
         }
-        let mut jmx = None;
         let mut variables: Vec<_> = env
-            .inspect(|(name, _)| {
-                if environment::is_jmx_port(name) {
-                    jmx = Some(name.clone());
-                }
-            })
+            .iter()
             .filter_map(|(name, value)| {
-                environment::key_of(&name, &value).map(|(key, has_cfg_prefix)| (has_cfg_prefix, name, key, value))
+                environment::key_of(name, value).map(|(key, has_cfg_prefix)| (has_cfg_prefix, name, key, value))
             })
             .collect();
         // Those with the prefix `KAFKA_CFG_` come last and win.
         variables.sort();
         for (_, name, key, value) in variables {
-            settings.set(key, &value, Source::Environment(name));
+            settings.set(key, value, Source::Environment(name.clone()));
         }
         for (key, value) in overrides {
             settings.set(key.trim().to_owned(), value, Source::Override);
         }
+        settings.resolve(&env)?;
+        settings.check_protection()?;
         settings.check()?;
         let mut warnings = settings.warnings();
-        warnings.extend(jmx.map(|variable| settings.metrics_instead_of_jmx(&variable)));
+        let jmx = env.keys().find(|name| environment::is_jmx_port(name));
+        warnings.extend(jmx.map(|variable| settings.metrics_instead_of_jmx(variable)));
         Ok((settings, warnings))
     }
 
@@ -76,7 +81,7 @@ impl Settings {
         let mut value = value.trim_matches(is_invisible);
         // Quotation marks, which a shell would take away, reach a node from files of containers' variables. A password may
         // have its own.
-        if ConfigKey::of_node(&key).is_some_and(|known| !known.is_sensitive()) {
+        if row_of(&key).is_some_and(|known| !known.is_sensitive()) {
             value = without_quotation_marks(value);
         }
         self.given.insert(key, (value.to_owned(), from));
@@ -87,6 +92,35 @@ impl Settings {
         let mut settings = self.clone();
         changes.for_each(|(key, value)| settings.set(key.to_owned(), value, Source::Altered));
         settings
+    }
+
+    /// Unknown keys are ignored, and so are their placeholders.
+    fn resolve(&mut self, variables: &Variables) -> Result<(), ConfigError> {
+        let providers = Providers::new(self.given.iter().map(|(key, (value, _))| (key, value)), variables);
+        let with_placeholders = self.given.iter().filter(|(key, (value, _))| {
+            (row_of(key).is_some() || key.ends_with(JAAS)) && Placeholder::find(value).is_some()
+        });
+        let with_placeholders: Vec<_> = with_placeholders.map(|(key, set)| (key.clone(), set.clone())).collect();
+        for (key, (written, from)) in with_placeholders {
+            match providers.resolve(&written) {
+                Ok(value) => self.set(key.clone(), &value, from),
+                Err(why) => return Err(ConfigError::Placeholder { key, from, why }),
+            }
+            self.unresolved.insert(key, written);
+        }
+        Ok(())
+    }
+
+    /// Names all such settings at once, because they come in groups.
+    fn check_protection(&self) -> Result<(), ConfigError> {
+        let mut missing: BTreeMap<&str, Vec<String>> = BTreeMap::new();
+        for (key, (value, from)) in &self.given {
+            if let Some(protection) = MissingProtection::promised_by(key, without_quotation_marks(value)) {
+                missing.entry(protection.consequence).or_default().push(format!("{key} ({from})"));
+            }
+        }
+        let said: Vec<String> = missing.iter().map(|(why, keys)| format!("{}: {why}", keys.join(", "))).collect();
+        if said.is_empty() { Ok(()) } else { Err(ConfigError::MissingProtection(said.join("; "))) }
     }
 
     fn check(&self) -> Result<(), ConfigError> {
@@ -109,12 +143,9 @@ impl Settings {
         for (key, (value, from)) in &self.given {
             let (key, from) = (key.clone(), from.clone());
             match ConfigKey::of_node(&key) {
-                None if ConfigKey::is_of_listener(&key) => {
-                    let has_effect = PER_LISTENER.iter().any(|served| key.ends_with(served));
-                    warnings.extend((!value.is_empty() && !has_effect).then_some(Warning::NoEffect { key, from }));
-                }
-                // `ServerConfig` has one warning for all keys of ZooKeeper.
-                None if key.starts_with("zookeeper.") => {}
+                // `ServerConfig` warns of the keys of listeners, and once for all keys of ZooKeeper.
+                None if ConfigKey::is_of_listener(&key) || key.starts_with("zookeeper.") => {}
+                None if is_of_provider(&key) || key.strip_prefix("plain.") == Some(JAAS) => {}
                 None => {
                     let similar = ConfigKey::similar_to(&key);
                     warnings.push(Warning::UnknownKey { key, from, similar });
@@ -140,10 +171,9 @@ impl Settings {
     }
 
     fn bad(&self, key: &str, value: &str, from: Source, allowed: String) -> ConfigError {
-        // The settings of single listeners have users and their passwords, too.
-        let known = ConfigKey::of_node(key).or_else(|| ConfigKey::overridden(key));
-        let secret = known.is_none_or(ConfigKey::is_sensitive);
-        let value = if secret { "[hidden]".to_owned() } else { value.to_owned() };
+        let secret = row_of(key).is_none_or(ConfigKey::is_sensitive);
+        let shown = self.unresolved.get(key).map_or(value, String::as_str);
+        let value = if secret { "[hidden]" } else { shown }.to_owned();
         ConfigError::BadValue { key: key.to_owned(), value, from, allowed }
     }
 
@@ -151,6 +181,16 @@ impl Settings {
     pub fn refuse(&self, key: &str, allowed: impl Into<String>) -> ConfigError {
         let from = self.given.get(key).map_or(Source::Default, |(_, from)| from.clone());
         self.bad(key, self.get(key).unwrap_or_default(), from, allowed.into())
+    }
+
+    pub(super) fn jaas_file(&self) -> Option<&JaasFile> {
+        self.jaas_file.as_ref()
+    }
+
+    /// The keys that were set to a value that is not empty, with where they were set.
+    pub(crate) fn keys(&self) -> impl Iterator<Item = (&str, &Source)> {
+        let set = self.given.iter().filter(|(_, (value, _))| !value.is_empty());
+        set.map(|(key, (_, from))| (key.as_str(), from))
     }
 
     pub fn has_file(&self) -> bool {
@@ -199,12 +239,15 @@ impl Settings {
     }
 
     /// The known keys that were set, with their values as text. These values are in force unless
-    /// they are altered while the node runs.
+    /// they are altered while the node runs. Clients can read them, so placeholders are resolved
+    /// only where the value is needed.
     pub fn given(&self) -> BTreeMap<String, String> {
         let known = self.given.iter().filter(|(key, (value, _))| {
             ConfigKey::is_of_listener(key) || in_file(key).is_some_and(|known| !is_unset(known, value))
         });
-        known.map(|(key, (value, _))| (key.clone(), value.clone())).collect()
+        let is_needed = |key: &str| row_of(key).is_some_and(|known| known.has_effect && !known.is_sensitive());
+        let unresolved = |key: &str| self.unresolved.get(key).filter(|_| !is_needed(key));
+        known.map(|(key, (value, _))| (key.clone(), unresolved(key).unwrap_or(value).clone())).collect()
     }
 }
 
@@ -221,6 +264,11 @@ fn ignored_by_topics(key: &ConfigKey, value: &str, from: &Source) -> Option<Warn
 fn without_quotation_marks(value: &str) -> &str {
     let inner = |mark: char| value.strip_prefix(mark)?.strip_suffix(mark).filter(|inner| !inner.contains(mark));
     inner('"').or_else(|| inner('\'')).map_or(value, str::trim)
+}
+
+/// The table's row for a setting of nodes or of one listener.
+fn row_of(key: &str) -> Option<&'static ConfigKey> {
+    ConfigKey::of_node(key).or_else(|| ConfigKey::overridden(key))
 }
 
 /// The setting of this name, if a file can set it.

@@ -2,7 +2,11 @@ use std::path::{Path, PathBuf};
 
 use super::*;
 
-fn load(file: &str, overrides: &[&str], env: &[(&str, &str)]) -> Result<(ServerConfig, Vec<Warning>), ConfigError> {
+pub(super) fn load(
+    file: &str,
+    overrides: &[&str],
+    env: &[(&str, &str)],
+) -> Result<(ServerConfig, Vec<Warning>), ConfigError> {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("server.properties");
     std::fs::write(&path, file).unwrap();
@@ -129,7 +133,7 @@ fn a_node_warns_that_it_forms_its_own_cluster_if_it_may_be_one_of_several() {
         let said = warnings.iter().map(ToString::to_string);
         said.filter(|line| !line.starts_with("advertised.listeners")).collect()
     };
-    let of_zookeeper = "broker.id=2\nzookeeper.connect=z1:2181,z2:2181/kafka\nzookeeper.connection.timeout.ms=18000";
+    let of_zookeeper = "broker.id=1\nzookeeper.connect=z1:2181,z2:2181/kafka\nzookeeper.connection.timeout.ms=18000";
     for (file, parts) in
         [(of_zookeeper, &["zookeeper.connect", "server.properties:2", "ignored"][..]), ("node.id=2", &[])]
     {
@@ -142,7 +146,7 @@ fn a_node_warns_that_it_forms_its_own_cluster_if_it_may_be_one_of_several() {
     assert_eq!(own_cluster("num.partitions=1"), Vec::<String>::new());
     let voters = "controller.quorum.voters=2@h:9093";
     assert_eq!(own_cluster(&format!("node.id=2\n{voters}")), Vec::<String>::new());
-    let said = own_cluster(&format!("{of_zookeeper}\n{voters}"));
+    let said = own_cluster(&format!("{of_zookeeper}\nbroker.id=2\n{voters}"));
     assert!(said.len() == 1 && said[0].contains("no ZooKeeper") && !said[0].contains("of its own"), "{said:?}");
 }
 

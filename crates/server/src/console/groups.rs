@@ -97,8 +97,8 @@ fn summary(listed: &GroupListing, group: Option<&Group>, unread: &[Option<Unread
     let topics = group.map(|group| read_by(group).map(|at| at.topic.to_string()).collect::<BTreeSet<_>>());
     let known = || unread.iter().flatten();
     let lag = group.map(|group| match group.kind {
-        Kind::Share => group.unfinished.values().sum::<i64>(),
-        _ => known().map(|unread| unread.records).sum::<i64>(),
+        Kind::Share => group.unfinished.values().copied().fold(0, i64::saturating_add),
+        _ => known().map(|unread| unread.records).fold(0, i64::saturating_add),
     });
     json!({
         "name": listed.group_id,

@@ -38,11 +38,13 @@ use raftsman_broker::BrokerHandle;
 use raftsman_broker::cluster::{MetadataCache, Standing};
 use raftsman_broker::config::SecurityProtocol;
 use raftsman_client::{Client, ClientOptions};
+use raftsman_net::panics::{contain, contain_future};
 use raftsman_replica::ReplicaManager;
 use raftsman_types::BrokerId;
 use tokio::net::TcpListener;
 use tokio::sync::oneshot;
 
+use crate::bind::{into_async, listen};
 use crate::config::{ConsoleConfig, ServerConfig, join_host_port, login};
 use crate::health_endpoint::{Limits, accept};
 use answer::Failure;
@@ -79,6 +81,7 @@ struct Parts {
 
 /// The running console of a node. It ends when this is dropped.
 pub(crate) struct Console {
+    pub address: SocketAddr,
     stop: Option<oneshot::Sender<()>>,
     thread: Option<JoinHandle<()>>,
 }
@@ -86,27 +89,55 @@ pub(crate) struct Console {
 impl Console {
     /// Starts the console, if the node has one. A failure is only logged, because the node works without it.
     pub fn start(config: &ServerConfig, broker: &BrokerHandle) -> Option<Console> {
-        let console = config.console.clone()?;
-        let started = parts(config, &console, broker).and_then(|parts| {
-            let (stop, stopped) = oneshot::channel();
-            let runtime = tokio::runtime::Builder::new_current_thread().enable_all().max_blocking_threads(2).build();
-            let runtime = runtime.map_err(|error| error.to_string())?;
-            let run = move || {
-                runtime.block_on(async {
-                    tokio::select! {
-                        () = serve(console, Arc::new(parts)) => (),
-                        // The sender is dropped or used: both mean that the node stops.
-                        _ = stopped => (),
-                    }
-                });
-                // A name that is being looked up must not hold up the stop.
-                runtime.shutdown_background();
+        let console = config.console.as_ref()?;
+        let started = Console::try_start(config, console, broker);
+        started.inspect_err(|error| tracing::error!("this node has no console: {error}")).ok()?
+    }
+
+    fn try_start(
+        config: &ServerConfig,
+        console: &ConsoleConfig,
+        broker: &BrokerHandle,
+    ) -> Result<Option<Console>, String> {
+        let listener = match listen(&console.host, console.port) {
+            Ok(listener) => listener,
+            // Several nodes on one machine have the same default. One console shows the whole cluster.
+            Err(_) if !console.is_given => return Ok(None),
+            Err(error) => {
+                return Err(format!(
+                    "console.listener {} cannot be opened: {error}; choose a free port and an address of this machine, \
+                     and restart the node",
+                    join_host_port(&console.host, console.port)
+                ));
+            }
+        };
+        let address = listener.local_addr().map_err(|error| error.to_string())?;
+        let parts = Arc::new(parts(config, console, broker)?);
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().max_blocking_threads(2).build();
+        let runtime = runtime.map_err(|error| error.to_string())?;
+        let listener = {
+            let _entered = runtime.enter();
+            into_async(listener).map_err(|error| error.to_string())?
+        };
+        let (stop, stopped) = oneshot::channel();
+        let run = move || {
+            let until_stopped = async {
+                tokio::select! {
+                    () = serve(listener, parts) => (),
+                    // The sender is dropped or used: both mean that the node stops.
+                    _ = stopped => (),
+                }
             };
-            let thread = std::thread::Builder::new().name("console".to_owned()).spawn(run);
-            let thread = Some(thread.map_err(|error| error.to_string())?);
-            Ok(Console { stop: Some(stop), thread })
-        });
-        started.inspect_err(|error| tracing::error!("the console cannot start: {error}")).ok()
+            // All tasks of this runtime run in this call, and change the cluster only as a client does.
+            if let Err(panicked) = contain("a task of the console", || runtime.block_on(until_stopped)) {
+                tracing::error!("this node has no console any more: {panicked}");
+            }
+            // A name that is being looked up must not hold up the stop.
+            runtime.shutdown_background();
+        };
+        let thread = std::thread::Builder::new().name("console".to_owned()).spawn(run);
+        let thread = Some(thread.map_err(|error| error.to_string())?);
+        Ok(Some(Console { address, stop: Some(stop), thread }))
     }
 }
 
@@ -158,28 +189,15 @@ fn parts(config: &ServerConfig, console: &ConsoleConfig, broker: &BrokerHandle) 
 }
 
 /// Serves until the node stops.
-async fn serve(config: ConsoleConfig, parts: Shared) {
-    let ConsoleConfig { host, port, is_given, .. } = config;
-    let shown = join_host_port(if host.is_empty() { "0.0.0.0" } else { &host }, port);
-    let listener = match TcpListener::bind(&shown).await {
-        Ok(listener) => listener,
-        Err(error) if is_given => {
-            tracing::error!(%error, "console.listener {shown} cannot be opened, so this node has no console: choose a free port \
-                 and an address of this machine, and restart the node");
-            return;
-        }
-        // Several nodes on one machine have the same default. One console shows the whole cluster.
-        Err(error) => {
-            tracing::info!("no console at {shown}: {error}; console.listener sets another address");
-            return;
+async fn serve(listener: TcpListener, parts: Shared) {
+    let follow = async {
+        let follow = || parts.feed.follow(&parts.standing, &parts.metadata, &parts.replicas);
+        // After a panic it goes on with the next change.
+        while contain_future("an event of the console", follow()).await.is_err() {
+            tokio::task::yield_now().await;
         }
     };
-    let address = listener.local_addr().map_or(shown, |address| address.to_string());
-    tracing::info!("console at http://{address}");
-    let follower = parts.clone();
-    tokio::join!(accept(listener, router(parts), LIMITS), async move {
-        follower.feed.follow(&follower.standing, &follower.metadata, &follower.replicas).await;
-    });
+    tokio::join!(accept(listener, router(parts.clone()), LIMITS), follow);
 }
 
 fn router(parts: Shared) -> Router {

@@ -44,7 +44,7 @@ fn summary(image: &MetadataImage, topic: &TopicImage, disks: &Disks) -> Value {
         "name": &*topic.name,
         "isInternal": is_internal_topic(&topic.name),
         "partitions": topic.partitions.len(),
-        "replicas": topic.partitions.values().map(|p| p.replicas.len() - p.adding_replicas.len()).max(),
+        "replicas": topic.partitions.values().map(|p| p.replicas.len().saturating_sub(p.adding_replicas.len())).max(),
         "bytes": bytes.reduce(|all, more| all + more),
         "underReplicated": under_replicated,
         "readOnly": read_only,

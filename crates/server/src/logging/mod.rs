@@ -1,40 +1,104 @@
 //! Writes log events to stderr, one line each.
 
+mod format;
+mod log4j;
 mod loggers;
 
-use std::io::IsTerminal;
+use std::io::{IsTerminal, Write};
 use std::sync::{Arc, OnceLock};
 
 use raftsman_broker::config::{Loggers, NoLoggers};
+use tracing::Level;
 use tracing_subscriber::EnvFilter;
 
+pub use self::format::LogFormat;
+use self::format::{Content, Formatter};
 use self::loggers::ProcessLoggers;
 
 /// The loggers, once logging has started.
 static LOGGERS: OnceLock<Arc<ProcessLoggers>> = OnceLock::new();
+
+static FORMATTER: OnceLock<Formatter> = OnceLock::new();
+
+/// Chooses the format where the command line does not.
+const FORMAT_VARIABLE: &str = "RAFTSMAN_LOG_FORMAT";
 
 /// Libraries that log too much at the level asked for. `openraft` is quietened further in
 /// [`directives`]: it logs every failed attempt to reach a peer, while our own code logs once that
 /// the peer is gone.
 const VERBOSE: [&str; 5] = ["sled", "h2", "hyper", "tower", "tonic"];
 
+/// Starts the log of a node. `level` and `format` are from the command line. Without that level and
+/// without `RUST_LOG`, the variables of Kafka's images count.
+pub fn start_for_node(level: Option<&str>, format: Option<LogFormat>) {
+    let of_variable = variable(FORMAT_VARIABLE).map(|text| text.parse());
+    let format = format.or(of_variable.and_then(Result::ok)).unwrap_or_default();
+    FORMATTER.get_or_init(|| Formatter { format, is_terminal: std::io::stderr().is_terminal() });
+    if let Some(Err(why)) = of_variable {
+        always(Level::WARN, &format!("{FORMAT_VARIABLE} is ignored: {why}"));
+    }
+    if level.is_some() || variable("RUST_LOG").is_some() {
+        return start(level, "info");
+    }
+    let root = variable(log4j::ROOT_LEVEL).map(|level| log4j::filter(&level));
+    if root == Some(None) {
+        always(Level::WARN, &format!("{} is ignored: expected ERROR, WARN, INFO or DEBUG", log4j::ROOT_LEVEL));
+    }
+    start(None, root.flatten().unwrap_or("info"));
+    let list = variable(log4j::LOGGERS).unwrap_or_default();
+    let ignored = log4j::set_levels(&list, &*loggers()).join(", ");
+    if !ignored.is_empty() {
+        let hint = "kafka-configs --describe --broker-logger ID lists the loggers that exist here";
+        always(Level::WARN, &format!("{}: {ignored} is ignored; {hint}", log4j::LOGGERS));
+    }
+}
+
+fn variable(name: &str) -> Option<String> {
+    std::env::var(name).ok().filter(|value| !value.is_empty())
+}
+
+/// Writes a line whatever the filter says, also before logging has started.
+pub fn always(level: Level, message: &str) {
+    let formatter = FORMATTER.get().copied().unwrap_or_default();
+    write(&formatter.line(level, module_path!(), Content::of(message)));
+}
+
+/// Writes why the node ends, in one line. As text it has no time, like the errors of all commands.
+pub fn last_words(message: &str) {
+    let message = message.replace('\n', " ");
+    match FORMATTER.get() {
+        Some(Formatter { format: LogFormat::Json, .. }) => always(Level::ERROR, &message),
+        _ => write(&(format::escape(&message) + "\n")),
+    }
+}
+
+fn write(line: &str) {
+    // There is nowhere to report that the log cannot be written.
+    let _written = std::io::stderr().write_all(line.as_bytes());
+}
+
 /// Starts logging. The filter is `level` (from the command line), else `RUST_LOG`, else `default`.
 /// A second call has no effect.
 pub fn start(level: Option<&str>, default: &str) {
-    let from_environment = std::env::var("RUST_LOG").ok();
+    let formatter =
+        FORMATTER.get_or_init(|| Formatter { is_terminal: std::io::stderr().is_terminal(), ..Formatter::default() });
+    let from_environment = variable("RUST_LOG");
     let wanted = level.or(from_environment.as_deref()).filter(|text| !text.is_empty()).unwrap_or(default);
+    // A filter would take `fatal` or `warning` for the name of a module, and log nothing.
+    let wanted = log4j::filter(wanted).filter(|_| !wanted.contains(',')).unwrap_or(wanted);
     let (wanted, filter) = match EnvFilter::try_new(directives(wanted)) {
         Ok(filter) => (wanted, filter),
         Err(error) => {
-            eprintln!("log level {wanted:?} is not understood ({error}): using {default}");
+            always(Level::WARN, &format!("log level {wanted:?} is not understood ({error}): using {default}"));
             (default, EnvFilter::new(directives(default)))
         }
     };
     let subscriber = tracing_subscriber::fmt()
+        // It would report them with `eprintln!`, which panics if the log's disk is full or its reader is gone.
+        .log_internal_errors(false)
+        .event_format(*formatter)
         .with_env_filter(filter)
         .with_writer(std::io::stderr)
-        .with_ansi(std::io::stderr().is_terminal())
-        .with_target(false)
         .with_filter_reloading();
     let handle = subscriber.reload_handle();
     let reload = move |filter: EnvFilter| handle.reload(filter).map_err(|error| error.to_string());

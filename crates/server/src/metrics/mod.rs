@@ -17,10 +17,11 @@ use std::time::{Duration, SystemTime};
 use raftsman_broker::api::BrokerState;
 use raftsman_controller::ControllerMetrics;
 use raftsman_net::NetworkMetrics;
+use raftsman_net::panics::contain;
 
 use self::broker::Groups;
 use self::page::Page;
-use self::table::{BUILD_INFO, NODE_READY};
+use self::table::{BUILD_INFO, NODE_READY, PANICS};
 
 /// The content type of [`text`].
 pub(crate) const CONTENT_TYPE: &str = "text/plain; version=0.0.4; charset=utf-8";
@@ -38,11 +39,12 @@ pub(crate) struct Measured {
     pub controller: Option<ControllerMetrics>,
 }
 
-/// All metrics of the node, in Prometheus' text format.
-pub(crate) async fn text(node: Measured, is_ready: bool) -> String {
+/// All metrics of the node, in Prometheus' text format. `None` after a panic, or if the node stops.
+pub(crate) async fn text(node: Measured, is_ready: bool) -> Option<String> {
     let groups = async {
         match &node.broker {
-            Some(broker) => tokio::time::timeout(GROUPS_TIMEOUT, groups(broker)).await.ok(),
+            // This runs the coordinators' machines. In a task of its own, a panic is not contained.
+            Some(broker) => tokio::spawn(tokio::time::timeout(GROUPS_TIMEOUT, groups(broker.clone()))).await.ok()?.ok(),
             None => None,
         }
     };
@@ -55,10 +57,11 @@ pub(crate) async fn text(node: Measured, is_ready: bool) -> String {
     let (groups, controller) = tokio::join!(groups, controller);
     let Measured { started, broker, networks, .. } = node;
     // Replicas may be locked while they write, so this must not run on the thread of the supervisor.
-    let written = tokio::task::spawn_blocking(move || {
+    let write = move || {
         let mut page = Page::default();
         page.value(&NODE_READY, u8::from(is_ready));
         page.sample(&BUILD_INFO, [env!("CARGO_PKG_VERSION").into()], 1);
+        page.value(&PANICS, crate::panics::contained());
         process::write(&mut page, started);
         broker::connections(&mut page, &networks);
         if let Some(broker) = broker {
@@ -70,13 +73,12 @@ pub(crate) async fn text(node: Measured, is_ready: bool) -> String {
             controller::write(&mut page, &controller);
         }
         page.finish()
-    });
-    // Without an answer the node is stopping.
-    written.await.unwrap_or_default()
+    };
+    tokio::task::spawn_blocking(|| contain("a request for metrics", write)).await.ok()?.ok()
 }
 
-async fn groups(broker: &BrokerState) -> Groups {
-    let (lags, counts) = tokio::join!(raftsman_broker::lag::of_groups(broker), broker.coordinator.count_groups());
+async fn groups(broker: Arc<BrokerState>) -> Groups {
+    let (lags, counts) = tokio::join!(raftsman_broker::lag::of_groups(&broker), broker.coordinator.count_groups());
     let counts = counts.into_iter().map(|((kind, state), count)| ((kind.to_string(), state.to_string()), count));
     Groups { lags, counts: counts.collect() }
 }
@@ -88,7 +90,7 @@ mod tests {
     #[tokio::test]
     async fn a_node_without_broker_and_controller_reports_itself() {
         let node = Measured { started: SystemTime::now(), broker: None, networks: Vec::new(), controller: None };
-        let text = text(node, false).await;
+        let text = text(node, false).await.unwrap();
         assert!(text.lines().any(|line| line == "raftsman_node_ready 0"), "{text}");
         assert!(!text.contains("{directory=") && !text.contains("\nraftsman_transactions"), "{text}");
     }

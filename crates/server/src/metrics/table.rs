@@ -55,6 +55,8 @@ metrics! {
             "1 once the node serves, 0 before.";
         BUILD_INFO = Gauge "raftsman_build_info" ["version"]
             "Always 1. The label is the version of Raftsman.";
+        PANICS = Counter "raftsman_contained_panics_total" []
+            "Bugs that ended a request or a connection, and not the node. Should be 0; the log has each with `panicked at`.";
         BROKER_STATE = Gauge "kafka_server_kafkaserver_brokerstate" []
             "3 while the broker is part of the cluster, 1 before and while the controller has fenced it, 6 while it stops.";
         START_TIME = Gauge "process_start_time_seconds" []

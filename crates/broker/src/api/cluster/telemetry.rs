@@ -30,7 +30,7 @@ pub async fn subscriptions(
     let client = client(ctx, known.unwrap_or_else(|| Uuid::from_random(rand::random())));
     let wanted = Subscription::of(&ctx.state.metadata.load(), &client);
     Ok(GetTelemetrySubscriptionsResponse {
-        client_instance_id: client.instance_id,
+        client_instance_id: known.unwrap_or_else(|| client.first_id(&wanted)),
         subscription_id: wanted.id,
         accepted_compression_types: CODECS.iter().map(|codec| codec.id().cast_signed()).collect(),
         push_interval_ms: wanted.interval.as_millis() as i32,

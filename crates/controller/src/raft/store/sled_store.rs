@@ -1,9 +1,8 @@
-use std::cell::RefCell;
 use std::fs::{self, File};
 use std::io;
 use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, Once, PoisonError};
+use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant, SystemTime};
 
 use rustix::fs::FlockOperation;
@@ -153,39 +152,15 @@ fn remove_unfinished_snapshots(path: &Path) -> io::Result<()> {
 
 fn open_guarded(path: &Path) -> io::Result<sled::Db> {
     remove_unfinished_snapshots(path)?;
-    announce_panics();
-    OPENING.set(Some(path.to_owned()));
-    let opened = std::panic::catch_unwind(|| {
+    // sled panics on some kinds of damage. The error ends the start, and says what to do.
+    let opened = raftsman_net::panics::contain("opening the metadata store", || {
         sled::Config::new().path(path).cache_capacity(CACHE_BYTES).flush_every_ms(None).open()
     });
-    OPENING.set(None);
     match opened {
         // Keeps the error's kind: a full disk is not damage.
         Ok(opened) => Ok(opened?),
         Err(_) => Err(io::Error::other("sled found it damaged and panicked")),
     }
-}
-
-thread_local! {
-    /// The store that this thread is opening.
-    static OPENING: RefCell<Option<PathBuf>> = const { RefCell::new(None) };
-}
-
-/// sled panics on some kinds of damage, and a release build ends at a panic. This hook is the last
-/// opportunity to say what to do.
-fn announce_panics() {
-    static ONCE: Once = Once::new();
-    ONCE.call_once(|| {
-        let previous = std::panic::take_hook();
-        std::panic::set_hook(Box::new(move |panic| {
-            previous(panic);
-            OPENING.with_borrow(|opening| {
-                if let Some(path) = opening {
-                    tracing::error!("{}", super::super::what_to_do(path));
-                }
-            });
-        }));
-    });
 }
 
 impl MetaStore for SledStore {

@@ -2,14 +2,15 @@ use super::*;
 
 pub(super) const KEYS: &[ConfigKey] = settings! {
     "listeners", LIST, "PLAINTEXT://:9092,CONTROLLER://:9093", NotYet, Live;
-        "Where the node listens: NAME://host:port for each listener, with an empty host for all addresses of the \
-         machine."
+        "Where the node listens: NAME://host:port for each listener, with an empty host or 0.0.0.0 for all IPv4 and \
+         IPv6 addresses of the machine."
     "advertised.listeners", LIST, none, AtStart, Live;
         "What clients and other nodes are told to connect to, per listener. Needed where that is not the address of \
          listeners."
     "listener.security.protocol.map", TEXT,
         "SASL_SSL:SASL_SSL,PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT", NotYet, Live;
-        "Security protocol of each listener, as NAME:PROTOCOL. This version serves PLAINTEXT."
+        "Security protocol of each listener, as NAME:PROTOCOL. This version serves PLAINTEXT and SASL_PLAINTEXT, and \
+         for controllers only PLAINTEXT."
     "inter.broker.listener.name", TEXT, none, AtStart, Live;
         "Listener that other brokers connect to."
     "security.inter.broker.protocol", one_of(&["PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"]),
@@ -20,13 +21,15 @@ pub(super) const KEYS: &[ConfigKey] = settings! {
     "num.network.threads", int(1), "3", Running, Live;
         "Threads that serve connections and their requests. Not more than there are processors unless set."
     "max.connections", int(0), "2147483647", Running, Live;
-        "Connections of clients at a time, over all listeners. At most half of the files that the process may open."
+        "Connections of clients at a time, over all listeners. At most half of the files that the process may open. \
+         listener.name.NAME.max.connections limits one listener in addition."
     "max.connections.per.ip", int(0), "2147483647", Running, Live;
         "Connections at a time from one address. Half of max.connections unless set."
     "max.connections.per.ip.overrides", HOST_LIMITS, "", Running, Live;
         "Limits for single addresses or hosts in place of max.connections.per.ip, as host:count."
     "max.connection.creation.rate", int(0), "2147483647", Running, Live;
-        "New connections that are accepted in a second. Further ones wait."
+        "New connections that are accepted in a second. Further ones wait. \
+         listener.name.NAME.max.connection.creation.rate limits one listener in addition."
     "connections.max.idle.ms", LONG, "600000", AtStart, Live;
         "How long a connection may stay unused before it is closed. A negative time means for ever."
     "socket.request.max.bytes", int(1), "104857600", AtStart, Live;

@@ -47,8 +47,9 @@ pub(super) const KEYS: &[ConfigKey] = settings! {
         "How long a starting broker tries to register with the controllers before it gives up."
     "server.max.startup.time.ms", long(0), "9223372036854775807", AtStart, Idle WhereSet;
         "How long a start may take before the node gives up."
-    "config.providers", LIST, "", NotYet, Idle;
-        "Names of plugins that fetch values of settings from elsewhere."
+    "config.providers", LIST, "", NotYet, Live;
+        "Names of the providers that resolve placeholders in other settings. Each needs config.providers.NAME.class: \
+         Kafka's EnvVarConfigProvider, FileConfigProvider or DirectoryConfigProvider."
     "inter.broker.protocol.version", TEXT, none, AtStart, Idle WhereSet;
         "Version that brokers of older clusters spoke among each other."
     "unstable.api.versions.enable", BOOLEAN, "false", AtStart, Idle WhereSet;

@@ -73,9 +73,9 @@ pub(super) const KEYS: &[ConfigKey] = settings! {
         "In-sync replicas that a partition needs for writes with acks=all, at most as many as it has replicas."
     "preallocate", BOOLEAN, "false", Running, Live, &[same("log.preallocate")];
         "Reserves the room of a new segment on the disk at once."
-    "remote.copy.lag.bytes", long(-2), "0", Running, Idle;
+    "remote.copy.lag.bytes", long(-1), "-1", Running, Idle;
         "Bytes that stay on brokers before they are copied to remote storage."
-    "remote.copy.lag.ms", long(-2), "0", Running, Idle;
+    "remote.copy.lag.ms", long(-1), "0", Running, Idle;
         "How long records stay on brokers before they are copied to remote storage."
     "remote.log.copy.disable", BOOLEAN, "false", Running, Idle;
         "Stops copying to remote storage."

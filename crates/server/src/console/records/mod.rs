@@ -193,10 +193,16 @@ async fn scans(client: &Client, partitions: Vec<TopicPartition>, start: &Start) 
                 positions.get(&at.partition).copied().unwrap_or(if *direction == Direction::Back { end } else { first })
             }
         };
-        let last = if start.direction() == Direction::Back { first } else { end };
-        Scan::new(at, position.clamp(first, end), last)
+        scan_between(at, position, (first, end), start.direction())
     };
     partitions.into_iter().map(scan).collect()
+}
+
+/// The first offset and the end come from two requests. Records may have been deleted between
+/// them, or the topic created again, so the first may lie behind the end.
+fn scan_between(at: TopicPartition, position: i64, (first, end): (i64, i64), direction: Direction) -> Scan {
+    let first = first.min(end);
+    Scan::new(at, position.clamp(first, end), if direction == Direction::Back { first } else { end })
 }
 
 /// A scan that stays where it is and says why.
@@ -277,6 +283,17 @@ mod tests {
         assert_eq!(parse_cursor(&text), Some(Start::Cursor(Direction::Back, [(0, 17), (2, 5)].into())));
         for bad in ["", "sideways,0:1", "back,0", "back,x:1"] {
             assert_eq!(parse_cursor(bad), None, "{bad}");
+        }
+    }
+
+    #[test]
+    fn a_partition_that_seems_to_begin_behind_its_end_is_empty() {
+        for direction in [Direction::Back, Direction::Forward] {
+            for position in [i64::MIN, 0, 5, i64::MAX] {
+                let scan =
+                    scan_between(TopicPartition { topic: "t".into(), partition: 0 }, position, (7, 3), direction);
+                assert!(scan.is_done(direction) && scan.resume_at(direction) == 3, "{scan:?}");
+            }
         }
     }
 

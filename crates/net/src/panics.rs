@@ -1,0 +1,77 @@
+//! Lets code that only reads survive its own panics.
+//!
+//! A panic ends the process, because it may have left replicated state half changed. Code that
+//! changes no such state, and holds no lock for writing it, can run in [`contain`] instead. The
+//! process's panic hook asks [`containing`] which of the two it is.
+
+use std::cell::Cell;
+use std::future::poll_fn;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::pin::pin;
+use std::task::Poll;
+
+use crate::Close;
+
+thread_local! {
+    static CONTAINING: Cell<Option<&'static str>> = const { Cell::new(None) };
+}
+
+/// Contained work has panicked. The panic hook has logged where and why.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[error("{0} ended in a panic, which is a bug in Raftsman")]
+pub struct Panicked(&'static str);
+
+impl From<Panicked> for Close {
+    fn from(panicked: Panicked) -> Close {
+        Close::because(panicked.to_string())
+    }
+}
+
+/// Runs work that only reads. `what` names it in the log, as in "an HTTP request".
+///
+/// # Errors
+/// The work panicked.
+pub fn contain<T>(what: &'static str, work: impl FnOnce() -> T) -> Result<T, Panicked> {
+    let outer = CONTAINING.replace(Some(what));
+    let done = catch_unwind(AssertUnwindSafe(work));
+    CONTAINING.set(outer);
+    done.map_err(|_| Panicked(what))
+}
+
+/// Like [`contain`], for each poll of a future. Tasks that the future spawns are not contained.
+///
+/// # Errors
+/// The future panicked.
+pub async fn contain_future<T>(what: &'static str, work: impl Future<Output = T>) -> Result<T, Panicked> {
+    let mut work = pin!(work);
+    poll_fn(|cx| match contain(what, || work.as_mut().poll(cx)) {
+        Ok(polled) => polled.map(Ok),
+        Err(panicked) => Poll::Ready(Err(panicked)),
+    })
+    .await
+}
+
+/// The contained work that this thread is doing now, if any.
+pub fn containing() -> Option<&'static str> {
+    CONTAINING.get()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::panic::resume_unwind;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn work_is_contained_only_while_it_runs() {
+        let reading = contain_future("reading", async {
+            tokio::task::yield_now().await;
+            assert_eq!(contain("inner", containing), Ok(Some("inner")));
+            if containing() == Some("reading") {
+                resume_unwind(Box::new(()));
+            }
+        });
+        let (read, beside) = tokio::join!(reading, async { containing() });
+        assert_eq!((read, beside, containing()), (Err(Panicked("reading")), None, None));
+    }
+}

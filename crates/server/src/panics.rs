@@ -1,0 +1,110 @@
+//! Decides what a panic ends: only the work that is [contained](raftsman_net::panics), else the
+//! process. Without this, threads and tokio's tasks would die alone, and the rest of the node would
+//! go on with state that is half changed.
+
+use std::backtrace::{Backtrace, BacktraceStatus};
+use std::panic::PanicHookInfo;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use axum::extract::Request;
+use axum::http::StatusCode;
+use axum::middleware::Next;
+use axum::response::{IntoResponse, Response};
+use raftsman_net::panics::{contain_future, containing};
+use tracing::Level;
+
+use crate::logging;
+
+static CONTAINED: AtomicU64 = AtomicU64::new(0);
+
+/// From now on each panic is logged, and aborts the process unless it is contained.
+pub fn end_process_at_panics() {
+    std::panic::set_hook(Box::new(|panic| {
+        let contained = containing();
+        logging::always(Level::ERROR, &describe(panic, contained));
+        if contained.is_none() {
+            std::process::abort();
+        }
+        CONTAINED.fetch_add(1, Ordering::Relaxed);
+    }));
+}
+
+/// The number of panics that the process has survived.
+pub(crate) fn contained() -> u64 {
+    CONTAINED.load(Ordering::Relaxed)
+}
+
+/// Begins with Rust's own words, which people and tests search logs for.
+fn describe(panic: &PanicHookInfo<'_>, contained: Option<&str>) -> String {
+    let thread = std::thread::current();
+    let backtrace = Backtrace::capture();
+    format!(
+        "thread '{}' panicked at {}: {}; this is a bug in Raftsman, and {}{}",
+        thread.name().unwrap_or("unnamed"),
+        panic.location().map(ToString::to_string).unwrap_or_default(),
+        panic.payload_as_str().unwrap_or("no message"),
+        contained.map_or("the process ends".to_owned(), |what| format!("it ends only {what}")),
+        if backtrace.status() == BacktraceStatus::Captured { format!("\n{backtrace}") } else { String::new() },
+    )
+}
+
+/// Answers an HTTP request whose handler panics with status 500.
+pub(crate) async fn contain_request(request: Request, next: Next) -> Response {
+    let answer = contain_future("an HTTP request", next.run(request)).await;
+    answer.unwrap_or_else(|panicked| (StatusCode::INTERNAL_SERVER_ERROR, format!("{panicked}\n")).into_response())
+}
+
+#[cfg(test)]
+mod tests {
+    use std::os::unix::process::ExitStatusExt;
+    use std::process::Command;
+    use std::time::Duration;
+
+    use axum::Router;
+    use axum::routing::get;
+    use tokio::io::{AsyncReadExt, AsyncWriteExt};
+    use tokio::net::{TcpListener, TcpStream};
+
+    use super::*;
+    use crate::health_endpoint::{Limits, accept};
+
+    const CHILD: &str = "RAFTSMAN_PANICKING_CHILD";
+
+    async fn broken() -> String {
+        panic!("in a\nhandler")
+    }
+
+    #[tokio::test]
+    #[ignore = "run by a_panic_ends_a_request_that_reads_and_otherwise_the_process"]
+    async fn panicking_child() {
+        if std::env::var_os(CHILD).is_none() {
+            return;
+        }
+        end_process_at_panics();
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let mut stream = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
+        let long = Duration::from_secs(60);
+        let limits = Limits { connections: 1, request_bytes: 1 << 14, request_timeout: long, connection_timeout: long };
+        tokio::spawn(accept(listener, Router::new().route("/", get(broken)), limits));
+        stream.write_all(b"GET / HTTP/1.1\r\nHost: n\r\nConnection: close\r\n\r\n").await.unwrap();
+        let mut answer = String::new();
+        stream.read_to_string(&mut answer).await.unwrap();
+        eprintln!("counted {}: {}", contained(), answer.lines().next().unwrap());
+        let _failed = tokio::spawn(async { panic!("in a task") }).await;
+        eprintln!("survived");
+    }
+
+    #[test]
+    fn a_panic_ends_a_request_that_reads_and_otherwise_the_process() {
+        let folder = tempfile::tempdir().unwrap();
+        let mut child = Command::new(std::env::current_exe().unwrap());
+        child.args(["--ignored", "--nocapture", "panicking_child"]).current_dir(&folder);
+        let ended = child.env(CHILD, "1").env("RUST_BACKTRACE", "0").output().unwrap();
+        let said = String::from_utf8(ended.stderr).unwrap();
+        let [request, counted, task] = said.lines().collect::<Vec<_>>()[..] else { panic!("{said}") };
+        assert!(request.contains("panicked at") && request.ends_with("it ends only an HTTP request"), "{said}");
+        assert_eq!(counted, "counted 1: HTTP/1.1 500 Internal Server Error");
+        assert!(task.contains("in a task") && task.ends_with("the process ends"), "{said}");
+        assert_eq!(ended.status.signal(), Some(rustix::process::Signal::ABORT.as_raw()));
+    }
+}
