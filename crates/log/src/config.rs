@@ -29,8 +29,8 @@ pub struct LogConfig {
     pub message_timestamp_type: TimestampType,
     /// `producer.id.expiration.ms`: an idle producer is forgotten after this time.
     pub producer_id_expiration_ms: i64,
-    /// The most producers remembered; those idle the longest are forgotten first. Not a Kafka
-    /// setting: Kafka has no limit.
+    /// The most producers remembered beside those with an open transaction; those idle the longest
+    /// are forgotten first. Not a Kafka setting: Kafka has no limit.
     pub max_producer_ids: usize,
     /// Whether `cleanup.policy` includes `compact`, which keeps only the newest record of each key.
     pub compact: bool,

@@ -3,8 +3,8 @@
 //! I/O, reads no clock and starts no threads.
 //!
 //! The unit is the batch, not the record: producers fill batches, brokers store and serve them
-//! unchanged, and consumers read the records. Compressed records are decompressed only if a rule
-//! requires it.
+//! unchanged, and consumers read the records. A produced batch is decompressed once, to validate
+//! it.
 
 mod batch;
 mod builder;

@@ -5,7 +5,7 @@ use raftsman_types::{LeaderEpoch, WallTime};
 
 use crate::batch::{DEFAULT_MAX_DECOMPRESSED_BYTES, RecordBatch};
 use crate::builder::BatchBuilder;
-use crate::compression::Compression;
+use crate::compression::{Compression, CompressionError};
 use crate::error::{BatchError, InvalidRecords};
 use crate::header::BatchHeader;
 use crate::legacy::up_convert;
@@ -17,8 +17,8 @@ use crate::rewrite::with_header;
 /// so no record exceeds it.
 const ANY_RECORD_BYTES: usize = i32::MAX as usize - 8;
 
-/// The timestamps in a compressed batch's header are trusted if they differ from now by at most
-/// this.
+/// The timestamps in the header of a batch that is too large to decompress are trusted if they
+/// differ from now by at most this.
 const TRUSTED_WITHIN_MS: i64 = 3_600_000;
 
 /// Which clock sets a topic's timestamps (`message.timestamp.type`).
@@ -116,8 +116,8 @@ impl TargetCompression {
 /// other than the topic's, or a header that does not match the records. Like Kafka, ignores an
 /// incomplete second batch and refuses a complete one.
 ///
-/// Kafka decompresses every batch to verify its header. This trusts a header that is plausible, see
-/// `can_stay_compressed`.
+/// Compressed records are read, too: consumers, retention and timestamp lookups rely on a header
+/// that matches them, and some clients write one that does not.
 ///
 /// # Errors
 /// The first rule that is broken; [`InvalidRecords::error_code`] is the response to the client.
@@ -151,14 +151,15 @@ pub fn validate(bytes: &Bytes, limits: &ValidationLimits) -> Result<RecordBatch,
     }
     let mut true_header = *header;
     true_header.clear_delete_horizon();
-    if !can_stay_compressed(header, limits) {
-        let summary = check_records(&batch, limits)?;
-        if !summary.are_numbered {
-            return recompress(&batch, source, None, limits);
-        }
-        if limits.timestamp_type == TimestampType::CreateTime {
+    match check_records(&batch, limits) {
+        Ok(summary) if !summary.are_numbered => return recompress(&batch, source, None, limits),
+        Ok(summary) if limits.timestamp_type == TimestampType::CreateTime => {
             true_header.max_timestamp = summary.max_timestamp;
         }
+        Ok(_) => {}
+        Err(InvalidRecords::Batch(BatchError::Compression(CompressionError::TooLarge { .. })))
+            if is_plausible(header, limits) => {}
+        Err(error) => return Err(error),
     }
     if true_header == *header { Ok(batch) } else { Ok(with_header(&batch, true_header)?) }
 }
@@ -227,14 +228,10 @@ fn check_header(header: &BatchHeader) -> Result<(), InvalidRecords> {
     Ok(())
 }
 
-/// Whether a batch can be accepted without decompressing it. Uncompressed records are always
-/// checked, which costs about 20 ns each. Decompressing the others would cost more than everything
-/// else that a broker does with them. So this is done only if a rule of the topic requires it, or
-/// if the timestamps are so far from now that wrong ones would affect retention and timestamp
-/// lookups.
-fn can_stay_compressed(header: &BatchHeader, limits: &ValidationLimits) -> bool {
-    let has_record_rules = limits.require_keys || limits.max_decompressed_record_bytes < ANY_RECORD_BYTES;
-    if header.compression() == Ok(Compression::None) || has_record_rules {
+/// Whether a batch that is too large to decompress can be accepted by its header alone: no rule of
+/// the topic concerns single records, and the timestamps are close to now.
+fn is_plausible(header: &BatchHeader, limits: &ValidationLimits) -> bool {
+    if limits.require_keys || limits.max_decompressed_record_bytes < ANY_RECORD_BYTES {
         return false;
     }
     if limits.timestamp_type == TimestampType::LogAppendTime {

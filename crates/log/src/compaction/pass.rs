@@ -65,6 +65,7 @@ pub struct Compaction {
     pub(crate) generation: (u64, u64),
     pub(crate) now: WallTime,
     pub(crate) last_batches: HashMap<ProducerId, LastBatches>,
+    pub(crate) deletions_kept_from: Offset,
     /// Ordered by base offset, up to the plan's end.
     pub(crate) sources: Vec<Source>,
     /// Aborted transactions that began below the plan's end and ended after it.
@@ -79,6 +80,13 @@ pub struct Compaction {
 impl Compaction {
     pub fn plan(&self) -> &CompactionPlan {
         &self.plan
+    }
+
+    /// Keeps tombstones and transaction markers from `offset` on beyond `delete.retention.ms`,
+    /// because another replica may still need them.
+    #[must_use]
+    pub fn keeping_deletions_from(self, offset: Offset) -> Compaction {
+        Compaction { deletions_kept_from: offset, ..self }
     }
 
     /// The offset up to which the log is compacted once all groups are swapped in. Lower than the
@@ -173,6 +181,7 @@ impl Compaction {
             keys: &keys,
             keys_end: self.end,
             last_batches: &self.last_batches,
+            deletions_kept_from: self.deletions_kept_from,
             delete_retention_ms: self.config.delete_retention_ms,
             now: self.now,
         };

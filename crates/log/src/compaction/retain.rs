@@ -15,6 +15,8 @@ pub(crate) struct RetentionRules<'a> {
     pub(crate) keys_end: Offset,
     /// The last batches of each producer that the log still remembers.
     pub(crate) last_batches: &'a HashMap<ProducerId, LastBatches>,
+    /// Tombstones and markers from this offset on stay, however old they are.
+    pub(crate) deletions_kept_from: Offset,
     pub(crate) delete_retention_ms: i64,
     pub(crate) now: WallTime,
 }
@@ -47,7 +49,8 @@ impl RetentionRules<'_> {
     pub(crate) fn retain(&self, batch: &RecordBatch, context: BatchContext) -> Result<Retained, BatchError> {
         let header = batch.header();
         let is_marker = header.is_control();
-        let past_horizon = header.delete_horizon_ms().is_some_and(|horizon| horizon <= self.now.0);
+        let past_horizon = header.last_offset() < self.deletions_kept_from
+            && header.delete_horizon_ms().is_some_and(|horizon| horizon <= self.now.0);
         let drop_all = context.is_obsolete && (!is_marker || past_horizon);
         if header.base_offset >= self.keys_end && !context.is_obsolete {
             return Ok(Retained::All);
@@ -141,8 +144,14 @@ mod tests {
     ) -> Retained {
         let last_batches = last.into_iter().map(|last| (ProducerId(1), last)).collect();
         let now = WallTime(now);
-        let rules =
-            RetentionRules { keys, keys_end: 100, last_batches: &last_batches, delete_retention_ms: RETENTION_MS, now };
+        let rules = RetentionRules {
+            keys,
+            keys_end: 100,
+            last_batches: &last_batches,
+            deletions_kept_from: 50,
+            delete_retention_ms: RETENTION_MS,
+            now,
+        };
         rules.retain(batch, context).expect("readable")
     }
 
@@ -189,6 +198,21 @@ mod tests {
         assert_eq!(plain(&newest, 500 + RETENTION_MS - 1, &marked), Retained::All, "its time does not begin anew");
         assert_eq!(plain(&newest, 500 + RETENTION_MS, &marked), Retained::Nothing);
         assert_eq!(plain(&keys(&[("a", 20)]), 500, &tombstone), Retained::Nothing, "a newer record follows");
+    }
+
+    #[test]
+    fn tombstones_and_markers_that_a_replica_lacks_are_kept() {
+        let none = keys(&[]);
+        let spent = BatchContext { is_obsolete: true, ends_group: false };
+        for (offset, expected) in [(49, Retained::Nothing), (50, Retained::All)] {
+            let tombstone = part(plain(&none, 0, &batch(offset, &[("a", None)])));
+            assert_eq!(plain(&none, RETENTION_MS, &tombstone), expected);
+            for commit in [false, true] {
+                let marker = at(offset, &end_transaction_marker(ProducerId(1), ProducerEpoch(0), commit, 0, 5));
+                let marked = part(retain(&none, 0, None, &marker, spent));
+                assert_eq!(retain(&none, RETENTION_MS, None, &marked, spent), expected);
+            }
+        }
     }
 
     #[test]

@@ -4,6 +4,7 @@
 
 mod bounded;
 mod dont_cache;
+mod lock;
 mod memory;
 mod real;
 mod volume;
@@ -117,7 +118,7 @@ pub trait FileSystem: Send + Sync + fmt::Debug {
     /// Takes an exclusive lock on a file, creating it if missing.
     ///
     /// # Errors
-    /// `WouldBlock` if another process holds the lock.
+    /// `WouldBlock` if the lock is held, by this process or another one.
     fn lock(&self, path: &Path) -> io::Result<Box<dyn FileLock>>;
 
     /// The limit on open segment files, if there is one.

@@ -13,10 +13,10 @@ use bytes::Bytes;
 use raftsman_types::WallTime;
 #[cfg(target_os = "linux")]
 use rustix::fs::Advice;
-use rustix::fs::FlockOperation;
 use rustix::io::{Errno, ReadWriteFlags};
 
 use super::dont_cache::DontCache;
+use super::lock::RealLock;
 use super::volume::RealVolume;
 use super::{DirectoryEntry, File, FileLock, FileSystem, OpenMode, Volume, VolumeSpace};
 
@@ -46,11 +46,6 @@ struct RealFile {
     file: fs::File,
     dont_cache: Arc<DontCache>,
 }
-
-#[derive(Debug)]
-struct RealLock(#[expect(dead_code, reason = "held for its lock, which closing releases")] fs::File);
-
-impl FileLock for RealLock {}
 
 impl RealFs {
     pub fn new() -> RealFs {
@@ -138,9 +133,7 @@ impl FileSystem for RealFs {
     }
 
     fn lock(&self, path: &Path) -> io::Result<Box<dyn FileLock>> {
-        let file = OpenOptions::new().read(true).write(true).create(true).truncate(false).open(path)?;
-        rustix::fs::flock(&file, FlockOperation::NonBlockingLockExclusive)?;
-        Ok(Box::new(RealLock(file)))
+        Ok(Box::new(RealLock::take(path)?))
     }
 }
 

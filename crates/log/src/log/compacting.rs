@@ -100,6 +100,7 @@ impl Log {
             generation: self.compaction_generation(),
             now,
             last_batches: self.producers.last_batches(),
+            deletions_kept_from: Offset::MAX,
             sources: sources.collect(),
             aborted_later,
             keys: None,

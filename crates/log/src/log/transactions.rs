@@ -3,7 +3,7 @@
 
 use bytes::Bytes;
 use raftsman_records::{BatchHeader, RecordBatch};
-use raftsman_types::{Offset, ProducerEpoch, ProducerId, WallTime};
+use raftsman_types::{Offset, ProducerEpoch, ProducerId};
 
 use super::Log;
 use super::partition_files::{
@@ -14,7 +14,7 @@ use crate::cold_read::ColdRead;
 use crate::error::{LogError, ReadError, StorageError};
 use crate::index::{AbortedTransaction, TransactionIndex};
 use crate::producer::{
-    ActiveProducer, CompletedTransaction, ProducerState, TransactionSeal, decode_snapshot, encode_snapshot,
+    ActiveProducer, CompletedTransaction, NOT_SEEN, ProducerState, TransactionSeal, decode_snapshot, encode_snapshot,
 };
 use crate::scanner::{BatchScanner, Scanned};
 use crate::segment::LOOKUP_BLOCK_BYTES;
@@ -126,7 +126,7 @@ impl Log {
     /// be rebuilt, starts with a snapshot from before that segment.
     ///
     /// `snapshots` has the offsets of the existing snapshots in ascending order.
-    pub(super) fn restore_producers(&mut self, snapshots: Vec<Offset>, now: WallTime) -> Result<(), StorageError> {
+    pub(super) fn restore_producers(&mut self, snapshots: Vec<Offset>) -> Result<(), StorageError> {
         self.check_transaction_indexes()?;
         let end = self.log_end_offset;
         let in_doubt = self.segments.iter().find(|segment| segment.needs_transaction_index);
@@ -136,7 +136,7 @@ impl Log {
         let high_watermark = self.known_high_watermark().min(end);
         self.producers = producers;
         self.transactions_replicated(high_watermark);
-        self.replay_producers(from, now)?;
+        self.replay_producers(from)?;
         self.correct_open_transactions(from)?;
         self.producers.close_deleted(self.log_start_offset);
         self.producers.enforce_limit(self.config.max_producer_ids);
@@ -257,7 +257,7 @@ impl Log {
     }
 
     /// Applies the batches from `from` on to the producer state.
-    fn replay_producers(&mut self, from: Offset, now: WallTime) -> Result<(), StorageError> {
+    fn replay_producers(&mut self, from: Offset) -> Result<(), StorageError> {
         let bases: Vec<Offset> = self.segments.iter().map(|segment| segment.base_offset).collect();
         for i in 0..self.segments.len() {
             // What recovery found is valid only until more is appended.
@@ -267,7 +267,7 @@ impl Log {
             }
             let aborted = match is_without_producers {
                 true => Vec::new(),
-                false => self.replay_segment(i, from, now)?,
+                false => self.replay_segment(i, from)?,
             };
             if std::mem::take(&mut self.segments[i].needs_transaction_index) {
                 self.segments[i].transactions = TransactionIndex::of(aborted);
@@ -342,12 +342,7 @@ impl Log {
 
     /// Applies the batches of one segment to the producer state. Returns the aborted transactions
     /// that end there.
-    fn replay_segment(
-        &mut self,
-        i: usize,
-        from: Offset,
-        now: WallTime,
-    ) -> Result<Vec<AbortedTransaction>, StorageError> {
+    fn replay_segment(&mut self, i: usize, from: Offset) -> Result<Vec<AbortedTransaction>, StorageError> {
         let segment = &self.segments[i];
         let path = segment.path(&self.storage);
         let file = segment.reader(&self.storage)?;
@@ -362,8 +357,8 @@ impl Log {
                 };
                 match control {
                     Ok(control) => {
-                        let seen_at = if header.max_timestamp < 0 { now.0 } else { header.max_timestamp };
-                        let completed = self.producers.append(&header, control.as_ref(), seen_at);
+                        let completed = self.producers.append(&header, control.as_ref(), NOT_SEEN);
+                        self.producers.enforce_limit(self.config.max_producer_ids);
                         aborted.extend(completed.and_then(|ended| aborted_transaction(&self.producers, ended)));
                     }
                     Err(error) => {

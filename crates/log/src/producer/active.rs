@@ -29,6 +29,8 @@ impl ProducerState {
             coordinator_epoch: entry.coordinator_epoch,
             transaction_start: entry.transaction_start,
         };
-        self.entries().into_iter().map(describe).collect()
+        let mut active: Vec<_> = self.entries().into_iter().map(describe).collect();
+        active.sort_unstable_by_key(|producer| producer.id);
+        active
     }
 }

@@ -4,6 +4,10 @@ use raftsman_types::{Offset, ProducerEpoch};
 /// Batches remembered for each producer. Clients have at most five requests in flight.
 pub(crate) const BATCHES_PER_PRODUCER: usize = 5;
 
+/// The arrival time of a batch that was read from the disk. The producer's idle time then counts
+/// from the next check for idle producers: the batch's timestamp is the client's and may be any.
+pub(crate) const NOT_SEEN: i64 = i64::MAX;
+
 /// What is needed to recognise a repeat of an appended batch.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct AppendedBatch {
@@ -30,9 +34,12 @@ pub(crate) struct ProducerEntry {
     pub(crate) coordinator_epoch: i32,
     /// The timestamp of its last batch, ms since 1970.
     pub(crate) last_timestamp: i64,
-    /// When the log received that batch, ms since 1970. `i64::MAX` if only a snapshot has the
-    /// producer: then the next look for idle producers counts.
+    /// When the log received that batch, ms since 1970; [`NOT_SEEN`] if it was read from the disk.
     pub(crate) seen_at: i64,
+    /// The offset of the last data batch, or of the last marker if this epoch has no data. It
+    /// decides which producers are forgotten first, because unlike a time it is the same on every
+    /// replica and after a restart.
+    pub(crate) active_at: Offset,
     /// First offset of the open transaction; -1 if there is none.
     pub(crate) transaction_start: Offset,
     /// The offset of the last transaction marker, or a later one if a snapshot does not tell; -1 if
@@ -48,7 +55,8 @@ impl ProducerEntry {
             epoch,
             coordinator_epoch: -1,
             last_timestamp: -1,
-            seen_at: i64::MAX,
+            seen_at: NOT_SEEN,
+            active_at: -1,
             transaction_start: -1,
             last_marker: -1,
             batches: Vec::new(),
@@ -58,6 +66,11 @@ impl ProducerEntry {
     /// Last offset of the last data batch of this epoch.
     pub(crate) fn last_data_offset(&self) -> Option<Offset> {
         self.batches.last().map(|batch| batch.last_offset)
+    }
+
+    /// Orders producers by their last activity, the longest idle first.
+    pub(crate) fn recency(&self) -> (Offset, bool, i64) {
+        (self.active_at, self.batches.is_empty(), self.last_timestamp)
     }
 
     pub(crate) fn last_sequence(&self) -> i32 {
@@ -87,6 +100,7 @@ impl ProducerEntry {
             });
         }
         (self.last_timestamp, self.seen_at) = (header.max_timestamp, seen_at);
+        self.active_at = header.last_offset();
         if header.is_transactional() && self.transaction_start < 0 {
             self.transaction_start = header.base_offset;
         }
@@ -99,6 +113,7 @@ impl ProducerEntry {
         (self.last_timestamp, self.seen_at) = (header.max_timestamp, seen_at);
         self.transaction_start = -1;
         self.last_marker = header.last_offset();
+        self.active_at = self.last_data_offset().unwrap_or(self.last_marker);
     }
 
     /// Sequence numbers restart at 0 with a new epoch, so the old batches no longer matter.

@@ -9,6 +9,7 @@ mod state;
 mod unreplicated;
 
 pub use active::ActiveProducer;
+pub(crate) use entry::NOT_SEEN;
 pub use marker::TransactionMarker;
 pub(crate) use snapshot::{Snapshot, TransactionSeal, decode_snapshot, encode_snapshot};
 pub use snapshot::{SnapshotEntry, snapshot_entries};

@@ -3,7 +3,8 @@
 //!
 //! Ours have one entry for each remembered batch of a producer, oldest first: after a leader has
 //! restarted, a client may repeat all five requests in flight. Kafka uses the last entry of each
-//! id, so it reads these files correctly.
+//! id, so it reads these files correctly. The producers are ordered by their last activity, which
+//! the entries of those without a batch do not show otherwise.
 
 use raftsman_records::crc32c;
 use raftsman_types::{Offset, ProducerEpoch, ProducerId};
@@ -181,13 +182,12 @@ fn decode_entry(raw: &SnapshotEntry, upto: Offset) -> Option<(ProducerId, Produc
     let SnapshotEntry { last_sequence, last_offset, offset_delta, .. } = *raw;
     let batch = AppendedBatch { last_sequence, last_offset, offset_delta };
     let entry = ProducerEntry {
-        epoch: raw.producer_epoch,
         coordinator_epoch: raw.coordinator_epoch,
         last_timestamp: raw.timestamp,
-        seen_at: i64::MAX,
         transaction_start: raw.current_transaction_first_offset,
         last_marker: if raw.coordinator_epoch >= 0 { upto - 1 } else { -1 },
         batches: if last_offset >= 0 { vec![batch] } else { Vec::new() },
+        ..ProducerEntry::new(raw.producer_epoch)
     };
     let is_below = last_offset < upto && entry.transaction_start < upto;
     let is_whole = last_offset < 0 || (0..=last_offset).contains(&i64::from(offset_delta));

@@ -60,10 +60,14 @@ impl ProducerState {
     }
 
     /// Builds the state from snapshot entries. The last entry of an id has the producer's current
-    /// state; earlier ones of the same epoch have its previous batches.
+    /// state; earlier ones of the same epoch have its previous batches. An entry without a batch has
+    /// no offset, and counts as active right after the entry before it.
     pub(crate) fn from_batches(entries: impl Iterator<Item = (ProducerId, ProducerEntry)>) -> ProducerState {
         let mut producers: HashMap<ProducerId, ProducerEntry> = HashMap::new();
+        let mut active_at = -1;
         for (id, mut entry) in entries {
+            active_at = entry.last_data_offset().unwrap_or(active_at);
+            entry.active_at = active_at;
             if let Some(before) = producers.remove(&id).filter(|before| before.epoch == entry.epoch) {
                 let surplus = (before.batches.len() + entry.batches.len()).saturating_sub(BATCHES_PER_PRODUCER);
                 let mut batches: Vec<_> = before.batches.into_iter().skip(surplus).collect();
@@ -75,27 +79,24 @@ impl ProducerState {
         ProducerState::of(producers)
     }
 
-    /// All producers in ascending order of their ids.
+    /// All producers, the longest idle first.
     pub(crate) fn entries(&self) -> Vec<(ProducerId, &ProducerEntry)> {
         let mut entries: Vec<_> = self.producers.iter().map(|(id, entry)| (*id, entry)).collect();
-        entries.sort_unstable_by_key(|(id, _)| *id);
+        entries.sort_unstable_by_key(|(id, entry)| (entry.recency(), *id));
         entries
     }
 
     /// The state from batches below an offset, for the `limit` most recently active producers.
     pub(crate) fn below(&self, offset: Offset, limit: usize) -> ProducerState {
-        let earlier = |(id, entry): (&ProducerId, &ProducerEntry)| {
+        let earlier = |(id, entry): (ProducerId, &ProducerEntry)| {
             let batches: Vec<_> = entry.batches.iter().filter(|batch| batch.last_offset < offset).copied().collect();
             // A marker with a new epoch leaves no batches, but fences older epochs.
             let is_fenced =
                 entry.batches.is_empty() && entry.transaction_start < 0 && (0..offset).contains(&entry.last_marker);
             let is_earlier = is_fenced || !batches.is_empty();
-            is_earlier.then(|| (*id, ProducerEntry { batches, transaction_start: -1, ..entry.clone() }))
+            is_earlier.then(|| (id, ProducerEntry { batches, transaction_start: -1, ..entry.clone() }))
         };
-        let mut entries: Vec<_> = self.producers.iter().filter_map(earlier).collect();
-        entries.sort_unstable_by_key(|(id, entry)| (std::cmp::Reverse((entry.seen_at, entry.last_timestamp)), *id));
-        entries.truncate(limit);
-        ProducerState::of(entries.into_iter().collect())
+        ProducerState::of(self.entries().into_iter().rev().filter_map(earlier).take(limit).collect())
     }
 
     pub(super) fn get(&self, id: ProducerId) -> Option<&ProducerEntry> {
@@ -284,21 +285,16 @@ impl ProducerState {
         self.enforce_limit(limit);
     }
 
-    /// Keeps at most `limit` producers. If there are more, removes enough to leave a sixteenth of
-    /// the limit free, so that a flood of new producers does not cause a search with every append.
+    /// Keeps at most `limit` producers beside those with an open transaction. If there are more,
+    /// removes enough to leave a sixteenth of the limit free, so that a flood of new producers does
+    /// not cause a search with every append.
     pub(crate) fn enforce_limit(&mut self, limit: usize) {
-        if self.producers.len() <= limit {
+        if self.producers.len().saturating_sub(self.open.len()) <= limit {
             return;
         }
-        let mut idle: Vec<((i64, i64), ProducerId)> = self
-            .producers
-            .iter()
-            .filter(|(_, entry)| entry.transaction_start < 0)
-            .map(|(id, entry)| ((entry.seen_at, entry.last_timestamp), *id))
-            .collect();
-        idle.sort_unstable();
-        let surplus = self.producers.len() - (limit - limit / 16);
-        for (_, id) in idle.into_iter().take(surplus) {
+        let idle = self.entries().into_iter().rev().filter(|(_, entry)| entry.transaction_start < 0);
+        let surplus: Vec<ProducerId> = idle.skip(limit - limit / 16).map(|(id, _)| id).collect();
+        for id in surplus {
             if let Some(entry) = self.producers.remove(&id) {
                 self.forgotten_marker = self.forgotten_marker.max(entry.last_marker);
             }

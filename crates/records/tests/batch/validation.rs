@@ -264,7 +264,7 @@ fn the_latest_timestamp_is_that_of_the_records() {
     let now = NOW.0;
     for codec in ALL_CODECS {
         let good = stamped(codec, &[now - 50, now, now - 20]);
-        for said in [-1, 0, 5, now - 60, i64::MAX, i64::MIN] {
+        for said in [-1, 0, 5, now - 60, now - 20, now + 20, i64::MAX, i64::MIN] {
             let batch = validate(&altered(&good, MAX_TIMESTAMP_AT, &said.to_be_bytes()), &limits()).expect("taken");
             assert_eq!((batch.header().max_timestamp, batch.crc_is_valid()), (now, true), "{codec:?}: {said}");
             assert!(batch.records().eq(RecordBatch::parse(good.clone()).expect("a batch").records()), "{codec:?}");
@@ -279,11 +279,27 @@ fn the_latest_timestamp_is_that_of_the_records() {
 }
 
 #[test]
-fn records_are_not_decompressed_if_the_header_is_plausible() {
-    let batch = stamped(Compression::Lz4, &[NOW.0 - 50, NOW.0]);
-    let said = altered(&batch, MAX_TIMESTAMP_AT, &(NOW.0 - 10).to_be_bytes());
-    let taken = validate(&said, &limits()).expect("taken");
-    assert_eq!((taken.bytes().as_ptr(), taken.header().max_timestamp), (said.as_ptr(), NOW.0 - 10));
+fn compressed_records_are_checked_like_others() {
+    for codec in ALL_CODECS {
+        let good = stamped(codec, &[NOW.0; 3]);
+        for count in [2i32, 4] {
+            let miscounted = altered(&altered(&good, 57, &count.to_be_bytes()), 23, &(count - 1).to_be_bytes());
+            assert_eq!(code_of(&miscounted, &limits()), ErrorCode::InvalidRecord, "{codec:?}: {count}");
+        }
+        assert!(validate(&altered(&good, 61, &[0xff; 24]), &limits()).is_err(), "{codec:?}");
+        let future = stamped(codec, &[NOW.0, 2 * NOW.0, NOW.0]);
+        let hidden = altered(&future, MAX_TIMESTAMP_AT, &NOW.0.to_be_bytes());
+        assert_eq!(code_of(&hidden, &limits()), ErrorCode::InvalidTimestamp, "{codec:?}");
+    }
+}
+
+#[test]
+fn a_batch_too_large_to_decompress_is_judged_by_its_header() {
+    let mut builder = BatchBuilder::new(Compression::Lz4);
+    builder.append(NOW.0, None, Some(&vec![0; raftsman_records::DEFAULT_MAX_DECOMPRESSED_BYTES]), &[]);
+    let large = builder.build(0, LeaderEpoch(-1));
+    assert!(validate(&large, &limits()).is_ok());
+    assert_eq!(code_of(&large, &ValidationLimits { require_keys: true, ..limits() }), ErrorCode::MessageTooLarge);
 }
 
 /// Compaction would take the first timestamp for the time from which it may remove tombstones.

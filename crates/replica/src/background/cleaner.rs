@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use parking_lot::{Condvar, Mutex};
 use raftsman_log::{CompactionError, CompactionLimits, Stopped, Throttler};
 
-use crate::background::compaction_queue::{CompactionQueue, Priority};
+use crate::background::compaction_queue::CompactionQueue;
 use crate::config::CleanerConfig;
 use crate::manager::Inner;
 use crate::partition::{CompactionRun, Partition};
@@ -104,21 +104,25 @@ impl Cleaner {
 
     /// Returns a compaction of the log that is next and that no other thread compacts.
     pub fn choose(&self, inner: &Inner) -> Option<CompactionRun> {
-        let mut first: Option<(Priority, Arc<Partition>)> = None;
-        for partition in inner.replicas() {
-            if self.state.lock().queue.is_skipped(partition.at) {
-                continue;
-            }
-            let Some(dirty_ratio) = partition.compaction_due() else { continue };
-            let priority = self.state.lock().queue.priority(partition.at, dirty_ratio);
-            if first.as_ref().is_none_or(|(other, _)| priority.is_before(*other)) {
-                first = Some((priority, partition));
+        let partition = self.next_of_round(inner).or_else(|| {
+            let replicas = inner.replicas();
+            let due = replicas.iter().filter_map(|replica| Some((replica.at, replica.compaction_due()?))).collect();
+            self.state.lock().queue.start_round(due);
+            self.next_of_round(inner)
+        })?;
+        Some(CompactionRun::new(partition, self.limits()))
+    }
+
+    /// Reserves the next log of the round that is still due.
+    fn next_of_round(&self, inner: &Inner) -> Option<Arc<Partition>> {
+        loop {
+            let at = self.state.lock().queue.take_next()?;
+            let partition = inner.partitions.read().get(&at).cloned();
+            let due = partition.filter(|partition| partition.compaction_due().is_some());
+            if due.is_some() && self.state.lock().queue.begin(at) {
+                return due;
             }
         }
-        let (_, partition) = first?;
-        // Another thread may have chosen the same log meanwhile.
-        let is_free = self.state.lock().queue.begin(partition.at);
-        is_free.then(|| CompactionRun::new(partition, self.limits()))
     }
 
     fn limits(&self) -> CompactionLimits {

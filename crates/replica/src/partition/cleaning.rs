@@ -2,8 +2,10 @@ use std::io::ErrorKind;
 use std::sync::Arc;
 
 use raftsman_log::{CleanedGroup, Compaction, CompactionError, CompactionLimits, LogError, Throttler};
+use raftsman_replication::SubscribeRequest;
+use raftsman_types::{LeaderEpoch, Offset};
 
-use super::{Availability, Partition};
+use super::{Availability, Partition, ReplicaState, Role};
 
 /// A compaction of one replica. Between its steps the log can be used and changed. After a crash
 /// the log is as it was or compacted, whatever step was under way.
@@ -110,7 +112,32 @@ impl Partition {
             return Err(CompactionError::Superseded);
         }
         let (high_watermark, now) = (state.high_watermark, self.core.wall_time());
-        state.log.begin_compaction(high_watermark, limits, now).map_err(|error| self.handle_log_error(error))
+        let replicated_offset = state.replicated_offset();
+        state.compaction_guard.set_replicated_offset(replicated_offset);
+        let begun = state.log.begin_compaction(high_watermark, limits, now);
+        let begun = begun.map_err(|error| self.handle_log_error(error))?;
+        Ok(begun.map(|compaction| compaction.keeping_deletions_from(replicated_offset)))
+    }
+
+    /// Where a subscribing follower's last epoch ends in this log. `None`, which makes the follower
+    /// start again at the log start, also if compaction may have removed something that it needs.
+    pub(super) fn epoch_end_for(
+        &self,
+        state: &ReplicaState,
+        request: &SubscribeRequest,
+    ) -> Option<(LeaderEpoch, Offset)> {
+        let (follower, end) = (request.key.broker, request.log_end_offset);
+        let compacted = state.log.log_start_offset()..state.log.compacted_upto();
+        let is_new_copy = matches!(&state.role, Role::Leader(leader) if leader.machine.is_sole_source_of(follower));
+        if !is_new_copy && state.compaction_guard.may_have_removed_after(end, compacted) {
+            tracing::info!(
+                partition = %self.name(),
+                "broker {follower} has to copy the log again: compaction may have removed tombstones or \
+                 transaction markers after offset {end}, where its copy ends"
+            );
+            return None;
+        }
+        state.log.known_end_offset_for(request.last_epoch)
     }
 
     fn announce_swap(&self, group: &CleanedGroup) -> Result<(), CompactionError> {
@@ -201,6 +228,16 @@ impl Partition {
                 }
                 _ => {}
             }
+        }
+    }
+}
+
+impl ReplicaState {
+    /// The offset below which every replica has the records, as far as this one knows.
+    pub(super) fn replicated_offset(&self) -> Offset {
+        match &self.role {
+            Role::Leader(leader) => leader.machine.replicated_offset(),
+            _ => self.compaction_guard.replicated_offset(),
         }
     }
 }

@@ -34,6 +34,7 @@ impl Partition {
             return Err(DeleteRecordsError::Storage);
         }
         self.log_start_moved(&mut state);
+        state.readers.wake();
         // Segment files may have been created or removed.
         drop(state);
         self.queue_flush();
@@ -52,6 +53,7 @@ impl Partition {
             return;
         }
         let (now, upto) = (self.core.wall_time(), state.high_watermark);
+        let start = state.log.log_start_offset();
         let rolled = state.log.roll_if_due(now).map(drop);
         // Also done after an error: deleting segments frees the space that a new segment may have
         // lacked.
@@ -60,6 +62,9 @@ impl Partition {
             self.directory().log_failed(&self.core, &error);
         }
         self.log_start_moved(&mut state);
+        if state.log.log_start_offset() != start {
+            state.readers.wake();
+        }
         drop(state);
         self.queue_flush();
     }
@@ -144,6 +149,7 @@ impl Partition {
             self.directory().queue_checkpoint(&self.core);
         }
         self.queue_flush();
+        state.readers.wake();
         Some(state.log_start_event())
     }
 
@@ -156,6 +162,7 @@ impl Partition {
         if state.log.log_start_offset() > 0 {
             self.directory().queue_checkpoint(&self.core);
         }
+        state.readers.wake();
         state.log_start_event()
     }
 }

@@ -4,6 +4,7 @@ use bytes::Bytes;
 use raftsman_log::ColdRead;
 use raftsman_metadata::ThrottledSide;
 use raftsman_replication::SubscriptionKey;
+use raftsman_rpc::replica as pb;
 use raftsman_types::{LeaderEpoch, Offset};
 
 use super::leading::producers_for;
@@ -28,6 +29,7 @@ pub(crate) struct Piece {
     pub next_offset: Offset,
     pub high_watermark: Offset,
     pub log_start_offset: Offset,
+    pub replicated_offset: Offset,
     pub more: bool,
 }
 
@@ -82,6 +84,7 @@ impl Partition {
                     next_offset: read.next_offset,
                     high_watermark: state.high_watermark,
                     log_start_offset: state.log.log_start_offset(),
+                    replicated_offset: leader.machine.replicated_offset(),
                     more: read.next_offset < end,
                     records,
                 }))
@@ -123,9 +126,13 @@ impl Partition {
     }
 
     /// The high watermark and the log start, for a follower that has all records.
-    pub fn watermarks(&self) -> (Offset, Offset) {
+    pub fn watermarks(&self) -> pb::Watermarks {
         let state = self.state.lock();
-        (state.high_watermark, state.log.log_start_offset())
+        pb::Watermarks {
+            high_watermark: state.high_watermark,
+            log_start_offset: state.log.log_start_offset(),
+            replicated_offset: state.replicated_offset(),
+        }
     }
 }
 

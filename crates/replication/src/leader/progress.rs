@@ -31,6 +31,8 @@ pub(super) struct Progress {
     joins_until: Option<MonotonicTime>,
     /// Whether its disk was full when it last reported.
     pub disk_full: bool,
+    /// Whether it has subscribed to this leader with an empty log.
+    pub began_empty: bool,
     /// When it may be proposed for the ISR again.
     pub blocked_until: MonotonicTime,
 }
@@ -81,6 +83,7 @@ impl Progress {
             last_span: None,
             joins_until: None,
             disk_full: false,
+            began_empty: false,
             blocked_until: MonotonicTime::default(),
         }
     }

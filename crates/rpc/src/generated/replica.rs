@@ -143,6 +143,9 @@ pub struct Data {
     pub high_watermark: i64,
     #[prost(int64, tag = "6")]
     pub log_start_offset: i64,
+    /// Every replica has flushed the records below: compaction may remove tombstones and transaction markers there.
+    #[prost(int64, tag = "7")]
+    pub replicated_offset: i64,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct SubscriptionState {
@@ -189,6 +192,9 @@ pub struct Watermarks {
     pub high_watermark: i64,
     #[prost(int64, tag = "2")]
     pub log_start_offset: i64,
+    /// As in Data.
+    #[prost(int64, tag = "3")]
+    pub replicated_offset: i64,
 }
 /// Generated client implementations.
 pub mod replication_client {

@@ -4,6 +4,7 @@ use raftsman_protocol::messages::fetch::{FetchPartition, FetchRequest, FetchResp
 use raftsman_records::Compression;
 use raftsman_types::{ErrorCode, TopicId, Uuid};
 
+use super::quotas::NoRecords;
 use super::sole::{AT, SoleBroker, batch};
 
 const QUIET: TopicId = TopicId(Uuid([5; 16]));
@@ -73,12 +74,67 @@ async fn answers_of_a_session_have_only_what_is_new() {
 }
 
 #[tokio::test]
+async fn a_full_answer_leaves_the_other_partitions_for_their_turn() {
+    let sole = with_two_topics();
+    let (mut reader, _) = Reader::start(&sole).await;
+    for _ in 0..2 {
+        sole.produce(batch(Compression::None, &["a"]), 13).await;
+    }
+    sole.committed().await;
+    // Reading the second topic shows as an error.
+    let request = FetchRequest { topics: vec![from(AT.topic_id, 0), from(QUIET, 9)], max_bytes: 1, ..reader.request() };
+    assert_eq!(told(&sole.broker.ask(&request, VERSION).await.unwrap()), [(AT.topic_id, true)]);
+    reader.epoch += 1;
+    let response = sole.broker.ask(&FetchRequest { max_bytes: 1, ..reader.request() }, VERSION).await.unwrap();
+    assert_eq!(response.responses[1].partitions[0].error_code, ErrorCode::OffsetOutOfRange.code());
+}
+
+#[tokio::test]
 async fn a_long_poll_of_a_session_ends_with_the_first_record() {
     let sole = with_two_topics();
     let (mut reader, _) = Reader::start(&sole).await;
     // The first one runs until it has to wait, then the second.
     let (response, _) = tokio::join!(reader.fetch(vec![], 60_000), sole.produce(batch(Compression::None, &["a"]), 13));
     assert_eq!(told(&response), [(AT.topic_id, true)]);
+}
+
+/// The log start in an answer that has only one partition.
+fn log_start(response: &FetchResponse) -> Option<i64> {
+    response.responses.first().map(|topic| topic.partitions[0].log_start_offset)
+}
+
+#[tokio::test]
+async fn a_session_hears_of_deleted_records() {
+    let mut sole = with_two_topics();
+    sole.produce(batch(Compression::None, &["a", "b", "c"]), 13).await;
+    sole.committed().await;
+    let (mut reader, _) = Reader::start(&sole).await;
+    assert_eq!(log_start(&reader.fetch(vec![from(AT.topic_id, 3)], 0).await), None);
+    sole.broker.state.replicas.delete_records(AT, 2).unwrap();
+    assert_eq!(log_start(&reader.fetch(vec![], 0).await), Some(2));
+    let Reader { id, epoch, .. } = reader;
+    sole.set(&[("retention.ms", "1")]);
+    while sole.broker.state.replicas.partition_state(AT).unwrap().log_start_offset < 3 {
+        tokio::task::yield_now().await;
+    }
+    assert_eq!(log_start(&Reader { sole: &sole, id, epoch }.fetch(vec![], 0).await), Some(3));
+}
+
+#[tokio::test]
+async fn a_session_hears_later_what_a_throttled_answer_left_out() {
+    let mut sole = with_two_topics();
+    sole.broker = sole.broker.with_quotas(NoRecords);
+    let (mut reader, _) = Reader::start(&sole).await;
+    sole.produce(batch(Compression::None, &["a"]), 13).await;
+    sole.committed().await;
+    // It reads one topic, and starts to read the other one again.
+    let forgotten = ForgottenTopic { topic_id: QUIET.0, partitions: vec![0], ..Default::default() };
+    let (topics, forgotten_topics_data) = (vec![from(QUIET, 0)], vec![forgotten]);
+    let request = FetchRequest { topics, forgotten_topics_data, ..reader.request() };
+    assert_eq!(told(&sole.broker.ask(&request, VERSION).await.unwrap()), []);
+    reader.epoch += 1;
+    let response = reader.fetch(vec![from(AT.topic_id, 1)], 0).await;
+    assert_eq!(told(&response), [(AT.topic_id, false), (QUIET, false)]);
 }
 
 #[tokio::test]

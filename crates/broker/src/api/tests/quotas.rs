@@ -13,7 +13,7 @@ use crate::api::{ClientQuotas, Context, Usage};
 const PAUSE: Duration = Duration::from_millis(1234);
 
 /// Each request that moves records is over the quota.
-struct NoRecords;
+pub(super) struct NoRecords;
 
 impl ClientQuotas for NoRecords {
     fn throttle(&self, _context: &Context, usage: Usage) -> Duration {

@@ -4,7 +4,7 @@ use raftsman_log::{AppendError, LogConfig};
 use raftsman_records::end_transaction_marker;
 use raftsman_types::{ErrorCode, LeaderEpoch, ProducerEpoch, ProducerId, WallTime};
 
-use super::rig::{NOW, Rig, batch, producer_batch, small_segments};
+use super::rig::{NOW, Rig, batch, marker, producer_batch, small_segments};
 
 fn refused(rig: &mut Rig, id: i64, epoch: i16, sequence: i32) -> AppendError {
     let before = rig.log.log_end_offset();
@@ -198,6 +198,53 @@ fn many_producers_stay_within_the_limit() {
     }
     // The newest producers are remembered.
     assert!(rig.append(producer_batch(199, 0, 0, 1), 0).duplicate_of.is_some());
+}
+
+fn known(rig: &Rig) -> Vec<i64> {
+    rig.log.active_producers().iter().map(|producer| producer.id.0).collect()
+}
+
+/// The newest producers have the lowest ids and the same timestamps as the others, and every third
+/// one has only a marker.
+#[test]
+fn restarts_and_followers_forget_the_same_producers_as_the_leader() {
+    let config = LogConfig { max_producer_ids: 15, ..small_segments() };
+    let [mut leader, mut follower, mut killed, mut stopped] = [(); 4].map(|()| Rig::new(config.clone()));
+    for id in (0..60).rev() {
+        let batch = if id % 3 == 0 { marker(id, 1, true) } else { producer_batch(id, 0, 0, 1) };
+        let stored = leader.append(batch, 0).bytes;
+        for rig in [&mut follower, &mut killed, &mut stopped] {
+            rig.log.append_as_follower(stored.clone(), WallTime(NOW.0 + id)).expect("copied");
+        }
+        killed.fs.kill();
+        killed.open_again(false, 0);
+        stopped.restart();
+        let newest: Vec<i64> = (id..60).take(15).collect();
+        assert_eq!([&leader, &follower, &killed, &stopped].map(known), [(); 4].map(|()| newest.clone()));
+    }
+}
+
+#[test]
+fn open_transactions_do_not_displace_other_producers() {
+    let mut rig = Rig::new(LogConfig { max_producer_ids: 4, ..LogConfig::default() });
+    for id in 0..8 {
+        rig.append(transactional_batch(id, 0), 0);
+    }
+    rig.append(producer_batch(9, 0, 0, 1), 0);
+    assert_eq!(rig.append(producer_batch(9, 0, 0, 1), 0).duplicate_of, Some((8, 8)));
+}
+
+#[test]
+fn a_producer_of_old_records_does_not_expire_with_a_crash() {
+    let mut rig = Rig::new(LogConfig { producer_id_expiration_ms: 1_000, ..LogConfig::default() });
+    let later = |ms| WallTime(NOW.0 + 5_000 + ms);
+    rig.log.append_as_leader(producer_batch(1, 0, 0, 1), LeaderEpoch(0), later(0)).expect("appended");
+    rig.fs.kill();
+    rig.open_again(false, 0);
+    rig.log.expire_producers(later(1));
+    assert_eq!(known(&rig), [1]);
+    rig.log.expire_producers(later(1_001));
+    assert_eq!(rig.log.producer_count(), 0);
 }
 
 pub fn transactional_batch(id: i64, sequence: i32) -> bytes::Bytes {

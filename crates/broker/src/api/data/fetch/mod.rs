@@ -1,6 +1,7 @@
 //! Fetch (key 1): reads committed records, and waits if there are too few (KIP-74). Reading order:
 //! [`partitions`], [`sessions`], [`reading`], [`response`].
 
+mod empty_batches;
 mod nearest;
 mod partitions;
 mod reading;
@@ -43,6 +44,8 @@ pub async fn handle(ctx: &Context, mut request: FetchRequest, version: i16) -> R
     let throttle = ctx.state.quotas.throttle(ctx, Usage::Fetched(bytes));
     if !throttle.is_zero() {
         // An answer without partitions tells clients that the fetch was throttled (KIP-219).
+        // What it leaves out is still news.
+        answers.keys().for_each(|number| fetch.session.partitions.make_due(*number));
         let session_id = if fetch.is_incremental() { fetch.close() } else { 0 };
         return Ok(Answered { response: Some(FetchResponse { session_id, ..Default::default() }), throttle });
     }

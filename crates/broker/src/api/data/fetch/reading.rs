@@ -6,6 +6,7 @@ use raftsman_replica::{FetchRead, Fetched, Isolation};
 use raftsman_types::{BrokerId, ErrorCode, LeaderEpoch, TopicIdPartition};
 use tokio::time::Instant;
 
+use super::empty_batches::fetch_records;
 use super::nearest::{is_in_sync, nearest};
 use super::partitions::{Number, TopicKey};
 use super::sessions::Session;
@@ -32,6 +33,8 @@ pub(super) struct Terms<'a> {
     bytes_min: usize,
     /// When the client is answered even if there is nothing.
     deadline: Instant,
+    /// Whether the answer may leave out partitions, because the request continues a session.
+    is_incremental: bool,
 }
 
 impl<'a> Terms<'a> {
@@ -44,6 +47,7 @@ impl<'a> Terms<'a> {
             bytes_max,
             bytes_min: (request.min_bytes.max(0) as usize).min(bytes_max),
             deadline: Instant::now() + Duration::from_millis(request.max_wait_ms.max(0) as u64),
+            is_incremental: request.session_epoch > 0,
         }
     }
 }
@@ -92,7 +96,7 @@ pub(super) async fn read(ctx: &Context, session: &mut Session, terms: Terms<'_>,
 }
 
 /// Reads each due partition once, within the limits. Those that are watched and have nothing more to
-/// read are not due any more.
+/// read are not due any more. An incremental fetch stops reading when its answer is full.
 async fn read_due(
     ctx: &Context,
     session: &mut Session,
@@ -101,7 +105,10 @@ async fn read_due(
     answers: &mut Answers,
 ) -> Pass {
     let mut pass = Pass { bytes: 0, is_urgent: false };
-    for number in session.partitions.take_due() {
+    // A later pass has to replace all answers of the one before.
+    let may_stop = terms.is_incremental && answers.is_empty();
+    let (mut unfinished, mut is_full) = (Vec::new(), false);
+    while !is_full && let Some(number) = session.partitions.next_due() {
         let Some(wanted) = session.partitions.get(number) else { continue };
         let partition = &wanted.partition;
         let at = resolve(ctx, &wanted.topic, partition.partition);
@@ -122,17 +129,22 @@ async fn read_due(
         };
         let is_over = watches && result.as_ref().is_ok_and(|fetched| is_at_end(partition, fetched, terms.isolation));
         if !is_over {
-            session.partitions.make_due(number);
+            unfinished.push(number);
         }
         match &result {
             Ok(fetched) => {
                 pass.bytes += fetched.bytes();
+                let has_run_out_of_room = nearest.is_none()
+                    && room <= partition.partition_max_bytes.max(0) as usize
+                    && fetched.next_offset < fetched.end_for(terms.isolation);
+                is_full = may_stop && has_run_out_of_room && pass.bytes >= terms.bytes_min.max(1);
                 pass.is_urgent |= fetched.diverging.is_some() || nearest.is_some();
             }
             Err(_) => pass.is_urgent = true,
         }
         answers.insert(number, Answer { at: at.ok(), result, nearest });
     }
+    session.partitions.put_back(&unfinished);
     pass
 }
 
@@ -178,7 +190,7 @@ async fn read_one(
         isolation: terms.isolation,
         allows_follower: terms.version >= FOLLOWERS_FROM && is_in_sync(ctx, at),
     };
-    let fetched = ctx.state.replicas.fetched(at, read).await;
+    let fetched = fetch_records(&ctx.state.replicas, at, read).await;
     fetched.map_err(|error| as_known_in(terms.version, error.error_code()))
 }
 

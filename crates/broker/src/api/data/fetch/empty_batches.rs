@@ -1,0 +1,58 @@
+//! Leaves out the batches that compaction has emptied. Logs keep their headers for producers and for
+//! recovery, but consumers do not need them: kafka-go panics at two in a row, and does not get past
+//! an answer that has nothing else.
+
+use bytes::Bytes;
+use raftsman_records::BatchHeader;
+use raftsman_replica::{FetchError, FetchRead, Fetched, ReplicaManager};
+use raftsman_types::TopicIdPartition;
+
+/// The most reads for one partition of a request that look for a batch with records.
+const READS_MAX: usize = 256;
+
+/// Reads batches that have records. If only empty ones are left to read, returns the last of them,
+/// so that the consumer's position reaches the end.
+pub(super) async fn fetch_records(
+    replicas: &ReplicaManager,
+    at: TopicIdPartition,
+    mut read: FetchRead,
+) -> Result<Fetched, FetchError> {
+    let mut reads = 0;
+    loop {
+        let mut fetched = replicas.fetched(at, read).await?;
+        reads += 1;
+        let last_empty = remove_empty(&mut fetched.chunks);
+        let Some(last_empty) = last_empty.filter(|_| fetched.chunks.is_empty()) else { return Ok(fetched) };
+        if fetched.next_offset >= fetched.end_for(read.isolation) || reads == READS_MAX {
+            fetched.chunks.push(last_empty);
+            return Ok(fetched);
+        }
+        read = FetchRead { fetch_offset: fetched.next_offset, last_fetched_epoch: None, ..read };
+    }
+}
+
+/// Removes the empty batches without copying the others, and returns the last of them.
+fn remove_empty(chunks: &mut Vec<Bytes>) -> Option<Bytes> {
+    let mut last_empty = None;
+    for mut chunk in std::mem::take(chunks) {
+        while let Some((position, size)) = first_empty(&chunk) {
+            chunks.push(chunk.split_to(position));
+            last_empty = Some(chunk.split_to(size));
+        }
+        chunks.push(chunk);
+    }
+    chunks.retain(|chunk| !chunk.is_empty());
+    last_empty
+}
+
+/// Position and size of the first empty batch. A chunk has only whole batches.
+fn first_empty(chunk: &[u8]) -> Option<(usize, usize)> {
+    let mut position = 0;
+    loop {
+        let header = BatchHeader::parse(chunk.get(position..)?).ok()?;
+        if header.record_count == 0 {
+            return Some((position, header.size_in_bytes()));
+        }
+        position += header.size_in_bytes();
+    }
+}

@@ -1,0 +1,77 @@
+//! The lock on a log directory. Linux has two kinds of file locks that do not see each other: Kafka
+//! takes a record lock (`fcntl`), and earlier versions of Raftsman take only `flock`. This takes
+//! both. On macOS and the BSDs `flock` excludes record locks, too.
+
+use std::fs::{File, OpenOptions};
+use std::io;
+use std::path::Path;
+
+use rustix::fs::FlockOperation;
+
+use super::FileLock;
+
+#[derive(Debug)]
+pub(super) struct RealLock(#[expect(dead_code, reason = "held for its locks, which closing releases")] File);
+
+impl FileLock for RealLock {}
+
+impl RealLock {
+    pub(super) fn take(path: &Path) -> io::Result<RealLock> {
+        let file = OpenOptions::new().read(true).write(true).create(true).truncate(false).open(path)?;
+        rustix::fs::flock(&file, FlockOperation::NonBlockingLockExclusive)?;
+        #[cfg(target_os = "linux")]
+        lock_records(&file)?;
+        Ok(RealLock(file))
+    }
+}
+
+/// Takes a record lock that belongs to the open file. The classic kind belongs to the process, which
+/// loses it when it closes any descriptor of the file, as a refused second attempt does.
+#[cfg(target_os = "linux")]
+fn lock_records(file: &File) -> io::Result<()> {
+    use std::os::fd::AsRawFd;
+
+    let (l_type, l_whence) = (libc::F_WRLCK as libc::c_short, libc::SEEK_SET as libc::c_short);
+    let whole_file = libc::flock { l_type, l_whence, l_start: 0, l_len: 0, l_pid: 0 };
+    #[expect(unsafe_code, reason = "rustix has no binding of this command")]
+    // SAFETY: the call only reads `whole_file`, and the descriptor is open as long as `file`.
+    let result = unsafe { libc::fcntl(file.as_raw_fd(), libc::F_OFD_SETLK, &raw const whole_file) };
+    if result == 0 {
+        return Ok(());
+    }
+    let error = io::Error::last_os_error();
+    match error.raw_os_error() {
+        Some(libc::EACCES) => Err(io::ErrorKind::WouldBlock.into()),
+        // Sandboxes that emulate Linux may know only the classic kind.
+        Some(libc::EINVAL) => Ok(rustix::fs::fcntl_lock(file, FlockOperation::NonBlockingLockExclusive)?),
+        _ => Err(error),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    type Lock = fn(&File) -> rustix::io::Result<()>;
+
+    #[test]
+    fn it_excludes_kafka_earlier_versions_and_itself() {
+        let of_kafka: Lock = |file| rustix::fs::fcntl_lock(file, FlockOperation::NonBlockingLockExclusive);
+        let of_earlier_versions: Lock = |file| rustix::fs::flock(file, FlockOperation::NonBlockingLockExclusive);
+        for lock in [of_kafka, of_earlier_versions] {
+            let directory = tempfile::tempdir().expect("a directory");
+            let path = directory.path().join(".lock");
+            let open = || File::create(&path).expect("opened");
+            let refusal = || RealLock::take(&path).err().map(|error| error.kind());
+            let theirs = open();
+            lock(&theirs).expect("free");
+            assert_eq!(refusal(), Some(io::ErrorKind::WouldBlock));
+            drop(theirs);
+            let ours = RealLock::take(&path).expect("free again");
+            assert_eq!(refusal(), Some(io::ErrorKind::WouldBlock));
+            assert!(lock(&open()).is_err(), "the refused attempt has released nothing");
+            drop(ours);
+            lock(&open()).expect("released");
+        }
+    }
+}

@@ -1,0 +1,140 @@
+//! Replicas of a compacted log that come back after the others have compacted theirs.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use raftsman_metadata::ConfigResource;
+use raftsman_records::{BatchBuilder, Compression, end_transaction_marker, split_batches};
+use raftsman_types::{BrokerId, DirectoryId, LeaderEpoch, ProducerEpoch, ProducerId};
+
+use super::cluster::{AT, Cluster, await_condition, ids};
+use crate::partition::Partition;
+use crate::{Acks, AppendOrigin};
+
+/// Three brokers that remove tombstones and markers as soon as they may.
+fn compacted() -> Cluster {
+    let cluster = Cluster::configured(3, 2, |config| {
+        config.cleaner.backoff = Duration::from_millis(5);
+        config.checkpoint_interval = Duration::from_millis(10);
+    });
+    let settings = [
+        ("cleanup.policy", "compact"),
+        ("segment.ms", "1"),
+        ("min.cleanable.dirty.ratio", "0"),
+        ("delete.retention.ms", "0"),
+    ];
+    cluster.controller.change(|image| {
+        let settings = settings.map(|(key, value)| (key.into(), value.into()));
+        image.configs.insert(ConfigResource::topic("orders"), Arc::new(settings.into()));
+    });
+    cluster
+}
+
+fn replica(cluster: &Cluster, id: i32) -> Arc<Partition> {
+    cluster.manager(id).partition(AT).expect("a replica")
+}
+
+/// Commits a batch with a timestamp that begins a new segment. Returns its offset.
+fn write(cluster: &Cluster, batch: impl FnOnce(i64) -> Bytes) -> i64 {
+    let partition = cluster.controller.partition();
+    let leader = partition.leader.expect("a leader").0;
+    let batch = batch(1_000 * (cluster.state(leader).log_end_offset + 1));
+    let origin = AppendOrigin::Coordinator(partition.leader_epoch);
+    let appended = cluster.manager(leader).append(AT, batch, Acks::All, origin).unwrap();
+    cluster.committed(leader, appended, Duration::from_secs(20)).unwrap();
+    appended.base_offset
+}
+
+/// Writes a record, within a transaction if it has a producer.
+fn put(cluster: &Cluster, producer: Option<i64>, key: &str, value: Option<&str>) -> i64 {
+    let mut builder = BatchBuilder::new(Compression::None);
+    if let Some(id) = producer {
+        builder = builder.producer(ProducerId(id), ProducerEpoch(0), 0).transactional(true);
+    }
+    write(cluster, |timestamp| {
+        builder.append(timestamp, Some(key.as_bytes()), value.map(str::as_bytes), &[]);
+        builder.build(0, LeaderEpoch::NONE)
+    })
+}
+
+/// Has these brokers compact often enough to remove a transaction's records, and then its marker.
+fn compact(cluster: &Cluster, brokers: &[i32]) {
+    for _ in 0..4 {
+        let upto = put(cluster, None, "filler", Some(""));
+        for id in brokers {
+            let replica = replica(cluster, *id);
+            await_condition("the log is compacted", || replica.checkpoint().unwrap().compacted_upto >= upto);
+        }
+    }
+}
+
+/// The records of a replica, except for fillers.
+fn kept(cluster: &Cluster, id: i32) -> Vec<String> {
+    let text = |bytes: &Bytes| String::from_utf8_lossy(bytes).into_owned();
+    let mut kept = Vec::new();
+    for chunk in replica(cluster, id).inspect_log(0, 1 << 20).unwrap() {
+        for batch in split_batches(chunk, false).map(Result::unwrap) {
+            kept.extend(batch.records().map(Result::unwrap).map(|record| match (&record.key, &record.value) {
+                _ if batch.is_control() => "marker".to_owned(),
+                (Some(key), Some(value)) => format!("{}={}", text(key), text(value)),
+                _ => "tombstone".to_owned(),
+            }));
+        }
+    }
+    kept.retain(|record| record != "filler=");
+    kept
+}
+
+/// Broker 3 leaves with a key that is deleted later, and with two open transactions.
+fn leave_early(cluster: &mut Cluster) {
+    put(cluster, None, "deleted", Some("old"));
+    put(cluster, Some(1), "aborted", Some("old"));
+    put(cluster, Some(2), "committed", Some("old"));
+    cluster.kill(3);
+    cluster.controller.fence(&[3]);
+    put(cluster, None, "deleted", None);
+    for (id, commit) in [(1, false), (2, true)] {
+        write(cluster, |timestamp| end_transaction_marker(ProducerId(id), ProducerEpoch(1), commit, 0, timestamp));
+    }
+    put(cluster, None, "committed", Some("new"));
+}
+
+fn come_back(cluster: &mut Cluster) {
+    cluster.boot(3);
+    await_condition("broker 3 is in sync", || cluster.controller.partition().isr.contains(&BrokerId(3)));
+}
+
+#[test]
+fn tombstones_and_markers_stay_until_every_replica_has_them() {
+    let mut cluster = compacted();
+    leave_early(&mut cluster);
+    compact(&cluster, &[1, 2]);
+    for id in [1, 2] {
+        assert_eq!(kept(&cluster, id), ["tombstone", "marker", "marker", "committed=new"], "broker {id}");
+    }
+    cluster.controller.elect(2, &[1, 2]);
+    come_back(&mut cluster);
+    assert_eq!(replica(&cluster, 3).inspect().cuts, 0, "it continues its log");
+    compact(&cluster, &[1, 2, 3]);
+    for id in [1, 2, 3] {
+        assert_eq!(kept(&cluster, id), ["committed=new"], "broker {id}");
+    }
+}
+
+#[test]
+fn a_broker_that_was_no_replica_meanwhile_copies_the_log_again() {
+    let mut cluster = compacted();
+    leave_early(&mut cluster);
+    let assign = |cluster: &Cluster, brokers: &[i32]| {
+        cluster.controller.change_partition(|partition| {
+            (partition.replicas, partition.directories) = (ids(brokers), vec![DirectoryId::ZERO; brokers.len()]);
+        });
+    };
+    assign(&cluster, &[1, 2]);
+    compact(&cluster, &[1]);
+    assert_eq!(kept(&cluster, 1), ["committed=new"]);
+    assign(&cluster, &[1, 2, 3]);
+    come_back(&mut cluster);
+    assert_eq!(kept(&cluster, 3), ["committed=new"]);
+}

@@ -1,0 +1,63 @@
+//! Keeps the replicas of a compacted log equal.
+//!
+//! Compaction removes tombstones and transaction markers after `delete.retention.ms`. A replica
+//! that has the records before one of them and never receives it keeps a deleted key, shows aborted
+//! records, or has a transaction open for ever. Two rules prevent that:
+//!
+//! 1. They are removed only below the offset that all replicas have flushed, in sync or not.
+//! 2. A follower that the first rule may not have covered drops its log and copies it again. It may
+//!    have been no replica for a while, or have begun its copy with another leader than this one
+//!    (see [`is_sole_source_of`](crate::Leader::is_sole_source_of)).
+
+use std::ops::Range;
+
+use raftsman_types::Offset;
+
+/// What one replica knows about the removal of tombstones and markers in its partition.
+#[derive(Debug, Clone)]
+pub struct CompactionGuard {
+    replicated_offset: Offset,
+    /// The highest value of `replicated_offset`, which falls when a replica is added.
+    removable_below: Offset,
+}
+
+impl CompactionGuard {
+    /// For a log that was just opened. What its earlier compactions removed is unknown.
+    pub fn new(compacted_upto: Offset) -> CompactionGuard {
+        CompactionGuard { replicated_offset: 0, removable_below: compacted_upto }
+    }
+
+    /// Tombstones and markers may be removed below this offset.
+    pub fn replicated_offset(&self) -> Offset {
+        self.replicated_offset
+    }
+
+    /// Records the leader's [`replicated_offset`](crate::Leader::replicated_offset).
+    pub fn set_replicated_offset(&mut self, offset: Offset) {
+        self.replicated_offset = offset;
+        self.removable_below = self.removable_below.max(offset);
+    }
+
+    /// Whether this log may lack tombstones or markers for the records of a log that ends at `end`.
+    /// `compacted` goes from this log's start to the end of its compacted part.
+    pub fn may_have_removed_after(&self, end: Offset, compacted: Range<Offset>) -> bool {
+        compacted.start < end && end < compacted.end.min(self.removable_below)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_follower_continues_unless_something_it_lacks_may_be_removed() {
+        let mut guard = CompactionGuard::new(0);
+        guard.set_replicated_offset(50);
+        guard.set_replicated_offset(0);
+        assert!(guard.may_have_removed_after(49, 10..90));
+        assert!(!guard.may_have_removed_after(50, 10..90), "everything that it lacks was kept");
+        assert!(!guard.may_have_removed_after(20, 10..20), "nothing that it lacks is compacted");
+        assert!(!guard.may_have_removed_after(10, 10..90), "it has no records");
+        assert!(CompactionGuard::new(90).may_have_removed_after(50, 10..90), "after a restart");
+    }
+}
