@@ -17,10 +17,12 @@
 //! Reading order: [`runtime::Machine`], [`runtime::Shard`], then [`groups`] or [`transactions`].
 
 pub mod groups;
+mod incident;
 mod metrics;
 pub mod runtime;
 pub mod share_partition;
 pub mod share_state;
 pub mod transactions;
 
+pub use incident::{Client, Incident, Missed, RebalanceCause};
 pub use metrics::CoordinatorMetrics;

@@ -11,6 +11,7 @@ mod delta;
 mod entry;
 pub mod features;
 mod image;
+mod name_pattern;
 mod record;
 mod replay;
 mod settings;
@@ -23,10 +24,12 @@ pub use entry::{EntryOutcome, MetadataEntry};
 pub use image::{
     BrokerRegistration, BrokerState, Durability, Listener, MetadataImage, PartitionImage, RecoveryState, TopicImage,
 };
+pub use name_pattern::NamePattern;
 pub use record::{MetadataRecord, PartitionChange};
+pub use replay::BrokenInvariant;
 pub use settings::{
     BalancerSettings, BrokerConfigScope, CleanupPolicy, ClientTrait, ConfigGroup, ConfigKey, ConfigKind, ConfigSource,
     ConfigUpdate, CordonedLogDirs, DynamicBrokerConfig, GroupSettings, InvalidConfig, MetricsSubscription,
-    ResolvedConfig, ShareBegin, StaticSettings, Synonym, ThrottledReplicas, ThrottledSide, TimestampType, TopicConfig,
-    similar,
+    MissingProtection, Placeholder, ResolvedConfig, ShareBegin, StaticSettings, Synonym, ThrottledReplicas,
+    ThrottledSide, TimestampType, TopicConfig, similar,
 };

@@ -1,39 +1,95 @@
+//! Packs the records of one step, so that the log has all of them or none.
+//!
+//! Replication and recovery keep or lose a batch as a whole, so a step is one batch, compressed if
+//! that makes it fit. A larger step becomes several batches, which the log takes in one append. If
+//! the leader fails, its successor may have only the first of them: machines write the record that
+//! completes a change last.
+
 use bytes::Bytes;
 use raftsman_coordinator::runtime::{Record, TransactionalProducer};
+use raftsman_metadata::{MetadataImage, StaticSettings};
 use raftsman_protocol::EncodeError;
-use raftsman_records::{BatchBuilder, Compression, NO_SEQUENCE};
-use raftsman_types::{LeaderEpoch, WallTime};
+use raftsman_records::{BATCH_HEADER_BYTES, BatchBuilder, Compression, NO_SEQUENCE};
+use raftsman_types::{BrokerId, LeaderEpoch, WallTime};
 
-/// Records as batches of at most about `max_bytes`, in their order, within a producer's transaction if one is given. A
-/// larger record has a batch of its own.
-///
-/// # Errors
-/// A record that the format cannot express.
+/// The most bytes of a record in a batch besides its key and value.
+const RECORD_OVERHEAD: usize = 32;
+
+/// What the log of a coordinator's topic accepts, in bytes.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Limits {
+    pub batch: usize,
+    /// One append has to fit into a segment.
+    pub append: usize,
+}
+
+impl Limits {
+    /// The limits in force on this broker, whose file has this `message.max.bytes`.
+    pub fn of(topic: &str, image: &MetadataImage, broker: BrokerId, message_max_bytes: usize) -> Limits {
+        let file = StaticSettings::from([("message.max.bytes".to_owned(), message_max_bytes.to_string())]);
+        // The replicas report a setting that is invalid.
+        let Ok(config) = image.topic_config(topic, Some(broker), &file) else {
+            return Limits { batch: message_max_bytes, append: usize::MAX };
+        };
+        let [batch, append] =
+            [config.max_message_bytes, config.segment_bytes].map(|bytes| usize::try_from(bytes).unwrap_or(0));
+        Limits { batch: batch.min(append), append }
+    }
+
+    /// The most bytes of one record's key and value.
+    pub fn record(self) -> usize {
+        self.batch.saturating_sub(BATCH_HEADER_BYTES + RECORD_OVERHEAD)
+    }
+}
+
+/// Why none of a step's records is written.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum Unwritable {
+    #[error(transparent)]
+    Format(#[from] EncodeError),
+    #[error("a record of {bytes} bytes exceeds the limit of {limit}; raise the topic's max.message.bytes")]
+    TooLarge { bytes: usize, limit: usize },
+}
+
+/// The appends for these records, within a producer's transaction if one is given. There is more
+/// than one only if the records exceed a segment.
 pub(super) fn encode<R: Record>(
     records: &[R],
     transaction: Option<TransactionalProducer>,
     now: WallTime,
-    max_bytes: usize,
-) -> Result<Vec<Bytes>, EncodeError> {
+    limits: Limits,
+) -> Result<Vec<Bytes>, Unwritable> {
+    let encoded = records.iter().map(R::encode).collect::<Result<Vec<_>, _>>()?;
     let mut batches = Vec::new();
-    let mut batch = empty(transaction);
-    for record in records {
-        let (key, value) = record.encode()?;
-        let size = key.len() + value.as_ref().map_or(0, Bytes::len);
-        if !batch.is_empty() && batch.uncompressed_size() + size > max_bytes {
-            batches.push(finish(&batch));
-            batch = empty(transaction);
+    let mut batch = empty(Compression::None, transaction);
+    for (key, value) in &encoded {
+        let bytes = key.len() + value.as_ref().map_or(0, Bytes::len) + RECORD_OVERHEAD;
+        if !batch.is_empty() && batch.uncompressed_size() + bytes > limits.batch {
+            batches.push(finish(&std::mem::replace(&mut batch, empty(Compression::None, transaction))));
         }
-        batch.append(now.0, Some(&key), value.as_deref(), &[]);
+        batch.append(now.0, Some(key), value.as_deref(), &[]);
+        if batch.uncompressed_size() > limits.batch {
+            return Err(Unwritable::TooLarge { bytes: batch.uncompressed_size(), limit: limits.batch });
+        }
     }
-    if !batch.is_empty() {
-        batches.push(finish(&batch));
+    batches.push(finish(&batch));
+    if batches.len() == 1 {
+        return Ok(batches);
     }
-    Ok(batches)
+    let mut whole = empty(Compression::Zstd, transaction);
+    for (key, value) in &encoded {
+        whole.append(now.0, Some(key), value.as_deref(), &[]);
+    }
+    let whole = finish(&whole);
+    if whole.len() <= limits.batch {
+        return Ok(vec![whole]);
+    }
+    let per_append = limits.append / limits.batch;
+    Ok(batches.chunks(per_append).map(|batches| Bytes::from(batches.concat())).collect())
 }
 
-fn empty(transaction: Option<TransactionalProducer>) -> BatchBuilder {
-    let batch = BatchBuilder::new(Compression::None);
+fn empty(compression: Compression, transaction: Option<TransactionalProducer>) -> BatchBuilder {
+    let batch = BatchBuilder::new(compression);
     match transaction {
         None => batch,
         // Coordinators do not number their batches.

@@ -7,6 +7,7 @@ use raftsman_records::{BatchError, ControlRecordType, RecordBatch, split_batches
 use raftsman_types::{LeaderEpoch, Offset, TopicIdPartition};
 
 use super::CoordinatorLog;
+use super::incident_log::Line;
 use super::runtime::Runtime;
 use super::shard_driver::ShardDriver;
 use raftsman_replica::{AppendError, FetchError, ReplicaRole};
@@ -41,16 +42,19 @@ pub(super) async fn run<M: Machine>(runtime: Arc<Runtime<M>>, driver: Arc<ShardD
     while !driver.is_retired() {
         match load(&runtime, driver.at, driver.leader_epoch).await {
             Ok(stored) => {
-                // A broker leads dozens of partitions, most of them empty.
-                if *stored.state() != M::State::default() {
-                    let ms = started.elapsed().as_millis();
-                    tracing::info!(topic = M::TOPIC, partition = driver.at.partition, ms, "coordinator loaded");
-                }
+                let ms = started.elapsed().as_millis();
+                tracing::debug!(topic = M::TOPIC, partition = driver.at.partition, ms, "coordinator loaded");
                 driver.activate(stored);
                 return;
             }
             Err(error) => {
-                tracing::debug!(topic = M::TOPIC, partition = driver.at.partition, "coordinator not loaded: {error}");
+                let text =
+                    format!("the coordinator of {}-{} is not loaded yet: {error}", M::TOPIC, driver.at.partition);
+                if started.elapsed() < COMMIT_WAIT {
+                    tracing::debug!("{text}");
+                } else {
+                    runtime.report(Line::warning("failed loads of a coordinator", text));
+                }
                 tokio::time::sleep(RETRY).await;
             }
         }
@@ -187,7 +191,7 @@ impl<M: Machine> Replayer<M> {
         }
         let transactions = self.stored.open_transactions().count();
         if transactions > 0 {
-            tracing::info!(topic = M::TOPIC, transactions, "records of open transactions are pending");
+            tracing::debug!(topic = M::TOPIC, transactions, "records of open transactions are pending");
         }
         self.stored
     }

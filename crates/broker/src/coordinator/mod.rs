@@ -11,8 +11,10 @@
 mod asker;
 mod batches;
 mod coordinator_log;
+mod incident_log;
 mod loader;
 mod markers;
+mod moves;
 mod overview;
 mod runtime;
 mod service;
@@ -49,6 +51,3 @@ pub(crate) const OFFSETS_TOPIC: &str = Groups::TOPIC;
 pub(crate) const TRANSACTIONS_TOPIC: &str = Transactions::TOPIC;
 /// The topic that keeps what share groups have done with records.
 pub(crate) const SHARE_STATE_TOPIC: &str = ShareState::TOPIC;
-
-/// Bytes of a batch that are not its records'.
-const BATCH_OVERHEAD: usize = 512;

@@ -1,24 +1,32 @@
 use std::collections::BTreeMap;
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
-use parking_lot::RwLock;
+use parking_lot::{Mutex, RwLock};
 use raftsman_coordinator::CoordinatorMetrics;
 use raftsman_coordinator::runtime::{DeletedTopic, Machine, Now, partition_for};
 use raftsman_metadata::{ConfigResourceType, MetadataDelta, MetadataImage, PartitionDelta};
 use raftsman_protocol::Str;
 use raftsman_replica::{Clock, TransactionMarker};
-use raftsman_types::{BrokerId, ErrorCode, LeaderEpoch, TopicIdPartition};
+use raftsman_types::{BrokerId, ErrorCode, LeaderEpoch, MonotonicTime, TopicIdPartition};
 use tokio::sync::{Notify, Semaphore, oneshot};
+use tokio::time::Instant;
 
+use super::batches::Limits;
+use super::incident_log::{IncidentLog, Line};
 use super::shard_driver::{Answer, ShardDriver};
 use super::shell::Shell;
 use super::timer::Timer;
-use super::{Asker, CoordinatorLog};
+use super::{Asker, CoordinatorLog, moves};
 
 /// Partitions that are read at a time.
 const LOADS_AT_A_TIME: usize = 2;
+/// How long requests wait for a partition that is being created, or has no leader.
+const CREATION: Duration = Duration::from_secs(2);
+/// How long requests wait whose clients may know sooner than this broker that it was elected.
+const ELECTION: Duration = Duration::from_millis(50);
 
 /// The error for requests whose driver was dropped without an answer, which only happens when the process stops.
 pub(super) const UNANSWERED: ErrorCode = ErrorCode::NotCoordinator;
@@ -37,12 +45,13 @@ pub(super) struct Runtime<M: Machine> {
     pub shell: Shell<M>,
     pub timer: Timer,
     pub stopped: Notify,
-    /// Wakes those who wait for a shard when one is new or loaded.
-    pub gained: Notify,
+    /// Wakes requests that wait for a shard: one was loaded, or partitions have other leaders.
+    pub shards_changed: Notify,
     pub loads: Semaphore,
-    /// About how large a batch may be.
-    pub max_batch_bytes: usize,
     pub metrics: CoordinatorMetrics,
+    message_max_bytes: usize,
+    limits: RwLock<Limits>,
+    incidents: Mutex<IncidentLog>,
     broker_id: BrokerId,
     answer_timeout: Duration,
     clock: Arc<dyn Clock>,
@@ -55,8 +64,8 @@ pub(super) struct RuntimeConfig {
     pub broker_id: BrokerId,
     /// How long an answer is waited for that depends on commits alone.
     pub answer_timeout: Duration,
-    /// About how large a batch may be.
-    pub max_batch_bytes: usize,
+    /// `message.max.bytes` in the broker's file. The topic may have another limit.
+    pub message_max_bytes: usize,
 }
 
 impl<M: Machine> Runtime<M> {
@@ -74,9 +83,11 @@ impl<M: Machine> Runtime<M> {
             shell,
             timer: Timer::new(),
             stopped: Notify::new(),
-            gained: Notify::new(),
+            shards_changed: Notify::new(),
             loads: Semaphore::new(LOADS_AT_A_TIME),
-            max_batch_bytes: config.max_batch_bytes,
+            message_max_bytes: config.message_max_bytes,
+            limits: RwLock::new(Limits { batch: config.message_max_bytes, append: usize::MAX }),
+            incidents: Mutex::default(),
             metrics: CoordinatorMetrics::default(),
             broker_id: config.broker_id,
             answer_timeout: config.answer_timeout,
@@ -91,8 +102,14 @@ impl<M: Machine> Runtime<M> {
     /// change before.
     pub fn publish(self: &Arc<Self>, delta: &MetadataDelta, image: &Arc<MetadataImage>) {
         *self.image.write() = Arc::clone(image);
-        for changed in delta.partitions.iter().filter(|changed| &*changed.topic == M::TOPIC) {
-            self.follow(changed);
+        let own: Vec<&PartitionDelta> = delta.partitions.iter().filter(|changed| &*changed.topic == M::TOPIC).collect();
+        if !delta.configs.is_empty() {
+            *self.limits.write() = Limits::of(M::TOPIC, image, self.broker_id, self.message_max_bytes);
+        }
+        if !own.is_empty() {
+            own.into_iter().for_each(|changed| self.follow(changed));
+            self.shards_changed.notify_waiters();
+            moves::describe(M::TOPIC, delta, self.broker_id).into_iter().for_each(|line| self.report(line));
         }
         if changes_topics(delta) {
             for driver in self.drivers() {
@@ -117,6 +134,58 @@ impl<M: Machine> Runtime<M> {
 
     pub fn driver_at(&self, at: TopicIdPartition) -> Result<Arc<ShardDriver<M>>, ErrorCode> {
         self.drivers.read().get(&at).cloned().ok_or(ErrorCode::NotCoordinator)
+    }
+
+    /// Waits, within bounds, while the shard for this name is about to serve here. Clients pause for
+    /// longer after a refusal, and some do not ask again.
+    pub async fn wait_for_shard(&self, name: &str) {
+        self.wait_while(|| match self.driver_of(name) {
+            Ok(driver) if driver.is_loading() => Some(self.answer_timeout),
+            Ok(driver) if self.log.is_serving(driver.at, driver.leader_epoch) => None,
+            Err(_) if leader_of::<M>(&self.image(), name).is_none() => Some(CREATION.min(self.answer_timeout)),
+            _ => Some(ELECTION),
+        })
+        .await;
+    }
+
+    /// Waits, within bounds, while shards are being loaded.
+    pub async fn wait_for_all_shards(&self) {
+        self.wait_while(|| self.drivers().iter().any(|driver| driver.is_loading()).then_some(self.answer_timeout))
+            .await;
+    }
+
+    /// Waits as long as `patience` says, counted from now. It is asked again whenever shards change.
+    async fn wait_while(&self, patience: impl Fn() -> Option<Duration>) {
+        if patience().is_none() {
+            return;
+        }
+        let began = Instant::now();
+        loop {
+            let mut changed = pin!(self.shards_changed.notified());
+            changed.as_mut().enable();
+            let Some(patience) = patience() else { return };
+            if tokio::time::timeout_at(began + patience, changed).await.is_err() {
+                return;
+            }
+        }
+    }
+
+    pub fn limits(&self) -> Limits {
+        *self.limits.read()
+    }
+
+    /// Logs a line, or counts it for a summary if there are many like it.
+    pub fn report(&self, line: Line) {
+        let mut incidents = self.incidents.lock();
+        incidents.admit(self.clock.monotonic(), line).iter().for_each(Line::log);
+        self.timer.expect(incidents.next_deadline());
+    }
+
+    /// Logs the summaries that are due, and returns when the next one is.
+    pub fn log_summaries(&self) -> Option<MonotonicTime> {
+        let mut incidents = self.incidents.lock();
+        incidents.summaries(self.clock.monotonic()).iter().for_each(Line::log);
+        incidents.next_deadline()
     }
 
     /// Asks a shard and waits for its answer, for ever if `timeout` is none. A leader that may have been replaced first makes
@@ -174,6 +243,7 @@ impl<M: Machine> Runtime<M> {
         for (_, driver) in std::mem::take(&mut *self.drivers.write()) {
             driver.retire();
         }
+        self.shards_changed.notify_waiters();
         self.stopped.notify_one();
         self.loads.close();
     }
@@ -205,9 +275,14 @@ impl<M: Machine> Runtime<M> {
             let driver = ShardDriver::new(Arc::clone(self), changed.at, epoch);
             drivers.insert(changed.at, Arc::clone(&driver));
             self.shell.load(self, driver);
-            self.gained.notify_waiters();
         }
     }
+}
+
+/// The broker that leads the partition of a name.
+pub(super) fn leader_of<M: Machine>(image: &MetadataImage, name: &str) -> Option<BrokerId> {
+    let topic = image.topic_by_name(M::TOPIC)?;
+    topic.partition(partition_for(name, i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX)))?.leader
 }
 
 /// Whether topics were created, deleted or have grown, replicas may be in other racks, or groups or

@@ -1,4 +1,3 @@
-use std::pin::pin;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -13,15 +12,12 @@ use raftsman_types::{ErrorCode, LeaderEpoch, ProducerId, TopicIdPartition};
 use tokio::runtime::Handle;
 use tokio::sync::{Mutex, oneshot};
 
-use super::runtime::{Runtime, RuntimeConfig};
+use super::runtime::{Dial, Runtime, RuntimeConfig};
 use super::shard_driver::{Answer, ShardDriver};
 use super::shell::Shell;
-use super::{Asker, BATCH_OVERHEAD, CoordinatorLog, Verification, timer};
+use super::{Asker, CoordinatorLog, ShareStateService, Verification, timer};
 use crate::api::CreateTopics;
 use crate::config::BrokerConfig;
-
-/// How long a member that joins waits for its group to be loaded.
-const LOADING: Duration = Duration::from_secs(2);
 
 /// The groups of this broker. Cheap to clone.
 #[derive(Clone)]
@@ -38,6 +34,7 @@ impl CoordinatorService {
         config: &BrokerConfig,
         replicas: ReplicaManager,
         create_topics: Arc<CreateTopics>,
+        share_states: ShareStateService,
         runtime: Handle,
     ) -> CoordinatorService {
         let groups = &config.groups;
@@ -50,7 +47,6 @@ impl CoordinatorService {
             offsets_retention_ms: i64::try_from(groups.offsets_retention_minutes.saturating_mul(60_000))
                 .unwrap_or(i64::MAX),
             offsets_retention_check_interval: Duration::from_millis(groups.offsets_retention_check_interval_ms),
-            max_record_bytes: config.message_max_bytes.saturating_sub(BATCH_OVERHEAD),
             consumer: ConsumerGroupConfig { broker: config.node_id, ..groups.consumer.clone() },
             share: ShareGroupConfig { broker: config.node_id, ..config.share.groups.clone() },
             streams: StreamsGroupConfig { broker: config.node_id, ..groups.streams.clone() },
@@ -58,9 +54,18 @@ impl CoordinatorService {
         let shared = RuntimeConfig {
             broker_id: config.node_id,
             answer_timeout: Duration::from_millis(groups.offsets_commit_timeout_ms),
-            max_batch_bytes: pure.max_record_bytes,
+            message_max_bytes: config.message_max_bytes,
         };
-        CoordinatorService::over(Arc::new(replicas), pure, shared, create_topics, runtime)
+        let dial = move |_: LeaderEpoch, call: Call| match call {
+            Call::CreateTopics(asked) => {
+                let (group_id, created) = (asked.group_id.clone(), create_topics(asked));
+                async move { groups::Answer::TopicsCreated { group_id, failure: created.await } }.boxed()
+            }
+            Call::InitializeSharePartitions(asked) => {
+                share_states.clone().initialize(asked).map(groups::Answer::SharePartitionsInitialized).boxed()
+            }
+        };
+        CoordinatorService::over(Arc::new(replicas), pure, shared, Arc::new(dial), runtime)
     }
 
     /// A coordinator over any log, on this runtime.
@@ -68,14 +73,10 @@ impl CoordinatorService {
         log: Arc<dyn CoordinatorLog>,
         machine: CoordinatorConfig,
         config: RuntimeConfig,
-        create_topics: Arc<CreateTopics>,
+        dial: Arc<Dial<Groups>>,
         tokio: Handle,
     ) -> CoordinatorService {
-        let dial = move |_: LeaderEpoch, Call::CreateTopics(asked): Call| {
-            let (group_id, created) = (asked.group_id.clone(), create_topics(asked));
-            async move { groups::Answer::TopicsCreated { group_id, failure: created.await } }.boxed()
-        };
-        let shell = Shell::Running(tokio.clone(), Arc::new(dial));
+        let shell = Shell::Running(tokio.clone(), dial);
         let runtime = Runtime::new(shell, log, machine, config, Arc::new(SystemClock::start()));
         tokio.spawn(timer::run(Arc::downgrade(&runtime)));
         CoordinatorService::with(runtime)
@@ -93,9 +94,7 @@ impl CoordinatorService {
     /// Asks the coordinator of the request's group. A leader that may have been replaced first makes sure that it was not:
     /// it would answer with old offsets and members.
     pub async fn ask(&self, asker: &Asker, request: &Request) -> Reply {
-        if matches!(request, Request::JoinGroup(_)) {
-            self.wait_while_loading(request).await;
-        }
+        self.wait_until_loaded(request).await;
         self.prove_leadership(request).await;
         self.answered(asker, request, self.put(asker, request, None)).await
     }
@@ -116,22 +115,13 @@ impl CoordinatorService {
         self.answered(asker, request, self.put(asker, request, Some(verification))).await
     }
 
-    /// The first consumer of a cluster joins while the offsets topic is still new. Refused, it would pause for seconds.
-    async fn wait_while_loading(&self, request: &Request) {
-        let is_loading =
-            |driver: Arc<ShardDriver<Groups>>| !driver.is_retired() && driver.inspect(|_, state| state.is_none());
-        let loaded = async {
-            loop {
-                let mut gained = pin!(self.runtime.gained.notified());
-                gained.as_mut().enable();
-                if !self.driver_of(request).is_ok_and(is_loading) {
-                    return;
-                }
-                gained.await;
-            }
-        };
-        // A longer load is answered with the error for it.
-        let _ = tokio::time::timeout(LOADING, loaded).await;
+    /// Waits, within bounds, while the request's group is about to be served here. A classic
+    /// heartbeat does not wait: it succeeds while its group is being loaded.
+    pub async fn wait_until_loaded(&self, request: &Request) {
+        let waits = !matches!(request, Request::Heartbeat(_)) && request.check(&self.runtime.config).is_ok();
+        if let Some(group_id) = request.group_id().filter(|_| waits) {
+            self.runtime.wait_for_shard(group_id).await;
+        }
     }
 
     async fn prove_leadership(&self, request: &Request) {
@@ -172,6 +162,7 @@ impl CoordinatorService {
 
     /// All groups that this broker coordinates, and the error if some of them are not loaded yet.
     pub async fn list_groups(&self, asker: &Asker) -> (Vec<ListedGroup>, ErrorCode) {
+        self.runtime.wait_for_all_shards().await;
         let (mut groups, mut error) = (Vec::new(), ErrorCode::None);
         for driver in self.runtime.drivers() {
             let answer = match driver.ask(asker, &Request::ListGroups) {

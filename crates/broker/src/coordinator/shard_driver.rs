@@ -1,11 +1,12 @@
 use std::collections::{BTreeSet, HashMap};
+use std::fmt::Display;
 use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::{Mutex, MutexGuard};
 use raftsman_coordinator::runtime::{
-    Caller, DeletedTopic, Effect, Event, Machine, Now, RequestId, Shard, Stored, TransactionEnd, TransactionalProducer,
-    WriteId,
+    Caller, DeletedTopic, Effect, Event, Machine, Now, Record, RequestId, Shard, Stored, TransactionEnd,
+    TransactionalProducer, WriteId,
 };
 use raftsman_metadata::MetadataImage;
 use raftsman_protocol::Str;
@@ -13,9 +14,9 @@ use raftsman_types::{ErrorCode, LeaderEpoch, MonotonicTime, Offset, ProducerId, 
 use tokio::sync::oneshot;
 
 use super::Asker;
-use super::batches;
+use super::batches::{self, Unwritable};
+use super::incident_log::Line;
 use super::runtime::Runtime;
-use super::shell::Shell;
 use super::verification::{Verification, Verifications};
 use raftsman_replica::{AppendError, TransactionMarker};
 
@@ -137,10 +138,13 @@ impl<M: Machine> ShardDriver<M> {
         }
     }
 
-    /// Does what is due.
+    /// Does what is due. Requests can have the lock between two timers.
     pub fn tick(self: &Arc<Self>, now: MonotonicTime) {
-        let mut inner = self.inner.lock();
-        if inner.next_deadline().is_some_and(|due| due <= now) {
+        loop {
+            let mut inner = self.inner.lock();
+            if inner.next_deadline().is_none_or(|due| due > now) {
+                return;
+            }
             self.step(&mut inner, Event::Tick);
         }
     }
@@ -219,6 +223,10 @@ impl<M: Machine> ShardDriver<M> {
         }
     }
 
+    pub fn is_loading(&self) -> bool {
+        matches!(self.inner.lock().phase, Phase::Loading)
+    }
+
     pub fn is_retired(&self) -> bool {
         matches!(self.inner.lock().phase, Phase::Retired)
     }
@@ -232,7 +240,7 @@ impl<M: Machine> ShardDriver<M> {
         let image = self.runtime.image();
         let gone = gone_topics(M::topics(stored.state()), &image);
         inner.phase = Phase::Active(Box::new(Shard::load(self.runtime.config.clone(), stored, self.runtime.now())));
-        self.runtime.gained.notify_waiters();
+        self.runtime.shards_changed.notify_waiters();
         self.step(&mut inner, Event::TopicsChanged(&image));
         if !gone.is_empty() {
             self.step(&mut inner, Event::TopicsDeleted(&gone));
@@ -241,7 +249,7 @@ impl<M: Machine> ShardDriver<M> {
 
     fn step(self: &Arc<Self>, inner: &mut MutexGuard<'_, Inner<M>>, event: Event<'_, M>) {
         let now = self.runtime.now();
-        let effects = inner.step(&self.runtime.shell, now, event);
+        let effects = inner.step(&self.runtime, now, event);
         self.carry_out(inner, now, effects);
         self.runtime.timer.expect(inner.next_deadline());
     }
@@ -254,17 +262,17 @@ impl<M: Machine> ShardDriver<M> {
                 Effect::Reply { request, reply } => inner.answer(request, Ok(reply)),
                 Effect::Refuse { request, error } => inner.answer(request, Err(error)),
                 Effect::Call(call) => self.runtime.shell.call(Arc::clone(self), inner.incarnation, call),
-                Effect::Reload => self.reload(inner, ErrorCode::CoordinatorNotAvailable),
+                Effect::Report(incident) => self.runtime.report(incident.into()),
                 Effect::Append { write, transaction, records } => match self.append(now, transaction, &records) {
                     Written::All(last_offset) => {
                         M::count(&records, &self.runtime.metrics);
-                        effects.extend(inner.step(&self.runtime.shell, now, Event::Appended));
+                        effects.extend(inner.step(&self.runtime, now, Event::Appended));
                         let incarnation = inner.incarnation;
                         inner.uncommitted = Some(Uncommitted { incarnation, write, last_offset });
                         self.await_commit(inner);
                     }
                     Written::Nothing(error) => {
-                        effects.extend(inner.step(&self.runtime.shell, now, Event::NotAppended(error)))
+                        effects.extend(inner.step(&self.runtime, now, Event::NotAppended(error)))
                     }
                     Written::Unknown => self.reload(inner, ErrorCode::CoordinatorNotAvailable),
                 },
@@ -273,15 +281,18 @@ impl<M: Machine> ShardDriver<M> {
     }
 
     fn append(&self, now: Now, transaction: Option<TransactionalProducer>, records: &[M::Record]) -> Written {
-        let batches = match batches::encode(records, transaction, now.wall, self.runtime.max_batch_bytes) {
-            Ok(batches) => batches,
+        let appends = match batches::encode(records, transaction, now.wall, self.runtime.limits()) {
+            Ok(appends) => appends,
             Err(error) => {
-                tracing::error!(partition = %self.at, "a coordinator's records cannot be written: {error}");
-                return Written::Nothing(ErrorCode::UnknownServerError);
+                self.report_refusal(records, &error);
+                return Written::Nothing(match error {
+                    Unwritable::TooLarge { .. } => M::too_large(records),
+                    Unwritable::Format(_) => ErrorCode::UnknownServerError,
+                });
             }
         };
         let mut last_offset = None;
-        for batch in batches {
+        for batch in appends {
             match self.runtime.log.append(self.at, self.leader_epoch, batch) {
                 Ok(appended) => last_offset = Some(appended.last_offset),
                 Err(error) => return self.not_appended(&error, records, last_offset.is_some()),
@@ -290,8 +301,14 @@ impl<M: Machine> ShardDriver<M> {
         last_offset.map_or(Written::Unknown, Written::All)
     }
 
+    fn report_refusal(&self, records: &[M::Record], error: &dyn Display) {
+        let about = records.first().map(|record| format!(" about {:?}", record.subject())).unwrap_or_default();
+        let text = format!("the coordinator could not write to {}-{}{about}: {error}", M::TOPIC, self.at.partition);
+        self.runtime.report(Line::warning("refused writes of a coordinator", text));
+    }
+
     fn not_appended(&self, error: &AppendError, records: &[M::Record], is_partial: bool) -> Written {
-        tracing::warn!(partition = %self.at, "a coordinator could not write to {}: {error}", M::TOPIC);
+        self.report_refusal(records, error);
         match error {
             _ if is_partial => Written::Unknown,
             AppendError::NotLeaderOrFollower | AppendError::UnknownTopicOrPartition => {
@@ -317,7 +334,7 @@ impl<M: Machine> ShardDriver<M> {
     }
 
     fn drop_shard(&self, inner: &mut MutexGuard<'_, Inner<M>>, next: Phase<M>, error: ErrorCode) {
-        let effects = inner.step(&self.runtime.shell, self.runtime.now(), Event::Abandoned(error));
+        let effects = inner.step(&self.runtime, self.runtime.now(), Event::Abandoned(error));
         inner.phase = next;
         inner.uncommitted = None;
         inner.incarnation += 1;
@@ -368,7 +385,12 @@ impl<M: Machine> ShardDriver<M> {
                 return Some(COMMIT_RETRY);
             }
             Err(error) => {
-                tracing::warn!(partition = %self.at, "a coordinator's records were not committed: {error}");
+                let text = format!(
+                    "the coordinator's records in {}-{} were not committed: {error}",
+                    M::TOPIC,
+                    self.at.partition
+                );
+                self.runtime.report(Line::warning("uncommitted writes of a coordinator", text));
                 self.never_committed(newest);
             }
         }
@@ -398,10 +420,11 @@ impl<M: Machine> ShardDriver<M> {
 }
 
 impl<M: Machine> Inner<M> {
-    fn step(&mut self, shell: &Shell<M>, now: Now, event: Event<'_, M>) -> Vec<Effect<M>> {
+    fn step(&mut self, runtime: &Runtime<M>, now: Now, event: Event<'_, M>) -> Vec<Effect<M>> {
         let mut effects = Vec::new();
         if let Phase::Active(shard) = &mut self.phase {
-            shell.with_rng(|rng| shard.step(now, event, rng, &mut effects));
+            shard.limit_records(runtime.limits().record());
+            runtime.shell.with_rng(|rng| shard.step(now, event, rng, &mut effects));
         }
         effects
     }

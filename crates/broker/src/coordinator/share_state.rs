@@ -1,22 +1,25 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use raftsman_coordinator::runtime::{Machine, partition_for};
-use raftsman_coordinator::share_state::{Key, Reply, Request, ShareState};
+use futures::{StreamExt, stream};
+use raftsman_coordinator::groups::NewSharePartitions;
+use raftsman_coordinator::share_state::{Action, Change, Key, NOT_BEGUN, Reply, Request, ShareState};
 use raftsman_metadata::{MetadataDelta, MetadataImage};
 use raftsman_replica::{ReplicaManager, SystemClock};
 use raftsman_types::{BrokerId, ErrorCode};
 use tokio::runtime::Handle;
 use tokio::sync::Mutex;
 
-use super::runtime::{Runtime, RuntimeConfig};
+use super::runtime::{Runtime, RuntimeConfig, leader_of};
 use super::shell::Shell;
-use super::{Asker, BATCH_OVERHEAD, timer};
+use super::{Asker, timer};
 use crate::config::BrokerConfig;
 use crate::peers::{Peers, ask_share_state};
 
 /// The pause before a coordinator is asked again, unless the metadata changes before.
 const PAUSE: Duration = Duration::from_millis(20);
+/// How many partitions of a group are initialized at a time.
+const INITIALIZING_MAX: usize = 256;
 
 /// What share groups have done with records: the part that this broker keeps, and the way to that of others. Cheap to clone.
 #[derive(Clone)]
@@ -35,7 +38,7 @@ impl ShareStateService {
         let shared = RuntimeConfig {
             broker_id: config.node_id,
             answer_timeout: config.share.write_timeout,
-            max_batch_bytes: config.message_max_bytes.saturating_sub(BATCH_OVERHEAD),
+            message_max_bytes: config.message_max_bytes,
         };
         let shell = Shell::Running(tokio.clone(), Arc::new(|_, call| match call {}));
         let runtime = Runtime::new(shell, Arc::new(replicas), (), shared, Arc::new(SystemClock::start()));
@@ -50,7 +53,9 @@ impl ShareStateService {
 
     /// Asks the coordinator of a state, if it is this broker.
     pub async fn ask_here(&self, asker: &Asker, request: &Request) -> Reply {
-        let driver = self.runtime.driver_of(&request.key.name())?;
+        let name = request.key.name();
+        self.runtime.wait_for_shard(&name).await;
+        let driver = self.runtime.driver_of(&name)?;
         self.runtime.ask(&driver, asker, request, Some(self.runtime.answer_timeout())).await?
     }
 
@@ -61,7 +66,7 @@ impl ShareStateService {
         loop {
             let mut images = self.peers.images();
             let image = images.borrow_and_update().clone();
-            let answer = match coordinator_of(&image, &request.key) {
+            let answer = match leader_of::<ShareState>(&image, &request.key.name()) {
                 Some(leader) if leader == self.own_id => self.ask_here(&Asker::this_broker(), request).await,
                 Some(leader) => ask_share_state(&self.peers, leader, request).await,
                 None => Err(ErrorCode::CoordinatorNotAvailable),
@@ -72,6 +77,37 @@ impl ShareStateService {
             }
             let _ = tokio::time::timeout(PAUSE, images.changed()).await;
         }
+    }
+
+    /// Stores that a group reads partitions from their first offsets. Returns those that have a start
+    /// offset now; the group asks again for the others.
+    pub(super) async fn initialize(self, asked: NewSharePartitions) -> NewSharePartitions {
+        let (this, group) = (&self, &asked.group_id);
+        let each = stream::iter(asked.partitions).map(|(topic, partition)| async move {
+            match this.start_at_first_offset(Key { topic, partition, group: group.clone() }).await {
+                // A leader or an administrator was faster.
+                Ok(()) | Err(ErrorCode::FencedLeaderEpoch | ErrorCode::FencedStateEpoch) => Some((topic, partition)),
+                Err(error) => {
+                    tracing::debug!(%group, %topic, partition, %error, "a share group's new partition is not initialized yet");
+                    None
+                }
+            }
+        });
+        let done: Vec<_> = each.buffer_unordered(INITIALIZING_MAX).collect().await;
+        NewSharePartitions { group_id: asked.group_id, partitions: done.into_iter().flatten().collect() }
+    }
+
+    /// Writes as the partition's first leader would. Unlike `Action::Initialize`, such a write never
+    /// moves a start offset back, so it may be repeated or arrive late.
+    async fn start_at_first_offset(&self, key: Key) -> Result<(), ErrorCode> {
+        let read = Request { key, action: Action::Read { leader_epoch: 0 } };
+        let stored = self.ask(&read, Duration::ZERO).await?.ok_or(ErrorCode::UnknownServerError)?;
+        if stored.start == NOT_BEGUN {
+            let state_epoch = stored.state_epoch;
+            let change = Change { state_epoch, leader_epoch: 0, start: 0, finished_count: 0, batches: Vec::new() };
+            self.ask(&Request { action: Action::Write(change), ..read }, Duration::ZERO).await?;
+        }
+        Ok(())
     }
 
     /// The lock under which `__share_group_state` is created, with the time of the last complaint that it cannot be.
@@ -95,11 +131,4 @@ pub fn is_temporary(error: ErrorCode) -> bool {
             | ErrorCode::NetworkException
             | ErrorCode::UnsupportedVersion
     )
-}
-
-/// The broker that leads the partition of a state.
-fn coordinator_of(image: &MetadataImage, key: &Key) -> Option<BrokerId> {
-    let topic = image.topic_by_name(ShareState::TOPIC)?;
-    let partition = partition_for(&key.name(), i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX));
-    topic.partition(partition)?.leader
 }

@@ -202,14 +202,14 @@ impl<M: Machine> SteppedCoordinator<M> {
     pub fn new(
         config: M::Config,
         answer_timeout: Duration,
-        max_batch_bytes: usize,
+        message_max_bytes: usize,
         broker_id: BrokerId,
         replicas: &SteppedReplicas,
         clock: Arc<dyn Clock>,
         rng: StdRng,
     ) -> SteppedCoordinator<M> {
         let log = Arc::new(replicas.manager().clone());
-        let shared = RuntimeConfig { broker_id, answer_timeout, max_batch_bytes };
+        let shared = RuntimeConfig { broker_id, answer_timeout, message_max_bytes };
         let runtime = Runtime::new(Shell::stepped(rng), log, config, shared, clock);
         SteppedCoordinator { runtime, loads: Vec::new(), commits: Vec::new(), calls: Vec::new() }
     }

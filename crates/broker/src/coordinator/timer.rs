@@ -52,6 +52,7 @@ pub(super) async fn run<M: Machine>(runtime: Weak<Runtime<M>>) {
         for driver in drivers {
             timer.lower_to(driver.next_deadline());
         }
+        timer.lower_to(live.log_summaries());
         let next = MonotonicTime::from_millis(timer.wakes_at_ms.load(Ordering::Acquire));
         let wait = next.since(live.now().monotonic).clamp(Duration::from_millis(1), IDLE);
         tokio::select! {

@@ -1,10 +1,8 @@
-use std::pin::pin;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use futures::FutureExt;
 use futures::future::BoxFuture;
-use raftsman_coordinator::runtime::{Machine, partition_for};
 use raftsman_coordinator::transactions::{
     AddPartitions, Answer, Call, Filter, ListedTransaction, Partition, Reply, Request, Status, Transaction,
     Transactions,
@@ -15,19 +13,14 @@ use raftsman_types::{BrokerId, ErrorCode, LeaderEpoch, ProducerId};
 use tokio::runtime::Handle;
 use tokio::sync::Mutex;
 
-use super::runtime::{Dial, Runtime, RuntimeConfig};
-use super::shard_driver::ShardDriver;
+use super::runtime::{Dial, Runtime, RuntimeConfig, leader_of};
 use super::shell::Shell;
-use super::{Asker, BATCH_OVERHEAD, CoordinatorService, MarkerWriter, timer};
+use super::{Asker, CoordinatorService, MarkerWriter, timer};
 use crate::config::BrokerConfig;
 use crate::peers::{Batches, Marker, Peers};
 
 /// How long an answer is waited for. Clients ask again.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(8);
-/// How long clients wait for a partition that is being created or loaded.
-const LOADING: Duration = Duration::from_secs(2);
-/// How long clients wait that may know sooner than this broker that it was elected.
-const ELECTION: Duration = Duration::from_millis(50);
 /// How long Produce and TxnOffsetCommit wait for a coordinator that moves.
 const MOVING: Duration = Duration::from_secs(3);
 /// How long they wait for the producer's last transaction to end. The coordinator itself waits for a part of that.
@@ -67,17 +60,17 @@ impl TransactionService {
     pub fn new(
         config: &BrokerConfig,
         replicas: ReplicaManager,
+        peers: Peers,
         groups: CoordinatorService,
         producer_ids: Arc<NewProducerId>,
         tokio: Handle,
     ) -> TransactionService {
         let own_id = config.node_id;
-        let peers = Peers::new(own_id, config.login.clone());
         let markers = MarkerWriter::new(own_id, replicas.clone(), groups, peers.clone(), tokio.clone());
         let shared = RuntimeConfig {
             broker_id: own_id,
             answer_timeout: ANSWER_TIMEOUT,
-            max_batch_bytes: config.message_max_bytes.saturating_sub(BATCH_OVERHEAD),
+            message_max_bytes: config.message_max_bytes,
         };
         let shell = Shell::Running(tokio.clone(), dial(producer_ids, markers.clone()));
         let machine = config.transactions.machine.clone();
@@ -113,40 +106,12 @@ impl TransactionService {
     /// pause for longer.
     pub async fn ask(&self, asker: &Asker, request: &Request) -> Reply {
         let Some(id) = request.transactional_id() else { return request.refusal(ErrorCode::InvalidRequest) };
-        let patience = |error| match error {
-            ErrorCode::CoordinatorLoadInProgress => LOADING,
-            ErrorCode::NotCoordinator => match coordinator_of(&self.runtime.image(), id) {
-                Some(other) if other != self.own_id => ELECTION,
-                _ => LOADING,
-            },
-            _ => Duration::ZERO,
+        self.runtime.wait_for_shard(id).await;
+        let answer = match self.runtime.driver_of(id) {
+            Ok(driver) => self.runtime.ask(&driver, asker, request, Some(ANSWER_TIMEOUT)).await,
+            Err(error) => Err(error),
         };
-        let answer = self.ask_patiently(|| self.runtime.driver_of(id), asker, request, patience).await;
         answer.unwrap_or_else(|error| request.refusal(error))
-    }
-
-    /// Asks again after an error for as long as `patience` says, whenever a shard is new or loaded.
-    async fn ask_patiently(
-        &self,
-        driver: impl Fn() -> Result<Arc<ShardDriver<Transactions>>, ErrorCode>,
-        asker: &Asker,
-        request: &Request,
-        patience: impl Fn(ErrorCode) -> Duration,
-    ) -> Result<Reply, ErrorCode> {
-        let asked_at = Instant::now();
-        loop {
-            let mut gained = pin!(self.runtime.gained.notified());
-            gained.as_mut().enable();
-            let answer = match driver() {
-                Ok(driver) => self.runtime.ask(&driver, asker, request, Some(ANSWER_TIMEOUT)).await,
-                Err(error) => Err(error),
-            };
-            let Err(error) = answer else { return answer };
-            let left = patience(error).saturating_sub(asked_at.elapsed());
-            if left.is_zero() || tokio::time::timeout(left, gained).await.is_err() {
-                return answer;
-            }
-        }
     }
 
     /// Asks the coordinator of a producer's transaction, wherever it is, whether partitions belong to it, or has it add
@@ -168,7 +133,7 @@ impl TransactionService {
     }
 
     async fn join_once(&self, image: &MetadataImage, asked: &AddPartitions) -> Vec<(Partition, ErrorCode)> {
-        match coordinator_of(image, &asked.transactional_id) {
+        match leader_of::<Transactions>(image, &asked.transactional_id) {
             Some(leader) if leader == self.own_id => {
                 if !asked.partitions.iter().all(|partition| has_partition(image, partition)) {
                     return refused(asked, ErrorCode::UnknownTopicOrPartition);
@@ -194,9 +159,9 @@ impl TransactionService {
     pub async fn list(&self, asker: &Asker, filter: &Filter) -> Result<Vec<ListedTransaction>, ErrorCode> {
         let mut transactions = Vec::new();
         let request = Request::List(filter.clone());
-        let patience = |error| if error == ErrorCode::CoordinatorLoadInProgress { LOADING } else { Duration::ZERO };
+        self.runtime.wait_for_all_shards().await;
         for driver in self.runtime.drivers() {
-            match self.ask_patiently(|| Ok(Arc::clone(&driver)), asker, &request, patience).await {
+            match self.runtime.ask(&driver, asker, &request, Some(ANSWER_TIMEOUT)).await {
                 Ok(Reply::List(listed)) => transactions.extend(listed?),
                 // It moved away meanwhile: its new coordinator lists it.
                 Err(ErrorCode::NotCoordinator) => {}
@@ -254,13 +219,6 @@ fn passes_after(image: &MetadataImage, partition: &Partition, error: ErrorCode) 
 /// deleted, and needs no marker.
 pub(crate) fn has_partition(image: &MetadataImage, (topic, index): &Partition) -> bool {
     image.topic_by_name(topic).is_some_and(|topic| topic.partition(*index).is_some())
-}
-
-/// The broker that leads the partition of a transactional id.
-fn coordinator_of(image: &MetadataImage, transactional_id: &str) -> Option<BrokerId> {
-    let topic = image.topic_by_name(Transactions::TOPIC)?;
-    let partition = partition_for(transactional_id, i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX));
-    topic.partition(partition)?.leader
 }
 
 fn refused(asked: &AddPartitions, error: ErrorCode) -> Vec<(Partition, ErrorCode)> {

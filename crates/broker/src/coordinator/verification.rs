@@ -25,7 +25,11 @@ pub(super) struct Verifications {
 
 impl Verifications {
     pub fn begin(&mut self, producer: ProducerId) -> Verification {
-        self.open.retain(|_, asked| asked.strong_count() > 0);
+        // Only before the map would grow, so that a question does not cost as much as all others.
+        if self.open.len() == self.open.capacity() {
+            self.open.retain(|_, asked| asked.strong_count() > 0);
+            self.open.reserve(self.open.len());
+        }
         let is_void = self.open.get(&producer).and_then(Weak::upgrade).unwrap_or_default();
         self.open.insert(producer, Arc::downgrade(&is_void));
         Verification { is_void }
@@ -52,7 +56,7 @@ mod tests {
         let later = asked.begin(ProducerId(1));
         assert_eq!([&first, &second, &other, &later].map(Verification::is_void), [true, true, false, false]);
         drop((first, second, other, later));
-        asked.begin(ProducerId(3));
-        assert_eq!(asked.open.len(), 1, "answered questions are forgotten");
+        (3..1_000).for_each(|id| drop(asked.begin(ProducerId(id))));
+        assert!(asked.open.len() < 10, "answered questions are forgotten");
     }
 }

@@ -21,8 +21,6 @@ pub struct CoordinatorConfig {
     pub offsets_retention_ms: i64,
     /// `offsets.retention.check.interval.ms`: how often expired offsets are deleted.
     pub offsets_retention_check_interval: Duration,
-    /// The largest group record that the offsets topic accepts, in bytes: its `max.message.bytes` less the batch header.
-    pub max_record_bytes: usize,
     /// Settings of consumer groups.
     pub consumer: ConsumerGroupConfig,
     /// Settings of share groups.
@@ -41,7 +39,6 @@ impl Default for CoordinatorConfig {
             offset_metadata_max_bytes: 4_096,
             offsets_retention_ms: 10_080 * 60_000,
             offsets_retention_check_interval: Duration::from_secs(600),
-            max_record_bytes: 1_000_000,
             consumer: ConsumerGroupConfig::default(),
             share: ShareGroupConfig::default(),
             streams: StreamsGroupConfig::default(),

@@ -2,53 +2,83 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use raftsman_protocol::Str;
+use raftsman_types::WallTime;
 
 use super::classic::{Group, GroupState};
 use super::offsets::{Retention, decide_expiry, pending_offsets};
-use super::{Groups, Timer, Turn};
+use super::{Groups, Record, StoredGroup, Timer, Turn, consumer, streams};
+use crate::Incident;
 
 /// About how many tombstones one pass writes. The next pass writes the rest.
 const RECORDS_PER_PASS: usize = 1_000;
 /// How long other requests get between two passes.
 const PAUSE: Duration = Duration::from_millis(50);
 
-/// Sets the time of the next pass.
-pub(super) fn schedule(turn: &mut Turn<'_>, after: Duration) {
-    turn.deadlines.set(turn.now.monotonic + after.max(PAUSE), &Str::default(), Timer::Expiry);
+/// The next pass goes on at the group `unfinished` soon, or starts from the first after the interval.
+pub(super) fn schedule(turn: &mut Turn<'_>, unfinished: Option<Str>) {
+    let after = if unfinished.is_some() { PAUSE } else { turn.config.offsets_retention_check_interval.max(PAUSE) };
+    turn.deadlines.set(turn.now.monotonic + after, &unfinished.unwrap_or_default(), Timer::Expiry);
 }
 
 impl Groups {
-    pub(super) fn expire_offsets(&mut self, turn: &mut Turn<'_>) {
-        let mut expired = Vec::new();
-        let mut is_done = true;
+    pub(super) fn expire_offsets(&self, turn: &mut Turn<'_>, first: &Str) {
         let mut pending: BTreeMap<&Str, BTreeSet<(&Str, i32)>> = BTreeMap::new();
         for (group_id, topic, partition, _) in pending_offsets(turn.stored) {
             pending.entry(group_id).or_default().insert((topic, partition));
         }
         // Share groups stay until they are deleted.
-        for (group_id, stored) in turn.state.groups().filter(|(_, stored)| stored.share.is_none()) {
-            // Groups with members need the offsets of the topics that these read.
-            let consumers = stored.consumer.as_ref().filter(|group| !group.is_empty());
-            let streams = stored.streams.as_ref().filter(|group| !group.is_empty());
-            let topics = consumers.map(|group| group.subscribed_topics());
-            let topics = topics.or_else(|| streams.map(|group| group.input_topics()));
-            let retention = match &topics {
-                Some(topics) => Retention::Subscribed(topics),
-                None => retention(self.classic.get(group_id)),
-            };
-            let pending = pending.remove(group_id).unwrap_or_default();
-            expired.extend(decide_expiry(turn.config, turn.now.wall, group_id, stored, &retention, &pending));
-            if expired.len() >= RECORDS_PER_PASS {
-                is_done = false;
-                break;
+        for (group_id, stored) in turn.state.groups_from(first.clone()).filter(|(_, stored)| stored.share.is_none()) {
+            if turn.written().len() >= RECORDS_PER_PASS {
+                return schedule(turn, Some(group_id.clone()));
             }
+            self.expire_group(turn, group_id, stored, &pending.remove(group_id).unwrap_or_default());
         }
-        if !expired.is_empty() {
-            tracing::info!(records = expired.len(), "expired offsets are deleted");
-        }
-        turn.write(expired);
-        schedule(turn, if is_done { turn.config.offsets_retention_check_interval } else { PAUSE });
+        schedule(turn, None);
     }
+
+    fn expire_group(&self, turn: &mut Turn<'_>, group_id: &Str, stored: &StoredGroup, pending: &BTreeSet<(&Str, i32)>) {
+        // Groups with members need the offsets of the topics that these read.
+        let consumers = stored.consumer.as_ref().filter(|group| !group.is_empty());
+        let streams = stored.streams.as_ref().filter(|group| !group.is_empty());
+        let topics = consumers.map(|group| group.subscribed_topics());
+        let topics = topics.or_else(|| streams.map(|group| group.input_topics()));
+        let (retention, note) = match &topics {
+            Some(topics) => (Retention::Subscribed(topics), Vec::new()),
+            None => match empty_since(group_id, stored, turn.now.wall) {
+                Some((since_ms, note)) => (Retention::Empty { since_ms }, note),
+                None => (retention(self.classic.get(group_id)), Vec::new()),
+            },
+        };
+        let expired = decide_expiry(turn.config, turn.now.wall, group_id, stored, &retention, pending);
+        let offsets = expired.iter().filter(|record| matches!(record, Record::Offset { .. })).count();
+        if offsets > 0 {
+            turn.report(Incident::OffsetsExpired { group: group_id.clone(), offsets });
+        }
+        let group_stays = offsets == expired.len();
+        turn.write(expired);
+        if group_stays {
+            turn.write(note);
+        }
+    }
+}
+
+/// Since when a consumer or streams group without members is known to be empty, and the records that
+/// store this time. Kafka's records have no field for it. The last member leaves an epoch without an
+/// assignment, so the first pass that finds the group makes that assignment, and its time counts.
+fn empty_since(group_id: &Str, stored: &StoredGroup, now: WallTime) -> Option<(i64, Vec<Record>)> {
+    if let Some(group) = stored.consumer.as_deref().filter(|group| group.exists()) {
+        let mut draft = consumer::Draft::of(group_id, Some(group));
+        if group.epoch() != group.assignment_epoch() {
+            draft.finish_assignment(now);
+        }
+        return Some((draft.group.assigned_at_ms(), draft.records));
+    }
+    let group = stored.streams.as_deref().filter(|group| group.exists())?;
+    let mut draft = streams::Draft::of(group_id, Some(group));
+    if group.epoch() != group.assignment_epoch() {
+        draft.finish_assignment(now);
+    }
+    Some((draft.group.assigned_at_ms(), draft.records))
 }
 
 fn retention(group: Option<&Group>) -> Retention<'_> {

@@ -7,6 +7,7 @@
 //! Reading order: [`Request`], [`State`], `serve`, `classic`, `consumer`, `offsets`.
 
 mod classic;
+mod commits;
 mod config;
 mod consumer;
 mod consumer_protocol;
@@ -15,22 +16,25 @@ mod members;
 mod offsets;
 mod pace;
 mod record;
+mod report;
 mod request;
 mod serve;
 mod share;
 mod state;
 mod streams;
+mod tally;
+mod topic_changes;
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
 
 use raftsman_metadata::MetadataImage;
 use raftsman_protocol::Str;
-use raftsman_types::{ErrorCode, Uuid};
+use raftsman_types::{ErrorCode, MonotonicTime, Uuid};
 use rand::Rng;
 
 use crate::CoordinatorMetrics;
-use crate::runtime::{self, Deadlines, Input, Machine, RequestId};
+use crate::runtime::{self, Deadlines, DeletedTopic, Input, Machine, RequestId};
 use classic::Group;
 pub use config::CoordinatorConfig;
 pub use consumer::{Assignor, Bounded, Change, ConsumerGroup, ConsumerGroupConfig, Current, Wait};
@@ -38,12 +42,13 @@ use consumer::{MemberOf, MemberTimers};
 use offsets::decide_delete_topics;
 pub use record::{Record, RecordKey, Subject};
 pub use request::{Reply, Request, ShareGroupTopics, ShareTopicsChange};
-pub use share::{ShareChange, ShareGroup, ShareGroupConfig, ShareMember};
+pub use share::{NewSharePartitions, ShareChange, ShareGroup, ShareGroupConfig, ShareMember};
 pub use state::{State, StoredGroup};
 use streams::Soft;
 pub use streams::{
     Change as StreamsChange, Creator, Role, StreamsGroup, StreamsGroupConfig, Task, Tasks, TopicsToCreate,
 };
+use topic_changes::TopicChanges;
 
 /// What the groups of one partition have only in memory.
 #[derive(Debug, Default)]
@@ -52,13 +57,14 @@ pub struct Groups {
     member_timers: MemberTimers,
     /// The cluster's topics, and settings of groups.
     image: Arc<MetadataImage>,
-    /// Counts the images.
-    topics_version: u64,
-    /// Which of them consumer groups have looked at, if they had nothing to change after it.
-    topics_checked: HashMap<Str, u64>,
+    /// Whether the machine has been given metadata since it was loaded.
+    has_image: bool,
+    topic_changes: TopicChanges,
     /// Consumer groups of which a member has left partitions behind that nobody got yet.
     orphaned: HashSet<Str>,
     streams: HashMap<Str, Soft>,
+    /// Until when share groups wait for the answer to the initialization of their new partitions.
+    share_initializations: HashMap<Str, MonotonicTime>,
 }
 
 /// One turn of this machine.
@@ -79,7 +85,7 @@ pub enum Timer {
     Pending(Str),
     /// A member of a consumer group must have done something.
     Member(Str, Wait),
-    /// Expired offsets of all groups are looked for. Belongs to no group.
+    /// Expired offsets are looked for, in all groups from the timer's name on.
     Expiry,
 }
 
@@ -88,6 +94,8 @@ pub enum Timer {
 pub enum Call {
     /// Create the internal topics of a streams group.
     CreateTopics(TopicsToCreate),
+    /// Store that a share group reads these partitions from their first offsets.
+    InitializeSharePartitions(NewSharePartitions),
 }
 
 /// The answers.
@@ -95,6 +103,8 @@ pub enum Call {
 pub enum Answer {
     /// The topics of a streams group exist, or the reason why some do not.
     TopicsCreated { group_id: Str, failure: Option<String> },
+    /// The partitions that have a start offset now. Those that failed are missing.
+    SharePartitionsInitialized(NewSharePartitions),
 }
 
 impl Machine for Groups {
@@ -117,29 +127,22 @@ impl Machine for Groups {
     fn load(turn: &mut Turn<'_>) -> Groups {
         let mut groups = Groups::default();
         for (id, stored) in turn.state.groups() {
-            if let Some(group) = stored.consumer.as_ref().filter(|group| group.exists()) {
-                groups.expect_members(turn, id, group);
-            } else if let Some(group) = stored.share.as_ref().filter(|group| group.exists()) {
-                groups.expect_share_members(turn, id, group);
-            } else if let Some(group) = stored.streams.as_ref().filter(|group| group.exists()) {
-                groups.expect_streams_members(turn, id, group);
-            } else if let Some(metadata) = &stored.metadata {
-                groups.classic.insert(id.clone(), Group::restore(id.clone(), metadata, turn));
-            }
+            groups.load_group(turn, id, stored);
         }
-        expiry::schedule(turn, turn.config.offsets_retention_check_interval);
+        expiry::schedule(turn, None);
         groups
     }
 
     fn step(&mut self, turn: &mut Turn<'_>, input: Input<'_, Groups>, rng: &mut dyn Rng) {
         match input {
             Input::Request(caller, request) => self.serve(turn, caller, request, rng),
-            Input::Timer(_, Timer::Expiry) => self.expire_offsets(turn),
+            Input::Timer(first, Timer::Expiry) => self.expire_offsets(turn, &first),
             Input::Timer(group_id, Timer::Member(id, wait)) => self.consumer_timer_due(turn, &group_id, &id, wait),
             Input::Timer(group_id, timer) => self.timer_due(turn, &group_id, &timer),
-            Input::TopicsDeleted(topics) => turn.write(decide_delete_topics(turn.stored, topics)),
+            Input::TopicsDeleted(topics) => topics_deleted(turn, topics),
             Input::TopicsChanged(image) => self.topics_changed(turn, image),
-            Input::Answer(answer) => self.answered(turn, answer),
+            Input::Answer(Answer::TopicsCreated { group_id, failure }) => self.topics_created(turn, &group_id, failure),
+            Input::Answer(Answer::SharePartitionsInitialized(done)) => self.share_partitions_initialized(turn, done),
         }
     }
 
@@ -159,13 +162,30 @@ impl Machine for Groups {
             Record::Streams { group, change: StreamsChange::Member(member, None) } => {
                 self.member_timers.forget(deadlines, MemberOf(group, member));
             }
-            Record::Streams { group, change: StreamsChange::Epoch(None) } => drop(self.streams.remove(group)),
-            Record::Consumer { group, change: Change::Epoch(None) } => {
-                self.topics_checked.remove(group);
+            Record::Consumer { group, change: Change::Epoch(None) }
+            | Record::Share { group, change: ShareChange::Epoch(None) }
+            | Record::Streams { group, change: StreamsChange::Epoch(None) } => {
+                self.topic_changes.forget(group);
                 self.orphaned.remove(group);
+                self.streams.remove(group);
+                self.share_initializations.remove(group);
             }
             _ => {}
         }
+    }
+
+    /// Only classic groups are ahead of the log, and groups that become or cease to be one.
+    fn refused(&mut self, turn: &mut Turn<'_>, subject: &Subject) -> Vec<RequestId> {
+        let Subject::Members(id) = subject else { return Vec::new() };
+        let mut waiting = Vec::new();
+        if let Some(mut group) = self.classic.remove(id) {
+            group.cancel_timers(turn.deadlines);
+            waiting.extend(group.waiting());
+        }
+        if let Some(stored) = turn.state.group(id) {
+            self.load_group(turn, id, stored);
+        }
+        waiting
     }
 
     fn topics(state: &State) -> BTreeSet<(Str, Uuid)> {
@@ -182,9 +202,7 @@ impl Machine for Groups {
             match record {
                 Record::Offset { value: Some(_), .. } => metrics.offset_commits.add(1),
                 Record::Group { value: Some(group), .. } if !group.members.is_empty() => metrics.rebalances.add(1),
-                Record::Consumer { change: Change::Epoch(Some(_)), .. }
-                | Record::Share { change: ShareChange::Epoch(Some(_)), .. }
-                | Record::Streams { change: StreamsChange::Epoch(Some(_)), .. } => metrics.rebalances.add(1),
+                _ if report::starts_epoch(record) => metrics.rebalances.add(1),
                 _ => {}
             }
         }
@@ -197,23 +215,37 @@ impl Machine for Groups {
     }
 }
 
+/// Deletes the offsets of deleted topics, and has streams groups restart the tasks that read them.
+fn topics_deleted(turn: &mut Turn<'_>, topics: &[DeletedTopic]) {
+    turn.write(decide_delete_topics(turn.stored, topics));
+    turn.write(streams::decide_outdated_tasks(turn.state, topics));
+}
+
 impl Groups {
-    /// Members learn of it with their next heartbeats. After loading, it is the first that the machine hears of topics and
-    /// settings, so members get the session that their group has.
+    /// Makes the memory of a group from what is stored. Members get a whole session to show up.
+    fn load_group(&mut self, turn: &mut Turn<'_>, id: &Str, stored: &StoredGroup) {
+        if let Some(group) = stored.consumer.as_ref().filter(|group| group.exists()) {
+            self.expect_members(turn, id, group);
+        } else if let Some(group) = stored.share.as_ref().filter(|group| group.exists()) {
+            self.expect_share_members(turn, id, group);
+        } else if let Some(group) = stored.streams.as_ref().filter(|group| group.exists()) {
+            self.expect_streams_members(turn, id, group);
+        } else if let Some(metadata) = &stored.metadata {
+            let group = self.classic.entry(id.clone()).or_insert_with(|| Group::restore(id.clone(), metadata, turn));
+            if self.has_image {
+                group.note_topics(&self.image);
+            }
+        }
+    }
+
+    /// Members learn of it with their next heartbeats. After loading, it is the first that the
+    /// machine hears of topics and settings, so members get the session that their group has.
     fn topics_changed(&mut self, turn: &mut Turn<'_>, image: &Arc<MetadataImage>) {
+        self.topic_changes.note(&self.image, image);
         self.image = Arc::clone(image);
-        self.topics_version += 1;
-        if self.topics_version == 1 {
+        if !std::mem::replace(&mut self.has_image, true) {
             for (id, stored) in turn.state.groups() {
-                if let Some(group) = stored.consumer.as_ref().filter(|group| group.exists()) {
-                    self.expect_members(turn, id, group);
-                }
-                if let Some(group) = stored.share.as_ref().filter(|group| group.exists()) {
-                    self.expect_share_members(turn, id, group);
-                }
-                if let Some(group) = stored.streams.as_ref().filter(|group| group.exists()) {
-                    self.expect_streams_members(turn, id, group);
-                }
+                self.load_group(turn, id, stored);
             }
         }
     }

@@ -5,7 +5,6 @@ use raftsman_protocol::messages::heartbeat::HeartbeatRequest;
 use raftsman_protocol::messages::join_group::JoinGroupRequest;
 use raftsman_protocol::messages::leave_group::LeaveGroupRequest;
 use raftsman_protocol::messages::list_groups::ListedGroup;
-use raftsman_protocol::messages::offset_commit::{OffsetCommitRequest, OffsetCommitResponse};
 use raftsman_protocol::messages::offset_delete::OffsetDeleteRequest;
 use raftsman_protocol::messages::offset_fetch::{OffsetFetchRequestGroup, OffsetFetchResponseGroup};
 use raftsman_protocol::messages::sync_group::SyncGroupRequest;
@@ -13,18 +12,15 @@ use raftsman_types::ErrorCode;
 use rand::Rng;
 
 use super::classic::{self, Group, describe_absent, describe_stored, list_stored};
-use super::consumer::{Committer, ConsumerGroup, Draft, consumer_group, refused_description};
+use super::consumer::{ConsumerGroup, Draft, consumer_group, refused_description};
 use super::offsets::{
-    Outcome, decide_commit, decide_delete_group, decide_delete_offsets, fetch, fetch_stable, pending_offsets,
-    refused_commit, refused_delete, refused_fetch,
+    Outcome, decide_delete_group, decide_delete_offsets, fetch, fetch_stable, pending_offsets, pending_offsets_of,
+    refused_delete, refused_fetch,
 };
 use super::share::share_group;
 use super::streams::{self, streams_group};
 use super::{Groups, Reply, Request, State, Stored, StreamsGroup, Subject, Turn};
-use crate::runtime::{Caller, TransactionalProducer};
-
-/// The first version in which a member that commits to an unknown group is told so (KIP-848).
-const GROUP_ID_NOT_FOUND_FROM: i16 = 9;
+use crate::runtime::Caller;
 
 impl Groups {
     pub(super) fn serve(&mut self, turn: &mut Turn<'_>, caller: &Caller, request: &Request, rng: &mut dyn Rng) {
@@ -39,6 +35,15 @@ impl Groups {
                 turn.judge_by([Subject::Members(group_id.clone())]);
             }
         }
+        let before = self.classic_before(request);
+        self.dispatch(turn, caller, request, rng);
+        self.report_rebalance(turn, caller, request, before);
+        if let Some(group_id) = request.group_id() {
+            self.forget_if_vacant(turn.state, group_id);
+        }
+    }
+
+    fn dispatch(&mut self, turn: &mut Turn<'_>, caller: &Caller, request: &Request, rng: &mut dyn Rng) {
         let is_share_group = request.group_id().is_some_and(|group_id| share_group(turn.state, group_id).is_some());
         let streams = request.group_id().and_then(|group_id| streams_group(turn.state, group_id));
         match request {
@@ -86,9 +91,6 @@ impl Groups {
             }
             Request::DeleteGroup(group_id) => self.delete(turn, caller, group_id),
         }
-        if let Some(group_id) = request.group_id() {
-            self.forget_if_vacant(turn.state, group_id);
-        }
     }
 
     fn join(&mut self, turn: &mut Turn<'_>, caller: &Caller, request: &JoinGroupRequest, rng: &mut dyn Rng) {
@@ -102,7 +104,7 @@ impl Groups {
             if group.is_empty() && request.member_id.is_empty() {
                 let mut draft = Draft::of(&request.group_id, Some(group));
                 draft.dissolve();
-                turn.write(draft.records);
+                draft.records.into_iter().for_each(|record| turn.write_remembered(record));
             } else if self.becomes_classic_group(turn, request, group) {
                 is_outdated = !group.can_go_on_with(request);
             } else {
@@ -114,7 +116,7 @@ impl Groups {
             let stored = turn.state.group(&request.group_id).and_then(|stored| stored.streams.as_deref());
             let mut draft = streams::Draft::of(&request.group_id, stored);
             draft.dissolve();
-            turn.write(draft.records);
+            draft.records.into_iter().for_each(|record| turn.write_remembered(record));
         }
         if !self.classic.contains_key(&request.group_id) {
             if !request.member_id.is_empty() {
@@ -139,7 +141,10 @@ impl Groups {
             return self.sync_consumer_group(turn, caller, request, group);
         }
         match self.classic.get_mut(&request.group_id) {
-            Some(group) => group.sync(turn, caller, request),
+            Some(group) => {
+                group.sync(turn, caller, request);
+                group.note_topics(&self.image);
+            }
             None => turn.reply(caller.request, Reply::SyncGroup(classic::refused_sync(ErrorCode::UnknownMemberId))),
         }
     }
@@ -175,61 +180,6 @@ impl Groups {
                 turn.reply(caller.request, Reply::LeaveGroup(classic::left(ErrorCode::None, members)));
             }
         }
-    }
-
-    fn commit(&mut self, turn: &mut Turn<'_>, caller: &Caller, request: &OffsetCommitRequest) {
-        let generation_id = request.generation_id_or_member_epoch;
-        let allowed = match self.classic.get_mut(&request.group_id) {
-            Some(group) => {
-                let allowed = group.check_commit(generation_id, &request.member_id, request.group_instance_id.as_ref());
-                if matches!(allowed, Ok(()) | Err(ErrorCode::RebalanceInProgress)) {
-                    // A member that commits is alive.
-                    group.touch(turn, &request.member_id);
-                }
-                allowed
-            }
-            None if generation_id < 0 || has_epochs(turn.state, &request.group_id) => Ok(()),
-            None if only_stores_offsets(turn.stored, &request.group_id) => Err(ErrorCode::UnknownMemberId),
-            None if caller.version >= GROUP_ID_NOT_FOUND_FROM => Err(ErrorCode::GroupIdNotFound),
-            None => Err(ErrorCode::IllegalGeneration),
-        };
-        let decided = allowed.and_then(|()| decide_checked_commit(turn, request, caller.version, false));
-        let reply = match decided {
-            Ok(Outcome { records, reply }) => {
-                turn.write(records);
-                reply
-            }
-            Err(error) => refused_commit(request, error),
-        };
-        turn.reply(caller.request, Reply::OffsetCommit(reply));
-    }
-
-    /// A zombie is kept out by member and generation, if the client sends them (KIP-447). Unlike other commits, these may
-    /// come while the members wait for a new assignment, and do not renew a session.
-    fn commit_in_transaction(
-        &mut self,
-        turn: &mut Turn<'_>,
-        caller: &Caller,
-        producer: TransactionalProducer,
-        request: &OffsetCommitRequest,
-    ) {
-        let generation_id = request.generation_id_or_member_epoch;
-        let instance_id = request.group_instance_id.as_ref();
-        let allowed = match self.classic.get(&request.group_id) {
-            Some(group) => group.check_commit_in_transaction(generation_id, &request.member_id, instance_id),
-            None if generation_id < 0 || has_epochs(turn.state, &request.group_id) => Ok(()),
-            None if only_stores_offsets(turn.stored, &request.group_id) => Err(ErrorCode::UnknownMemberId),
-            None => Err(ErrorCode::IllegalGeneration),
-        };
-        let decided = allowed.and_then(|()| decide_checked_commit(turn, request, i16::MAX, true));
-        let reply = match decided {
-            Ok(Outcome { records, reply }) => {
-                turn.write_in_transaction(producer, records);
-                reply
-            }
-            Err(error) => refused_commit(request, error),
-        };
-        turn.reply(caller.request, Reply::OffsetCommit(reply));
     }
 
     fn delete_offsets(&mut self, turn: &mut Turn<'_>, caller: &Caller, request: &OffsetDeleteRequest) {
@@ -344,37 +294,12 @@ fn fetch_offsets(
     turn.reply(caller.request, Reply::OffsetFetch(fetched));
 }
 
-/// Decides a commit, for groups with epochs after a check of the sender. Classic groups have checked it before.
-fn decide_checked_commit(
-    turn: &Turn<'_>,
-    request: &OffsetCommitRequest,
-    version: i16,
-    is_transactional: bool,
-) -> Result<Outcome<OffsetCommitResponse>, ErrorCode> {
-    let committer = Committer {
-        member_id: &request.member_id,
-        epoch: request.generation_id_or_member_epoch,
-        instance_id: request.group_instance_id.as_ref(),
-        is_transactional,
-        version,
-    };
-    let group = consumer_group(turn.state, &request.group_id);
-    let member = group.map(|group| group.check_commit(committer)).transpose()?.flatten();
-    let streams = streams_group(turn.state, &request.group_id);
-    let thread = streams.map(|group| group.check_commit(committer)).transpose()?.flatten().zip(streams);
-    Ok(decide_commit(turn.config, turn.now.wall, request, |topic, partition| match (member, thread) {
-        (Some(member), _) => member.check_commit_of(committer.epoch, &topic.topic_id, partition),
-        (_, Some((member, group))) => group.check_commit_of(member, committer.epoch, &topic.name, partition),
-        (None, None) => ErrorCode::None,
-    }))
-}
-
 /// Whether members of the group have epochs, and not a generation.
-fn has_epochs(state: &State, group_id: &str) -> bool {
+pub(super) fn has_epochs(state: &State, group_id: &str) -> bool {
     consumer_group(state, group_id).is_some() || streams_group(state, group_id).is_some()
 }
 
 /// Whether a group without members exists: something is stored of it, or an open transaction may store something.
-fn only_stores_offsets(stored: &Stored, group_id: &Str) -> bool {
-    stored.state().group(group_id).is_some() || pending_offsets(stored).any(|(id, ..)| id == group_id)
+pub(super) fn only_stores_offsets(stored: &Stored, group_id: &Str) -> bool {
+    stored.state().group(group_id).is_some() || pending_offsets_of(stored, group_id).next().is_some()
 }

@@ -5,15 +5,18 @@ use raftsman_protocol::messages::group_metadata_record::GroupMetadataValue;
 use raftsman_protocol::messages::offset_commit_record::OffsetCommitValue;
 use raftsman_types::Uuid;
 
-use super::Record;
 use super::consumer::ConsumerGroup;
 use super::share::ShareGroup;
 use super::streams::StreamsGroup;
+use super::tally::{Delta, Tally};
+use super::{Record, StreamsChange};
 
 /// What the records of one `__consumer_offsets` partition add up to. Only [`State::replay`] changes it.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct State {
     groups: BTreeMap<Str, StoredGroup>,
+    /// Topic and group, for groups that have offsets of the topic or read it with a topology.
+    readers: Tally<(Str, Str)>,
 }
 
 /// What is stored of one group.
@@ -37,6 +40,9 @@ impl State {
         match record {
             Record::Offset { group, topic, partition, value: Some(value) } => {
                 let offsets = &mut self.groups.entry(group.clone()).or_default().offsets;
+                if !offsets.contains_key(topic) {
+                    self.readers.change([(topic.clone(), group.clone())], Delta::Add);
+                }
                 offsets.entry(topic.clone()).or_default().insert(*partition, value.clone());
             }
             Record::Offset { group, topic, partition, value: None } => self.remove_offset(group, topic, *partition),
@@ -70,7 +76,15 @@ impl State {
             Record::Streams { group, change } => {
                 let stored = self.groups.entry(group.clone()).or_default();
                 let streams = stored.streams.get_or_insert_default();
+                let mut count_inputs = |streams: &StreamsGroup, delta| {
+                    if matches!(change, StreamsChange::Topology(_)) {
+                        let inputs = streams.input_topics().into_iter();
+                        self.readers.change(inputs.map(|topic| (topic, group.clone())), delta);
+                    }
+                };
+                count_inputs(streams, Delta::Remove);
                 streams.replay(change);
+                count_inputs(streams, Delta::Add);
                 if **streams == StreamsGroup::default() {
                     stored.streams = None;
                 }
@@ -86,6 +100,7 @@ impl State {
             partitions.remove(&partition);
             if partitions.is_empty() {
                 stored.offsets.remove(topic);
+                self.readers.change([(topic.clone(), group.clone())], Delta::Remove);
             }
         }
         self.remove_if_empty(group);
@@ -105,6 +120,17 @@ impl State {
     /// All groups of which something is stored, ordered by name.
     pub fn groups(&self) -> impl Iterator<Item = (&Str, &StoredGroup)> {
         self.groups.iter()
+    }
+
+    /// The same, from this name on.
+    pub(super) fn groups_from(&self, first: Str) -> impl Iterator<Item = (&Str, &StoredGroup)> {
+        self.groups.range(first..)
+    }
+
+    /// The groups that have offsets of a topic, or whose topology reads it.
+    pub(super) fn readers_of<'a>(&'a self, topic: &'a Str) -> impl Iterator<Item = (&'a Str, &'a StoredGroup)> {
+        let readers = self.readers.keys_from((topic.clone(), Str::default())).take_while(move |(of, _)| of == topic);
+        readers.filter_map(move |(_, group)| self.groups.get_key_value(group))
     }
 
     /// Name and id of every topic with a committed offset. The id is zero if the offset was committed without one.

@@ -52,6 +52,14 @@ pub trait Machine: Debug + Sized + Send + 'static {
     /// forgotten.
     fn replayed(&mut self, record: &Self::Record, deadlines: &mut Deadlines<Self::Timer>);
 
+    /// The log has refused records about this subject that memory already relied on
+    /// ([`Turn::write_remembered`], [`Turn::call`]). Brings the memory of this subject, and of no
+    /// other, back to the state, and returns the waiting requests that it has dropped. It may only
+    /// set timers.
+    fn refused(&mut self, _turn: &mut Turn<'_, Self>, _subject: &<Self::Record as Record>::Subject) -> Vec<RequestId> {
+        Vec::new()
+    }
+
     /// Name and id of every topic in the state; the id is zero if unknown. After loading, the
     /// machine is told which of them have been deleted.
     fn topics(_state: &Self::State) -> BTreeSet<(Str, Uuid)> {

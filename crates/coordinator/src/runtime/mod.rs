@@ -8,8 +8,8 @@
 //!   after a restart and on the next leader.
 //! * An answer, or a request to another broker, leaves the shard only when the records it depends
 //!   on are committed.
-//! * If the log refuses a record that memory already contains, nothing is rolled back: the shard is
-//!   dropped and loaded again.
+//! * If the log refuses a record that memory already contains, nothing is rolled back: the machine
+//!   drops what it has about that group or transactional id, and takes it from the state again.
 
 mod deadlines;
 mod machine;

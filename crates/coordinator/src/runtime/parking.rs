@@ -2,6 +2,9 @@ use std::collections::{BTreeMap, HashMap};
 
 use super::{Effect, Machine, Record, RequestId, WriteId};
 
+/// The number of uncommitted subjects for which room stays allocated.
+const SUBJECTS_KEPT: usize = 256;
+
 /// An answer or a call that must not leave the shard yet.
 #[derive(Debug)]
 pub(super) enum Outgoing<M: Machine> {
@@ -91,6 +94,8 @@ impl<M: Machine> Parking<M> {
         }
         self.committed = write;
         self.uncommitted.retain(|_, last| *last > write);
+        // Otherwise each later commit would scan the room that the largest write needed.
+        self.uncommitted.shrink_to(SUBJECTS_KEPT);
         let waiting = self.parked.split_off(&WriteId(write.0 + 1));
         let released = std::mem::replace(&mut self.parked, waiting).into_values().flatten();
         effects.extend(released.map(Effect::from));

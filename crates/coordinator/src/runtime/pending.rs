@@ -1,4 +1,4 @@
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use raftsman_types::ProducerId;
 
@@ -11,11 +11,12 @@ use super::stored::Position;
 pub(super) struct Pending<R: Record> {
     by_key: HashMap<R::Key, BTreeMap<ProducerId, (Position, R)>>,
     keys: BTreeMap<ProducerId, Vec<R::Key>>,
+    by_subject: HashMap<R::Subject, BTreeSet<ProducerId>>,
 }
 
 impl<R: Record> Default for Pending<R> {
     fn default() -> Pending<R> {
-        Pending { by_key: HashMap::new(), keys: BTreeMap::new() }
+        Pending { by_key: HashMap::new(), keys: BTreeMap::new(), by_subject: HashMap::new() }
     }
 }
 
@@ -32,6 +33,7 @@ impl<R: Record> Pending<R> {
         let earlier = self.by_key.entry(record.key()).or_default().insert(producer, (position, record.clone()));
         if earlier.is_none() {
             self.keys.entry(producer).or_default().push(record.key());
+            self.by_subject.entry(record.subject()).or_default().insert(producer);
         }
     }
 
@@ -40,23 +42,34 @@ impl<R: Record> Pending<R> {
         self.by_key.get(key)?.values().map(|(position, _)| *position).max()
     }
 
-    /// All records with their keys, always in the same order.
-    pub fn iter(&self) -> impl Iterator<Item = (&R::Key, Position, &R)> {
-        let keys = self.keys.iter().flat_map(|(producer, keys)| keys.iter().map(move |key| (producer, key)));
-        keys.filter_map(|(producer, key)| {
-            let (position, record) = self.by_key.get(key)?.get(producer)?;
+    /// The producers that have records about this subject.
+    pub fn producers_of(&self, subject: &R::Subject) -> Vec<ProducerId> {
+        self.by_subject.get(subject).into_iter().flatten().copied().collect()
+    }
+
+    /// A transaction's records with their keys, always in the same order.
+    pub fn of(&self, producer: ProducerId) -> impl Iterator<Item = (&R::Key, Position, &R)> {
+        self.keys.get(&producer).into_iter().flatten().filter_map(move |key| {
+            let (position, record) = self.by_key.get(key)?.get(&producer)?;
             Some((key, *position, record))
         })
     }
 
     /// Removes a transaction's records and returns them in log order.
     pub fn remove(&mut self, producer: ProducerId) -> Vec<(Position, R)> {
-        let mut records = Vec::new();
+        let mut records: Vec<(Position, R)> = Vec::new();
         for key in self.keys.remove(&producer).unwrap_or_default() {
             let Some(by_producer) = self.by_key.get_mut(&key) else { continue };
             records.extend(by_producer.remove(&producer));
             if by_producer.is_empty() {
                 self.by_key.remove(&key);
+            }
+        }
+        for subject in records.iter().map(|(_, record)| record.subject()) {
+            let Some(producers) = self.by_subject.get_mut(&subject) else { continue };
+            producers.remove(&producer);
+            if producers.is_empty() {
+                self.by_subject.remove(&subject);
             }
         }
         records.sort_unstable_by_key(|(position, _)| *position);

@@ -1,3 +1,4 @@
+use std::collections::HashSet;
 use std::sync::Arc;
 
 use raftsman_metadata::MetadataImage;
@@ -6,8 +7,10 @@ use rand::Rng;
 
 use super::parking::{Outgoing, Parking};
 use super::{
-    Caller, Deadlines, DeletedTopic, Input, Machine, RequestId, Stored, TransactionEnd, TransactionalProducer, Turn,
+    Caller, Deadlines, DeletedTopic, Input, Machine, Record, RequestId, Stored, TransactionEnd, TransactionalProducer,
+    Turn,
 };
+use crate::Incident;
 
 /// Number of a shard's write, from 1. 0 means "everything that was loaded".
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -28,7 +31,8 @@ pub enum Event<'a, M: Machine> {
     /// A client's request. It is answered by exactly one [`Effect::Reply`] or [`Effect::Refuse`],
     /// now or later.
     Request(&'a Caller, &'a M::Request),
-    /// The time of [`Shard::next_deadline`] has come.
+    /// The time of [`Shard::next_deadline`] has come. A tick handles one timer, so that a write
+    /// that is refused is about one name only.
     Tick,
     /// These topics were deleted.
     TopicsDeleted(&'a [DeletedTopic]),
@@ -79,9 +83,8 @@ pub enum Effect<M: Machine> {
         /// The error.
         error: ErrorCode,
     },
-    /// Memory contains records that the log refused. Drop the shard ([`Event::Abandoned`]) and load
-    /// it again.
-    Reload,
+    /// Log an incident.
+    Report(Incident),
 }
 
 /// One partition of a coordinator's topic, with all groups or transactional ids that belong to it.
@@ -93,6 +96,7 @@ pub struct Shard<M: Machine> {
     deadlines: Deadlines<M::Timer>,
     parking: Parking<M>,
     in_flight: Option<InFlight<M>>,
+    max_record_bytes: usize,
 }
 
 /// A turn whose records are being appended.
@@ -101,6 +105,7 @@ struct InFlight<M: Machine> {
     transaction: Option<TransactionalProducer>,
     records: Arc<[M::Record]>,
     outgoing: Vec<(Outgoing<M>, WriteId)>,
+    incidents: Vec<Incident>,
     /// Whether the machine's memory has already changed as if the records were written and the
     /// calls made.
     is_ahead: bool,
@@ -110,10 +115,15 @@ impl<M: Machine> Shard<M> {
     /// Creates a shard from records that are all committed.
     pub fn load(config: Arc<M::Config>, stored: Stored<M>, now: Now) -> Shard<M> {
         let (parking, mut deadlines) = (Parking::default(), Deadlines::default());
-        let mut turn = Turn::new(now, &*config, &stored, &parking, &mut deadlines);
+        let mut turn = Turn::new(now, &*config, &stored, &parking, &mut deadlines, usize::MAX);
         let machine = M::load(&mut turn);
         debug_assert!(turn.records.is_empty() && turn.outgoing.is_empty(), "loading only sets timers");
-        Shard { config, stored, machine, deadlines, parking, in_flight: None }
+        Shard { config, stored, machine, deadlines, parking, in_flight: None, max_record_bytes: usize::MAX }
+    }
+
+    /// Sets the size of the largest record that the topic accepts.
+    pub fn limit_records(&mut self, bytes: usize) {
+        self.max_record_bytes = bytes;
     }
 
     /// The stored state, with everything that has been appended.
@@ -145,17 +155,16 @@ impl<M: Machine> Shard<M> {
             Event::Tick => return self.tick(now, rng, effects),
             Event::TransactionEnded(producer, end) => return self.end_transaction(producer, end),
             Event::Appended => return self.appended(effects),
-            Event::NotAppended(error) => return self.not_appended(error, effects),
+            Event::NotAppended(error) => return self.not_appended(now, error, effects),
             Event::Committed(write) => return self.parking.committed(write, effects),
             Event::Abandoned(error) => return self.abandoned(error, effects),
         };
         self.run(now, effects, |machine, turn| machine.step(turn, input, rng));
     }
 
-    /// All timers that are due share one turn.
     fn tick(&mut self, now: Now, rng: &mut dyn Rng, effects: &mut Vec<Effect<M>>) {
         self.run(now, effects, |machine, turn| {
-            while let Some((name, timer)) = turn.deadlines.pop_due(now.monotonic) {
+            if let Some((name, timer)) = turn.deadlines.pop_due(now.monotonic) {
                 machine.step(turn, Input::Timer(name, timer), rng);
             }
         });
@@ -165,20 +174,25 @@ impl<M: Machine> Shard<M> {
     /// the rest.
     fn run(&mut self, now: Now, effects: &mut Vec<Effect<M>>, decide: impl FnOnce(&mut M, &mut Turn<'_, M>)) {
         assert!(self.in_flight.is_none(), "the outcome of the last append has to be the next event");
-        let mut turn = Turn::new(now, &*self.config, &self.stored, &self.parking, &mut self.deadlines);
+        let mut turn =
+            Turn::new(now, &*self.config, &self.stored, &self.parking, &mut self.deadlines, self.max_record_bytes);
         decide(&mut self.machine, &mut turn);
-        let Turn { transaction, records, outgoing, is_ahead, .. } = turn;
+        let Turn { transaction, records, outgoing, incidents, is_ahead, .. } = turn;
         if records.is_empty() {
+            effects.extend(incidents.into_iter().map(Effect::Report));
             self.parking.park(outgoing, effects);
             return;
         }
         let records: Arc<[M::Record]> = records.into();
         effects.push(Effect::Append { write: self.parking.next_write(), transaction, records: Arc::clone(&records) });
-        self.in_flight = Some(InFlight { transaction, records, outgoing, is_ahead });
+        self.in_flight = Some(InFlight { transaction, records, outgoing, incidents, is_ahead });
     }
 
     fn appended(&mut self, effects: &mut Vec<Effect<M>>) {
-        let Some(InFlight { transaction, records, mut outgoing, .. }) = self.in_flight.take() else { return };
+        let Some(InFlight { transaction, records, mut outgoing, incidents, .. }) = self.in_flight.take() else {
+            return;
+        };
+        effects.extend(incidents.into_iter().map(Effect::Report));
         let write = self.parking.start_write();
         for record in records.iter() {
             if self.stored.replay(record, transaction.map(|producer| producer.id)) {
@@ -205,13 +219,19 @@ impl<M: Machine> Shard<M> {
         self.machine.replayed(record, &mut self.deadlines);
     }
 
-    fn not_appended(&mut self, error: ErrorCode, effects: &mut Vec<Effect<M>>) {
-        let Some(in_flight) = self.in_flight.take() else { return };
-        let requests = in_flight.outgoing.into_iter().filter_map(|(message, _)| message.request());
-        effects.extend(requests.map(|request| Effect::Refuse { request, error }));
-        if in_flight.is_ahead {
-            effects.push(Effect::Reload);
+    fn not_appended(&mut self, now: Now, error: ErrorCode, effects: &mut Vec<Effect<M>>) {
+        let Some(InFlight { records, outgoing, is_ahead, .. }) = self.in_flight.take() else { return };
+        let mut requests: Vec<RequestId> = outgoing.iter().filter_map(|(message, _)| message.request()).collect();
+        if is_ahead {
+            let mut turn =
+                Turn::new(now, &*self.config, &self.stored, &self.parking, &mut self.deadlines, self.max_record_bytes);
+            let mut seen = HashSet::new();
+            for record in records.iter().filter(|record| seen.insert(record.subject())) {
+                requests.extend(self.machine.refused(&mut turn, &record.subject()));
+            }
+            debug_assert!(turn.records.is_empty() && turn.outgoing.is_empty(), "a refusal only sets timers");
         }
+        effects.extend(requests.into_iter().map(|request| Effect::Refuse { request, error }));
     }
 
     fn abandoned(&mut self, error: ErrorCode, effects: &mut Vec<Effect<M>>) {

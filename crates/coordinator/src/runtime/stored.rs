@@ -62,7 +62,18 @@ impl<M: Machine> Stored<M> {
 
     /// The records of open transactions that may become valid. Several may have the same key.
     pub fn pending(&self) -> impl Iterator<Item = &M::Record> {
-        self.pending.iter().filter(|(key, position, _)| *position > self.latest(key)).map(|(_, _, record)| record)
+        self.pending.producers().flat_map(|producer| self.pending_of(producer))
+    }
+
+    /// The same, about one subject.
+    pub fn pending_about(&self, subject: &<M::Record as Record>::Subject) -> Vec<&M::Record> {
+        let records = self.pending.producers_of(subject).into_iter().flat_map(|producer| self.pending_of(producer));
+        records.filter(|record| record.subject() == *subject).collect()
+    }
+
+    fn pending_of(&self, producer: ProducerId) -> impl Iterator<Item = &M::Record> {
+        let records = self.pending.of(producer);
+        records.filter(|(key, position, _)| *position > self.latest(key)).map(|(_, _, record)| record)
     }
 
     fn latest(&self, key: &<M::Record as Record>::Key) -> Position {
@@ -102,7 +113,7 @@ impl<M: Machine> Stored<M> {
             }),
         }
         if self.pending.is_empty() {
-            self.latest.clear();
+            self.latest = HashMap::new();
         }
         records.into_iter().map(|(_, record)| record).collect()
     }

@@ -1,5 +1,6 @@
 use super::parking::{Outgoing, Parking};
 use super::{Deadlines, Machine, Now, Record, RequestId, Stored, TransactionalProducer, WriteId};
+use crate::Incident;
 
 /// The decisions of a machine about one event, while it makes them.
 #[derive(Debug)]
@@ -14,12 +15,15 @@ pub struct Turn<'a, M: Machine> {
     pub stored: &'a Stored<M>,
     /// The machine's timers.
     pub deadlines: &'a mut Deadlines<M::Timer>,
+    /// The largest record that the topic accepts, in bytes.
+    pub max_record_bytes: usize,
     parking: &'a Parking<M>,
     /// The write that outgoing messages wait for, even if this turn writes nothing.
     judged_by: WriteId,
     pub(super) transaction: Option<TransactionalProducer>,
     pub(super) records: Vec<M::Record>,
     pub(super) outgoing: Vec<(Outgoing<M>, WriteId)>,
+    pub(super) incidents: Vec<Incident>,
     pub(super) is_ahead: bool,
 }
 
@@ -30,6 +34,7 @@ impl<'a, M: Machine> Turn<'a, M> {
         stored: &'a Stored<M>,
         parking: &'a Parking<M>,
         deadlines: &'a mut Deadlines<M::Timer>,
+        max_record_bytes: usize,
     ) -> Turn<'a, M> {
         Turn {
             now,
@@ -37,11 +42,13 @@ impl<'a, M: Machine> Turn<'a, M> {
             state: stored.state(),
             stored,
             deadlines,
+            max_record_bytes,
             parking,
             judged_by: WriteId::default(),
             transaction: None,
             records: Vec::new(),
             outgoing: Vec::new(),
+            incidents: Vec::new(),
             is_ahead: false,
         }
     }
@@ -64,8 +71,8 @@ impl<'a, M: Machine> Turn<'a, M> {
     }
 
     /// Sends a request to another broker, under the same condition. The machine remembers that it
-    /// waits for the answer. Therefore, if the log refuses this turn's records, the shard is loaded
-    /// again.
+    /// waits for the answer. Therefore, if the log refuses this turn's records, it is told with
+    /// [`Machine::refused`].
     pub fn call(&mut self, call: M::Call) {
         self.call_if_written(call);
         self.is_ahead = true;
@@ -77,9 +84,14 @@ impl<'a, M: Machine> Turn<'a, M> {
         self.outgoing.push((Outgoing::Call(call), self.judged_by));
     }
 
-    /// Whether records about this subject are written in this turn. The state does not have them yet.
-    pub fn has_written(&self, subject: &<M::Record as Record>::Subject) -> bool {
-        self.records.iter().any(|record| record.subject() == *subject)
+    /// Tells the operator about an incident, unless the log refuses this turn's records.
+    pub fn report(&mut self, incident: Incident) {
+        self.incidents.push(incident);
+    }
+
+    /// The records of this turn so far. The state does not have them yet.
+    pub fn written(&self) -> &[M::Record] {
+        &self.records
     }
 
     /// Writes records. Memory changes when they are in the log.
@@ -87,8 +99,8 @@ impl<'a, M: Machine> Turn<'a, M> {
         self.records.extend(records);
     }
 
-    /// Writes a record that memory already contains. If the log refuses it, the shard is loaded
-    /// again.
+    /// Writes a record that memory already contains. If the log refuses it, the machine is told
+    /// with [`Machine::refused`].
     pub fn write_remembered(&mut self, record: M::Record) {
         self.records.push(record);
         self.is_ahead = true;

@@ -165,6 +165,16 @@ impl Transactions {
         activity
     }
 
+    /// The calls of a turn whose records were refused have not been made. Returns the requests that
+    /// may have waited for them. The timer takes care of markers.
+    pub(super) fn forget_calls(&mut self, turn: &mut Turn<'_>, id: &Str) -> Vec<RequestId> {
+        let activity = self.activity(id);
+        activity.awaits_producer_id = false;
+        let held = std::mem::take(&mut activity.held);
+        self.decided(turn, id);
+        held.into_iter().map(|held| held.caller.request).collect()
+    }
+
     /// Forgets everything and returns the requests that are held.
     pub(super) fn forget_all(&mut self) -> Vec<RequestId> {
         self.activities.drain().flat_map(|(_, activity)| activity.held).map(|held| held.caller.request).collect()

@@ -55,6 +55,7 @@ fn end_with_new_epoch(
         && stored.previous == Some(sender)
     {
         return match (was, end) {
+            _ if was == end && stored.is_only_fencing() => Ok(renew_producer(stored, unused, now)),
             // The client did not get the answer to its last request.
             _ if was == end => Ok(Decision::Reply(ended(stored.successor()))),
             // The transaction had timed out.
@@ -78,6 +79,17 @@ fn end_with_new_epoch(
             Ok(Decision::Write(next, reply))
         }
     }
+}
+
+/// The coordinator has aborted the transaction in the last epoch of the producer id. The client can
+/// only go on with a new id.
+fn renew_producer(stored: &Transaction, unused: &mut UnusedIds, now: WallTime) -> Decision {
+    if stored.status.is_open() {
+        return Decision::AwaitEnd;
+    }
+    let Some(id) = unused.take() else { return Decision::AwaitProducerId };
+    let producer = TransactionalProducer { id, epoch: ProducerEpoch(0) };
+    Decision::Write(Transaction { producer, updated_ms: now.0, ..stored.clone() }, ended(producer))
 }
 
 fn ended(next: TransactionalProducer) -> Reply {

@@ -51,7 +51,7 @@ type Turn<'a> = runtime::Turn<'a, Transactions>;
 pub enum Timer {
     /// Something is due for a transactional id.
     Wake,
-    /// Unused transactional ids are looked for. Belongs to none.
+    /// Unused transactional ids are looked for, from the timer's name on.
     Expiry,
 }
 
@@ -82,7 +82,7 @@ impl Machine for Transactions {
         match input {
             Input::Request(caller, request) => self.serve(turn, caller, request),
             Input::Timer(id, Timer::Wake) => self.wake(turn, &id),
-            Input::Timer(_, Timer::Expiry) => self.expire(turn),
+            Input::Timer(first, Timer::Expiry) => self.expire(turn, &first),
             Input::Answer(Answer::ProducerId(id, outcome)) => self.producer_id_answered(turn, &id, outcome),
             Input::Answer(Answer::Markers(asked, outcomes)) => self.markers_answered(turn, asked, &outcomes),
             // Where a topic is gone, its markers count as written.
@@ -92,6 +92,10 @@ impl Machine for Transactions {
 
     fn replayed(&mut self, record: &Record, deadlines: &mut Deadlines<Timer>) {
         self.written(record, deadlines);
+    }
+
+    fn refused(&mut self, turn: &mut Turn<'_>, id: &Str) -> Vec<RequestId> {
+        self.forget_calls(turn, id)
     }
 
     fn abandon(&mut self) -> Vec<RequestId> {

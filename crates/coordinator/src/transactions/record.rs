@@ -65,6 +65,15 @@ impl runtime::Record for Record {
     }
 }
 
+/// The most bytes of a transaction's record, whatever its status.
+pub(super) fn record_bytes(id: &Str, transaction: &Transaction) -> usize {
+    const FIXED: usize = 96;
+    const PER_TOPIC: usize = 8;
+    let topics: BTreeSet<&Str> = transaction.partitions.iter().map(|(topic, _)| topic).collect();
+    let names: usize = topics.into_iter().map(|topic| topic.len() + PER_TOPIC).sum();
+    FIXED + id.len() + names + transaction.partitions.len() * size_of::<i32>()
+}
+
 fn to_value(transaction: &Transaction) -> TransactionLogValue {
     let mut topics: BTreeMap<&Str, Vec<i32>> = BTreeMap::new();
     for (topic, partition) in &transaction.partitions {

@@ -10,7 +10,9 @@ use super::decision::{Decided, Decision};
 use super::end_transaction::decide_end_transaction;
 use super::init_producer_id::decide_init_producer_id;
 use super::list::{describe, list};
+use super::record::record_bytes;
 use super::{Call, Record, Reply, Request, Status, Transaction, Transactions, Turn};
+use crate::Incident;
 use crate::runtime::Caller;
 
 /// What is stored of a transactional id, with the changes of this turn.
@@ -91,11 +93,18 @@ impl Transactions {
             match self.judge(turn, current.as_deref(), caller, request) {
                 Err(error) => turn.reply(caller.request, request.refusal(error)),
                 Ok(Decision::Reply(reply)) => turn.reply(caller.request, reply),
+                Ok(Decision::Write(next, _)) if is_too_large(turn, id, &next) => {
+                    let (partitions, limit) = (next.partitions.len(), turn.max_record_bytes);
+                    turn.report(Incident::TransactionTooLarge { id: id.clone(), partitions, limit });
+                    turn.reply(caller.request, request.refusal(ErrorCode::UnknownServerError));
+                }
                 Ok(Decision::Write(next, reply)) => {
                     self.write(turn, id, current, next);
                     turn.reply(caller.request, reply);
                 }
                 Ok(Decision::EndFirst(next)) => {
+                    let (client_id, host) = (caller.client_id.clone(), caller.client_host.clone());
+                    turn.report(Incident::TransactionFenced { id: id.clone(), client_id, host });
                     self.write(turn, id, current, next);
                     continue;
                 }
@@ -150,4 +159,10 @@ impl Transactions {
         turn.write(vec![Record { id: id.clone(), value: Some(Arc::clone(&next)) }]);
         *current = Some(next);
     }
+}
+
+/// Whether an open transaction would leave no room for the record that ends it, which is a little
+/// larger.
+fn is_too_large(turn: &Turn<'_>, id: &Str, next: &Transaction) -> bool {
+    next.status == Status::Ongoing && record_bytes(id, next) > turn.max_record_bytes
 }

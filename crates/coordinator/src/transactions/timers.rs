@@ -5,6 +5,7 @@ use raftsman_types::ErrorCode;
 
 use super::activity::MarkerProgress;
 use super::{Record, Status, Timer, Transaction, Transactions, Turn};
+use crate::Incident;
 
 /// The least time that clients get to find this coordinator, before transactions are aborted that timed out meanwhile.
 const GRACE: Duration = Duration::from_secs(10);
@@ -31,7 +32,7 @@ impl Transactions {
             }
             loaded.decided(turn, id);
         }
-        schedule_expiry(turn, turn.config.id_expiration_check_interval);
+        schedule_expiry(turn, None);
         loaded
     }
 
@@ -53,7 +54,12 @@ impl Transactions {
         let left = markers.map(|markers| markers.left.clone());
         match (status, current.clone(), left) {
             (Some(Status::Ongoing), Some(open), _) if has_timed_out => {
-                tracing::info!(transactional_id = %id, "a transaction has timed out and is aborted");
+                turn.report(Incident::TransactionTimedOut {
+                    id: id.clone(),
+                    producer: open.producer.id,
+                    timeout_ms: open.timeout_ms,
+                    partitions: open.partitions.len(),
+                });
                 self.activity(id).times_out_at = Some(now + RETRY);
                 // Its client can only abort, and then go on.
                 self.write(turn, id, &mut current, open.fenced(Some(open.producer), turn.now.wall));
@@ -69,24 +75,29 @@ impl Transactions {
     }
 
     /// Forgets transactional ids that have not been used for long.
-    pub(super) fn expire(&mut self, turn: &mut Turn<'_>) {
+    pub(super) fn expire(&mut self, turn: &mut Turn<'_>, first: &Str) {
         let (now, retention) = (turn.now.wall.0, turn.config.id_expiration_ms);
         let is_expired =
             |stored: &Transaction| !stored.status.is_open() && now.saturating_sub(stored.updated_ms) >= retention;
-        let expired = turn.state.iter().filter(|(id, stored)| is_expired(stored) && !self.activities.contains_key(*id));
+        let expired = turn
+            .state
+            .range(first.clone()..)
+            .filter(|(id, stored)| is_expired(stored) && !self.activities.contains_key(*id));
         let records: Vec<Record> =
             expired.take(RECORDS_PER_PASS).map(|(id, _)| Record { id: id.clone(), value: None }).collect();
         if !records.is_empty() {
-            tracing::info!(ids = records.len(), "transactional ids that were not used for long are forgotten");
+            turn.report(Incident::TransactionalIdsExpired { ids: records.len() });
         }
-        let is_done = records.len() < RECORDS_PER_PASS;
+        let unfinished = records.last().filter(|_| records.len() == RECORDS_PER_PASS).map(|last| last.id.clone());
         turn.write(records);
-        schedule_expiry(turn, if is_done { turn.config.id_expiration_check_interval } else { PAUSE });
+        schedule_expiry(turn, unfinished);
     }
 }
 
-fn schedule_expiry(turn: &mut Turn<'_>, after: Duration) {
-    turn.deadlines.set(turn.now.monotonic + after.max(PAUSE), &Str::default(), Timer::Expiry);
+/// The next pass goes on at `unfinished` soon, or starts from the first id after the interval.
+fn schedule_expiry(turn: &mut Turn<'_>, unfinished: Option<Str>) {
+    let after = if unfinished.is_some() { PAUSE } else { turn.config.id_expiration_check_interval.max(PAUSE) };
+    turn.deadlines.set(turn.now.monotonic + after, &unfinished.unwrap_or_default(), Timer::Expiry);
 }
 
 /// How long a transaction that was loaded may still be open. The last coordinator's clock may have differed.

@@ -6,9 +6,10 @@ use std::time::Duration;
 
 use crate::harness::script::{Line, show};
 use crate::harness::story::{Told, play};
-use crate::harness::{Bench, Seen, consumer, streams};
+use crate::harness::{Bench, Seen, consumer, share, streams};
 use raftsman_coordinator::groups::{
-    Bounded, ConsumerGroupConfig, CoordinatorConfig, Groups, Request, ShareGroupConfig, StreamsGroupConfig,
+    Answer, Bounded, Call, ConsumerGroupConfig, CoordinatorConfig, Groups, Request, ShareGroupConfig,
+    StreamsGroupConfig,
 };
 use raftsman_coordinator::transactions::Transactions;
 
@@ -54,7 +55,7 @@ impl Told for Groups {
             initial_rebalance_delay: Duration::from_millis(line.number("initial-delay", default_delay_ms)),
             max_size: line.number("max-size", plain.max_size),
             offsets_retention_check_interval: Duration::from_millis(line.number("expiry-check", 600_000)),
-            max_record_bytes: line.number("max-record", plain.max_record_bytes),
+            offsets_retention_ms: line.number("retention", plain.offsets_retention_ms),
             offset_metadata_max_bytes: line.number("max-metadata", plain.offset_metadata_max_bytes),
             consumer: ConsumerGroupConfig {
                 assignment_interval: Bounded {
@@ -95,9 +96,17 @@ impl Told for Groups {
     }
 
     fn run(bench: &mut Bench, line: &Line) -> Vec<Seen> {
-        if line.verb == "created" {
-            let call = bench.calls.remove(0);
-            return bench.answer_call(streams::answer(&call, line.text("failure").map(String::from)));
+        if line.verb == "created" || line.verb == "initialized" {
+            let answer = match bench.calls.remove(0) {
+                Call::CreateTopics(asked) => {
+                    Answer::TopicsCreated { group_id: asked.group_id, failure: line.text("failure").map(String::from) }
+                }
+                Call::InitializeSharePartitions(mut asked) => {
+                    asked.partitions.truncate(line.number("only", usize::MAX));
+                    Answer::SharePartitionsInitialized(asked)
+                }
+            };
+            return bench.answer_call(answer);
         }
         let image = consumer::change(&bench.image, line).unwrap_or_else(|| panic!("{} is no command", line.verb));
         bench.change_topics(image)
@@ -105,7 +114,10 @@ impl Told for Groups {
 
     fn show(bench: &Bench, seen: &Seen) -> String {
         match seen {
-            Seen::Called(call) => streams::show_call(&bench.calls[*call]),
+            Seen::Called(call) => match &bench.calls[*call] {
+                Call::CreateTopics(asked) => streams::show_call(asked),
+                Call::InitializeSharePartitions(asked) => share::show_call(asked),
+            },
             other => show(other),
         }
     }

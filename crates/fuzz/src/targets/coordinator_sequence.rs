@@ -51,7 +51,7 @@ pub(super) fn run(data: &[u8]) {
 
 fn live(data: &[u8]) {
     let mut input = Input::new(data);
-    let config = CoordinatorConfig { max_size: 8, max_record_bytes: 4_096, ..CoordinatorConfig::default() };
+    let config = CoordinatorConfig { max_size: 8, ..CoordinatorConfig::default() };
     let config = Arc::new(config);
     let mut bench = Bench {
         shard: Shard::load(Arc::clone(&config), Stored::default(), now(0)),
@@ -134,8 +134,8 @@ impl Bench {
 
     fn step(&mut self, event: Event<'_, Groups>) {
         let mut effects = Vec::new();
+        self.shard.limit_records(4_096);
         self.shard.step(now(self.now_ms), event, &mut self.rng, &mut effects);
-        let mut reload = false;
         while !effects.is_empty() {
             for effect in std::mem::take(&mut effects) {
                 match effect {
@@ -164,13 +164,9 @@ impl Bench {
                         assert!(self.open.remove(&request), "{request:?} is refused after its answer");
                     }
                     // Nobody answers: groups have to do without.
-                    Effect::Call(_) => {}
-                    Effect::Reload => reload = true,
+                    Effect::Call(_) | Effect::Report(_) => {}
                 }
             }
-        }
-        if reload {
-            self.reload();
         }
     }
 

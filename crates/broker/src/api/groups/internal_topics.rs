@@ -1,8 +1,9 @@
 //! Creates the topics that coordinators keep their records in, when the first client needs them.
 
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use raftsman_metadata::features;
+use raftsman_metadata::{MetadataImage, features};
 use tokio::sync::Mutex;
 
 use crate::api::Context;
@@ -11,6 +12,12 @@ use crate::coordinator::{OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC};
 
 /// How often at most it is said that a topic cannot be created.
 const COMPLAINT_INTERVAL: Duration = Duration::from_secs(10);
+
+/// How long a request waits for the brokers of a new cluster, and for the topic. Some clients do not
+/// ask again.
+const PATIENCE: Duration = Duration::from_secs(5);
+/// The pause before a topic that could not be created is asked for again.
+const RETRY: Duration = Duration::from_millis(250);
 
 /// A topic of a coordinator, and what has to be set for it.
 struct InternalTopic {
@@ -70,30 +77,38 @@ pub(crate) async fn complain_of_old_brokers(ctx: &Context) {
     }
 }
 
-/// Creates a topic if it is missing and enough brokers are registered for its replication factor. As in KRaft a broker that
-/// is down just now is given its replicas all the same.
+/// Creates a topic if it is missing, and waits for it. Once the wait was in vain, later requests make
+/// one attempt only: they would hold up their connections again and again.
 async fn create(ctx: &Context, topic: &InternalTopic, creation: &Mutex<Option<Instant>>) {
-    let InternalTopic { name, setting, keeps, .. } = topic;
-    if ctx.state.metadata.load().topic_by_name(name).is_some() {
+    let InternalTopic { name, setting, keeps, replication_factor: wanted } = topic;
+    let exists = |image: &Arc<MetadataImage>| image.topic_by_name(name).is_some();
+    if exists(&ctx.state.metadata.load()) {
         return;
     }
+    let (asked_at, mut images) = (Instant::now(), ctx.state.metadata.subscribe());
     // Clients ask all at once when a cluster starts: one creates, the others find the topic there.
     let mut last_complaint = creation.lock().await;
-    let image = ctx.state.metadata.load();
-    if image.topic_by_name(name).is_some() {
-        return;
-    }
-    let registered = image.brokers.len();
-    let wanted = topic.replication_factor;
-    if usize::try_from(wanted).is_ok_and(|wanted| registered < wanted) {
-        if last_complaint.is_none_or(|last| last.elapsed() > COMPLAINT_INTERVAL) {
-            *last_complaint = Some(Instant::now());
-            tracing::error!(
-                "{keeps} are not available: {name} needs {wanted} brokers and there are {registered}; start more, or set \
-                 {setting}={registered}"
-            );
+    while !exists(&ctx.state.metadata.load()) {
+        // As in KRaft, a broker that is down just now is given its replicas all the same.
+        let registered = ctx.state.metadata.load().brokers.len();
+        let has_brokers = !usize::try_from(*wanted).is_ok_and(|wanted| registered < wanted);
+        if has_brokers && asked_at.elapsed() < PATIENCE {
+            auto_topics::create(&ctx.state, &[(*name).into()]).await;
         }
-        return;
+        if !exists(&ctx.state.metadata.load()) && (last_complaint.is_some() || asked_at.elapsed() >= PATIENCE) {
+            if last_complaint.is_none_or(|last| last.elapsed() > COMPLAINT_INTERVAL) {
+                *last_complaint = Some(Instant::now());
+                let why = match has_brokers {
+                    true => "could not be created".to_owned(),
+                    false => format!(
+                        "needs {wanted} brokers and there are {registered}; start more, or set {setting}={registered}"
+                    ),
+                };
+                tracing::error!("{keeps} are not available: {name} {why}");
+            }
+            return;
+        }
+        // Another broker may have had it created.
+        let _ = tokio::time::timeout(RETRY, images.wait_for(exists)).await;
     }
-    auto_topics::create(&ctx.state, &[(*name).into()]).await;
 }

@@ -69,6 +69,7 @@ async fn store(
     let group_id = commit.group_id.clone();
     let request = Request::TxnOffsetCommit(producer, commit);
     let refuse = |error| offset_commit::response(request.refusal(version, error));
+    ctx.state.coordinator.wait_until_loaded(&request).await;
     let verification = match ctx.state.coordinator.begin_verification(&request, producer.id) {
         Ok(verification) => verification,
         Err(error) => return refuse(error),

@@ -5,7 +5,9 @@ mod consumer_groups;
 mod delete_records;
 mod deleted_topics;
 mod describe_log_dirs;
+mod empty_batches;
 mod fetch_sessions;
+mod find_coordinator;
 mod idempotent_producers;
 mod list_offsets;
 mod lost_leader;
@@ -48,6 +50,7 @@ use crate::cluster::{ControllerClient, MetadataCache, ProducerIds, Standing};
 use crate::config::BrokerConfig;
 use crate::coordinator::{CoordinatorService, NewProducerId, ShareStateService, TransactionService};
 use crate::metrics::RequestMetrics;
+use crate::peers::Peers;
 use crate::share::{DeadLetterTopics, ShareService};
 use crate::telemetry::ClientMetrics;
 use raftsman_replica::{ReplicaConfig, ReplicaManager};
@@ -92,14 +95,14 @@ impl TestBroker {
         let controller = ControllerClient::new(Handle::current(), standing.clone(), Vec::new());
         let link = Arc::new(controller.clone());
         let replicas = ReplicaManager::open(replicas, vec![directory], link, Handle::current()).unwrap();
+        let (peers, create_topics) = (Peers::new(config.node_id, None), topic_creator(controller.clone()));
+        let share_states = ShareStateService::new(&config, replicas.clone(), peers.clone(), Handle::current());
+        let dead_letters = DeadLetterTopics::new(&config, peers.clone(), create_topics.clone());
         let coordinator =
-            CoordinatorService::new(&config, replicas.clone(), topic_creator(controller.clone()), Handle::current());
+            CoordinatorService::new(&config, replicas.clone(), create_topics, share_states.clone(), Handle::current());
         let producer_ids = Arc::new(ProducerIds::new(controller.clone()));
         let (groups, ids) = (coordinator.clone(), counted_producer_ids());
-        let transactions = TransactionService::new(&config, replicas.clone(), groups, ids, Handle::current());
-        let peers = transactions.peers().clone();
-        let dead_letters = DeadLetterTopics::new(&config, peers.clone(), topic_creator(controller.clone()));
-        let share_states = ShareStateService::new(&config, replicas.clone(), peers, Handle::current());
+        let transactions = TransactionService::new(&config, replicas.clone(), peers, groups, ids, Handle::current());
         let share =
             ShareService::new(&config.share, replicas.clone(), share_states.clone(), dead_letters, Handle::current());
         let state = Arc::new(BrokerState {

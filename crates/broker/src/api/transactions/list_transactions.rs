@@ -1,18 +1,15 @@
 //! ListTransactions (key 66): the transactions that this broker coordinates (KIP-664).
 
 use raftsman_coordinator::transactions::Filter;
+use raftsman_metadata::NamePattern;
 use raftsman_protocol::messages::list_transactions::{
     ListTransactionsRequest, ListTransactionsResponse, TransactionState,
 };
 use raftsman_types::{ErrorCode, ProducerId};
-use regex::{Regex, RegexBuilder};
 
 use crate::api::authorize::{Operation, Resource};
 use crate::api::{Close, Context};
 use crate::coordinator::Asker;
-
-/// Memory for a client's pattern, compiled. Patterns of a few thousand characters fit.
-const PATTERN_MAX_BYTES: usize = 1 << 20;
 
 /// The states that a filter may name. Transactions are never in the last two here.
 const STATES: &[&str] = &[
@@ -36,7 +33,7 @@ pub async fn handle(
     version: i16,
 ) -> Result<ListTransactionsResponse, Close> {
     let pattern = request.transactional_id_pattern.as_deref().filter(|pattern| !pattern.is_empty());
-    let Ok(pattern) = pattern.map(whole).transpose() else {
+    let Ok(pattern) = pattern.map(NamePattern::new).transpose() else {
         return Ok(refused(ErrorCode::InvalidRegularExpression));
     };
     let (known, unknown): (Vec<_>, Vec<_>) =
@@ -55,7 +52,7 @@ pub async fn handle(
     };
     listed.retain(|transaction| {
         let id = &transaction.transactional_id;
-        pattern.as_ref().is_none_or(|pattern| pattern.is_match(id))
+        pattern.as_ref().is_none_or(|pattern| pattern.matches(id))
             && ctx.is_authorized(Operation::Describe, Resource::TransactionalId(id))
     });
     let listed = listed.into_iter().map(|transaction| TransactionState {
@@ -70,28 +67,6 @@ pub async fn handle(
     })
 }
 
-/// A pattern that has to match from the first character to the last.
-fn whole(pattern: &str) -> Result<Regex, regex::Error> {
-    let compile = |pattern: &str| RegexBuilder::new(pattern).size_limit(PATTERN_MAX_BYTES).build();
-    // By itself first: a bracket too many would go with those around it.
-    compile(pattern)?;
-    compile(&format!("^(?:{pattern})$"))
-}
-
 fn refused(error: ErrorCode) -> ListTransactionsResponse {
     ListTransactionsResponse { error_code: error.code(), ..Default::default() }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_pattern_matches_whole_ids() {
-        let pattern = whole("a|orders-.*").unwrap();
-        assert!(pattern.is_match("a") && pattern.is_match("orders-7"));
-        assert!(!pattern.is_match("ab") && !pattern.is_match("my-orders-7"));
-        assert!(whole("(").is_err() && whole("a)|(b").is_err());
-        assert!(whole("a{1000}{1000}{1000}").is_err(), "too large");
-    }
 }

@@ -3,6 +3,7 @@
 #[path = "../../../../coordinator/tests/suite/laws/errands.rs"]
 mod errands;
 mod fake_log;
+mod limits;
 mod other_machines;
 
 use std::sync::Arc;
@@ -28,11 +29,12 @@ use raftsman_types::{
 };
 use tokio::runtime::Handle;
 
+use super::batches::Limits;
 use super::runtime::RuntimeConfig;
 use super::{Asker, CoordinatorService, OFFSETS_TOPIC, batches};
-use crate::api::CreateTopics;
 use raftsman_replica::{AppendError, TransactionMarker};
 
+const LIMITS: Limits = Limits { batch: 1 << 20, append: 1 << 30 };
 const ME: BrokerId = BrokerId(1);
 const OFFSETS: TopicId = TopicId(Uuid([7; 16]));
 const DATA: TopicId = TopicId(Uuid([8; 16]));
@@ -44,8 +46,8 @@ struct Bench {
 }
 
 /// Says that no topic can be created.
-fn no_topics() -> Arc<CreateTopics> {
-    Arc::new(|_| std::future::ready(Some("there is no controller".to_owned())).boxed())
+fn no_answers() -> Arc<super::runtime::Dial<Groups>> {
+    Arc::new(|_, _| std::future::pending().boxed())
 }
 
 impl Bench {
@@ -55,13 +57,13 @@ impl Bench {
     }
 
     fn with(log: FakeLog, config: CoordinatorConfig) -> Bench {
+        Bench::waiting(log, config, Duration::from_millis(200))
+    }
+
+    fn waiting(log: FakeLog, config: CoordinatorConfig, answer_timeout: Duration) -> Bench {
         let log = Arc::new(log);
-        let runtime = RuntimeConfig {
-            broker_id: ME,
-            answer_timeout: Duration::from_millis(200),
-            max_batch_bytes: config.max_record_bytes,
-        };
-        let service = CoordinatorService::over(log.clone(), config, runtime, no_topics(), Handle::current());
+        let runtime = RuntimeConfig { broker_id: ME, answer_timeout, message_max_bytes: LIMITS.batch };
+        let service = CoordinatorService::over(log.clone(), config, runtime, no_answers(), Handle::current());
         Bench { log, service, image: Arc::default() }
     }
 
@@ -180,7 +182,7 @@ fn stored(offset: i64) -> Record {
 }
 
 fn batch(records: &[Record]) -> Bytes {
-    batches::encode(records, None, WallTime(0), 1 << 20).unwrap().remove(0)
+    batches::encode(records, None, WallTime(0), LIMITS).unwrap().remove(0)
 }
 
 fn transactional(producer: i64, record: &Record) -> Bytes {
@@ -223,20 +225,26 @@ async fn nothing_is_served_before_all_that_was_written_is_committed_and_read() {
 }
 
 #[tokio::test]
-async fn who_joins_while_the_group_is_being_loaded_waits_for_it() {
+async fn the_first_requests_wait_for_the_topic_and_for_its_load() {
     let log = FakeLog::default();
     log.hold_commits();
     log.put(batch(&[stored(1)]));
-    let mut bench = Bench::new(log);
-    bench.publish(vec![
-        MetadataRecord::CreateTopic { name: OFFSETS_TOPIC.into(), topic_id: OFFSETS },
-        partition_of(OFFSETS),
-    ]);
-    tokio::task::yield_now().await;
-    assert_eq!(bench.fetch().await, Err(ErrorCode::CoordinatorLoadInProgress));
-    let release = async { bench.log.release_commits() };
-    let ((error, _), ()) = tokio::join!(bench.join(""), release);
-    assert_eq!(error, ErrorCode::None);
+    let config = CoordinatorConfig { initial_rebalance_delay: Duration::ZERO, ..Default::default() };
+    let mut bench = Bench::waiting(log, config, Duration::from_secs(60));
+    let early = Bench { log: bench.log.clone(), service: bench.service.clone(), image: Arc::default() };
+    let create = async {
+        bench.publish(vec![
+            MetadataRecord::CreateTopic { name: OFFSETS_TOPIC.into(), topic_id: OFFSETS },
+            partition_of(OFFSETS),
+            MetadataRecord::CreateTopic { name: "t".into(), topic_id: DATA },
+        ]);
+        tokio::task::yield_now().await;
+        bench.log.release_commits();
+    };
+    let asker = Asker::this_broker();
+    let (fetched, (joined, _), (), (_, listed)) =
+        tokio::join!(early.fetch(), early.join(""), create, early.service.list_groups(&asker));
+    assert_eq!((fetched, joined, listed), (Ok(1), ErrorCode::None, ErrorCode::None));
 }
 
 #[tokio::test]
@@ -461,20 +469,4 @@ async fn a_shard_that_another_leader_came_after_writes_nothing() {
     let before = bench.log.batch_count();
     bench.publish(vec![MetadataRecord::DeleteTopic { topic_id: DATA }]);
     assert_eq!(bench.log.batch_count(), before, "it does not know of what it would delete");
-}
-
-#[test]
-fn many_records_make_several_batches_in_order() {
-    let records: Vec<Record> = (0..100).map(stored).collect();
-    let batches = batches::encode(&records, None, WallTime(5), 500).unwrap();
-    assert!(batches.len() > 5);
-    let at = TopicIdPartition { topic_id: OFFSETS, partition: 0 };
-    let log = FakeLog::default();
-    let mut last = -1;
-    for batch in batches {
-        last = log.put(batch);
-    }
-    assert_eq!(last, 99);
-    let loaded: Stored<Groups> = super::loader::read_all(&log, at, LeaderEpoch(1), 0, 100).unwrap();
-    assert_eq!(loaded.state().group("g").unwrap().offsets["t"][&0].offset, 99);
 }

@@ -12,7 +12,7 @@ use crate::coordinator::shell::Shell;
 fn lead(log: Arc<FakeLog>) -> Arc<Runtime<Errands>> {
     let dial = |_, name| async move { (name, 7) }.boxed();
     let shell = Shell::Running(Handle::current(), Arc::new(dial));
-    let config = RuntimeConfig { broker_id: ME, answer_timeout: Duration::from_secs(5), max_batch_bytes: 1_000 };
+    let config = RuntimeConfig { broker_id: ME, answer_timeout: Duration::from_secs(5), message_max_bytes: 1_000 };
     let runtime = Runtime::<Errands>::new(shell, log, (), config, Arc::new(SystemClock::start()));
     tokio::spawn(crate::coordinator::timer::run(Arc::downgrade(&runtime)));
     let mut image = MetadataImage::default();
@@ -55,7 +55,7 @@ async fn another_broker_answers_for_the_client() {
 async fn a_new_leader_asks_again_for_what_its_predecessor_did_not_finish() {
     let log = Arc::new(FakeLog::default());
     let sent = errands::Errand { name: "a".into(), progress: Some(errands::Progress::Sent) };
-    log.put(batches::encode(&[sent], None, WallTime(0), 1_000).unwrap().remove(0));
+    log.put(batches::encode(&[sent], None, WallTime(0), LIMITS).unwrap().remove(0));
     let runtime = lead(Arc::clone(&log));
     while log.batch_count() < 2 {
         tokio::task::yield_now().await;

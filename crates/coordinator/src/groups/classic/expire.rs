@@ -3,6 +3,7 @@ use raftsman_protocol::Str;
 use super::{Group, SHORTEST_WAIT};
 use crate::groups::{Timer, Turn};
 use crate::runtime::Deadlines;
+use crate::{Client, Incident, Missed};
 
 impl Group {
     /// A session's timer came up. The member is removed, unless it sent something since or waits for an answer.
@@ -15,12 +16,21 @@ impl Group {
         } else if member.is_waiting() {
             now + member.session_timeout.max(SHORTEST_WAIT)
         } else {
-            tracing::info!(group = %self.id, member = %member_id, "member removed: its session timed out");
-            self.remove_member(turn, member_id);
+            self.expel(turn, member_id, Missed::Heartbeat);
             self.rebalance_without_member(turn);
             return;
         };
         self.set_session(turn, member_id, ends);
+    }
+
+    /// Removes a member that has not done in time what it has to.
+    pub(super) fn expel(&mut self, turn: &mut Turn<'_>, member_id: &Str, missed: Missed) {
+        let Some(member) = self.members.get(member_id) else { return };
+        let timeout = if missed == Missed::Heartbeat { member.session_timeout } else { member.rebalance_timeout };
+        let client =
+            Client { member: member_id.clone(), client_id: member.client_id.clone(), host: member.client_host.clone() };
+        turn.report(Incident::Expelled { group: self.id.clone(), client, missed, timeout });
+        self.remove_member(turn, member_id);
     }
 
     /// A member id was handed out and nobody joined with it in time.

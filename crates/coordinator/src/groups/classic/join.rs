@@ -1,3 +1,4 @@
+use std::collections::BTreeSet;
 use std::fmt::Write;
 
 use raftsman_protocol::Str;
@@ -162,10 +163,7 @@ impl Group {
 
     /// Adds a member to the supporters of each of its protocols, or removes it. A protocol listed twice counts once.
     pub(super) fn count_protocols(&mut self, protocols: &[(Str, bytes::Bytes)], supports: bool) {
-        for (index, (name, _)) in protocols.iter().enumerate() {
-            if protocols[..index].iter().any(|(earlier, _)| earlier == name) {
-                continue;
-            }
+        for name in protocols.iter().map(|(name, _)| name).collect::<BTreeSet<&Str>>() {
             let count = self.supporters.entry(name.clone()).or_default();
             *count = if supports { *count + 1 } else { count.saturating_sub(1) };
             if *count == 0 {

@@ -48,7 +48,6 @@ impl Group {
     }
 
     fn let_go(&mut self, turn: &mut Turn<'_>, member_id: &Str) -> ErrorCode {
-        tracing::info!(group = %self.id, member = %member_id, "member left");
         self.remove_member(turn, member_id);
         ErrorCode::None
     }

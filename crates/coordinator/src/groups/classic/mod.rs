@@ -13,12 +13,13 @@ mod rebalance;
 mod static_member;
 mod store;
 mod sync;
+mod topics;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::time::Duration;
 
 use raftsman_protocol::Str;
-use raftsman_types::{MonotonicTime, WallTime};
+use raftsman_types::{MonotonicTime, Uuid, WallTime};
 
 pub(crate) use describe::{describe_absent, describe_stored, list_stored};
 pub(crate) use join::{new_member_id, refused_join};
@@ -82,6 +83,8 @@ pub(crate) struct Group {
     sync_deadline: Option<MonotonicTime>,
     /// The topics that members subscribe to, if known. Offsets of other topics may expire.
     subscribed_topics: Option<BTreeSet<Str>>,
+    /// The ids that these topics had when the generation got its assignment.
+    topic_ids: Option<HashMap<Str, Uuid>>,
 }
 
 impl Group {
@@ -103,11 +106,20 @@ impl Group {
             join_phase: None,
             sync_deadline: None,
             subscribed_topics: None,
+            topic_ids: None,
         }
     }
 
     pub(crate) fn state(&self) -> GroupState {
         self.state
+    }
+
+    pub(crate) fn generation(&self) -> i32 {
+        self.generation
+    }
+
+    pub(crate) fn has_member(&self, member_id: &str) -> bool {
+        self.members.contains_key(member_id)
     }
 
     pub(crate) fn protocol_type(&self) -> Option<&Str> {

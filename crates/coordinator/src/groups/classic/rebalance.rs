@@ -6,6 +6,7 @@ use raftsman_protocol::Str;
 use raftsman_types::{ErrorCode, MonotonicTime};
 
 use super::{Group, GroupState, SHORTEST_WAIT};
+use crate::Missed;
 use crate::groups::{Reply, Timer, Turn, consumer_protocol};
 use crate::runtime::Deadlines;
 
@@ -107,7 +108,7 @@ impl Group {
         let late = self.members.values().filter(|m| m.awaiting_join.is_none() && m.instance_id.is_none());
         let late: Vec<Str> = late.map(|member| member.id.clone()).collect();
         for member_id in late {
-            self.remove_member(turn, &member_id);
+            self.expel(turn, &member_id, Missed::Join);
         }
         if !self.members.is_empty() && !self.elect_leader() {
             // Only static members are left and none has joined. They keep their place while their sessions last.
@@ -116,6 +117,7 @@ impl Group {
             return;
         }
         self.generation = self.generation.wrapping_add(1).max(1);
+        self.topic_ids = None;
         if self.members.is_empty() {
             self.become_empty(turn);
         } else {

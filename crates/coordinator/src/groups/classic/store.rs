@@ -6,6 +6,7 @@ use raftsman_types::WallTime;
 
 use super::member::{Member, millis};
 use super::{Group, GroupState};
+use crate::Incident;
 use crate::groups::Record;
 use crate::groups::Turn;
 
@@ -15,16 +16,17 @@ pub(crate) struct RecordTooLarge;
 
 /// Bytes of a member's record besides its texts and blobs, rounded up.
 const MEMBER_OVERHEAD: usize = 64;
+/// The same for the group, with the usual names of its protocol and its leader.
+const GROUP_OVERHEAD: usize = 160;
 
 impl Group {
     /// Writes the generation with all members and assignments.
     pub(crate) fn store_members(&self, turn: &mut Turn<'_>) -> Result<(), RecordTooLarge> {
         let value = self.value(self.members.values().map(|member| self.member_value(member)).collect());
-        let size: usize = value.members.iter().map(member_size).sum();
-        if size > turn.config.max_record_bytes {
-            let (limit, members) = (turn.config.max_record_bytes, value.members.len());
-            tracing::error!(group = %self.id, size, limit, members,
-                "the group's assignment cannot be stored: raise max.message.bytes of __consumer_offsets");
+        let bytes = GROUP_OVERHEAD + self.id.len() + value.members.iter().map(member_size).sum::<usize>();
+        if bytes > turn.max_record_bytes {
+            let (limit, members) = (turn.max_record_bytes, value.members.len());
+            turn.report(Incident::GroupTooLarge { group: self.id.clone(), members, bytes, limit });
             return Err(RecordTooLarge);
         }
         turn.write_remembered(Record::Group { group: self.id.clone(), value: Some(value) });

@@ -6,6 +6,7 @@ use raftsman_protocol::messages::sync_group::{SyncGroupRequest, SyncGroupRespons
 use raftsman_types::ErrorCode;
 
 use super::{Group, GroupState};
+use crate::Missed;
 use crate::groups::{Reply, Timer, Turn};
 use crate::runtime::Caller;
 
@@ -47,9 +48,6 @@ impl Group {
             self.assign(turn, request);
         } else if self.state == GroupState::Stable {
             self.answer_sync(turn, &request.member_id);
-        }
-        if self.state == GroupState::Stable && self.members.values().all(|member| !member.owes_sync) {
-            self.cancel_sync_timer(turn);
         }
     }
 
@@ -112,7 +110,7 @@ impl Group {
             return;
         }
         for member_id in absent {
-            self.remove_member(turn, &member_id);
+            self.expel(turn, &member_id, Missed::Sync);
         }
         self.rebalance(turn);
     }

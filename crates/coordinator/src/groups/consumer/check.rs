@@ -1,9 +1,10 @@
+use raftsman_metadata::NamePattern;
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::consumer_group_heartbeat::{ConsumerGroupHeartbeatRequest, TopicPartitions};
 use raftsman_types::{ErrorCode, Uuid};
 
 use super::reconcile::owns_only;
-use super::{ConsumerGroup, Member, Refusal, topics};
+use super::{ConsumerGroup, Member, Refusal};
 use crate::groups::CoordinatorConfig;
 
 /// The epoch with which a member joins.
@@ -15,11 +16,13 @@ const MEMBER_IDS_FROM: i16 = 1;
 /// The first version of OffsetCommit that tells an epoch from a generation.
 const COMMITS_EPOCHS_FROM: i16 = 9;
 
-/// Checks what does not depend on the group.
+/// Checks the form of a heartbeat. A regular expression that the group has already is not compiled
+/// again.
 pub(in crate::groups) fn check_heartbeat(
     config: &CoordinatorConfig,
     version: i16,
     request: &ConsumerGroupHeartbeatRequest,
+    group: Option<&ConsumerGroup>,
 ) -> Result<(), Refusal> {
     let invalid = |message: &str| Err(Refusal::new(ErrorCode::InvalidRequest, message));
     let is_blank = |text: &str| text.trim().is_empty();
@@ -56,8 +59,10 @@ pub(in crate::groups) fn check_heartbeat(
         let message = format!("ServerAssignor {name} is not supported. Supported assignors: {}.", supported.join(", "));
         return Err(Refusal::new(ErrorCode::UnsupportedAssignor, message));
     }
-    if let Some(pattern) = request.subscribed_topic_regex.as_ref().filter(|pattern| !pattern.is_empty()) {
-        topics::compile(pattern).map_err(|reason| {
+    let is_new =
+        |pattern: &&Str| !pattern.is_empty() && group.is_none_or(|group| !group.patterns.contains_key(*pattern));
+    if let Some(pattern) = request.subscribed_topic_regex.as_ref().filter(is_new) {
+        NamePattern::of_topics(pattern).map_err(|reason| {
             let message = format!("SubscribedTopicRegex `{pattern}` is not a valid regular expression: {reason}.");
             Refusal::new(ErrorCode::InvalidRegularExpression, message)
         })?;
@@ -90,7 +95,7 @@ impl Member {
     }
 
     /// The error for an epoch that is not the member's. Members of the classic protocol know it as a generation.
-    fn wrong_epoch(&self) -> ErrorCode {
+    pub(in crate::groups) fn wrong_epoch(&self) -> ErrorCode {
         if self.is_classic() { ErrorCode::IllegalGeneration } else { ErrorCode::StaleMemberEpoch }
     }
 }
@@ -137,8 +142,8 @@ impl ConsumerGroup {
 impl Member {
     /// Checks a commit from an earlier epoch: the member has to have had the partition since then, so that nobody else has
     /// committed for it.
-    pub(in crate::groups) fn check_commit_of(&self, epoch: i32, topic: &Uuid, partition: i32) -> ErrorCode {
+    pub(in crate::groups) fn check_commit_of(&self, epoch: i32, topic: &Uuid, partition: i32) -> Result<(), ErrorCode> {
         let since = self.current.as_ref().and_then(|current| current.held_since(topic, partition));
-        if since.is_some_and(|since| epoch >= since) { ErrorCode::None } else { self.wrong_epoch() }
+        if since.is_some_and(|since| epoch >= since) { Ok(()) } else { Err(self.wrong_epoch()) }
     }
 }

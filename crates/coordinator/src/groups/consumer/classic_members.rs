@@ -13,13 +13,13 @@ use raftsman_protocol::messages::heartbeat::HeartbeatRequest;
 use raftsman_protocol::messages::join_group::{JoinGroupRequest, JoinGroupResponse};
 use raftsman_protocol::messages::leave_group::{LeaveGroupRequest, MemberIdentity};
 use raftsman_protocol::messages::sync_group::{SyncGroupRequest, SyncGroupResponse};
-use raftsman_types::{ErrorCode, Uuid};
+use raftsman_types::ErrorCode;
 
 use super::draft::{Draft, View};
-use super::heartbeat::{assignment_in, check_room, follow, note, nothing_known, replace};
+use super::heartbeat::{check_room, follow, is_assignment_due, note, nothing_known, replace};
 use super::state::partitions_of;
 use super::timers::{MemberOf, Wait};
-use super::{ConsumerGroup, Member, MemberState, hash_topics};
+use super::{ConsumerGroup, Member, MemberState};
 use crate::groups::classic::{
     answer_to, as_millis, left, millis, new_member_id, rebalance_timeout, refused_join, refused_sync,
 };
@@ -96,7 +96,7 @@ impl Groups {
             ..subscription_of(caller, request)
         };
         let has_changed = note(&mut draft, &id, before.as_deref(), after);
-        let may_differ = !self.has_checked_topics(&request.group_id);
+        let may_differ = self.topics_may_differ(&request.group_id, group);
         follow(&mut draft, view, self.hints(&request.group_id, &id), None, has_changed, may_differ);
         self.forget_orphans(&draft);
         let owned = consumer_protocol::by_id(&subscription.owned_partitions, &image).into_iter();
@@ -183,14 +183,15 @@ impl Groups {
         let of = MemberOf(&request.group_id, &request.member_id);
         let session = member.classic_session_timeout().unwrap_or_default();
         self.member_timers.restart(turn.deadlines, of, Wait::Session, turn.now.monotonic, session);
+        let may_differ = self.topics_may_differ(&request.group_id, group);
         let view = View { now: turn.now, config: turn.config, image: &self.image };
-        let has_orphans = self.orphaned.contains(&request.group_id);
-        let is_due = assignment_in(group, &request.group_id, view, has_orphans).is_some_and(|wait| wait.is_zero());
+        let is_due = is_assignment_due(group, &request.group_id, view, self.orphaned.contains(&request.group_id));
         // Members of the new protocol would notice new partitions, but there may be none.
-        let topics_differ = !self.has_checked_topics(&request.group_id)
-            && hash_topics(&self.image, &group.subscribed_topics()) != group.metadata_hash();
+        let topics_differ = may_differ
+            && group.epoch() == group.assignment_epoch()
+            && Draft::of(&request.group_id, Some(group)).hash(view) != group.metadata_hash();
         let is_current = member.epoch() == group.assignment_epoch() && !is_due && !topics_differ;
-        if is_current && !can_go_on(group, &request.member_id, member) {
+        if is_current && !can_go_on(group, member) {
             return ErrorCode::None;
         }
         self.expect_join(turn, of, member);
@@ -217,10 +218,9 @@ impl Groups {
         let found: Vec<Result<Str, ErrorCode>> = named.iter().map(|member| find_leaving(group, member)).collect();
         let leaving: BTreeSet<Str> = found.iter().flatten().cloned().collect();
         if !leaving.is_empty() {
-            let image = Arc::clone(&self.image);
             let mut draft = Draft::of(&request.group_id, Some(group));
             let leaving: Vec<Str> = leaving.into_iter().collect();
-            draft.remove(View { now: turn.now, config: turn.config, image: &image }, &leaving);
+            draft.remove(&leaving);
             self.settle(turn, draft);
         }
         let errors = found.into_iter().map(|found| found.err().unwrap_or(ErrorCode::None));
@@ -253,8 +253,7 @@ fn subscription_of(caller: &Caller, request: &JoinGroupRequest) -> ConsumerGroup
 
 /// Whether it is a consumer that shares a protocol with all others of the classic protocol.
 pub(super) fn supports(group: &ConsumerGroup, request: &JoinGroupRequest) -> bool {
-    let lists: Vec<&[ClassicProtocol]> = group.members().filter_map(|(_, member)| member.classic_protocols()).collect();
-    let is_common = |name: &Str| lists.iter().all(|list| list.iter().any(|protocol| protocol.name == *name));
+    let is_common = |name: &Str| group.totals().classic_protocols.count::<Str>(name) == group.totals().classic;
     request.protocol_type == *CONSUMER_PROTOCOL_TYPE
         && request.protocols.iter().any(|protocol| is_common(&protocol.name))
 }
@@ -279,16 +278,12 @@ fn check_member<'a>(
 }
 
 /// Whether joining again takes the member further: it has to say what it has given up, or what it waits for is free.
-fn can_go_on(group: &ConsumerGroup, id: &Str, member: &Member) -> bool {
+fn can_go_on(group: &ConsumerGroup, member: &Member) -> bool {
     let Some(current) = &member.current else { return true };
     if current.state != MemberState::Unreleased {
         return current.state == MemberState::Unrevoked;
     }
-    let others = group.members().filter(|(other, _)| *other != id);
-    let taken: BTreeSet<(Uuid, i32)> = others.flat_map(|(_, other)| other.held()).collect();
-    let target = member.target.iter().flat_map(|target| target.iter());
-    let mut missing = target.flat_map(|(topic, indexes)| indexes.iter().map(|index| (*topic, *index)));
-    missing.all(|place| current.held_since(&place.0, place.1).is_some() || !taken.contains(&place))
+    group.taken_from(member).next().is_none()
 }
 
 /// The id of a member that a LeaveGroup removes. An administrator knows static members by their instance only, and may remove those

@@ -4,13 +4,13 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftsman_metadata::MetadataImage;
+use raftsman_metadata::{MetadataImage, NamePattern};
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::consumer_group_heartbeat::TopicPartitions;
 use raftsman_protocol::messages::consumer_group_records::{
     ConsumerGroupMetadataValue, ConsumerGroupRegularExpressionValue, ConsumerGroupTargetAssignmentMetadataValue,
 };
-use raftsman_types::{ErrorCode, Uuid};
+use raftsman_types::{ErrorCode, Uuid, WallTime};
 
 use super::assignor::{Candidate, ReplicaRacks};
 use super::heartbeat::AssignmentHints;
@@ -48,13 +48,15 @@ pub(in crate::groups) struct Draft<'a> {
     pub records: Vec<Record>,
     /// Whether members were removed that had partitions.
     pub has_orphans: bool,
+    /// Whether the stored group was compared with the metadata, and agrees with it.
+    pub has_checked_topics: bool,
 }
 
 impl<'a> Draft<'a> {
     /// A change of a group, which may not exist yet.
     pub fn of(id: &Str, group: Option<&'a ConsumerGroup>) -> Draft<'a> {
         let group = group.map_or_else(|| Cow::Owned(ConsumerGroup::default()), Cow::Borrowed);
-        Draft { id: id.detached(), group, records: Vec::new(), has_orphans: false }
+        Draft { id: id.detached(), group, records: Vec::new(), has_orphans: false, has_checked_topics: false }
     }
 
     pub fn write(&mut self, change: Change) {
@@ -63,12 +65,13 @@ impl<'a> Draft<'a> {
     }
 
     /// Removes members. The others get their partitions with the next assignment.
-    pub fn remove(&mut self, view: View<'_>, members: &[Str]) {
+    pub fn remove(&mut self, members: &[Str]) {
         let mut leaving = members.iter().filter_map(|id| self.group.member(id));
         self.has_orphans = leaving.any(|member| member.held().next().is_some());
+        let patterns: Vec<Str> = members.iter().filter_map(|id| self.group.member(id)?.pattern().cloned()).collect();
         members.iter().for_each(|id| self.remove_records(id));
-        self.forget_unused_patterns();
-        self.raise_epoch(view);
+        patterns.into_iter().for_each(|pattern| self.forget_if_unused(pattern));
+        self.raise_epoch(self.group.metadata_hash());
     }
 
     pub fn remove_records(&mut self, member_id: &Str) {
@@ -78,8 +81,8 @@ impl<'a> Draft<'a> {
     }
 
     /// Starts the next epoch, in which all members get new targets.
-    pub fn raise_epoch(&mut self, view: View<'_>) {
-        let (epoch, metadata_hash) = (self.group.epoch() + 1, self.hash(view));
+    pub fn raise_epoch(&mut self, metadata_hash: i64) {
+        let epoch = self.group.epoch() + 1;
         if self.group.has_partition_metadata {
             self.write(Change::PartitionMetadata { is_there: false });
         }
@@ -92,33 +95,25 @@ impl<'a> Draft<'a> {
     }
 
     fn replica_racks<'i>(&self, image: &'i MetadataImage) -> ReplicaRacks<'i> {
-        if self.group.members().all(|(_, member)| member.rack().is_empty()) {
+        if self.group.totals().with_rack == 0 {
             return ReplicaRacks::new();
         }
         topics::replica_racks(image, &self.group.subscribed_topics())
     }
 
-    fn patterns(&self) -> BTreeSet<Str> {
-        let subscriptions = self.group.members().filter_map(|(_, member)| member.subscription.as_ref());
-        subscriptions.filter_map(|subscription| subscription.subscribed_topic_regex.clone()).collect()
+    /// Deletes the matches of a regular expression if no member has it.
+    pub fn forget_if_unused(&mut self, pattern: Str) {
+        if self.group.totals().patterns.count::<Str>(&pattern) == 0 && self.group.patterns.contains_key(&pattern) {
+            self.write(Change::Pattern(pattern, None));
+        }
     }
 
-    fn forget_unused_patterns(&mut self) {
-        let used = self.patterns();
-        let unused: Vec<Str> = self.group.patterns.keys().filter(|pattern| !used.contains(*pattern)).cloned().collect();
-        unused.into_iter().for_each(|pattern| self.write(Change::Pattern(pattern, None)));
-    }
-
-    /// Finds the topics that match the members' regular expressions now, as far as this principal may know of them.
-    pub fn match_patterns(&mut self, view: View<'_>, principal: &str) {
-        self.forget_unused_patterns();
-        for pattern in self.patterns() {
-            // It was valid when the member sent it.
-            let Ok(compiled) = topics::compile(&pattern) else { continue };
-            let topics = topics::matching(view.image, principal, &compiled);
-            if self.group.patterns.get(&pattern).is_some_and(|known| known.topics == topics) {
-                continue;
-            }
+    /// Finds the topics that match a regular expression now, as far as this principal may know of them.
+    pub fn match_pattern(&mut self, view: View<'_>, principal: &str, pattern: Str) {
+        // It was valid when the member sent it.
+        let Ok(compiled) = NamePattern::of_topics(&pattern) else { return };
+        let topics = topics::matching(view.image, principal, &compiled);
+        if self.group.patterns.get(&pattern).is_none_or(|known| known.topics != topics) {
             let version = i64::try_from(view.image.version).unwrap_or(i64::MAX);
             let resolved = ConsumerGroupRegularExpressionValue { topics, version, timestamp: view.now.wall.0 };
             self.write(Change::Pattern(pattern, Some(Arc::new(resolved))));
@@ -138,12 +133,15 @@ impl<'a> Draft<'a> {
         let changes: Vec<Change> =
             changes.map(|(member, target)| Change::Target(member.id.clone(), Some(Arc::new(target)))).collect();
         changes.into_iter().for_each(|change| self.write(change));
-        let (assignment_epoch, assignment_timestamp) = (self.group.epoch(), view.now.wall.0);
+        self.finish_assignment(view.now.wall);
+    }
+
+    /// Notes that the members' targets are those of the group's epoch.
+    pub fn finish_assignment(&mut self, now: WallTime) {
         self.write(Change::AssignmentEpoch(Some(ConsumerGroupTargetAssignmentMetadataValue {
-            assignment_epoch,
-            assignment_timestamp,
+            assignment_epoch: self.group.epoch(),
+            assignment_timestamp: now.0,
         })));
-        tracing::info!(group = %self.id, epoch = assignment_epoch, assignor = assignor.name(), "partitions assigned");
     }
 
     fn partition_counts(&self, image: &MetadataImage) -> BTreeMap<Uuid, i32> {
@@ -158,8 +156,7 @@ impl<'a> Draft<'a> {
         let Some(member) = self.group.member(member_id).filter(|member| !member.is_reconciled_to(epoch)) else {
             return;
         };
-        let others = self.group.members().filter(|(id, _)| *id != member_id);
-        let taken = others.flat_map(|(_, other)| other.held()).collect();
+        let taken = self.group.taken_from(member).collect();
         let (current, none) = (member.current.as_deref().cloned().unwrap_or_default(), Partitions::new());
         let target = member.target.as_deref().unwrap_or(&none);
         let next = reconcile::next(&current, Goal { target, epoch, taken: &taken, owned });

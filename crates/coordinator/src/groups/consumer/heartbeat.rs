@@ -68,6 +68,10 @@ pub(in crate::groups) fn beat(
     admit(draft, view, beat)?;
     let before = draft.group.member(id).and_then(|member| member.current.clone()).unwrap_or_default();
     let has_changed = update(draft, beat);
+    let pattern = draft.group.member(id).and_then(Member::pattern);
+    if let Some(pattern) = pattern.filter(|pattern| !draft.group.patterns.contains_key(*pattern)).cloned() {
+        draft.match_pattern(view, beat.principal, pattern);
+    }
     follow(draft, view, beat.hints, Some(beat.principal), has_changed, beat.topics_changed);
     let owned = request.topic_partitions.as_deref();
     draft.reconcile(id, owned);
@@ -102,8 +106,10 @@ pub(super) fn is_other(given: &Assignment, named: Option<&[TopicPartitions]>) ->
     set(&given.topic_partitions) != set(named.unwrap_or_default())
 }
 
-/// Starts a new epoch if subscriptions or their topics have changed, and makes its target assignment. Regular expressions are
-/// matched again for a principal: it decides which topics the group may know of.
+/// Starts a new epoch if subscriptions or their topics have changed, and makes its target assignment.
+/// Regular expressions are matched again for a principal: it decides which topics the group may know
+/// of. A group that waits for its assignment looks at its topics only when that is due, so that a
+/// join does not cost as much as all subscriptions.
 pub(super) fn follow(
     draft: &mut Draft<'_>,
     view: View<'_>,
@@ -112,54 +118,62 @@ pub(super) fn follow(
     has_changed: bool,
     may_differ: bool,
 ) {
-    if let Some(principal) = principal.filter(|_| has_changed || may_differ) {
-        draft.match_patterns(view, principal);
+    let needs_assignment = has_changed || draft.group.epoch() != draft.group.assignment_epoch();
+    let may_assign = || next_assignment_in(&draft.group, &draft.id, view, hints.has_orphans).is_zero();
+    let looks_at_topics = if needs_assignment { may_assign() } else { may_differ };
+    if !looks_at_topics {
+        if has_changed {
+            draft.raise_epoch(draft.group.metadata_hash());
+        }
+        return;
     }
-    if has_changed || may_differ && draft.hash(view) != draft.group.metadata_hash() {
-        draft.raise_epoch(view);
+    let written = draft.records.len();
+    if let Some(principal) = principal.filter(|_| may_differ) {
+        let patterns: Vec<Str> = draft.group.totals().patterns.keys().cloned().collect();
+        patterns.into_iter().for_each(|pattern| draft.match_pattern(view, principal, pattern));
     }
-    if assignment_in(&draft.group, &draft.id, view, hints.has_orphans) == Some(Duration::ZERO) {
+    let hash = draft.hash(view);
+    if has_changed || hash != draft.group.metadata_hash() {
+        draft.raise_epoch(hash);
+    }
+    draft.has_checked_topics = draft.records.len() == written;
+    if is_assignment_due(&draft.group, &draft.id, view, hints.has_orphans) {
         draft.assign(view, hints);
     }
 }
 
-/// How long the newest epoch has to wait for its assignment. `None` if it has one. Changes that come soon after an assignment share
-/// the next one. It comes earlier if nobody reads some of the partitions, or if one member reads them all, which is how a group that
-/// starts looks after its first member has joined.
-pub(super) fn assignment_in(
-    group: &ConsumerGroup,
-    group_id: &str,
-    view: View<'_>,
-    has_orphans: bool,
-) -> Option<Duration> {
-    if group.epoch() == group.assignment_epoch() {
-        return None;
-    }
+/// Whether the newest epoch has no assignment, and has waited long enough for it.
+pub(super) fn is_assignment_due(group: &ConsumerGroup, group_id: &str, view: View<'_>, has_orphans: bool) -> bool {
+    group.epoch() != group.assignment_epoch() && next_assignment_in(group, group_id, view, has_orphans).is_zero()
+}
+
+/// Changes that come soon after an assignment share the next one. It comes earlier if nobody reads
+/// some of the partitions, or if one member reads them all, which is how a group that starts looks
+/// after its first member has joined.
+fn next_assignment_in(group: &ConsumerGroup, group_id: &str, view: View<'_>, has_orphans: bool) -> Duration {
     let interval = view.config.consumer.assignment_interval(view.image, group_id);
     let interval = match has_orphans {
-        true => interval.min(settling_interval(group.members().count())),
+        true => interval.min(settling_interval(group.size())),
         false if group.has_one_owner() => interval / 2,
         false => interval,
     };
-    Some(interval.saturating_sub(since_assignment(group, view)))
+    interval.saturating_sub(since_assignment(group, view))
 }
 
 /// If the clock was set back, the last assignment is taken for old.
 fn since_assignment(group: &ConsumerGroup, view: View<'_>) -> Duration {
-    let assigned_at = group.assignment.as_ref().map_or(0, |assignment| assignment.assignment_timestamp);
-    u64::try_from(view.now.wall.0.saturating_sub(assigned_at)).map_or(Duration::MAX, Duration::from_millis)
+    u64::try_from(view.now.wall.0.saturating_sub(group.assigned_at_ms())).map_or(Duration::MAX, Duration::from_millis)
 }
 
 /// The heartbeat interval that a group wants: a short one while it settles, which then grows. Where
 /// there is nothing to share, it is of no use to hear of changes soon.
 pub(super) fn wanted_interval(group: &ConsumerGroup, view: View<'_>) -> Duration {
-    let members = group.members().count();
-    let is_behind = |member: &Member| member.is_classic() && member.epoch() < group.assignment_epoch();
+    let (members, oldest_classic) = (group.size(), group.totals().classic_epochs.keys().next());
     match group.is_settled() {
         true if group.has_partitions() => calming_interval(members, since_assignment(group, view)),
         true => Duration::MAX,
         // Classic members hear of a new assignment at their own next heartbeat. Nobody gets their partitions before.
-        false if group.members().any(|(_, member)| is_behind(member)) => Duration::MAX,
+        false if oldest_classic.is_some_and(|epoch| *epoch < group.assignment_epoch()) => Duration::MAX,
         false => settling_interval(members),
     }
 }
@@ -224,7 +238,7 @@ fn join(draft: &mut Draft<'_>, view: View<'_>, id: &Str, instance: Option<&Str>)
 
 pub(super) fn check_room(draft: &Draft<'_>, view: View<'_>) -> Result<(), Refusal> {
     let max = view.config.consumer.max_size;
-    if draft.group.members().count() < max {
+    if draft.group.size() < max {
         return Ok(());
     }
     let message = format!("The consumer group has reached its maximum capacity of {max} members.");
@@ -318,6 +332,9 @@ pub(super) fn note(
     };
     if before != Some(&after) {
         draft.write(Change::Subscription(id.clone(), Some(Arc::new(after))));
+        if let Some(pattern) = before.and_then(|before| before.subscribed_topic_regex.clone()) {
+            draft.forget_if_unused(pattern);
+        }
     }
     has_changed
 }

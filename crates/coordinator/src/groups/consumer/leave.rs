@@ -4,14 +4,13 @@ use raftsman_protocol::messages::consumer_group_heartbeat::{
 use raftsman_types::ErrorCode;
 
 use super::check::LEAVES_FOR_NOW;
-use super::draft::{Draft, View};
+use super::draft::Draft;
 use super::heartbeat::fenced;
 use super::{Current, Held, MemberState, Refusal};
 
 /// Lets a member leave. A static member that will be back keeps its partitions while its session lasts.
 pub(in crate::groups) fn leave(
     draft: &mut Draft<'_>,
-    view: View<'_>,
     request: &ConsumerGroupHeartbeatRequest,
 ) -> Result<ConsumerGroupHeartbeatResponse, Refusal> {
     let id = &request.member_id;
@@ -33,7 +32,7 @@ pub(in crate::groups) fn leave(
         let away = Current { epoch: LEAVES_FOR_NOW, state: MemberState::Stable, revoking: Held::new(), ..current };
         draft.set_current(&id.detached(), away);
     } else {
-        draft.remove(view, &[id.detached()]);
+        draft.remove(&[id.detached()]);
     }
     Ok(ConsumerGroupHeartbeatResponse {
         member_id: Some(id.clone()),

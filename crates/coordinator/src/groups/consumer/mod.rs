@@ -23,6 +23,7 @@ mod serve;
 mod state;
 mod timers;
 mod topics;
+mod totals;
 
 pub use assignor::Assignor;
 pub use change::{Change, ChangeKey};

@@ -19,11 +19,10 @@ use super::timers::{MemberOf, Wait};
 use super::{Change, ConsumerGroup, Member, Refusal};
 use crate::groups::classic::Group;
 use crate::groups::streams::streams_group;
-use crate::groups::{Groups, Record, Reply, State, Subject, Turn};
+use crate::groups::{Groups, Record, Reply, State, Turn};
 use crate::runtime::Caller;
+use crate::{Client, Incident};
 
-/// How long a timer waits for an earlier change of its group to be in the log.
-const MOMENT: Duration = Duration::from_millis(1);
 /// How long until it is looked whether a late member is gone. If the log did not take that, the member is removed again: otherwise it
 /// would keep its partitions for ever.
 const CHECKED_AFTER: Duration = Duration::from_secs(1);
@@ -64,14 +63,14 @@ impl Groups {
         principal: &str,
         rng: &mut dyn Rng,
     ) -> Result<ConsumerGroupHeartbeatResponse, Refusal> {
-        check_heartbeat(turn.config, caller.version, request)?;
         let group_id = &request.group_id;
         let image = Arc::clone(&self.image);
         let view = View { now: turn.now, config: turn.config, image: &image };
         let stored = consumer_group(turn.state, group_id);
+        check_heartbeat(turn.config, caller.version, request, stored)?;
         if request.member_epoch < JOINS {
             let mut draft = Draft::of(group_id, Some(stored.ok_or_else(|| not_found(group_id))?));
-            let reply = leave(&mut draft, view, request)?;
+            let reply = leave(&mut draft, request)?;
             self.settle(turn, draft);
             return Ok(reply);
         }
@@ -82,19 +81,20 @@ impl Groups {
         };
         let member_id = if request.member_id.is_empty() { new_id(rng) } else { request.member_id.detached() };
         let before = draft.group.member(&member_id).cloned();
+        let topics_changed = stored.is_none_or(|group| self.topics_may_differ(group_id, group));
         let heard = Beat {
             request,
             member_id: &member_id,
             client_id: &caller.client_id,
             client_host: &caller.client_host,
             principal,
-            topics_changed: !self.has_checked_topics(group_id),
+            topics_changed,
             hints: self.hints(group_id, &member_id),
         };
         let mut reply = beat(&mut draft, view, heard)?;
         self.forget_orphans(&draft);
-        if draft.records.is_empty() {
-            self.topics_checked.insert(draft.id.clone(), self.topics_version);
+        if draft.has_checked_topics {
+            self.topic_changes.mark_checked(&draft.id);
         }
         let session = turn.config.consumer.session_timeout(&image, group_id);
         let (of, now) = (MemberOf(&draft.id, &member_id), turn.now.monotonic);
@@ -144,9 +144,9 @@ impl Groups {
         }
     }
 
-    /// Whether the group has looked at the topics since they last changed.
-    pub(super) fn has_checked_topics(&self, group_id: &str) -> bool {
-        self.topics_checked.get(group_id) == Some(&self.topics_version)
+    /// Whether topics of the group may have changed since it last looked at them.
+    pub(super) fn topics_may_differ(&mut self, group_id: &str, group: &ConsumerGroup) -> bool {
+        self.topic_changes.concern(group_id, |names| group.reads_any(names))
     }
 
     /// A member that has to give up partitions gets its rebalance timeout for it.
@@ -187,24 +187,24 @@ impl Groups {
     ) {
         let of = MemberOf(group_id, member_id);
         self.member_timers.cancel(turn.deadlines, of, wait);
-        if turn.has_written(&Subject::Members(group_id.clone())) {
-            // The state does not have that yet.
-            self.member_timers.restart(turn.deadlines, of, wait, turn.now.monotonic, MOMENT);
-            return;
-        }
         if streams_group(turn.state, group_id).is_some() {
             return self.streams_member_late(turn, group_id, member_id, wait);
         }
         let Some(group) = consumer_group(turn.state, group_id) else {
             return self.share_session_ended(turn, group_id, member_id);
         };
-        if group.member(member_id).is_none() {
-            return;
-        }
-        tracing::info!(group = %group_id, member = %member_id, ?wait, "member removed: it was late");
-        let image = Arc::clone(&self.image);
+        let Some(member) = group.member(member_id) else { return };
+        let Some(known) = &member.subscription else { return };
+        let session = turn.config.consumer.session_timeout(&self.image, group_id);
+        let timeout = match wait {
+            Wait::Session => member.classic_session_timeout().unwrap_or(session),
+            Wait::Revocation | Wait::Join | Wait::Sync => member.rebalance_timeout(),
+        };
+        let client =
+            Client { member: member_id.clone(), client_id: known.client_id.clone(), host: known.client_host.clone() };
+        turn.report(Incident::Expelled { group: group_id.clone(), client, missed: wait.into(), timeout });
         let mut draft = Draft::of(group_id, Some(group));
-        draft.remove(View { now: turn.now, config: turn.config, image: &image }, std::slice::from_ref(member_id));
+        draft.remove(std::slice::from_ref(member_id));
         self.settle(turn, draft);
         self.check_again(turn, of, wait);
     }
@@ -229,7 +229,7 @@ impl Groups {
         changes.into_iter().for_each(|change| draft.write(change));
         let (epoch, metadata_hash) = (draft.group.assignment_epoch(), draft.hash(view));
         draft.write(Change::Epoch(Some(ConsumerGroupMetadataValue { epoch, metadata_hash })));
-        if draft.group.members().count() > view.config.consumer.max_size {
+        if draft.group.size() > view.config.consumer.max_size {
             return Err(refuse("the group size exceeds the consumer group maximum size"));
         }
         Ok(draft)
@@ -239,7 +239,7 @@ impl Groups {
     fn write_group(&mut self, turn: &mut Turn<'_>, draft: Draft<'_>) {
         let Some(mut classic) = self.classic.remove(&draft.id) else { return turn.write(draft.records) };
         if classic.is_in_use() {
-            tracing::info!(group = %draft.id, "the classic group is a consumer group now");
+            turn.report(Incident::ProtocolChanged { group: draft.id.clone(), is_classic: false });
             self.expect_members(turn, &draft.id, &draft.group);
         }
         classic.send_to_join(turn);
@@ -256,7 +256,7 @@ impl Groups {
         if draft.has_orphans {
             self.orphaned.insert(draft.id.clone());
         }
-        let is_classic = !draft.group.is_empty() && draft.group.members().all(|(_, member)| member.is_classic());
+        let is_classic = !draft.group.is_empty() && draft.group.totals().classic == draft.group.size();
         if !is_classic {
             return turn.write(draft.records);
         }
@@ -272,8 +272,8 @@ impl Groups {
         group: &ConsumerGroup,
     ) -> bool {
         let instance = request.group_instance_id.as_ref().filter(|_| request.member_id.is_empty());
-        let Some((holder, member)) = instance.and_then(|instance| group.static_member(instance)) else { return false };
-        let are_others_classic = group.members().all(|(id, member)| id == holder || member.is_classic());
+        let Some((_, member)) = instance.and_then(|instance| group.static_member(instance)) else { return false };
+        let are_others_classic = group.totals().classic + 1 == group.size();
         if !member.is_classic() && are_others_classic && supports(group, request) {
             self.become_classic_group(turn, Draft::of(&request.group_id, Some(group)), Some(request));
         }
@@ -286,7 +286,7 @@ impl Groups {
     fn become_classic_group(&mut self, turn: &mut Turn<'_>, mut draft: Draft<'_>, joining: Option<&JoinGroupRequest>) {
         let image = Arc::clone(&self.image);
         let view = View { now: turn.now, config: turn.config, image: &image };
-        let fits = draft.group.members().count() <= turn.config.max_size;
+        let fits = draft.group.size() <= turn.config.max_size;
         let value = draft.to_classic_group(view, joining).filter(|_| turn.config.consumer.allows_downgrade && fits);
         let Some(value) = value else { return turn.write(draft.records) };
         let mut classic = Group::restore(draft.id.clone(), &value, turn);
@@ -294,7 +294,7 @@ impl Groups {
             classic.cancel_timers(turn.deadlines);
             return turn.write(draft.records);
         }
-        tracing::info!(group = %draft.id, "the consumer group is a classic group now");
+        turn.report(Incident::ProtocolChanged { group: draft.id.clone(), is_classic: true });
         if joining.is_none() {
             classic.rebalance(turn);
         }

@@ -1,16 +1,19 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use imbl::OrdMap;
+use raftsman_metadata::{MetadataImage, NamePattern};
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::consumer_group_records::{
     ConsumerGroupMemberMetadataValue, ConsumerGroupMetadataValue, ConsumerGroupRegularExpressionValue,
     ConsumerGroupTargetAssignmentMetadataValue,
 };
-use raftsman_types::Uuid;
+use raftsman_types::{TopicId, Uuid};
 
 use super::Change;
 use super::check::LEAVES_FOR_NOW;
-use crate::groups::members::{Members, StoredMember};
+use super::totals::Totals;
+use crate::groups::members::Members;
 
 /// Partitions by topic id. No set is empty.
 pub type Partitions = BTreeMap<Uuid, BTreeSet<i32>>;
@@ -28,7 +31,7 @@ pub struct ConsumerGroup {
     pub(super) assignment: Option<ConsumerGroupTargetAssignmentMetadataValue>,
     members: Members<Member>,
     /// The topics that match each regular expression.
-    pub(super) patterns: BTreeMap<Str, Arc<ConsumerGroupRegularExpressionValue>>,
+    pub(super) patterns: OrdMap<Str, Arc<ConsumerGroupRegularExpressionValue>>,
     /// Whether there is a record that only Kafka 4.0 needs. It is deleted with the next change.
     pub(super) has_partition_metadata: bool,
 }
@@ -104,6 +107,11 @@ impl ConsumerGroup {
         self.assignment.as_ref().map_or(0, |value| value.assignment_epoch)
     }
 
+    /// The wall time of the target assignment; 0 if it is not known.
+    pub(in crate::groups) fn assigned_at_ms(&self) -> i64 {
+        self.assignment.as_ref().map_or(0, |value| value.assignment_timestamp)
+    }
+
     pub(super) fn metadata_hash(&self) -> i64 {
         self.epoch.as_ref().map_or(0, |value| value.metadata_hash)
     }
@@ -118,12 +126,21 @@ impl ConsumerGroup {
     }
 
     pub fn is_empty(&self) -> bool {
-        self.members().next().is_none()
+        self.size() == 0
+    }
+
+    /// The number of members.
+    pub(super) fn size(&self) -> usize {
+        self.members.count()
+    }
+
+    pub(super) fn totals(&self) -> &Totals {
+        self.members.totals()
     }
 
     /// The member with this `group.instance.id`.
     pub(super) fn static_member(&self, instance_id: &str) -> Option<(&Str, &Member)> {
-        self.members().find(|(_, member)| member.instance_id().is_some_and(|id| *id == *instance_id))
+        self.members.by_instance(instance_id)
     }
 
     /// Kafka's name of the group's state.
@@ -132,7 +149,7 @@ impl ConsumerGroup {
             "Empty"
         } else if self.epoch() > self.assignment_epoch() {
             "Assigning"
-        } else if self.members().all(|(_, member)| member.is_reconciled_to(self.assignment_epoch())) {
+        } else if self.totals().settled.count(&self.assignment_epoch()) == self.size() {
             "Stable"
         } else {
             "Reconciling"
@@ -141,21 +158,25 @@ impl ConsumerGroup {
 
     /// Whether every member has what the newest epoch gives it, except for static members that have left for now.
     pub(super) fn is_settled(&self) -> bool {
-        let epoch = self.assignment_epoch();
-        let is_settled = |member: &Member| member.is_reconciled_to(epoch) || member.epoch() == LEAVES_FOR_NOW;
-        self.epoch() == epoch && self.members().all(|(_, member)| is_settled(member))
+        let (epoch, settled) = (self.assignment_epoch(), &self.totals().settled);
+        self.epoch() == epoch && settled.count(&epoch) + settled.count(&LEAVES_FOR_NOW) == self.size()
     }
 
     /// Whether a single member gets all partitions.
     pub(super) fn has_one_owner(&self) -> bool {
-        let targets = self.members().filter_map(|(_, member)| member.target.as_ref());
-        targets.filter(|target| !target.is_empty()).take(2).count() == 1
+        self.totals().owners == 1
     }
 
     /// Whether any member has or gets partitions.
     pub(super) fn has_partitions(&self) -> bool {
-        let has_target = |member: &Member| member.target.as_ref().is_some_and(|target| !target.is_empty());
-        self.members().any(|(_, member)| has_target(member) || member.held().next().is_some())
+        self.totals().owners > 0 || !self.totals().held.is_empty()
+    }
+
+    /// The partitions in a member's target that it has to wait for, because others still have them.
+    pub(super) fn taken_from<'a>(&'a self, member: &'a Member) -> impl Iterator<Item = (Uuid, i32)> {
+        let target = member.target.iter().flat_map(|target| target.iter());
+        let wanted = target.flat_map(|(topic, indexes)| indexes.iter().map(move |index| (*topic, *index)));
+        wanted.filter(move |place| !member.holds(&place.0, place.1) && self.totals().held.count(place) > 0)
     }
 
     /// The topics that a member subscribes to, by name or pattern. They need not exist.
@@ -169,13 +190,15 @@ impl ConsumerGroup {
 
     /// The topics that anyone subscribes to.
     pub fn subscribed_topics(&self) -> BTreeSet<Str> {
-        self.members().flat_map(|(_, member)| self.topics_of(member)).cloned().collect()
+        let resolved = self.totals().patterns.keys().filter_map(|pattern| self.patterns.get(pattern));
+        self.totals().names.keys().chain(resolved.flat_map(|resolved| &resolved.topics)).cloned().collect()
     }
-}
 
-impl StoredMember for Member {
-    fn exists(&self) -> bool {
-        self.subscription.is_some()
+    /// Whether anyone subscribes to one of these topics, or would if it existed.
+    pub(super) fn reads_any(&self, names: &[Arc<str>]) -> bool {
+        let mut patterns = self.totals().patterns.keys().filter_map(|pattern| NamePattern::of_topics(pattern).ok());
+        names.iter().any(|name| self.totals().names.count::<str>(name) > 0)
+            || patterns.any(|pattern| names.iter().any(|name| pattern.matches(name)))
     }
 }
 
@@ -193,6 +216,10 @@ impl Member {
         self.subscription.as_ref().and_then(|subscription| subscription.rack_id.as_deref()).unwrap_or_default()
     }
 
+    pub(super) fn pattern(&self) -> Option<&Str> {
+        self.subscription.as_ref()?.subscribed_topic_regex.as_ref()
+    }
+
     /// Whether it speaks the classic protocol, in a group that has members of both.
     pub fn is_classic(&self) -> bool {
         self.subscription.as_ref().is_some_and(|subscription| subscription.classic_member_metadata.is_some())
@@ -201,6 +228,17 @@ impl Member {
     /// The partitions that nobody else may get yet, with their topics.
     pub fn held(&self) -> impl Iterator<Item = (Uuid, i32)> {
         self.current.iter().flat_map(|current| current.held())
+    }
+
+    pub(in crate::groups) fn holds(&self, topic: &Uuid, partition: i32) -> bool {
+        self.current.as_ref().is_some_and(|current| current.held_since(topic, partition).is_some())
+    }
+
+    /// The indexes of the partitions that it still has of topics that no longer exist.
+    pub(in crate::groups) fn held_of_deleted_topics(&self, image: &MetadataImage) -> BTreeSet<i32> {
+        let topics = self.current.iter().flat_map(|current| current.assigned.iter().chain(&current.revoking));
+        let deleted = topics.filter(|(id, _)| image.topic(TopicId(**id)).is_none());
+        deleted.flat_map(|(_, partitions)| partitions.keys().copied()).collect()
     }
 
     pub(super) fn is_reconciled_to(&self, epoch: i32) -> bool {

@@ -4,6 +4,7 @@ use std::time::Duration;
 use raftsman_protocol::Str;
 use raftsman_types::MonotonicTime;
 
+use crate::Missed;
 use crate::groups::Timer;
 use crate::groups::pace::Pace;
 use crate::runtime::Deadlines;
@@ -19,6 +20,17 @@ pub enum Wait {
     Join,
     /// It speaks the classic protocol, has joined, and must fetch its assignment.
     Sync,
+}
+
+impl From<Wait> for Missed {
+    fn from(wait: Wait) -> Missed {
+        match wait {
+            Wait::Session => Missed::Heartbeat,
+            Wait::Revocation => Missed::Revocation,
+            Wait::Join => Missed::Join,
+            Wait::Sync => Missed::Sync,
+        }
+    }
 }
 
 /// When each wait for a member of a consumer group ends. They are only in memory: the next coordinator starts them again.

@@ -2,50 +2,15 @@
 
 use std::collections::BTreeSet;
 
-use raftsman_metadata::{MetadataImage, Operation, Resource};
+use raftsman_metadata::{MetadataImage, NamePattern, Operation, Resource};
 use raftsman_protocol::Str;
 use raftsman_types::BrokerId;
-use regex::bytes::{Regex, RegexBuilder};
 
 use super::assignor::ReplicaRacks;
 
-/// Compiles an expression of RE2's syntax that has to match a topic's whole name. Names of topics have only ASCII letters.
-///
-/// # Errors
-/// It is not valid. The text says why.
-pub(super) fn compile(pattern: &str) -> Result<Regex, String> {
-    let whole = format!("^(?:{})$", without_quotes(pattern));
-    RegexBuilder::new(&whole).unicode(false).build().map_err(|error| match error {
-        // The error shows the expression with a mark below it, in several lines; the last one has the reason.
-        regex::Error::Syntax(text) => text.lines().last().unwrap_or_default().trim_start_matches("error: ").to_owned(),
-        other => other.to_string(),
-    })
-}
-
-/// RE2 takes everything between `\Q` and `\E` literally.
-fn without_quotes(pattern: &str) -> String {
-    let mut out = String::with_capacity(pattern.len());
-    let mut rest = pattern;
-    while let Some(at) = rest.find('\\') {
-        out.push_str(&rest[..at]);
-        rest = &rest[at..];
-        if let Some(quoted) = rest.strip_prefix("\\Q") {
-            let (literal, after) = quoted.split_once("\\E").unwrap_or((quoted, ""));
-            out.push_str(&regex::escape(literal));
-            rest = after;
-        } else {
-            let escape = rest.char_indices().nth(2).map_or(rest.len(), |(end, _)| end);
-            out.push_str(&rest[..escape]);
-            rest = &rest[escape..];
-        }
-    }
-    out.push_str(rest);
-    out
-}
-
 /// The topics that match, of those that the member may know of.
-pub(super) fn matching(image: &MetadataImage, principal: &str, pattern: &Regex) -> Vec<Str> {
-    let names = image.topic_ids.keys().filter(|name| pattern.is_match(name.as_bytes()));
+pub(super) fn matching(image: &MetadataImage, principal: &str, pattern: &NamePattern) -> Vec<Str> {
+    let names = image.topic_ids.keys().filter(|name| pattern.matches(name));
     let names = names.filter(|name| image.is_authorized(principal, Operation::Describe, Resource::Topic(name)));
     names.map(|name| Str::copy_from(name)).collect()
 }
@@ -83,33 +48,4 @@ pub(super) fn hash_racks(hash: i64, racks: &ReplicaRacks<'_>) -> i64 {
 fn fnv(start: u64, bytes: impl Iterator<Item = u8>) -> i64 {
     const PRIME: u64 = 0x0100_0000_01b3;
     bytes.fold(start, |hash, byte| (hash ^ u64::from(byte)).wrapping_mul(PRIME)).cast_signed()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_pattern_matches_whole_names_in_the_syntax_of_re2() {
-        let cases = [
-            ("orders.*", "orders-eu", true),
-            ("^orders", "orders-eu", false),
-            ("orders|payments", "payments", true),
-            ("orders|payments", "my-payments", false),
-            ("(?i)ORDERS", "orders", true),
-            (r"\Qa.b\E.*", "a.b-1", true),
-            (r"\Qa.b\E.*", "axb-1", false),
-            (r"\Qa.b", "a.b", true),
-            (r"\w+\.\d", "log.7", true),
-            (r"[^_]\S*", "_hidden", false),
-        ];
-        for (pattern, name, matches) in cases {
-            let compiled = compile(pattern).unwrap_or_else(|error| panic!("{pattern}: {error}"));
-            assert_eq!(compiled.is_match(name.as_bytes()), matches, "{pattern} on {name}");
-        }
-        for invalid in ["[", "(a", "a**(?<", r"\"] {
-            let error = compile(invalid).unwrap_err();
-            assert!(!error.is_empty() && !error.contains('\n'), "{invalid}: {error}");
-        }
-    }
 }

@@ -13,12 +13,12 @@ use crate::groups::{CoordinatorConfig, Record};
 const UNSET: i64 = -1;
 
 /// Decides the commit of a sender that may commit: a record for each offset, or an error if its metadata is too large, or if
-/// `check` refuses the partition.
+/// `check` refuses the partition. `check` also says whether an accepted offset is stored.
 pub(crate) fn decide_commit(
     config: &CoordinatorConfig,
     now: WallTime,
     request: &OffsetCommitRequest,
-    check: impl Fn(&OffsetCommitRequestTopic, i32) -> ErrorCode,
+    check: impl Fn(&OffsetCommitRequestTopic, i32) -> Result<bool, ErrorCode>,
 ) -> Outcome<OffsetCommitResponse> {
     let group = request.group_id.detached();
     let mut records = Vec::new();
@@ -28,9 +28,10 @@ pub(crate) fn decide_commit(
         if metadata.is_some_and(|text| text.encode_utf16().count() > config.offset_metadata_max_bytes) {
             return ErrorCode::OffsetMetadataTooLarge;
         }
-        let refused = check(topic, partition.partition_index);
-        if refused != ErrorCode::None {
-            return refused;
+        match check(topic, partition.partition_index) {
+            Ok(true) => {}
+            Ok(false) => return ErrorCode::None,
+            Err(error) => return error,
         }
         records.push(Record::Offset {
             group: group.clone(),

@@ -1,4 +1,4 @@
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::offset_commit_record::OffsetCommitValue;
@@ -7,7 +7,7 @@ use raftsman_protocol::messages::offset_delete::{
 };
 use raftsman_types::ErrorCode;
 
-use super::{Outcome, pending_offsets};
+use super::{Outcome, pending_offsets, pending_offsets_of};
 use crate::groups::consumer::Draft;
 use crate::groups::{Record, RecordKey, Stored, StoredGroup, streams};
 use crate::runtime::DeletedTopic;
@@ -50,7 +50,7 @@ pub(crate) fn refused_delete(error: ErrorCode) -> OffsetDeleteResponse {
 pub(crate) fn decide_delete_group(stored: &Stored, group_id: &Str) -> Vec<Record> {
     let group = stored.state().group(group_id);
     let offsets = group.into_iter().flat_map(StoredGroup::offsets).map(|(topic, partition, _)| (topic, partition));
-    let pending = pending_offsets(stored).filter(|(group, ..)| *group == group_id);
+    let pending = pending_offsets_of(stored, group_id);
     let offsets: BTreeSet<(&Str, i32)> =
         offsets.chain(pending.map(|(_, topic, partition, _)| (topic, partition))).collect();
     let tombstone = |(topic, partition): (&Str, i32)| offset_tombstone(&group_id.detached(), topic, partition);
@@ -65,15 +65,17 @@ pub(crate) fn decide_delete_topics(stored: &Stored, deleted: &[DeletedTopic]) ->
     let is_of =
         |topic: &DeletedTopic, value: &OffsetCommitValue| value.topic_id.is_zero() || value.topic_id == topic.id;
     let mut gone = BTreeSet::new();
-    for (group_id, group) in stored.state().groups() {
-        for topic in deleted {
+    let mut by_name: BTreeMap<&Str, Vec<&DeletedTopic>> = BTreeMap::new();
+    for topic in deleted {
+        by_name.entry(&topic.name).or_default().push(topic);
+        for (group_id, group) in stored.state().readers_of(&topic.name) {
             let partitions = group.offsets.get(&topic.name).into_iter().flatten();
             gone.extend(
                 partitions.filter(|(_, value)| is_of(topic, value)).map(|(at, _)| (group_id, &topic.name, *at)),
             );
         }
     }
-    let is_gone = |name: &Str, value| deleted.iter().any(|topic| topic.name == *name && is_of(topic, value));
+    let is_gone = |name: &Str, value| by_name.get(name).into_iter().flatten().any(|topic| is_of(topic, value));
     let pending = pending_offsets(stored).filter(|(_, topic, _, value)| is_gone(topic, value));
     gone.extend(pending.map(|(group, topic, partition, _)| (group, topic, partition)));
     gone.into_iter().map(|(group, topic, partition)| offset_tombstone(group, topic, partition)).collect()

@@ -10,7 +10,7 @@ use crate::groups::{CoordinatorConfig, Record, StoredGroup};
 /// From when a group's offsets are no longer needed (KIP-211, KIP-496).
 #[derive(Debug)]
 pub(crate) enum Retention<'a> {
-    /// The group is empty: since it became so, or since the commit if that time is not known.
+    /// The group is empty: since it became so, or since the commit if that is later.
     Empty {
         /// When the last member left, in milliseconds of wall time; negative if not known.
         since_ms: i64,
@@ -53,8 +53,8 @@ fn is_expired(
     retention: &Retention<'_>,
 ) -> bool {
     let since_ms = match retention {
-        Retention::Empty { since_ms } if *since_ms >= 0 => *since_ms,
-        Retention::Empty { .. } | Retention::Unmanaged => value.commit_timestamp,
+        Retention::Empty { since_ms } => value.commit_timestamp.max(*since_ms),
+        Retention::Unmanaged => value.commit_timestamp,
         Retention::Subscribed(topics) if !topics.contains(topic) => value.commit_timestamp,
         Retention::Subscribed(_) | Retention::Kept => return false,
     };
@@ -118,6 +118,7 @@ mod tests {
             (12 * DAY, Retention::Unmanaged, &["a", "b", "the group"]),
             (12 * DAY, Retention::Empty { since_ms: 6 * DAY }, &[]),
             (13 * DAY, Retention::Empty { since_ms: 6 * DAY }, &["a", "b", "the group"]),
+            (8 * DAY, Retention::Empty { since_ms: DAY }, &["a"]),
             (7 * DAY, Retention::Empty { since_ms: -1 }, &["a"]),
             (99 * DAY, Retention::Subscribed(&subscribed), &["b"]),
             (99 * DAY, Retention::Kept, &[]),

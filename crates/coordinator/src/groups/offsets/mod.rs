@@ -13,7 +13,7 @@ pub(crate) use fetch::{fetch, fetch_stable, refused_fetch};
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::offset_commit_record::OffsetCommitValue;
 
-use crate::groups::{Record, Stored};
+use crate::groups::{Record, Stored, Subject};
 
 /// Records to write, and the answer to send once they are committed.
 #[derive(Debug)]
@@ -22,10 +22,25 @@ pub(crate) struct Outcome<R> {
     pub reply: R,
 }
 
-/// Offsets that open transactions may store: group, topic, partition and value. Several may be of the same partition.
-pub(crate) fn pending_offsets(stored: &Stored) -> impl Iterator<Item = (&Str, &Str, i32, &OffsetCommitValue)> {
-    stored.pending().filter_map(|record| match record {
+/// Group, topic, partition and value of an offset.
+type PendingOffset<'a> = (&'a Str, &'a Str, i32, &'a OffsetCommitValue);
+
+/// Offsets that open transactions may store. Several may be of the same partition.
+pub(crate) fn pending_offsets(stored: &Stored) -> impl Iterator<Item = PendingOffset<'_>> {
+    stored.pending().filter_map(as_offset)
+}
+
+/// The same, of one group.
+pub(crate) fn pending_offsets_of<'a>(
+    stored: &'a Stored,
+    group: &Str,
+) -> impl Iterator<Item = PendingOffset<'a>> + use<'a> {
+    stored.pending_about(&Subject::Offsets(group.clone())).into_iter().filter_map(as_offset)
+}
+
+fn as_offset(record: &Record) -> Option<PendingOffset<'_>> {
+    match record {
         Record::Offset { group, topic, partition, value: Some(value) } => Some((group, topic, *partition, value)),
         _ => None,
-    })
+    }
 }

@@ -15,31 +15,56 @@ pub(super) struct Reader<'a> {
 /// Kafka's assignor `simple`: every partition has a reader, and every member a partition if its topics have any. Members keep
 /// what they have where that costs no balance. `counts` are the topics' partitions.
 pub(super) fn assign(readers: &[Reader<'_>], counts: &BTreeMap<Uuid, i32>) -> Vec<Partitions> {
+    let mut subscribers: BTreeMap<Uuid, Vec<usize>> = BTreeMap::new();
+    let mut holders: BTreeMap<(Uuid, i32), Vec<usize>> = BTreeMap::new();
+    for (index, reader) in readers.iter().enumerate() {
+        reader.topics.iter().for_each(|topic| subscribers.entry(*topic).or_default().push(index));
+        reader.kept().for_each(|place| holders.entry(place).or_default().push(index));
+    }
     let mut assigned = vec![Partitions::new(); readers.len()];
     let mut loads = vec![0_usize; readers.len()];
-    let mut sharers: BTreeMap<(Uuid, i32), usize> = BTreeMap::new();
-    let has = |reader: &Reader<'_>, topic: &Uuid, partition: i32| {
-        reader.target.and_then(|target| target.get(topic)).is_some_and(|partitions| partitions.contains(&partition))
-    };
     for (topic, count) in counts {
-        let subscribed: Vec<usize> =
-            (0..readers.len()).filter(|index| readers[*index].topics.contains(topic)).collect();
+        let subscribed = subscribers.get(topic).into_iter().flatten();
+        let mut by_load: BTreeSet<(usize, usize)> = subscribed.map(|index| (loads[*index], *index)).collect();
         for partition in 0..*count {
-            let least =
-                subscribed.iter().min_by_key(|index| (loads[**index], !has(&readers[**index], topic, partition)));
-            let Some(&index) = least else { break };
+            let Some(&(least, first)) = by_load.first() else { break };
+            let mut holders = holders.get(&(*topic, partition)).into_iter().flatten().copied();
+            let index = holders.find(|index| loads[*index] == least).unwrap_or(first);
             assigned[index].entry(*topic).or_default().insert(partition);
             loads[index] += 1;
-            sharers.insert((*topic, partition), 1);
+            by_load.remove(&(least, index));
+            by_load.insert((least + 1, index));
         }
     }
-    for (index, reader) in readers.iter().enumerate().filter(|(index, _)| loads[*index] == 0) {
-        let own = sharers.iter().filter(|((topic, _), _)| reader.topics.contains(topic));
-        let least = own.min_by_key(|((topic, partition), count)| (**count, !has(reader, topic, *partition)));
-        let Some((at, _)) = least else { continue };
-        let at = *at;
-        assigned[index].entry(at.0).or_default().insert(at.1);
-        *sharers.entry(at).or_default() += 1;
-    }
+    share_with_the_rest(readers, counts, &mut assigned);
     assigned
+}
+
+/// Gives each member that has nothing one of the partitions with the fewest readers.
+fn share_with_the_rest(readers: &[Reader<'_>], counts: &BTreeMap<Uuid, i32>, assigned: &mut [Partitions]) {
+    // For each topic, its partitions with the number of their further readers.
+    let mut sharers: BTreeMap<Uuid, BTreeSet<(usize, i32)>> =
+        counts.iter().map(|(topic, count)| (*topic, (0..*count).map(|partition| (0, partition)).collect())).collect();
+    for (reader, given) in readers.iter().zip(assigned).filter(|(_, given)| given.is_empty()) {
+        let firsts = reader.topics.iter().filter_map(|topic| {
+            let (count, partition) = sharers.get(topic)?.first()?;
+            Some((*count, (*topic, *partition)))
+        });
+        let Some((least, first)) = firsts.min() else { continue };
+        let is_least =
+            |(topic, partition): &(Uuid, i32)| sharers.get(topic).is_some_and(|of| of.contains(&(least, *partition)));
+        let (topic, partition) = reader.kept().find(is_least).unwrap_or(first);
+        given.entry(topic).or_default().insert(partition);
+        let of_topic = sharers.entry(topic).or_default();
+        of_topic.remove(&(least, partition));
+        of_topic.insert((least + 1, partition));
+    }
+}
+
+impl Reader<'_> {
+    /// What it has now and still subscribes to.
+    fn kept(&self) -> impl Iterator<Item = (Uuid, i32)> {
+        let topics = self.target.into_iter().flatten().filter(|(topic, _)| self.topics.contains(*topic));
+        topics.flat_map(|(topic, partitions)| partitions.iter().map(move |partition| (*topic, *partition)))
+    }
 }

@@ -7,16 +7,15 @@ use raftsman_metadata::MetadataImage;
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::share_group_heartbeat::ShareGroupHeartbeatRequest;
 use raftsman_protocol::messages::share_group_records::{
-    ShareGroupMemberMetadataValue, ShareGroupMetadataValue, ShareGroupStatePartitionMetadataValue,
-    ShareGroupTargetAssignmentMetadataValue, TopicPartitionsInfo,
+    ShareGroupMemberMetadataValue, ShareGroupMetadataValue, ShareGroupTargetAssignmentMetadataValue,
 };
 use raftsman_types::{ErrorCode, TopicId, Uuid, WallTime};
 
 use super::assign::{Reader, assign};
 use super::state::Assigned;
 use super::{ShareChange, ShareGroup, ShareMember};
+use crate::groups::Record;
 use crate::groups::consumer::{Partitions, Refusal, hash_topics};
-use crate::groups::{Record, ShareTopicsChange};
 use crate::runtime::Caller;
 
 /// The epoch with which a member joins.
@@ -54,35 +53,36 @@ pub(super) fn check(request: &ShareGroupHeartbeatRequest) -> Result<(), Refusal>
 }
 
 impl Draft<'_> {
-    fn write(&mut self, change: ShareChange) {
+    pub fn write(&mut self, change: ShareChange) {
         self.group.to_mut().replay(&change);
         self.records.push(Record::Share { group: self.id.clone(), change });
     }
 
     /// Takes the heartbeat of a member that joins or goes on. Returns its new partitions if it does not know them. `interval` is the
-    /// least time between two assignments.
+    /// least time between two assignments, and `topics_differ` whether the group's topics have changed.
     pub fn beat(
         &mut self,
         request: &ShareGroupHeartbeatRequest,
         caller: &Caller,
         max_size: usize,
         interval: Duration,
+        topics_differ: bool,
     ) -> Result<Option<Partitions>, Refusal> {
         let id = &request.member_id;
         match self.group.member(id) {
             Some(member) => member.check_epoch(request.member_epoch)?,
             None if request.member_epoch != JOINS => return Err(unknown(id, &self.id)),
-            None if self.group.members().count() >= max_size => {
+            None if self.group.size() >= max_size => {
                 let message = format!("The share group has reached its maximum capacity of {max_size} members.");
                 return Err(Refusal::new(ErrorCode::GroupMaxSizeReached, message));
             }
             None => {}
         }
-        let has_changed = self.subscribe(request, caller);
-        if has_changed || self.hash() != self.group.metadata_hash() {
-            self.start_epoch();
+        let has_subscribed = self.subscribe(request, caller);
+        if has_subscribed {
+            self.note_subscribed_topics(request.subscribed_topic_names.as_deref().unwrap_or_default());
         }
-        self.assign_if_due(interval);
+        self.follow(has_subscribed || topics_differ, interval);
         let member = self.group.member(id).cloned().unwrap_or_default();
         let (epoch, partitions) = (self.group.assignment_epoch(), self.partitions_of(&member));
         let before = member.current.as_deref().cloned().unwrap_or_default();
@@ -114,8 +114,7 @@ impl Draft<'_> {
             return Err(unknown(member_id, &self.id));
         }
         ShareChange::removal_of(&member_id.detached()).into_iter().for_each(|change| self.write(change));
-        self.start_epoch();
-        self.assign_if_due(interval);
+        self.follow(true, interval);
         Ok(())
     }
 
@@ -147,9 +146,30 @@ impl Draft<'_> {
         hash_topics(self.image, &self.group.subscribed_topics())
     }
 
+    /// Notes what has become of the group's topics. Returns whether that needs a new epoch.
+    pub fn check_topics(&mut self) -> bool {
+        self.note_created_partitions();
+        !self.records.is_empty() || !self.is_behind() && self.hash() != self.group.metadata_hash()
+    }
+
+    /// Starts an epoch after a change, and makes its assignment when that is due. The topics are
+    /// looked at only then, so that a join does not cost as much as all subscriptions.
+    fn follow(&mut self, has_changed: bool, interval: Duration) {
+        let is_due = (has_changed || self.is_behind()) && self.since_assignment() >= interval;
+        let hash = if is_due { self.hash() } else { self.group.metadata_hash() };
+        if has_changed || hash != self.group.metadata_hash() {
+            self.start_epoch_with(hash);
+        }
+        self.assign_if_due(interval);
+    }
+
     /// Starts the next epoch, for which all members get new targets.
     pub fn start_epoch(&mut self) {
-        let (epoch, metadata_hash) = (self.group.epoch() + 1, self.hash());
+        self.start_epoch_with(self.hash());
+    }
+
+    fn start_epoch_with(&mut self, metadata_hash: i64) {
+        let epoch = self.group.epoch() + 1;
         self.write(ShareChange::Epoch(Some(ShareGroupMetadataValue { epoch, metadata_hash })));
     }
 
@@ -177,7 +197,6 @@ impl Draft<'_> {
         }
         let changes = self.targets();
         changes.into_iter().for_each(|change| self.write(change));
-        self.note_topics();
         self.write(ShareChange::AssignmentEpoch(Some(ShareGroupTargetAssignmentMetadataValue {
             assignment_epoch: self.group.epoch(),
             assignment_timestamp: self.now.0,
@@ -194,43 +213,15 @@ impl Draft<'_> {
             members.iter().map(|(_, member, topics)| Reader { topics, target: member.target.as_deref() }).collect();
         let subscribed = self.group.subscribed_topics();
         let existing = subscribed.iter().filter_map(|name| self.image.topic_by_name(name));
-        let counts: BTreeMap<Uuid, i32> =
+        let mut counts: BTreeMap<Uuid, i32> =
             existing.map(|topic| (topic.id.0, i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX))).collect();
+        self.group.withhold_initializing(&mut counts);
         let targets = assign(&readers, &counts);
         let changed = members.iter().zip(targets).filter(|((_, member, _), target)| match &member.target {
             Some(known) => **known != *target,
             None => true,
         });
         changed.map(|((id, ..), target)| ShareChange::Target((*id).clone(), Some(Arc::new(target)))).collect()
-    }
-
-    /// Notes topics that the group reads from now on: something has to be deleted with the group.
-    fn note_topics(&mut self) {
-        let names = self.group.subscribed_topics();
-        let existing = names.iter().filter_map(|name| self.image.topic_by_name(name));
-        let added = existing.map(|topic| topic.id.0).collect();
-        self.change_topics(&ShareTopicsChange { added, removed: Vec::new() });
-    }
-
-    /// Changes the topics of which something is stored for the group. Those that were deleted are left out.
-    pub fn change_topics(&mut self, change: &ShareTopicsChange) {
-        let known: ShareGroupStatePartitionMetadataValue = self.group.topics.as_deref().cloned().unwrap_or_default();
-        let topic_of = |id: &Uuid| self.image.topic(TopicId(*id));
-        let mut next = known.clone();
-        next.initialized_topics
-            .retain(|topic| !change.removed.contains(&topic.topic_id) && topic_of(&topic.topic_id).is_some());
-        for topic in change.added.iter().filter_map(topic_of) {
-            let partitions = (0..i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX)).collect();
-            let topic_name = Str::copy_from(&topic.name);
-            let info = TopicPartitionsInfo { topic_id: topic.id.0, topic_name, partitions };
-            match next.initialized_topics.iter_mut().find(|known| known.topic_id == info.topic_id) {
-                Some(known) => *known = info,
-                None => next.initialized_topics.push(info),
-            }
-        }
-        if next != known {
-            self.write(ShareChange::Topics(Some(Arc::new(next))));
-        }
     }
 }
 

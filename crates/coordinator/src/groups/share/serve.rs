@@ -13,6 +13,7 @@ use crate::groups::consumer::{MemberOf, Partitions, Refusal, Wait};
 use crate::groups::pace::{calming_interval, settling_interval};
 use crate::groups::{Groups, Reply, ShareTopicsChange, State, Turn};
 use crate::runtime::Caller;
+use crate::{Client, Incident, Missed};
 
 /// A group, if it is a share group.
 pub(in crate::groups) fn share_group<'a>(state: &'a State, group_id: &str) -> Option<&'a ShareGroup> {
@@ -69,17 +70,18 @@ impl Groups {
         };
         let config = &turn.config.share;
         let assignments = config.assignment_interval(&image, group_id);
+        let topics_differ = self.share_topics_differ(&mut draft);
         if request.member_epoch == LEAVES {
             draft.remove(&request.member_id, assignments)?;
             turn.write(draft.records);
             return Ok(answer);
         }
-        let partitions = draft.beat(request, caller, config.max_size, assignments)?;
+        let partitions = draft.beat(request, caller, config.max_size, assignments, topics_differ)?;
         let member_id = request.member_id.detached();
         let (of, now) = (MemberOf(&draft.id, &member_id), turn.now.monotonic);
         let session = config.session_timeout(&image, group_id);
         self.member_timers.restart(turn.deadlines, of, Wait::Session, now, session);
-        let (configured, members) = (config.heartbeat_interval(&image, group_id), draft.group.members().count());
+        let (configured, members) = (config.heartbeat_interval(&image, group_id), draft.group.size());
         let wanted = match draft.assignment_in(assignments) {
             Some(wait) => wait.max(settling_interval(members)),
             // Members hear of partitions that others leave behind with their next heartbeats.
@@ -87,6 +89,7 @@ impl Groups {
         };
         let heartbeat_interval_ms = self.member_timers.next_interval_ms(of, now, wanted, configured);
         let member_epoch = draft.group.member(&request.member_id).map_or(0, |member| member.epoch());
+        self.initialize_share_partitions(turn, &draft.id, &draft.group);
         turn.write(draft.records);
         Ok(ShareGroupHeartbeatResponse {
             member_epoch,
@@ -94,6 +97,18 @@ impl Groups {
             assignment: partitions.map(assignment),
             ..answer
         })
+    }
+
+    /// Has a new draft check its topics if one of them may have changed. Returns whether one has.
+    fn share_topics_differ(&mut self, draft: &mut Draft<'_>) -> bool {
+        if !draft.group.exists() || !self.topic_changes.concern(&draft.id, |names| draft.group.reads_any(names)) {
+            return false;
+        }
+        let differ = draft.check_topics();
+        if !differ {
+            self.topic_changes.mark_checked(&draft.id);
+        }
+        differ
     }
 
     /// Starts to wait for all members of a share group. They get whole sessions.
@@ -108,11 +123,16 @@ impl Groups {
     /// A member was not heard of for too long: it is removed.
     pub(in crate::groups) fn share_session_ended(&mut self, turn: &mut Turn<'_>, group_id: &Str, member_id: &Str) {
         let Some(group) = share_group(turn.state, group_id) else { return };
+        let Some(known) = group.member(member_id).and_then(|member| member.subscription.as_ref()) else { return };
+        let client =
+            Client { member: member_id.clone(), client_id: known.client_id.clone(), host: known.client_host.clone() };
         let image = Arc::clone(&self.image);
         let (group, now) = (Cow::Borrowed(group), turn.now.wall);
         let mut draft = Draft { id: group_id.clone(), group, records: Vec::new(), image: &image, now };
+        self.share_topics_differ(&mut draft);
         if draft.remove(member_id, turn.config.share.assignment_interval(&image, group_id)).is_ok() {
-            tracing::info!(group = %group_id, member = %member_id, "member removed: its session has ended");
+            let timeout = turn.config.share.session_timeout(&image, group_id);
+            turn.report(Incident::Expelled { group: group_id.clone(), client, missed: Missed::Heartbeat, timeout });
             turn.write(draft.records);
             self.check_again(turn, MemberOf(group_id, member_id), Wait::Session);
         }

@@ -11,6 +11,7 @@ use raftsman_types::Uuid;
 use super::ShareChange;
 use crate::groups::consumer::Partitions;
 use crate::groups::members::{Members, StoredMember};
+use crate::groups::tally::{Delta, Tally};
 
 /// What is stored of a share group. Each field is one record, or a map of them by their keys.
 #[derive(Debug, Clone, Default, PartialEq)]
@@ -88,7 +89,12 @@ impl ShareGroup {
     }
 
     pub fn is_empty(&self) -> bool {
-        self.members().next().is_none()
+        self.size() == 0
+    }
+
+    /// The number of members.
+    pub(super) fn size(&self) -> usize {
+        self.members.count()
     }
 
     /// Kafka's name of the group's state.
@@ -98,7 +104,12 @@ impl ShareGroup {
 
     /// The topics that anyone subscribes to.
     pub fn subscribed_topics(&self) -> BTreeSet<Str> {
-        self.members().flat_map(|(_, member)| member.topics()).cloned().collect()
+        self.members.totals().keys().cloned().collect()
+    }
+
+    /// Whether anyone subscribes to one of these topics.
+    pub(super) fn reads_any(&self, names: &[Arc<str>]) -> bool {
+        names.iter().any(|name| self.members.totals().count::<str>(name) > 0)
     }
 
     /// The partitions of which leaders may have stored something for the group, by topic.
@@ -116,8 +127,17 @@ impl ShareGroup {
 }
 
 impl StoredMember for ShareMember {
+    /// The subscribers of each topic.
+    type Totals = Tally<Str>;
+
     fn exists(&self) -> bool {
         self.subscription.is_some()
+    }
+
+    fn recount(totals: &mut Tally<Str>, before: &ShareMember, after: &ShareMember) {
+        for (subscription, delta) in Delta::between(before.subscription.as_ref(), after.subscription.as_ref()) {
+            totals.change(subscription.subscribed_topic_names.iter().cloned(), delta);
+        }
     }
 }
 

@@ -8,7 +8,7 @@
 //! member gets it as a warm-up task meanwhile, and a later assignment completes the move.
 
 use std::cmp::Reverse;
-use std::collections::{BTreeSet, HashMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::streams_group_heartbeat::TaskOffset;
@@ -33,6 +33,12 @@ pub(super) struct Candidate<'a> {
     pub reports_lag: bool,
     /// What its process says of itself, such as its zone.
     pub tags: &'a [KeyValue],
+}
+
+impl<'a> Candidate<'a> {
+    fn tag(&self, name: &str) -> Option<&'a str> {
+        self.tags.iter().find(|tag| *tag.key == *name).map(|tag| tag.value.as_str())
+    }
 }
 
 /// The copies that are kept of each task with state.
@@ -76,6 +82,8 @@ struct Assignment<'a> {
     /// The members that have a task now.
     holders: HashMap<Place<'a>, Vec<usize>>,
     spread_over: &'a [String],
+    /// One member of each process, grouped by equal values of the tags in `spread_over`.
+    alike: Vec<Vec<usize>>,
 }
 
 /// A member that had a task or has its state. Those that can take it over sooner come first.
@@ -121,7 +129,14 @@ impl<'a> Assignment<'a> {
             states.into_iter().for_each(|(place, offset)| note(place, Has::OldState, offset));
         }
         before.values_mut().for_each(|holders| holders.sort_unstable());
-        Assignment { members, before, given: vec![Tasks::new(); members.len()], holders: HashMap::new(), spread_over }
+        let mut alike: BTreeMap<Vec<Option<&str>>, BTreeMap<&str, usize>> = BTreeMap::new();
+        for (position, member) in members.iter().enumerate() {
+            let values = spread_over.iter().map(|name| member.tag(name)).collect();
+            alike.entry(values).or_default().insert(member.process_id, position);
+        }
+        let alike = alike.into_values().map(|processes| processes.into_values().collect()).collect();
+        let given = vec![Tasks::new(); members.len()];
+        Assignment { members, before, given, holders: HashMap::new(), spread_over, alike }
     }
 
     fn give(&mut self, (subtopology, partition): Place<'a>, role: Role, member: usize) {
@@ -258,10 +273,7 @@ impl<'a> Assignment<'a> {
 
     /// In how many tags the member's process is like those that have the task.
     fn likeness(&self, place: &Place<'a>, member: usize) -> usize {
-        let tag = |member: usize, name: &str| {
-            let mut tags = self.members[member].tags.iter();
-            tags.find(|tag| *tag.key == *name).map(|tag| tag.value.as_str())
-        };
+        let tag = |member: usize, name: &str| self.members[member].tag(name);
         let is_like =
             |holder: usize, name: &&String| tag(holder, name).is_some_and(|value| tag(member, name) == Some(value));
         let holders = self.holders.get(place).into_iter().flatten();
@@ -273,7 +285,8 @@ impl<'a> Assignment<'a> {
         if self.spread_over.is_empty() {
             return 0;
         }
-        let free = (0..self.members.len()).filter(|member| self.is_free(place, *member));
+        let free =
+            self.alike.iter().filter_map(|alike| alike.iter().copied().find(|member| self.is_free(place, *member)));
         free.map(|member| self.likeness(place, member)).min().unwrap_or(0)
     }
 }

@@ -142,7 +142,7 @@ impl StreamsGroup {
         epoch: i32,
         topic: &Str,
         partition: i32,
-    ) -> ErrorCode {
+    ) -> Result<(), ErrorCode> {
         let reads = |task: &Task| {
             let subtopology =
                 self.subtopologies().iter().find(|subtopology| subtopology.subtopology_id == task.subtopology);
@@ -153,7 +153,7 @@ impl StreamsGroup {
             let mut held = held.filter(|(task, _)| task.role == Role::Active && task.partition == partition);
             held.any(|(task, since)| epoch >= *since && reads(task))
         });
-        if had_it { ErrorCode::None } else { ErrorCode::StaleMemberEpoch }
+        if had_it { Ok(()) } else { Err(ErrorCode::StaleMemberEpoch) }
     }
 
     /// Checks that the sender of an OffsetFetch is a member in its epoch, if it says that it is one.

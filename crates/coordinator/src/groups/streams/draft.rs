@@ -1,19 +1,20 @@
 use std::borrow::Cow;
-use std::collections::HashMap;
 use std::sync::Arc;
 
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::streams_group_records::{
     LastAssignmentConfig, StreamsGroupMetadataValue, StreamsGroupTargetAssignmentMetadataValue,
 };
+use raftsman_types::WallTime;
 
 use super::assignor::{Candidate, assign};
 use super::progress::Progress;
 use super::reconcile::{self, Goal};
+use super::survey::Survey;
 use super::topology::Plan;
-use super::{Change, Current, Role, StreamsGroup, Task, Tasks};
+use super::{Change, Current, StreamsGroup, Task, Tasks};
 use crate::groups::Record;
-use crate::groups::consumer::{View, hash_topics};
+use crate::groups::consumer::View;
 
 /// Kafka's names, in records, of the settings that assignments depend on.
 const STANDBY_REPLICAS: &str = "num.standby.replicas";
@@ -42,6 +43,10 @@ impl<'a> Draft<'a> {
     /// Removes a member. The others get its tasks with the next assignment.
     pub(super) fn remove(&mut self, member_id: &Str) {
         self.remove_records(member_id);
+        self.raise_epoch();
+    }
+
+    pub(super) fn raise_epoch(&mut self) {
         let last = self.group.epoch.clone().unwrap_or_default();
         self.write(Change::Epoch(Some(StreamsGroupMetadataValue { epoch: last.epoch + 1, ..last })));
     }
@@ -62,7 +67,7 @@ impl<'a> Draft<'a> {
     }
 
     /// Starts the next epoch if members, topics or settings have changed since the last one.
-    pub(super) fn follow(&mut self, view: View<'_>, has_changed: bool, is_ready: bool) {
+    pub(super) fn follow(&mut self, view: View<'_>, has_changed: bool, survey: &Survey) {
         let topology_epoch = self.group.topology.as_ref().map_or(-1, |topology| topology.epoch);
         let standbys = view.config.streams.standbys(view.image, &self.id);
         let setting = |key: &'static str, value: String| LastAssignmentConfig { key: key.into(), value: value.into() };
@@ -73,14 +78,13 @@ impl<'a> Draft<'a> {
         let last = self.group.epoch.as_ref();
         let next = StreamsGroupMetadataValue {
             epoch: last.map_or(self.group.epoch(), |last| last.epoch),
-            metadata_hash: hash_topics(view.image, &self.group.needed_topics()),
-            validated_topology_epoch: if is_ready { topology_epoch } else { -1 },
+            metadata_hash: survey.metadata_hash,
+            validated_topology_epoch: if survey.plan.is_ok() { topology_epoch } else { -1 },
             last_assignment_configs: Some(settings),
             ..last.cloned().unwrap_or_default()
         };
-        let warming = self.group.members().flat_map(|(_, member)| member.warmups()).count();
         let warms_too_many = self.group.epoch() == self.group.assignment_epoch()
-            && warming > view.config.streams.warmups(view.image, &self.id);
+            && self.group.totals().warmups > view.config.streams.warmups(view.image, &self.id);
         if has_changed || warms_too_many || last != Some(&next) {
             self.write(Change::Epoch(Some(StreamsGroupMetadataValue { epoch: next.epoch + 1, ..next })));
         }
@@ -113,12 +117,15 @@ impl<'a> Draft<'a> {
         let changes: Vec<Change> =
             changes.map(|(member, target)| Change::Target(member.id.clone(), Some(Arc::new(target)))).collect();
         changes.into_iter().for_each(|change| self.write(change));
-        let (assignment_epoch, assignment_timestamp) = (self.group.epoch(), view.now.wall.0);
+        self.finish_assignment(view.now.wall);
+    }
+
+    /// Notes that the members' targets are those of the group's epoch.
+    pub fn finish_assignment(&mut self, now: WallTime) {
         self.write(Change::AssignmentEpoch(Some(StreamsGroupTargetAssignmentMetadataValue {
-            assignment_epoch,
-            assignment_timestamp,
+            assignment_epoch: self.group.epoch(),
+            assignment_timestamp: now.0,
         })));
-        tracing::info!(group = %self.id, epoch = assignment_epoch, "tasks assigned");
     }
 
     /// Takes a member one step towards its target.
@@ -128,20 +135,7 @@ impl<'a> Draft<'a> {
         let Some(member) = self.group.member(member_id).filter(|member| !member.is_reconciled_to(epoch)) else {
             return;
         };
-        let process_id = member.process_id();
-        let mut taken: HashMap<(&Str, i32), Vec<(Role, &str)>> = HashMap::new();
-        for (_, other) in self.group.members().filter(|(id, _)| *id != member_id) {
-            let holder = other.process_id();
-            other.held().for_each(|task| {
-                taken.entry((&task.subtopology, task.partition)).or_default().push((task.role, holder))
-            });
-        }
-        // A task is active in one place only, and a process has it in one role only.
-        let is_taken = |task: &Task| {
-            let mut holders = taken.get(&(&task.subtopology, task.partition)).into_iter().flatten();
-            let is_active = |role: &Role| task.role == Role::Active && *role == Role::Active;
-            holders.any(|(role, holder)| is_active(role) || *holder == process_id)
-        };
+        let is_taken = |task: &Task| self.group.totals().is_taken(task, member);
         let (current, none) = (member.current.as_deref().cloned().unwrap_or_default(), Tasks::new());
         let target = member.target.as_deref().unwrap_or(&none);
         let next = reconcile::next(&current, Goal { target, epoch, is_taken: &is_taken, owned });

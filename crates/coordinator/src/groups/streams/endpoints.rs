@@ -1,27 +1,36 @@
 //! Where the state of an application can be asked for: Kafka Streams tells its users which instance has which partitions.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashMap};
+use std::hash::{DefaultHasher, Hash, Hasher};
 
 use raftsman_metadata::MetadataImage;
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::streams_group_heartbeat::{Endpoint, EndpointToPartitions, TopicPartition};
+use raftsman_protocol::messages::streams_group_records::Subtopology;
 
 use super::state::{inputs, of_role};
 use super::{Member, Role, StreamsGroup};
 
-/// The partitions of all members that have an endpoint (`application.server`), and a number that changes with them. Members tell
-/// which number they know. It is made from the content, so the next coordinator finds the same.
-pub(super) fn find(group: &StreamsGroup, image: &MetadataImage) -> (i32, Vec<EndpointToPartitions>) {
-    let found: Vec<EndpointToPartitions> =
-        group.members().filter_map(|(_, member)| of_member(group, member, image)).collect();
-    (number(&found), found)
+/// The partitions of all members that have an endpoint (`application.server`).
+pub(super) fn find(group: &StreamsGroup, image: &MetadataImage) -> Vec<EndpointToPartitions> {
+    if group.totals().endpoints == 0 {
+        return Vec::new();
+    }
+    let subtopologies = group.subtopologies().iter().map(|of| (&of.subtopology_id, of)).collect();
+    group.members().filter_map(|(_, member)| of_member(&subtopologies, member, image)).collect()
 }
 
-fn of_member(group: &StreamsGroup, member: &Member, image: &MetadataImage) -> Option<EndpointToPartitions> {
+type Subtopologies<'a> = HashMap<&'a Str, &'a Subtopology>;
+
+fn of_member(
+    subtopologies: &Subtopologies<'_>,
+    member: &Member,
+    image: &MetadataImage,
+) -> Option<EndpointToPartitions> {
     let endpoint = member.metadata.as_ref()?.user_endpoint.as_ref()?;
     let partitions = |role| {
         let assigned = member.current.iter().flat_map(|current| current.assigned.keys());
-        topics(group, &of_role(assigned, role), image)
+        topics(subtopologies, &of_role(assigned, role), image)
     };
     Some(EndpointToPartitions {
         user_endpoint: Endpoint { host: endpoint.host.clone(), port: endpoint.port },
@@ -31,10 +40,14 @@ fn of_member(group: &StreamsGroup, member: &Member, image: &MetadataImage) -> Op
 }
 
 /// The partitions that tasks read. A narrow topic has none for the last tasks.
-fn topics(group: &StreamsGroup, tasks: &BTreeMap<Str, Vec<i32>>, image: &MetadataImage) -> Vec<TopicPartition> {
+fn topics(
+    subtopologies: &Subtopologies<'_>,
+    tasks: &BTreeMap<Str, Vec<i32>>,
+    image: &MetadataImage,
+) -> Vec<TopicPartition> {
     let mut topics = Vec::new();
-    for subtopology in group.subtopologies() {
-        let Some(tasks) = tasks.get(&subtopology.subtopology_id) else { continue };
+    for (id, tasks) in tasks {
+        let Some(subtopology) = subtopologies.get(id) else { continue };
         for name in inputs(subtopology) {
             let exists = |index: &i32| image.topic_by_name(name).is_some_and(|topic| topic.partition(*index).is_some());
             let partitions: Vec<i32> = tasks.iter().copied().filter(exists).collect();
@@ -46,14 +59,22 @@ fn topics(group: &StreamsGroup, tasks: &BTreeMap<Str, Vec<i32>>, image: &Metadat
     topics
 }
 
-/// FNV-1a, folded to a number from 0 on; 0 if there is nothing.
-fn number(found: &[EndpointToPartitions]) -> i32 {
-    const START: u32 = 0x811c_9dc5;
-    const PRIME: u32 = 0x0100_0193;
-    if found.is_empty() {
+/// A hash of a member's endpoint and tasks, if it has an endpoint.
+pub(super) fn digest(member: &Member) -> Option<usize> {
+    let endpoint = member.metadata.as_ref()?.user_endpoint.as_ref()?;
+    let mut hasher = DefaultHasher::new();
+    (&endpoint.host, endpoint.port).hash(&mut hasher);
+    let assigned = member.current.iter().flat_map(|current| current.assigned.keys());
+    assigned.filter(|task| task.role != Role::Warmup).for_each(|task| task.hash(&mut hasher));
+    Some(hasher.finish() as usize)
+}
+
+/// A number that changes with what [`find`] returns; 0 if that is nothing. Members tell which number
+/// they know. It is made from the content, so the next coordinator finds the same.
+pub(super) fn number(group: &StreamsGroup) -> i32 {
+    if group.totals().endpoints == 0 {
         return 0;
     }
-    let text = format!("{found:?}");
-    let hash = text.bytes().fold(START, |hash, byte| (hash ^ u32::from(byte)).wrapping_mul(PRIME));
-    (hash >> 1).cast_signed()
+    let of_topics = group.epoch.as_ref().map_or(0, |value| value.metadata_hash);
+    ((group.totals().endpoint_digests as u32 ^ of_topics as u32) >> 1).cast_signed()
 }

@@ -12,7 +12,8 @@ use raftsman_types::ErrorCode;
 
 use super::progress::Progress;
 use super::state::of_role;
-use super::topology::{self, Obstacle, listed};
+use super::survey::Survey;
+use super::topology::{Obstacle, listed};
 use super::{Change, Current, Draft, Held, Member, Role, StreamsGroup, Tasks, check, describe, endpoints};
 use crate::groups::consumer::{JOINS, LEAVES_FOR_NOW, Refusal, View};
 use crate::groups::pace::{calming_interval, settling_interval};
@@ -46,6 +47,8 @@ pub(super) struct Beat<'a> {
     pub progress: &'a Progress,
     /// The same of the other members.
     pub others: Option<&'a HashMap<Str, Progress>>,
+    /// The last survey, if its topics have not changed since.
+    pub survey: Option<&'a Arc<Survey>>,
 }
 
 impl<'a> Beat<'a> {
@@ -61,6 +64,7 @@ pub(super) struct Taken {
     pub response: StreamsGroupHeartbeatResponse,
     pub wanted_interval: Duration,
     pub missing: Vec<CreatableTopic>,
+    pub survey: Arc<Survey>,
 }
 
 /// Takes a member's heartbeat: notes what is new, assigns tasks if anything is, and leads the member on.
@@ -72,17 +76,21 @@ pub(super) fn beat(draft: &mut Draft<'_>, view: View<'_>, beat: Beat<'_>) -> Res
     let has_new_topology = note_topology(draft, request)?;
     let acceptable_lag = view.config.streams.acceptable_recovery_lag(view.image, &draft.id);
     let has_changed = note_member(draft, beat) || has_new_topology || has_warmed_up(&draft.group, beat, acceptable_lag);
-    let topology = draft.group.topology.clone().unwrap_or_default();
-    let plan = topology::plan(&topology, view.image);
-    if let Err(Obstacle::Invalid(message)) = &plan {
+    let known = beat.survey.filter(|survey| survey.has_topology_of(&draft.group));
+    let survey = known.map_or_else(|| Arc::new(Survey::of(&draft.group, view.image)), Arc::clone);
+    if let Err(Obstacle::Invalid(message)) = &survey.plan {
         return Err(Refusal::new(ErrorCode::StreamsInvalidTopology, message.as_str()));
     }
-    draft.follow(view, has_changed, plan.is_ok());
+    draft.follow(view, has_changed, &survey);
     let is_behind = draft.group.epoch() > draft.group.assignment_epoch();
     let delay = if is_behind { beat.first_assignment_in.max(next_assignment_in(draft, view)) } else { Duration::ZERO };
     let is_delayed = !delay.is_zero();
     if is_behind && !is_delayed {
-        draft.assign(view, plan.as_ref().ok(), &|member_id| beat.progress_of(member_id));
+        match &survey.plan {
+            // There are no tasks to give or to take.
+            Err(_) if draft.group.totals().owners == 0 => draft.finish_assignment(view.now.wall),
+            plan => draft.assign(view, plan.as_ref().ok(), &|member_id| beat.progress_of(member_id)),
+        }
     }
     draft.reconcile(id, owned.as_ref());
     let current = draft.group.member(id).and_then(|member| member.current.clone()).unwrap_or_default();
@@ -96,7 +104,7 @@ pub(super) fn beat(draft: &mut Draft<'_>, view: View<'_>, beat: Beat<'_>) -> Res
         status.push(condition(Condition::AssignmentDelayed, "Tasks are assigned a little later, with other changes."));
     }
     status.extend(stale_topology(&draft.group, id));
-    let missing = obstacle_status(&mut status, plan.err(), beat.failure);
+    let missing = obstacle_status(&mut status, survey.plan.as_ref().err().cloned(), beat.failure);
     let mut response = StreamsGroupHeartbeatResponse {
         member_id: id.clone(),
         member_epoch: current.epoch,
@@ -110,11 +118,12 @@ pub(super) fn beat(draft: &mut Draft<'_>, view: View<'_>, beat: Beat<'_>) -> Res
         response.standby_tasks = Some(tasks(&current.assigned, Role::Standby));
         response.warmup_tasks = Some(tasks(&current.assigned, Role::Warmup));
     }
-    let (epoch, partitions) = endpoints::find(&draft.group, view.image);
+    let epoch = endpoints::number(&draft.group);
     response.endpoint_information_epoch = epoch;
-    response.partitions_by_user_endpoint = (request.endpoint_information_epoch != epoch).then_some(partitions);
+    response.partitions_by_user_endpoint =
+        (request.endpoint_information_epoch != epoch).then(|| endpoints::find(&draft.group, view.image));
     let wanted_interval = wanted_interval(&draft.group, view.now, delay, !missing.is_empty());
-    Ok(Taken { response, wanted_interval, missing })
+    Ok(Taken { response, wanted_interval, missing, survey })
 }
 
 /// Whether the sender is ready for a task that it warms up, and no assignment is due that would
@@ -176,8 +185,7 @@ fn obstacle_status(status: &mut Vec<Status>, obstacle: Option<Obstacle>, failure
 
 /// How long changes have to wait because the group has just assigned tasks. Members rarely start or stop alone.
 fn next_assignment_in(draft: &Draft<'_>, view: View<'_>) -> Duration {
-    let has_tasks = |member: &Member| member.target.as_ref().is_some_and(|target| !target.is_empty());
-    if !draft.group.members().any(|(_, member)| has_tasks(member)) {
+    if draft.group.totals().owners == 0 {
         return Duration::ZERO;
     }
     let interval = view.config.streams.assignment_interval(view.image, &draft.id);
@@ -186,14 +194,13 @@ fn next_assignment_in(draft: &Draft<'_>, view: View<'_>) -> Duration {
 
 /// If the clock was set back, the last assignment is taken for old.
 fn since_assignment(group: &StreamsGroup, now: Now) -> Duration {
-    let assigned_at = group.assignment.as_ref().map_or(0, |assignment| assignment.assignment_timestamp);
-    u64::try_from(now.wall.0.saturating_sub(assigned_at)).map_or(Duration::MAX, Duration::from_millis)
+    u64::try_from(now.wall.0.saturating_sub(group.assigned_at_ms())).map_or(Duration::MAX, Duration::from_millis)
 }
 
 /// A short interval while a group settles or waits for internal topics, which then grows to the configured one: the tasks of a member
 /// that leaves should not wait long. Clients give up on missing source topics after two intervals, so these do not make it short.
 fn wanted_interval(group: &StreamsGroup, now: Now, delay: Duration, creates_topics: bool) -> Duration {
-    let members = group.members().count();
+    let members = group.size();
     if creates_topics || !delay.is_zero() || group.is_ready() && !group.is_settled() {
         settling_interval(members).max(delay)
     } else if group.is_ready() {
@@ -246,7 +253,7 @@ fn join(draft: &mut Draft<'_>, view: View<'_>, id: &Str, instance: Option<&Str>)
     let place = instance.and_then(|instance| draft.group.static_member(instance));
     let Some((holder, member)) = place else {
         let max = view.config.streams.max_size;
-        if draft.group.members().count() < max {
+        if draft.group.size() < max {
             return Ok(());
         }
         let message = format!("The streams group has reached its maximum capacity of {max} members.");

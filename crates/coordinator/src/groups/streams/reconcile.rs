@@ -1,3 +1,4 @@
+use super::outdated::OUTDATED;
 use super::{Current, Held, Role, Task, Tasks};
 use crate::groups::consumer::MemberState;
 
@@ -29,8 +30,8 @@ pub(super) fn next(member: &Current, goal: Goal<'_>) -> Current {
 
 fn advance(member: &Current, epoch: i32, goal: Goal<'_>) -> Current {
     let had = member.assigned.clone().into_iter();
-    let (mut assigned, revoking): (Held, Held) =
-        had.partition(|(task, _)| continuations(task).any(|next| goal.target.contains(&next)));
+    let (mut assigned, revoking): (Held, Held) = had
+        .partition(|(task, since)| *since != OUTDATED && continuations(task).any(|next| goal.target.contains(&next)));
     if owns_any(goal.owned, &revoking) {
         return with(member, epoch, MemberState::Unrevoked, assigned, revoking);
     }

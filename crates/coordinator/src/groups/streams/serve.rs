@@ -11,8 +11,9 @@ use super::check::check_heartbeat;
 use super::heartbeat::{Beat, beat, leave, shutdown_status};
 use super::{Creator, Draft, Member, StreamsGroup, TopicsToCreate, refused_description};
 use crate::groups::consumer::{JOINS, MemberOf, Refusal, View, Wait, consumer_group};
-use crate::groups::{Answer, Call, Groups, Record, Reply, State, Turn};
+use crate::groups::{Call, Groups, Record, Reply, State, Turn};
 use crate::runtime::Caller;
+use crate::{Client, Incident};
 
 /// A group, if it is a streams group.
 pub(in crate::groups) fn streams_group<'a>(state: &'a State, group_id: &str) -> Option<&'a StreamsGroup> {
@@ -72,6 +73,8 @@ impl Groups {
         };
         let mut progress = soft.and_then(|soft| soft.progress.get(&member_id)).cloned().unwrap_or_default();
         progress.update(request, before.as_ref(), now);
+        let survey = soft.and_then(|soft| soft.survey.as_ref());
+        let survey = survey.filter(|survey| !self.topic_changes.concern(group_id, |names| survey.needs_any(names)));
         let heard = Beat {
             request,
             client_id: &caller.client_id,
@@ -80,6 +83,7 @@ impl Groups {
             failure: soft.and_then(|soft| soft.failure.as_deref()),
             progress: &progress,
             others: soft.map(|soft| &soft.progress),
+            survey,
         };
         let taken = beat(&mut draft, view, heard)?;
         let mut response = taken.response;
@@ -88,12 +92,10 @@ impl Groups {
             response.task_offset_interval_ms = 0;
         }
         let soft = self.streams.entry(draft.id.clone()).or_default();
-        soft.first_assignment = first_assignment;
+        (soft.first_assignment, soft.survey) = (first_assignment, Some(taken.survey));
+        self.topic_changes.mark_checked(&draft.id);
         soft.progress.insert(member_id.clone(), progress);
-        if request.shutdown_application {
-            soft.shutdown.get_or_insert_with(|| member_id.clone());
-        }
-        if let Some(asked_by) = &soft.shutdown {
+        if let Some(asked_by) = soft.shutdown_asked_by(request.shutdown_application.then_some(&member_id)) {
             response.status.get_or_insert_default().push(shutdown_status(asked_by));
         }
         if taken.missing.is_empty() {
@@ -136,8 +138,7 @@ impl Groups {
         let mut draft = Draft::of(group_id, Some(group));
         let response = leave(&mut draft, request)?;
         if request.shutdown_application {
-            let soft = self.streams.entry(draft.id.clone()).or_default();
-            soft.shutdown.get_or_insert_with(|| request.member_id.detached());
+            self.streams.entry(draft.id.clone()).or_default().shutdown_asked_by(Some(&request.member_id));
         }
         self.member_gone(&draft, &request.member_id);
         turn.write(draft.records);
@@ -198,10 +199,14 @@ impl Groups {
         member_id: &Str,
         wait: Wait,
     ) {
-        let Some(group) = streams_group(turn.state, group_id).filter(|group| group.member(member_id).is_some()) else {
-            return;
-        };
-        tracing::info!(group = %group_id, member = %member_id, ?wait, "member removed: it was late");
+        let Some(group) = streams_group(turn.state, group_id) else { return };
+        let Some(member) = group.member(member_id) else { return };
+        let Some(known) = &member.metadata else { return };
+        let session = turn.config.streams.session_timeout(&self.image, group_id);
+        let timeout = if wait == Wait::Session { session } else { member.rebalance_timeout() };
+        let client =
+            Client { member: member_id.clone(), client_id: known.client_id.clone(), host: known.client_host.clone() };
+        turn.report(Incident::Expelled { group: group_id.clone(), client, missed: wait.into(), timeout });
         let mut draft = Draft::of(group_id, Some(group));
         draft.remove(member_id);
         self.member_gone(&draft, member_id);
@@ -234,9 +239,8 @@ impl Groups {
     }
 
     /// Internal topics were created, or not. Members learn of it with their next heartbeats.
-    pub(in crate::groups) fn answered(&mut self, turn: &Turn<'_>, answer: Answer) {
-        let Answer::TopicsCreated { group_id, failure } = answer;
-        if let Some(soft) = self.streams.get_mut(&group_id) {
+    pub(in crate::groups) fn topics_created(&mut self, turn: &Turn<'_>, group_id: &Str, failure: Option<String>) {
+        if let Some(soft) = self.streams.get_mut(group_id) {
             soft.created(turn.now.monotonic, failure);
         }
     }

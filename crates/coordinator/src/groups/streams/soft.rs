@@ -7,6 +7,7 @@ use raftsman_protocol::messages::create_topics::CreatableTopic;
 use raftsman_types::MonotonicTime;
 
 use super::progress::Progress;
+use super::survey::Survey;
 
 /// How long an answer about internal topics is waited for before they are asked for again.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(10);
@@ -19,9 +20,10 @@ pub(in crate::groups) struct Soft {
     /// Until then, the first members wait for more (`streams.initial.rebalance.delay.ms`).
     pub(super) first_assignment: MonotonicTime,
     /// The member that wants the whole application to end.
-    pub(super) shutdown: Option<Str>,
+    shutdown: Option<Str>,
     /// What members have told about the state of their tasks.
     pub(super) progress: HashMap<Str, Progress>,
+    pub(super) survey: Option<Arc<Survey>>,
     /// Internal topics are not asked for before this time.
     next_creation: MonotonicTime,
     /// Why internal topics could not be created.
@@ -46,6 +48,14 @@ pub struct Creator {
 }
 
 impl Soft {
+    /// The first member that has asked for the end of the application. `asking` does so now.
+    pub(super) fn shutdown_asked_by(&mut self, asking: Option<&Str>) -> Option<&Str> {
+        if self.shutdown.is_none() {
+            self.shutdown = asking.map(Str::detached);
+        }
+        self.shutdown.as_ref()
+    }
+
     /// Whether to ask for internal topics now. Then they count as asked for.
     pub(super) fn may_create(&mut self, now: MonotonicTime) -> bool {
         let may_create = now >= self.next_creation;

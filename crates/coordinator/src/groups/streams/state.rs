@@ -8,8 +8,9 @@ use raftsman_protocol::messages::streams_group_records::{
 };
 
 use super::Change;
+use super::totals::Totals;
 use crate::groups::consumer::{LEAVES_FOR_NOW, MemberState};
-use crate::groups::members::{Members, StoredMember};
+use crate::groups::members::Members;
 
 /// What a member does with a task.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -105,6 +106,11 @@ impl StreamsGroup {
         self.assignment.as_ref().map_or(0, |value| value.assignment_epoch)
     }
 
+    /// The wall time of the target assignment; 0 if it is not known.
+    pub(in crate::groups) fn assigned_at_ms(&self) -> i64 {
+        self.assignment.as_ref().map_or(0, |value| value.assignment_timestamp)
+    }
+
     pub fn member(&self, id: &str) -> Option<&Member> {
         self.members.get(id)
     }
@@ -115,12 +121,21 @@ impl StreamsGroup {
     }
 
     pub fn is_empty(&self) -> bool {
-        self.members().next().is_none()
+        self.size() == 0
+    }
+
+    /// The number of members.
+    pub(super) fn size(&self) -> usize {
+        self.members.count()
+    }
+
+    pub(super) fn totals(&self) -> &Totals {
+        self.members.totals()
     }
 
     /// The member with this `group.instance.id`.
     pub(super) fn static_member(&self, instance_id: &str) -> Option<(&Str, &Member)> {
-        self.members().find(|(_, member)| member.instance_id().is_some_and(|id| *id == *instance_id))
+        self.members.by_instance(instance_id)
     }
 
     /// Whether all topics are there that the topology needs, so that there can be tasks.
@@ -137,7 +152,7 @@ impl StreamsGroup {
             "NotReady"
         } else if self.epoch() > self.assignment_epoch() {
             "Assigning"
-        } else if self.members().all(|(_, member)| member.is_reconciled_to(self.assignment_epoch())) {
+        } else if self.totals().settled.count(&self.assignment_epoch()) == self.size() {
             "Stable"
         } else {
             "Reconciling"
@@ -146,9 +161,8 @@ impl StreamsGroup {
 
     /// Whether every member has what the newest epoch gives it, except for static members that have left for now.
     pub(super) fn is_settled(&self) -> bool {
-        let epoch = self.assignment_epoch();
-        let is_settled = |member: &Member| member.is_reconciled_to(epoch) || member.epoch() == LEAVES_FOR_NOW;
-        self.epoch() == epoch && self.members().all(|(_, member)| is_settled(member))
+        let (epoch, settled) = (self.assignment_epoch(), &self.totals().settled);
+        self.epoch() == epoch && settled.count(&epoch) + settled.count(&LEAVES_FOR_NOW) == self.size()
     }
 
     pub(super) fn subtopologies(&self) -> &[Subtopology] {
@@ -175,19 +189,9 @@ pub(super) fn inputs(subtopology: &Subtopology) -> impl Iterator<Item = &Str> {
     subtopology.source_topics.iter().chain(repartitioned)
 }
 
-impl StoredMember for Member {
-    fn exists(&self) -> bool {
-        self.metadata.is_some()
-    }
-}
-
 impl Member {
     pub fn epoch(&self) -> i32 {
         self.current.as_ref().map_or(0, |current| current.epoch)
-    }
-
-    pub(super) fn instance_id(&self) -> Option<&Str> {
-        self.metadata.as_ref()?.instance_id.as_ref()
     }
 
     /// The process that it is a thread of. Threads of a process share its state on disk.

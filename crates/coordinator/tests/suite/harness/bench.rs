@@ -2,6 +2,7 @@ use std::collections::HashMap;
 use std::convert::Infallible;
 use std::sync::Arc;
 
+use raftsman_coordinator::Incident;
 use raftsman_coordinator::runtime::{
     Caller, DeletedTopic, Effect, Event, Machine, Now, Record, RequestId, Shard, Stored, TransactionEnd, WriteId,
 };
@@ -75,6 +76,8 @@ pub struct Bench<M: Machine> {
     pub calls: Vec<M::Call>,
     /// The cluster's topics, and settings of groups.
     pub image: Arc<MetadataImage>,
+    pub max_record_bytes: usize,
+    pub incidents: Vec<Incident>,
     now_ms: u64,
     next_request: u64,
     committed: WriteId,
@@ -92,6 +95,8 @@ impl<M: Machine> Bench<M> {
             refuse_next: None,
             calls: Vec::new(),
             image: Arc::default(),
+            max_record_bytes: usize::MAX,
+            incidents: Vec::new(),
             now_ms: 0,
             next_request: 1,
             committed: WriteId(0),
@@ -124,12 +129,14 @@ impl<M: Machine> Bench<M> {
 
     /// Lets time pass, stopping at each deadline.
     pub fn pass_to(&mut self, ms: u64) -> Vec<(u64, Vec<Seen<M>>)> {
-        let mut all = Vec::new();
+        let mut all: Vec<(u64, Vec<Seen<M>>)> = Vec::new();
         while let Some(due) = self.shard.next_deadline().filter(|due| due.as_millis() <= ms) {
             self.now_ms = self.now_ms.max(due.as_millis());
-            all.push((self.now_ms, self.step(Event::Tick)));
-            let next = self.shard.next_deadline();
-            assert!(next.is_none_or(|next| next.as_millis() > self.now_ms), "a tick does all that is due");
+            let seen = self.step(Event::Tick);
+            match all.last_mut().filter(|(at, _)| *at == self.now_ms) {
+                Some((_, earlier)) => earlier.extend(seen),
+                None => all.push((self.now_ms, seen)),
+            }
         }
         self.now_ms = ms;
         all
@@ -183,7 +190,13 @@ impl<M: Machine> Bench<M> {
     /// What another broker would know: the log, from bytes.
     pub fn replayed(&self) -> Stored<M> {
         let mut stored = Stored::default();
-        for entry in &self.log {
+        self.replay_from(0, &mut stored);
+        stored
+    }
+
+    /// Replays the log from this entry on.
+    pub fn replay_from(&self, first: usize, stored: &mut Stored<M>) {
+        for entry in &self.log[first..] {
             match entry {
                 Entry::Record(record, transaction) => {
                     stored.replay(&through_bytes(record), *transaction);
@@ -191,7 +204,6 @@ impl<M: Machine> Bench<M> {
                 Entry::Marker(producer, end) => drop(stored.end_transaction(*producer, *end)),
             }
         }
-        stored
     }
 
     /// What another broker would know after the log was compacted. All transactions have to be over.
@@ -227,6 +239,7 @@ impl<M: Machine> Bench<M> {
     fn step(&mut self, event: Event<'_, M>) -> Vec<Seen<M>> {
         let mut seen = Vec::new();
         let mut effects = Vec::new();
+        self.shard.limit_records(self.max_record_bytes);
         self.shard.step(now(self.now_ms), event, &mut self.rng, &mut effects);
         self.carry_out(effects, &mut seen);
         seen
@@ -244,11 +257,7 @@ impl<M: Machine> Bench<M> {
                 }
                 Effect::Reply { request, reply } => seen.push(Seen::Answered(request, Answer::Reply(Box::new(reply)))),
                 Effect::Refuse { request, error } => seen.push(Seen::Answered(request, Answer::Refused(error))),
-                Effect::Reload => {
-                    seen.extend(self.abandon(ErrorCode::CoordinatorNotAvailable));
-                    self.reload();
-                    seen.push(Seen::Reloaded);
-                }
+                Effect::Report(incident) => self.incidents.push(incident),
             }
         }
     }

@@ -40,7 +40,8 @@ pub fn change(image: &MetadataImage, line: &Line) -> Option<MetadataImage> {
             let mut partition =
                 || PartitionImage { replicas: Vec::from_iter(brokers.next()), ..PartitionImage::default() };
             let partitions = (0..line.number("partitions", 1)).map(|index| (index, Arc::new(partition())));
-            let id = TopicId(id_of(&name));
+            // A topic that is created again has another id.
+            let id = TopicId(id_of(line.text("id").as_deref().unwrap_or(&name)));
             let topic = TopicImage { id, name: Arc::clone(&name), partitions: partitions.collect() };
             image.topics.insert(id, Arc::new(topic));
             image.topic_ids.insert(name, id);

@@ -54,6 +54,7 @@ fn run<M: Told>(bench: &mut BenchOf<M>, line: &Line, out: &mut String) -> Vec<Se
     match line.verb.as_str() {
         "config" => {
             *bench = BenchOf::new(M::config(Some(line)));
+            bench.max_record_bytes = line.number("max-record", usize::MAX);
             Vec::new()
         }
         "pass" => {
@@ -64,6 +65,10 @@ fn run<M: Told>(bench: &mut BenchOf<M>, line: &Line, out: &mut String) -> Vec<Se
                     tell(bench, &seen, out);
                 }
             }
+            Vec::new()
+        }
+        "log" => {
+            out.extend(bench.incidents.drain(..).map(|incident| format!("> {incident}\n")));
             Vec::new()
         }
         "hold" => {

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use raftsman_coordinator::groups::{Answer, Call, Creator, Reply, Request, Role, StreamsChange, Task};
+use raftsman_coordinator::groups::{Creator, Reply, Request, Role, StreamsChange, Task, TopicsToCreate};
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::streams_group_describe::{Assignment, DescribedGroup};
 use raftsman_protocol::messages::streams_group_heartbeat::{
@@ -81,13 +81,7 @@ fn topology(line: &Line) -> Topology {
     Topology { epoch: line.number("topology", 0), subtopologies }
 }
 
-pub fn answer(call: &Call, failure: Option<String>) -> Answer {
-    let Call::CreateTopics(asked) = call;
-    Answer::TopicsCreated { group_id: asked.group_id.clone(), failure }
-}
-
-pub fn show_call(call: &Call) -> String {
-    let Call::CreateTopics(asked) = call;
+pub fn show_call(asked: &TopicsToCreate) -> String {
     let topics = asked.topics.iter().map(|topic| format!(" {}={}", topic.name, topic.num_partitions));
     format!("create for {}{}", asked.group_id, topics.collect::<String>())
 }

@@ -94,6 +94,13 @@ impl Machine for Errands {
 
     fn replayed(&mut self, _record: &Errand, _deadlines: &mut Deadlines<SendAgain>) {}
 
+    fn refused(&mut self, turn: &mut Turn<'_, Errands>, name: &Str) -> Vec<RequestId> {
+        if turn.state.get(name) == Some(&Progress::Sent) {
+            turn.deadlines.set(turn.now.monotonic, name, SendAgain);
+        }
+        self.waiting.remove(name).unwrap_or_default()
+    }
+
     fn abandon(&mut self) -> Vec<RequestId> {
         std::mem::take(&mut self.waiting).into_values().flatten().collect()
     }

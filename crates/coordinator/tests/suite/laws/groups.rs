@@ -41,9 +41,16 @@ impl Specimen for Groups {
     }
 
     fn answer(call: Call, fails: bool) -> groups::Answer {
-        let Call::CreateTopics(asked) = call;
-        let failure = fails.then(|| "no broker has room".to_owned());
-        groups::Answer::TopicsCreated { group_id: asked.group_id, failure }
+        match call {
+            Call::CreateTopics(asked) => {
+                let failure = fails.then(|| "no broker has room".to_owned());
+                groups::Answer::TopicsCreated { group_id: asked.group_id, failure }
+            }
+            Call::InitializeSharePartitions(mut asked) => {
+                asked.partitions.retain(|_| !fails);
+                groups::Answer::SharePartitionsInitialized(asked)
+            }
+        }
     }
 }
 
@@ -147,7 +154,7 @@ impl Witness<Groups> for Leaders {
             Seen::Wrote(Record::Group { group, value: None }) => {
                 *self.deaths.entry(group.to_string()).or_default() += 1;
             }
-            Seen::Reloaded => self.deaths.values_mut().for_each(|deaths| *deaths += 1),
+            Seen::NotWritten(_) | Seen::Reloaded => self.deaths.values_mut().for_each(|deaths| *deaths += 1),
             _ => {}
         }
     }

@@ -20,7 +20,7 @@ use crate::harness::{BenchOf, SeenOf};
 use errands::{Errands, Request};
 use proptest::prelude::*;
 use raftsman_coordinator::groups::Groups;
-use raftsman_coordinator::runtime::{DeletedTopic, Machine, RequestId, TransactionEnd, TransactionalProducer};
+use raftsman_coordinator::runtime::{DeletedTopic, Machine, RequestId, Stored, TransactionEnd, TransactionalProducer};
 use raftsman_coordinator::transactions::Transactions;
 use raftsman_metadata::MetadataImage;
 use raftsman_protocol::Str;
@@ -93,6 +93,8 @@ struct Trial<M: Specimen> {
     bench: BenchOf<M>,
     open: BTreeSet<RequestId>,
     witness: M::Witness,
+    /// What another broker makes of the log, and how many entries it has read.
+    replayed: (Stored<M>, usize),
 }
 
 impl<M: Specimen> Trial<M> {
@@ -127,7 +129,9 @@ impl<M: Specimen> Trial<M> {
             }
         };
         self.take(&seen);
-        assert_eq!(self.bench.replayed().state(), self.bench.shard.state(), "after {step:?}");
+        let (stored, read) = &mut self.replayed;
+        self.bench.replay_from(std::mem::replace(read, self.bench.log.len()), stored);
+        assert_eq!(stored.state(), self.bench.shard.state(), "after {step:?}");
         self.witness.check(self.bench.shard.state());
     }
 
@@ -155,8 +159,12 @@ impl<M: Specimen> Trial<M> {
 }
 
 fn check<M: Specimen>(steps: &[Step<M::Request>]) {
-    let mut trial =
-        Trial::<M> { bench: BenchOf::new(M::config()), open: BTreeSet::new(), witness: M::Witness::default() };
+    let mut trial = Trial::<M> {
+        bench: BenchOf::new(M::config()),
+        open: BTreeSet::new(),
+        witness: M::Witness::default(),
+        replayed: (Stored::default(), 0),
+    };
     assert!(trial.bench.change_topics(M::image()).is_empty(), "nothing happens before a request or a timer");
     steps.iter().for_each(|step| trial.run(step));
     trial.finish();

@@ -60,7 +60,7 @@ impl Groups {
         };
         let clock = Arc::clone(&setup.clock) as Arc<dyn Clock>;
         let me = BrokerId(setup.node);
-        let max_batch = config.max_record_bytes;
+        let max_batch = 1 << 20;
         Groups {
             coordinator: SteppedGroups::new(config, ANSWER_TIMEOUT, max_batch, me, replicas, clock, setup.rng(0)),
             questions: Vec::new(),

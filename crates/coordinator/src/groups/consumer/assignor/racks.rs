@@ -72,14 +72,23 @@ impl<'a> Trade<'a> {
 
     /// Gives remote partitions to near members that have fewer. Returns whether there was any.
     fn hand_over(&mut self) -> bool {
+        // The number of partitions and the position of each peer, by rack.
+        let mut loads: BTreeMap<&str, BTreeSet<(usize, usize)>> = BTreeMap::new();
+        for peer in self.peers {
+            loads.entry(self.members[*peer].rack).or_default().insert((self.given[*peer].len(), *peer));
+        }
         let mut has_changed = false;
         for (offer, racks) in self.remote() {
             let share = self.given[offer.member].len();
-            let fits = |peer: &&usize| self.given[**peer].len() < share && racks.contains(self.members[**peer].rack);
-            if let Some(peer) = self.peers.iter().find(fits) {
-                self.transfer(offer, *peer);
-                has_changed = true;
+            let poorest = racks.iter().filter_map(|rack| loads.get(rack)?.first().copied()).min();
+            let Some((least, peer)) = poorest.filter(|(least, _)| *least < share) else { continue };
+            self.transfer(offer, peer);
+            for (member, before) in [(offer.member, share), (peer, least)] {
+                let of_rack = loads.entry(self.members[member].rack).or_default();
+                of_rack.remove(&(before, member));
+                of_rack.insert((self.given[member].len(), member));
             }
+            has_changed = true;
         }
         has_changed
     }

@@ -1,25 +1,40 @@
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashMap};
+use std::rc::Rc;
 
 use raftsman_types::Uuid;
 
-use super::{Candidate, Partitions, subscribers};
+use super::{Candidate, Partitions};
 
 /// Static members come first, by their instance ids: they keep their ranges when they restart under new member ids.
 pub(super) fn assign(members: &[Candidate<'_>], counts: &BTreeMap<Uuid, i32>) -> Vec<Partitions> {
-    let mut given = vec![Partitions::new(); members.len()];
-    for (topic, mut subscribers) in subscribers(members) {
-        subscribers.sort_by_key(|position| {
-            let member = &members[*position];
-            (member.instance_id.is_none(), member.instance_id, member.id)
+    let count_of = |topic: &Uuid| counts.get(topic).map_or(0, |count| usize::try_from(*count).unwrap_or(0));
+    let mut order: Vec<usize> = (0..members.len()).collect();
+    order.sort_by_key(|position| {
+        let member = &members[*position];
+        (member.instance_id.is_none(), member.instance_id, member.id)
+    });
+    // A topic needs no more subscribers than it has partitions. Members with the same subscription
+    // share the list of the topics that still need some.
+    let mut subscribers: BTreeMap<Uuid, Vec<usize>> = BTreeMap::new();
+    let mut open: HashMap<_, Vec<Uuid>> = HashMap::new();
+    for position in order {
+        let topics = &members[position].topics;
+        open.entry(Rc::as_ptr(topics)).or_insert_with(|| topics.iter().copied().collect()).retain(|topic| {
+            let has_room = subscribers.get(topic).map_or(0, Vec::len) < count_of(topic);
+            if has_room {
+                subscribers.entry(*topic).or_default().push(position);
+            }
+            has_room
         });
-        let count = counts.get(&topic).map_or(0, |count| usize::try_from(*count).unwrap_or(0));
+    }
+    let mut given = vec![Partitions::new(); members.len()];
+    for (topic, subscribers) in subscribers {
+        let count = count_of(&topic);
         let (least, extra) = (count / subscribers.len(), count % subscribers.len());
         let mut next = 0;
         for (order, position) in subscribers.into_iter().enumerate() {
             let end = next + least + usize::from(order < extra);
-            if end > next {
-                given[position].insert(topic, (next..end).map(|index| index as i32).collect());
-            }
+            given[position].insert(topic, (next..end).map(|index| index as i32).collect());
             next = end;
         }
     }

@@ -1,5 +1,6 @@
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, HashSet};
+use std::rc::Rc;
 use std::time::Duration;
 
 use raftsman_types::Uuid;
@@ -29,7 +30,6 @@ pub(super) fn assign(
 
 struct Plan<'a> {
     members: &'a [Candidate<'a>],
-    counts: &'a BTreeMap<Uuid, i32>,
     given: Vec<BTreeSet<Place>>,
     /// Partitions that are in nobody's share.
     free: BTreeSet<Place>,
@@ -37,8 +37,10 @@ struct Plan<'a> {
 
 impl<'a> Plan<'a> {
     /// Everyone keeps what it has, as far as it subscribes to it and it exists.
-    fn keep(members: &'a [Candidate<'a>], counts: &'a BTreeMap<Uuid, i32>) -> Plan<'a> {
-        let wanted: BTreeSet<Uuid> = members.iter().flat_map(|member| member.topics.iter().copied()).collect();
+    fn keep(members: &'a [Candidate<'a>], counts: &BTreeMap<Uuid, i32>) -> Plan<'a> {
+        let mut seen = HashSet::new();
+        let distinct = members.iter().filter(|member| seen.insert(Rc::as_ptr(&member.topics)));
+        let wanted: BTreeSet<Uuid> = distinct.flat_map(|member| member.topics.iter().copied()).collect();
         let all = wanted.into_iter().filter_map(|topic| Some((topic, *counts.get(&topic)?)));
         let mut free: BTreeSet<Place> =
             all.flat_map(|(topic, count)| (0..count).map(move |index| (topic, index))).collect();
@@ -48,7 +50,7 @@ impl<'a> Plan<'a> {
             let places = targets.flat_map(|(topic, partitions)| partitions.iter().map(|index| (*topic, *index)));
             given.push(places.filter(|place| free.remove(place)).collect());
         }
-        Plan { members, counts, given, free }
+        Plan { members, given, free }
     }
 
     /// All members subscribe to the same topics: each gets its share, and those that have most get what is left over. Where there is
@@ -88,30 +90,41 @@ impl<'a> Plan<'a> {
         let few_first = |(topic, _): &Place| subscribers.get(topic).map_or(0, Vec::len);
         let mut free: Vec<Place> = std::mem::take(&mut self.free).into_iter().collect();
         free.sort_by_key(few_first);
-        for place in free {
-            if let Some(poorest) = self.poorest(subscribers.get(&place.0)) {
-                self.given[poorest].insert(place);
+        for of_topic in free.chunk_by(|one, next| one.0 == next.0) {
+            let mut loads = self.loads(subscribers.get(&of_topic[0].0).map(Vec::as_slice).unwrap_or_default());
+            for place in of_topic {
+                let Some((load, poorest)) = loads.pop_first() else { break };
+                self.given[poorest].insert(*place);
+                loads.insert((load + 1, poorest));
             }
         }
         while self.gives_to_the_poor(&subscribers) {}
     }
 
-    fn poorest(&self, subscribers: Option<&Vec<usize>>) -> Option<usize> {
-        subscribers?.iter().copied().min_by_key(|position| self.given[*position].len())
+    /// The number of partitions and the position of each of these members, the poorest first.
+    fn loads(&self, positions: &[usize]) -> BTreeSet<(usize, usize)> {
+        positions.iter().map(|position| (self.given[*position].len(), *position)).collect()
     }
 
     fn gives_to_the_poor(&mut self, subscribers: &BTreeMap<Uuid, Vec<usize>>) -> bool {
         let mut has_given = false;
         for (topic, subscribers) in subscribers {
-            for index in 0..self.counts.get(topic).copied().unwrap_or(0) {
-                let place = (*topic, index);
-                let owner = subscribers.iter().copied().find(|position| self.given[*position].contains(&place));
-                let Some((owner, poorest)) = owner.zip(self.poorest(Some(subscribers))) else { continue };
-                if self.given[owner].len() > self.given[poorest].len() + 1 {
-                    self.given[owner].remove(&place);
-                    self.given[poorest].insert(place);
-                    has_given = true;
-                }
+            let mut loads = self.loads(subscribers);
+            let mut owners: BTreeMap<Place, usize> = BTreeMap::new();
+            for owner in subscribers {
+                owners.extend(self.given[*owner].range((*topic, 0)..=(*topic, i32::MAX)).map(|place| (*place, *owner)));
+            }
+            for (place, owner) in owners {
+                let most = self.given[owner].len();
+                let Some((least, poorest)) = loads.first().copied().filter(|(least, _)| most > least + 1) else {
+                    continue;
+                };
+                self.given[owner].remove(&place);
+                self.given[poorest].insert(place);
+                loads.remove(&(most, owner));
+                loads.remove(&(least, poorest));
+                loads.extend([(most - 1, owner), (least + 1, poorest)]);
+                has_given = true;
             }
         }
         has_given

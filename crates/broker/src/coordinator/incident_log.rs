@@ -1,0 +1,116 @@
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use raftsman_coordinator::Incident;
+use raftsman_types::MonotonicTime;
+
+/// Lines of one kind are limited for this long after the first. Then the rest is summed up.
+const WINDOW: Duration = Duration::from_secs(10);
+/// The most lines of one kind in a window, and the most of them about one name.
+const LINES_MAX: usize = 20;
+const LINES_PER_NAME_MAX: usize = 3;
+
+/// A line for the operator.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct Line {
+    /// What a summary calls several lines of this kind.
+    pub kind: &'static str,
+    /// The group or transactional id; empty if there is none.
+    pub name: String,
+    pub is_warning: bool,
+    pub text: String,
+}
+
+impl Line {
+    pub fn info(kind: &'static str, text: String) -> Line {
+        Line { kind, name: String::new(), is_warning: false, text }
+    }
+
+    pub fn warning(kind: &'static str, text: String) -> Line {
+        Line { is_warning: true, ..Line::info(kind, text) }
+    }
+
+    pub fn log(&self) {
+        if self.is_warning {
+            tracing::warn!("{}", self.text);
+        } else {
+            tracing::info!("{}", self.text);
+        }
+    }
+}
+
+impl From<Incident> for Line {
+    fn from(incident: Incident) -> Line {
+        let (name, text) = (incident.name().to_owned(), incident.to_string());
+        Line { kind: incident.kind(), name, is_warning: incident.is_warning(), text }
+    }
+}
+
+/// Keeps thousands of like incidents from flooding the log.
+#[derive(Debug, Default)]
+pub(super) struct IncidentLog {
+    windows: BTreeMap<&'static str, Window>,
+}
+
+#[derive(Debug)]
+struct Window {
+    ends: MonotonicTime,
+    /// The name of each line that was logged.
+    names: Vec<String>,
+    /// How many were left out, and the last of them.
+    left_out: Option<(u64, Line)>,
+}
+
+impl IncidentLog {
+    /// Returns the lines to log now: this one if there is room for it, after summaries that are due.
+    pub fn admit(&mut self, now: MonotonicTime, line: Line) -> Vec<Line> {
+        let mut lines = self.summaries(now);
+        let window =
+            self.windows.entry(line.kind).or_insert(Window { ends: now + WINDOW, names: Vec::new(), left_out: None });
+        let of_name = window.names.iter().filter(|name| **name == line.name).count();
+        if window.names.len() < LINES_MAX && of_name < LINES_PER_NAME_MAX {
+            window.names.push(line.name.clone());
+            lines.push(line);
+        } else {
+            window.left_out = Some((window.left_out.as_ref().map_or(0, |(count, _)| *count) + 1, line));
+        }
+        lines
+    }
+
+    /// Ends the windows that are over, and returns a line for each that has left something out.
+    pub fn summaries(&mut self, now: MonotonicTime) -> Vec<Line> {
+        let mut lines = Vec::new();
+        self.windows.retain(|kind, window| {
+            if let Some((count, last)) = window.left_out.take_if(|_| window.ends <= now) {
+                let text = format!("{kind}: {count} more within {} s; the last: {}", WINDOW.as_secs(), last.text);
+                lines.push(Line { text, ..last });
+            }
+            window.ends > now
+        });
+        lines
+    }
+
+    /// When the next summary is due.
+    pub fn next_deadline(&self) -> Option<MonotonicTime> {
+        self.windows.values().filter(|window| window.left_out.is_some()).map(|window| window.ends).min()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn thousands_are_summed_up_and_hide_no_other_group() {
+        let line = |name: &str| Line { name: name.to_owned(), ..Line::info("rebalances", format!("about {name}")) };
+        let (mut log, now) = (IncidentLog::default(), MonotonicTime::default());
+        let mut logged = |names: Vec<String>| names.iter().flat_map(|name| log.admit(now, line(name))).count();
+        assert_eq!(logged(vec!["large".to_owned(); 1_000]), 3);
+        assert_eq!(logged((0..1_000).map(|number| number.to_string()).collect()), 17);
+        assert_eq!(log.admit(now, Line::info("moves", String::new())).len(), 1);
+        assert_eq!(log.next_deadline(), Some(now + WINDOW));
+        let texts: Vec<String> = log.summaries(now + WINDOW).into_iter().map(|line| line.text).collect();
+        assert_eq!(texts, ["rebalances: 1980 more within 10 s; the last: about 999"]);
+        assert_eq!(log.admit(now + WINDOW, line("large")), [line("large")]);
+    }
+}

@@ -1,0 +1,65 @@
+use std::collections::BTreeSet;
+
+use raftsman_protocol::Str;
+use raftsman_types::Uuid;
+
+use super::check::LEAVES_FOR_NOW;
+use super::{Member, MemberState};
+use crate::groups::members::StoredMember;
+use crate::groups::tally::{Delta, Tally};
+
+/// Sums over the members of a consumer group.
+#[derive(Debug, Clone, Default, PartialEq)]
+pub struct Totals {
+    /// The subscribers of each topic name, and of each regular expression.
+    pub names: Tally<Str>,
+    pub patterns: Tally<Str>,
+    pub with_rack: usize,
+    /// Members whose target has partitions.
+    pub owners: usize,
+    /// The partitions that members have, or are giving up.
+    pub held: Tally<(Uuid, i32)>,
+    /// The epochs of members that are stable or have left for now.
+    pub settled: Tally<i32>,
+    /// The members of the classic protocol: their number, epochs and protocols.
+    pub classic: usize,
+    pub classic_epochs: Tally<i32>,
+    pub classic_protocols: Tally<Str>,
+}
+
+impl StoredMember for Member {
+    type Totals = Totals;
+
+    fn exists(&self) -> bool {
+        self.subscription.is_some()
+    }
+
+    fn static_id(&self) -> Option<&Str> {
+        self.instance_id()
+    }
+
+    fn recount(totals: &mut Totals, before: &Member, after: &Member) {
+        for (subscription, delta) in Delta::between(before.subscription.as_ref(), after.subscription.as_ref()) {
+            totals.names.change(subscription.subscribed_topic_names.iter().cloned(), delta);
+            totals.patterns.change(subscription.subscribed_topic_regex.clone(), delta);
+            let protocols =
+                subscription.classic_member_metadata.iter().flat_map(|classic| &classic.supported_protocols);
+            let protocols: BTreeSet<Str> = protocols.map(|protocol| protocol.name.clone()).collect();
+            totals.classic_protocols.change(protocols, delta);
+        }
+        let holds_the_same = before.held().eq(after.held());
+        for (member, delta) in [(before, Delta::Remove), (after, Delta::Add)] {
+            delta.apply(&mut totals.with_rack, !member.rack().is_empty());
+            delta.apply(&mut totals.owners, member.target.as_ref().is_some_and(|target| !target.is_empty()));
+            delta.apply(&mut totals.classic, member.is_classic());
+            totals.classic_epochs.change(member.is_classic().then(|| member.epoch()), delta);
+            let current = member.current.as_deref();
+            let settled =
+                current.filter(|current| current.state == MemberState::Stable || current.epoch == LEAVES_FOR_NOW);
+            totals.settled.change(settled.map(|current| current.epoch), delta);
+            if !holds_the_same {
+                totals.held.change(member.held(), delta);
+            }
+        }
+    }
+}

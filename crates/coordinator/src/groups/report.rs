@@ -1,0 +1,121 @@
+//! Finds out whether a request has started a rebalance, and why, for all kinds of groups.
+
+use raftsman_protocol::Str;
+
+use super::classic::GroupState;
+use super::consumer::consumer_group;
+use super::share::share_group;
+use super::streams::streams_group;
+use super::{Change, Groups, Record, Request, ShareChange, State, StreamsChange, Turn};
+use crate::runtime::Caller;
+use crate::{Client, Incident, RebalanceCause};
+
+/// A classic group before a request. A group that does not exist counts as empty.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct ClassicBefore {
+    generation: i32,
+    is_rebalancing: bool,
+    has_sender: bool,
+}
+
+impl Groups {
+    pub(super) fn classic_before(&self, request: &Request) -> ClassicBefore {
+        let group = request.group_id().and_then(|group_id| self.classic.get(group_id));
+        group.map_or_else(ClassicBefore::default, |group| ClassicBefore {
+            generation: group.generation(),
+            is_rebalancing: group.state() == GroupState::PreparingRebalance,
+            has_sender: matches!(request, Request::JoinGroup(join) if group.has_member(&join.member_id)),
+        })
+    }
+
+    /// Reports the rebalance that a request has started, if any.
+    pub(super) fn report_rebalance(
+        &self,
+        turn: &mut Turn<'_>,
+        caller: &Caller,
+        request: &Request,
+        before: ClassicBefore,
+    ) {
+        let Some(group_id) = request.group_id() else { return };
+        let cause = match self.classic.get(group_id) {
+            Some(group) => {
+                let has_begun =
+                    group.state() == GroupState::PreparingRebalance || group.generation() != before.generation;
+                if has_begun && !before.is_rebalancing { classic_cause(caller, request, before) } else { None }
+            }
+            // An administrator's change of offsets may create a share group.
+            None if matches!(request, Request::ShareGroupTopics(..)) => None,
+            None => epoch_cause(turn, caller, group_id),
+        };
+        if let Some(cause) = cause {
+            turn.report(Incident::Rebalance { group: group_id.clone(), cause });
+        }
+    }
+}
+
+fn client(caller: &Caller, member: &Str) -> Client {
+    Client { member: member.clone(), client_id: caller.client_id.clone(), host: caller.client_host.clone() }
+}
+
+fn classic_cause(caller: &Caller, request: &Request, before: ClassicBefore) -> Option<RebalanceCause> {
+    Some(match request {
+        Request::JoinGroup(join) if before.has_sender => {
+            let reason = join.reason.clone().filter(|reason| !reason.is_empty());
+            RebalanceCause::Changed(client(caller, &join.member_id), reason)
+        }
+        Request::JoinGroup(join) => RebalanceCause::Joined(client(caller, &join.member_id)),
+        Request::LeaveGroup(leave) => RebalanceCause::Left(client(
+            caller,
+            leave.members.first().map_or(&leave.member_id, |first| &first.member_id),
+        )),
+        Request::OffsetCommit(_) | Request::TxnOffsetCommit(..) => RebalanceCause::TopicsChanged,
+        _ => return None,
+    })
+}
+
+/// The cause of the epoch that this turn starts in a consumer, share or streams group.
+fn epoch_cause(turn: &Turn<'_>, caller: &Caller, group_id: &str) -> Option<RebalanceCause> {
+    if !turn.written().iter().any(starts_epoch) || awaits_assignment(turn.state, group_id) {
+        return None;
+    }
+    Some(match turn.written().iter().rev().find_map(membership) {
+        Some((id, false)) => RebalanceCause::Left(client(caller, id)),
+        Some((id, true)) if has_member(turn.state, group_id, id) => RebalanceCause::Changed(client(caller, id), None),
+        Some((id, true)) => RebalanceCause::Joined(client(caller, id)),
+        None if streams_group(turn.state, group_id).is_some() => RebalanceCause::TasksChanged,
+        None => RebalanceCause::TopicsChanged,
+    })
+}
+
+pub(super) fn starts_epoch(record: &Record) -> bool {
+    matches!(
+        record,
+        Record::Consumer { change: Change::Epoch(Some(_)), .. }
+            | Record::Share { change: ShareChange::Epoch(Some(_)), .. }
+            | Record::Streams { change: StreamsChange::Epoch(Some(_)), .. }
+    )
+}
+
+/// The member that a record adds, changes or removes, and whether it is a member afterwards.
+fn membership(record: &Record) -> Option<(&Str, bool)> {
+    match record {
+        Record::Consumer { change: Change::Subscription(id, value), .. } => Some((id, value.is_some())),
+        Record::Share { change: ShareChange::Subscription(id, value), .. } => Some((id, value.is_some())),
+        Record::Streams { change: StreamsChange::Member(id, value), .. } => Some((id, value.is_some())),
+        _ => None,
+    }
+}
+
+fn awaits_assignment(state: &State, group_id: &str) -> bool {
+    consumer_group(state, group_id).is_some_and(|group| !group.is_empty() && group.epoch() > group.assignment_epoch())
+        || share_group(state, group_id)
+            .is_some_and(|group| !group.is_empty() && group.epoch() > group.assignment_epoch())
+        || streams_group(state, group_id)
+            .is_some_and(|group| !group.is_empty() && group.epoch() > group.assignment_epoch())
+}
+
+fn has_member(state: &State, group_id: &str, id: &str) -> bool {
+    consumer_group(state, group_id).is_some_and(|group| group.member(id).is_some())
+        || share_group(state, group_id).is_some_and(|group| group.member(id).is_some())
+        || streams_group(state, group_id).is_some_and(|group| group.member(id).is_some())
+}

@@ -1,0 +1,35 @@
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use raftsman_metadata::MetadataImage;
+use raftsman_protocol::Str;
+use raftsman_protocol::messages::streams_group_records::StreamsGroupTopologyValue;
+
+use super::StreamsGroup;
+use super::topology::{self, Obstacle, Plan};
+use crate::groups::consumer::hash_topics;
+
+/// What follows from a topology and the cluster's topics. It is kept until one of them changes, so
+/// that a heartbeat does not cost as much as the topology.
+#[derive(Debug)]
+pub(super) struct Survey {
+    topology: Arc<StreamsGroupTopologyValue>,
+    needed: BTreeSet<Str>,
+    pub metadata_hash: i64,
+    pub plan: Result<Plan, Obstacle>,
+}
+
+impl Survey {
+    pub fn of(group: &StreamsGroup, image: &MetadataImage) -> Survey {
+        let (topology, needed) = (group.topology.clone().unwrap_or_default(), group.needed_topics());
+        Survey { metadata_hash: hash_topics(image, &needed), plan: topology::plan(&topology, image), topology, needed }
+    }
+
+    pub fn has_topology_of(&self, group: &StreamsGroup) -> bool {
+        group.topology.as_ref().is_some_and(|topology| Arc::ptr_eq(topology, &self.topology))
+    }
+
+    pub fn needs_any(&self, names: &[Arc<str>]) -> bool {
+        names.iter().any(|name| self.needed.contains(&**name))
+    }
+}

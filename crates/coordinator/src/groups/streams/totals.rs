@@ -1,0 +1,77 @@
+use raftsman_protocol::Str;
+
+use super::{Member, Role, Task, endpoints};
+use crate::groups::consumer::{LEAVES_FOR_NOW, MemberState};
+use crate::groups::members::StoredMember;
+use crate::groups::tally::{Delta, Tally};
+
+/// Sums over the members of a streams group.
+#[derive(Debug, Clone, Default, PartialEq)]
+pub struct Totals {
+    /// Members whose target has tasks, and the warm-up tasks in all targets.
+    pub owners: usize,
+    pub warmups: usize,
+    /// The epochs of members that are stable or have left for now.
+    pub settled: Tally<i32>,
+    /// Members with an endpoint, and the sum of their [`endpoints::digest`].
+    pub endpoints: usize,
+    pub endpoint_digests: usize,
+    /// The active tasks that members have, or are giving up.
+    active: Tally<(Str, i32)>,
+    /// The same for all roles, each task with its process.
+    in_process: Tally<(Str, i32, Str)>,
+}
+
+impl Totals {
+    /// Whether others keep a member from getting a task. A task is active in one place only, and a
+    /// process has it in one role only.
+    pub(super) fn is_taken(&self, task: &Task, member: &Member) -> bool {
+        let own = |role| {
+            let task = Task { role, ..task.clone() };
+            let held = member.current.iter().flat_map(|current| [&current.assigned, &current.revoking]);
+            held.filter(|held| held.contains_key(&task)).count()
+        };
+        let in_process = self.in_process.count(&(task.subtopology.clone(), task.partition, process(member)));
+        in_process > own(Role::Active) + own(Role::Standby) + own(Role::Warmup)
+            || task.role == Role::Active
+                && self.active.count(&(task.subtopology.clone(), task.partition)) > own(Role::Active)
+    }
+}
+
+fn process(member: &Member) -> Str {
+    member.metadata.as_ref().map(|metadata| metadata.process_id.clone()).unwrap_or_default()
+}
+
+impl StoredMember for Member {
+    type Totals = Totals;
+
+    fn exists(&self) -> bool {
+        self.metadata.is_some()
+    }
+
+    fn static_id(&self) -> Option<&Str> {
+        self.metadata.as_ref()?.instance_id.as_ref()
+    }
+
+    fn recount(totals: &mut Totals, before: &Member, after: &Member) {
+        let holds_the_same = before.process_id() == after.process_id() && before.held().eq(after.held());
+        for (member, delta) in [(before, Delta::Remove), (after, Delta::Add)] {
+            delta.apply(&mut totals.owners, member.target.as_ref().is_some_and(|target| !target.is_empty()));
+            delta.apply(&mut totals.warmups, member.warmups().count());
+            let current = member.current.as_deref();
+            let settled =
+                current.filter(|current| current.state == MemberState::Stable || current.epoch == LEAVES_FOR_NOW);
+            totals.settled.change(settled.map(|current| current.epoch), delta);
+            if let Some(digest) = endpoints::digest(member) {
+                delta.apply(&mut totals.endpoints, 1_usize);
+                delta.apply(&mut totals.endpoint_digests, digest);
+            }
+            if !holds_the_same {
+                let active = member.held().filter(|task| task.role == Role::Active);
+                totals.active.change(active.map(|task| (task.subtopology.clone(), task.partition)), delta);
+                let all = member.held().map(|task| (task.subtopology.clone(), task.partition, process(member)));
+                totals.in_process.change(all, delta);
+            }
+        }
+    }
+}

@@ -1,0 +1,76 @@
+use std::borrow::Borrow;
+use std::sync::Arc;
+
+use imbl::OrdMap;
+
+/// How often each key occurs. Cloning it is cheap at any size.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Tally<K: Ord + Clone>(OrdMap<K, usize>);
+
+/// Whether something starts or stops to count.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Delta {
+    Add,
+    Remove,
+}
+
+impl Delta {
+    /// Changes a total by this amount. Totals of hashes may wrap around.
+    pub fn apply(self, total: &mut usize, amount: impl Into<usize>) {
+        *total = match self {
+            Delta::Add => total.wrapping_add(amount.into()),
+            Delta::Remove => total.wrapping_sub(amount.into()),
+        };
+    }
+
+    /// What stops and what starts to count when a record is replaced; nothing if it is the same.
+    pub fn between<'a, T>(
+        before: Option<&'a Arc<T>>,
+        after: Option<&'a Arc<T>>,
+    ) -> impl Iterator<Item = (&'a T, Delta)> {
+        let is_same = before.zip(after).is_some_and(|(before, after)| Arc::ptr_eq(before, after));
+        let both = [(before, Delta::Remove), (after, Delta::Add)].into_iter().filter(move |_| !is_same);
+        both.filter_map(|(value, delta)| Some((&**value?, delta)))
+    }
+}
+
+impl<K: Ord + Clone> Default for Tally<K> {
+    fn default() -> Tally<K> {
+        Tally(OrdMap::new())
+    }
+}
+
+impl<K: Ord + Clone> Tally<K> {
+    pub fn change(&mut self, keys: impl IntoIterator<Item = K>, delta: Delta) {
+        for key in keys {
+            let mut count = self.count::<K>(&key);
+            delta.apply(&mut count, 1_usize);
+            if count == 0 {
+                self.0.remove(&key);
+            } else {
+                self.0.insert(key, count);
+            }
+        }
+    }
+
+    pub fn count<Q: Ord + ?Sized>(&self, key: &Q) -> usize
+    where
+        K: Borrow<Q>,
+    {
+        self.0.get(key).copied().unwrap_or(0)
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// The keys that occur, in order.
+    pub fn keys(&self) -> impl Iterator<Item = &K> {
+        self.0.keys()
+    }
+
+    /// The same, from `first` on.
+    pub fn keys_from(&self, first: K) -> impl Iterator<Item = &K> {
+        self.0.range::<_, K>(first..).map(|(key, _)| key)
+    }
+}

@@ -1,0 +1,58 @@
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use raftsman_metadata::{MetadataDelta, MetadataImage};
+use raftsman_protocol::Str;
+
+/// The most names that are kept. Beyond that, all groups check their topics again.
+const NAMES_MAX: usize = 10_000;
+
+/// The topics that have changed lately, so that a group checks its topics again only if one of them
+/// is among those.
+#[derive(Debug, Default)]
+pub(super) struct TopicChanges {
+    /// Topics that were created or deleted, have grown or have other replicas, oldest first.
+    names: Vec<Arc<str>>,
+    /// For each group that has checked its topics, how many of the names that covers.
+    checked: HashMap<Str, usize>,
+}
+
+impl TopicChanges {
+    pub fn note(&mut self, before: &MetadataImage, after: &MetadataImage) {
+        if !self.checked.is_empty() {
+            let changed = MetadataDelta::between(before, after).partitions.into_iter().filter(|changed| {
+                changed.before.as_ref().map(|old| &old.replicas) != changed.after.as_ref().map(|new| &new.replicas)
+            });
+            let mut names: Vec<Arc<str>> = changed.map(|changed| changed.topic).collect();
+            names.dedup();
+            self.names.extend(names);
+        }
+        if self.names.len() > NAMES_MAX || !racks(before).eq(racks(after)) || before.denials != after.denials {
+            *self = TopicChanges::default();
+        }
+    }
+
+    /// Whether a group has to check its topics. `reads_any` says whether it reads one of the names.
+    pub fn concern(&mut self, group_id: &str, reads_any: impl FnOnce(&[Arc<str>]) -> bool) -> bool {
+        let Some(checked) = self.checked.get_mut(group_id) else { return true };
+        let unchecked = &self.names[std::mem::replace(checked, self.names.len())..];
+        let is_concerned = !unchecked.is_empty() && reads_any(unchecked);
+        if is_concerned {
+            self.forget(group_id);
+        }
+        is_concerned
+    }
+
+    /// The group agrees with the newest metadata.
+    pub fn mark_checked(&mut self, group_id: &Str) {
+        self.checked.insert(group_id.clone(), self.names.len());
+    }
+
+    pub fn forget(&mut self, group_id: &str) {
+        self.checked.remove(group_id);
+    }
+}
+
+fn racks(image: &MetadataImage) -> impl Iterator<Item = (i32, &str)> {
+    image.brokers.values().filter_map(|broker| Some((broker.id.0, broker.rack.as_deref()?)))
+}

@@ -1,0 +1,218 @@
+//! What an operator should learn from the log. Machines report these facts, and the driver logs
+//! them once the records of their turn are written.
+
+use std::fmt::{self, Display, Formatter};
+use std::time::Duration;
+
+use raftsman_protocol::Str;
+use raftsman_types::ProducerId;
+
+/// Something that happened to a group or a transactional id. Its text is one line: what clients
+/// have named is quoted and escaped.
+#[derive(Debug, Clone, PartialEq)]
+pub enum Incident {
+    /// A group starts to divide its work again. Further changes before the next assignment are not
+    /// reported.
+    Rebalance {
+        group: Str,
+        cause: RebalanceCause,
+    },
+    /// A member was removed against its will. The group rebalances.
+    Expelled {
+        group: Str,
+        client: Client,
+        missed: Missed,
+        timeout: Duration,
+    },
+    /// A group with members has changed between the classic protocol and the new one.
+    ProtocolChanged {
+        group: Str,
+        is_classic: bool,
+    },
+    /// The record of a classic group exceeds the limit of the topic.
+    GroupTooLarge {
+        group: Str,
+        members: usize,
+        bytes: usize,
+        limit: usize,
+    },
+    OffsetsExpired {
+        group: Str,
+        offsets: usize,
+    },
+    TransactionTimedOut {
+        id: Str,
+        producer: ProducerId,
+        timeout_ms: i32,
+        partitions: usize,
+    },
+    /// An open transaction is aborted because a client has asked for a new epoch.
+    TransactionFenced {
+        id: Str,
+        client_id: Str,
+        host: Str,
+    },
+    /// Partitions are not added, because the transaction's record would exceed the limit of the topic.
+    TransactionTooLarge {
+        id: Str,
+        partitions: usize,
+        limit: usize,
+    },
+    TransactionalIdsExpired {
+        ids: usize,
+    },
+}
+
+/// A member of a group, and the client that speaks for it.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Client {
+    /// Empty for a new member that has no id yet.
+    pub member: Str,
+    pub client_id: Str,
+    pub host: Str,
+}
+
+#[derive(Debug, Clone, PartialEq)]
+pub enum RebalanceCause {
+    Joined(Client),
+    Left(Client),
+    /// A member has another subscription, or asks for a rebalance. Classic members may give a
+    /// reason (KIP-800).
+    Changed(Client, Option<Str>),
+    TopicsChanged,
+    /// The same for streams groups, whose tasks also move when they are warmed up.
+    TasksChanged,
+}
+
+/// What a member has not done in time.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Missed {
+    Heartbeat,
+    Revocation,
+    Join,
+    Sync,
+}
+
+impl Incident {
+    /// What a summary calls several incidents of this kind.
+    pub fn kind(&self) -> &'static str {
+        match self {
+            Incident::Rebalance { .. } => "rebalances",
+            Incident::Expelled { .. } => "expelled members",
+            Incident::ProtocolChanged { .. } => "changes of a group's protocol",
+            Incident::GroupTooLarge { .. } => "assignments that are too large",
+            Incident::OffsetsExpired { .. } => "groups with expired offsets",
+            Incident::TransactionTimedOut { .. } => "timed-out transactions",
+            Incident::TransactionFenced { .. } => "transactions aborted for a new producer",
+            Incident::TransactionTooLarge { .. } => "transactions that are too large",
+            Incident::TransactionalIdsExpired { .. } => "sweeps of transactional ids",
+        }
+    }
+
+    /// The group or transactional id; empty if several are meant.
+    pub fn name(&self) -> &str {
+        match self {
+            Incident::Rebalance { group, .. }
+            | Incident::Expelled { group, .. }
+            | Incident::ProtocolChanged { group, .. }
+            | Incident::GroupTooLarge { group, .. }
+            | Incident::OffsetsExpired { group, .. } => group.as_str(),
+            Incident::TransactionTimedOut { id, .. }
+            | Incident::TransactionFenced { id, .. }
+            | Incident::TransactionTooLarge { id, .. } => id.as_str(),
+            Incident::TransactionalIdsExpired { .. } => "",
+        }
+    }
+
+    /// Whether a client has failed, or cannot be served.
+    pub fn is_warning(&self) -> bool {
+        matches!(
+            self,
+            Incident::Expelled { .. }
+                | Incident::GroupTooLarge { .. }
+                | Incident::TransactionTimedOut { .. }
+                | Incident::TransactionTooLarge { .. }
+        )
+    }
+}
+
+impl Display for Incident {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        let name = self.name();
+        match self {
+            Incident::Rebalance { cause, .. } => write!(f, "group {name:?} starts a rebalance: {cause}"),
+            Incident::Expelled { client, missed, timeout, .. } => {
+                let (what, limit) = match missed {
+                    Missed::Heartbeat => ("sent no heartbeat", "session"),
+                    Missed::Revocation => ("did not give up partitions", "rebalance"),
+                    Missed::Join => ("did not join again", "rebalance"),
+                    Missed::Sync => ("did not fetch its assignment", "rebalance"),
+                };
+                let ms = timeout.as_millis();
+                write!(f, "group {name:?} has removed {client}: it {what} within the {limit} timeout of {ms} ms")
+            }
+            Incident::ProtocolChanged { is_classic: true, .. } => {
+                write!(f, "group {name:?} is a classic group now: no member uses the new protocol")
+            }
+            Incident::ProtocolChanged { is_classic: false, .. } => {
+                write!(f, "group {name:?} uses the new protocol now: a member has joined with it")
+            }
+            Incident::GroupTooLarge { members, bytes, limit, .. } => write!(
+                f,
+                "group {name:?} cannot store its assignment: {members} members need {bytes} bytes and the limit is \
+                 {limit}; raise max.message.bytes of __consumer_offsets"
+            ),
+            Incident::OffsetsExpired { offsets, .. } => {
+                write!(f, "group {name:?} loses {offsets} committed offsets: unused for offsets.retention.minutes")
+            }
+            Incident::TransactionTimedOut { producer, timeout_ms, partitions, .. } => write!(
+                f,
+                "the transaction of {name:?} has timed out and is aborted: producer {} did not end it within \
+                 {timeout_ms} ms (partitions: {partitions})",
+                producer.0
+            ),
+            Incident::TransactionFenced { client_id, host, .. } => write!(
+                f,
+                "the transaction of {name:?} is aborted: client {:?} at {host} has started again with this id",
+                client_id.as_str()
+            ),
+            Incident::TransactionTooLarge { partitions, limit, .. } => write!(
+                f,
+                "the transaction of {name:?} cannot have {partitions} partitions: its record would exceed {limit} \
+                 bytes; raise max.message.bytes of __transaction_state"
+            ),
+            Incident::TransactionalIdsExpired { ids } => {
+                write!(f, "{ids} transactional ids are forgotten: unused for transactional.id.expiration.ms")
+            }
+        }
+    }
+}
+
+impl Display for Client {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        match self.member.as_str() {
+            "" => write!(f, "a member")?,
+            member => write!(f, "member {member:?}")?,
+        }
+        write!(f, " (client {:?} at {})", self.client_id.as_str(), self.host)
+    }
+}
+
+impl Display for RebalanceCause {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        match self {
+            RebalanceCause::Joined(client) => write!(f, "{client} has joined"),
+            RebalanceCause::Left(client) => write!(f, "{client} has left"),
+            RebalanceCause::Changed(client, Some(reason)) => {
+                let reason: String = reason.chars().take(REASON_CHARS_MAX).collect();
+                write!(f, "{client} has joined again and says {reason:?}")
+            }
+            RebalanceCause::Changed(client, None) => write!(f, "{client} has joined again or changed its subscription"),
+            RebalanceCause::TopicsChanged => write!(f, "its topics have changed"),
+            RebalanceCause::TasksChanged => write!(f, "its topics or settings have changed, or a task is warmed up"),
+        }
+    }
+}
+
+/// Kafka's clients cut their reasons to this length, too.
+const REASON_CHARS_MAX: usize = 255;
