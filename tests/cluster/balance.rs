@@ -80,6 +80,15 @@ fn replicas_are_spread_and_brokers_are_emptied_and_filled() {
     wait_until_held(&tools, [(1, 12), (2, 12), (3, 0)]);
     assert!(balance(&tools, &["--cancel"]).contains("0 moves cancelled"));
 
+    assert!(emptied.contains("one of 3 voters") && emptied.contains("remove-controller"), "{emptied}");
+    wait_until("the drained broker to stay empty", PATIENCE, || {
+        let shown = balance(&tools, &[]);
+        shown.contains("cordoned") && shown.contains("Nothing has to move.")
+    });
+
+    let undo = "--broker 3 --alter --delete-config cordoned.log.dirs";
+    assert!(emptied.contains(undo), "{emptied}");
+    tools.run("kafka-configs", &undo.split(' ').collect::<Vec<_>>()).expect("the broker is opened again");
     set_for_all_brokers(&tools, "balancer.enable=true");
     wait_until_held(&tools, [(1, 8), (2, 8), (3, 8)]);
     wait_until("the limits to go", PATIENCE, || limits(&tools).is_empty());

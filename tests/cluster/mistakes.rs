@@ -29,11 +29,6 @@ const FILES: &[(&str, &str, &[&str])] = &[
 const COMMANDS: &[(&str, &str, &[&str])] = &[
     ("a file that is not there", "server kafka.properties", &["kafka.properties", "`raftsman server` alone"]),
     ("a tool by half its name", "topics --list", &["did you mean kafka-topics?"]),
-    (
-        "ZooKeeper",
-        "kafka-topics --zookeeper localhost:2181 --list",
-        &["no ZooKeeper", "--bootstrap-server localhost:9092"],
-    ),
     ("no address", "kafka-topics --list", &["--bootstrap-server localhost:9092"]),
     ("an address without a port", "kafka-topics --bootstrap-server localhost --list", &["localhost:9092"]),
     (

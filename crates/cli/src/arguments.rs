@@ -130,6 +130,9 @@ pub struct ServerArguments {
     /// A setting over the file and the environment; may be repeated.
     #[arg(long = "override", value_name = "KEY=VALUE", value_parser = key_value)]
     pub overrides: Vec<(String, String)>,
+    /// How the log is written: text or json. Overrides RAFTSMAN_LOG_FORMAT.
+    #[arg(long, value_name = "FORMAT")]
+    pub log_format: Option<raftsman_server::logging::LogFormat>,
 }
 
 /// `raftsman health`.
@@ -138,6 +141,9 @@ pub struct HealthArguments {
     /// The cluster, host:port with commas between.
     #[arg(long, default_value = "127.0.0.1:9092", value_name = "HOST:PORT", value_parser = crate::kafka::servers)]
     pub bootstrap_server: String,
+    /// A file with properties of the client, such as its login.
+    #[arg(long, value_name = "FILE")]
+    pub command_config: Option<PathBuf>,
     /// How long to wait for an answer.
     #[arg(long, default_value_t = 5000, value_name = "MS")]
     pub timeout_ms: u64,

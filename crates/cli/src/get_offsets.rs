@@ -35,6 +35,9 @@ pub struct GetOffsetsArguments {
     /// Leave out the brokers' own topics.
     #[arg(long)]
     pub exclude_internal_topics: bool,
+    /// How many offsets of each partition, as before Kafka 3. Brokers tell only one.
+    #[arg(long, hide = true, value_parser = ["1"])]
+    pub offsets: Option<String>,
 }
 
 /// Runs the command.

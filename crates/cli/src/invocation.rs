@@ -54,6 +54,10 @@ const MISSING: &[(&str, &str)] = &[
     ("kafka-delegation-tokens", "delegation tokens are not served yet"),
     ("kafka-jmx", "there is no JMX; the metrics are at /metrics of the health listener"),
     ("kafka-metadata-shell", "the metadata is kept in another format; kafka-metadata-quorum and kafka-topics show it"),
+    (
+        "kafka-preferred-replica-election",
+        "it is now kafka-leader-election --election-type preferred --all-topic-partitions",
+    ),
     ("kafka-replica-verification", "replicas compare their logs themselves; `raftsman health` says if one lags"),
     ("kafka-share-consumer-perf-test", "use Kafka's tool, which works with this cluster"),
     ("kafka-verifiable-share-consumer", "use Kafka's tool, which works with this cluster"),
@@ -75,6 +79,7 @@ const REWRITTEN: &[(&str, &str, &str)] = &[
     ("kafka-configs", "--entity-default", "--entity-name="),
     ("kafka-leader-election", "--admin.config", "--command-config"),
     ("kafka-streams-application-reset", "--config-file", "--command-config"),
+    ("kafka-transactions", "-v", "--version"),
     ("kafka-cluster", "--config", "--command-config"),
     ("kafka-cluster", "-c", "--command-config"),
     ("kafka-cluster", "-b", "--bootstrap-server"),

@@ -3,11 +3,12 @@
 use std::process::ExitCode;
 
 use clap::{Args, Subcommand};
-use raftsman_client::NodeDescription;
+use raftsman_client::{Client, NodeDescription};
 
+use crate::departure::{replica_warning, vote_warning};
 use crate::failure::Failure;
 use crate::kafka::{ConnectionArguments, Table, TableStyle};
-use crate::output::say;
+use crate::output::{complain, say};
 
 /// The flags of kafka-cluster.sh.
 #[derive(Debug, Clone, Args)]
@@ -44,10 +45,7 @@ pub fn run(arguments: &KafkaClusterArguments) -> Result<ExitCode, Failure> {
     arguments.connection.run("admin", async |client| {
         match arguments.command {
             ClusterCommand::ClusterId => say!("Cluster ID: {}", client.describe_cluster().await?.cluster_id),
-            ClusterCommand::Unregister { id } => {
-                client.unregister_broker(id).await?;
-                say!("Broker {id} is no longer registered.");
-            }
+            ClusterCommand::Unregister { id } => unregister(&client, id, arguments.connection.servers()?.0).await?,
             ClusterCommand::ListEndpoints { include_fenced_brokers } if client.options().at_controllers => {
                 if include_fenced_brokers {
                     let words = "The option --include-fenced-brokers is only supported with --bootstrap-server option";
@@ -79,6 +77,22 @@ pub fn run(arguments: &KafkaClusterArguments) -> Result<ExitCode, Failure> {
         }
         Ok(ExitCode::SUCCESS)
     })
+}
+
+/// Unregisters a broker, and says what is left of it. That is looked up first, while it still counts
+/// as in sync.
+async fn unregister(client: &Client, id: i32, servers: &str) -> Result<(), Failure> {
+    let replicas = match client.describe_topics(None).await {
+        Ok(metadata) => replica_warning(&metadata, id, servers),
+        Err(error) => Some(format!("Whether broker {id} still has replicas is unknown: {error}")),
+    };
+    let vote = vote_warning(client, id, servers).await;
+    client.unregister_broker(id).await?;
+    say!("Broker {id} is no longer registered.");
+    for warning in replicas.into_iter().chain(vote) {
+        complain!("WARN {warning}");
+    }
+    Ok(())
 }
 
 fn list_controllers(mut controllers: Vec<NodeDescription>) -> Table {

@@ -16,6 +16,7 @@ mod console_share_consumer;
 mod consumer_groups;
 mod delete_records;
 mod demo;
+mod departure;
 mod dump_log;
 mod failure;
 mod features;
@@ -52,6 +53,7 @@ use crate::failure::Failure;
 use crate::output::complain;
 
 fn main() -> ExitCode {
+    raftsman_server::end_process_at_panics();
     start(&invocation::words(std::env::args_os()))
 }
 
@@ -76,7 +78,7 @@ fn run(Arguments { log_level, command }: Arguments) -> Result<ExitCode, Failure>
         raftsman_server::logging::start(log_level, "error");
     }
     match command {
-        Command::Server(command) => server::run(command, log_level),
+        Command::Server(command) => Ok(server::run(&command, log_level)),
         Command::Cluster(command) => Ok(cluster::run(command)),
         Command::Demo(command) => Ok(demo::run(command)),
         Command::Health(command) => health::run(&command),

@@ -67,6 +67,10 @@ pub fn run(arguments: &StorageArguments) -> Result<ExitCode, Failure> {
                      afterwards."
                 );
             }
+            let unused = flags_without_effect(rest);
+            if !unused.is_empty() {
+                complain!("WARN without effect on this tool: {}", unused.join(", "));
+            }
         }
         StorageCommand::Info { config } => return info(config),
         StorageCommand::RandomUuid => say!("{}", random_id()),
@@ -74,6 +78,13 @@ pub fn run(arguments: &StorageArguments) -> Result<ExitCode, Failure> {
         StorageCommand::FeatureDependencies { feature } => print_dependencies(feature)?,
     }
     Ok(ExitCode::SUCCESS)
+}
+
+/// The flags of `format` that would make Kafka's cluster another one than ours becomes.
+fn flags_without_effect(words: &[String]) -> Vec<&str> {
+    const FLAGS: [&str; 8] =
+        ["--add-scram", "-S", "--feature", "-f", "--release-version", "-r", "--initial-controllers", "-I"];
+    words.iter().filter_map(|word| word.split('=').next()).filter(|flag| FLAGS.contains(flag)).collect()
 }
 
 /// An id that does not start with a dash, which would look like a flag.

@@ -1,4 +1,4 @@
-//! Kafka's range assignor: what a group's leader hands out.
+//! Kafka's range and round-robin assignors: what a classic group's leader hands out.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -6,12 +6,52 @@ use std::sync::Arc;
 /// The partitions of each member, by topic.
 pub(crate) type Assignment = BTreeMap<String, BTreeMap<Arc<str>, Vec<i32>>>;
 
+/// How a classic group's leader spreads partitions (`partition.assignment.strategy`).
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Assignor {
+    Range,
+    RoundRobin,
+}
+
+impl Assignor {
+    /// The protocol's name in JoinGroup.
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Assignor::Range => "range",
+            Assignor::RoundRobin => "roundrobin",
+        }
+    }
+
+    pub(crate) fn assign(
+        self,
+        members: &BTreeMap<String, Vec<Arc<str>>>,
+        partitions: &BTreeMap<Arc<str>, i32>,
+    ) -> Assignment {
+        match self {
+            Assignor::Range => assign_ranges(members, partitions),
+            Assignor::RoundRobin => assign_in_turn(members, partitions),
+        }
+    }
+}
+
+/// Gives each partition to the next member that subscribes to its topic.
+fn assign_in_turn(members: &BTreeMap<String, Vec<Arc<str>>>, partitions: &BTreeMap<Arc<str>, i32>) -> Assignment {
+    let mut assignment: Assignment = members.keys().map(|member| (member.clone(), BTreeMap::new())).collect();
+    let mut turns = members.iter().cycle();
+    for (topic, count) in partitions {
+        for partition in 0..*count {
+            let next = turns.by_ref().take(members.len()).find(|(_, topics)| topics.contains(topic));
+            if let Some(own) = next.and_then(|(member, _)| assignment.get_mut(member)) {
+                own.entry(topic.clone()).or_default().push(partition);
+            }
+        }
+    }
+    assignment
+}
+
 /// Cuts each topic's partitions into runs, one for each member subscribed to it in the order of their ids; the first
 /// members get one more where it does not come out even.
-pub(crate) fn assign_ranges(
-    members: &BTreeMap<String, Vec<Arc<str>>>,
-    partitions: &BTreeMap<Arc<str>, i32>,
-) -> Assignment {
+fn assign_ranges(members: &BTreeMap<String, Vec<Arc<str>>>, partitions: &BTreeMap<Arc<str>, i32>) -> Assignment {
     let mut assignment: Assignment = members.keys().map(|member| (member.clone(), BTreeMap::new())).collect();
     for (topic, count) in partitions {
         let subscribed: Vec<&String> =
@@ -48,6 +88,15 @@ mod tests {
                 assert!(sizes.iter().max().unwrap() - sizes.iter().min().unwrap() <= 1, "{sizes:?}");
             }
         }
+    }
+
+    #[test]
+    fn round_robin_goes_on_across_topics() {
+        let (a, b): (Arc<str>, Arc<str>) = ("a".into(), "b".into());
+        let members = ["x", "y"].map(|member| (member.to_owned(), vec![a.clone(), b.clone()])).into();
+        let assignment = Assignor::RoundRobin.assign(&members, &BTreeMap::from([(a.clone(), 3), (b.clone(), 1)]));
+        assert_eq!(assignment["x"], BTreeMap::from([(a.clone(), vec![0, 2])]));
+        assert_eq!(assignment["y"], BTreeMap::from([(a, vec![1]), (b, vec![0])]));
     }
 
     #[test]

@@ -51,6 +51,8 @@ struct Inner {
     unreachable: std::sync::Mutex<BTreeMap<i32, String>>,
     /// Held during a request for metadata, so that concurrent callers share one request.
     asking: Mutex<()>,
+    /// When the metadata was last renewed because of its age.
+    renewed_at: std::sync::Mutex<Instant>,
     /// Which server is asked next. So one that does not work cannot get every request.
     turn: AtomicUsize,
 }
@@ -89,6 +91,7 @@ impl Client {
             metadata,
             unreachable: std::sync::Mutex::default(),
             asking: Mutex::default(),
+            renewed_at: std::sync::Mutex::new(Instant::now()),
             turn: AtomicUsize::new(0),
         };
         Ok(Client { inner: Arc::new(inner) })
@@ -186,6 +189,23 @@ impl Client {
             return Ok(metadata);
         }
         self.ask_metadata(topics).await
+    }
+
+    /// The metadata, requested again once in each `metadata_max_age`. The old one stays in use if no
+    /// server answers.
+    pub(crate) async fn recent_metadata(&self) -> Arc<Metadata> {
+        let is_old = {
+            let mut renewed_at = self.inner.renewed_at.lock().unwrap_or_else(std::sync::PoisonError::into_inner);
+            let is_old = renewed_at.elapsed() >= self.inner.options.metadata_max_age;
+            if is_old {
+                *renewed_at = Instant::now();
+            }
+            is_old
+        };
+        if is_old && let Err(error) = self.refresh(self.metadata().version, &[]).await {
+            tracing::debug!(%error, "old metadata stays in use");
+        }
+        self.metadata()
     }
 
     async fn ask_metadata(&self, topics: &[&str]) -> Result<Arc<Metadata>, ClientError> {

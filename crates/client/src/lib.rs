@@ -36,18 +36,19 @@ pub use admin::{
     ShareOffset, StreamsGroupDescription, StreamsMember, StreamsSubtopology, StreamsTasks, TransactionDescription,
     TransactionFilter, TransactionListing, UserScram,
 };
+pub use assignor::Assignor;
 pub use client::{Client, Lane};
 pub use connection::Connection;
 pub use consumer::{Consumer, ConsumerOptions, OffsetReset, StartAt};
 pub use error::ClientError;
-pub use group::{GroupConsumer, GroupOptions};
+pub use group::{GroupConsumer, GroupOptions, GroupProtocol};
 pub use history::{
     CommitFloor, Found, History, Indeterminate, Outcome, Reads, TransactionHistory, TransactionNumber,
     TransactionOutcome, Verdict,
 };
 pub use metadata::{BrokerAddress, Metadata, PartitionMetadata, TopicMetadata};
 pub use options::ClientOptions;
-pub use partitioner::partition_for_key;
+pub use partitioner::{Partitioner, partition_for_key};
 pub use producer::{Acked, Acks, Delivery, Producer, ProducerOptions};
 pub use raftsman_net::Login;
 pub use record::{ConsumerRecord, ProducerRecord};

@@ -49,6 +49,12 @@ pub struct TopicMetadata {
     pub partitions: Vec<PartitionMetadata>,
 }
 
+impl TopicMetadata {
+    fn partition(&self, index: i32) -> Option<&PartitionMetadata> {
+        self.partitions.binary_search_by_key(&index, |p| p.index).ok().map(|at| &self.partitions[at])
+    }
+}
+
 /// What is known of a cluster.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Metadata {
@@ -67,7 +73,12 @@ pub struct Metadata {
 impl Metadata {
     /// A partition of a topic, if known.
     pub fn partition(&self, topic: &str, partition: i32) -> Option<&PartitionMetadata> {
-        self.topics.get(topic)?.partitions.iter().find(|p| p.index == partition)
+        self.topics.get(topic)?.partition(partition)
+    }
+
+    /// The number of a topic's partitions; 0 if the topic is unknown.
+    pub fn partition_count(&self, topic: &str) -> i32 {
+        self.topics.get(topic).map_or(0, |topic| topic.partitions.len() as i32)
     }
 
     /// The leader of a partition, if known.
@@ -140,7 +151,7 @@ fn merge_topic(known: Option<&TopicMetadata>, answer: &MetadataResponseTopic) ->
         .partitions
         .iter()
         .map(|p| {
-            let before = same.and_then(|topic| topic.partitions.iter().find(|k| k.index == p.partition_index));
+            let before = same.and_then(|topic| topic.partition(p.partition_index));
             match before {
                 Some(before) if before.leader_epoch > p.leader_epoch => before.clone(),
                 _ => partition_of(p),

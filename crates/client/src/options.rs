@@ -22,6 +22,8 @@ pub struct ClientOptions {
     pub retry_backoff: Duration,
     /// The longest pause between two tries (`retry.backoff.max.ms`).
     pub retry_backoff_max: Duration,
+    /// How often producers and groups look for added partitions (`metadata.max.age.ms`).
+    pub metadata_max_age: Duration,
     /// Whether asking for an unknown topic's metadata may create it (`allow.auto.create.topics`).
     pub allow_auto_topic_creation: bool,
 }
@@ -37,6 +39,7 @@ impl Default for ClientOptions {
             api_timeout: Duration::from_secs(60),
             retry_backoff: Duration::from_millis(20),
             retry_backoff_max: Duration::from_millis(200),
+            metadata_max_age: Duration::from_secs(300),
             allow_auto_topic_creation: false,
         }
     }

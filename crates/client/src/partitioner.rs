@@ -1,6 +1,18 @@
 //! Which partition a record goes to when nobody says: the same as Kafka's Java producer, so that one key stays in one
 //! partition whoever writes it.
 
+/// How a producer chooses partitions (`partitioner.class`, `partitioner.ignore.keys`).
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub enum Partitioner {
+    /// By the hash of the key, and like `Sticky` without a key.
+    #[default]
+    ByKey,
+    /// One partition for a batch's worth of records, then the next.
+    Sticky,
+    /// The next partition for each record.
+    RoundRobin,
+}
+
 /// The partition of a key among `partitions`: murmur2 of the key, its sign bit cut off.
 pub fn partition_for_key(key: &[u8], partitions: i32) -> i32 {
     ((murmur2(key) & 0x7fff_ffff) % partitions.max(1) as u32) as i32

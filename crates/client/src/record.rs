@@ -50,3 +50,9 @@ pub struct ConsumerRecord {
     /// Headers in order.
     pub headers: Vec<(String, Option<Bytes>)>,
 }
+
+/// The timestamp of a record that is written now.
+pub(crate) fn now_ms() -> i64 {
+    let since = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH);
+    since.map_or(0, |since| since.as_millis() as i64)
+}

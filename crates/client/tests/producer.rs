@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use fake_broker::{FakeBroker, Reaction};
 use raftsman_client::{Client, ClientOptions, Delivery, Producer, ProducerOptions, ProducerRecord};
-use raftsman_types::ErrorCode;
+use raftsman_types::{ErrorCode, TopicPartition};
 
 async fn producer(broker: &FakeBroker) -> Producer {
     let client = Client::connect(&broker.address().to_string(), ClientOptions::default()).await.unwrap();
@@ -127,4 +127,28 @@ async fn a_record_is_given_up_at_the_end_of_its_time() {
     let error = send(&producer, 0..1).await.remove(0).await.unwrap_err().to_string();
     assert!(error.contains("timed out") && error.contains("t-0") && error.contains("NOT_ENOUGH_REPLICAS"), "{error}");
     assert!(broker.produce_requests() < 30, "with pauses between the tries: {}", broker.produce_requests());
+}
+
+#[tokio::test]
+async fn limits_of_retries_and_size_fail_only_their_records() {
+    let broker = FakeBroker::start(vec![Reaction::Refuse(ErrorCode::NotEnoughReplicas); 2]).await;
+    let client = Client::connect(&broker.address().to_string(), ClientOptions::default()).await.unwrap();
+    // A record with one digit fits, one with two does not.
+    let producer = Producer::new(client, ProducerOptions { retries: 1, max_request_bytes: 17, ..Default::default() });
+    let mut codes = Vec::new();
+    for delivery in send(&producer, 8..11).await {
+        codes.push(delivery.await.err().and_then(|error| error.code()));
+    }
+    assert_eq!(codes, [Some(ErrorCode::NotEnoughReplicas), None, Some(ErrorCode::RecordListTooLarge)]);
+    assert_eq!(broker.log(), ["9"]);
+}
+
+#[tokio::test]
+async fn a_leader_counts_as_not_serving_only_while_it_refuses() {
+    for (refusals, patience, unserved) in [(1, 60, 0), (100, 1, 1)] {
+        let broker = FakeBroker::start(vec![Reaction::Refuse(ErrorCode::NotLeaderOrFollower); refusals]).await;
+        let client = Client::connect(&broker.address().to_string(), ClientOptions::default()).await.unwrap();
+        let partitions = [TopicPartition { topic: "t".into(), partition: 0 }];
+        assert_eq!(client.unserved_partitions(partitions, Duration::from_secs(patience)).await.len(), unserved);
+    }
 }

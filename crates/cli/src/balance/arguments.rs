@@ -15,7 +15,8 @@ pub struct BalanceArguments {
     /// Move the replicas. Without this flag the command only shows what it would move, and why.
     #[arg(long)]
     execute: bool,
-    /// Empty these brokers, with commas between, before they leave the cluster.
+    /// Empty these brokers, with commas between, before they leave the cluster. They are cordoned, and
+    /// get no replicas until cordoned.log.dirs is removed from their settings.
     #[arg(long, value_name = "IDS", value_delimiter = ',', value_parser = broker_id)]
     pub drain: Vec<i32>,
     /// With --execute: the most bytes per second that a broker may send and receive for it, like

@@ -7,6 +7,7 @@ use raftsman_client::{Client, ElectionType};
 use raftsman_types::{BrokerId, TopicPartition};
 
 use super::BalanceArguments;
+use super::drain;
 use super::interrupt::{INTERRUPTED, Interrupt};
 use super::limits;
 use super::progress::Progress;
@@ -36,6 +37,7 @@ pub async fn execute(client: &Client, arguments: &BalanceArguments, servers: &st
     let mut survey = Survey::take(client, arguments).await?;
     let mut planned = plan(&survey.cluster);
     tables::show(&survey, &planned);
+    drain::cordon(client, &arguments.drain, &planned, servers).await;
     let mut plans = 1;
     while !interrupt.is_asked() && (!planned.moves.is_empty() || !survey.moving.is_empty()) {
         say!("");
@@ -69,7 +71,9 @@ pub async fn execute(client: &Client, arguments: &BalanceArguments, servers: &st
     if interrupt.is_asked() {
         return Ok(ExitCode::from(INTERRUPTED));
     }
-    Ok(finish(&survey, &planned, arguments, servers))
+    let code = finish(&survey, &planned, arguments, servers);
+    drain::warn_of_votes(client, &arguments.drain, servers).await;
+    Ok(code)
 }
 
 /// Says how the cluster is now, and how brokers that are empty leave it.
@@ -83,7 +87,7 @@ fn finish(survey: &Survey, planned: &Plan, arguments: &BalanceArguments, servers
             code = ExitCode::FAILURE;
         } else if survey.cluster.partitions.iter().all(|partition| !partition.replicas.contains(&BrokerId(*id))) {
             say!(
-                "Broker {id} is empty. Stop it before new topics are placed on it, then unregister it:\n  \
+                "Broker {id} is empty. Stop it, then unregister it:\n  \
                  raftsman kafka-cluster unregister --bootstrap-server {servers} --id {id}"
             );
         }

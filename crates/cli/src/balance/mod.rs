@@ -2,9 +2,10 @@
 //! leave. It uses requests that Apache Kafka's brokers serve, too.
 //!
 //! Reading order: `arguments`, `survey` (what the cluster looks like), `tables` (what is shown),
-//! `execute`, which uses `limits`, `progress` and `interrupt`. The crate `balancer` decides what moves.
+//! `execute`, which uses `drain`, `limits`, `progress` and `interrupt`. The crate `balancer` decides what moves.
 
 mod arguments;
+mod drain;
 mod execute;
 mod interrupt;
 mod limits;
@@ -45,6 +46,7 @@ pub fn run(arguments: &BalanceArguments) -> Result<ExitCode, Failure> {
             let survey = Survey::take(&client, arguments).await?;
             let planned = plan(&survey.cluster);
             tables::show(&survey, &planned);
+            drain::warn_of_votes(&client, &arguments.drain, connection.bootstrap_server()?).await;
             if !planned.moves.is_empty() {
                 say!("\nNothing has moved yet: --execute does it, --throttle limits how fast.");
             }

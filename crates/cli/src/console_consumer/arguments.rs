@@ -1,9 +1,9 @@
 use clap::Args;
 use raftsman_client::StartAt;
 
-use super::shared_arguments::{OutputArguments, PropertyArguments};
+use super::shared_arguments::{OutputArguments, PropertyArguments, limit};
 use crate::failure::Failure;
-use crate::kafka::ConnectionArguments;
+use crate::kafka::{ClientProperties, ConnectionArguments};
 
 /// The flags of kafka-console-consumer.sh, Kafka's deprecated spellings among them.
 #[derive(Debug, Clone, Default, Args)]
@@ -30,29 +30,32 @@ pub struct ConsumerArguments {
     #[arg(long)]
     pub from_beginning: bool,
     /// End after so many records.
-    #[arg(long)]
+    #[arg(long, value_parser = limit, allow_negative_numbers = true)]
     pub max_messages: Option<u64>,
     /// End when no record comes for so long.
-    #[arg(long, value_name = "MS")]
+    #[arg(long, value_name = "MS", value_parser = limit, allow_negative_numbers = true)]
     pub timeout_ms: Option<u64>,
     /// Read as a member of this group.
     #[arg(long)]
     pub group: Option<String>,
-    /// read_committed or read_uncommitted.
-    #[arg(long, default_value = "read_uncommitted")]
-    pub isolation_level: String,
+    /// read_committed, or read_uncommitted, which is the default.
+    #[arg(long)]
+    pub isolation_level: Option<String>,
     /// Properties of the consumer.
     #[command(flatten)]
     pub properties: PropertyArguments,
     /// How records are printed.
     #[command(flatten)]
     pub output: OutputArguments,
-    /// Accepted for Kafka's sake: no record fails to be printed here.
-    #[arg(long, hide = true)]
+    /// Go on after a record that the formatter cannot print.
+    #[arg(long)]
     pub skip_message_on_error: bool,
-    /// Accepted for Kafka's sake.
+    /// Print a line when the consumer has ended.
     #[arg(long, hide = true)]
     pub enable_systest_events: bool,
+    /// What Kafka 0.9 needed to read without ZooKeeper. There is no other way.
+    #[arg(long, hide = true)]
+    pub new_consumer: bool,
 }
 
 impl ConsumerArguments {
@@ -77,11 +80,19 @@ impl ConsumerArguments {
         if self.partition.is_some() && self.group.is_some() {
             return refuse("Options group and partition cannot be specified together.");
         }
-        if !matches!(self.isolation_level.as_str(), "read_committed" | "read_uncommitted") {
-            return refuse("isolation-level must be read_committed or read_uncommitted");
-        }
-        self.output.check()?;
         self.start().map(|_| ())
+    }
+
+    /// The consumer's properties, with the flags over them.
+    ///
+    /// # Errors
+    /// The file cannot be read.
+    pub fn client_properties(&self) -> Result<ClientProperties, Failure> {
+        let mut properties = self.properties.read(&self.connection)?;
+        properties.set("group.id", self.group.as_ref());
+        properties.set("isolation.level", self.isolation_level.as_ref());
+        properties.set("auto.offset.reset", self.from_beginning.then_some("earliest"));
+        Ok(properties)
     }
 
     /// The expression of topics to read, under either name.
@@ -89,12 +100,12 @@ impl ConsumerArguments {
         self.include.as_deref().or(self.whitelist.as_deref())
     }
 
-    /// Where to start where no offset is committed.
+    /// Where to start in the partition that `--partition` names.
     ///
     /// # Errors
     /// `--offset` is none of a number, earliest and latest.
     pub fn start(&self) -> Result<StartAt, Failure> {
-        match self.offset.as_deref() {
+        match self.offset.as_deref().map(str::to_ascii_lowercase).as_deref() {
             Some("earliest") => Ok(StartAt::Earliest),
             Some("latest") => Ok(StartAt::Latest),
             None if self.from_beginning => Ok(StartAt::Earliest),
@@ -128,13 +139,20 @@ mod tests {
         for (line, start) in [
             ("--topic t", StartAt::Latest),
             ("--topic t --from-beginning", StartAt::Earliest),
-            ("--topic t --partition 0 --offset earliest", StartAt::Earliest),
+            ("--topic t --partition 0 --offset EARLIEST --max-messages -1", StartAt::Earliest),
             ("--topic t --partition 0 --offset 7", StartAt::Offset(7)),
         ] {
             let arguments = parse(line);
             arguments.check().unwrap();
             assert_eq!(arguments.start().unwrap(), start, "{line}");
         }
+    }
+
+    #[test]
+    fn flags_stand_over_properties() {
+        let arguments =
+            parse("--topic t --isolation-level read_committed --command-property isolation.level=read_uncommitted");
+        assert!(arguments.client_properties().unwrap().consumer_options().unwrap().read_committed);
     }
 
     #[test]
@@ -147,9 +165,6 @@ mod tests {
             ("--topic t --partition 0 --group g", "cannot be specified together"),
             ("--include t --partition 0", "topic is required"),
             ("--topic t --partition 0 --offset soon", "'soon' is incorrect"),
-            ("--topic t --isolation-level dirty", "read_committed"),
-            ("--topic t --formatter my.Formatter", "DefaultMessageFormatter"),
-            ("--topic t --value-deserializer my.Avro", "StringDeserializer"),
         ] {
             let error = parse(line).check().unwrap_err().to_string();
             assert!(error.contains(words), "{line}: {error}");

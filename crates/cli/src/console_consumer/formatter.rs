@@ -1,13 +1,72 @@
-use std::collections::BTreeMap;
-use std::io::{self, Write};
+//! Kafka's message formatters.
 
+use std::ops::RangeInclusive;
+
+use bytes::Bytes;
 use raftsman_client::ConsumerRecord;
 
+use super::deserializer::Deserializer;
+use crate::dump_log::{CONSUMER_OFFSETS, CoordinatorRecords, SHARE_GROUP_STATE, TRANSACTION_STATE};
 use crate::failure::Failure;
+use crate::kafka::{Properties, class_name};
 
-/// Writes records as Kafka's `DefaultMessageFormatter` does.
 #[derive(Debug)]
-pub struct Formatter {
+pub enum Formatter {
+    Columns(Box<Columns>),
+    /// JSON for the records of an internal topic that have these types.
+    Coordinator(CoordinatorRecords, RangeInclusive<i16>),
+    NoOp,
+}
+
+impl Formatter {
+    /// The formatter of this class, by default `DefaultMessageFormatter`.
+    ///
+    /// # Errors
+    /// The class, or that of a deserializer, is not one of Kafka's.
+    pub fn new(class: Option<&str>, properties: &Properties) -> Result<Formatter, Failure> {
+        let of = |topic, types| Formatter::Coordinator(CoordinatorRecords(topic), types);
+        Ok(match class.map(class_name) {
+            None | Some("DefaultMessageFormatter" | "LoggingMessageFormatter") => {
+                Formatter::Columns(Box::new(Columns::new(properties)?))
+            }
+            Some("NoOpMessageFormatter") => Formatter::NoOp,
+            Some("OffsetsMessageFormatter") => of(CONSUMER_OFFSETS, 0..=1),
+            Some("GroupMetadataMessageFormatter") => of(CONSUMER_OFFSETS, 2..=2),
+            Some("ShareGroupMessageFormatter") => of(CONSUMER_OFFSETS, 10..=15),
+            Some("TransactionLogMessageFormatter") => of(TRANSACTION_STATE, 0..=i16::MAX),
+            Some("ShareGroupStateMessageFormatter") => of(SHARE_GROUP_STATE, 0..=i16::MAX),
+            Some(_) => {
+                return Err(Failure::Usage(format!(
+                    "--formatter {} is not possible: classes of Java cannot be loaded. There are Kafka's \
+                     DefaultMessageFormatter, LoggingMessageFormatter, NoOpMessageFormatter, OffsetsMessageFormatter, \
+                     GroupMetadataMessageFormatter, TransactionLogMessageFormatter, ShareGroupMessageFormatter and \
+                     ShareGroupStateMessageFormatter",
+                    class.unwrap_or_default()
+                )));
+            }
+        })
+    }
+
+    /// What is printed for a record, with its line end. Share groups count its `deliveries`.
+    ///
+    /// # Errors
+    /// The record is not what the formatter or a deserializer expects.
+    pub fn format(&self, record: &ConsumerRecord, deliveries: Option<i16>) -> Result<Vec<u8>, Failure> {
+        let formatted = match (self, &record.key) {
+            (Formatter::Columns(columns), _) => columns.format(record, deliveries),
+            (Formatter::Coordinator(records, types), Some(key)) => records
+                .format(key, record.value.as_ref(), types)
+                .map(|json| json.map(|json| (json + "\n").into_bytes()).unwrap_or_default()),
+            (Formatter::Coordinator(..), None) | (Formatter::NoOp, _) => Ok(Vec::new()),
+        };
+        let ConsumerRecord { topic, partition, offset, .. } = record;
+        formatted.map_err(|why| Failure::Said(format!("cannot print offset {offset} of {topic}-{partition}: {why}")))
+    }
+}
+
+/// Kafka's `DefaultMessageFormatter`.
+#[derive(Debug)]
+pub struct Columns {
     timestamp: bool,
     partition: bool,
     offset: bool,
@@ -20,52 +79,35 @@ pub struct Formatter {
     line_separator: String,
     headers_separator: String,
     null_literal: String,
+    key_deserializer: Deserializer,
+    value_deserializer: Deserializer,
+    headers_deserializer: Deserializer,
 }
 
-impl Formatter {
-    /// A formatter with these properties.
-    ///
-    /// # Errors
-    /// A property nobody knows, or a flag that is neither true nor false.
-    pub fn new(properties: &BTreeMap<String, String>) -> Result<Formatter, Failure> {
-        let flags = ["timestamp", "partition", "offset", "delivery", "epoch", "headers", "key", "value"]
-            .map(|name| format!("print.{name}"));
-        let texts = ["key.separator", "line.separator", "headers.separator", "null.literal"];
-        for key in properties.keys() {
-            // Deserializers are Kafka classes: bytes are printed as they are, which is what its
-            // default does.
-            if !flags.contains(key) && !texts.contains(&key.as_str()) && !key.contains("deserializer") {
-                let known: Vec<&str> = flags.iter().map(String::as_str).chain(texts).collect();
-                return Err(Failure::Usage(format!("unknown property {key}: the formatter has {}", known.join(", "))));
-            }
-        }
-        let flag = |key: &str, default: bool| match properties.get(key).map(|value| value.trim()) {
-            None => Ok(default),
-            Some("true") => Ok(true),
-            Some("false") => Ok(false),
-            Some(other) => Err(Failure::Usage(format!("{key}={other} is not allowed: expected true or false"))),
-        };
-        let text = |key: &str, default: &str| {
-            properties.get(key).map_or(default, String::as_str).replace("\\t", "\t").replace("\\n", "\n")
-        };
-        Ok(Formatter {
-            timestamp: flag("print.timestamp", false)?,
-            partition: flag("print.partition", false)?,
-            offset: flag("print.offset", false)?,
-            delivery: flag("print.delivery", false)?,
-            epoch: flag("print.epoch", false)?,
-            headers: flag("print.headers", false)?,
-            key: flag("print.key", false)?,
-            value: flag("print.value", true)?,
+impl Columns {
+    fn new(properties: &Properties) -> Result<Columns, Failure> {
+        let text =
+            |key: &str, default: &str| properties.raw(key).unwrap_or(default).replace("\\t", "\t").replace("\\n", "\n");
+        Ok(Columns {
+            timestamp: properties.switch("print.timestamp", false),
+            partition: properties.switch("print.partition", false),
+            offset: properties.switch("print.offset", false),
+            delivery: properties.switch("print.delivery", false),
+            epoch: properties.switch("print.epoch", false),
+            headers: properties.switch("print.headers", false),
+            key: properties.switch("print.key", false),
+            value: properties.switch("print.value", true),
             key_separator: text("key.separator", "\t"),
             line_separator: text("line.separator", "\n"),
             headers_separator: text("headers.separator", ","),
             null_literal: text("null.literal", "null"),
+            key_deserializer: Deserializer::of(properties, "key.deserializer")?,
+            value_deserializer: Deserializer::of(properties, "value.deserializer")?,
+            headers_deserializer: Deserializer::of(properties, "headers.deserializer")?,
         })
     }
 
-    /// Writes one record with its line end. Share groups count how often it was delivered.
-    pub fn write(&self, record: &ConsumerRecord, deliveries: Option<i16>, output: &mut impl Write) -> io::Result<()> {
+    fn format(&self, record: &ConsumerRecord, deliveries: Option<i16>) -> Result<Vec<u8>, String> {
         let kind = if record.is_log_append_time { "LogAppendTime" } else { "CreateTime" };
         let timestamp = match record.timestamp_ms {
             ..0 => "NO_TIMESTAMP".to_owned(),
@@ -83,36 +125,40 @@ impl Formatter {
             (self.delivery, format!("Delivery:{delivery}")),
             (self.epoch, epoch),
         ];
-        let mut separator = "";
-        for (_, column) in columns.iter().filter(|(is_wanted, _)| *is_wanted) {
-            write!(output, "{separator}{column}")?;
-            separator = &self.key_separator;
-        }
+        let wanted = columns.into_iter().filter(|(is_wanted, _)| *is_wanted);
+        let mut cells: Vec<Vec<u8>> = wanted.map(|(_, text)| text.into_bytes()).collect();
         if self.headers {
-            output.write_all(separator.as_bytes())?;
-            self.write_headers(record, output)?;
-            separator = &self.key_separator;
+            cells.push(self.headers_of(record)?);
         }
-        for (_, bytes) in [(self.key, &record.key), (self.value, &record.value)].iter().filter(|(wanted, _)| *wanted) {
-            output.write_all(separator.as_bytes())?;
-            output.write_all(bytes.as_deref().unwrap_or(self.null_literal.as_bytes()))?;
-            separator = &self.key_separator;
+        if self.key {
+            cells.push(self.show(self.key_deserializer, record.key.as_ref())?);
         }
-        output.write_all(self.line_separator.as_bytes())
+        if self.value {
+            cells.push(self.show(self.value_deserializer, record.value.as_ref())?);
+        }
+        let mut line = cells.join(self.key_separator.as_bytes());
+        if !cells.is_empty() {
+            line.extend(self.line_separator.bytes());
+        }
+        Ok(line)
     }
 
-    fn write_headers(&self, record: &ConsumerRecord, output: &mut impl Write) -> io::Result<()> {
+    fn headers_of(&self, record: &ConsumerRecord) -> Result<Vec<u8>, String> {
         if record.headers.is_empty() {
-            return output.write_all(b"NO_HEADERS");
+            return Ok(b"NO_HEADERS".to_vec());
         }
-        for (i, (name, value)) in record.headers.iter().enumerate() {
-            if i > 0 {
-                output.write_all(self.headers_separator.as_bytes())?;
-            }
-            write!(output, "{name}:")?;
-            output.write_all(value.as_deref().unwrap_or(self.null_literal.as_bytes()))?;
+        let mut headers = Vec::new();
+        for (name, value) in &record.headers {
+            headers.push([name.as_bytes(), &self.show(self.headers_deserializer, value.as_ref())?].join(&b':'));
         }
-        Ok(())
+        Ok(headers.join(self.headers_separator.as_bytes()))
+    }
+
+    fn show(&self, deserializer: Deserializer, bytes: Option<&Bytes>) -> Result<Vec<u8>, String> {
+        match bytes {
+            Some(bytes) => deserializer.show(bytes),
+            None => Ok(self.null_literal.as_bytes().to_vec()),
+        }
     }
 }
 
@@ -135,10 +181,8 @@ mod tests {
     }
 
     fn line(properties: &[(&str, &str)], record: &ConsumerRecord) -> String {
-        let all = properties.iter().map(|(k, v)| ((*k).to_owned(), (*v).to_owned())).collect();
-        let mut output = Vec::new();
-        Formatter::new(&all).unwrap().write(record, Some(3), &mut output).unwrap();
-        String::from_utf8(output).unwrap()
+        let formatter = Formatter::new(None, &Properties::of(properties)).unwrap();
+        String::from_utf8(formatter.format(record, Some(3)).unwrap()).unwrap()
     }
 
     #[test]
@@ -165,9 +209,36 @@ mod tests {
     }
 
     #[test]
-    fn bad_properties_are_refused() {
-        for (key, value) in [("print.keys", "true"), ("print.key", "yes")] {
-            assert!(Formatter::new(&BTreeMap::from([(key.to_owned(), value.to_owned())])).is_err());
-        }
+    fn deserializers_are_used() {
+        let properties = [
+            ("print.key", "TRUE"),
+            ("key.deserializer", "LongDeserializer"),
+            ("value.deserializer", "ShortDeserializer"),
+        ];
+        let counted = ConsumerRecord { value: Some(Bytes::from_static(&[0, 3])), ..record() };
+        assert_eq!(line(&properties, &counted), "null\t3\n");
+        let error = Formatter::new(None, &Properties::of(&properties)).unwrap().format(&record(), None).unwrap_err();
+        assert!(error.to_string().starts_with("cannot print offset 5 of t-1: Size of data"), "{error}");
+    }
+
+    #[test]
+    fn classes_of_others_are_refused_by_name() {
+        let refused =
+            |class, properties: &[_]| Formatter::new(class, &Properties::of(properties)).unwrap_err().to_string();
+        assert!(refused(Some("my.Formatter"), &[]).contains("my.Formatter"));
+        assert!(refused(None, &[("headers.deserializer", "my.Avro")]).contains("headers.deserializer=my.Avro"));
+    }
+
+    #[test]
+    fn each_formatter_of_an_internal_topic_prints_its_own_records() {
+        let deleted_group =
+            ConsumerRecord { key: Some(Bytes::from_static(&[0, 2, 0, 1, b'g'])), value: None, ..record() };
+        let printed =
+            |class| Formatter::new(Some(class), &Properties::default()).unwrap().format(&deleted_group, None).unwrap();
+        assert_eq!(
+            printed("GroupMetadataMessageFormatter"),
+            b"{\"key\":{\"type\":2,\"data\":{\"group\":\"g\"}},\"value\":null}\n"
+        );
+        assert_eq!(printed("OffsetsMessageFormatter"), b"");
     }
 }

@@ -1,25 +1,27 @@
 //! `raftsman kafka-console-consumer`: records to standard output, with Kafka's flags and format.
 
 mod arguments;
+mod deserializer;
 mod formatter;
 mod shared_arguments;
 mod silence;
 mod source;
+mod subscription;
 
-use std::io::{BufWriter, Write};
+use std::io::Write;
 use std::process::ExitCode;
 use std::time::Duration;
 
-use raftsman_client::Client;
+use raftsman_client::{Client, ConsumerRecord};
 use tokio::time::Instant;
 
 pub use arguments::ConsumerArguments;
 pub use formatter::Formatter;
-pub use shared_arguments::{OutputArguments, PropertyArguments};
+pub use shared_arguments::{OutputArguments, PropertyArguments, limit};
 
 use crate::failure::Failure;
-use crate::kafka::{block_on, report_unreachable, unreachable};
-use crate::output::complain;
+use crate::kafka::{block_on, check_served, report_unreachable, report_unserved, unreachable};
+use crate::output::{complain, say};
 use silence::Silence;
 use source::Source;
 
@@ -30,72 +32,102 @@ const POLL: Duration = Duration::from_millis(200);
 pub fn run(arguments: &ConsumerArguments) -> Result<ExitCode, Failure> {
     let servers = arguments.connection.bootstrap_server()?;
     arguments.check()?;
-    let properties = arguments.properties.read(&arguments.connection)?;
-    let formatter = Formatter::new(&arguments.output.properties()?)?;
+    let properties = arguments.client_properties()?;
+    let formatter = arguments.output.formatter()?;
+    let mut options = properties.client_options("console-consumer")?;
+    // With --include, asking for a deleted topic must not create it again.
+    options.allow_auto_topic_creation =
+        properties.boolean("allow.auto.create.topics")?.unwrap_or(true) && arguments.topic.is_some();
     block_on(async {
-        let mut options = properties.client_options("console-consumer")?;
-        options.allow_auto_topic_creation = true;
         let client = Client::connect(servers, options).await?;
         report_unreachable(&client);
-        let mut source = Source::open(client.clone(), arguments, &properties).await?;
-        let mut silence = Silence::new(client.clone(), arguments, &properties);
-        let (count, read) = print_records(&mut source, arguments, &formatter, &mut silence).await;
-        let closed = source.close().await;
-        complain!("Processed a total of {count} messages");
-        read?;
-        closed?;
-        // Without the warning, silence would look like an empty topic.
-        if let (0, [why, ..]) = (count, unreachable(&client).as_slice()) {
+        report_unserved(&client);
+        let source = Source::open(client.clone(), arguments, &properties).await?;
+        let silence = Silence::new(client.clone(), arguments, &properties);
+        let mut printer = Printer { client: &client, arguments, formatter, source, silence, count: 0 };
+        let read = printer.print_until_end().await;
+        let closed = printer.source.close().await;
+        complain!("Processed a total of {} messages", printer.count);
+        if arguments.enable_systest_events {
+            say!("shutdown_complete");
+        }
+        // Without the reason, silence would look like an empty topic.
+        if let (0, [why, ..]) = (printer.count, unreachable(&client).as_slice()) {
             return Err(Failure::Said(why.clone()));
         }
+        read?;
+        closed?;
         Ok(ExitCode::SUCCESS)
     })
 }
 
-async fn print_records(
-    source: &mut Source,
-    arguments: &ConsumerArguments,
-    formatter: &Formatter,
-    silence: &mut Silence,
-) -> (u64, Result<(), Failure>) {
-    let mut count = 0;
-    let mut output = BufWriter::new(std::io::stdout().lock());
-    let interrupted = tokio::signal::ctrl_c();
-    tokio::pin!(interrupted);
-    let mut last_record = Instant::now();
-    loop {
-        if arguments.max_messages.is_some_and(|most| count >= most) {
-            return (count, Ok(()));
-        }
-        let polled = tokio::select! {
-            polled = source.poll(POLL) => polled,
-            _ = &mut interrupted => return (count, Ok(())),
-        };
-        let records = match polled {
-            Ok(records) => records,
-            Err(error) => return (count, Err(error.into())),
-        };
-        let left =
-            arguments.max_messages.map_or(usize::MAX, |most| usize::try_from(most - count).unwrap_or(usize::MAX));
-        for record in records.iter().take(left) {
-            if formatter.write(record, None, &mut output).is_err() {
-                // The program that read our output has ended, `head` for example.
-                return (count, Ok(()));
+/// Writes formatted records to standard output, and flushes it.
+///
+/// # Errors
+/// It is closed or cannot be written.
+pub fn write_out(bytes: &[u8]) -> Result<(), Failure> {
+    let mut output = std::io::stdout().lock();
+    output.write_all(bytes).and_then(|()| output.flush()).map_err(Failure::output)
+}
+
+struct Printer<'a> {
+    client: &'a Client,
+    arguments: &'a ConsumerArguments,
+    formatter: Formatter,
+    source: Source,
+    silence: Silence,
+    count: u64,
+}
+
+impl Printer<'_> {
+    async fn print_until_end(&mut self) -> Result<(), Failure> {
+        let most = self.arguments.max_messages.unwrap_or(u64::MAX);
+        let timeout = Duration::from_millis(self.arguments.timeout_ms.unwrap_or(u64::MAX));
+        let mut interrupted = std::pin::pin!(tokio::signal::ctrl_c());
+        let mut last_record = Instant::now();
+        while self.count < most {
+            let mut records = tokio::select! {
+                polled = self.source.poll(POLL) => polled?,
+                _ = &mut interrupted => return Ok(()),
+            };
+            records.truncate(usize::try_from(most - self.count).unwrap_or(usize::MAX));
+            if !records.is_empty() {
+                self.print(&records)?;
+                last_record = Instant::now();
+                continue;
             }
-            source.processed(record);
-            count += 1;
-            last_record = Instant::now();
+            let is_over = last_record.elapsed() >= timeout;
+            if self.count == 0 && (is_over || last_record.elapsed() >= silence::PATIENCE) {
+                self.silence.explain();
+            }
+            if is_over {
+                check_served(self.client, self.source.partitions()).await?;
+                self.silence.end().await;
+                break;
+            }
         }
-        if output.flush().is_err() {
-            return (count, Ok(()));
+        Ok(())
+    }
+
+    /// Prints records up to the first that cannot be formatted.
+    fn print(&mut self, records: &[ConsumerRecord]) -> Result<(), Failure> {
+        let (mut bytes, mut done, mut outcome) = (Vec::new(), 0, Ok(()));
+        for record in records {
+            match self.formatter.format(record, None) {
+                Ok(line) => bytes.extend(line),
+                Err(failure) if self.arguments.skip_message_on_error => complain!("WARN {failure}; skipping it"),
+                Err(failure) => {
+                    outcome = Err(Failure::Said(format!("{failure}; --skip-message-on-error goes on after it")));
+                    break;
+                }
+            }
+            done += 1;
         }
-        let is_over = arguments.timeout_ms.is_some_and(|ms| last_record.elapsed() >= Duration::from_millis(ms));
-        if count == 0 && (is_over || last_record.elapsed() >= silence::PATIENCE) {
-            silence.explain();
+        write_out(&bytes)?;
+        for record in &records[..done] {
+            self.source.processed(record);
+            self.count += 1;
         }
-        if is_over {
-            silence.end().await;
-            return (count, Ok(()));
-        }
+        outcome
     }
 }

@@ -1,13 +1,17 @@
-use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use clap::Args;
-use raftsman_server::config::{properties, read_text};
 
+use super::formatter::Formatter;
 use crate::arguments::key_value;
 use crate::console_producer::raw_key_value;
 use crate::failure::Failure;
-use crate::kafka::{ClientProperties, ConnectionArguments};
+use crate::kafka::{ClientProperties, ConnectionArguments, Properties, read_values};
+
+/// Reads a limit of the console consumers, for which a negative number means none.
+pub fn limit(text: &str) -> Result<u64, std::num::ParseIntError> {
+    Ok(text.parse::<i64>()?.try_into().unwrap_or(u64::MAX))
+}
 
 /// Properties of a consumer, under today's and Kafka's older names.
 #[derive(Debug, Clone, Default, Args)]
@@ -43,7 +47,7 @@ impl PropertyArguments {
 pub struct OutputArguments {
     /// A property of the output: print.timestamp, print.partition, print.offset, print.delivery, print.epoch,
     /// print.headers, print.key, print.value (true or false), key.separator, line.separator,
-    /// headers.separator, null.literal; may be repeated.
+    /// headers.separator, null.literal, key.deserializer, value.deserializer, headers.deserializer; may be repeated.
     #[arg(long, value_name = "KEY=VALUE", value_parser = raw_key_value)]
     pub formatter_property: Vec<(String, String)>,
     /// The older name of --formatter-property.
@@ -52,52 +56,35 @@ pub struct OutputArguments {
     /// A file with properties of the output.
     #[arg(long, value_name = "FILE")]
     pub formatter_config: Option<PathBuf>,
-    /// Only Kafka's DefaultMessageFormatter.
-    #[arg(long, hide = true)]
+    /// One of Kafka's formatters, such as OffsetsMessageFormatter for __consumer_offsets.
+    #[arg(long, value_name = "CLASS")]
     pub formatter: Option<String>,
-    /// Only Kafka's StringDeserializer and ByteArrayDeserializer.
-    #[arg(long, hide = true)]
+    /// One of Kafka's deserializers for keys, such as LongDeserializer.
+    #[arg(long, value_name = "CLASS")]
     pub key_deserializer: Option<String>,
-    /// Only Kafka's StringDeserializer and ByteArrayDeserializer.
-    #[arg(long, hide = true)]
+    /// One of Kafka's deserializers for values.
+    #[arg(long, value_name = "CLASS")]
     pub value_deserializer: Option<String>,
 }
 
 impl OutputArguments {
-    /// Refuses Java classes, but for those that print records as they are.
+    /// The formatter that the flags ask for.
     ///
     /// # Errors
-    /// Says which there are.
-    pub fn check(&self) -> Result<(), Failure> {
-        let refuse = |words: &str| Err(Failure::Usage(words.to_owned()));
-        let is_plain = |name: &Option<String>, known: &[&str]| {
-            name.as_deref().is_none_or(|name| known.contains(&name.rsplit('.').next().unwrap_or(name)))
-        };
-        if !is_plain(&self.formatter, &["DefaultMessageFormatter"]) {
-            return refuse("--formatter: only Kafka's DefaultMessageFormatter is supported");
-        }
-        for deserializer in [&self.key_deserializer, &self.value_deserializer] {
-            if !is_plain(deserializer, &["StringDeserializer", "ByteArrayDeserializer"]) {
-                return refuse("only Kafka's StringDeserializer and ByteArrayDeserializer are supported");
-            }
-        }
-        Ok(())
+    /// The file cannot be read, or a class is not one of Kafka's.
+    pub fn formatter(&self) -> Result<Formatter, Failure> {
+        let properties = self.properties()?;
+        let formatter = Formatter::new(self.formatter.as_deref(), &properties)?;
+        properties.warn_of_unused("the formatter");
+        Ok(formatter)
     }
 
-    /// The output's properties: the file, then the flags over it.
-    ///
-    /// # Errors
-    /// The file cannot be read.
-    pub fn properties(&self) -> Result<BTreeMap<String, String>, Failure> {
-        let mut all = BTreeMap::new();
-        if let Some(path) = &self.formatter_config {
-            let text = read_text(path).map_err(Failure::system(format!("cannot read {}", path.display())))?;
-            let read = properties::parse(&text);
-            let read = read.map_err(|error| Failure::Usage(format!("{}: {error}", path.display())))?;
-            all.extend(read.into_iter().map(|property| (property.key, property.value)));
-        }
-        all.extend(self.property.iter().chain(&self.formatter_property).cloned());
-        Ok(all)
+    /// The file, the flags for deserializers over it, and single properties over both.
+    fn properties(&self) -> Result<Properties, Failure> {
+        let classes = [("key.deserializer", &self.key_deserializer), ("value.deserializer", &self.value_deserializer)];
+        let classes = classes.into_iter().filter_map(|(key, class)| Some((key.to_owned(), class.clone()?)));
+        let flags: Vec<_> = classes.chain(self.property.iter().chain(&self.formatter_property).cloned()).collect();
+        Ok(Properties::new(read_values(self.formatter_config.as_deref(), &flags)?))
     }
 }
 
@@ -122,7 +109,7 @@ mod tests {
         ] {
             let tool = Tool::parse_from(line.split(' '));
             assert_eq!(tool.properties.single(), [("a".to_owned(), "b".to_owned())]);
-            assert_eq!(tool.output.properties().unwrap()["print.key"], "true");
+            assert_eq!(tool.output.properties().unwrap().get("print.key"), Some("true"));
         }
     }
 }

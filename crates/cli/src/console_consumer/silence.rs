@@ -36,8 +36,10 @@ impl Silence {
         let question = topic.map(|topic| Question {
             client,
             topic,
-            group: arguments.group.as_deref().or(properties.get("group.id")).map(str::to_owned),
-            reads_from_beginning: arguments.from_beginning || properties.get("auto.offset.reset") == Some("earliest"),
+            group: properties.get("group.id").map(str::to_owned),
+            reads_from_beginning: properties
+                .get("auto.offset.reset")
+                .is_some_and(|at| !at.eq_ignore_ascii_case("latest")),
         });
         Silence { question, search: None }
     }

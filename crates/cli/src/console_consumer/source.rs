@@ -1,74 +1,111 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftsman_client::{
-    Client, ClientError, Consumer, ConsumerOptions, ConsumerRecord, GroupConsumer, GroupOptions, OffsetReset, StartAt,
-};
+use raftsman_client::{Client, ClientError, Consumer, ConsumerRecord, GroupConsumer, StartAt};
 use raftsman_types::TopicPartition;
+use tokio::sync::watch;
 
 use super::arguments::ConsumerArguments;
+use super::subscription::{PartitionCounts, Subscription, missing};
 use crate::failure::Failure;
-use crate::kafka::{ClientProperties, TopicFilter, chosen};
+use crate::kafka::{ClientProperties, TopicFilter};
+use crate::output::complain;
 
-/// Where records come from: a group's share, or every partition.
+/// Where records come from.
 pub enum Source {
-    /// A member of a group; boxed because it is much the larger.
-    Group(Box<GroupConsumer>),
-    /// All partitions of the topics, or the one named.
-    Assigned(Consumer),
+    /// A member of a group, which notices added partitions itself. Boxed because it is large.
+    Group(Box<GroupConsumer>, Topics),
+    /// All partitions of the topics. Kafka's tool makes up a group for that, which commits nothing.
+    All(Consumer, Topics),
+    Partition(Consumer, TopicPartition),
+}
+
+pub struct Topics {
+    read: PartitionCounts,
+    found: watch::Receiver<PartitionCounts>,
+}
+
+impl Topics {
+    /// Takes over what was found last. If that is a change, returns what was read before.
+    fn update(&mut self) -> Option<PartitionCounts> {
+        let has_changed = self.found.has_changed().unwrap_or(false);
+        has_changed.then(|| std::mem::replace(&mut self.read, self.found.borrow_and_update().clone()))
+    }
+
+    fn names(&self) -> Vec<Arc<str>> {
+        self.read.keys().cloned().collect()
+    }
+
+    fn partitions(&self) -> Vec<TopicPartition> {
+        missing(&self.read, &PartitionCounts::new())
+    }
 }
 
 impl Source {
-    /// Opens what the arguments ask for. Kafka's tool makes up a group where none is named; that is
-    /// left out here: without `--group` nothing is committed, so all partitions are simply read.
+    /// Opens what the arguments ask for.
     pub async fn open(
         client: Client,
         arguments: &ConsumerArguments,
         properties: &ClientProperties,
     ) -> Result<Source, Failure> {
-        let options = consumer_options(arguments, properties)?;
-        let group = arguments.group.as_deref().or(properties.get("group.id"));
-        let topics = topics(&client, arguments).await?;
-        match group.filter(|_| arguments.partition.is_none()) {
-            Some(group) => {
-                let defaults = GroupOptions::default();
-                let group = GroupOptions {
-                    group_id: group.to_owned(),
-                    instance_id: properties.get("group.instance.id").map(str::to_owned),
-                    session_timeout: properties.millis("session.timeout.ms")?.unwrap_or(defaults.session_timeout),
-                    heartbeat_interval: properties
-                        .millis("heartbeat.interval.ms")?
-                        .unwrap_or(defaults.heartbeat_interval),
-                    auto_commit: properties.get("enable.auto.commit").is_none_or(|value| value != "false"),
-                    ..defaults
-                };
-                Ok(Source::Group(Box::new(GroupConsumer::new(client, topics, group, options))))
+        let options = properties.consumer_options()?;
+        let is_member = arguments.partition.is_none() && properties.get("group.id").is_some();
+        let group = is_member.then(|| properties.group_options()).transpose()?;
+        let (subscription, read) = subscribe(&client, arguments, properties).await?;
+        if let (Some(partition), Some((topic, count))) = (arguments.partition, read.first_key_value()) {
+            if !(0..*count).contains(&partition) {
+                return Err(Failure::Said(format!(
+                    "topic {topic} has no partition {partition}, only {count} partitions"
+                )));
             }
-            None => {
-                let start = match (arguments.start()?, options.offset_reset) {
-                    // As the group that Kafka's tool makes up does.
-                    (StartAt::Latest, OffsetReset::Earliest) if arguments.partition.is_none() => StartAt::Earliest,
-                    (start, _) => start,
-                };
-                let assignment = assignment(&client, &topics, arguments.partition, start).await?;
-                let consumer = Consumer::new(client, options);
-                consumer.assign(assignment).await?;
-                Ok(Source::Assigned(consumer))
-            }
+            let (consumer, at) = (Consumer::new(client, options), TopicPartition { topic: topic.clone(), partition });
+            consumer.assign(vec![(at.clone(), arguments.start()?)]).await?;
+            return Ok(Source::Partition(consumer, at));
         }
+        let topics = Topics { found: subscription.follow(client.clone(), read.clone()), read };
+        if let Some(group) = group {
+            return Ok(Source::Group(Box::new(GroupConsumer::new(client, topics.names(), group, options)), topics));
+        }
+        let no_start = || Failure::Usage("auto.offset.reset=none needs a --group with committed offsets".to_owned());
+        let start = options.offset_reset.start().ok_or_else(no_start)?;
+        let consumer = Consumer::new(client, options);
+        consumer.assign(topics.partitions().into_iter().map(|at| (at, start)).collect()).await?;
+        Ok(Source::All(consumer, topics))
     }
 
     /// The next records.
     pub async fn poll(&mut self, timeout: Duration) -> Result<Vec<ConsumerRecord>, ClientError> {
         match self {
-            Source::Group(group) => group.poll(timeout).await,
-            Source::Assigned(consumer) => consumer.poll(timeout).await,
+            Source::Group(group, topics) => {
+                if topics.update().is_some_and(|before| !before.keys().eq(topics.read.keys())) {
+                    group.subscribe(topics.names()).await?;
+                }
+                group.poll(timeout).await
+            }
+            Source::All(consumer, topics) => {
+                if let Some(before) = topics.update() {
+                    // All records of a new partition were written after the tool began.
+                    let added = missing(&topics.read, &before).into_iter().map(|at| (at, StartAt::Earliest));
+                    consumer.change_assignment(missing(&before, &topics.read), added.collect()).await?;
+                }
+                consumer.poll(timeout).await
+            }
+            Source::Partition(consumer, _) => consumer.poll(timeout).await,
         }
     }
 
-    /// A record was printed: only such are committed.
+    /// The partitions that are being read.
+    pub fn partitions(&self) -> Vec<TopicPartition> {
+        match self {
+            Source::Group(group, _) => group.partitions().to_vec(),
+            Source::All(_, topics) => topics.partitions(),
+            Source::Partition(_, at) => vec![at.clone()],
+        }
+    }
+
+    /// Marks a record as printed. Only those are committed.
     pub fn processed(&mut self, record: &ConsumerRecord) {
-        if let Source::Group(group) = self {
+        if let Source::Group(group, _) = self {
             group.processed(record);
         }
     }
@@ -76,67 +113,35 @@ impl Source {
     /// Commits and leaves, where that applies.
     pub async fn close(self) -> Result<(), ClientError> {
         match self {
-            Source::Group(group) => group.close().await,
-            Source::Assigned(_) => Ok(()),
+            Source::Group(group, _) => group.close().await,
+            Source::All(..) | Source::Partition(..) => Ok(()),
         }
     }
 }
 
-fn consumer_options(arguments: &ConsumerArguments, properties: &ClientProperties) -> Result<ConsumerOptions, Failure> {
-    let isolation = properties.get("isolation.level").unwrap_or(&arguments.isolation_level);
-    let offset_reset = match (arguments.from_beginning, properties.get("auto.offset.reset")) {
-        (true, _) | (false, Some("earliest")) => OffsetReset::Earliest,
-        (false, None | Some("latest")) => OffsetReset::Latest,
-        (false, Some("none")) => OffsetReset::Fail,
-        (false, Some(other)) => {
-            let words = format!("auto.offset.reset={other} is not allowed: expected earliest, latest or none");
-            return Err(Failure::Usage(words));
-        }
-    };
-    let defaults = ConsumerOptions::default();
-    Ok(ConsumerOptions {
-        offset_reset,
-        read_committed: isolation == "read_committed",
-        max_wait: properties.millis("fetch.max.wait.ms")?.unwrap_or(defaults.max_wait),
-        ..defaults
-    })
-}
-
-async fn topics(client: &Client, arguments: &ConsumerArguments) -> Result<Vec<Arc<str>>, Failure> {
-    if let Some(topic) = &arguments.topic {
-        return Ok(vec![Arc::from(topic.as_str())]);
-    }
-    let text = arguments.filter().unwrap_or_default();
-    let filter = TopicFilter::parse(text)?;
-    let all = client.describe_topics(None).await?;
-    let names = chosen(all.topics.keys().map(|name| &**name), Some(&filter), true);
-    if names.is_empty() {
-        return Err(Failure::Said(format!("no topic matches {text:?}")));
-    }
-    Ok(names.into_iter().map(Arc::from).collect())
-}
-
-async fn assignment(
+/// The subscription, and what it has at first. A single topic is waited for, or created.
+async fn subscribe(
     client: &Client,
-    topics: &[Arc<str>],
-    partition: Option<i32>,
-    start: StartAt,
-) -> Result<Vec<(TopicPartition, StartAt)>, Failure> {
-    let mut assignment = Vec::new();
-    for topic in topics {
-        let metadata = client.topic(topic).await?;
-        let count = metadata.topics.get(topic).map_or(0, |t| t.partitions.len() as i32);
-        match partition {
-            Some(partition) if !(0..count).contains(&partition) => {
-                return Err(Failure::Said(format!(
-                    "topic {topic} has no partition {partition}, only {count} partitions"
-                )));
-            }
-            Some(partition) => assignment.push((TopicPartition { topic: topic.clone(), partition }, start)),
-            None => {
-                assignment.extend((0..count).map(|p| (TopicPartition { topic: topic.clone(), partition: p }, start)))
-            }
-        }
+    arguments: &ConsumerArguments,
+    properties: &ClientProperties,
+) -> Result<(Subscription, PartitionCounts), Failure> {
+    let text = arguments.filter().unwrap_or_default();
+    let subscription = match &arguments.topic {
+        Some(topic) => Subscription::Topic(topic.as_str().into()),
+        None => Subscription::Matching {
+            filter: TopicFilter::parse(text)?,
+            exclude_internal: properties.boolean("exclude.internal.topics")?.unwrap_or(true),
+        },
+    };
+    properties.warn_of_unused("the consumer");
+    let mut found = subscription.look(client).await?;
+    if let Subscription::Topic(topic) = &subscription
+        && found.get(topic) == Some(&0)
+    {
+        found.insert(topic.clone(), client.topic(topic).await?.partition_count(topic));
     }
-    Ok(assignment)
+    if found.is_empty() {
+        complain!("WARN no topic matches {text:?} yet");
+    }
+    Ok((subscription, found))
 }

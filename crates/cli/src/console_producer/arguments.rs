@@ -1,15 +1,10 @@
-use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
-use std::time::Duration;
+use std::path::PathBuf;
 
 use clap::Args;
-use raftsman_client::{Acks, ProducerOptions};
-use raftsman_records::Compression;
-use raftsman_server::config::{properties, read_text};
 
 use crate::arguments::key_value;
 use crate::failure::Failure;
-use crate::kafka::{ClientProperties, ConnectionArguments, servers};
+use crate::kafka::{ClientProperties, ConnectionArguments, Properties, class_name, read_values, servers};
 
 /// The flags of kafka-console-producer.sh, Kafka's deprecated spellings among them.
 #[derive(Debug, Clone, Args)]
@@ -45,8 +40,8 @@ pub struct ProducerArguments {
     #[arg(long, value_name = "MS")]
     pub request_timeout_ms: Option<u64>,
     /// How long to wait for the topic's metadata, in milliseconds.
-    #[arg(long, default_value_t = 60_000, value_name = "MS")]
-    pub max_block_ms: u64,
+    #[arg(long, value_name = "MS")]
+    pub max_block_ms: Option<u64>,
     /// The older name of --command-config.
     #[arg(long = "producer.config", value_name = "FILE", hide = true)]
     pub producer_config: Option<PathBuf>,
@@ -66,22 +61,22 @@ pub struct ProducerArguments {
     /// A file with properties of the line reader.
     #[arg(long, value_name = "FILE")]
     pub reader_config: Option<PathBuf>,
-    /// Accepted for Kafka's sake: there is one line reader.
+    /// Only Kafka's LineMessageReader.
     #[arg(long, hide = true)]
     pub line_reader: Option<String>,
-    /// Accepted for Kafka's sake: records are tried until the delivery timeout.
-    #[arg(long, hide = true)]
-    pub message_send_max_retries: Option<u64>,
-    /// Accepted for Kafka's sake.
-    #[arg(long, hide = true)]
+    /// How often a batch is sent again; by default until the delivery timeout.
+    #[arg(long, value_name = "COUNT")]
+    pub message_send_max_retries: Option<u32>,
+    /// The first pause before a batch is sent again, in milliseconds.
+    #[arg(long, value_name = "MS")]
     pub retry_backoff_ms: Option<u64>,
-    /// Accepted for Kafka's sake.
-    #[arg(long, hide = true)]
+    /// How often to look for added partitions, in milliseconds.
+    #[arg(long, value_name = "MS")]
     pub metadata_expiry_ms: Option<u64>,
-    /// Accepted for Kafka's sake.
+    /// Without effect: the number of waiting records is limited instead.
     #[arg(long, hide = true)]
     pub max_memory_bytes: Option<u64>,
-    /// Accepted for Kafka's sake.
+    /// Without effect: the system sizes buffers.
     #[arg(long, hide = true)]
     pub socket_buffer_size: Option<u64>,
 }
@@ -105,83 +100,51 @@ impl ProducerArguments {
         }
     }
 
-    /// The file with properties, under either name.
-    pub fn config_file(&self) -> Option<&Path> {
-        self.connection.command_config.as_deref().or(self.producer_config.as_deref())
-    }
-
-    /// The properties given one by one.
-    pub fn properties(&self) -> Vec<(String, String)> {
-        self.producer_property.iter().chain(&self.command_property).cloned().collect()
+    /// The producer's properties: the file, single ones over it, and flags over both.
+    ///
+    /// # Errors
+    /// The file cannot be read.
+    pub fn client_properties(&self) -> Result<ClientProperties, Failure> {
+        let file = self.connection.command_config.as_deref().or(self.producer_config.as_deref());
+        let single: Vec<_> = self.producer_property.iter().chain(&self.command_property).cloned().collect();
+        let mut properties = ClientProperties::read(file, &single)?;
+        // Kafka's tool waits a whole second by default; nobody typing lines wants that.
+        properties.set_default("linger.ms", "5");
+        let codec = self.compression_codec.as_deref().map(|codec| if codec.is_empty() { "gzip" } else { codec });
+        properties.set("compression.type", codec);
+        properties.set("acks", self.request_required_acks.as_ref());
+        properties.set("linger.ms", self.timeout);
+        properties.set("batch.size", self.batch_size.or(self.max_partition_memory_bytes));
+        properties.set("request.timeout.ms", self.request_timeout_ms);
+        properties.set("max.block.ms", self.max_block_ms);
+        properties.set("retries", self.message_send_max_retries);
+        properties.set("retry.backoff.ms", self.retry_backoff_ms);
+        properties.set("metadata.max.age.ms", self.metadata_expiry_ms);
+        // Nothing asks for these two, so the warning names them.
+        properties.set("--max-memory-bytes", self.max_memory_bytes);
+        properties.set("--socket-buffer-size", self.socket_buffer_size);
+        Ok(properties)
     }
 
     /// The line reader's properties: the file, then the flags over it.
     ///
     /// # Errors
-    /// The file cannot be read.
-    pub fn reader_properties(&self) -> Result<BTreeMap<String, String>, Failure> {
-        let mut all = BTreeMap::new();
-        if let Some(path) = &self.reader_config {
-            let text = read_text(path).map_err(Failure::system(format!("cannot read {}", path.display())))?;
-            let read = properties::parse(&text);
-            let read = read.map_err(|error| Failure::Usage(format!("{}: {error}", path.display())))?;
-            all.extend(read.into_iter().map(|property| (property.key, property.value)));
+    /// The file cannot be read, or another reader is asked for.
+    pub fn reader_properties(&self) -> Result<Properties, Failure> {
+        if let Some(class) = self.line_reader.as_deref().filter(|class| class_name(class) != "LineMessageReader") {
+            let why = "classes of Java cannot be loaded; there is only Kafka's LineMessageReader";
+            return Err(Failure::Usage(format!("--line-reader {class} is not possible: {why}")));
         }
-        all.extend(self.property.iter().chain(&self.reader_property).cloned());
-        Ok(all)
-    }
-
-    /// How the producer sends: flags, then properties, then the defaults of Kafka's tool.
-    ///
-    /// # Errors
-    /// A value that is not allowed.
-    pub fn producer_options(&self, properties: &ClientProperties) -> Result<ProducerOptions, Failure> {
-        let codec = self.compression_codec.as_deref().or(properties.get("compression.type")).unwrap_or("none");
-        let acks = self.request_required_acks.as_deref().or(properties.get("acks")).unwrap_or("-1");
-        let linger = self.timeout.map(Duration::from_millis).or(properties.millis("linger.ms")?);
-        let batch = self.batch_size.or(self.max_partition_memory_bytes).or(properties.number("batch.size")?);
-        let defaults = ProducerOptions::default();
-        let request_timeout = self.request_timeout_ms.map(Duration::from_millis);
-        let idempotent = properties.get("enable.idempotence").unwrap_or("true");
-        Ok(ProducerOptions {
-            acks: parse_acks(acks)?,
-            is_idempotent: idempotent.eq_ignore_ascii_case("true"),
-            batch_bytes: batch.unwrap_or(defaults.batch_bytes),
-            // Kafka's tool waits a whole second by default; nobody typing lines wants that.
-            linger: linger.unwrap_or(Duration::from_millis(5)),
-            compression: parse_codec(codec)?,
-            delivery_timeout: properties.millis("delivery.timeout.ms")?.unwrap_or(defaults.delivery_timeout),
-            request_timeout: request_timeout
-                .or(properties.millis("request.timeout.ms")?)
-                .unwrap_or(defaults.request_timeout),
-        })
-    }
-}
-
-pub fn parse_acks(text: &str) -> Result<Acks, Failure> {
-    match text {
-        "0" => Ok(Acks::None),
-        "1" => Ok(Acks::Leader),
-        "-1" | "all" => Ok(Acks::All),
-        other => Err(Failure::Usage(format!("acks={other} is not allowed: expected 0, 1, -1 or all"))),
-    }
-}
-
-pub fn parse_codec(text: &str) -> Result<Compression, Failure> {
-    match text {
-        "none" => Ok(Compression::None),
-        "gzip" => Ok(Compression::Gzip),
-        "snappy" => Ok(Compression::Snappy),
-        "lz4" => Ok(Compression::Lz4),
-        "zstd" => Ok(Compression::Zstd),
-        other => {
-            Err(Failure::Usage(format!("Unknown compression codec {other}: expected none, gzip, snappy, lz4 or zstd")))
-        }
+        let flags: Vec<_> = self.property.iter().chain(&self.reader_property).cloned().collect();
+        Ok(Properties::new(read_values(self.reader_config.as_deref(), &flags)?))
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use raftsman_client::Acks;
+    use raftsman_records::Compression;
+
     use super::*;
 
     fn parse(words: &[&str]) -> ProducerArguments {
@@ -206,22 +169,23 @@ mod tests {
         ]);
         for arguments in [old, new] {
             assert_eq!(arguments.bootstrap_server().unwrap(), "h:1");
-            let properties = ClientProperties::read(None, &arguments.properties()).unwrap();
-            assert_eq!(arguments.producer_options(&properties).unwrap().acks, Acks::Leader);
-            assert_eq!(arguments.reader_properties().unwrap()["parse.key"], "true");
+            assert_eq!(arguments.client_properties().unwrap().get("acks"), Some("1"));
+            assert_eq!(arguments.reader_properties().unwrap().get("parse.key"), Some("true"));
         }
         assert!(parse(&[]).bootstrap_server().is_err());
     }
 
     #[test]
     fn values_with_meaning() {
-        let none = ClientProperties::default();
-        let options = |words: &[&str]| parse(words).producer_options(&none);
+        let options = |words: &[&str]| parse(words).client_properties()?.producer_options("x").map(|both| both.1);
         assert_eq!(options(&["--compression-codec"]).unwrap().compression, Compression::Gzip);
         assert_eq!(options(&["--compression-codec", "zstd"]).unwrap().compression, Compression::Zstd);
         assert_eq!(options(&["--request-required-acks", "-1"]).unwrap().acks, Acks::All);
         assert!(options(&["--request-required-acks", "2"]).is_err());
         assert!(options(&["--compression-codec", "rar"]).is_err());
-        assert_eq!(parse(&["--property", "key.separator= "]).reader_properties().unwrap()["key.separator"], " ");
+        assert_eq!(options(&["--message-send-max-retries", "0"]).unwrap().retries, 0);
+        let blank = parse(&["--property", "key.separator= "]).reader_properties().unwrap();
+        assert_eq!(blank.raw("key.separator"), Some(" "));
+        assert!(parse(&["--line-reader", "my.Avro"]).reader_properties().unwrap_err().to_string().contains("my.Avro"));
     }
 }

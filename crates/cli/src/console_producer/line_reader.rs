@@ -1,9 +1,9 @@
-use std::collections::BTreeMap;
-
 use bytes::Bytes;
 use raftsman_client::ProducerRecord;
+use regex::bytes::Regex;
 
 use crate::failure::Failure;
+use crate::kafka::Properties;
 
 /// From lines to records, by the properties of Kafka's `LineMessageReader`.
 #[derive(Debug)]
@@ -13,7 +13,7 @@ pub struct LineReader {
     ignore_error: bool,
     key_separator: String,
     headers_delimiter: String,
-    headers_separator: String,
+    headers_separator: Regex,
     headers_key_separator: String,
     null_marker: Option<String>,
     line_number: u64,
@@ -23,85 +23,74 @@ impl LineReader {
     /// A reader with these properties.
     ///
     /// # Errors
-    /// A property nobody knows, a flag that is neither true nor false, or separators that cannot be
-    /// told apart.
-    pub fn new(properties: &BTreeMap<String, String>) -> Result<LineReader, Failure> {
-        let known = [
-            "topic",
-            "parse.key",
-            "parse.headers",
-            "ignore.error",
-            "key.separator",
-            "headers.delimiter",
-            "headers.separator",
-            "headers.key.separator",
-            "null.marker",
-        ];
-        if let Some(unknown) = properties.keys().find(|key| !known.contains(&key.as_str())) {
-            return Err(Failure::Usage(format!(
-                "unknown property {unknown}: the line reader has {}",
-                known[1..].join(", ")
-            )));
-        }
-        let flag = |key: &str| match properties.get(key).map(|value| value.trim()) {
-            None | Some("false") => Ok(false),
-            Some("true") => Ok(true),
-            Some(other) => Err(Failure::Usage(format!("{key}={other} is not allowed: expected true or false"))),
-        };
-        let text = |key: &str, default: &str| properties.get(key).map_or(default, String::as_str).replace("\\t", "\t");
-        let reader = LineReader {
-            parse_key: flag("parse.key")?,
-            parse_headers: flag("parse.headers")?,
-            ignore_error: flag("ignore.error")?,
-            key_separator: text("key.separator", "\t"),
-            headers_delimiter: text("headers.delimiter", "\t"),
-            headers_separator: text("headers.separator", ","),
-            headers_key_separator: text("headers.key.separator", ":"),
-            null_marker: properties.get("null.marker").cloned(),
-            line_number: 0,
-        };
-        if reader.headers_delimiter == reader.headers_separator {
+    /// Separators that cannot be told apart.
+    pub fn new(properties: &Properties) -> Result<LineReader, Failure> {
+        let text = |key: &str, default: &str| properties.raw(key).unwrap_or(default).replace("\\t", "\t");
+        let headers_delimiter = text("headers.delimiter", "\t");
+        let headers_separator = text("headers.separator", ",");
+        let headers_key_separator = text("headers.key.separator", ":");
+        if headers_delimiter == headers_separator {
             return Err(Failure::Usage("headers.delimiter and headers.separator may not be equal".to_owned()));
         }
-        if reader.headers_separator == reader.headers_key_separator {
+        if headers_separator == headers_key_separator {
             return Err(Failure::Usage("headers.separator and headers.key.separator may not be equal".to_owned()));
         }
-        Ok(reader)
+        // Kafka reads it as a regular expression. One that is none, or that matches the empty text
+        // as `|` does, is meant literally.
+        let expression =
+            Regex::new(&headers_separator).ok().filter(|e| !e.is_match(b"") && headers_separator.len() > 1);
+        let expression = expression.map_or_else(|| Regex::new(&regex::escape(&headers_separator)), Ok);
+        Ok(LineReader {
+            parse_key: properties.switch("parse.key", false),
+            parse_headers: properties.switch("parse.headers", false),
+            ignore_error: properties.switch("ignore.error", false),
+            key_separator: text("key.separator", "\t"),
+            headers_delimiter,
+            headers_separator: expression.map_err(|error| Failure::Usage(format!("headers.separator: {error}")))?,
+            headers_key_separator,
+            null_marker: properties.raw("null.marker").map(str::to_owned),
+            line_number: 0,
+        })
     }
 
-    /// The record of one line, with or without its line end. `None` for the empty rest of a file.
+    /// The record of one line, with or without its line end. `None` for a blank line where keys or
+    /// headers are expected.
     ///
     /// # Errors
-    /// A separator is missing, unless `ignore.error` is set: then the whole line is the value.
+    /// A separator is missing. With `ignore.error` the part before it is missing instead.
     pub fn parse(&mut self, line: &[u8]) -> Result<Option<ProducerRecord>, Failure> {
         self.line_number += 1;
         let line = line.strip_suffix(b"\n").unwrap_or(line);
         let line = line.strip_suffix(b"\r").unwrap_or(line);
+        match self.record_of(line) {
+            Err(_) if line.trim_ascii().is_empty() => Ok(None),
+            record => record.map(Some),
+        }
+    }
+
+    fn record_of(&self, line: &[u8]) -> Result<ProducerRecord, Failure> {
         let mut record = ProducerRecord::default();
         let mut rest = line;
-        if self.parse_headers {
-            let Some(headers) = self.cut(&mut rest, &self.headers_delimiter, "headers delimiter", line)? else {
-                return Ok(Some(self.whole(line)));
-            };
-            if !self.is_null(headers) {
-                for header in split(headers, self.headers_separator.as_bytes()) {
-                    let mut value = header;
-                    let what = "header key separator";
-                    let Some(key) = self.cut(&mut value, &self.headers_key_separator, what, line)? else {
-                        return Ok(Some(self.whole(line)));
+        if self.parse_headers
+            && let Some(headers) = self.cut(&mut rest, &self.headers_delimiter, "headers delimiter", line)?
+            && !self.is_null(headers)
+        {
+            for header in self.headers_separator.split(headers).filter(|header| !header.is_empty()) {
+                let mut value = header;
+                let (key, value) =
+                    match self.cut(&mut value, &self.headers_key_separator, "header key separator", line)? {
+                        Some(key) => (key, self.nullable(value)),
+                        None => (header, None),
                     };
-                    record.headers.push((String::from_utf8_lossy(key).into_owned(), self.nullable(value)));
-                }
+                record.headers.push((String::from_utf8_lossy(key).into_owned(), value));
             }
         }
         if self.parse_key {
-            let Some(key) = self.cut(&mut rest, &self.key_separator, "key separator", line)? else {
-                return Ok(Some(self.whole(line)));
-            };
-            record.key = self.nullable(key);
+            let key = self.cut(&mut rest, &self.key_separator, "key separator", line)?;
+            record.key = key.and_then(|key| self.nullable(key));
         }
         record.value = self.nullable(rest);
-        Ok(Some(record))
+        Ok(record)
     }
 
     /// Cuts off what stands before a separator.
@@ -127,10 +116,6 @@ impl LineReader {
         }
     }
 
-    fn whole(&self, line: &[u8]) -> ProducerRecord {
-        ProducerRecord { value: self.nullable(line), ..ProducerRecord::default() }
-    }
-
     fn is_null(&self, bytes: &[u8]) -> bool {
         self.null_marker.as_ref().is_some_and(|marker| marker.as_bytes() == bytes)
     }
@@ -147,23 +132,12 @@ fn find(bytes: &[u8], separator: &[u8]) -> Option<usize> {
     bytes.windows(separator.len()).position(|window| window == separator)
 }
 
-fn split<'a>(mut bytes: &'a [u8], separator: &[u8]) -> Vec<&'a [u8]> {
-    let mut parts = Vec::new();
-    while let Some(at) = find(bytes, separator) {
-        parts.push(&bytes[..at]);
-        bytes = &bytes[at + separator.len()..];
-    }
-    parts.push(bytes);
-    parts
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
     fn reader(properties: &[(&str, &str)]) -> LineReader {
-        let all = properties.iter().map(|(k, v)| ((*k).to_owned(), (*v).to_owned())).collect();
-        LineReader::new(&all).unwrap()
+        LineReader::new(&Properties::of(properties)).unwrap()
     }
 
     fn text(bytes: &Option<Bytes>) -> Option<&str> {
@@ -200,12 +174,27 @@ mod tests {
     }
 
     #[test]
-    fn bad_properties_are_refused() {
-        for (key, value) in
-            [("parse.keys", "true"), ("parse.key", "yes"), ("headers.delimiter", ","), ("headers.separator", ":")]
-        {
-            let all = BTreeMap::from([(key.to_owned(), value.to_owned())]);
-            assert!(LineReader::new(&all).is_err(), "{key}");
+    fn ignore_error_keeps_the_parts_that_are_there() {
+        let mut lenient = reader(&[
+            ("parse.key", "TRUE"),
+            ("parse.headers", "true"),
+            ("ignore.error", "true"),
+            ("headers.separator", "\\|"),
+        ]);
+        let record = lenient.parse(b"h1:v1|h2\tv").unwrap().unwrap();
+        assert_eq!((text(&record.key), text(&record.value)), (None, Some("v")));
+        assert_eq!(record.headers, [("h1".to_owned(), Some("v1".into())), ("h2".to_owned(), None)]);
+    }
+
+    #[test]
+    fn a_blank_line_among_keyed_ones_is_no_error() {
+        assert!(reader(&[("parse.key", "true")]).parse(b" \r\n").unwrap().is_none());
+    }
+
+    #[test]
+    fn equal_separators_are_refused() {
+        for property in [("headers.delimiter", ","), ("headers.separator", ":")] {
+            assert!(LineReader::new(&Properties::of(&[property])).is_err(), "{property:?}");
         }
     }
 }

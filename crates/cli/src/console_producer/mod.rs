@@ -10,10 +10,10 @@ use std::sync::Arc;
 use raftsman_client::{Client, Delivery, Producer, ProducerRecord};
 use raftsman_types::ErrorCode;
 
-pub use arguments::{ProducerArguments, parse_acks, parse_codec, raw_key_value};
+pub use arguments::{ProducerArguments, raw_key_value};
 
 use crate::failure::Failure;
-use crate::kafka::{ClientProperties, block_on, report_unreachable};
+use crate::kafka::{block_on, report_unreachable};
 use crate::output::complain;
 use line_reader::LineReader;
 
@@ -22,16 +22,20 @@ const UNSETTLED: usize = 10_000;
 
 /// Runs the command until standard input ends.
 pub fn run(arguments: &ProducerArguments) -> Result<ExitCode, Failure> {
-    let properties = ClientProperties::read(arguments.config_file(), &arguments.properties())?;
-    let reader = LineReader::new(&arguments.reader_properties()?)?;
+    let properties = arguments.client_properties()?;
+    let reader_properties = arguments.reader_properties()?;
+    let reader = LineReader::new(&reader_properties)?;
+    // As in Kafka's tool, this property stands over the flag.
+    let topic: Arc<str> = reader_properties.get("topic").unwrap_or(&arguments.topic).into();
+    reader_properties.warn_of_unused("the line reader");
+    let (client_options, options) = properties.producer_options("console-producer")?;
+    properties.refuse_transactions()?;
+    properties.warn_of_unused("the producer");
     block_on(async {
-        let mut options = properties.client_options("console-producer")?;
-        options.allow_auto_topic_creation = true;
-        options.api_timeout = std::time::Duration::from_millis(arguments.max_block_ms);
-        let client = Client::connect(arguments.bootstrap_server()?, options).await?;
+        let client = Client::connect(arguments.bootstrap_server()?, client_options).await?;
         report_unreachable(&client);
-        let producer = Producer::new(client, arguments.producer_options(&properties)?);
-        let sent = send_lines(&producer, arguments, reader).await;
+        let producer = Producer::new(client, options);
+        let sent = send_lines(&producer, topic, arguments.sync, reader).await;
         producer.close().await;
         sent
     })
@@ -39,10 +43,10 @@ pub fn run(arguments: &ProducerArguments) -> Result<ExitCode, Failure> {
 
 async fn send_lines(
     producer: &Producer,
-    arguments: &ProducerArguments,
+    topic: Arc<str>,
+    is_sync: bool,
     mut reader: LineReader,
 ) -> Result<ExitCode, Failure> {
-    let topic: Arc<str> = Arc::from(arguments.topic.as_str());
     let mut lines = input::read_standard_input();
     let mut unsettled: std::collections::VecDeque<Delivery> = std::collections::VecDeque::new();
     let mut failures = Failures::default();
@@ -51,7 +55,7 @@ async fn send_lines(
         let Some(parsed) = reader.parse(&line)? else { continue };
         let record = ProducerRecord { topic: topic.clone(), ..parsed };
         let delivery = producer.send(record).await?;
-        if arguments.sync {
+        if is_sync {
             failures.settle(delivery).await;
             continue;
         }

@@ -1,7 +1,7 @@
 use clap::Args;
 use raftsman_client::Acknowledgement;
 
-use crate::console_consumer::{OutputArguments, PropertyArguments};
+use crate::console_consumer::{OutputArguments, PropertyArguments, limit};
 use crate::failure::Failure;
 use crate::kafka::{ClientProperties, ConnectionArguments};
 
@@ -21,10 +21,10 @@ pub struct ShareConsumerArguments {
     #[arg(long)]
     pub group: Option<String>,
     /// End after so many records.
-    #[arg(long)]
+    #[arg(long, value_parser = limit, allow_negative_numbers = true)]
     pub max_messages: Option<u64>,
     /// End when no record comes for so long.
-    #[arg(long, value_name = "MS")]
+    #[arg(long, value_name = "MS", value_parser = limit, allow_negative_numbers = true)]
     pub timeout_ms: Option<u64>,
     /// Reject the records: nobody gets them again.
     #[arg(long, conflicts_with = "release")]
@@ -32,8 +32,8 @@ pub struct ShareConsumerArguments {
     /// Release the records: they are delivered again.
     #[arg(long)]
     pub release: bool,
-    /// Accepted for Kafka's sake: no record fails to be printed here.
-    #[arg(long, hide = true)]
+    /// Reject a record that the formatter cannot print, and go on.
+    #[arg(long)]
     pub reject_message_on_error: bool,
     /// Print a line when the consumer has left the group.
     #[arg(long, hide = true)]

@@ -3,18 +3,17 @@
 mod arguments;
 mod silence;
 
-use std::io::{BufWriter, Write};
 use std::process::ExitCode;
 use std::time::Duration;
 
-use raftsman_client::{Client, Settled, ShareConsumer, ShareOptions};
+use raftsman_client::{Acknowledgement, Client, Settled, ShareConsumer, ShareOptions};
 use tokio::time::Instant;
 
 pub use arguments::ShareConsumerArguments;
 
-use crate::console_consumer::Formatter;
+use crate::console_consumer::{Formatter, write_out};
 use crate::failure::Failure;
-use crate::kafka::{block_on, report_unreachable};
+use crate::kafka::{ClientProperties, block_on, check_served, partitions_of, report_unreachable, report_unserved};
 use crate::output::{complain, say};
 
 /// How long one wait for records lasts, so that the end of a timeout is seen in time.
@@ -23,29 +22,21 @@ const POLL: Duration = Duration::from_millis(200);
 /// Runs the command until enough was read, nothing comes for the timeout, or it is interrupted.
 pub fn run(arguments: &ShareConsumerArguments) -> Result<ExitCode, Failure> {
     let servers = arguments.connection.bootstrap_server()?;
-    arguments.output.check()?;
     let properties = arguments.properties.read(&arguments.connection)?;
-    let formatter = Formatter::new(&arguments.output.properties()?)?;
-    let group = arguments.group(&properties)?;
+    let formatter = arguments.output.formatter()?;
+    let options = share_options(arguments, &properties)?;
+    let group = options.group_id.clone();
+    let mut client_options = properties.client_options("console-share-consumer")?;
+    client_options.allow_auto_topic_creation = properties.boolean("allow.auto.create.topics")?.unwrap_or(true);
+    properties.warn_of_unused("the consumer");
     block_on(async {
-        let mut options = properties.client_options("console-share-consumer")?;
-        options.allow_auto_topic_creation = true;
-        let client = Client::connect(servers, options).await?;
+        let client = Client::connect(servers, client_options).await?;
         report_unreachable(&client);
+        report_unserved(&client);
         client.topic(&arguments.topic).await?;
-        let defaults = ShareOptions::default();
-        let options = ShareOptions {
-            group_id: group.clone(),
-            max_wait: properties.millis("fetch.max.wait.ms")?.unwrap_or(defaults.max_wait),
-            // More would only be given back.
-            max_records: arguments
-                .max_messages
-                .and_then(|most| i32::try_from(most.max(1)).ok())
-                .map_or(defaults.max_records, |most| most.min(defaults.max_records)),
-            is_strict: arguments.max_messages.is_some(),
-        };
         let mut consumer = ShareConsumer::new(client.clone(), vec![arguments.topic.as_str().into()], options);
-        let (count, read) = print_records(&client, &mut consumer, arguments, &formatter, &group).await;
+        let mut count = 0;
+        let read = print_records(&client, &mut consumer, arguments, (&formatter, &group), &mut count).await;
         warn(&consumer.close().await);
         complain!("Processed a total of {count} messages");
         if arguments.enable_systest_events {
@@ -55,57 +46,63 @@ pub fn run(arguments: &ShareConsumerArguments) -> Result<ExitCode, Failure> {
     })
 }
 
+fn share_options(arguments: &ShareConsumerArguments, properties: &ClientProperties) -> Result<ShareOptions, Failure> {
+    properties.refuse_interceptors()?;
+    let defaults = ShareOptions::default();
+    let is_limit = |mode: &str| ["batch_optimized", "record_limit"].iter().position(|m| mode.eq_ignore_ascii_case(m));
+    let mode = properties.parsed("share.acquire.mode", "batch_optimized or record_limit", is_limit)?;
+    // More would only be given back.
+    let most = arguments.max_messages.and_then(|most| i32::try_from(most).ok());
+    let max_records = properties.number("max.poll.records")?.unwrap_or(defaults.max_records);
+    Ok(ShareOptions {
+        group_id: arguments.group(properties)?,
+        max_wait: properties.millis("fetch.max.wait.ms")?.unwrap_or(defaults.max_wait),
+        max_records: max_records.min(most.unwrap_or(i32::MAX)).max(1),
+        is_strict: most.is_some() || mode == Some(1),
+    })
+}
+
 async fn print_records(
     client: &Client,
     consumer: &mut ShareConsumer,
     arguments: &ShareConsumerArguments,
-    formatter: &Formatter,
-    group: &str,
-) -> (u64, Result<(), Failure>) {
-    let mut count = 0;
-    let mut output = BufWriter::new(std::io::stdout().lock());
-    let interrupted = tokio::signal::ctrl_c();
-    tokio::pin!(interrupted);
+    (formatter, group): (&Formatter, &str),
+    count: &mut u64,
+) -> Result<(), Failure> {
+    let most = arguments.max_messages.unwrap_or(u64::MAX);
+    let mut interrupted = std::pin::pin!(tokio::signal::ctrl_c());
     let (mut last_record, mut has_explained) = (Instant::now(), false);
-    loop {
-        if arguments.max_messages.is_some_and(|most| count >= most) {
-            return (count, Ok(()));
-        }
-        let polled = tokio::select! {
-            polled = consumer.poll(POLL) => polled,
-            _ = &mut interrupted => return (count, Ok(())),
-        };
-        let records = match polled {
-            Ok(records) => records,
-            Err(error) => return (count, Err(error.into())),
+    while *count < most {
+        let records = tokio::select! {
+            polled = consumer.poll(POLL) => polled?,
+            _ = &mut interrupted => return Ok(()),
         };
         warn(&consumer.settled());
-        let left =
-            arguments.max_messages.map_or(usize::MAX, |most| usize::try_from(most - count).unwrap_or(usize::MAX));
-        for record in records.iter().take(left) {
-            if formatter.write(&record.record, Some(record.deliveries), &mut output).is_err() {
-                // The program that read our output has ended, `head` for example.
-                return (count, Ok(()));
-            }
-            count += 1;
+        // What is not printed belongs to others again when this member leaves.
+        for record in records.iter().take(usize::try_from(most - *count).unwrap_or(usize::MAX)) {
+            let acknowledgement = match formatter.format(&record.record, Some(record.deliveries)) {
+                Ok(line) => write_out(&line).map(|()| arguments.acknowledgement())?,
+                Err(failure) if arguments.reject_message_on_error => {
+                    complain!("WARN {failure}; rejecting it");
+                    Acknowledgement::Reject
+                }
+                Err(failure) => return Err(failure),
+            };
+            consumer.acknowledge(record, acknowledgement);
+            *count += 1;
             last_record = Instant::now();
         }
-        if output.flush().is_err() {
-            return (count, Ok(()));
-        }
-        // What was not printed belongs to others again when this member leaves.
-        for record in records.iter().take(left) {
-            consumer.acknowledge(record, arguments.acknowledgement());
-        }
         let is_over = arguments.timeout_ms.is_some_and(|ms| last_record.elapsed() >= Duration::from_millis(ms));
-        if count == 0 && !has_explained && (is_over || last_record.elapsed() >= silence::PATIENCE) {
+        if *count == 0 && !has_explained && (is_over || last_record.elapsed() >= silence::PATIENCE) {
             has_explained = true;
             silence::explain(client, &arguments.topic, group).await;
         }
         if is_over {
-            return (count, Ok(()));
+            let partitions = partitions_of(client, std::slice::from_ref(&arguments.topic)).await?;
+            return check_served(client, partitions).await;
         }
     }
+    Ok(())
 }
 
 /// Says which acknowledgements may not count: those records may be delivered again.

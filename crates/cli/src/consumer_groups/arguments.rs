@@ -17,6 +17,9 @@ pub struct ConsumerGroupsArguments {
     /// What all tools of groups have.
     #[command(flatten)]
     pub groups: GroupArguments,
+    /// What Kafka 0.9 needed for groups that brokers keep. There are no others.
+    #[arg(long, hide = true)]
+    pub new_consumer: bool,
     /// Check a regular expression.
     #[arg(long, value_name = "REGEX")]
     pub validate_regex: Option<String>,

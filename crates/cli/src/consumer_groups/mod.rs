@@ -19,7 +19,7 @@ pub use delete::delete_offsets;
 pub use describe::assignment;
 pub use group_arguments::{GroupAction, GroupArguments};
 pub use list::{capitalized, groups_of_type, list_of_type};
-pub use reset::{csv, moved_offsets, new_offsets, table};
+pub use reset::{check_applied, csv, moved_offsets, new_offsets, table, with_plan};
 pub use reset_arguments::{Target, duration, time};
 
 use crate::failure::Failure;
@@ -27,7 +27,7 @@ use crate::output::{complain, say};
 use arguments::Action;
 
 /// Runs the command. As in Kafka's tool, only wrong arguments end it with 1, not what the cluster
-/// refuses.
+/// refuses. A file of offsets that was not applied ends it with 1, too.
 pub fn run(arguments: &ConsumerGroupsArguments) -> Result<ExitCode, Failure> {
     let action = arguments.action()?;
     if let Action::ValidateRegex(expression) = &action {
@@ -47,6 +47,7 @@ pub fn run(arguments: &ConsumerGroupsArguments) -> Result<ExitCode, Failure> {
     });
     match done {
         Err(usage @ Failure::Usage(_)) => return Err(usage),
+        Err(failure) if arguments.groups.reset.from_file.is_some() => return Err(failure),
         Err(failure) => complain!("Error: {}", reason(&failure)),
         Ok(()) => {}
     }
@@ -54,7 +55,7 @@ pub fn run(arguments: &ConsumerGroupsArguments) -> Result<ExitCode, Failure> {
 }
 
 fn validate(expression: &str) -> ExitCode {
-    match regex::Regex::new(expression) {
+    match raftsman_metadata::NamePattern::of_topics(expression) {
         Ok(_) => say!("The regular expression `{expression}` is valid."),
         Err(error) => say!("The regular expression `{expression}` is invalid: {error}."),
     }

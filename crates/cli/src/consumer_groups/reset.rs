@@ -1,6 +1,7 @@
 //! `--reset-offsets`: computes new offsets for groups without members and commits them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
 
 use raftsman_client::{Client, OffsetAt};
 use raftsman_types::TopicPartition;
@@ -14,8 +15,10 @@ use crate::output::{complain, say};
 
 /// Moves the offsets of each group, or only shows where they would go.
 pub async fn reset(client: &Client, arguments: &ConsumerGroupsArguments, target: &Target) -> Result<(), Failure> {
-    let groups =
-        if arguments.groups.all_groups { consumer_groups(client).await? } else { arguments.groups.group.clone() };
+    let groups = match arguments.groups.all_groups {
+        true => with_plan(consumer_groups(client).await?, target)?,
+        false => arguments.groups.group.clone(),
+    };
     let mut moved: BTreeMap<&str, Offsets> = BTreeMap::new();
     for group in &groups {
         // Offsets make a group that does not exist yet.
@@ -27,7 +30,7 @@ pub async fn reset(client: &Client, arguments: &ConsumerGroupsArguments, target:
             );
             continue;
         }
-        let partitions = match arguments.all_topics {
+        let partitions = match arguments.all_topics && !matches!(target, Target::File(_)) {
             true => client.committed_offsets(group).await?.into_keys().collect(),
             false => partitions_of(client, &arguments.topic).await?,
         };
@@ -44,7 +47,35 @@ pub async fn reset(client: &Client, arguments: &ConsumerGroupsArguments, target:
         say!("");
         table(&moved).print();
     }
-    Ok(())
+    check_applied(target, groups.len() - moved.len())
+}
+
+/// The groups among `all` that the target is for. A file is for those that it names.
+///
+/// # Errors
+/// The file cannot be read, or names none of them.
+pub fn with_plan(mut all: Vec<String>, target: &Target) -> Result<Vec<String>, Failure> {
+    let Target::File(path) = target else { return Ok(all) };
+    let plan = read_plan(path, &all.iter().map(String::as_str).collect::<Vec<_>>())?;
+    for group in plan.keys().filter(|group| !group.is_empty() && !all.contains(group)) {
+        complain!("WARN {}: there is no group {group}; --group {group} makes it", path.display());
+    }
+    all.retain(|group| plan.contains_key(group) || plan.contains_key(""));
+    match all.is_empty() {
+        true => Err(Failure::Usage(format!("{}: No reset plan for any group found", path.display()))),
+        false => Ok(all),
+    }
+}
+
+/// Fails if groups were skipped although a file has offsets for them. Otherwise a script could not
+/// tell that the file had no effect.
+pub fn check_applied(target: &Target, skipped_groups: usize) -> Result<(), Failure> {
+    match target {
+        Target::File(path) if skipped_groups > 0 => {
+            Err(Failure::Said(format!("{} was not applied to every group", path.display())))
+        }
+        _ => Ok(()),
+    }
 }
 
 /// Prints new offsets as `--from-file` takes them.
@@ -102,17 +133,28 @@ pub async fn moved_offsets(
             offsets.extend(with.into_iter().filter_map(|at| current.get(&at).map(|offset| (at, *offset))));
             Ok(offsets)
         }
-        Target::File(path) => {
-            let mut plan = read_plan(path)?;
-            // A file without a column for groups is for any.
-            let Some(planned) = plan.remove(group).or_else(|| plan.remove("")) else {
-                complain!("Error: No reset plan for group {group} found");
-                return Ok(Offsets::new());
-            };
-            let is_wanted = |at: &TopicPartition| partitions.is_empty() || partitions.contains(at);
-            within_logs(client, planned.into_iter().filter(|(at, _)| is_wanted(at)).collect()).await
-        }
+        Target::File(path) => within_logs(client, planned(path, group, &partitions)?).await,
     }
+}
+
+/// What a file has for these partitions of a group, or for all if none are given.
+fn planned(path: &Path, group: &str, partitions: &[TopicPartition]) -> Result<Offsets, Failure> {
+    let shown = path.display();
+    let mut plan = read_plan(path, &[group])?;
+    // A file without a column for groups is for any.
+    let Some(mut planned) = plan.remove(group).or_else(|| plan.remove("")) else {
+        let others = plan.into_keys().collect::<Vec<_>>().join(", ");
+        return Err(Failure::Usage(format!("{shown}: No reset plan for group {group} found, only for {others}")));
+    };
+    let (all, wanted) = (planned.len(), partitions.iter().collect::<BTreeSet<_>>());
+    planned.retain(|at, _| wanted.is_empty() || wanted.contains(at));
+    if planned.is_empty() {
+        return Err(Failure::Usage(format!("{shown}: none of its offsets is for the chosen topics of group {group}")));
+    }
+    if planned.len() < all {
+        complain!("WARN {shown}: {} of {all} offsets are not for the chosen topics", all - planned.len());
+    }
+    Ok(planned)
 }
 
 fn shifted(partitions: &[TopicPartition], current: &Offsets, by: i64) -> Result<Offsets, Failure> {

@@ -1,5 +1,7 @@
 //! Records of the topics coordinators keep: a key that begins with its type, a value that begins with its version.
 
+use std::ops::RangeInclusive;
+
 use bytes::Bytes;
 use raftsman_protocol::messages::consumer_protocol::{ConsumerProtocolAssignment, ConsumerProtocolSubscription};
 use raftsman_protocol::{Reader, Value};
@@ -44,14 +46,40 @@ impl CoordinatorRecords {
             Err(reason) => (Some(format!("Error at offset {offset}, skipping. {reason}")), None),
         })
     }
+
+    /// A record as Kafka's message formatters print it; `None` unless it has one of the `types`.
+    ///
+    /// # Errors
+    /// The record cannot be read.
+    pub fn format(
+        &self,
+        key: &Bytes,
+        value: Option<&Bytes>,
+        types: &RangeInclusive<i16>,
+    ) -> Result<Option<String>, String> {
+        let (kind, key) = version("key", key)?;
+        let Some(known) = self.0.iter().find(|record| record.id == kind && types.contains(&kind)) else {
+            return Ok(None);
+        };
+        let key = read("key", &known.key, key, kind, kind)?;
+        let value = match value.map(|value| read_value(known, value)).transpose()? {
+            Some((version, value)) => format!(r#"{{"version":{version},"data":{}}}"#, Json(&value)),
+            None => "null".to_owned(),
+        };
+        Ok(Some(format!(r#"{{"key":{{"type":{kind},"data":{}}},"value":{value}}}"#, Json(&key))))
+    }
 }
 
-fn value_of(record: &RecordType, bytes: &Bytes) -> Result<String, String> {
+fn read_value(record: &RecordType, bytes: &Bytes) -> Result<(i16, Value), String> {
     let (version, rest) = version("value", bytes)?;
     if !record.value.versions.contains(&version) {
         return Err(format!("Found an unknown record version {version} for {} type", record.id));
     }
-    let mut value = read("value", &record.value, rest, version, version)?;
+    Ok((version, read("value", &record.value, rest, version, version)?))
+}
+
+fn value_of(record: &RecordType, bytes: &Bytes) -> Result<String, String> {
+    let (version, mut value) = read_value(record, bytes)?;
     // Only classic groups have one.
     if matches!(value.get("protocolType"), Some(Value::Text(protocol)) if *protocol == CONSUMER_PROTOCOL) {
         open_members(&mut value);

@@ -114,7 +114,7 @@ impl Form {
 }
 
 /// Decodes UTF-8 as Java does, which replaces an encoded surrogate by one character. Rust replaces each of its bytes.
-pub(super) fn java_text(mut bytes: &[u8]) -> String {
+pub fn java_text(mut bytes: &[u8]) -> String {
     let mut text = String::new();
     while let Some(chunk) = bytes.utf8_chunks().next() {
         text += chunk.valid();

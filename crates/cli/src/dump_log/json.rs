@@ -15,7 +15,8 @@ impl fmt::Display for Json<'_> {
             Value::Null => f.write_str("null"),
             Value::Bool(value) => write!(f, "{value}"),
             Value::Number(value) => write!(f, "{value}"),
-            Value::Float(value) => float(f, *value),
+            Value::Float(value) if value.is_finite() => f.write_str(&java_float(*value)),
+            Value::Float(value) => quoted(f, &java_float(*value)),
             Value::Uuid(id) => write!(f, "\"{id}\""),
             Value::Text(text) => quoted(f, text),
             Value::Bytes(bytes) => quoted(f, &STANDARD.encode(bytes)),
@@ -56,16 +57,17 @@ fn quoted(f: &mut fmt::Formatter<'_>, text: &str) -> fmt::Result {
     f.write_str("\"")
 }
 
-/// As Java's `Double.toString`, with quotes around what JSON has no number for.
-fn float(f: &mut fmt::Formatter<'_>, value: f64) -> fmt::Result {
-    match value.abs() {
-        size if size.is_nan() => f.write_str("\"NaN\""),
-        f64::INFINITY => write!(f, "\"{}Infinity\"", if value < 0.0 { "-" } else { "" }),
-        size if size == 0.0 || (1e-3..1e7).contains(&size) => write!(f, "{value:?}"),
+/// As Java's `Double.toString` and `Float.toString`.
+pub fn java_float<T: Copy + Into<f64> + fmt::Debug + fmt::UpperExp>(value: T) -> String {
+    let wide: f64 = value.into();
+    match wide.abs() {
+        size if size.is_nan() => "NaN".to_owned(),
+        f64::INFINITY => format!("{}Infinity", if wide < 0.0 { "-" } else { "" }),
+        size if size == 0.0 || (1e-3..1e7).contains(&size) => format!("{value:?}"),
         _ => {
             let text = format!("{value:E}");
             let (digits, exponent) = text.split_once('E').unwrap_or((&text, "0"));
-            write!(f, "{digits}{}E{exponent}", if digits.contains('.') { "" } else { ".0" })
+            format!("{digits}{}E{exponent}", if digits.contains('.') { "" } else { ".0" })
         }
     }
 }

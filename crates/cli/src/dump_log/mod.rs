@@ -25,8 +25,12 @@ use std::path::Path;
 use std::process::ExitCode;
 
 pub use arguments::DumpLogArguments;
+pub use coordinator_records::CoordinatorRecords;
 use decoder::Decoder;
+pub use decoder::java_text;
 use findings::Findings;
+pub use json::java_float;
+pub use record_types::{CONSUMER_OFFSETS, SHARE_GROUP_STATE, TRANSACTION_STATE};
 
 use crate::failure::Failure;
 use crate::output::complain;

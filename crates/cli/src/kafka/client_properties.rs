@@ -1,17 +1,36 @@
-use std::collections::BTreeMap;
+use std::ops::{Deref, DerefMut};
 use std::path::Path;
 use std::time::Duration;
 
 use raftsman_client::{ClientOptions, Login};
-use raftsman_server::config::{client_login, properties, read_text};
+use raftsman_server::config::{client_login, resolve_placeholders};
 
+use super::properties::{Properties, read_values};
 use crate::failure::Failure;
+
+/// How often a tool looks for added partitions and topics. Kafka's five minutes are long for a
+/// person who watches.
+const METADATA_MAX_AGE: Duration = Duration::from_secs(5);
 
 /// A client's properties, from `--command-config` files and `--command-property` flags (and their
 /// older spellings).
 #[derive(Debug, Clone, Default)]
 pub struct ClientProperties {
-    values: BTreeMap<String, String>,
+    values: Properties,
+}
+
+impl Deref for ClientProperties {
+    type Target = Properties;
+
+    fn deref(&self) -> &Properties {
+        &self.values
+    }
+}
+
+impl DerefMut for ClientProperties {
+    fn deref_mut(&mut self) -> &mut Properties {
+        &mut self.values
+    }
 }
 
 impl ClientProperties {
@@ -20,15 +39,9 @@ impl ClientProperties {
     /// # Errors
     /// The file cannot be read, or asks for a security protocol that is not served yet.
     pub fn read(file: Option<&Path>, flags: &[(String, String)]) -> Result<ClientProperties, Failure> {
-        let mut values = BTreeMap::new();
-        if let Some(path) = file {
-            let shown = path.display();
-            let text = read_text(path).map_err(Failure::system(format!("cannot read {shown}")))?;
-            let read = properties::parse(&text).map_err(|error| Failure::Usage(format!("{shown}: {error}")))?;
-            values.extend(read.into_iter().map(|property| (property.key, property.value)));
-        }
-        values.extend(flags.iter().cloned());
-        let properties = ClientProperties { values };
+        let mut values = read_values(file, flags)?;
+        resolve_placeholders(&mut values).map_err(Failure::Usage)?;
+        let properties = ClientProperties { values: Properties::new(values) };
         properties.login()?;
         Ok(properties)
     }
@@ -52,45 +65,27 @@ impl ClientProperties {
         login.map(Some).map_err(|why| Failure::Usage(format!("sasl.jaas.config: {why}")))
     }
 
-    /// A property's value.
-    pub fn get(&self, key: &str) -> Option<&str> {
-        self.values.get(key).map(String::as_str)
-    }
-
-    /// A property in milliseconds.
-    ///
-    /// # Errors
-    /// It is not a whole number.
-    pub fn millis(&self, key: &str) -> Result<Option<Duration>, Failure> {
-        Ok(self.number(key)?.map(Duration::from_millis))
-    }
-
-    /// A property as a number.
-    ///
-    /// # Errors
-    /// It is not one.
-    pub fn number<T: std::str::FromStr>(&self, key: &str) -> Result<Option<T>, Failure> {
-        self.get(key)
-            .map(|value| {
-                value
-                    .parse()
-                    .map_err(|_| Failure::Usage(format!("{key}={value} is not allowed: expected a whole number")))
-            })
-            .transpose()
-    }
-
     /// The options every client has.
     ///
     /// # Errors
     /// A timeout is not a whole number.
     pub fn client_options(&self, client_id: &str) -> Result<ClientOptions, Failure> {
-        let mut options = ClientOptions { client_id: client_id.to_owned(), ..ClientOptions::default() };
-        options.login = self.login()?;
-        options.login = self.login()?;
-        options.client_id = self.get("client.id").unwrap_or(client_id).to_owned();
-        options.request_timeout = self.millis("request.timeout.ms")?.unwrap_or(options.request_timeout);
-        options.api_timeout = self.millis("default.api.timeout.ms")?.unwrap_or(options.api_timeout);
-        Ok(options)
+        // The flag stands over it, as in Kafka's tools, and most files have it.
+        self.get("bootstrap.servers");
+        let defaults = ClientOptions::default();
+        let retry_backoff = self.millis("retry.backoff.ms")?.unwrap_or(defaults.retry_backoff);
+        let retry_backoff_max = self.millis("retry.backoff.max.ms")?;
+        Ok(ClientOptions {
+            client_id: self.get("client.id").unwrap_or(client_id).to_owned(),
+            login: self.login()?,
+            connect_timeout: self.millis("socket.connection.setup.timeout.ms")?.unwrap_or(defaults.connect_timeout),
+            request_timeout: self.millis("request.timeout.ms")?.unwrap_or(defaults.request_timeout),
+            api_timeout: self.millis("default.api.timeout.ms")?.unwrap_or(defaults.api_timeout),
+            retry_backoff,
+            retry_backoff_max: retry_backoff_max.unwrap_or(defaults.retry_backoff_max.max(retry_backoff)),
+            metadata_max_age: self.millis("metadata.max.age.ms")?.unwrap_or(METADATA_MAX_AGE),
+            ..defaults
+        })
     }
 }
 

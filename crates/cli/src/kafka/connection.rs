@@ -1,10 +1,11 @@
 use std::path::PathBuf;
+use std::sync::OnceLock;
 use std::time::Duration;
 
 use clap::Args;
 use raftsman_client::Client;
 
-use super::{ClientProperties, block_on, servers};
+use super::{ClientProperties, block_on, broker_for_zookeeper, servers};
 use crate::failure::Failure;
 
 /// How Kafka's tools find the cluster.
@@ -22,6 +23,9 @@ pub struct ConnectionArguments {
     /// What tools wanted before Kafka 3.
     #[arg(long, value_name = "HOST:PORT", hide = true, global = true)]
     pub zookeeper: Option<String>,
+    /// The broker that stands in for `zookeeper`, once the user has been told of it.
+    #[arg(skip)]
+    pub local_broker: OnceLock<String>,
 }
 
 impl ConnectionArguments {
@@ -35,9 +39,12 @@ impl ConnectionArguments {
             (None, Some(_), _) => {
                 "--bootstrap-controller: controllers do not answer this tool; name a broker with --bootstrap-server"
             }
-            (None, None, Some(_)) => {
-                "--zookeeper: there is no ZooKeeper any more, neither in Kafka 4 nor here; \
-                 name a broker instead: --bootstrap-server localhost:9092"
+            (None, None, Some(zookeeper)) => {
+                if let Some(broker) = self.local_broker.get() {
+                    return Ok(broker);
+                }
+                let broker = broker_for_zookeeper(zookeeper)?;
+                return Ok(self.local_broker.get_or_init(|| broker));
             }
             (None, None, None) => {
                 "Missing required argument \"[bootstrap-server]\": name a broker, as --bootstrap-server localhost:9092 does"
@@ -83,6 +90,10 @@ impl ConnectionArguments {
         let (servers, at_controllers) = self.servers()?;
         let properties = ClientProperties::read(self.command_config.as_deref(), &[])?;
         let mut options = properties.client_options(client_id)?;
+        // `add-controller` is given a node's own file, whose settings are not meant for the tool.
+        if properties.get("node.id").is_none() {
+            properties.warn_of_unused("this tool");
+        }
         options.at_controllers = at_controllers;
         if let Some(limit) = limit {
             options.api_timeout = limit;
@@ -102,12 +113,13 @@ mod tests {
         let none = ConnectionArguments::default();
         for (arguments, word) in [
             (none.clone(), "Missing required argument \"[bootstrap-server]\""),
-            (ConnectionArguments { zookeeper: some(), ..none.clone() }, "--bootstrap-server localhost:9092"),
             (ConnectionArguments { bootstrap_controller: some(), ..none.clone() }, "name a broker"),
         ] {
             let error = arguments.bootstrap_server().unwrap_err().to_string();
             assert!(error.contains(word), "{error}");
         }
+        let local = ConnectionArguments { zookeeper: Some("127.0.0.1:2181".to_owned()), ..none.clone() };
+        assert_eq!(local.servers().unwrap(), ("127.0.0.1:9092", false));
         let both = ConnectionArguments { bootstrap_server: some(), zookeeper: Some("z:2181".to_owned()), ..none };
         assert_eq!(both.servers().unwrap(), ("h:1", false));
         let controller = ConnectionArguments { bootstrap_controller: some(), ..ConnectionArguments::default() };

@@ -1,28 +1,33 @@
 //! What Kafka's tools have in common. Reading order: [`ConnectionArguments`] (flags every tool has,
 //! and how it runs), then [`Table`], [`TopicFilter`] and the files that tools take.
 
+mod client_options;
 mod client_properties;
 mod connection;
 pub mod json_file;
 mod offsets;
 mod partitions;
 mod plan_file;
+mod properties;
 mod servers;
 mod table;
 mod time;
 mod topic_filter;
 mod unreachable;
+mod zookeeper;
 
 pub use client_properties::ClientProperties;
 pub use connection::ConnectionArguments;
 pub use offsets::{Offsets, log_offsets, within_logs};
 pub use partitions::partitions_of;
 pub use plan_file::read_plan;
+pub use properties::{Properties, class_name, read_values};
 pub use servers::servers;
 pub use table::{Table, TableStyle};
 pub use time::{parse_datetime, parse_duration};
 pub use topic_filter::{TopicFilter, chosen};
-pub use unreachable::{report_unreachable, unreachable};
+pub use unreachable::{check_served, describe_unserved, report_unreachable, report_unserved, unreachable};
+pub use zookeeper::broker_for_zookeeper;
 
 use std::future::Future;
 

@@ -1,9 +1,9 @@
+use fancy_regex::Regex;
 use raftsman_types::is_internal_topic;
-use regex::Regex;
 
 use crate::failure::Failure;
 
-/// Which topics an argument names: Kafka's tools take regular expressions, and a comma for `|`.
+/// Which topics an argument names: Kafka's tools take Java's regular expressions, and a comma for `|`.
 #[derive(Debug, Clone)]
 pub struct TopicFilter {
     whole_name: Regex,
@@ -16,18 +16,34 @@ impl TopicFilter {
     /// It is no regular expression.
     pub fn parse(text: &str) -> Result<TopicFilter, Failure> {
         let expression: String = text.trim().trim_matches(['"', '\'']).chars().filter(|c| !c.is_whitespace()).collect();
-        let expression = expression.replace(',', "|");
-        let wrong = |error: regex::Error| {
-            let reason = error.to_string().lines().last().unwrap_or_default().to_owned();
-            Failure::Usage(format!("{text} is an invalid regular expression: {reason}"))
-        };
+        let wrong = |error| Failure::Usage(format!("{text} is an invalid regular expression: {error}"));
+        let expression = translated(&expression);
+        // Alone first: the group around it would accept `a)(b`.
+        Regex::new(&expression).map_err(wrong)?;
         Ok(TopicFilter { whole_name: Regex::new(&format!("^(?:{expression})$")).map_err(wrong)? })
     }
 
-    /// Whether it names a topic.
+    /// Whether it names a topic. A match that needs a million steps back counts as none.
     pub fn matches(&self, topic: &str) -> bool {
-        self.whole_name.is_match(topic)
+        self.whole_name.is_match(topic).unwrap_or(false)
     }
+}
+
+/// Writes out Java's `\Q...\E`, and puts `|` for commas outside of `{1,3}`.
+fn translated(expression: &str) -> String {
+    let mut result = String::new();
+    let (mut rest, mut is_in_braces) = (expression, false);
+    while !rest.is_empty() {
+        let (plain, quoted) = rest.split_once("\\Q").unwrap_or((rest, ""));
+        for character in plain.chars() {
+            is_in_braces = (is_in_braces || character == '{') && character != '}';
+            result.push(if character == ',' && !is_in_braces { '|' } else { character });
+        }
+        let (quoted, behind) = quoted.split_once("\\E").unwrap_or((quoted, ""));
+        result.push_str(&fancy_regex::escape(quoted));
+        rest = behind;
+    }
+    result
 }
 
 /// The topics of `all` that an argument names, sorted; without an argument all of them.
@@ -55,6 +71,12 @@ mod tests {
             ("orders.*", "orders.v1", "my-orders"),
             (".*", "anything", ""),
             ("a|b", "b", "c"),
+            ("(?!__).*", "orders", "__consumer_offsets"),
+            (".*(?<!-dlq)", "orders", "orders-dlq"),
+            ("(?i)orders", "ORDERS", "order"),
+            ("t[0-9]{1,2},u", "t12", "t123"),
+            ("\\Qa.c\\E.*", "a.cd", "abcd"),
+            ("\\p{Alpha}++\\p{Digit}", "t1", "11"),
             ("a, b", "b", "ab"),
             ("a.c", "abc", "ac"),
             ("a\\.c", "a.c", "abc"),

@@ -1,14 +1,18 @@
 //! Tells people who wait why nothing comes.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use raftsman_client::Client;
+use raftsman_client::{Client, ClientError};
+use raftsman_types::TopicPartition;
 
+use crate::failure::Failure;
 use crate::output::complain;
 
 /// How often connections are checked. A broker that starts again is back before the second check.
 const EVERY: Duration = Duration::from_secs(2);
+/// How long a partition may go unserved before that is said. A change of leaders takes less.
+const UNSERVED_PATIENCE: Duration = Duration::from_secs(5);
 
 /// Says once of each broker that it cannot be reached, while the tool goes on trying. Runs until
 /// the tool ends.
@@ -35,4 +39,46 @@ pub fn unreachable(client: &Client) -> Vec<String> {
     let brokers = client.unreachable_brokers().into_iter();
     let line = |(id, why)| format!("broker {id} cannot be reached at its advertised address: {why}");
     brokers.map(line).collect()
+}
+
+/// Says when no leader serves partitions of the topics that a consumer reads. Runs until the tool
+/// ends.
+pub fn report_unserved(client: &Client) {
+    let client = client.clone();
+    tokio::spawn(async move {
+        let mut told = BTreeSet::new();
+        loop {
+            tokio::time::sleep(UNSERVED_PATIENCE).await;
+            let metadata = client.metadata();
+            let partitions = metadata.topics.iter().flat_map(|(name, topic)| {
+                topic.partitions.iter().map(|p| TopicPartition { topic: name.clone(), partition: p.index })
+            });
+            let partitions: Vec<TopicPartition> = partitions.collect();
+            let unserved = client.unserved_partitions(partitions, UNSERVED_PATIENCE).await;
+            let is_news = unserved.keys().any(|at| !told.contains(at));
+            if let Some(line) = describe_unserved(&unserved).filter(|_| is_news) {
+                complain!("WARN no leader serves {line}; trying again");
+            }
+            told = unserved.into_keys().collect();
+        }
+    });
+}
+
+/// Checks that silence means that there are no records.
+///
+/// # Errors
+/// No leader serves one of the partitions.
+pub async fn check_served(client: &Client, partitions: Vec<TopicPartition>) -> Result<(), Failure> {
+    match describe_unserved(&client.unserved_partitions(partitions, UNSERVED_PATIENCE).await) {
+        Some(line) => Err(Failure::Said(format!("records may be missing: no leader serves {line}"))),
+        None => Ok(()),
+    }
+}
+
+/// The first ten partitions, and the error of the first. `None` if there are none.
+pub fn describe_unserved(unserved: &BTreeMap<TopicPartition, ClientError>) -> Option<String> {
+    let error = unserved.values().next()?;
+    let first: Vec<String> = unserved.keys().take(10).map(ToString::to_string).collect();
+    let more = if unserved.len() > 10 { format!(" and {} more", unserved.len() - 10) } else { String::new() };
+    Some(format!("{}{more} ({error})", first.join(", ")))
 }

@@ -4,12 +4,15 @@ use std::sync::Arc;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use clap::Args;
-use raftsman_client::{Client, ConsumerOptions, GroupConsumer, GroupOptions, OffsetReset};
+use raftsman_client::{Client, GroupConsumer};
 
 use super::MEBIBYTE;
+use super::metrics::print_metrics;
 use crate::console_producer::raw_key_value;
 use crate::failure::Failure;
-use crate::kafka::{ClientProperties, TopicFilter, block_on, chosen, report_unreachable};
+use crate::kafka::{
+    ClientProperties, TopicFilter, block_on, broker_for_zookeeper, check_served, chosen, report_unreachable,
+};
 use crate::output::{complain, say};
 
 const HEADER: &str = "data.consumed.in.MB, MB.sec, data.consumed.in.nMsg, nMsg.sec, rebalance.time.ms, fetch.time.ms, fetch.MB.sec, \
@@ -21,7 +24,11 @@ const HEADER: &str = "data.consumed.in.MB, MB.sec, data.consumed.in.nMsg, nMsg.s
 pub struct ConsumerPerformanceArguments {
     /// The cluster, host:port with commas between.
     #[arg(long, value_name = "HOST:PORT", value_parser = crate::kafka::servers, alias = "broker-list")]
-    bootstrap_server: String,
+    #[arg(required_unless_present = "zookeeper")]
+    bootstrap_server: Option<String>,
+    /// What the tool wanted before Kafka 2.
+    #[arg(long, value_name = "HOST:PORT", hide = true)]
+    zookeeper: Option<String>,
     /// The topic to read.
     #[arg(long, group = "topics")]
     topic: Option<String>,
@@ -37,9 +44,9 @@ pub struct ConsumerPerformanceArguments {
     /// Begins with new records if the group has not read before.
     #[arg(long)]
     from_latest: bool,
-    /// Most bytes of a partition in one answer.
-    #[arg(long, default_value_t = 1_048_576, value_name = "BYTES")]
-    fetch_size: i32,
+    /// Most bytes of a partition in one answer; 1048576 unless set.
+    #[arg(long, value_name = "BYTES")]
+    fetch_size: Option<i32>,
     /// Milliseconds without a record after which the test ends.
     #[arg(long, default_value_t = 10_000, value_name = "MS")]
     timeout: u64,
@@ -61,9 +68,28 @@ pub struct ConsumerPerformanceArguments {
     /// A file with properties of the consumer.
     #[arg(long, alias = "consumer.config", value_name = "FILE")]
     command_config: Option<PathBuf>,
-    /// Of no use here: the system sizes buffers.
+    /// Prints the totals and rates of records and bytes at the end.
+    #[arg(long)]
+    print_metrics: bool,
+    /// Without effect: the system sizes buffers.
     #[arg(long, hide = true)]
     socket_buffer_size: Option<u32>,
+}
+
+impl ConsumerPerformanceArguments {
+    /// The consumer's properties, with the flags over them.
+    fn client_properties(&self) -> Result<ClientProperties, Failure> {
+        let mut properties = ClientProperties::read(self.command_config.as_deref(), &self.command_property)?;
+        // As in Kafka's tool, these two properties do not count: with a file that an application uses,
+        // too, the test would join its group.
+        let own_group = || format!("perf-consumer-{}", rand::random_range(0..100_000));
+        properties.set("group.id", Some(self.group.clone().unwrap_or_else(own_group)));
+        properties.set("auto.offset.reset", Some(if self.from_latest { "latest" } else { "earliest" }));
+        properties.set("max.partition.fetch.bytes", self.fetch_size);
+        // Nothing asks for it, so the warning names it.
+        properties.set("--socket-buffer-size", self.socket_buffer_size);
+        Ok(properties)
+    }
 }
 
 /// What was read since a moment.
@@ -80,21 +106,27 @@ struct Progress {
 /// # Errors
 /// The cluster cannot be reached, or no topic matches.
 pub fn run(arguments: &ConsumerPerformanceArguments) -> Result<ExitCode, Failure> {
-    let properties = ClientProperties::read(arguments.command_config.as_deref(), &arguments.command_property)?;
+    let servers = match &arguments.bootstrap_server {
+        Some(servers) => servers.clone(),
+        None => broker_for_zookeeper(arguments.zookeeper.as_deref().unwrap_or_default())?,
+    };
+    let properties = arguments.client_properties()?;
     if !arguments.hide_header {
         let time = if arguments.show_detailed_stats { "time, threadId" } else { "start.time, end.time" };
         say!("{time}, {HEADER}");
     }
     block_on(async {
-        let client =
-            Client::connect(&arguments.bootstrap_server, properties.client_options("perf-consumer-client")?).await?;
+        let client = Client::connect(&servers, properties.client_options("perf-consumer-client")?).await?;
         report_unreachable(&client);
-        let mut consumer = open(client, arguments, &properties).await?;
+        let mut consumer = open(client.clone(), arguments, &properties).await?;
         let began = SystemTime::now();
         let first = Progress { at: Instant::now(), joining: Duration::ZERO, bytes: 0, count: 0 };
         let last = read(&mut consumer, arguments, first).await?;
+        let partitions = consumer.partitions().to_vec();
         consumer.close().await?;
+        let ended = SystemTime::now();
         if last.count < arguments.num_records {
+            check_served(&client, partitions).await?;
             complain!(
                 "WARNING: Exiting before consuming the expected number of records: timeout ({} ms) exceeded. You can use the \
                  --timeout option to increase the timeout.",
@@ -102,8 +134,12 @@ pub fn run(arguments: &ConsumerPerformanceArguments) -> Result<ExitCode, Failure
             );
         }
         if !arguments.show_detailed_stats {
-            let times = [began, SystemTime::now()].map(|time| format_time(time, &arguments.date_format));
+            let times = [began, ended].map(|time| format_time(time, &arguments.date_format));
             say!("{}, {}", times.join(", "), columns(first, last));
+        }
+        if arguments.print_metrics {
+            let totals = [("bytes-consumed", last.bytes), ("records-consumed", last.count)];
+            print_metrics("consumer-fetch-manager-metrics", &client.options().client_id, &totals, last.at - first.at);
         }
         Ok(ExitCode::SUCCESS)
     })
@@ -126,18 +162,9 @@ async fn open(
     if topics.is_empty() {
         return Err(Failure::Said("no topic matches --include".to_owned()));
     }
-    let of_its_own = || format!("perf-consumer-{}", rand::random_range(0..100_000));
-    let group_id = arguments.group.clone().unwrap_or_else(of_its_own);
-    let defaults = ConsumerOptions::default();
-    let options = ConsumerOptions {
-        partition_max_bytes: arguments.fetch_size,
-        min_bytes: properties.number("fetch.min.bytes")?.unwrap_or(defaults.min_bytes),
-        max_wait: properties.millis("fetch.max.wait.ms")?.unwrap_or(defaults.max_wait),
-        offset_reset: if arguments.from_latest { OffsetReset::Latest } else { OffsetReset::Earliest },
-        read_committed: properties.get("isolation.level") == Some("read_committed"),
-        ..defaults
-    };
-    Ok(GroupConsumer::new(client, topics, GroupOptions { group_id, ..GroupOptions::default() }, options))
+    let (group, options) = (properties.group_options()?, properties.consumer_options()?);
+    properties.warn_of_unused("the consumer");
+    Ok(GroupConsumer::new(client, topics, group, options))
 }
 
 async fn read(

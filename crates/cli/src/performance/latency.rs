@@ -3,14 +3,11 @@ use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
 use clap::Args;
-use raftsman_client::{
-    Client, Consumer, ConsumerOptions, NewTopic, OffsetAt, Producer, ProducerOptions, ProducerRecord, StartAt,
-};
+use raftsman_client::{Client, Consumer, NewTopic, OffsetAt, Producer, ProducerRecord, StartAt};
 use raftsman_types::TopicPartition;
 
 use super::payload::Payload;
 use super::statistics::percentile;
-use crate::console_producer::parse_acks;
 use crate::failure::Failure;
 use crate::kafka::{ClientProperties, block_on, log_offsets};
 use crate::output::say;
@@ -36,6 +33,18 @@ pub struct LatencyArguments {
     /// Bytes of each record.
     #[arg(long, value_name = "BYTES")]
     record_size: Option<usize>,
+    /// Bytes of each record's key; without it records have none.
+    #[arg(long, value_name = "BYTES", default_value_t = 0)]
+    record_key_size: usize,
+    /// How many headers each record has.
+    #[arg(long, default_value_t = 0)]
+    num_headers: usize,
+    /// Bytes of each header's key.
+    #[arg(long, value_name = "BYTES", default_value_t = 0)]
+    record_header_key_size: usize,
+    /// Bytes of each header's value; -1 for null.
+    #[arg(long, value_name = "BYTES", default_value_t = 0, allow_negative_numbers = true)]
+    record_header_size: i32,
     /// A file with properties of the client.
     #[arg(long, value_name = "FILE")]
     command_config: Option<PathBuf>,
@@ -48,6 +57,22 @@ pub struct LatencyArguments {
 type Values = (String, String, u64, String, usize, Option<PathBuf>);
 
 impl LatencyArguments {
+    /// A record with letters by chance.
+    fn record(&self, topic: &str, size: usize) -> ProducerRecord {
+        let random = |size: usize| Payload::Random(size).make(0);
+        let header = |_| {
+            let key = String::from_utf8_lossy(&random(self.record_header_key_size)).into_owned();
+            (key, usize::try_from(self.record_header_size).ok().map(random))
+        };
+        ProducerRecord {
+            topic: topic.into(),
+            key: (self.record_key_size > 0).then(|| random(self.record_key_size)),
+            value: Some(random(size)),
+            headers: (0..self.num_headers).map(header).collect(),
+            ..ProducerRecord::default()
+        }
+    }
+
     /// The older form's values as flags.
     fn named(&self) -> Result<Values, Failure> {
         let value = |index: usize| self.values.get(index).cloned();
@@ -78,10 +103,16 @@ pub fn run(arguments: &LatencyArguments) -> Result<ExitCode, Failure> {
             "Latency testing requires synchronous acknowledgement. Please use 1 or all".to_owned(),
         ));
     }
-    let properties = ClientProperties::read(config.as_deref(), &[])?;
-    let acks = parse_acks(&acks)?;
+    let mut properties = ClientProperties::read(config.as_deref(), &[])?;
+    properties.set("acks", Some(acks));
+    // As in Kafka's tool: the time that a batch waits is not what is measured.
+    properties.set("linger.ms", Some(0));
+    let (client_options, producer_options) = properties.producer_options("e2e-latency")?;
+    let consumer_options = properties.consumer_options()?;
+    properties.refuse_transactions()?;
+    properties.warn_of_unused("this tool");
     block_on(async {
-        let client = Client::connect(&servers, properties.client_options("e2e-latency")?).await?;
+        let client = Client::connect(&servers, client_options).await?;
         if !client.describe_topics(None).await?.topics.contains_key(topic.as_str()) {
             say!("Topic \"{topic}\" does not exist. Will create topic with 1 partition(s) and replication factor = 1");
             let new = NewTopic {
@@ -97,13 +128,12 @@ pub fn run(arguments: &LatencyArguments) -> Result<ExitCode, Failure> {
             (0..partitions as i32).map(|partition| TopicPartition { topic: topic.as_str().into(), partition });
         // From the ends as they are now, so that nothing is missed that is written from now on.
         let ends = log_offsets(&client, partitions.collect(), OffsetAt::Latest).await?;
-        let mut consumer = Consumer::new(client.clone(), ConsumerOptions::default());
+        let mut consumer = Consumer::new(client.clone(), consumer_options);
         consumer.assign(ends.into_iter().map(|(at, end)| (at, StartAt::Offset(end))).collect()).await?;
-        let options = ProducerOptions { acks, linger: Duration::ZERO, ..ProducerOptions::default() };
-        let producer = Producer::new(client, options);
+        let producer = Producer::new(client, producer_options);
         let mut latencies = Vec::new();
         for number in 0..count {
-            let elapsed = round_trip(&producer, &mut consumer, &topic, size).await?;
+            let elapsed = round_trip(&producer, &mut consumer, arguments.record(&topic, size)).await?;
             if number % 1000 == 0 {
                 say!("{number}\t{:.6}", elapsed.as_secs_f64() * 1000.0);
             }
@@ -115,20 +145,14 @@ pub fn run(arguments: &LatencyArguments) -> Result<ExitCode, Failure> {
     })
 }
 
-async fn round_trip(
-    producer: &Producer,
-    consumer: &mut Consumer,
-    topic: &str,
-    size: usize,
-) -> Result<Duration, Failure> {
-    let value = Payload::Random(size).make(0);
+async fn round_trip(producer: &Producer, consumer: &mut Consumer, record: ProducerRecord) -> Result<Duration, Failure> {
+    let value = record.value.clone();
     let began = Instant::now();
-    let record = ProducerRecord { topic: topic.into(), value: Some(value.clone()), ..ProducerRecord::default() };
     producer.send(record).await?.await?;
     loop {
         let records = consumer.poll(PATIENCE.saturating_sub(began.elapsed())).await?;
         let elapsed = began.elapsed();
-        if records.iter().any(|record| record.value.as_ref() == Some(&value)) {
+        if records.iter().any(|record| record.value == value) {
             return Ok(elapsed);
         }
         if elapsed >= PATIENCE {

@@ -3,6 +3,7 @@
 
 mod consumer;
 mod latency;
+mod metrics;
 mod pace;
 mod payload;
 mod producer;
@@ -11,6 +12,6 @@ mod statistics;
 pub use consumer::{ConsumerPerformanceArguments, run as run_consumer};
 pub use latency::{LatencyArguments, run as run_latency};
 pub use pace::Pace;
-pub use producer::{ProducerPerformanceArguments, producer_options, run as run_producer};
+pub use producer::{ProducerPerformanceArguments, run as run_producer};
 
 const MEBIBYTE: f64 = 1_048_576.0;

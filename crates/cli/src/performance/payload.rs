@@ -27,7 +27,7 @@ impl Payload {
         let text = read_text(path).map_err(Failure::system(format!("cannot read {shown}")))?;
         // The shell passes "\n" as two characters.
         let delimiter = delimiter.replace("\\n", "\n").replace("\\t", "\t");
-        let text = if delimiter == "\n" { text.replace("\r\n", "\n") } else { text };
+        let text = if delimiter == "\n" { text.replace('\r', "\n") } else { text };
         let lines = text.split(&delimiter).filter(|line| !line.is_empty());
         let lines: Vec<Bytes> = lines.map(|line| Bytes::copy_from_slice(line.as_bytes())).collect();
         match lines.is_empty() {

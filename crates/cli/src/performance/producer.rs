@@ -7,16 +7,16 @@ use clap::Args;
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use raftsman_client::{
-    Acked, Client, ClientError, Delivery, Producer, ProducerOptions, ProducerRecord, TransactionOptions,
-    TransactionalProducer,
+    Acked, Client, ClientError, Delivery, Producer, ProducerRecord, TransactionOptions, TransactionalProducer,
 };
 use raftsman_types::Uuid;
 use tokio::sync::mpsc;
 
+use super::metrics::print_metrics;
 use super::pace::Pace;
 use super::payload::Payload;
 use super::statistics::Statistics;
-use crate::console_producer::{parse_acks, parse_codec, raw_key_value};
+use crate::console_producer::raw_key_value;
 use crate::failure::Failure;
 use crate::kafka::{ClientProperties, block_on, report_unreachable};
 use crate::output::{complain, say};
@@ -71,6 +71,9 @@ pub struct ProducerPerformanceArguments {
     /// Commits a transaction when it has been open for so long [default: 3000]
     #[arg(long, value_name = "MS", value_parser = clap::value_parser!(u64).range(1..))]
     transaction_duration_ms: Option<u64>,
+    /// Prints the totals and rates of records at the end.
+    #[arg(long)]
+    print_metrics: bool,
 }
 
 impl ProducerPerformanceArguments {
@@ -101,49 +104,34 @@ pub fn run(arguments: &ProducerPerformanceArguments) -> Result<ExitCode, Failure
         (None, Some(size)) => Payload::Random(size as usize),
         (None, None) => Payload::Number,
     };
+    let (client_options, producer) = properties.producer_options("perf-producer-client")?;
+    let client_id = client_options.client_id.clone();
+    let mut transactions = None;
+    if let Some(transactional_id) = arguments.transactional_id(&properties) {
+        let timeout = properties.millis("transaction.timeout.ms")?.unwrap_or(TransactionOptions::default().timeout);
+        transactions = Some(TransactionOptions { transactional_id, timeout, producer: producer.clone() });
+    }
+    properties.warn_of_unused("the producer");
     block_on(async {
-        let mut options = properties.client_options("perf-producer-client")?;
-        options.allow_auto_topic_creation = true;
-        let client = Client::connect(servers, options).await?;
+        let client = Client::connect(servers, client_options).await?;
         report_unreachable(&client);
         let (sent, acknowledged) = mpsc::channel(1000);
         let records = Records { arguments, payload, pace: Pace::new(arguments.throughput), count: 0, sent };
-        let transactional_id = arguments.transactional_id(&properties);
         let producing = async {
-            match transactional_id {
-                Some(id) => records.send_in_transactions(client, transaction_options(id, &properties)?).await,
-                None => records.send(Producer::new(client, producer_options(&properties)?)).await,
+            match transactions {
+                Some(options) => records.send_in_transactions(client, options).await,
+                None => records.send(Producer::new(client, producer)).await,
             }
         };
+        let began = Instant::now();
         let (sending, failed) = tokio::join!(producing, report(arguments, acknowledged));
         sending?;
+        if arguments.print_metrics {
+            let totals = [("record-error", failed), ("record-send", arguments.num_records)];
+            print_metrics("producer-metrics", &client_id, &totals, began.elapsed());
+        }
         Ok(if failed == 0 { ExitCode::SUCCESS } else { ExitCode::FAILURE })
     })
-}
-
-/// The options that properties set, by Kafka's names.
-///
-/// # Errors
-/// A value is not allowed.
-pub fn producer_options(properties: &ClientProperties) -> Result<ProducerOptions, Failure> {
-    let defaults = ProducerOptions::default();
-    let is_idempotent = properties.get("enable.idempotence").is_none_or(|value| value.eq_ignore_ascii_case("true"));
-    Ok(ProducerOptions {
-        acks: parse_acks(properties.get("acks").unwrap_or("all"))?,
-        is_idempotent,
-        batch_bytes: properties.number("batch.size")?.unwrap_or(defaults.batch_bytes),
-        linger: properties.millis("linger.ms")?.unwrap_or(defaults.linger),
-        compression: parse_codec(properties.get("compression.type").unwrap_or("none"))?,
-        delivery_timeout: properties.millis("delivery.timeout.ms")?.unwrap_or(defaults.delivery_timeout),
-        request_timeout: properties.millis("request.timeout.ms")?.unwrap_or(defaults.request_timeout),
-    })
-}
-
-/// # Errors
-/// A value is not allowed.
-fn transaction_options(transactional_id: String, properties: &ClientProperties) -> Result<TransactionOptions, Failure> {
-    let timeout = properties.millis("transaction.timeout.ms")?.unwrap_or(TransactionOptions::default().timeout);
-    Ok(TransactionOptions { transactional_id, timeout, producer: producer_options(properties)? })
 }
 
 /// A record on its way: its number, when it was sent, its size, and what becomes of it.

@@ -5,6 +5,7 @@ use clap::Args;
 use super::plan::{Directories, Plan, read_plan, read_topics};
 use crate::failure::Failure;
 use crate::kafka::ConnectionArguments;
+use crate::output::complain;
 
 /// The flags of kafka-reassign-partitions.sh.
 #[derive(Debug, Clone, Default, Args)]
@@ -80,6 +81,15 @@ impl ReassignPartitionsArguments {
             return Err(Failure::Usage(words.to_owned()));
         }
         self.connection.servers()?;
+        for (is_ignored, flag) in [
+            (self.throttle.is_some() && !self.execute, "--throttle"),
+            (self.replica_alter_log_dirs_throttle.is_some() && !self.execute, "--replica-alter-log-dirs-throttle"),
+            (self.broker_list.is_some() && !self.generate, "--broker-list"),
+        ] {
+            if is_ignored {
+                complain!("WARN without effect on this action: {flag}");
+            }
+        }
         if self.list {
             return Ok(Action::List);
         }

@@ -6,14 +6,17 @@ use std::process::ExitCode;
 use raftsman_client::Client;
 
 use super::arguments::ShareGroupsArguments;
-use crate::consumer_groups::{Target, csv, moved_offsets, table};
+use crate::consumer_groups::{Target, csv, moved_offsets, table, with_plan};
 use crate::failure::Failure;
 use crate::kafka::{Offsets, Table, TableStyle, partitions_of};
 use crate::output::{complain, say};
 
 /// Has each group go on elsewhere, or only shows where.
 pub async fn reset(client: &Client, arguments: &ShareGroupsArguments, target: &Target) -> Result<ExitCode, Failure> {
-    let groups = super::groups(client, arguments).await?;
+    let mut groups = super::groups(client, arguments).await?;
+    if arguments.groups.all_groups {
+        groups = with_plan(groups, target)?;
+    }
     let mut moved: BTreeMap<&str, Offsets> = BTreeMap::new();
     let mut code = ExitCode::SUCCESS;
     for group in &groups {
@@ -41,7 +44,7 @@ async fn new_offsets(
     target: &Target,
 ) -> Result<Offsets, Failure> {
     let current = client.share_offsets(group).await?;
-    let partitions = match arguments.topic.is_empty() {
+    let partitions = match arguments.topic.is_empty() && !matches!(target, Target::File(_)) {
         true => current.keys().cloned().collect(),
         false => partitions_of(client, &arguments.topic).await?,
     };

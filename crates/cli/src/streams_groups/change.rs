@@ -8,14 +8,17 @@ use raftsman_types::TopicPartition;
 
 use super::arguments::StreamsGroupsArguments;
 use super::topics::{existing_partitions, input_topics, internal_topics};
-use crate::consumer_groups::{Target, csv, new_offsets, table};
+use crate::consumer_groups::{Target, check_applied, csv, new_offsets, table, with_plan};
 use crate::failure::Failure;
 use crate::kafka::{Offsets, partitions_of};
 use crate::output::{complain, say};
 
 /// Moves the offsets of each group, or only shows where they would go.
 pub async fn reset(client: &Client, arguments: &StreamsGroupsArguments, target: &Target) -> Result<ExitCode, Failure> {
-    let groups = super::groups(client, arguments).await?;
+    let mut groups = super::groups(client, arguments).await?;
+    if arguments.groups.all_groups {
+        groups = with_plan(groups, target)?;
+    }
     let mut moved: BTreeMap<&str, Offsets> = BTreeMap::new();
     for name in &groups {
         let group = client.describe_streams_group(name).await?;
@@ -43,7 +46,7 @@ pub async fn reset(client: &Client, arguments: &StreamsGroupsArguments, target: 
         say!("");
         table(&moved).print();
     }
-    Ok(ExitCode::SUCCESS)
+    check_applied(target, groups.len() - moved.len()).map(|()| ExitCode::SUCCESS)
 }
 
 /// The partitions that the arguments name. Like Kafka's tool, `--all-input-topics` takes those that the group has read.

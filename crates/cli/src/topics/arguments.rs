@@ -32,7 +32,7 @@ pub struct TopicsArguments {
     #[arg(long)]
     pub topic_id: Option<String>,
     /// How many partitions.
-    #[arg(long)]
+    #[arg(long, alias = "partition")]
     pub partitions: Option<i32>,
     /// How many replicas of each partition.
     #[arg(long)]
@@ -43,6 +43,9 @@ pub struct TopicsArguments {
     /// A setting of the new topic; may be repeated.
     #[arg(long, value_name = "KEY=VALUE", value_parser = key_value)]
     pub config: Vec<(String, String)>,
+    /// With --zookeeper and --alter: a setting of the topic to remove; may be repeated.
+    #[arg(long, value_name = "KEY", hide = true)]
+    pub delete_config: Vec<String>,
     /// Creating a topic that exists is fine.
     #[arg(long)]
     pub if_not_exists: bool,
@@ -67,7 +70,7 @@ pub struct TopicsArguments {
     /// Only topics with settings of their own.
     #[arg(long)]
     pub topics_with_overrides: bool,
-    /// Accepted for Kafka's sake; the answers are not cut here.
+    /// Changes nothing in the output: all partitions are always shown.
     #[arg(long)]
     pub partition_size_limit_per_response: Option<i32>,
 }
@@ -113,7 +116,8 @@ impl TopicsArguments {
         if self.topic_id.is_some() && action != Action::Describe {
             return refuse("topic-id");
         }
-        if self.partitions.is_none() && self.replica_assignment.is_none() && action == Action::Alter {
+        let alters_settings = self.alters_settings(action)?;
+        if !self.alters_partitions() && !alters_settings && action == Action::Alter {
             return missing("partitions");
         }
         let shapes = matches!(action, Action::Create | Action::Alter);
@@ -123,7 +127,7 @@ impl TopicsArguments {
         if action != Action::Create {
             for (is_set, flag) in [
                 (self.replication_factor.is_some(), "replication-factor"),
-                (!self.config.is_empty(), "config"),
+                (!self.config.is_empty() && !alters_settings, "config"),
                 (self.if_not_exists, "if-not-exists"),
             ] {
                 if is_set {
@@ -144,6 +148,25 @@ impl TopicsArguments {
         }
         self.check_describe_filters(action)?;
         Ok(action)
+    }
+
+    pub fn alters_partitions(&self) -> bool {
+        self.partitions.is_some() || self.replica_assignment.is_some()
+    }
+
+    /// Whether `--alter` changes settings, which it did only with `--zookeeper`.
+    fn alters_settings(&self, action: Action) -> Result<bool, Failure> {
+        let flag = match (action, self.config.is_empty(), self.delete_config.is_empty()) {
+            (_, _, false) => "delete-config",
+            (Action::Alter, false, true) => "config",
+            _ => return Ok(false),
+        };
+        if action == Action::Alter && self.connection.zookeeper.is_some() {
+            return Ok(true);
+        }
+        let words =
+            format!("Option \"[{flag}]\" can't be used with this action: kafka-configs --alter changes settings");
+        Err(Failure::Usage(words))
     }
 
     fn check_describe_filters(&self, action: Action) -> Result<(), Failure> {
@@ -214,6 +237,9 @@ mod tests {
         assert_eq!(parse("--list --exclude-internal").action().unwrap(), Action::List);
         assert_eq!(parse("--describe").action().unwrap(), Action::Describe);
         assert_eq!(parse("--alter --topic t --partitions 2").action().unwrap(), Action::Alter);
+        for old in ["--config a=b", "--delete-config a", "--partition 2"] {
+            assert_eq!(parse(&format!("--zookeeper z --alter --topic t {old}")).action().unwrap(), Action::Alter);
+        }
         for line in ["--topic t", "--create --list --topic t"] {
             assert!(parse(line).action().unwrap_err().to_string().contains("exactly one action"), "{line}");
         }
@@ -230,6 +256,8 @@ mod tests {
             ("--delete --topic t --config a=b", "config"),
             ("--delete --topic t --if-not-exists", "if-not-exists"),
             ("--create --topic t --if-exists", "if-exists"),
+            ("--alter --topic t --config a=b", "kafka-configs"),
+            ("--alter --topic t --delete-config a", "kafka-configs"),
             ("--create --topic t --partitions 1 --replica-assignment 1:2", "replica-assignment"),
             ("--list --under-replicated-partitions", "under-replicated-partitions"),
             ("--describe --under-replicated-partitions --unavailable-partitions", "unavailable-partitions"),

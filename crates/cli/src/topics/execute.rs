@@ -1,6 +1,6 @@
 use std::sync::Arc;
 
-use raftsman_client::{Client, Metadata, NewTopic};
+use raftsman_client::{Client, ConfigChange, ConfigResource, Metadata, NewTopic, ResourceKind};
 use raftsman_types::ErrorCode;
 
 use super::arguments::{Action, TopicsArguments};
@@ -23,6 +23,10 @@ pub async fn execute(client: &Client, action: Action, arguments: &TopicsArgument
         Action::Describe => describe(client, arguments).await,
         Action::Alter => {
             for name in existing(client, arguments).await? {
+                alter_settings(client, &name, arguments).await?;
+                if !arguments.alters_partitions() {
+                    continue;
+                }
                 let by_hand = arguments.assignments()?;
                 let count = arguments.partitions.unwrap_or(i32::try_from(by_hand.len()).unwrap_or(i32::MAX));
                 // Kafka's tool lists all partitions, but only those of the new ones count.
@@ -40,6 +44,17 @@ pub async fn execute(client: &Client, action: Action, arguments: &TopicsArgument
             Ok(())
         }
     }
+}
+
+async fn alter_settings(client: &Client, name: &str, arguments: &TopicsArguments) -> Result<(), Failure> {
+    let set = arguments.config.iter().map(|(key, value)| ConfigChange::Set(key.clone(), value.clone()));
+    let changes: Vec<ConfigChange> =
+        set.chain(arguments.delete_config.iter().cloned().map(ConfigChange::Delete)).collect();
+    if !changes.is_empty() {
+        client.alter_configs(&ConfigResource { kind: ResourceKind::Topic, name: name.to_owned() }, &changes).await?;
+        say!("Updated config for topic {name}.");
+    }
+    Ok(())
 }
 
 async fn create(client: &Client, arguments: &TopicsArguments) -> Result<(), Failure> {

@@ -3,8 +3,8 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
 
-use clap::{Args, ValueEnum};
-use raftsman_client::{Client, ConsumerOptions, ConsumerRecord, GroupConsumer, GroupOptions, OffsetReset};
+use clap::Args;
+use raftsman_client::{Client, ConsumerRecord, GroupConsumer};
 use raftsman_types::TopicPartition;
 use serde_json::{Value, json};
 
@@ -14,13 +14,6 @@ use crate::failure::Failure;
 use crate::kafka::{ClientProperties, block_on, report_unreachable};
 
 const POLL: Duration = Duration::from_millis(200);
-
-#[derive(Debug, Clone, Copy, ValueEnum)]
-enum ResetPolicy {
-    Earliest,
-    Latest,
-    None,
-}
 
 /// `raftsman kafka-verifiable-consumer`.
 #[derive(Debug, Args)]
@@ -49,12 +42,18 @@ pub struct VerifiableConsumerArguments {
     /// Commits now and then, instead of after each batch of records.
     #[arg(long)]
     enable_autocommit: bool,
-    /// Where to begin if the group has not read before.
-    #[arg(long, default_value = "earliest", ignore_case = true)]
-    reset_policy: ResetPolicy,
-    /// The protocol of the group: only the classic one is supported yet.
-    #[arg(long, default_value = "classic", ignore_case = true, value_parser = ["classic"])]
-    group_protocol: String,
+    /// Where to begin if the group has not read before: earliest, latest or none.
+    #[arg(long, default_value = "earliest")]
+    reset_policy: String,
+    /// The protocol of the group: classic, which is the default, or consumer.
+    #[arg(long)]
+    group_protocol: Option<String>,
+    /// The coordinator's assignor, with the consumer protocol.
+    #[arg(long, value_name = "NAME")]
+    group_remote_assignor: Option<String>,
+    /// Kafka's RangeAssignor or RoundRobinAssignor, with the classic protocol.
+    #[arg(long, value_name = "CLASS")]
+    assignment_strategy: Option<String>,
     /// A file with properties of the consumer.
     #[arg(long, alias = "consumer.config", value_name = "FILE")]
     command_config: Option<PathBuf>,
@@ -65,25 +64,21 @@ pub struct VerifiableConsumerArguments {
 /// # Errors
 /// The cluster cannot be reached, or another try does not help.
 pub fn run(arguments: &VerifiableConsumerArguments) -> Result<ExitCode, Failure> {
-    let properties = ClientProperties::read(arguments.command_config.as_deref(), &[])?;
+    let mut properties = ClientProperties::read(arguments.command_config.as_deref(), &[])?;
+    properties.set("group.id", Some(&arguments.group_id));
+    properties.set("group.instance.id", arguments.group_instance_id.as_ref());
+    properties.set("session.timeout.ms", arguments.session_timeout);
+    properties.set("enable.auto.commit", Some(arguments.enable_autocommit));
+    properties.set("auto.offset.reset", Some(&arguments.reset_policy));
+    properties.set("group.protocol", arguments.group_protocol.as_ref());
+    properties.set("group.remote.assignor", arguments.group_remote_assignor.as_ref());
+    properties.set("partition.assignment.strategy", arguments.assignment_strategy.as_ref());
+    let client = properties.client_options("verifiable-consumer")?;
+    let (group, options) = (properties.group_options()?, properties.consumer_options()?);
+    properties.warn_of_unused("the consumer");
     block_on(async {
-        let client = properties.client_options("verifiable-consumer")?;
         let client = Client::connect(&arguments.bootstrap_server, client).await?;
         report_unreachable(&client);
-        let defaults = GroupOptions::default();
-        let group = GroupOptions {
-            group_id: arguments.group_id.clone(),
-            instance_id: arguments.group_instance_id.clone(),
-            session_timeout: arguments.session_timeout.map_or(defaults.session_timeout, Duration::from_millis),
-            auto_commit: arguments.enable_autocommit,
-            ..defaults
-        };
-        let offset_reset = match arguments.reset_policy {
-            ResetPolicy::Earliest => OffsetReset::Earliest,
-            ResetPolicy::Latest => OffsetReset::Latest,
-            ResetPolicy::None => OffsetReset::Fail,
-        };
-        let options = ConsumerOptions { offset_reset, ..ConsumerOptions::default() };
         let mut consumer = GroupConsumer::new(client, vec![arguments.topic.as_str().into()], group, options);
         print_event("startup_complete", &[]);
         let outcome = read(&mut consumer, arguments).await;
@@ -106,7 +101,7 @@ async fn read(consumer: &mut GroupConsumer, arguments: &VerifiableConsumerArgume
             records = consumer.poll(POLL) => records?,
             () = &mut end => return Ok(()),
         };
-        if consumer.place().1 != generation {
+        if consumer.place().1 != generation || consumer.partitions() != assigned {
             generation = consumer.place().1;
             if !assigned.is_empty() {
                 print_partitions("partitions_revoked", &assigned);

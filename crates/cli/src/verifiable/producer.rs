@@ -6,16 +6,15 @@ use std::time::Instant;
 use clap::Args;
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
-use raftsman_client::{Acked, Client, ClientError, Delivery, Producer, ProducerOptions, ProducerRecord};
+use raftsman_client::{Acked, Client, ClientError, Delivery, Producer, ProducerRecord};
 use serde_json::json;
 use tokio::sync::mpsc;
 
 use super::print_event;
 use crate::cluster::EndSignals;
-use crate::console_producer::parse_acks;
 use crate::failure::Failure;
 use crate::kafka::{ClientProperties, block_on, report_unreachable};
-use crate::performance::{Pace, producer_options};
+use crate::performance::Pace;
 
 /// Records on their way at a time.
 const UNSETTLED: usize = 10_000;
@@ -35,9 +34,9 @@ pub struct VerifiableProducerArguments {
     /// Records in a second, about; -1 for as many as possible.
     #[arg(long, default_value_t = -1.0, allow_negative_numbers = true)]
     throughput: f64,
-    /// Whose acknowledgement a record needs: 0, 1, -1 or all.
-    #[arg(long, default_value = "-1", allow_hyphen_values = true)]
-    acks: String,
+    /// Whose acknowledgement a record needs: 0, 1, or by default all (-1).
+    #[arg(long, allow_hyphen_values = true)]
+    acks: Option<String>,
     /// The time of the first record, in milliseconds since 1970; each further one is later by one.
     #[arg(long, default_value_t = -1, allow_negative_numbers = true, value_name = "MS")]
     message_create_time: i64,
@@ -57,11 +56,12 @@ pub struct VerifiableProducerArguments {
 /// # Errors
 /// The cluster cannot be reached, or a property is not allowed.
 pub fn run(arguments: &VerifiableProducerArguments) -> Result<ExitCode, Failure> {
-    let properties = ClientProperties::read(arguments.command_config.as_deref(), &[])?;
-    let options = ProducerOptions { acks: parse_acks(&arguments.acks)?, ..producer_options(&properties)? };
+    let mut properties = ClientProperties::read(arguments.command_config.as_deref(), &[])?;
+    properties.set("acks", arguments.acks.as_ref());
+    let (client, options) = properties.producer_options("verifiable-producer")?;
+    properties.refuse_transactions()?;
+    properties.warn_of_unused("the producer");
     block_on(async {
-        let mut client = properties.client_options("verifiable-producer")?;
-        client.allow_auto_topic_creation = true;
         let client = Client::connect(&arguments.bootstrap_server, client).await?;
         report_unreachable(&client);
         let producer = Producer::new(client, options);

@@ -1,5 +1,7 @@
 //! Settings of topics, brokers, loggers and groups: described and changed.
 
+use std::collections::BTreeMap;
+
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::describe_configs::{
     DescribeConfigsRequest, DescribeConfigsResource, DescribeConfigsResourceResult, DescribeConfigsResult,
@@ -149,6 +151,24 @@ impl Client {
         let answer = self.ask_any(&request, DESCRIBE_CONFIGS_VERSION, "describing topics").await?;
         let found = |name: &&str| answer.results.iter().find(|result| result.resource_name.as_str() == *name);
         topics.iter().map(|name| entries(found(name).ok_or_else(|| self.silent("DescribeConfigs"))?)).collect()
+    }
+
+    /// One setting of topics, by topic. Topics that are refused or have no value are left out.
+    ///
+    /// # Errors
+    /// Nobody answered.
+    pub async fn topic_config(&self, topics: &[&str], key: &str) -> Result<BTreeMap<String, String>, ClientError> {
+        let resource = |name: &&str| DescribeConfigsResource {
+            configuration_keys: Some(vec![Str::copy_from(key)]),
+            ..described(ResourceKind::Topic, name)
+        };
+        let request = DescribeConfigsRequest { resources: topics.iter().map(resource).collect(), ..Default::default() };
+        let answer = self.ask_any(&request, DESCRIBE_CONFIGS_VERSION, "describing topics").await?;
+        let value = |result: &DescribeConfigsResult| {
+            let entry = result.configs.iter().find(|entry| entry.name.as_str() == key)?;
+            Some((result.resource_name.to_string(), entry.value.as_ref()?.to_string()))
+        };
+        Ok(answer.results.iter().filter_map(value).collect())
     }
 
     /// One setting of a broker, `None` where it has no value.

@@ -1,11 +1,13 @@
 //! Offsets of partitions by time (ListOffsets).
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::time::Duration;
 
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::list_offsets::{ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic};
-use raftsman_types::TopicPartition;
+use raftsman_types::{ErrorCode, TopicPartition};
+use tokio::task::JoinSet;
 
 use super::{ByPartition, at, by_topic};
 use crate::connection::check;
@@ -77,39 +79,102 @@ impl Client {
         wanted: OffsetAt,
     ) -> ByPartition<Option<ListedOffset>> {
         self.ask_leaders(partitions, async |connection: Arc<Connection>, partitions: Vec<TopicPartition>| {
-            let topics = by_topic(&partitions).into_iter().map(|(topic, partitions)| ListOffsetsTopic {
-                name: Str::from(topic.clone()),
-                partitions: partitions
-                    .into_iter()
-                    .map(|partition_index| ListOffsetsPartition {
-                        partition_index,
-                        timestamp: wanted.timestamp(),
-                        ..ListOffsetsPartition::default()
-                    })
-                    .collect(),
-            });
-            let request = ListOffsetsRequest {
-                replica_id: -1,
-                topics: topics.collect(),
-                timeout_ms: self.timeout_ms(),
-                ..ListOffsetsRequest::default()
-            };
-            let answer = connection.request(&request, LIST_OFFSETS_VERSION).await?;
-            let mut results = BTreeMap::new();
-            for topic in &answer.topics {
-                for found in &topic.partitions {
-                    let at = at(&topic.name, found.partition_index);
-                    let listed = ListedOffset {
-                        offset: found.offset,
-                        timestamp_ms: (found.timestamp >= 0).then_some(found.timestamp),
-                    };
-                    let result = check(found.error_code, None, || format!("offset of {at}"))
-                        .map(|()| (found.offset >= 0).then_some(listed));
-                    results.insert(at, result);
-                }
-            }
-            Ok::<_, ClientError>(results)
+            self.ask_offsets(&connection, &partitions, wanted).await
         })
         .await
+    }
+
+    /// The partitions that no leader serves within `patience`, each with its last error. The metadata
+    /// cannot tell that: it also names leaders that refuse every request. Partitions that do not
+    /// exist are left out.
+    pub async fn unserved_partitions(
+        &self,
+        partitions: impl IntoIterator<Item = TopicPartition>,
+        patience: Duration,
+    ) -> BTreeMap<TopicPartition, ClientError> {
+        let silent = ClientError::TimedOut { ms: patience.as_millis(), what: "the leader does not answer".to_owned() };
+        let mut unserved: BTreeMap<_, _> = partitions.into_iter().map(|at| (at, silent.clone())).collect();
+        let asking = async {
+            while !unserved.is_empty() {
+                self.probe_leaders(&mut unserved).await;
+                if !unserved.is_empty() {
+                    tokio::time::sleep(self.options().retry_backoff_max).await;
+                }
+            }
+        };
+        // What is left at the timeout is the result.
+        let _ = tokio::time::timeout(patience, asking).await;
+        unserved
+    }
+
+    /// Asks all leaders at once. Removes the partitions that are served, and notes the others' errors.
+    async fn probe_leaders(&self, unserved: &mut BTreeMap<TopicPartition, ClientError>) {
+        let left: BTreeSet<TopicPartition> = unserved.keys().cloned().collect();
+        let (by_leader, without_leader) = self.leaders_of(&left).await;
+        for (at, error) in without_leader {
+            match error.code() {
+                Some(ErrorCode::UnknownTopicOrPartition) => unserved.remove(&at),
+                _ => unserved.insert(at, error),
+            };
+        }
+        let mut asking = JoinSet::new();
+        for (leader, partitions) in by_leader {
+            let client = self.clone();
+            asking.spawn(async move {
+                let answer = match client.broker(leader).await {
+                    Ok(connection) => client.ask_offsets(&connection, &partitions, OffsetAt::Earliest).await,
+                    Err(error) => Err(error),
+                };
+                answer.unwrap_or_else(|error| partitions.into_iter().map(|at| (at, Err(error.clone()))).collect())
+            });
+        }
+        while let Some(Ok(answer)) = asking.join_next().await {
+            for (at, result) in answer {
+                match result {
+                    Ok(_) => unserved.remove(&at),
+                    Err(error) => unserved.insert(at, error),
+                };
+            }
+        }
+    }
+
+    async fn ask_offsets(
+        &self,
+        connection: &Connection,
+        partitions: &[TopicPartition],
+        wanted: OffsetAt,
+    ) -> Result<ByPartition<Option<ListedOffset>>, ClientError> {
+        let topics = by_topic(partitions).into_iter().map(|(topic, partitions)| ListOffsetsTopic {
+            name: Str::from(topic.clone()),
+            partitions: partitions
+                .into_iter()
+                .map(|partition_index| ListOffsetsPartition {
+                    partition_index,
+                    timestamp: wanted.timestamp(),
+                    ..ListOffsetsPartition::default()
+                })
+                .collect(),
+        });
+        let request = ListOffsetsRequest {
+            replica_id: -1,
+            topics: topics.collect(),
+            timeout_ms: self.timeout_ms(),
+            ..ListOffsetsRequest::default()
+        };
+        let answer = connection.request(&request, LIST_OFFSETS_VERSION).await?;
+        let mut results = BTreeMap::new();
+        for topic in &answer.topics {
+            for found in &topic.partitions {
+                let at = at(&topic.name, found.partition_index);
+                let listed = ListedOffset {
+                    offset: found.offset,
+                    timestamp_ms: (found.timestamp >= 0).then_some(found.timestamp),
+                };
+                let result = check(found.error_code, None, || format!("offset of {at}"))
+                    .map(|()| (found.offset >= 0).then_some(listed));
+                results.insert(at, result);
+            }
+        }
+        Ok(results)
     }
 }

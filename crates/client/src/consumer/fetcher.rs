@@ -6,11 +6,11 @@ use raftsman_protocol::Str;
 use raftsman_protocol::messages::fetch::{FetchPartition, FetchRequest, FetchResponse, FetchTopic, PartitionData};
 use raftsman_protocol::messages::list_offsets::{ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic};
 use raftsman_types::{ErrorCode, TopicPartition};
-use tokio::sync::{mpsc, oneshot};
+use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 
-use super::options::{ConsumerOptions, OffsetReset, StartAt};
+use super::options::{ConsumerOptions, StartAt};
 use super::partition::{AssignedPartition, Position};
 use super::{at, response};
 use crate::{BrokerAddress, Client, ClientError, ConsumerRecord, Lane};
@@ -23,6 +23,7 @@ const LIST_OFFSETS_VERSION: i16 = 7;
 #[derive(Debug)]
 pub(super) enum Command {
     Assign(Vec<(TopicPartition, StartAt)>),
+    Change { removed: Vec<TopicPartition>, added: Vec<(TopicPartition, StartAt)> },
     HighWatermarks(oneshot::Sender<Vec<(TopicPartition, i64)>>),
     IsAtEnd(oneshot::Sender<bool>),
 }
@@ -47,6 +48,7 @@ pub(super) struct Fetcher {
     options: ConsumerOptions,
     commands: mpsc::Receiver<Command>,
     records: mpsc::Sender<Result<Vec<ConsumerRecord>, ClientError>>,
+    starts: watch::Sender<BTreeMap<TopicPartition, i64>>,
     assigned: BTreeMap<TopicPartition, AssignedPartition>,
     generation: u64,
     asking: JoinSet<Fetched>,
@@ -59,9 +61,10 @@ impl Fetcher {
         options: ConsumerOptions,
         commands: mpsc::Receiver<Command>,
         records: mpsc::Sender<Result<Vec<ConsumerRecord>, ClientError>>,
+        starts: watch::Sender<BTreeMap<TopicPartition, i64>>,
     ) -> Fetcher {
         let (assigned, asking, busy) = (BTreeMap::new(), JoinSet::new(), HashSet::new());
-        Fetcher { client, options, commands, records, assigned, generation: 0, asking, busy }
+        Fetcher { client, options, commands, records, starts, assigned, generation: 0, asking, busy }
     }
 
     /// Runs until the consumer is dropped, or an error ends it.
@@ -92,10 +95,15 @@ impl Fetcher {
 
     fn obey(&mut self, command: Command) {
         match command {
-            Command::Assign(partitions) => {
-                self.generation += 1;
-                self.assigned =
-                    partitions.into_iter().map(|(at, start)| (at.clone(), AssignedPartition::new(at, start))).collect();
+            Command::Assign(added) => {
+                self.assigned.clear();
+                self.add(added);
+            }
+            Command::Change { removed, added } => {
+                for at in &removed {
+                    self.assigned.remove(at);
+                }
+                self.add(added);
             }
             Command::HighWatermarks(answer) => {
                 let known = self.assigned.values().filter(|p| p.high_watermark >= 0);
@@ -114,6 +122,12 @@ impl Fetcher {
                 let _ = answer.send(self.assigned.values().all(is_read));
             }
         }
+    }
+
+    /// Adds partitions. Answers that are under way are dropped, and asked for again.
+    fn add(&mut self, added: Vec<(TopicPartition, StartAt)>) {
+        self.generation += 1;
+        self.assigned.extend(added.into_iter().map(|(at, start)| (at.clone(), AssignedPartition::new(at, start))));
     }
 
     /// Sends a request to every leader that has none under way. Returns when the next paused
@@ -162,7 +176,14 @@ impl Fetcher {
                 for (at, code, offset) in offsets {
                     let Some(partition) = self.assigned.get_mut(&at) else { continue };
                     match code {
-                        ErrorCode::None => partition.position = Position::Offset(offset),
+                        // No record is as young as was asked for.
+                        ErrorCode::None if offset < 0 => partition.reset(StartAt::Latest),
+                        ErrorCode::None => {
+                            partition.position = Position::Offset(offset);
+                            self.starts.send_modify(|starts| {
+                                starts.insert(at, offset);
+                            });
+                        }
                         code => failed = Some((at, code)),
                     }
                 }
@@ -229,20 +250,12 @@ impl Fetcher {
                 }
                 Ok(())
             }
-            ErrorCode::OffsetOutOfRange => match self.options.offset_reset {
-                OffsetReset::Earliest => {
-                    partition.reset(StartAt::Earliest);
-                    Ok(())
-                }
-                OffsetReset::Latest => {
-                    partition.reset(StartAt::Latest);
-                    Ok(())
-                }
-                OffsetReset::Fail => {
-                    let what = || format!("offset {from} of {at} is out of range");
-                    Err(ClientError::server(data.error_code, None, what))
-                }
-            },
+            ErrorCode::OffsetOutOfRange => {
+                let what = || format!("offset {from} of {at} is out of range");
+                let start = self.options.offset_reset.start();
+                partition.reset(start.ok_or_else(|| ClientError::server(data.error_code, None, what))?);
+                Ok(())
+            }
             code => {
                 let leader = (data.current_leader.leader_id, data.current_leader.leader_epoch);
                 if self.client.learn_leader(&at.topic, at.partition, leader, endpoint) {

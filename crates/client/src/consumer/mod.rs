@@ -6,11 +6,12 @@ mod options;
 mod partition;
 mod response;
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use raftsman_types::TopicPartition;
-use tokio::sync::{mpsc, oneshot};
+use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::JoinHandle;
 
 pub use options::{ConsumerOptions, OffsetReset, StartAt};
@@ -27,6 +28,7 @@ const BATCHES_AHEAD: usize = 8;
 pub struct Consumer {
     commands: mpsc::Sender<Command>,
     records: mpsc::Receiver<Result<Vec<ConsumerRecord>, ClientError>>,
+    starts: watch::Receiver<BTreeMap<TopicPartition, i64>>,
     task: JoinHandle<()>,
 }
 
@@ -35,8 +37,9 @@ impl Consumer {
     pub fn new(client: Client, options: ConsumerOptions) -> Consumer {
         let (commands, to_do) = mpsc::channel(16);
         let (fetched, records) = mpsc::channel(BATCHES_AHEAD);
-        let task = tokio::spawn(Fetcher::new(client, options, to_do, fetched).run());
-        Consumer { commands, records, task }
+        let (found, starts) = watch::channel(BTreeMap::new());
+        let task = tokio::spawn(Fetcher::new(client, options, to_do, fetched, found).run());
+        Consumer { commands, records, starts, task }
     }
 
     /// Replaces the assignment. [`poll`](Consumer::poll) may still return records of the earlier
@@ -46,6 +49,23 @@ impl Consumer {
     /// The consumer has ended.
     pub async fn assign(&self, partitions: Vec<(TopicPartition, StartAt)>) -> Result<(), ClientError> {
         self.commands.send(Command::Assign(partitions)).await.map_err(|_| ClientError::Closed)
+    }
+
+    /// Removes partitions, then adds others. The rest keep their positions.
+    ///
+    /// # Errors
+    /// The consumer has ended.
+    pub async fn change_assignment(
+        &self,
+        removed: Vec<TopicPartition>,
+        added: Vec<(TopicPartition, StartAt)>,
+    ) -> Result<(), ClientError> {
+        self.commands.send(Command::Change { removed, added }).await.map_err(|_| ClientError::Closed)
+    }
+
+    /// The offsets at which reading began, for partitions whose leader was asked for them.
+    pub(crate) fn starts(&self) -> BTreeMap<TopicPartition, i64> {
+        self.starts.borrow().clone()
     }
 
     /// The next records of any partition, in order for each partition. Empty if none arrive within

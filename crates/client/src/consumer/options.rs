@@ -7,6 +7,8 @@ pub enum StartAt {
     Earliest,
     /// What comes from now on.
     Latest,
+    /// The first record that is at most this old, or the end if there is none.
+    Within(Duration),
     /// This offset.
     Offset(i64),
 }
@@ -19,8 +21,22 @@ pub enum OffsetReset {
     /// Go on with what comes from now on.
     #[default]
     Latest,
+    /// Go on with the first record that is at most this old (KIP-1106).
+    Within(Duration),
     /// End with an error.
     Fail,
+}
+
+impl OffsetReset {
+    /// Where reading goes on; `None` for `Fail`.
+    pub fn start(self) -> Option<StartAt> {
+        match self {
+            OffsetReset::Earliest => Some(StartAt::Earliest),
+            OffsetReset::Latest => Some(StartAt::Latest),
+            OffsetReset::Within(age) => Some(StartAt::Within(age)),
+            OffsetReset::Fail => None,
+        }
+    }
 }
 
 /// How a consumer fetches. The names in brackets are those of Kafka's own consumer.

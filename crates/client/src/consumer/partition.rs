@@ -2,6 +2,7 @@ use raftsman_types::TopicPartition;
 use tokio::time::Instant;
 
 use super::options::StartAt;
+use crate::record::now_ms;
 
 /// The timestamps of ListOffsets that ask for a log's ends.
 const EARLIEST_TIMESTAMP: i64 = -2;
@@ -31,6 +32,9 @@ impl AssignedPartition {
         let position = match start {
             StartAt::Earliest => Position::Ask(EARLIEST_TIMESTAMP),
             StartAt::Latest => Position::Ask(LATEST_TIMESTAMP),
+            StartAt::Within(age) => {
+                Position::Ask(now_ms().saturating_sub(i64::try_from(age.as_millis()).unwrap_or(i64::MAX)).max(0))
+            }
             StartAt::Offset(offset) => Position::Offset(offset),
         };
         AssignedPartition { at, position, high_watermark: -1, last_stable_offset: -1, paused_until: None }

@@ -14,19 +14,18 @@ use raftsman_protocol::{DecodeError, EncodeError, Message, Reader, Str, Writer};
 use raftsman_types::{ErrorCode, TopicPartition};
 use tokio::time::Instant;
 
-use super::options::GroupOptions;
-use crate::assignor::assign_ranges;
+use super::consumer_protocol::ServerAssignment;
+use super::options::{GroupOptions, GroupProtocol};
 use crate::connection::check;
 use crate::coordinator::{Coordinated, Coordinator};
 use crate::retry::Retry;
-use crate::{Client, ClientError, Connection, Lane};
+use crate::{Assignor, Client, ClientError, Connection, Lane};
 
 const JOIN_GROUP_VERSION: i16 = 9;
 const SYNC_GROUP_VERSION: i16 = 5;
 const HEARTBEAT_VERSION: i16 = 4;
 const LEAVE_GROUP_VERSION: i16 = 5;
 const PROTOCOL_TYPE: &str = "consumer";
-const RANGE: &str = "range";
 /// Version of subscriptions and assignments. All clients can read it.
 const BLOB_VERSION: i16 = 0;
 
@@ -36,7 +35,11 @@ pub(super) struct Membership {
     pub(super) client: Client,
     pub(super) options: GroupOptions,
     pub(super) member_id: String,
+    /// The member's epoch in the consumer protocol.
     pub(super) generation_id: i32,
+    pub(super) server_assignment: ServerAssignment,
+    /// The partition counts from which this member, as a classic group's leader, made the assignment.
+    assigned_counts: BTreeMap<Arc<str>, i32>,
     coordinator: Coordinator,
     heartbeat_at: Instant,
 }
@@ -46,7 +49,16 @@ impl Membership {
         let (member_id, generation_id) = (String::new(), -1);
         let of = Coordinated::Group(options.group_id.clone());
         let coordinator = Coordinator::new(client.clone(), of, Lane::Group);
-        Membership { client, options, member_id, generation_id, coordinator, heartbeat_at: Instant::now() }
+        Membership {
+            client,
+            options,
+            member_id,
+            generation_id,
+            server_assignment: ServerAssignment::default(),
+            assigned_counts: BTreeMap::new(),
+            coordinator,
+            heartbeat_at: Instant::now(),
+        }
     }
 
     /// Joins the group. As the group's leader, also assigns the partitions. Returns this member's
@@ -57,7 +69,11 @@ impl Membership {
         let patience = self.client.options().api_timeout + self.options.rebalance_timeout;
         let mut retry = Retry::new(self.client.options(), patience);
         loop {
-            match self.try_join(topics).await {
+            let joined = match self.options.protocol {
+                GroupProtocol::Classic(assignor) => self.try_join(topics, assignor).await,
+                GroupProtocol::Consumer(_) => self.take_assignment(topics).await,
+            };
+            match joined {
                 Ok(partitions) => {
                     self.heartbeat_at = Instant::now() + self.options.heartbeat_interval;
                     return Ok(partitions);
@@ -71,9 +87,9 @@ impl Membership {
         }
     }
 
-    async fn try_join(&mut self, topics: &[Arc<str>]) -> Result<Vec<TopicPartition>, ClientError> {
+    async fn try_join(&mut self, topics: &[Arc<str>], assignor: Assignor) -> Result<Vec<TopicPartition>, ClientError> {
         let connection = self.coordinator().await?;
-        let joined = self.send_join(&connection, topics).await?;
+        let joined = self.send_join(&connection, topics, assignor).await?;
         let code = ErrorCode::from_code(joined.error_code);
         if code == ErrorCode::MemberIdRequired {
             // KIP-394: the coordinator first gives an id. So a lost answer leaves no unknown member
@@ -84,8 +100,9 @@ impl Membership {
         check(joined.error_code, None, || format!("joining group {}", self.options.group_id))?;
         self.member_id = joined.member_id.to_string();
         self.generation_id = joined.generation_id;
+        self.assigned_counts.clear();
         let assignments = match joined.leader == joined.member_id && !joined.skip_assignment {
-            true => self.assign(&joined).await?,
+            true => self.assign(&joined, assignor).await?,
             false => Vec::new(),
         };
         let request = SyncGroupRequest {
@@ -103,7 +120,12 @@ impl Membership {
         Ok(decode_assignment(synced.assignment)?)
     }
 
-    async fn send_join(&self, connection: &Connection, topics: &[Arc<str>]) -> Result<JoinGroupResponse, ClientError> {
+    async fn send_join(
+        &self,
+        connection: &Connection,
+        topics: &[Arc<str>],
+        assignor: Assignor,
+    ) -> Result<JoinGroupResponse, ClientError> {
         let subscription = ConsumerProtocolSubscription {
             topics: topics.iter().map(|topic| Str::from(topic.clone())).collect(),
             ..ConsumerProtocolSubscription::default()
@@ -115,7 +137,10 @@ impl Membership {
             member_id: Str::copy_from(&self.member_id),
             group_instance_id: self.instance_id(),
             protocol_type: Str::from(PROTOCOL_TYPE),
-            protocols: vec![JoinGroupRequestProtocol { name: Str::from(RANGE), metadata: encode_blob(&subscription)? }],
+            protocols: vec![JoinGroupRequestProtocol {
+                name: Str::from(assignor.name()),
+                metadata: encode_blob(&subscription)?,
+            }],
             reason: None,
         };
         let patience = self.options.rebalance_timeout + self.client.options().request_timeout;
@@ -123,7 +148,11 @@ impl Membership {
     }
 
     /// The leader's task: assigns partitions to all members.
-    async fn assign(&self, joined: &JoinGroupResponse) -> Result<Vec<SyncGroupRequestAssignment>, ClientError> {
+    async fn assign(
+        &mut self,
+        joined: &JoinGroupResponse,
+        assignor: Assignor,
+    ) -> Result<Vec<SyncGroupRequestAssignment>, ClientError> {
         let mut members: BTreeMap<String, Vec<Arc<str>>> = BTreeMap::new();
         for member in &joined.members {
             let subscription = decode_blob::<ConsumerProtocolSubscription>(member.metadata.clone())?;
@@ -132,11 +161,9 @@ impl Membership {
         }
         let names: Vec<&str> = members.values().flatten().map(|topic| &**topic).collect();
         let metadata = self.client.refresh(self.client.metadata().version, &names).await?;
-        let counts = names
-            .iter()
-            .filter_map(|name| Some((Arc::from(*name), metadata.topics.get(*name)?.partitions.len() as i32)))
-            .collect();
-        assign_ranges(&members, &counts)
+        self.assigned_counts = names.iter().map(|name| (Arc::from(*name), metadata.partition_count(name))).collect();
+        assignor
+            .assign(&members, &self.assigned_counts)
             .into_iter()
             .map(|(member, topics)| {
                 let assigned = topics.into_iter();
@@ -150,26 +177,21 @@ impl Membership {
     }
 
     /// Sends a heartbeat if one is due. Returns false if the member has to join again.
-    pub async fn heartbeat(&mut self) -> Result<bool, ClientError> {
+    pub async fn heartbeat(&mut self, topics: &[Arc<str>]) -> Result<bool, ClientError> {
+        if self.has_unassigned_partitions().await {
+            return Ok(false);
+        }
         if Instant::now() < self.heartbeat_at {
             return Ok(true);
         }
-        let request = HeartbeatRequest {
-            group_id: Str::copy_from(&self.options.group_id),
-            generation_id: self.generation_id,
-            member_id: Str::copy_from(&self.member_id),
-            group_instance_id: self.instance_id(),
+        let result = match self.options.protocol {
+            GroupProtocol::Classic(_) => self.send_heartbeat().await.map(|()| true),
+            GroupProtocol::Consumer(_) => self.send_consumer_heartbeat(topics).await,
         };
-        let answer = match self.coordinator().await {
-            Ok(connection) => connection.request(&request, HEARTBEAT_VERSION).await,
-            Err(error) => Err(error),
-        };
-        let result =
-            answer.and_then(|answer| check(answer.error_code, None, || format!("group {}", self.options.group_id)));
         match result {
-            Ok(()) => {
+            Ok(is_unchanged) => {
                 self.heartbeat_at = Instant::now() + self.options.heartbeat_interval;
-                Ok(true)
+                Ok(is_unchanged)
             }
             Err(error) if is_lost_place(&error) => {
                 self.may_try_again(&error);
@@ -184,8 +206,32 @@ impl Membership {
         }
     }
 
+    /// Whether partitions were added since this member made the assignment. Only the leader of a
+    /// classic group can notice that.
+    async fn has_unassigned_partitions(&self) -> bool {
+        if self.assigned_counts.is_empty() {
+            return false;
+        }
+        let metadata = self.client.recent_metadata().await;
+        self.assigned_counts.iter().any(|(topic, count)| metadata.partition_count(topic) > *count)
+    }
+
+    async fn send_heartbeat(&mut self) -> Result<(), ClientError> {
+        let request = HeartbeatRequest {
+            group_id: Str::copy_from(&self.options.group_id),
+            generation_id: self.generation_id,
+            member_id: Str::copy_from(&self.member_id),
+            group_instance_id: self.instance_id(),
+        };
+        let answer = self.coordinator().await?.request(&request, HEARTBEAT_VERSION).await?;
+        check(answer.error_code, None, || format!("group {}", self.options.group_id))
+    }
+
     /// Leaves the group. Otherwise the coordinator notices it only after the session timeout.
     pub async fn leave(&mut self) {
+        if let GroupProtocol::Consumer(_) = self.options.protocol {
+            return self.leave_consumer_group().await;
+        }
         // A member with a `group.instance.id` stays a member after it has stopped (KIP-345).
         if self.member_id.is_empty() || self.options.instance_id.is_some() {
             return;
@@ -218,6 +264,10 @@ impl Membership {
                 self.generation_id = -1;
                 true
             }
+            Some(ErrorCode::FencedMemberEpoch) => {
+                self.generation_id = -1;
+                true
+            }
             Some(ErrorCode::IllegalGeneration | ErrorCode::RebalanceInProgress | ErrorCode::MemberIdRequired) => true,
             _ => error.is_retriable(),
         }
@@ -232,7 +282,13 @@ impl Membership {
 pub(super) fn is_lost_place(error: &ClientError) -> bool {
     matches!(
         error.code(),
-        Some(ErrorCode::UnknownMemberId | ErrorCode::IllegalGeneration | ErrorCode::RebalanceInProgress)
+        Some(
+            ErrorCode::UnknownMemberId
+                | ErrorCode::IllegalGeneration
+                | ErrorCode::RebalanceInProgress
+                | ErrorCode::FencedMemberEpoch
+                | ErrorCode::StaleMemberEpoch
+        )
     )
 }
 
@@ -263,6 +319,6 @@ pub(crate) fn decode_assignment(bytes: Bytes) -> Result<Vec<TopicPartition>, Dec
     Ok(partitions.collect())
 }
 
-fn millis(duration: Duration) -> i32 {
+pub(super) fn millis(duration: Duration) -> i32 {
     i32::try_from(duration.as_millis()).unwrap_or(i32::MAX)
 }

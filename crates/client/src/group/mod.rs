@@ -1,7 +1,8 @@
-//! A member of a classic consumer group. [`GroupConsumer::poll`] does all the work: it joins, reads
+//! A member of a consumer group. [`GroupConsumer::poll`] does all the work: it joins, reads
 //! the assigned partitions, sends heartbeats, commits offsets, and joins again when the group
 //! changes.
 
+mod consumer_protocol;
 mod membership;
 mod offsets;
 mod options;
@@ -13,7 +14,7 @@ use std::time::Duration;
 use raftsman_types::{ErrorCode, TopicPartition};
 use tokio::time::Instant;
 
-pub use options::GroupOptions;
+pub use options::{GroupOptions, GroupProtocol};
 
 use crate::retry::Retry;
 use crate::{Client, ClientError, Consumer, ConsumerOptions, ConsumerRecord, GroupMetadata, OffsetReset, StartAt};
@@ -120,11 +121,23 @@ impl GroupConsumer {
         if self.consumer.is_none() {
             return self.join().await;
         }
-        if self.membership.heartbeat().await? {
+        if self.membership.heartbeat(&self.topics).await? {
             return Ok(());
         }
-        // The group is changing. The processed records are committed before other members get the
-        // partitions.
+        self.stop_reading().await
+    }
+
+    /// Changes the topics. The next [`poll`](GroupConsumer::poll) joins again.
+    ///
+    /// # Errors
+    /// The processed records could not be committed.
+    pub async fn subscribe(&mut self, topics: Vec<Arc<str>>) -> Result<(), ClientError> {
+        self.topics = topics;
+        self.stop_reading().await
+    }
+
+    /// Commits the processed records before other members get the partitions.
+    async fn stop_reading(&mut self) -> Result<(), ClientError> {
         if self.options.auto_commit {
             self.commit().await?;
         }
@@ -133,8 +146,11 @@ impl GroupConsumer {
     }
 
     async fn join(&mut self) -> Result<(), ClientError> {
+        // Only a new member waits for its topics. Later one of them may have been deleted.
         for topic in &self.topics {
-            self.client.topic(topic).await?;
+            if self.membership.member_id.is_empty() && self.client.metadata().partition_count(topic) == 0 {
+                self.client.topic(topic).await?;
+            }
         }
         let partitions = self.membership.join(&self.topics).await?;
         tracing::debug!(group = %self.options.group_id, partitions = partitions.len(), "joined");
@@ -163,14 +179,12 @@ impl GroupConsumer {
                 Err(error) => return Err(error),
             }
         };
-        let start = |at: &TopicPartition| match (committed.get(at), self.consumer_options.offset_reset) {
-            (Some(offset), _) => Ok(StartAt::Offset(*offset)),
-            (None, OffsetReset::Earliest) => Ok(StartAt::Earliest),
-            (None, OffsetReset::Latest) => Ok(StartAt::Latest),
-            (None, OffsetReset::Fail) => Err(ClientError::Server {
+        let reset = self.consumer_options.offset_reset.start();
+        let start = |at: &TopicPartition| {
+            committed.get(at).map(|offset| StartAt::Offset(*offset)).or(reset).ok_or_else(|| ClientError::Server {
                 code: ErrorCode::OffsetOutOfRange,
                 message: format!("group {} has no committed offset for {at}", self.options.group_id),
-            }),
+            })
         };
         let mut assignment = Vec::with_capacity(partitions.len());
         for at in &partitions {
@@ -192,6 +206,12 @@ impl GroupConsumer {
     /// An error that another attempt does not solve.
     pub async fn commit(&mut self) -> Result<(), ClientError> {
         self.commit_at = Instant::now() + self.options.auto_commit_interval;
+        // The log's end moves. Without its start, a partition's next owner would skip what came since.
+        if self.options.auto_commit && self.consumer_options.offset_reset != OffsetReset::Earliest {
+            for (at, start) in self.consumer.iter().flat_map(Consumer::starts) {
+                self.positions.entry(at).or_insert(start);
+            }
+        }
         let news: BTreeMap<TopicPartition, i64> = self
             .positions
             .iter()

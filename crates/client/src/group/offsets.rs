@@ -11,6 +11,7 @@ use raftsman_protocol::messages::offset_fetch::{OffsetFetchRequest, OffsetFetchR
 use raftsman_types::TopicPartition;
 
 use super::membership::{Membership, is_lost_place};
+use super::options::GroupProtocol;
 use crate::ClientError;
 use crate::connection::check;
 use crate::retry::Retry;
@@ -18,7 +19,9 @@ use crate::retry::Retry;
 /// The last version for one group per request.
 const OFFSET_FETCH_VERSION: i16 = 7;
 /// The last version before member epochs (KIP-848).
-const OFFSET_COMMIT_VERSION: i16 = 8;
+const CLASSIC_COMMIT_VERSION: i16 = 8;
+/// The last version with topic names.
+const OFFSET_COMMIT_VERSION: i16 = 9;
 
 impl Membership {
     /// The group's committed offsets of these partitions. Partitions without one are absent.
@@ -111,7 +114,11 @@ impl Membership {
     }
 
     async fn try_commit(&mut self, request: &OffsetCommitRequest) -> Result<(), ClientError> {
-        let answer = self.coordinator().await?.request(request, OFFSET_COMMIT_VERSION).await?;
+        let version = match self.options.protocol {
+            GroupProtocol::Classic(_) => CLASSIC_COMMIT_VERSION,
+            GroupProtocol::Consumer(_) => OFFSET_COMMIT_VERSION,
+        };
+        let answer = self.coordinator().await?.request(request, version).await?;
         for topic in &answer.topics {
             for partition in &topic.partitions {
                 let what = || format!("committing offset of {}-{}", topic.name, partition.partition_index);

@@ -1,10 +1,22 @@
 use std::time::Duration;
 
+use crate::Assignor;
+
+/// How partitions are assigned (`group.protocol`).
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum GroupProtocol {
+    /// By the group's leader.
+    Classic(Assignor),
+    /// By the coordinator (KIP-848), with this assignor or its default (`group.remote.assignor`).
+    Consumer(Option<String>),
+}
+
 /// How a member takes part. The names in brackets are those of Kafka's own consumer.
 #[derive(Debug, Clone)]
 pub struct GroupOptions {
     /// The group (`group.id`).
     pub group_id: String,
+    pub protocol: GroupProtocol,
     /// A name that outlives restarts (`group.instance.id`, KIP-345).
     pub instance_id: Option<String>,
     /// Silence after which the group goes on without this member (`session.timeout.ms`).
@@ -23,6 +35,7 @@ impl Default for GroupOptions {
     fn default() -> GroupOptions {
         GroupOptions {
             group_id: String::new(),
+            protocol: GroupProtocol::Classic(Assignor::Range),
             instance_id: None,
             session_timeout: Duration::from_secs(45),
             heartbeat_interval: Duration::from_secs(3),

@@ -17,7 +17,8 @@ pub use delivery::{Acked, Delivery};
 pub(crate) use identity::{Identity, TransactionalIdentity};
 pub use options::{Acks, ProducerOptions};
 
-use crate::partitioner::{StickyPartitioner, partition_for_key};
+use crate::partitioner::{Partitioner, StickyPartitioner, partition_for_key};
+use crate::record::now_ms;
 use crate::{Client, ClientError, ProducerRecord};
 use identity::IdentitySource;
 use sender::{PartitionSender, Queued};
@@ -71,18 +72,17 @@ impl Producer {
     /// Chooses the record's partition.
     pub(crate) async fn partition_of(&self, record: &ProducerRecord) -> Result<i32, ClientError> {
         let topic = record.topic.clone();
-        let mut metadata = self.client.metadata();
-        if metadata.topics.get(&topic).is_none_or(|t| t.partitions.is_empty()) {
-            metadata = self.client.topic(&topic).await?;
+        let mut partitions = self.client.recent_metadata().await.partition_count(&topic);
+        if partitions == 0 {
+            partitions = self.client.topic(&topic).await?.partition_count(&topic);
         }
-        let partitions = metadata.topics.get(&topic).map_or(0, |t| t.partitions.len() as i32);
-        let partition = match (record.partition, &record.key) {
-            (Some(partition), _) => partition,
-            (None, Some(key)) => partition_for_key(key, partitions),
-            (None, None) => {
+        let partition = match (record.partition, &record.key, self.options.partitioner) {
+            (Some(partition), ..) => partition,
+            (None, Some(key), Partitioner::ByKey) => partition_for_key(key, partitions),
+            (None, _, partitioner) => {
+                let turn_bytes = if partitioner == Partitioner::RoundRobin { 1 } else { self.options.batch_bytes };
                 let mut state = self.state.lock().await;
-                let sticky = state.sticky.entry(topic.clone()).or_default();
-                sticky.next(partitions, record.size_in_bytes(), self.options.batch_bytes)
+                state.sticky.entry(topic.clone()).or_default().next(partitions, record.size_in_bytes(), turn_bytes)
             }
         };
         if !(0..partitions).contains(&partition) {
@@ -135,9 +135,4 @@ impl Producer {
         // A sender ends when its queue is closed and empty.
         while senders.join_next().await.is_some() {}
     }
-}
-
-fn now_ms() -> i64 {
-    let since = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH);
-    since.map_or(0, |since| since.as_millis() as i64)
 }

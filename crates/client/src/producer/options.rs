@@ -2,6 +2,8 @@ use std::time::Duration;
 
 use raftsman_records::Compression;
 
+use crate::Partitioner;
+
 /// Whose word counts for an acknowledgement (`acks`).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Acks {
@@ -42,6 +44,11 @@ pub struct ProducerOptions {
     pub delivery_timeout: Duration,
     /// How long a broker may wait for its replicas (`request.timeout.ms`).
     pub request_timeout: Duration,
+    /// How often a batch is sent again within the delivery timeout (`retries`).
+    pub retries: u32,
+    /// The largest record and batch, in bytes before compression (`max.request.size`).
+    pub max_request_bytes: usize,
+    pub partitioner: Partitioner,
 }
 
 impl Default for ProducerOptions {
@@ -54,6 +61,9 @@ impl Default for ProducerOptions {
             compression: Compression::None,
             delivery_timeout: Duration::from_secs(120),
             request_timeout: Duration::from_secs(30),
+            retries: u32::MAX,
+            max_request_bytes: usize::MAX,
+            partitioner: Partitioner::default(),
         }
     }
 }

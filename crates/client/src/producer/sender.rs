@@ -128,7 +128,8 @@ impl PartitionSender {
         let mut size = first.record.size_in_bytes();
         let mut batch = vec![first];
         let full_at = Instant::now() + self.options.linger;
-        while size < self.options.batch_bytes {
+        let most = self.options.batch_bytes.min(self.options.max_request_bytes);
+        while size < most {
             let next = match self.queued.try_recv() {
                 Ok(next) => next,
                 Err(_) if self.options.linger.is_zero() => break,
@@ -138,7 +139,7 @@ impl PartitionSender {
                 },
             };
             size += next.record.size_in_bytes();
-            if size > self.options.batch_bytes {
+            if size > most {
                 self.held = Some(next);
                 break;
             }
@@ -149,6 +150,11 @@ impl PartitionSender {
 
     /// Sends one batch until it is acknowledged; answers the offset of its first record.
     async fn deliver(&mut self, batch: &[Queued]) -> Result<Option<i64>, ClientError> {
+        let (size, most) = (batch[0].record.size_in_bytes(), self.options.max_request_bytes);
+        if size > most {
+            let message = format!("the record has about {size} bytes, and max.request.size is {most}");
+            return Err(ClientError::Server { code: ErrorCode::RecordListTooLarge, message });
+        }
         let mut retry = Retry::new(self.client.options(), self.options.delivery_timeout);
         let mut bytes = self.encode(batch, &mut retry).await?;
         let mut attempts = 0;
@@ -165,6 +171,7 @@ impl PartitionSender {
                     self.sequence = 0;
                     bytes = self.encode(batch, &mut retry).await?;
                 }
+                Attempt::Again { error, .. } if attempts == self.options.retries => return Err(error),
                 Attempt::Again { error, at_once } => {
                     attempts += 1;
                     tracing::debug!(topic = %self.topic, partition = self.partition, %error, "batch sent again");

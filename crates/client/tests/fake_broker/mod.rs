@@ -1,4 +1,4 @@
-//! One broker with one partition, which does to each Produce request what its script says.
+//! One broker with one partition, which does to each Produce and ListOffsets request what its script says.
 
 use std::collections::{HashMap, VecDeque};
 use std::net::SocketAddr;
@@ -6,6 +6,9 @@ use std::sync::{Arc, Mutex};
 
 use raftsman_protocol::messages::api_versions::{ApiVersion, ApiVersionsRequest, ApiVersionsResponse};
 use raftsman_protocol::messages::init_producer_id::{InitProducerIdRequest, InitProducerIdResponse};
+use raftsman_protocol::messages::list_offsets::{
+    ListOffsetsPartitionResponse, ListOffsetsRequest, ListOffsetsResponse, ListOffsetsTopicResponse,
+};
 use raftsman_protocol::messages::metadata::{
     MetadataRequest, MetadataResponse, MetadataResponseBroker, MetadataResponsePartition, MetadataResponseTopic,
 };
@@ -140,6 +143,7 @@ async fn serve(mut stream: TcpStream, address: SocketAddr, state: Arc<Mutex<Stat
                     None => return,
                 }
             }
+            ApiKey::ListOffsets => reply(&header, &list_offsets(&mut state.lock().unwrap())),
             other => panic!("not served: {other:?}"),
         };
         stream.write_all(&answer.into_contiguous()).await.unwrap();
@@ -157,6 +161,7 @@ fn api_versions() -> ApiVersionsResponse {
         (MetadataRequest::KEY, 12),
         (InitProducerIdRequest::KEY, 5),
         (ProduceRequest::KEY, 12),
+        (ListOffsetsRequest::KEY, 7),
     ];
     let api = |(key, max_version): (ApiKey, i16)| ApiVersion { api_key: key.code(), min_version: 0, max_version };
     ApiVersionsResponse { api_keys: served.into_iter().map(api).collect(), ..Default::default() }
@@ -172,6 +177,16 @@ fn metadata(address: SocketAddr) -> MetadataResponse {
     let partition = MetadataResponsePartition { leader_id: 1, ..Default::default() };
     let topic = MetadataResponseTopic { name: Some(Str::from("t")), partitions: vec![partition], ..Default::default() };
     MetadataResponse { brokers: vec![broker], topics: vec![topic], ..Default::default() }
+}
+
+fn list_offsets(state: &mut State) -> ListOffsetsResponse {
+    let code = match state.script.pop_front() {
+        Some(Reaction::Refuse(code)) => code,
+        _ => ErrorCode::None,
+    };
+    let partitions = vec![ListOffsetsPartitionResponse { error_code: code.code(), ..Default::default() }];
+    let topics = vec![ListOffsetsTopicResponse { name: Str::from("t"), partitions }];
+    ListOffsetsResponse { topics, ..Default::default() }
 }
 
 /// The answer, or `None` to break the connection.

@@ -1,0 +1,37 @@
+//! What `--drain` does besides moving replicas.
+
+use raftsman_balancer::Plan;
+use raftsman_client::{Client, ConfigChange, ConfigResource, ResourceKind};
+use raftsman_types::BrokerId;
+
+use crate::departure::vote_warning;
+use crate::output::{complain, say};
+
+const CORDONED: &str = "cordoned.log.dirs";
+
+/// Says which of the brokers are voters, too.
+pub async fn warn_of_votes(client: &Client, brokers: &[i32], servers: &str) {
+    for id in brokers {
+        if let Some(warning) = vote_warning(client, *id, servers).await {
+            say!("\n{warning}");
+        }
+    }
+}
+
+/// Cordons all log directories of the brokers (KIP-1066), so that neither new topics nor a balancer
+/// fill them again. A broker that cannot be emptied is still needed, and stays open.
+pub async fn cordon(client: &Client, brokers: &[i32], planned: &Plan, servers: &str) {
+    for id in brokers.iter().filter(|id| planned.stuck.iter().all(|(_, broker)| *broker != BrokerId(**id))) {
+        let resource = ConfigResource { kind: ResourceKind::Broker, name: id.to_string() };
+        match client.alter_configs(&resource, &[ConfigChange::Set(CORDONED.to_owned(), "*".to_owned())]).await {
+            Ok(()) => say!(
+                "\nBroker {id} is cordoned: it gets no new replicas, also after a restart. To undo:\n  \
+                 raftsman kafka-configs --bootstrap-server {servers} --broker {id} --alter --delete-config {CORDONED}"
+            ),
+            // It is away, or older than KIP-1066. Its replicas can be moved all the same.
+            Err(error) => {
+                complain!("WARN broker {id} cannot be cordoned, so it gets replicas again if it runs: {error}")
+            }
+        }
+    }
+}

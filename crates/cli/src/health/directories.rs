@@ -1,0 +1,64 @@
+use futures::future::join_all;
+use raftsman_client::{Client, ClusterDescription, LogDirDescription};
+use raftsman_types::ErrorCode;
+use tokio::time::{Instant, timeout_at};
+
+/// Log directories with which something is amiss.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub struct Directories {
+    pub failed: Vec<String>,
+    /// Up to what is kept free of clients' records: Produce is refused there.
+    pub full: Vec<String>,
+}
+
+/// What brokers say of their log directories. All are asked at once. A broker that does not
+/// answer in time, or refuses, is left out.
+pub async fn ask(client: &Client, cluster: &ClusterDescription, deadline: Instant) -> Directories {
+    let asked = cluster.brokers.iter().filter(|broker| !broker.is_fenced).map(|broker| async {
+        let node_id = broker.node_id;
+        let told = timeout_at(deadline, client.describe_log_dirs(node_id)).await;
+        let told = told.ok().and_then(Result::ok).unwrap_or_default();
+        // A broker that has no such setting keeps nothing free.
+        let reserve = timeout_at(deadline, client.broker_config(node_id, "log.dirs.reserved.bytes")).await;
+        let reserve = reserve.ok().and_then(Result::ok).flatten().and_then(|bytes| bytes.parse().ok());
+        (node_id, told, reserve.unwrap_or(0))
+    });
+    let mut amiss = Directories::default();
+    for (node_id, told, reserve) in join_all(asked).await {
+        for directory in told {
+            let named = format!("{} of node {node_id}", directory.path);
+            if directory.error != ErrorCode::None {
+                amiss.failed.push(named);
+            } else if let Some(left) = left_of_a_full_one(&directory, reserve) {
+                amiss.full.push(format!("{named} ({left} bytes left, Produce is refused)"));
+            }
+        }
+    }
+    amiss
+}
+
+/// How many bytes are left in a directory, if that is no more than the broker keeps free: its
+/// reserve, but never more than a twentieth of the volume.
+fn left_of_a_full_one(directory: &LogDirDescription, reserve: i64) -> Option<i64> {
+    let (total, usable) = (directory.total_bytes?, directory.usable_bytes?);
+    (usable < reserve.min(total / 20).max(1)).then_some(usable)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_directory_is_full_once_its_reserve_is_begun() {
+        let left = |total_bytes, usable_bytes, reserve| {
+            let (path, error, replicas) = (String::new(), ErrorCode::None, Default::default());
+            left_of_a_full_one(&LogDirDescription { path, error, replicas, total_bytes, usable_bytes }, reserve)
+        };
+        assert_eq!(left(Some(100_000), Some(4_000), 4_000), None);
+        assert_eq!(left(Some(100_000), Some(3_999), 4_000), Some(3_999));
+        assert_eq!(left(Some(10_000), Some(500), 4_000), None, "a small volume keeps a small reserve");
+        assert_eq!(left(Some(10_000), Some(499), 4_000), Some(499));
+        assert_eq!((left(Some(10_000), Some(1), 0), left(Some(10_000), Some(0), 0)), (None, Some(0)));
+        assert_eq!((left(None, Some(0), 0), left(Some(10_000), None, 4_000)), (None, None), "it does not tell");
+    }
+}

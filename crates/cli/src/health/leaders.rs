@@ -1,0 +1,70 @@
+//! Whether leaders serve their partitions, and how many replicas the partitions can lose.
+
+use std::collections::BTreeMap;
+
+use futures::future::join_all;
+use raftsman_client::{BrokerAddress, Client, ClientError, Metadata, PartitionMetadata};
+use raftsman_types::TopicPartition;
+use tokio::net::TcpStream;
+use tokio::time::{Instant, timeout, timeout_at};
+
+#[derive(Debug, Default)]
+pub struct Leaders {
+    /// Partitions whose leader refuses or does not answer.
+    pub unserved: BTreeMap<TopicPartition, ClientError>,
+    /// Brokers whose advertised address takes no connection from this machine. That is usual in a
+    /// container, and says nothing about them.
+    pub unreachable: Vec<String>,
+}
+
+/// Asks each leader for an offset of each of its partitions.
+pub async fn ask(client: &Client, metadata: &Metadata, deadline: Instant) -> Leaders {
+    let accepts = async |broker: &BrokerAddress| {
+        let connected = TcpStream::connect((broker.host.as_str(), broker.port));
+        timeout(client.options().connect_timeout, connected).await.is_ok_and(|stream| stream.is_ok())
+    };
+    let accepted = join_all(metadata.brokers.values().map(accepts)).await;
+    let unreachable: Vec<&BrokerAddress> =
+        metadata.brokers.values().zip(accepted).filter(|(_, accepts)| !accepts).map(|(broker, _)| broker).collect();
+    let can_ask = |p: &&PartitionMetadata| p.leader.is_some_and(|id| unreachable.iter().all(|b| b.node_id != id));
+    let partitions = metadata.topics.iter().flat_map(|(name, topic)| {
+        topic.partitions.iter().filter(can_ask).map(|p| TopicPartition { topic: name.clone(), partition: p.index })
+    });
+    Leaders {
+        unserved: client.unserved_partitions(partitions, deadline.saturating_duration_since(Instant::now())).await,
+        unreachable: unreachable.iter().map(|b| format!("node {} at {}:{}", b.node_id, b.host, b.port)).collect(),
+    }
+}
+
+/// How many brokers may fail while every partition still takes records with `acks=all`. `None` if
+/// `min.insync.replicas` of the topics cannot be read.
+pub async fn spare_replicas(client: &Client, metadata: &Metadata, deadline: Instant) -> Option<usize> {
+    let names: Vec<&str> = metadata.topics.keys().map(|name| &**name).collect();
+    let least = timeout_at(deadline, client.topic_config(&names, "min.insync.replicas")).await.ok()?.ok()?;
+    least_spare(metadata, &least)
+}
+
+fn least_spare(metadata: &Metadata, min_in_sync: &BTreeMap<String, String>) -> Option<usize> {
+    let mut spare = metadata.brokers.len().saturating_sub(1);
+    for (name, topic) in &metadata.topics {
+        let least: usize = min_in_sync.get(&**name)?.parse().ok()?;
+        let spares = topic.partitions.iter().map(|partition| partition.isr.len().saturating_sub(least));
+        spare = spares.fold(spare, usize::min);
+    }
+    Some(spare)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::report::tests::topics;
+    use super::*;
+
+    #[test]
+    fn replicas_above_the_minimum_are_spare() {
+        let broker = |node_id| (node_id, BrokerAddress { node_id, host: "h".to_owned(), port: 1, rack: None });
+        let metadata = Metadata { brokers: (1..=4).map(broker).collect(), ..topics(Some(1), &[1, 2]) };
+        let spare = |least: &str| least_spare(&metadata, &[("t".to_owned(), least.to_owned())].into());
+        assert_eq!([spare("1"), spare("2"), spare("3")], [Some(1), Some(0), Some(0)]);
+        assert_eq!(least_spare(&metadata, &BTreeMap::new()), None);
+    }
+}

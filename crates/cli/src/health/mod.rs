@@ -1,0 +1,61 @@
+//! `raftsman health`: is a cluster well?
+//!
+//! `directories`, `leaders` and `quorum` each ask about one thing, and `report` judges. Scripts parse
+//! the output: lines keep their form, and new ones avoid the words of the old ones.
+
+mod directories;
+mod leaders;
+mod quorum;
+mod report;
+
+use std::process::ExitCode;
+use std::time::Duration;
+
+use raftsman_client::{Client, ClientOptions};
+use tokio::time::{Instant, timeout_at};
+
+use crate::arguments::HealthArguments;
+use crate::failure::Failure;
+use crate::kafka::{ClientProperties, block_on};
+use crate::output::say;
+use report::Report;
+
+/// Prints nodes, quorum and partitions that miss something. Ends with 0 only if nothing is amiss.
+pub fn run(arguments: &HealthArguments) -> Result<ExitCode, Failure> {
+    let timeout = Duration::from_millis(arguments.timeout_ms);
+    let properties = ClientProperties::read(arguments.command_config.as_deref(), &[])?;
+    // A node that stands still takes a third of the time: then another one is asked.
+    let options = ClientOptions {
+        connect_timeout: timeout / 3,
+        request_timeout: timeout / 3,
+        api_timeout: timeout,
+        ..properties.client_options("raftsman-health")?
+    };
+    properties.warn_of_unused("this tool");
+    block_on(async {
+        let deadline = Instant::now() + timeout;
+        let asked = async {
+            let client = Client::connect(&arguments.bootstrap_server, options.clone()).await?;
+            let cluster = client.describe_cluster().await?;
+            let topics = client.describe_topics(None).await?;
+            Ok::<_, Failure>((client, cluster, topics))
+        };
+        let late = |_| Failure::Said(format!("no answer within {} ms", arguments.timeout_ms));
+        let (client, cluster, topics) = timeout_at(deadline, asked).await.map_err(late)??;
+        let mut report = Report::of(&cluster, &topics);
+        if !arguments.server_only {
+            // Without an active controller the answer hangs, and would hold up all others on its connection.
+            let quorum_client = Client::unconnected(&arguments.bootstrap_server, options)?;
+            let (directories, leaders, quorum, spare_replicas) = tokio::join!(
+                directories::ask(&client, &cluster, deadline),
+                leaders::ask(&client, &topics, deadline),
+                quorum::ask(&quorum_client, deadline),
+                leaders::spare_replicas(&client, &topics, deadline),
+            );
+            report = Report { directories, leaders, quorum: Some(quorum), spare_replicas, ..report };
+        }
+        report.lines(&cluster).iter().for_each(|line| say!("{line}"));
+        let is_well = if arguments.server_only { report.has_controller } else { report.is_well() };
+        Ok(if is_well { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+    })
+}

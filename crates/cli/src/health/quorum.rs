@@ -1,0 +1,132 @@
+//! Which voters of the metadata quorum take part in it.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use raftsman_client::{Client, ClientError, QuorumDescription};
+use raftsman_types::ErrorCode;
+use tokio::time::{Instant, timeout_at};
+
+const ASK_EVERY: Duration = Duration::from_millis(50);
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Quorum {
+    Known {
+        voters: usize,
+        leader: i32,
+        missing: Vec<String>,
+    },
+    /// The user may not ask, or the server does not know the request.
+    Hidden(String),
+    /// No active controller answers.
+    Silent(String),
+}
+
+impl Quorum {
+    pub fn is_well(&self) -> bool {
+        match self {
+            Quorum::Known { missing, .. } => missing.is_empty(),
+            Quorum::Hidden(_) => true,
+            Quorum::Silent(_) => false,
+        }
+    }
+
+    /// How many more voters may fail while a majority is left.
+    pub fn spare_voters(&self) -> Option<usize> {
+        match self {
+            Quorum::Known { voters, missing, .. } => Some((voters - missing.len()).saturating_sub(voters / 2 + 1)),
+            Quorum::Hidden(_) => None,
+            Quorum::Silent(_) => Some(0),
+        }
+    }
+
+    pub fn line(&self) -> String {
+        match self {
+            Quorum::Known { voters, leader, missing } => {
+                let named = if missing.is_empty() { "none".to_owned() } else { missing.join(", ") };
+                format!("Quorum: {} of {voters} voters\tActive: {leader}\tMissing: {named}", voters - missing.len())
+            }
+            Quorum::Hidden(why) | Quorum::Silent(why) => format!("Quorum: unknown ({why})"),
+        }
+    }
+}
+
+/// Asks until the leader has heard from every voter since the first question, for at most half of
+/// the time left. So a voter that died a moment ago is missing, whatever the quorum's timeouts are.
+pub async fn ask(client: &Client, deadline: Instant) -> Quorum {
+    let began = Instant::now();
+    let enough = began + deadline.saturating_duration_since(began) / 2;
+    let (mut present, mut committed) = (BTreeSet::new(), None);
+    let mut found = Quorum::Silent("no active controller answers".to_owned());
+    loop {
+        let waited = began.elapsed();
+        match timeout_at(deadline, client.describe_quorum()).await {
+            Ok(Ok(quorum)) => {
+                present.extend(heard(&quorum, waited, *committed.get_or_insert(quorum.high_watermark)));
+                found = judge(&quorum, &present);
+            }
+            Ok(Err(error)) if is_refusal(&error) => return Quorum::Hidden(error.to_string()),
+            Ok(Err(error)) => found = Quorum::Silent(error.to_string()),
+            Err(_) => return found,
+        }
+        if found.is_well() || Instant::now() >= enough {
+            return found;
+        }
+        tokio::time::sleep(ASK_EVERY).await;
+    }
+}
+
+fn is_refusal(error: &ClientError) -> bool {
+    matches!(error, ClientError::Unsupported { .. }) || error.code() == Some(ErrorCode::ClusterAuthorizationFailed)
+}
+
+/// The leader, and the voters that it heard `within` this time and that have the `committed` metadata.
+/// The leader's own last fetch is its present, so no clocks are compared.
+fn heard(quorum: &QuorumDescription, within: Duration, committed: i64) -> Vec<i32> {
+    let now = quorum.voters.iter().find(|voter| voter.node_id == quorum.leader_id).and_then(|own| own.last_fetch_ms);
+    let is_recent = |at: i64| now.is_some_and(|now| i128::from(now) - i128::from(at) <= within.as_millis() as i128);
+    let voters =
+        quorum.voters.iter().filter(|v| v.last_fetch_ms.is_some_and(is_recent) && v.log_end_offset >= committed);
+    voters.map(|voter| voter.node_id).chain([quorum.leader_id]).collect()
+}
+
+fn judge(quorum: &QuorumDescription, present: &BTreeSet<i32>) -> Quorum {
+    let named = |id: i32| match quorum.endpoints.get(&id).and_then(|listeners| listeners.first()) {
+        Some(listener) => format!("{id} at {}:{}", listener.host, listener.port),
+        None => id.to_string(),
+    };
+    let missing = quorum.voters.iter().map(|voter| voter.node_id).filter(|id| !present.contains(id));
+    Quorum::Known { voters: quorum.voters.len(), leader: quorum.leader_id, missing: missing.map(named).collect() }
+}
+
+#[cfg(test)]
+mod tests {
+    use raftsman_client::QuorumReplica;
+
+    use super::*;
+
+    #[test]
+    fn voters_that_are_silent_or_behind_are_missing() {
+        let voters =
+            [(1, 80, Some(5_000)), (2, 80, Some(4_950)), (3, 80, Some(4_000)), (4, 7, Some(5_000)), (5, 80, None)];
+        let voters = voters.map(|(node_id, log_end_offset, last_fetch_ms)| QuorumReplica {
+            node_id,
+            directory_id: raftsman_types::Uuid::ZERO,
+            log_end_offset,
+            last_fetch_ms,
+            last_caught_up_ms: None,
+        });
+        let quorum = QuorumDescription {
+            leader_id: 1,
+            leader_epoch: 1,
+            high_watermark: 80,
+            voters: voters.into(),
+            observers: Vec::new(),
+            endpoints: [].into(),
+        };
+        let found = judge(&quorum, &heard(&quorum, Duration::from_millis(100), 80).into_iter().collect());
+        assert_eq!(found.line(), "Quorum: 2 of 5 voters\tActive: 1\tMissing: 3, 4, 5");
+        assert_eq!((found.is_well(), found.spare_voters()), (false, Some(0)));
+        assert_eq!(judge(&quorum, &[1, 2, 3, 4].into()).spare_voters(), Some(1));
+    }
+}

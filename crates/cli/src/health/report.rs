@@ -1,0 +1,186 @@
+use raftsman_client::{ClusterDescription, Metadata};
+
+use super::directories::Directories;
+use super::leaders::Leaders;
+use super::quorum::Quorum;
+use crate::kafka::describe_unserved;
+
+/// What there is to say about a cluster.
+#[derive(Debug)]
+pub struct Report {
+    pub partitions: usize,
+    pub leaderless: Vec<String>,
+    pub under_replicated: Vec<String>,
+    pub fenced: Vec<i32>,
+    pub has_controller: bool,
+    pub directories: Directories,
+    pub leaders: Leaders,
+    /// `None` if it was not asked for.
+    pub quorum: Option<Quorum>,
+    /// How many brokers may fail, if that is known.
+    pub spare_replicas: Option<usize>,
+}
+
+impl Report {
+    pub fn of(cluster: &ClusterDescription, topics: &Metadata) -> Report {
+        let all: Vec<_> = topics.topics.iter().flat_map(|(n, t)| t.partitions.iter().map(move |p| (n, p))).collect();
+        let named =
+            |(name, p): &(&std::sync::Arc<str>, &raftsman_client::PartitionMetadata)| format!("{name}-{}", p.index);
+        Report {
+            partitions: all.len(),
+            leaderless: all.iter().filter(|(_, p)| p.leader.is_none()).map(named).collect(),
+            under_replicated: all.iter().filter(|(_, p)| p.isr.len() < p.replicas.len()).map(named).collect(),
+            fenced: cluster.brokers.iter().filter(|b| b.is_fenced).map(|b| b.node_id).collect(),
+            directories: Directories::default(),
+            leaders: Leaders::default(),
+            quorum: None,
+            spare_replicas: None,
+            has_controller: cluster.controller_id.is_some(),
+        }
+    }
+
+    pub fn is_well(&self) -> bool {
+        let Directories { failed, full } = &self.directories;
+        let amiss = [&self.leaderless, &self.under_replicated, failed, full];
+        self.has_controller
+            && amiss.iter().all(|list| list.is_empty())
+            && self.fenced.is_empty()
+            && self.leaders.unserved.is_empty()
+            && self.quorum.as_ref().is_none_or(Quorum::is_well)
+    }
+
+    /// How many more nodes may fail, whichever they are, without an outage.
+    fn survival(&self, quorum: &Quorum) -> String {
+        let is_serving = self.leaderless.is_empty() && self.leaders.unserved.is_empty();
+        let (voters, brokers) = (quorum.spare_voters(), if is_serving { self.spare_replicas } else { Some(0) });
+        let both = if [voters, brokers].contains(&Some(0)) { Some(0) } else { voters.min(brokers) };
+        let [both, voters, brokers] =
+            [both, voters, brokers].map(|n| n.map_or("unknown".to_owned(), |n| n.to_string()));
+        format!("Failures it survives: {both}\tOf voters: {voters}\tOf brokers: {brokers}")
+    }
+
+    pub fn lines(&self, cluster: &ClusterDescription) -> Vec<String> {
+        let controller = cluster.controller_id.map_or_else(|| "none".to_owned(), |id| id.to_string());
+        let mut lines = vec![format!("Cluster: {}\tController: {controller}", cluster.cluster_id)];
+        let mut brokers: Vec<_> = cluster.brokers.iter().collect();
+        brokers.sort_by_key(|broker| broker.node_id);
+        lines.extend(brokers.iter().map(|b| {
+            let state = if b.is_fenced { "fenced" } else { "up" };
+            format!("Node: {}\tAddress: {}:{}\tState: {state}", b.node_id, b.host, b.port)
+        }));
+        lines.push(format!(
+            "Partitions: {}\tUnder-replicated: {}\tWithout leader: {}",
+            self.partitions,
+            self.under_replicated.len(),
+            self.leaderless.len()
+        ));
+        for (what, named) in [
+            ("Failed directories", &self.directories.failed),
+            ("Full directories", &self.directories.full),
+            ("Under-replicated", &self.under_replicated),
+            ("Without leader", &self.leaderless),
+        ] {
+            if !named.is_empty() {
+                let more = if named.len() > 10 { ", …" } else { "" };
+                let first: Vec<&str> = named.iter().take(10).map(String::as_str).collect();
+                lines.push(format!("{what}: {}{more}", first.join(", ")));
+            }
+        }
+        lines.extend(describe_unserved(&self.leaders.unserved).map(|named| format!("Not served: {named}")));
+        if !self.leaders.unreachable.is_empty() {
+            lines.push(format!("Not checked, unreachable from here: {}", self.leaders.unreachable.join(", ")));
+        }
+        if let Some(quorum) = &self.quorum {
+            lines.extend([quorum.line(), self.survival(quorum)]);
+        }
+        lines.push(if self.is_well() { "OK" } else { "NOT OK" }.to_owned());
+        lines
+    }
+}
+
+#[cfg(test)]
+pub(super) mod tests {
+    use std::sync::Arc;
+
+    use raftsman_client::{ClientError, NodeDescription, PartitionMetadata, TopicMetadata};
+    use raftsman_types::{ErrorCode, TopicId, TopicPartition};
+
+    use super::*;
+
+    fn cluster(fenced: bool, controller: Option<i32>) -> ClusterDescription {
+        let broker = |node_id, is_fenced| NodeDescription { node_id, host: "h".to_owned(), port: 9092, is_fenced };
+        ClusterDescription {
+            cluster_id: "c".to_owned(),
+            controller_id: controller,
+            brokers: vec![broker(2, fenced), broker(1, false)],
+        }
+    }
+
+    pub fn topics(leader: Option<i32>, isr: &[i32]) -> Metadata {
+        let partition = PartitionMetadata {
+            index: 0,
+            error: ErrorCode::None,
+            leader,
+            leader_epoch: 0,
+            replicas: vec![1, 2],
+            isr: isr.to_vec(),
+            offline: Vec::new(),
+        };
+        let topic = TopicMetadata {
+            error: ErrorCode::None,
+            id: TopicId::ZERO,
+            is_internal: false,
+            partitions: vec![partition],
+        };
+        Metadata { topics: [(Arc::from("t"), topic)].into(), ..Metadata::default() }
+    }
+
+    #[test]
+    fn anything_amiss_is_not_ok() {
+        assert!(Report::of(&cluster(false, Some(1)), &topics(Some(1), &[1, 2])).is_well());
+        for (cluster, topics) in [
+            (cluster(true, Some(1)), topics(Some(1), &[1, 2])),
+            (cluster(false, None), topics(Some(1), &[1, 2])),
+            (cluster(false, Some(1)), topics(Some(1), &[1])),
+            (cluster(false, Some(1)), topics(None, &[1, 2])),
+        ] {
+            let report = Report::of(&cluster, &topics);
+            assert!(!report.is_well());
+            assert_eq!(report.lines(&cluster).last().unwrap(), "NOT OK");
+        }
+    }
+
+    #[test]
+    fn failed_and_full_directories_are_named() {
+        let cluster = cluster(false, Some(1));
+        let directories = Directories { failed: vec!["/b of node 2".to_owned()], full: Vec::new() };
+        let report = Report { directories, ..Report::of(&cluster, &topics(Some(1), &[1, 2])) };
+        let lines = report.lines(&cluster);
+        assert!(lines.contains(&"Failed directories: /b of node 2".to_owned()), "{lines:?}");
+        assert_eq!(lines.last().unwrap(), "NOT OK");
+        let directories = Directories { failed: Vec::new(), full: vec!["/a of node 1 (7 bytes left)".to_owned()] };
+        let lines = Report { directories, ..report }.lines(&cluster);
+        assert!(lines.contains(&"Full directories: /a of node 1 (7 bytes left)".to_owned()), "{lines:?}");
+        assert_eq!(lines.last().unwrap(), "NOT OK");
+    }
+
+    #[test]
+    fn a_leader_that_does_not_serve_is_not_ok() {
+        let cluster = cluster(false, Some(1));
+        let quorum = Some(Quorum::Known { voters: 3, leader: 1, missing: Vec::new() });
+        let mut report = Report { quorum, spare_replicas: Some(2), ..Report::of(&cluster, &topics(Some(1), &[1, 2])) };
+        assert_eq!(report.lines(&cluster)[5..], ["Failures it survives: 1\tOf voters: 1\tOf brokers: 2", "OK"]);
+        report.leaders.unserved.insert(TopicPartition { topic: "t".into(), partition: 0 }, ClientError::Closed);
+        let lines = report.lines(&cluster);
+        assert!(lines[4].starts_with("Not served: t-0 ("), "{lines:?}");
+        assert_eq!(lines[6..], ["Failures it survives: 0\tOf voters: 1\tOf brokers: 0", "NOT OK"]);
+    }
+
+    #[test]
+    fn nodes_are_listed_in_order() {
+        let report = Report::of(&cluster(false, Some(1)), &topics(Some(1), &[1]));
+        let lines = report.lines(&cluster(false, Some(1)));
+        assert!(lines[1].starts_with("Node: 1\t") && lines[2].starts_with("Node: 2\t"), "{lines:?}");
+        assert!(lines.contains(&"Under-replicated: t-0".to_owned()), "{lines:?}");
+    }
+}
