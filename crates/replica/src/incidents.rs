@@ -75,7 +75,8 @@ impl Incident {
                 )
             }
             Incident::Restarted { leader } => format!(
-                "emptied the logs of {partitions} to copy them again: their leader, broker {leader}, has none of their records"
+                "emptied the logs of {partitions} to copy them again: their leader, broker {leader}, has deleted or compacted \
+                 the records that would continue them"
             ),
             Incident::LeaderEpochBehindLog => format!(
                 "asking the controller for higher leader epochs of {partitions}: the logs are newer than the metadata, as \
@@ -106,6 +107,8 @@ impl Incident {
 
 /// The cause of [`Incident::LeftIsr`] that needs no warning.
 pub(crate) const STOPS: &str = "it is stopping";
+/// The cause of [`Incident::LeftIsr`] if neither the leader nor the metadata knows a better one.
+pub(crate) const TAKEN_OUT: &str = "the controller took it out; the active controller's log says why";
 
 struct Tally {
     count: usize,
@@ -139,6 +142,18 @@ pub(crate) struct Incidents {
 }
 
 impl Incidents {
+    /// Gives a cause to the partitions whose ISRs a broker has just left without a known one.
+    pub fn explain_leaving(&self, broker: BrokerId, cause: &'static str) {
+        let mut tallies = self.tallies.lock();
+        for too_few in [false, true] {
+            if let Some(tally) = tallies.remove(&Incident::LeftIsr { broker, cause: TAKEN_OUT, too_few }) {
+                let explained = tallies.entry(Incident::LeftIsr { broker, cause, too_few });
+                let count = tally.count;
+                explained.and_modify(|known| known.count += count).or_insert(tally);
+            }
+        }
+    }
+
     pub fn next_due(&self) -> Option<MonotonicTime> {
         self.tallies.lock().values().map(Tally::due).min()
     }
@@ -194,7 +209,11 @@ impl Core {
         drop(connections);
         // These are the words of HTTP/2 and of the system for a socket that the other side closed.
         let is_closed = ["broken pipe", "connection reset"].iter().any(|words| cause.to_lowercase().contains(words));
-        let cause = if is_closed { "it closed the connection without notice, as a killed process does" } else { cause };
+        let cause = match (is_closed, self.contact.is_live(now)) {
+            (false, _) => cause,
+            (true, true) => "it closed the connection without notice, as a killed process does",
+            (true, false) => "it closed the connection, perhaps because this broker stood still or was cut off",
+        };
         tracing::warn!("lost the replication connection to broker {broker}: {cause}");
     }
 

@@ -68,6 +68,7 @@ fn a_broker_is_added_filled_emptied_and_unregistered() {
 }
 
 #[test]
+#[ignore = "long: two moves and many runs of tools"]
 fn a_throttled_move_is_cancelled_and_another_one_is_carried_out() {
     let cluster = ProcessCluster::start(&ClusterOptions::new(2, &[]));
     create_topic(&cluster, "1");

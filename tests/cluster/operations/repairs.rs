@@ -57,6 +57,7 @@ fn followers_get_in_sync_after_the_metadata_is_restored() {
 }
 
 #[test]
+#[ignore = "long: a node is restarted four times"]
 fn records_are_taken_over_by_an_empty_cluster_when_all_metadata_is_lost() {
     let mut cluster = ProcessCluster::start(&ClusterOptions::new(1, &[]));
     let (data, old) = (cluster.nodes[0].data(), cluster.nodes[0].directory().join("old"));

@@ -6,12 +6,18 @@ use raftsman_replication::FollowerTrouble;
 use raftsman_types::{BrokerId, TopicIdPartition};
 
 use crate::ReplicaManager;
-use crate::incidents::{Incident, STOPS};
+use crate::incidents::{Incident, STOPS, TAKEN_OUT};
 
 impl ReplicaManager {
     /// Call it before the leaders learn of the change, while they still know its cause.
     pub(super) fn report_isr_changes(&self, delta: &MetadataDelta, earlier: &MetadataImage, image: &MetadataImage) {
         let (core, me) = (&self.inner.core, self.inner.core.me());
+        // A large change takes a broker out of ISRs in several entries, and changes its state last.
+        for broker in delta.brokers.iter().copied().filter(|broker| earlier.is_active(*broker)) {
+            if let Some(cause) = cause_in_metadata(broker, earlier, image) {
+                core.incidents.explain_leaving(broker, cause);
+            }
+        }
         for change in &delta.partitions {
             let (Some(before), Some(after)) = (&change.before, &change.after) else { continue };
             let Some(topic) = image.topic(change.at.topic_id).filter(|_| after.leader == Some(me)) else { continue };
@@ -22,7 +28,8 @@ impl ReplicaManager {
             let name = || format!("{}-{}", change.topic, change.at.partition);
             // A replica that was moved away is not missed.
             for broker in left().filter(|id| after.has_replica(*id)) {
-                let cause = self.why_out_of_sync(change.at, broker, earlier, image);
+                let cause = cause_in_metadata(broker, earlier, image);
+                let cause = cause.unwrap_or_else(|| self.cause_at_leader(change.at, broker));
                 let too_few = after.isr.len() < image.min_insync_replicas(topic, after);
                 core.incident(Incident::LeftIsr { broker, cause, too_few }, name);
             }
@@ -30,24 +37,23 @@ impl ReplicaManager {
         }
     }
 
-    fn why_out_of_sync(
-        &self,
-        at: TopicIdPartition,
-        broker: BrokerId,
-        earlier: &MetadataImage,
-        image: &MetadataImage,
-    ) -> &'static str {
-        let state = |image: &MetadataImage| image.broker(broker).map(|registration| registration.state);
-        match (state(earlier), state(image)) {
-            (_, None) => "it was unregistered",
-            _ if earlier.broker_epoch(broker) != image.broker_epoch(broker) => "it has registered again",
-            (Some(BrokerState::ControlledShutdown), _) | (_, Some(BrokerState::ControlledShutdown)) => STOPS,
-            (Some(BrokerState::Fenced), _) | (_, Some(BrokerState::Fenced)) => "the controller has fenced it",
-            _ => match self.partition(at).and_then(|partition| partition.follower_trouble(broker)) {
-                Some(FollowerTrouble::DiskFull) => "its disk is full",
-                Some(FollowerTrouble::Lags) => "it has not caught up for replica.lag.time.max.ms",
-                None => "the controller took it out, as it does when a disk fails or stalls",
-            },
+    fn cause_at_leader(&self, at: TopicIdPartition, broker: BrokerId) -> &'static str {
+        match self.partition(at).and_then(|partition| partition.follower_trouble(broker)) {
+            Some(FollowerTrouble::DiskFull) => "its disk is full",
+            Some(FollowerTrouble::Lags) => "it has not caught up for replica.lag.time.max.ms",
+            None => TAKEN_OUT,
         }
     }
+}
+
+/// Why a broker may be in no ISR, if the metadata shows a reason.
+fn cause_in_metadata(broker: BrokerId, earlier: &MetadataImage, image: &MetadataImage) -> Option<&'static str> {
+    let state = |image: &MetadataImage| image.broker(broker).map(|registration| registration.state);
+    Some(match (state(earlier), state(image)) {
+        (_, None) => "it was unregistered",
+        _ if earlier.broker_epoch(broker) != image.broker_epoch(broker) => "it has registered again",
+        (Some(BrokerState::ControlledShutdown), _) | (_, Some(BrokerState::ControlledShutdown)) => STOPS,
+        (Some(BrokerState::Fenced), _) | (_, Some(BrokerState::Fenced)) => "the controller has fenced it",
+        _ => return None,
+    })
 }

@@ -140,10 +140,12 @@ fn changes_of_many_isrs_are_logged_in_one_line_with_their_cause() {
     let set_state = |image: &mut MetadataImage, state| {
         Arc::make_mut(image.brokers.get_mut(&BrokerId(2)).unwrap()).state = state;
     };
-    broker.change(|image| set_state(image, BrokerState::Fenced));
-    for half in [0..50, 50..PARTITIONS] {
-        broker.change(|image| change_each(image, half, |state| state.isr = ids(&[1])));
-    }
+    // The controller changes the broker's state in the last entry.
+    broker.change(|image| change_each(image, 0..50, |state| state.isr = ids(&[1])));
+    broker.change(|image| {
+        change_each(image, 50..PARTITIONS, |state| state.isr = ids(&[1]));
+        set_state(image, BrokerState::Fenced);
+    });
     let all = "the in-sync replicas of 100 partitions (many-0, many-1, many-2, …)";
     assert_eq!(lines(&broker), [format!("broker 2 left {all}: the controller has fenced it")]);
     broker.change(|image| set_state(image, BrokerState::Unfenced));
