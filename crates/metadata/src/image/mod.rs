@@ -11,7 +11,7 @@ pub use broker::{BrokerRegistration, BrokerState, Listener};
 pub use partition::{Durability, PartitionImage, RecoveryState};
 pub use topic::TopicImage;
 
-use crate::{ConfigResource, Denial, Settings};
+use crate::{ConfigResource, ConfigResourceType, Denial, Settings};
 
 /// All metadata at one version. It consists of persistent maps, so cloning it is cheap at any size.
 #[derive(Debug, Clone, Default, PartialEq)]
@@ -61,6 +61,13 @@ impl MetadataImage {
 
     pub fn broker_epoch(&self, id: BrokerId) -> Option<BrokerEpoch> {
         self.brokers.get(&id).map(|b| b.broker_epoch)
+    }
+
+    /// The names and dynamic settings of the resources of one type. Other resources are not visited.
+    pub fn configs_of(&self, resource_type: ConfigResourceType) -> impl Iterator<Item = (&Arc<str>, &Arc<Settings>)> {
+        let from_first = self.configs.range(ConfigResource { resource_type, name: "".into() }..);
+        let of_type = from_first.take_while(move |(resource, _)| resource.resource_type == resource_type);
+        of_type.map(|(resource, settings)| (&resource.name, settings))
     }
 
     /// The value of a dynamic setting, if the resource has one.
