@@ -87,9 +87,11 @@ async fn unregister(client: &Client, id: i32, servers: &str) -> Result<(), Failu
         Err(error) => Some(format!("Whether broker {id} still has replicas is unknown: {error}")),
     };
     let vote = vote_warning(client, id, servers).await;
+    let is_running = !client.options().at_controllers && client.metadata().brokers.contains_key(&id);
+    let running = is_running.then(|| format!("Broker {id} was not stopped. If it still runs, it registers again."));
     client.unregister_broker(id).await?;
     say!("Broker {id} is no longer registered.");
-    for warning in replicas.into_iter().chain(vote) {
+    for warning in [running, replicas, vote].into_iter().flatten() {
         complain!("WARN {warning}");
     }
     Ok(())

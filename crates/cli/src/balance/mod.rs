@@ -2,7 +2,8 @@
 //! leave. It uses requests that Apache Kafka's brokers serve, too.
 //!
 //! Reading order: `arguments`, `survey` (what the cluster looks like), `tables` (what is shown),
-//! `execute`, which uses `drain`, `limits`, `progress` and `interrupt`. The crate `balancer` decides what moves.
+//! `execute`, which uses `drain`, `limits`, `progress` and `interrupt`. The crate `balancer` decides
+//! what moves.
 
 mod arguments;
 mod drain;

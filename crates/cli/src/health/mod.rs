@@ -44,7 +44,8 @@ pub fn run(arguments: &HealthArguments) -> Result<ExitCode, Failure> {
         let (client, cluster, topics) = timeout_at(deadline, asked).await.map_err(late)??;
         let mut report = Report::of(&cluster, &topics);
         if !arguments.server_only {
-            // Without an active controller the answer hangs, and would hold up all others on its connection.
+            // Without an active controller the answer hangs, and would hold up all others on its
+            // connection.
             let quorum_client = Client::unconnected(&arguments.bootstrap_server, options)?;
             let (directories, leaders, quorum, spare_replicas) = tokio::join!(
                 directories::ask(&client, &cluster, deadline),
