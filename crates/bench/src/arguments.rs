@@ -41,6 +41,11 @@ impl Arguments {
         if self.words.is_empty() { Ok(default) } else { self.take(0, name) }
     }
 
+    /// Takes all words that are left.
+    pub fn rest(&mut self) -> Vec<String> {
+        std::mem::take(&mut self.words)
+    }
+
     /// Fails with `rule` and the usage unless the rule holds.
     pub fn check(&self, holds: bool, rule: &str) -> Result {
         if holds { Ok(()) } else { Err(self.error(rule)) }

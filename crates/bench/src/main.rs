@@ -12,6 +12,7 @@ mod consumers;
 mod failover;
 mod footprint;
 mod groups;
+mod growth;
 mod idle;
 mod load;
 mod log;
@@ -21,6 +22,7 @@ mod plans;
 mod processes;
 mod replicas;
 mod report;
+mod rolling;
 mod scaling;
 mod scratch;
 mod stalls;
@@ -60,10 +62,13 @@ const BENCHMARKS: &[(&str, &str, Run)] = &[
     ("metrics", "cost of /metrics on a node with 10,000 partitions", Standard(metrics::run)),
     ("groups", "rebalances of a large consumer group, next to Apache Kafka", Alone("[MEMBERS]", groups::run)),
     ("idle", "cost of consumers while nothing is written, next to Apache Kafka", Alone("[CONSUMERS]", idle::run)),
+    ("growth", "cost of each operation on clusters of size n and 10 n", Alone(growth::USAGE, growth::run)),
     ("log", "speed and CPU of the log alone, next to the bare disk",
         Alone("[--gigabytes N] [--directory D] [append|read|recovery|compaction]...", log::run)),
     ("replicas", "time and memory to open many replicas after a kill",
         Alone("[--replicas N] [--threads N] [--directory D]", replicas::run)),
+    ("rolling", "longest wait of a record while three nodes are restarted in turn",
+        Alone("[PARTITIONS] [RECORDS_A_SECOND]", rolling::run)),
     ("plans", "time to plan the balancing of a large cluster", Alone("[BROKERS] [PARTITIONS]", plans::run)),
     (consumers::members::NAME, "the load of `groups`",
         Hidden("BOOTSTRAP TOPIC PARTITIONS MEMBERS", consumers::members::run)),

@@ -1,10 +1,14 @@
 //! Time, CPU and memory, of this process or of a cluster's nodes.
 
+use std::collections::HashMap;
+use std::ffi::OsString;
 use std::fs;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use raftsman_testkit::{ProcessCluster, ProcessNode};
 use rustix::time::{ClockId, clock_gettime};
+
+use crate::Result;
 
 /// Measures elapsed time and CPU time from its start.
 pub struct Meter {
@@ -44,6 +48,30 @@ impl Meter {
 impl Cost {
     pub fn percent_of_a_core(self) -> f64 {
         self.cpu_seconds / self.seconds * 100.0
+    }
+}
+
+/// The CPU time of each thread of a cluster's nodes, in nanoseconds. It is for short measurements:
+/// finer than a [`Meter`], but it misses threads that end meanwhile.
+pub struct ThreadTimes(HashMap<OsString, u64>);
+
+impl ThreadTimes {
+    pub fn of_nodes(cluster: &ProcessCluster) -> Result<ThreadTimes> {
+        let mut times = HashMap::new();
+        for process_id in cluster.nodes.iter().filter_map(ProcessNode::process_id) {
+            for thread in fs::read_dir(format!("/proc/{process_id}/task"))? {
+                let thread = thread?;
+                // The thread may have ended since it was listed.
+                let Ok(stat) = fs::read_to_string(thread.path().join("schedstat")) else { continue };
+                times.insert(thread.file_name(), stat.split(' ').next().unwrap_or_default().parse()?);
+            }
+        }
+        if times.is_empty() { Err("this kernel has no /proc/PID/schedstat".into()) } else { Ok(ThreadTimes(times)) }
+    }
+
+    pub fn since(&self, before: &ThreadTimes) -> Duration {
+        let each = self.0.iter().map(|(thread, time)| time.saturating_sub(before.0.get(thread).copied().unwrap_or(0)));
+        Duration::from_nanos(each.sum())
     }
 }
 

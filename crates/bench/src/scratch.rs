@@ -4,7 +4,7 @@ use std::path::Path;
 use crate::Result;
 
 /// Runs `measure` in an empty folder `name` below `parent`, and removes that folder afterwards.
-pub fn in_scratch_folder(parent: &Path, name: &str, measure: impl FnOnce(&Path) -> Result) -> Result {
+pub fn in_scratch_folder<T>(parent: &Path, name: &str, measure: impl FnOnce(&Path) -> Result<T>) -> Result<T> {
     let folder = parent.join(name);
     if folder.exists() {
         fs::remove_dir_all(&folder)?;
