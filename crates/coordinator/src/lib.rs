@@ -19,6 +19,7 @@
 pub mod groups;
 mod incident;
 mod metrics;
+mod pattern;
 pub mod runtime;
 pub mod share_partition;
 pub mod share_state;
@@ -26,3 +27,4 @@ pub mod transactions;
 
 pub use incident::{Client, Incident, Missed, RebalanceCause};
 pub use metrics::CoordinatorMetrics;
+pub use pattern::ClientPattern;

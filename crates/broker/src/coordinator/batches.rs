@@ -9,7 +9,7 @@ use bytes::Bytes;
 use raftsman_coordinator::runtime::{Record, TransactionalProducer};
 use raftsman_metadata::{MetadataImage, StaticSettings};
 use raftsman_protocol::EncodeError;
-use raftsman_records::{BATCH_HEADER_BYTES, BatchBuilder, Compression, NO_SEQUENCE};
+use raftsman_records::{BATCH_HEADER_BYTES, BatchBuilder, Compression, DEFAULT_MAX_DECOMPRESSED_BYTES, NO_SEQUENCE};
 use raftsman_types::{BrokerId, LeaderEpoch, WallTime};
 
 /// The most bytes of a record in a batch besides its key and value.
@@ -76,16 +76,27 @@ pub(super) fn encode<R: Record>(
     if batches.len() == 1 {
         return Ok(batches);
     }
-    let mut whole = empty(Compression::Zstd, transaction);
-    for (key, value) in &encoded {
-        whole.append(now.0, Some(key), value.as_deref(), &[]);
-    }
-    let whole = finish(&whole);
-    if whole.len() <= limits.batch {
+    if let Some(whole) = compressed(&encoded, transaction, now).filter(|whole| whole.len() <= limits.batch) {
         return Ok(vec![whole]);
     }
     let per_append = limits.append / limits.batch;
     Ok(batches.chunks(per_append).map(|batches| Bytes::from(batches.concat())).collect())
+}
+
+/// The records as one compressed batch, unless that is more than a reader unpacks.
+fn compressed(
+    records: &[(Bytes, Option<Bytes>)],
+    transaction: Option<TransactionalProducer>,
+    now: WallTime,
+) -> Option<Bytes> {
+    let mut whole = empty(Compression::Zstd, transaction);
+    for (key, value) in records {
+        whole.append(now.0, Some(key), value.as_deref(), &[]);
+        if whole.uncompressed_size() > DEFAULT_MAX_DECOMPRESSED_BYTES {
+            return None;
+        }
+    }
+    Some(finish(&whole))
 }
 
 fn empty(compression: Compression, transaction: Option<TransactionalProducer>) -> BatchBuilder {

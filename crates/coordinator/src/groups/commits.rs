@@ -2,18 +2,23 @@
 //!
 //! Most clients name topics, and do not give their ids. After a topic was deleted and created again,
 //! a member may therefore commit its position in the earlier topic, and the group would skip that
-//! many records of the new one. Such an offset is *outdated*. It is acknowledged and dropped, as if
-//! it had been deleted with its topic: after an error, clients would repeat it. In a transaction it
-//! is refused, so that the transaction is aborted.
+//! many records of the new one. Such an offset is *outdated*. It is acknowledged, because after an
+//! error clients would repeat it, but not stored. If the group has no offset in the new topic, 0 is
+//! stored instead: the member may be reading the new topic already, and `auto.offset.reset=latest`
+//! would skip the rest when it gets the partition again. In a transaction an outdated offset is
+//! refused, so that the transaction is aborted.
+//!
+//! Classic groups are exempt. Their members keep their partitions and reset their positions
+//! themselves, so a valid offset cannot be told from an outdated one.
 
 use raftsman_protocol::messages::offset_commit::{OffsetCommitRequest, OffsetCommitRequestTopic, OffsetCommitResponse};
 use raftsman_types::ErrorCode;
 
 use super::consumer::{Committer, consumer_group};
-use super::offsets::{Outcome, decide_commit, refused_commit};
+use super::offsets::{Keep, Outcome, decide_commit, pending_offsets_of, refused_commit};
 use super::serve::{has_epochs, only_stores_offsets};
 use super::streams::streams_group;
-use super::{Groups, Reply, Turn};
+use super::{Groups, Reply, State, Turn};
 use crate::runtime::{Caller, TransactionalProducer};
 
 /// The first version in which a member that commits to an unknown group is told so (KIP-848).
@@ -79,8 +84,8 @@ impl Groups {
     /// Decides a commit, for groups with epochs after a check of the sender. Classic groups have
     /// checked it before.
     fn decide_checked_commit(
-        &mut self,
-        turn: &mut Turn<'_>,
+        &self,
+        turn: &Turn<'_>,
         request: &OffsetCommitRequest,
         version: i16,
         is_transactional: bool,
@@ -89,41 +94,57 @@ impl Groups {
         let instance_id = request.group_instance_id.as_ref();
         let committer = Committer { member_id, epoch, instance_id, is_transactional, version };
         let (config, now) = (turn.config, turn.now.wall);
-        let decide = |check: &dyn Fn(&OffsetCommitRequestTopic, i32) -> Result<bool, ErrorCode>| {
+        let decide = |check: &dyn Fn(&OffsetCommitRequestTopic, i32) -> Result<Keep, ErrorCode>| {
             decide_commit(config, now, request, check)
         };
-        let outdated = |error| if is_transactional { Err(error) } else { Ok(false) };
+        let stored = |topic: &OffsetCommitRequestTopic, partition| {
+            stored_offset(turn.state, &request.group_id, topic, partition)
+        };
+        let outdated = |topic: &OffsetCommitRequestTopic, partition: i32, error: ErrorCode| {
+            if is_transactional {
+                return Err(error);
+            }
+            let mut pending = pending_offsets_of(turn.stored, &request.group_id);
+            let is_pending = pending.any(|(_, name, index, _)| *name == topic.name && index == partition);
+            Ok(if is_pending || stored(topic, partition).is_some() { Keep::Nothing } else { Keep::Start })
+        };
         if let Some(group) = consumer_group(turn.state, &request.group_id) {
             let (behind, sender) = (group.check_commit(committer)?, group.member(member_id));
-            let deleted = sender.map(|member| member.held_of_deleted_topics(&self.image)).unwrap_or_default();
+            let deleted = sender.map(|member| member.held_of_deleted_topics(&self.image, &self.deleted_topics));
+            let deleted = deleted.unwrap_or_default();
             return Ok(decide(&|topic, partition| match sender {
-                Some(member) if deleted.contains(&partition) && !member.holds(&topic.topic_id, partition) => {
-                    outdated(member.wrong_epoch())
+                Some(member)
+                    if deleted.contains(&(topic.name.clone(), partition))
+                        && !member.holds(&topic.topic_id, partition) =>
+                {
+                    outdated(topic, partition, member.wrong_epoch())
                 }
                 _ => behind
                     .map_or(Ok(()), |member| member.check_commit_of(epoch, &topic.topic_id, partition))
-                    .map(|()| true),
+                    .map(|()| Keep::Offset),
             }));
         }
         if let Some(group) = streams_group(turn.state, &request.group_id) {
             let behind = group.check_commit(committer)?;
-            let inputs = group.member(member_id).map(|member| group.outdated_inputs(member)).unwrap_or_default();
+            let sender = group.member(member_id);
+            let inputs = sender.map(|member| group.outdated_inputs(member, &self.deleted_topics)).unwrap_or_default();
+            let is_outdated = |topic: &OffsetCommitRequestTopic, partition: i32| {
+                // Offsets of a deleted topic go when the tasks are marked, so a later one than 0 is of another topic.
+                inputs.contains(&(topic.name.clone(), partition)) && stored(topic, partition).unwrap_or(0) == 0
+                    || sender.is_some() && self.deleted_topics.is_unwritten(&request.group_id, &topic.name)
+            };
             return Ok(decide(&|topic, partition| match behind {
-                _ if inputs.contains(&(topic.name.clone(), partition)) => outdated(ErrorCode::StaleMemberEpoch),
-                Some(member) => group.check_commit_of(member, epoch, &topic.name, partition).map(|()| true),
-                None => Ok(true),
+                _ if is_outdated(topic, partition) => outdated(topic, partition, ErrorCode::StaleMemberEpoch),
+                Some(member) => group.check_commit_of(member, epoch, &topic.name, partition).map(|()| Keep::Offset),
+                None => Ok(Keep::Offset),
             }));
         }
-        let Some(group) = self.classic.get_mut(&request.group_id).filter(|_| epoch >= 0) else {
-            return Ok(decide(&|_, _| Ok(true)));
-        };
-        let outcome = decide(&|topic, _| {
-            if group.is_outdated(topic) { outdated(ErrorCode::IllegalGeneration) } else { Ok(true) }
-        });
-        if request.topics.iter().any(|topic| group.is_outdated(topic)) {
-            // Members ask for their offsets again in the next generation.
-            group.rebalance(turn);
-        }
-        Ok(outcome)
+        Ok(decide(&|_, _| Ok(Keep::Offset)))
     }
+}
+
+/// The group's offset in a partition, unless it is of an earlier topic of that name.
+fn stored_offset(state: &State, group_id: &str, topic: &OffsetCommitRequestTopic, partition: i32) -> Option<i64> {
+    let value = state.group(group_id)?.offsets.get(&topic.name)?.get(&partition)?;
+    (value.topic_id.is_zero() || value.topic_id == topic.topic_id).then_some(value.offset)
 }

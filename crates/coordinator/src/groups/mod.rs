@@ -11,6 +11,7 @@ mod commits;
 mod config;
 mod consumer;
 mod consumer_protocol;
+mod deleted_topics;
 mod expiry;
 mod members;
 mod offsets;
@@ -34,12 +35,12 @@ use raftsman_types::{ErrorCode, MonotonicTime, Uuid};
 use rand::Rng;
 
 use crate::CoordinatorMetrics;
-use crate::runtime::{self, Deadlines, DeletedTopic, Input, Machine, RequestId};
+use crate::runtime::{self, Deadlines, Input, Machine, RequestId};
 use classic::Group;
 pub use config::CoordinatorConfig;
 pub use consumer::{Assignor, Bounded, Change, ConsumerGroup, ConsumerGroupConfig, Current, Wait};
 use consumer::{MemberOf, MemberTimers};
-use offsets::decide_delete_topics;
+use deleted_topics::DeletedTopics;
 pub use record::{Record, RecordKey, Subject};
 pub use request::{Reply, Request, ShareGroupTopics, ShareTopicsChange};
 pub use share::{NewSharePartitions, ShareChange, ShareGroup, ShareGroupConfig, ShareMember};
@@ -60,6 +61,7 @@ pub struct Groups {
     /// Whether the machine has been given metadata since it was loaded.
     has_image: bool,
     topic_changes: TopicChanges,
+    deleted_topics: DeletedTopics,
     /// Consumer groups of which a member has left partitions behind that nobody got yet.
     orphaned: HashSet<Str>,
     streams: HashMap<Str, Soft>,
@@ -87,6 +89,8 @@ pub enum Timer {
     Member(Str, Wait),
     /// Expired offsets are looked for, in all groups from the timer's name on.
     Expiry,
+    /// What the log has refused about deleted topics is written again.
+    DeletedTopics,
 }
 
 /// What groups ask of others.
@@ -134,12 +138,14 @@ impl Machine for Groups {
     }
 
     fn step(&mut self, turn: &mut Turn<'_>, input: Input<'_, Groups>, rng: &mut dyn Rng) {
+        self.deleted_topics.start_turn();
         match input {
             Input::Request(caller, request) => self.serve(turn, caller, request, rng),
             Input::Timer(first, Timer::Expiry) => self.expire_offsets(turn, &first),
             Input::Timer(group_id, Timer::Member(id, wait)) => self.consumer_timer_due(turn, &group_id, &id, wait),
+            Input::Timer(group_id, Timer::DeletedTopics) => self.deleted_topics.retry(turn, &group_id),
             Input::Timer(group_id, timer) => self.timer_due(turn, &group_id, &timer),
-            Input::TopicsDeleted(topics) => topics_deleted(turn, topics),
+            Input::TopicsDeleted(topics) => self.deleted_topics.note(turn, topics),
             Input::TopicsChanged(image) => self.topics_changed(turn, image),
             Input::Answer(Answer::TopicsCreated { group_id, failure }) => self.topics_created(turn, &group_id, failure),
             Input::Answer(Answer::SharePartitionsInitialized(done)) => self.share_partitions_initialized(turn, done),
@@ -174,8 +180,11 @@ impl Machine for Groups {
         }
     }
 
-    /// Only classic groups are ahead of the log, and groups that become or cease to be one.
+    /// Only classic groups are ahead of the log, groups that become or cease to be one, and the deletion of topics.
     fn refused(&mut self, turn: &mut Turn<'_>, subject: &Subject) -> Vec<RequestId> {
+        if self.deleted_topics.retry_later(turn, subject) {
+            return Vec::new();
+        }
         let Subject::Members(id) = subject else { return Vec::new() };
         let mut waiting = Vec::new();
         if let Some(mut group) = self.classic.remove(id) {
@@ -215,12 +224,6 @@ impl Machine for Groups {
     }
 }
 
-/// Deletes the offsets of deleted topics, and has streams groups restart the tasks that read them.
-fn topics_deleted(turn: &mut Turn<'_>, topics: &[DeletedTopic]) {
-    turn.write(decide_delete_topics(turn.stored, topics));
-    turn.write(streams::decide_outdated_tasks(turn.state, topics));
-}
-
 impl Groups {
     /// Makes the memory of a group from what is stored. Members get a whole session to show up.
     fn load_group(&mut self, turn: &mut Turn<'_>, id: &Str, stored: &StoredGroup) {
@@ -231,10 +234,7 @@ impl Groups {
         } else if let Some(group) = stored.streams.as_ref().filter(|group| group.exists()) {
             self.expect_streams_members(turn, id, group);
         } else if let Some(metadata) = &stored.metadata {
-            let group = self.classic.entry(id.clone()).or_insert_with(|| Group::restore(id.clone(), metadata, turn));
-            if self.has_image {
-                group.note_topics(&self.image);
-            }
+            self.classic.entry(id.clone()).or_insert_with(|| Group::restore(id.clone(), metadata, turn));
         }
     }
 
@@ -263,7 +263,7 @@ impl Groups {
             Timer::Sync => group.sync_timer_due(turn),
             Timer::Session(member_id) => group.session_timer_due(turn, member_id),
             Timer::Pending(member_id) => group.pending_timer_due(turn, member_id),
-            Timer::Member(..) | Timer::Expiry => {}
+            Timer::Member(..) | Timer::Expiry | Timer::DeletedTopics => {}
         }
         self.forget_if_vacant(turn.state, group_id);
     }

@@ -141,10 +141,7 @@ impl Groups {
             return self.sync_consumer_group(turn, caller, request, group);
         }
         match self.classic.get_mut(&request.group_id) {
-            Some(group) => {
-                group.sync(turn, caller, request);
-                group.note_topics(&self.image);
-            }
+            Some(group) => group.sync(turn, caller, request),
             None => turn.reply(caller.request, Reply::SyncGroup(classic::refused_sync(ErrorCode::UnknownMemberId))),
         }
     }

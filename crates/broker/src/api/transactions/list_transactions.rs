@@ -1,7 +1,7 @@
 //! ListTransactions (key 66): the transactions that this broker coordinates (KIP-664).
 
+use raftsman_coordinator::ClientPattern;
 use raftsman_coordinator::transactions::Filter;
-use raftsman_metadata::NamePattern;
 use raftsman_protocol::messages::list_transactions::{
     ListTransactionsRequest, ListTransactionsResponse, TransactionState,
 };
@@ -33,7 +33,7 @@ pub async fn handle(
     version: i16,
 ) -> Result<ListTransactionsResponse, Close> {
     let pattern = request.transactional_id_pattern.as_deref().filter(|pattern| !pattern.is_empty());
-    let Ok(pattern) = pattern.map(NamePattern::new).transpose() else {
+    let Ok(pattern) = pattern.map(ClientPattern::of_ids).transpose() else {
         return Ok(refused(ErrorCode::InvalidRegularExpression));
     };
     let (known, unknown): (Vec<_>, Vec<_>) =

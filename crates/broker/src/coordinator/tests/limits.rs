@@ -1,7 +1,7 @@
 //! Steps that are large for the topic.
 
 use raftsman_metadata::ConfigResource;
-use raftsman_records::split_batches;
+use raftsman_records::{DEFAULT_MAX_DECOMPRESSED_BYTES, split_batches};
 
 use super::*;
 use crate::coordinator::batches::Unwritable;
@@ -54,4 +54,20 @@ fn a_step_is_one_append_or_none() {
     }
     let large = Record::Group { group: "g".repeat(300).into(), value: None };
     assert!(matches!(encode(&[stored(1), large], 200), Err(Unwritable::TooLarge { .. })));
+}
+
+#[test]
+fn a_step_is_not_compressed_beyond_what_the_loader_unpacks() {
+    let record = Record::Group { group: "g".repeat(32_000).into(), value: None };
+    let records = vec![record; DEFAULT_MAX_DECOMPRESSED_BYTES / 32_000 + 1];
+    let mut read = 0;
+    for append in batches::encode(&records, None, WallTime(5), LIMITS).unwrap() {
+        for batch in split_batches(append, false) {
+            for record in batch.unwrap().records() {
+                record.unwrap();
+                read += 1;
+            }
+        }
+    }
+    assert_eq!(read, records.len());
 }

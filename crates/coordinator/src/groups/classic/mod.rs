@@ -13,13 +13,12 @@ mod rebalance;
 mod static_member;
 mod store;
 mod sync;
-mod topics;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::time::Duration;
 
 use raftsman_protocol::Str;
-use raftsman_types::{MonotonicTime, Uuid, WallTime};
+use raftsman_types::{MonotonicTime, WallTime};
 
 pub(crate) use describe::{describe_absent, describe_stored, list_stored};
 pub(crate) use join::{new_member_id, refused_join};
@@ -83,8 +82,6 @@ pub(crate) struct Group {
     sync_deadline: Option<MonotonicTime>,
     /// The topics that members subscribe to, if known. Offsets of other topics may expire.
     subscribed_topics: Option<BTreeSet<Str>>,
-    /// The ids that these topics had when the generation got its assignment.
-    topic_ids: Option<HashMap<Str, Uuid>>,
 }
 
 impl Group {
@@ -106,7 +103,6 @@ impl Group {
             join_phase: None,
             sync_deadline: None,
             subscribed_topics: None,
-            topic_ids: None,
         }
     }
 

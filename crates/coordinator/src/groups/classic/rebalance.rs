@@ -117,7 +117,6 @@ impl Group {
             return;
         }
         self.generation = self.generation.wrapping_add(1).max(1);
-        self.topic_ids = None;
         if self.members.is_empty() {
             self.become_empty(turn);
         } else {

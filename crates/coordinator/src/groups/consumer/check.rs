@@ -1,10 +1,10 @@
-use raftsman_metadata::NamePattern;
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::consumer_group_heartbeat::{ConsumerGroupHeartbeatRequest, TopicPartitions};
 use raftsman_types::{ErrorCode, Uuid};
 
 use super::reconcile::owns_only;
 use super::{ConsumerGroup, Member, Refusal};
+use crate::ClientPattern;
 use crate::groups::CoordinatorConfig;
 
 /// The epoch with which a member joins.
@@ -62,7 +62,7 @@ pub(in crate::groups) fn check_heartbeat(
     let is_new =
         |pattern: &&Str| !pattern.is_empty() && group.is_none_or(|group| !group.patterns.contains_key(*pattern));
     if let Some(pattern) = request.subscribed_topic_regex.as_ref().filter(is_new) {
-        NamePattern::of_topics(pattern).map_err(|reason| {
+        ClientPattern::of_topics(pattern).map_err(|reason| {
             let message = format!("SubscribedTopicRegex `{pattern}` is not a valid regular expression: {reason}.");
             Refusal::new(ErrorCode::InvalidRegularExpression, message)
         })?;

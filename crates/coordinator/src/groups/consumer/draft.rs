@@ -4,7 +4,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftsman_metadata::{MetadataImage, NamePattern};
+use raftsman_metadata::MetadataImage;
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::consumer_group_heartbeat::TopicPartitions;
 use raftsman_protocol::messages::consumer_group_records::{
@@ -16,6 +16,7 @@ use super::assignor::{Candidate, ReplicaRacks};
 use super::heartbeat::AssignmentHints;
 use super::reconcile::{self, Goal};
 use super::{Assignor, Change, ConsumerGroup, Current, Member, Partitions, topics};
+use crate::ClientPattern;
 use crate::groups::{CoordinatorConfig, Record};
 use crate::runtime::Now;
 
@@ -110,8 +111,8 @@ impl<'a> Draft<'a> {
 
     /// Finds the topics that match a regular expression now, as far as this principal may know of them.
     pub fn match_pattern(&mut self, view: View<'_>, principal: &str, pattern: Str) {
-        // It was valid when the member sent it.
-        let Ok(compiled) = NamePattern::of_topics(&pattern) else { return };
+        // Every pattern that this or an earlier version has accepted compiles.
+        let Ok(compiled) = ClientPattern::of_topics(&pattern) else { return };
         let topics = topics::matching(view.image, principal, &compiled);
         if self.group.patterns.get(&pattern).is_none_or(|known| known.topics != topics) {
             let version = i64::try_from(view.image.version).unwrap_or(i64::MAX);

@@ -2,7 +2,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use imbl::OrdMap;
-use raftsman_metadata::{MetadataImage, NamePattern};
+use raftsman_metadata::MetadataImage;
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::consumer_group_records::{
     ConsumerGroupMemberMetadataValue, ConsumerGroupMetadataValue, ConsumerGroupRegularExpressionValue,
@@ -13,6 +13,8 @@ use raftsman_types::{TopicId, Uuid};
 use super::Change;
 use super::check::LEAVES_FOR_NOW;
 use super::totals::Totals;
+use crate::ClientPattern;
+use crate::groups::deleted_topics::DeletedTopics;
 use crate::groups::members::Members;
 
 /// Partitions by topic id. No set is empty.
@@ -196,7 +198,7 @@ impl ConsumerGroup {
 
     /// Whether anyone subscribes to one of these topics, or would if it existed.
     pub(super) fn reads_any(&self, names: &[Arc<str>]) -> bool {
-        let mut patterns = self.totals().patterns.keys().filter_map(|pattern| NamePattern::of_topics(pattern).ok());
+        let mut patterns = self.totals().patterns.keys().filter_map(|pattern| ClientPattern::of_topics(pattern).ok());
         names.iter().any(|name| self.totals().names.count::<str>(name) > 0)
             || patterns.any(|pattern| names.iter().any(|name| pattern.matches(name)))
     }
@@ -234,11 +236,31 @@ impl Member {
         self.current.as_ref().is_some_and(|current| current.held_since(topic, partition).is_some())
     }
 
-    /// The indexes of the partitions that it still has of topics that no longer exist.
-    pub(in crate::groups) fn held_of_deleted_topics(&self, image: &MetadataImage) -> BTreeSet<i32> {
+    /// The partitions that it still has of topics that no longer exist, by the names of these. If a
+    /// name is not known, it may be any that the member subscribes to.
+    pub(in crate::groups) fn held_of_deleted_topics(
+        &self,
+        image: &MetadataImage,
+        deleted: &DeletedTopics,
+    ) -> BTreeSet<(Str, i32)> {
         let topics = self.current.iter().flat_map(|current| current.assigned.iter().chain(&current.revoking));
-        let deleted = topics.filter(|(id, _)| image.topic(TopicId(**id)).is_none());
-        deleted.flat_map(|(_, partitions)| partitions.keys().copied()).collect()
+        let mut held = BTreeSet::new();
+        for (id, partitions) in topics.filter(|(id, _)| image.topic(TopicId(**id)).is_none()) {
+            for name in deleted.name_of(id).map_or_else(|| self.subscribed_names(image), |name| vec![name.clone()]) {
+                held.extend(partitions.keys().map(|index| (name.clone(), *index)));
+            }
+        }
+        held
+    }
+
+    /// The names that it subscribes to, with those that its pattern matches now.
+    fn subscribed_names(&self, image: &MetadataImage) -> Vec<Str> {
+        let named = self.subscription.iter().flat_map(|subscription| &subscription.subscribed_topic_names);
+        let mut names: Vec<Str> = named.cloned().collect();
+        if let Some(Ok(pattern)) = self.pattern().map(|pattern| ClientPattern::of_topics(pattern)) {
+            names.extend(image.topic_ids.keys().filter(|name| pattern.matches(name)).map(|name| Str::copy_from(name)));
+        }
+        names
     }
 
     pub(super) fn is_reconciled_to(&self, epoch: i32) -> bool {

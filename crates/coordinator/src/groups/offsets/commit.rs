@@ -12,13 +12,22 @@ use crate::groups::{CoordinatorConfig, Record};
 /// The retention or commit time is not given.
 const UNSET: i64 = -1;
 
+/// What is stored for an accepted offset.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Keep {
+    Offset,
+    /// Offset 0, without the sender's leader epoch and metadata.
+    Start,
+    Nothing,
+}
+
 /// Decides the commit of a sender that may commit: a record for each offset, or an error if its metadata is too large, or if
-/// `check` refuses the partition. `check` also says whether an accepted offset is stored.
+/// `check` refuses the partition. `check` also says what is stored of an accepted offset.
 pub(crate) fn decide_commit(
     config: &CoordinatorConfig,
     now: WallTime,
     request: &OffsetCommitRequest,
-    check: impl Fn(&OffsetCommitRequestTopic, i32) -> Result<bool, ErrorCode>,
+    check: impl Fn(&OffsetCommitRequestTopic, i32) -> Result<Keep, ErrorCode>,
 ) -> Outcome<OffsetCommitResponse> {
     let group = request.group_id.detached();
     let mut records = Vec::new();
@@ -28,16 +37,18 @@ pub(crate) fn decide_commit(
         if metadata.is_some_and(|text| text.encode_utf16().count() > config.offset_metadata_max_bytes) {
             return ErrorCode::OffsetMetadataTooLarge;
         }
-        match check(topic, partition.partition_index) {
-            Ok(true) => {}
-            Ok(false) => return ErrorCode::None,
+        let value = committed(now, request.retention_time_ms, topic, partition);
+        let value = match check(topic, partition.partition_index) {
+            Ok(Keep::Offset) => value,
+            Ok(Keep::Start) => OffsetCommitValue { offset: 0, leader_epoch: -1, metadata: Str::default(), ..value },
+            Ok(Keep::Nothing) => return ErrorCode::None,
             Err(error) => return error,
-        }
+        };
         records.push(Record::Offset {
             group: group.clone(),
             topic: topic.name.detached(),
             partition: partition.partition_index,
-            value: Some(committed(now, request.retention_time_ms, topic, partition)),
+            value: Some(value),
         });
         ErrorCode::None
     });

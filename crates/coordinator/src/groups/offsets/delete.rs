@@ -61,14 +61,18 @@ pub(crate) fn decide_delete_group(stored: &Stored, group_id: &Str) -> Vec<Record
 
 /// Tombstones for the offsets of deleted topics, those of open transactions included. An offset that was committed with
 /// another topic id stays: it belongs to a later topic of the same name.
-pub(crate) fn decide_delete_topics(stored: &Stored, deleted: &[DeletedTopic]) -> Vec<Record> {
+pub(crate) fn decide_delete_topics(
+    stored: &Stored,
+    deleted: &[DeletedTopic],
+    is_meant: &dyn Fn(&Str) -> bool,
+) -> Vec<Record> {
     let is_of =
         |topic: &DeletedTopic, value: &OffsetCommitValue| value.topic_id.is_zero() || value.topic_id == topic.id;
     let mut gone = BTreeSet::new();
     let mut by_name: BTreeMap<&Str, Vec<&DeletedTopic>> = BTreeMap::new();
     for topic in deleted {
         by_name.entry(&topic.name).or_default().push(topic);
-        for (group_id, group) in stored.state().readers_of(&topic.name) {
+        for (group_id, group) in stored.state().readers_of(&topic.name).filter(|(id, _)| is_meant(id)) {
             let partitions = group.offsets.get(&topic.name).into_iter().flatten();
             gone.extend(
                 partitions.filter(|(_, value)| is_of(topic, value)).map(|(at, _)| (group_id, &topic.name, *at)),
@@ -76,7 +80,7 @@ pub(crate) fn decide_delete_topics(stored: &Stored, deleted: &[DeletedTopic]) ->
         }
     }
     let is_gone = |name: &Str, value| by_name.get(name).into_iter().flatten().any(|topic| is_of(topic, value));
-    let pending = pending_offsets(stored).filter(|(_, topic, _, value)| is_gone(topic, value));
+    let pending = pending_offsets(stored).filter(|(group, topic, _, value)| is_meant(group) && is_gone(topic, value));
     gone.extend(pending.map(|(group, topic, partition, _)| (group, topic, partition)));
     gone.into_iter().map(|(group, topic, partition)| offset_tombstone(group, topic, partition)).collect()
 }

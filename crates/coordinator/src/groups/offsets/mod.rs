@@ -5,7 +5,7 @@ mod delete;
 mod expire;
 mod fetch;
 
-pub(crate) use commit::{decide_commit, refused_commit};
+pub(crate) use commit::{Keep, decide_commit, refused_commit};
 pub(crate) use delete::{decide_delete_group, decide_delete_offsets, decide_delete_topics, refused_delete};
 pub(crate) use expire::{Retention, decide_expiry};
 pub(crate) use fetch::{fetch, fetch_stable, refused_fetch};

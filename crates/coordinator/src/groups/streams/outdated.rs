@@ -7,6 +7,8 @@ use raftsman_protocol::Str;
 
 use super::state::inputs;
 use super::{Current, Draft, Member, Role, StreamsGroup};
+use crate::groups::consumer::MemberState;
+use crate::groups::deleted_topics::DeletedTopics;
 use crate::groups::{Record, State};
 use crate::runtime::DeletedTopic;
 
@@ -14,9 +16,13 @@ use crate::runtime::DeletedTopic;
 pub(super) const OUTDATED: i32 = i32::MAX;
 
 /// Marks the active tasks that read one of these topics, and starts an epoch in their groups.
-pub(in crate::groups) fn decide_outdated_tasks(state: &State, deleted: &[DeletedTopic]) -> Vec<Record> {
+pub(in crate::groups) fn decide_outdated_tasks(
+    state: &State,
+    deleted: &[DeletedTopic],
+    is_meant: &dyn Fn(&Str) -> bool,
+) -> Vec<Record> {
     let names: BTreeSet<&Str> = deleted.iter().map(|topic| &topic.name).collect();
-    let readers = deleted.iter().flat_map(|topic| state.readers_of(&topic.name));
+    let readers = deleted.iter().flat_map(|topic| state.readers_of(&topic.name)).filter(|(id, _)| is_meant(id));
     let groups: BTreeMap<&Str, &StreamsGroup> =
         readers.filter_map(|(id, stored)| Some((id, stored.streams.as_deref()?))).collect();
     let mut records = Vec::new();
@@ -44,15 +50,53 @@ pub(in crate::groups) fn decide_outdated_tasks(state: &State, deleted: &[Deleted
     records
 }
 
+impl Current {
+    /// Whether the member has nothing to give up or to wait for. Earlier versions do not know the
+    /// mark, and store members as stable that have outdated tasks.
+    pub(super) fn is_stable(&self) -> bool {
+        self.state == MemberState::Stable && self.assigned.values().all(|since| *since != OUTDATED)
+    }
+}
+
 impl StreamsGroup {
-    /// The partitions that a member's outdated tasks read.
-    pub(in crate::groups) fn outdated_inputs(&self, member: &Member) -> BTreeSet<(Str, i32)> {
+    /// The partitions of deleted topics that a member's outdated tasks read. The mark does not name
+    /// the topic, so all inputs of a task count if none of them is known to be deleted.
+    pub(in crate::groups) fn outdated_inputs(&self, member: &Member, deleted: &DeletedTopics) -> BTreeSet<(Str, i32)> {
         let held = member.current.iter().flat_map(|current| current.assigned.iter().chain(&current.revoking));
         let mut partitions = BTreeSet::new();
         for (task, _) in held.filter(|(_, since)| **since == OUTDATED) {
             let subtopology = self.subtopologies().iter().filter(|of| of.subtopology_id == task.subtopology);
-            partitions.extend(subtopology.flat_map(inputs).map(|topic| (topic.clone(), task.partition)));
+            let (known, others): (Vec<&Str>, Vec<&Str>) =
+                subtopology.flat_map(inputs).partition(|topic| deleted.has_name(topic));
+            let topics = if known.is_empty() { others } else { known };
+            partitions.extend(topics.into_iter().map(|topic| (topic.clone(), task.partition)));
         }
         partitions
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use super::super::{Change, Held, Task, Tasks};
+    use super::*;
+
+    #[test]
+    fn a_mark_that_an_earlier_version_left_on_a_stable_member_goes() {
+        let (id, task) = (Str::from("a"), Task { role: Role::Active, subtopology: "0".into(), partition: 0 });
+        let tasks = Tasks::from([task.clone()]);
+        let mut draft = Draft::of(&"g".into(), None);
+        draft.write(Change::Member(id.clone(), Some(Arc::default())));
+        draft.write(Change::Target(id.clone(), Some(Arc::new(tasks.clone()))));
+        let assigned = Held::from([(task.clone(), OUTDATED)]);
+        draft.set_current(&id, Current { epoch: 1, state: MemberState::Stable, assigned, ..Current::default() });
+        assert_eq!(draft.group.totals().settled.count(&1), 0);
+        draft.reconcile(&id, Some(&tasks));
+        assert!(draft.group.member(&id).unwrap().is_revoking());
+        draft.reconcile(&id, Some(&Tasks::new()));
+        let member = draft.group.member(&id).unwrap();
+        assert!(member.is_reconciled_to(1));
+        assert_eq!(member.current.as_ref().unwrap().assigned, Held::from([(task, 1)]));
     }
 }

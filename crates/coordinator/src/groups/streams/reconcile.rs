@@ -20,7 +20,7 @@ pub(super) struct Goal<'a> {
 /// between would lose state that is in memory.
 pub(super) fn next(member: &Current, goal: Goal<'_>) -> Current {
     match member.state {
-        MemberState::Stable if member.epoch == goal.epoch => member.clone(),
+        MemberState::Stable if member.epoch == goal.epoch && member.is_stable() => member.clone(),
         MemberState::Unrevoked if owns_any(goal.owned, &member.revoking) => member.clone(),
         // It may now know one epoch more, also if it has to give up something else next.
         MemberState::Unrevoked => advance(member, member.epoch + 1, goal),

@@ -210,7 +210,7 @@ impl Member {
     }
 
     pub(super) fn is_reconciled_to(&self, epoch: i32) -> bool {
-        self.current.as_ref().is_some_and(|current| current.state == MemberState::Stable && current.epoch == epoch)
+        self.current.as_ref().is_some_and(|current| current.epoch == epoch && current.is_stable())
     }
 
     /// Whether it has to give up tasks first.

@@ -1,7 +1,7 @@
 use raftsman_protocol::Str;
 
 use super::{Member, Role, Task, endpoints};
-use crate::groups::consumer::{LEAVES_FOR_NOW, MemberState};
+use crate::groups::consumer::LEAVES_FOR_NOW;
 use crate::groups::members::StoredMember;
 use crate::groups::tally::{Delta, Tally};
 
@@ -59,8 +59,7 @@ impl StoredMember for Member {
             delta.apply(&mut totals.owners, member.target.as_ref().is_some_and(|target| !target.is_empty()));
             delta.apply(&mut totals.warmups, member.warmups().count());
             let current = member.current.as_deref();
-            let settled =
-                current.filter(|current| current.state == MemberState::Stable || current.epoch == LEAVES_FOR_NOW);
+            let settled = current.filter(|current| current.is_stable() || current.epoch == LEAVES_FOR_NOW);
             totals.settled.change(settled.map(|current| current.epoch), delta);
             if let Some(digest) = endpoints::digest(member) {
                 delta.apply(&mut totals.endpoints, 1_usize);

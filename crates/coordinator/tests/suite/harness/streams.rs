@@ -76,7 +76,11 @@ fn topology(line: &Line) -> Topology {
                 ..of("1")
             },
         ],
-        None => vec![Subtopology { source_topics: line.text("reads").into_iter().collect(), ..of("0") }],
+        None => {
+            let source_topics =
+                line.text("reads").iter().flat_map(|names| names.split(',')).map(Str::copy_from).collect();
+            vec![Subtopology { source_topics, ..of("0") }]
+        }
     };
     Topology { epoch: line.number("topology", 0), subtopologies }
 }

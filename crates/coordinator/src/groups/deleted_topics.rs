@@ -1,0 +1,81 @@
+use std::collections::{HashMap, VecDeque};
+use std::time::Duration;
+
+use raftsman_protocol::Str;
+use raftsman_types::Uuid;
+
+use super::offsets::decide_delete_topics;
+use super::streams::decide_outdated_tasks;
+use super::{Subject, Timer, Turn};
+use crate::runtime::DeletedTopic;
+
+/// How many deleted topics are remembered.
+const RECENT_MAX: usize = 1_000;
+/// The pause before a refused write is repeated.
+const RETRY: Duration = Duration::from_secs(1);
+
+/// Deletes the offsets of deleted topics, and has streams groups restart the tasks that read them.
+/// The first write is for all groups. If the log refuses it, each group is retried by itself.
+#[derive(Debug, Default)]
+pub(super) struct DeletedTopics {
+    /// The latest deletions, oldest first. The metadata no longer has their names.
+    recent: VecDeque<DeletedTopic>,
+    /// The topics that the records of the current turn are about.
+    writing: Vec<DeletedTopic>,
+    /// For each group that waits for a retry, the topics that it is about.
+    unwritten: HashMap<Str, Vec<DeletedTopic>>,
+}
+
+impl DeletedTopics {
+    pub fn start_turn(&mut self) {
+        self.writing.clear();
+    }
+
+    pub fn note(&mut self, turn: &mut Turn<'_>, topics: &[DeletedTopic]) {
+        self.recent.extend(topics.iter().cloned());
+        self.recent.drain(..self.recent.len().saturating_sub(RECENT_MAX));
+        self.write(turn, topics.to_vec(), &|_| true);
+    }
+
+    pub fn retry(&mut self, turn: &mut Turn<'_>, group_id: &Str) {
+        let topics = self.unwritten.remove(group_id).unwrap_or_default();
+        self.write(turn, topics, &|id| id == group_id);
+    }
+
+    fn write(&mut self, turn: &mut Turn<'_>, topics: Vec<DeletedTopic>, is_meant: &dyn Fn(&Str) -> bool) {
+        let mut records = decide_delete_topics(turn.stored, &topics, is_meant);
+        records.extend(decide_outdated_tasks(turn.state, &topics, is_meant));
+        records.into_iter().for_each(|record| turn.write_remembered(record));
+        self.writing = topics;
+    }
+
+    /// The log has refused the turn's records. Returns whether these were about deleted topics.
+    pub fn retry_later(&mut self, turn: &mut Turn<'_>, subject: &Subject) -> bool {
+        if self.writing.is_empty() {
+            return false;
+        }
+        let (Subject::Members(group_id) | Subject::Offsets(group_id)) = subject;
+        let topics = self.unwritten.entry(group_id.clone()).or_default();
+        if topics.is_empty() {
+            turn.deadlines.set(turn.now.monotonic + RETRY, group_id, Timer::DeletedTopics);
+        }
+        // A streams group is refused with both subjects.
+        if !topics.ends_with(&self.writing) {
+            topics.extend_from_slice(&self.writing);
+        }
+        true
+    }
+
+    /// Whether the group's records do not show yet that a topic of this name was deleted.
+    pub fn is_unwritten(&self, group_id: &Str, name: &Str) -> bool {
+        self.unwritten.get(group_id).is_some_and(|topics| topics.iter().any(|topic| topic.name == *name))
+    }
+
+    pub fn name_of(&self, id: &Uuid) -> Option<&Str> {
+        self.recent.iter().find(|topic| topic.id == *id).map(|topic| &topic.name)
+    }
+
+    pub fn has_name(&self, name: &Str) -> bool {
+        self.recent.iter().any(|topic| topic.name == *name)
+    }
+}
