@@ -3,11 +3,11 @@
 //! One cause often hits thousands of partitions within a moment. They are counted, and logged in one
 //! line when no more follow.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use raftsman_types::{BrokerId, MonotonicTime};
+use raftsman_types::{BrokerId, MonotonicTime, TopicIdPartition};
 use tracing::Level;
 
 use crate::core::Core;
@@ -33,13 +33,17 @@ pub(crate) enum Incident {
     IsrChangeUnconfirmed(String),
     Truncated {
         leader: BrokerId,
+        /// Whether records below the high watermark went.
+        committed: bool,
     },
     Restarted {
         leader: BrokerId,
     },
     LeaderEpochBehindLog,
     LeaderEpochFarBehindLog,
-    FollowerAheadOfMetadata,
+    EpochUsedTwice {
+        follower: BrokerId,
+    },
     Deleted(&'static str),
     SetAside,
     Lost,
@@ -49,7 +53,7 @@ pub(crate) enum Incident {
 impl Incident {
     fn level(&self) -> Level {
         match self {
-            Incident::JoinedIsr(_) | Incident::Truncated { .. } | Incident::Deleted(_) => Level::INFO,
+            Incident::JoinedIsr(_) | Incident::Truncated { committed: false, .. } | Incident::Deleted(_) => Level::INFO,
             Incident::LeftIsr { cause: STOPS, too_few: false, .. } => Level::INFO,
             Incident::LeaderEpochFarBehindLog | Incident::Lost => Level::ERROR,
             _ => Level::WARN,
@@ -69,7 +73,11 @@ impl Incident {
             Incident::IsrChangeUnconfirmed(why) => {
                 format!("cannot change the in-sync replicas of {partitions} yet, trying again: {why}")
             }
-            Incident::Truncated { leader } => {
+            Incident::Truncated { leader, committed: true } => format!(
+                "dropped committed records of {partitions} to follow broker {leader}: those that it lacks, as after an \
+                 unclean election or a restored backup, are lost"
+            ),
+            Incident::Truncated { leader, committed: false } => {
                 format!(
                     "truncated the logs of {partitions}: their leader, broker {leader}, does not have these records"
                 )
@@ -83,12 +91,12 @@ impl Incident {
                  after a restored backup"
             ),
             Incident::LeaderEpochFarBehindLog => format!(
-                "this broker does not lead {partitions} and waits for a new leader epoch: that of the log is so far above \
-                 the metadata's that the files are probably damaged"
+                "this broker neither leads nor follows {partitions} and waits for a new leader epoch: that of the log is \
+                 so far above the metadata's that the files are probably damaged"
             ),
-            Incident::FollowerAheadOfMetadata => format!(
-                "this broker does not follow {partitions} until their leader epochs rise: its records are newer than the \
-                 metadata, as after a restored backup; if that lasts, the leader lacks these records"
+            Incident::EpochUsedTwice { follower } => format!(
+                "broker {follower} has to drop records of {partitions}: this leader has others under the same offsets and \
+                 leader epochs, as after a restored backup"
             ),
             Incident::Deleted(reason) => format!("deleted the replicas of {partitions}: {reason}"),
             Incident::SetAside => format!(
@@ -112,6 +120,8 @@ pub(crate) const TAKEN_OUT: &str = "the controller took it out; the active contr
 
 struct Tally {
     count: usize,
+    /// Those of the counted partitions that the incident may hit again.
+    counted: BTreeSet<TopicIdPartition>,
     examples: Vec<String>,
     first: MonotonicTime,
     last: MonotonicTime,
@@ -184,12 +194,24 @@ impl Incidents {
 impl Core {
     /// Counts a partition that something happened to. `example` names it, with any details.
     pub fn incident(&self, incident: Incident, example: impl FnOnce() -> String) {
+        self.count_incident(None, incident, example);
+    }
+
+    /// The same for an incident that may hit a partition repeatedly. A line counts it once.
+    pub fn incident_in(&self, at: TopicIdPartition, incident: Incident, example: impl FnOnce() -> String) {
+        self.count_incident(Some(at), incident, example);
+    }
+
+    fn count_incident(&self, at: Option<TopicIdPartition>, incident: Incident, example: impl FnOnce() -> String) {
         let now = self.now();
         let mut tallies = self.incidents.tallies.lock();
-        let tally = tallies.entry(incident).or_insert(Tally { count: 0, examples: Vec::new(), first: now, last: now });
-        (tally.count, tally.last) = (tally.count + 1, now);
-        if tally.count <= EXAMPLES_MAX {
-            tally.examples.push(example());
+        let empty = Tally { count: 0, counted: BTreeSet::new(), examples: Vec::new(), first: now, last: now };
+        let tally = tallies.entry(incident).or_insert(empty);
+        tally.count += usize::from(at.is_none_or(|at| tally.counted.insert(at)));
+        tally.last = now;
+        let example = (tally.examples.len() < EXAMPLES_MAX).then(example);
+        if let Some(example) = example.filter(|example| !tally.examples.contains(example)) {
+            tally.examples.push(example);
             drop(tallies);
             self.housekeeping.wake();
         }

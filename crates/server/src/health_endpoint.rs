@@ -57,7 +57,7 @@ pub(crate) async fn serve(host: String, port: u16, node: NodeHandles) {
     let listener = match listen(&host, port).and_then(into_async) {
         Ok(listener) => listener,
         Err(error) => {
-            tracing::error!(%error, "health.listener {host}:{port} cannot be opened, so /health, /ready and /metrics are not served: choose a free port and an \
+            tracing::error!(%error, "health.listener {host}:{port} cannot be opened, so /health, /serving, /ready and /metrics are not served: choose a free port and an \
                  address of this machine, and restart the node");
             return;
         }

@@ -3,9 +3,9 @@
 use std::path::Path;
 use std::process::Command;
 
-use raftsman_testkit::{ClusterOptions, ProcessCluster};
+use raftsman_testkit::{ClusterOptions, PATIENCE, ProcessCluster, wait_until};
 
-use super::{TOPIC, configure_topic, create_topic, produce, stop, values, wait_for_output};
+use super::{TOPIC, configure_topic, create_topic, produce, run, stop, values, wait_for_output};
 
 const BACKUP: [&str; 2] = ["__cluster_metadata-0", "meta.properties"];
 
@@ -54,6 +54,56 @@ fn followers_get_in_sync_after_the_metadata_is_restored() {
     cluster.add_broker();
     cluster.start_nodes();
     restore_a_backup(cluster, "1:2");
+}
+
+/// The backup has brokers 2 and 3 in sync. Then broker 3 misses a record, and all nodes stop.
+fn restored_with_a_lagging_broker() -> ProcessCluster {
+    let mut cluster = ProcessCluster::prepare(&ClusterOptions::new(1, &[]));
+    cluster.add_broker();
+    cluster.add_broker();
+    cluster.start_nodes();
+    let (data, backup) = (cluster.nodes[0].data(), cluster.nodes[0].directory().join("backup"));
+    create_topic(&cluster, "2:3");
+    produce(&cluster, "a");
+    cluster.tools().wait_until_in_sync(TOPIC, 2);
+    stop(&mut cluster, 1);
+    BACKUP.iter().for_each(|name| copy(name, &data, &backup));
+    cluster.node(1).start();
+    cluster.kill_and_wait_until_missed(3, TOPIC);
+    produce(&cluster, "b");
+    stop(&mut cluster, 2);
+    stop(&mut cluster, 1);
+    BACKUP.iter().for_each(|name| copy(name, &backup, &data));
+    cluster
+}
+
+#[test]
+#[ignore = "long: three nodes are restarted"]
+fn no_record_is_lost_if_a_lagging_broker_starts_after_the_restored_cluster_has_leaders() {
+    let mut cluster = restored_with_a_lagging_broker();
+    cluster.node(1).start();
+    cluster.node(2).start();
+    wait_for_output(&cluster, "kafka-topics", &["--describe", "--unavailable-partitions"], TOPIC);
+    wait_until("broker 2 to lead", PATIENCE, || {
+        run(&cluster, "kafka-leader-election", &["--election-type", "unclean", "--all-topic-partitions"]);
+        cluster.tools().describe(TOPIC).is_ok_and(|partitions| partitions[0].leader == Some(2))
+    });
+    produce(&cluster, "c");
+    cluster.node(3).start();
+    cluster.tools().wait_until_in_sync(TOPIC, 2);
+    assert_eq!(values(&cluster), ["a", "b", "c"]);
+}
+
+#[test]
+#[ignore = "long: three nodes are restarted"]
+fn a_restored_cluster_warns_if_a_lagging_broker_leads_and_records_are_dropped() {
+    let mut cluster = restored_with_a_lagging_broker();
+    cluster.node(1).start();
+    cluster.node(2).start();
+    cluster.tools().wait_for_partitions("broker 2 to register", TOPIC, |partition| partition.leader.is_none());
+    cluster.node(3).start();
+    cluster.tools().wait_until_in_sync(TOPIC, 2);
+    cluster.node(2).wait_for_line(&["WARN", "dropped committed records", "orders-0 from offset 2 to 1"]);
 }
 
 #[test]

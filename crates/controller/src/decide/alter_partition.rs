@@ -10,7 +10,7 @@ use super::reassignment::completed;
 use super::{AlterPartition, BrokerReference, PartitionIsr, PartitionIsrResult, Reply, Situation};
 
 /// The most records with which one request raises leader epochs. Each raises an epoch by one, which
-/// is all that nodes of every release can replay. A leader asks again for the rest.
+/// is all that nodes of every release can replay. A replica asks again for the rest.
 const EPOCH_RECORDS_MAX: usize = 10_000;
 
 pub(super) fn alter_partition(situation: &Situation<'_>, request: &AlterPartition) -> Outcome {
@@ -43,7 +43,7 @@ pub(super) fn alter_partition(situation: &Situation<'_>, request: &AlterPartitio
     draft.with_reply(Reply::AlterPartition(Ok(results)))
 }
 
-/// By how much the leader epoch has to rise to be above those in the leader's log. Logs have higher
+/// By how much the leader epoch has to rise to be above those in the sender's log. Logs have higher
 /// epochs after the metadata was restored from a backup, or if they come from another cluster.
 fn epochs_missing(wanted: &PartitionIsr) -> usize {
     let missing = wanted.log_epoch.map_or(0, |epoch| i64::from(epoch.0) + 1 - i64::from(wanted.leader_epoch.0));
@@ -59,11 +59,11 @@ fn alter_one(
     let image = draft.image();
     let topic = image.topic(wanted.at.topic_id).ok_or(ErrorCode::UnknownTopicId)?;
     let before = topic.partition(wanted.at.partition).ok_or(ErrorCode::UnknownTopicOrPartition)?;
-    check_epochs(sender.broker, before, wanted)?;
-    if epochs_missing(wanted) > 0 {
+    if epochs_missing(wanted) > 0 && wanted.leader_epoch == before.leader_epoch && before.has_replica(sender.broker) {
         let (topic_id, partition) = (topic.id, wanted.at.partition);
         return Ok(Some(PartitionChange { topic_id, partition, bump_leader_epoch: true, ..Default::default() }));
     }
+    check_epochs(sender.broker, before, wanted)?;
     check_members(situation, image, sender, before, wanted)?;
     let isr: Vec<BrokerId> = wanted.new_isr.iter().map(|member| member.broker).collect();
     let is_same = isr.len() == before.isr.len() && isr.iter().all(|id| before.isr.contains(id));

@@ -133,6 +133,7 @@ pub struct PartitionIsr {
     pub new_isr: Vec<BrokerReference>,
     /// Whether the leader has recovered from an unclean election.
     pub recovered: bool,
-    /// The last epoch in the leader's log, if it asks for a higher one instead of another ISR.
+    /// The last epoch in the sender's log, if it asks for a higher one instead of another ISR.
+    /// Followers may ask that, too.
     pub log_epoch: Option<LeaderEpoch>,
 }

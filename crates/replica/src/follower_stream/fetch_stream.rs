@@ -143,6 +143,7 @@ impl FetchStream {
         leader_epoch: LeaderEpoch,
         (log_end_offset, last_epoch, flushed_offset): (Offset, LeaderEpoch, Offset),
         log_start_offset: Offset,
+        last_batch: Option<pb::BatchIdentity>,
     ) -> u32 {
         let at = partition.at;
         let throttled = partition.is_throttled_follower();
@@ -163,6 +164,7 @@ impl FetchStream {
             flushed_offset,
             log_start_offset,
             throttled,
+            last_batch,
         });
         if throttled {
             state.throttled.throttle(subscription);

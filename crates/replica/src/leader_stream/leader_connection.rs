@@ -99,7 +99,7 @@ impl LeaderConnection {
         if subscribe.throttled {
             send_stream.begin_throttled(subscribe.subscription);
         }
-        partition.subscribe(send_stream, request);
+        partition.subscribe(send_stream, request, subscribe.last_batch);
     }
 }
 

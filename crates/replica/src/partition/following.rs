@@ -5,7 +5,7 @@ use raftsman_metadata::ThrottledSide;
 use raftsman_records::split_batches;
 use raftsman_replication::{Durability, Follower, FollowerEffect, FollowerEvent};
 use raftsman_rpc::replica as pb;
-use raftsman_types::{BrokerId, ErrorCode, LeaderEpoch};
+use raftsman_types::{BrokerId, ErrorCode, LeaderEpoch, Offset};
 
 use super::{Availability, FollowerRole, Partition, ReplicaState, Role};
 use crate::AppendError;
@@ -44,7 +44,7 @@ impl Partition {
             }
         }
         if state.latest_epoch() > epoch {
-            return self.incident(Incident::FollowerAheadOfMetadata);
+            return self.request_higher_epoch(&mut state);
         }
         self.prepare_acks(&mut state, durability);
         let epochs = (state.latest_epoch(), state.last_record_epoch());
@@ -166,7 +166,8 @@ impl Partition {
                             continue;
                         }
                         let position = (log_end_offset, last_epoch, flushed_offset);
-                        let subscription = stream.subscribe(self, leader_epoch, position, log_start_offset);
+                        let last_batch = self.batch_before(state, log_end_offset);
+                        let subscription = stream.subscribe(self, leader_epoch, position, log_start_offset, last_batch);
                         events.push(FollowerEvent::SubscriptionAssigned { subscription });
                     }
                     FollowerEffect::Append => {
@@ -174,12 +175,7 @@ impl Partition {
                         events.extend(self.append_from_leader(state, leader_epoch, records));
                     }
                     FollowerEffect::Truncate { to } => {
-                        let end = state.log.log_end_offset();
-                        // Otherwise only epochs without records go.
-                        if to < end {
-                            let example = || format!("{} from offset {end} to {to}", self.name());
-                            self.core.incident(Incident::Truncated { leader }, example);
-                        }
+                        self.report_truncation(state, leader, to);
                         let done = state.log.truncate_to(to).map(|_| ());
                         events.extend(self.truncated(state, done));
                     }
@@ -208,6 +204,15 @@ impl Partition {
                     FollowerEffect::AdvanceLogStart { to } => events.extend(self.delete_with_leader(state, to)),
                 }
             }
+        }
+    }
+
+    fn report_truncation(&self, state: &ReplicaState, leader: BrokerId, to: Offset) {
+        let end = state.log.log_end_offset();
+        // Otherwise only epochs without records go.
+        if to < end {
+            let incident = Incident::Truncated { leader, committed: to < state.high_watermark };
+            self.core.incident_in(self.at, incident, || format!("{} from offset {end} to {to}", self.name()));
         }
     }
 

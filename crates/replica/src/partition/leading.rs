@@ -14,12 +14,8 @@ use tokio::sync::oneshot;
 use super::{Availability, LeaderRole, Partition, ReplicaState, Role};
 use crate::AppendError;
 use crate::disk::flush_queue::FlushUrgency;
-use crate::incidents::Incident;
 use crate::leader_stream::send_stream::SendStream;
 use crate::requests::waiters::CommitOutcome;
-
-/// How far the controller is asked to raise a leader epoch. It writes a record for each step.
-const EPOCHS_BEHIND_MAX: i32 = 100_000;
 
 impl Partition {
     /// Starts to lead, or continues with changed metadata.
@@ -40,7 +36,7 @@ impl Partition {
         self.leave_role(&mut state, &AppendError::NotLeaderOrFollower);
         if state.latest_epoch() >= epoch {
             // Records of this epoch exist already, and other replicas may have more of them.
-            return self.request_higher_epoch(&mut state, &view);
+            return self.request_higher_epoch(&mut state);
         }
         let view = self.prepare_to_lead(&mut state, view);
         let end = state.log.log_end_offset();
@@ -60,20 +56,6 @@ impl Partition {
         self.log_start_moved(&mut state);
         drop(state);
         self.queue_flush();
-    }
-
-    /// Asks the controller for a leader epoch above those in the log. The replica leads when the
-    /// metadata has one.
-    fn request_higher_epoch(self: &Arc<Self>, state: &mut ReplicaState, view: &LeadershipView) {
-        let (log_epoch, epoch) = (state.latest_epoch(), view.leader_epoch);
-        let example = || format!("{} with epoch {log_epoch} in the log and {epoch} in the metadata", self.name());
-        if log_epoch.0.saturating_sub(epoch.0) > EPOCHS_BEHIND_MAX {
-            return self.core.incident(Incident::LeaderEpochFarBehindLog, example);
-        }
-        self.core.incident(Incident::LeaderEpochBehindLog, example);
-        let request = IsrProposal::for_epoch_above(log_epoch, view);
-        state.epoch_request = Some(Box::new(request.clone()));
-        self.core.isr_queue.push(Arc::clone(self), request);
     }
 
     /// Why this leader would not keep a follower in the ISR, if the follower itself is the reason.
@@ -109,17 +91,26 @@ impl Partition {
     /// Handles a follower's subscription. Only epochs decide whether it is accepted, not whether
     /// controllers answer. Otherwise a leader without controllers would also lose its followers
     /// when their streams break.
-    pub fn subscribe(self: &Arc<Self>, send_stream: &Arc<SendStream>, request: SubscribeRequest) {
+    pub fn subscribe(
+        self: &Arc<Self>,
+        send_stream: &Arc<SendStream>,
+        request: SubscribeRequest,
+        last_batch: Option<pb::BatchIdentity>,
+    ) {
         let mut state = self.state.lock();
         let log_start_offset = state.log.log_start_offset();
         self.lose_earlier_streams(&mut state, request.key);
         let is_online = state.availability == Availability::Online;
-        let Some(leader) = state.leader_mut().filter(|_| is_online) else {
+        // While its last batch is read from the disk, the follower is refused and tries again.
+        let is_ready = is_online
+            && matches!(state.role, Role::Leader(_))
+            && (last_batch.is_none() || self.prepare_batch_before(&mut state, request.log_end_offset));
+        let Some(leader) = state.leader_mut().filter(|_| is_ready) else {
             send_stream.refuse(request.key.subscription, ErrorCode::NotLeaderOrFollower, log_start_offset);
             return;
         };
         leader.subscribers.push((request.key, Arc::clone(send_stream)));
-        let epoch_end = self.epoch_end_for(&state, &request);
+        let epoch_end = self.common_epoch_end(&mut state, &request, last_batch);
         self.step_leader(&mut state, LeaderEvent::Subscribed { request, log_start_offset, epoch_end });
     }
 

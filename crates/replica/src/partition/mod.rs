@@ -8,6 +8,7 @@
 mod appending;
 mod availability;
 mod cleaning;
+mod comparing;
 mod deleting;
 mod flushing;
 mod following;
@@ -34,6 +35,7 @@ use raftsman_types::{LeaderEpoch, Offset, TopicIdPartition, WallTime};
 
 use self::availability::Availability;
 pub(crate) use self::cleaning::CompactionRun;
+use self::comparing::KnownBatches;
 use self::home::Home;
 use self::moving::HeldFlushes;
 pub(crate) use self::moving::{CopyError, CopyRead, LogVersion};
@@ -94,8 +96,9 @@ struct ReplicaState {
     /// New metadata for this leader that says that acks are for written records. It is applied once
     /// all records are written.
     pending_view: Option<Box<LeadershipView>>,
-    /// Set while the metadata names this replica as leader in an epoch that its log has already.
+    /// Set while the leader epoch is too low for this log to lead or follow in it.
     epoch_request: Option<Box<IsrProposal>>,
+    batches: KnownBatches,
     /// Set while this replica is copied to another log directory. Compaction waits then: it could
     /// remove the deletion of a record that the copy already has.
     is_copied: bool,
@@ -163,6 +166,7 @@ impl Partition {
                 acked_end: 0,
                 pending_view: None,
                 epoch_request: None,
+                batches: KnownBatches::default(),
                 is_copied: false,
                 held_flushes: None,
             }),
@@ -188,7 +192,7 @@ impl Partition {
 
     /// Counts this partition for a line in the log.
     pub fn incident(&self, incident: Incident) {
-        self.core.incident(incident, || self.name());
+        self.core.incident_in(self.at, incident, || self.name());
     }
 
     /// The topic's settings for fetch requests of old versions.

@@ -102,12 +102,12 @@ impl Controller {
         if change.leader_epoch != current.leader_epoch {
             return refuse(ErrorCode::FencedLeaderEpoch);
         }
-        if change.partition_epoch != current.partition_epoch {
-            return refuse(ErrorCode::InvalidUpdateVersion);
-        }
         if let Some(log_epoch) = change.log_epoch {
             self.change_partition(|partition| partition.leader_epoch = log_epoch.next());
             return refuse(ErrorCode::None);
+        }
+        if change.partition_epoch != current.partition_epoch {
+            return refuse(ErrorCode::InvalidUpdateVersion);
         }
         let image = self.state.lock().image.clone();
         let eligible =

@@ -192,3 +192,22 @@ fn a_leader_whose_log_has_a_higher_epoch_asks_for_one_until_it_has_it() {
     broker.produce("b");
     assert_eq!(broker.values(), ["a", "b"]);
 }
+
+#[test]
+fn a_follower_whose_log_has_a_higher_epoch_asks_too_and_is_counted_once() {
+    let mut broker = leader_of_many(A);
+    broker.change(|image| change_each(image, 0..1, |state| state.leader_epoch = LeaderEpoch(7)));
+    broker.replicas.manager().append(at(0), batch(&["b"]), Acks::Leader, AppendOrigin::Client).unwrap();
+    broker.settle();
+    let follow = |epoch| {
+        move |state: &mut PartitionImage| (state.leader, state.leader_epoch) = (Some(BrokerId(2)), LeaderEpoch(epoch))
+    };
+    broker.change(|image| change_each(image, 0..PARTITIONS, follow(1)));
+    broker.restart(false);
+    broker.change(|image| change_each(image, 0..1, follow(2)));
+    let changes = broker.replicas.isr_request().expect("it asks").changes();
+    assert!(changes.iter().any(|change| change.at == at(0) && change.log_epoch == Some(LeaderEpoch(7))));
+    let lines = lines(&broker);
+    let asked = lines.iter().find(|line| line.contains("many-0 with epoch 7")).expect("it says so");
+    assert_eq!(asked.matches("many-0 ").count(), 1, "{asked}");
+}

@@ -11,6 +11,7 @@ mod open_files;
 mod opening;
 mod producers;
 mod replication;
+mod restored;
 mod returning;
 mod running_directories;
 mod set_aside;

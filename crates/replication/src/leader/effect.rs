@@ -1,6 +1,6 @@
 use raftsman_types::{BrokerEpoch, BrokerId, ErrorCode, LeaderEpoch, Offset, PartitionEpoch};
 
-use super::{LeadershipView, SubscriptionKey};
+use super::SubscriptionKey;
 
 /// An ISR change to propose to the controller (KIP-497).
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -13,18 +13,18 @@ pub struct IsrProposal {
     pub new_isr: Vec<(BrokerId, BrokerEpoch)>,
     /// Whether the leader has recovered from an unclean election.
     pub recovered: bool,
-    /// The last epoch in the leader's log, if it asks for a higher one instead of another ISR.
+    /// The last epoch in the sender's log, if it asks for a higher one instead of another ISR.
     pub log_epoch: Option<LeaderEpoch>,
 }
 
 impl IsrProposal {
-    /// Asks for a leader epoch above `log_epoch`, the last one in the leader's log.
-    pub fn for_epoch_above(log_epoch: LeaderEpoch, view: &LeadershipView) -> IsrProposal {
-        let in_sync = view.replicas.iter().filter(|replica| view.isr.contains(&replica.broker));
+    /// Asks to raise `leader_epoch` above `log_epoch`, the last one in a replica's log. The ISR is
+    /// empty, so that a controller of an earlier release refuses the request.
+    pub fn for_epoch_above(log_epoch: LeaderEpoch, leader_epoch: LeaderEpoch) -> IsrProposal {
         IsrProposal {
-            leader_epoch: view.leader_epoch,
-            partition_epoch: view.partition_epoch,
-            new_isr: in_sync.map(|replica| (replica.broker, replica.broker_epoch)).collect(),
+            leader_epoch,
+            partition_epoch: PartitionEpoch(0),
+            new_isr: Vec::new(),
             recovered: false,
             log_epoch: Some(log_epoch),
         }

@@ -152,7 +152,7 @@ pub struct PartitionIsr {
     /// The leader has recovered from an unclean election.
     #[prost(bool, tag = "5")]
     pub recovered: bool,
-    /// The leader's log has this epoch already, so it asks for a higher one. The ISR stays as it is.
+    /// The sender, leader or follower, has this epoch in its log and asks for a higher one. Only at and leader_epoch count then.
     #[prost(int32, optional, tag = "6")]
     pub log_epoch: ::core::option::Option<i32>,
 }

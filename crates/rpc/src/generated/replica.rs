@@ -94,6 +94,16 @@ pub struct Subscribe {
     /// Nothing is to be sent beyond what an allowance says, unless the follower is in sync: it has a quota (KIP-73).
     #[prost(bool, tag = "9")]
     pub throttled: bool,
+    /// Tells logs apart whose epochs were handed out twice. Absent if the log is empty or compaction has changed that batch.
+    #[prost(message, optional, tag = "10")]
+    pub last_batch: ::core::option::Option<BatchIdentity>,
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct BatchIdentity {
+    #[prost(int64, tag = "1")]
+    pub base_offset: i64,
+    #[prost(fixed32, tag = "2")]
+    pub crc: u32,
 }
 /// How much the leader may send of a subscription until it hears another one.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]

@@ -19,6 +19,7 @@ use crate::api::cluster::metadata_lag::await_metadata;
 use crate::api::{Answered, Close, Context, Usage};
 use raftsman_replica::{Acks, AppendError, AppendOrigin, Appended, RefusedBatches};
 
+use super::produce_queue::Turn;
 use super::produce_transactions::Transactions;
 
 /// From this version on topics are named by id (KIP-516).
@@ -31,6 +32,9 @@ const STORAGE_ERROR_FROM: i16 = 4;
 const ZSTD_FROM: i16 = 7;
 /// From this version on an answer can say who leads instead (KIP-951).
 const LEADER_HINTS_FROM: i16 = 10;
+/// How long a request appends before the other connections of its thread are served. Its size is no
+/// measure: a few kilobytes may unpack to 64 MiB, for each partition.
+const APPEND_BUDGET: Duration = Duration::from_millis(1);
 
 /// What holds for all partitions of a request.
 #[derive(Clone, Copy)]
@@ -108,7 +112,7 @@ pub async fn handle(ctx: &Context, request: ProduceRequest, version: i16) -> Res
     let throttle = ctx.state.quotas.throttle(ctx, Usage::Produced(record_bytes(&request.topic_data)));
     let transactions = Transactions::of(ctx, &request, version);
     let mut topics = match ctx.produced.queue.is_empty() && !transactions.are_unsure() {
-        true => append_all(ctx, request.topic_data, terms, &transactions),
+        true => append_all(ctx, request.topic_data, terms, &transactions, None).await,
         false => Box::pin(append_in_turn(ctx, request, terms)).await,
     };
     // Records that only a stopping broker has are lost when its leaderships move.
@@ -153,17 +157,24 @@ fn record_bytes(topics: &[TopicProduceData]) -> usize {
 
 /// Appends when the connection's earlier requests have, and when it is known whether the batches belong to a transaction.
 async fn append_in_turn(ctx: &Context, request: ProduceRequest, terms: Terms) -> Vec<Topic> {
-    let _turn = ctx.produced.queue.turn().await;
+    let turn = ctx.produced.queue.turn().await;
     // The requests before may have begun the transaction.
     let mut transactions = Transactions::of(ctx, &request, terms.version);
     transactions.ask(ctx, terms.version).await;
-    append_all(ctx, request.topic_data, terms, &transactions)
+    append_all(ctx, request.topic_data, terms, &transactions, Some(turn)).await
 }
 
-/// Appends the records of every partition, in the order of the request.
-fn append_all(ctx: &Context, topics: Vec<TopicProduceData>, terms: Terms, transactions: &Transactions) -> Vec<Topic> {
+/// Appends the records of every partition, in the order of the request. Without a `turn` the queue
+/// must be empty.
+async fn append_all<'a>(
+    ctx: &'a Context,
+    topics: Vec<TopicProduceData>,
+    terms: Terms,
+    transactions: &Transactions,
+    mut turn: Option<Turn<'a>>,
+) -> Vec<Topic> {
     let image = ctx.state.metadata.load();
-    let mut refused = ctx.produced.refused_batches.lock();
+    let mut yield_at = None;
     let mut appended = Vec::with_capacity(topics.len());
     for data in topics {
         let target = target(ctx, &image, &data.name, TopicId(data.topic_id), terms.version);
@@ -173,6 +184,16 @@ fn append_all(ctx: &Context, topics: Vec<TopicProduceData>, terms: Terms, transa
         let appends = Vec::with_capacity(data.partition_data.len());
         let mut topic = Topic { name, topic_id: data.topic_id, target, appends };
         for partition in data.partition_data {
+            let now = Instant::now();
+            if now >= *yield_at.get_or_insert(now + APPEND_BUDGET) {
+                // The connection's later requests must not overtake this one meanwhile.
+                if turn.is_none() {
+                    turn = Some(ctx.produced.queue.turn().await);
+                }
+                tokio::task::yield_now().await;
+                yield_at = Some(Instant::now() + APPEND_BUDGET);
+            }
+            let mut refused = ctx.produced.refused_batches.lock();
             let append = append_in_order(ctx, &mut refused, &topic, partition, terms, transactions);
             topic.appends.push(append);
         }

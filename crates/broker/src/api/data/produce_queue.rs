@@ -13,7 +13,7 @@ pub struct ProduceHistory {
 }
 
 /// Produce requests append as soon as they begin, which is in order. A request that has to ask a transaction's coordinator
-/// first holds up those behind it: their sequence numbers would leave a gap.
+/// first, or that yields, holds up those behind it: their sequence numbers would leave a gap.
 #[derive(Default)]
 pub struct ProduceQueue {
     length: AtomicUsize,

@@ -10,6 +10,7 @@ mod fetch_sessions;
 mod find_coordinator;
 mod idempotent_producers;
 mod list_offsets;
+mod long_produce;
 mod lost_leader;
 mod metadata;
 mod old_formats;

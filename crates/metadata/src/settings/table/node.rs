@@ -25,7 +25,7 @@ pub(super) const KEYS: &[ConfigKey] = settings! {
     "metadata.log.dir", TEXT, none, AtStart, Live;
         "Directory for the cluster's metadata. The first of log.dirs unless set."
     "health.listener", TEXT, none, AtStart, Live WhereSet;
-        "host:port of an HTTP endpoint with /health, /ready and /metrics. There is none unless set."
+        "host:port of an HTTP endpoint with /health, /serving, /ready and /metrics. There is none unless set."
     "console.listener", TEXT, "127.0.0.1:7092", AtStart, Live WhereSet;
         "host:port of the console, a page that shows the cluster and its records, or none. Where brokers or clients have \
          to log in, there is none unless set."

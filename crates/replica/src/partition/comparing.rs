@@ -1,0 +1,177 @@
+//! Logs whose leader epochs do not fit the metadata, as after a restored backup.
+//!
+//! A replica whose log is ahead of the metadata has the leader epoch raised. That cannot help a
+//! replica that was away while its epochs were handed out a second time, so a leader also compares
+//! the last batch of every follower with its own.
+
+use std::sync::Arc;
+
+use raftsman_log::{ColdRead, ReadData, ReadError};
+use raftsman_records::BatchHeader;
+use raftsman_replication::{IsrProposal, SubscribeRequest};
+use raftsman_rpc::replica::BatchIdentity;
+use raftsman_types::{LeaderEpoch, Offset};
+
+use super::{Availability, COLD_READS_MAX, Partition, ReplicaState};
+use crate::incidents::Incident;
+
+/// How far the controller is asked to raise a leader epoch. It writes a record for each step.
+const EPOCHS_BEHIND_MAX: i32 = 100_000;
+
+/// Followers may wait for different batches at the same time.
+const KNOWN_MAX: usize = 8;
+
+/// The log's generation, its number of cuts, and the offset after the record that was asked for.
+type BatchKey = (u64, u64, Offset);
+
+/// The batches that were looked up last, so that an idle log is not read at each change of leader.
+#[derive(Default)]
+pub(super) struct KnownBatches {
+    known: Vec<(BatchKey, Option<BatchIdentity>)>,
+    is_loading: bool,
+}
+
+impl ReplicaState {
+    fn batch_key(&self, end: Offset) -> BatchKey {
+        (self.log.generation(), self.cuts, end)
+    }
+
+    /// What [`Partition::batch_before`] returns, unless the log has to be read for it.
+    fn known_batch(&self, end: Offset) -> Result<Option<BatchIdentity>, BatchKey> {
+        if end <= self.log.log_start_offset() || end > self.log.log_end_offset() {
+            return Ok(None);
+        }
+        let key = self.batch_key(end);
+        self.batches.known.iter().find(|(known, _)| *known == key).map(|(_, identity)| *identity).ok_or(key)
+    }
+}
+
+impl Partition {
+    /// Asks the controller for a leader epoch above those in the log. The replica leads or follows
+    /// when the metadata has one.
+    pub(super) fn request_higher_epoch(self: &Arc<Self>, state: &mut ReplicaState) {
+        let (log_epoch, epoch) = (state.latest_epoch(), state.leader_epoch);
+        let example = || format!("{} with epoch {log_epoch} in the log", self.name());
+        if log_epoch.0.saturating_sub(epoch.0) > EPOCHS_BEHIND_MAX {
+            return self.core.incident_in(self.at, Incident::LeaderEpochFarBehindLog, example);
+        }
+        self.core.incident_in(self.at, Incident::LeaderEpochBehindLog, example);
+        let request = IsrProposal::for_epoch_above(log_epoch, epoch);
+        state.epoch_request = Some(Box::new(request.clone()));
+        self.core.isr_queue.push(Arc::clone(self), request);
+    }
+
+    /// Whether [`batch_before`](Partition::batch_before) can answer without waiting for the disk.
+    /// If not, the batch is read on a blocking thread, because this one serves other subscriptions.
+    pub(super) fn prepare_batch_before(self: &Arc<Self>, state: &mut ReplicaState, end: Offset) -> bool {
+        let Err(cold) = self.batch_from_memory(state, end) else { return true };
+        if !std::mem::replace(&mut state.batches.is_loading, true) {
+            let partition = Arc::clone(self);
+            tokio::task::spawn_blocking(move || partition.load_batch_before(end, cold));
+        }
+        false
+    }
+
+    fn batch_from_memory(&self, state: &mut ReplicaState, end: Offset) -> Result<(), ColdRead> {
+        if state.availability == Availability::Online && state.known_batch(end).is_err() {
+            let read = match state.log.read_without_waiting(end - 1, 1, state.log.log_end_offset(), true) {
+                Ok(read) => Ok(read?),
+                Err(error) => Err(error),
+            };
+            self.remember_batch(state, end, read);
+        }
+        Ok(())
+    }
+
+    fn load_batch_before(&self, end: Offset, mut cold: ColdRead) {
+        for _ in 0..COLD_READS_MAX {
+            if !cold.load() {
+                break;
+            }
+            let Err(next) = self.batch_from_memory(&mut self.state.lock(), end) else { break };
+            cold = next;
+        }
+        let mut state = self.state.lock();
+        if state.availability == Availability::Online {
+            self.batch_before(&mut state, end);
+        }
+        state.batches.is_loading = false;
+    }
+
+    /// Like `epoch_end_for`. But if the logs agree by their epochs and differ in the follower's last
+    /// batch, that epoch had two leaders, and only the one before it may be common.
+    pub(super) fn common_epoch_end(
+        &self,
+        state: &mut ReplicaState,
+        request: &SubscribeRequest,
+        last_batch: Option<BatchIdentity>,
+    ) -> Option<(LeaderEpoch, Offset)> {
+        let (epoch, end) = self.epoch_end_for(state, request)?;
+        // A subscription of another leader epoch is refused, and its log may have been cut since.
+        let agrees =
+            request.leader_epoch == state.leader_epoch && epoch == request.last_epoch && end >= request.log_end_offset;
+        if let Some(theirs) = last_batch.filter(|_| agrees)
+            && self.batch_before(state, request.log_end_offset).is_some_and(|ours| ours != theirs)
+        {
+            self.incident(Incident::EpochUsedTwice { follower: request.key.broker });
+            return state.log.known_end_offset_for(LeaderEpoch(epoch.0 - 1));
+        }
+        Some((epoch, end))
+    }
+
+    /// The batch with the record before `end`. `None` if it is deleted, changed by compaction, or
+    /// cannot be read, which is logged.
+    pub(super) fn batch_before(&self, state: &mut ReplicaState, end: Offset) -> Option<BatchIdentity> {
+        state.known_batch(end).unwrap_or_else(|_| {
+            let read = state.log.read(end - 1, 1, state.log.log_end_offset(), true);
+            self.remember_batch(state, end, read)
+        })
+    }
+
+    fn remember_batch(
+        &self,
+        state: &mut ReplicaState,
+        end: Offset,
+        read: Result<ReadData, ReadError>,
+    ) -> Option<BatchIdentity> {
+        let read = read.map_err(|error| self.read_failed(&error)).ok();
+        let header = read.and_then(|read| BatchHeader::parse(read.chunks.first()?).ok());
+        let identity = header.filter(|header| header.base_offset < end).as_ref().and_then(identity);
+        let key = state.batch_key(end);
+        state.batches.known.truncate(KNOWN_MAX - 1);
+        state.batches.known.insert(0, (key, identity));
+        identity
+    }
+}
+
+/// `None` for a batch that compaction has rewritten. Each replica compacts by itself, so the
+/// checksums of such a batch differ between logs that agree.
+fn identity(header: &BatchHeader) -> Option<BatchIdentity> {
+    let is_whole = i64::from(header.record_count) == header.next_offset() - header.base_offset;
+    (is_whole && !header.has_delete_horizon())
+        .then_some(BatchIdentity { base_offset: header.base_offset, crc: header.crc })
+}
+
+#[cfg(test)]
+mod tests {
+    use raftsman_records::{BatchBuilder, Compression, RecordBatch, empty_batch, rewrite_batch};
+
+    use super::*;
+
+    #[test]
+    fn batches_that_compaction_has_rewritten_are_not_compared() {
+        let mut builder = BatchBuilder::new(Compression::None);
+        builder.append(5, Some(b"a"), Some(b"value"), &[]);
+        builder.append(5, Some(b"b"), None, &[]);
+        let batch = RecordBatch::parse(builder.build(0, LeaderEpoch(0))).unwrap();
+        assert!(identity(batch.header()).is_some());
+        let records: Vec<_> = batch.records().map(Result::unwrap).collect();
+        for rewritten in [
+            empty_batch(batch.header()),
+            rewrite_batch(&batch, &records[..1], None).unwrap(),
+            rewrite_batch(&batch, &records, Some(9)).unwrap(),
+        ] {
+            assert_eq!(identity(&BatchHeader::parse(&rewritten).unwrap()), None);
+        }
+    }
+}

@@ -1,0 +1,60 @@
+//! Replicas that meet again after the metadata was restored from a backup.
+
+use raftsman_records::split_batches;
+use raftsman_types::{BrokerId, LeaderEpoch};
+
+use super::cluster::{AT, Cluster, await_condition, ids};
+use crate::Acks;
+
+/// Starts a broker as the only in-sync replica, and has it write each value in its epoch.
+fn write_alone(cluster: &mut Cluster, id: i32, records: &[(i32, &str)]) {
+    let lead = |cluster: &Cluster, epoch| {
+        cluster.controller.change_partition(|state| {
+            (state.leader, state.isr, state.leader_epoch) = (Some(BrokerId(id)), ids(&[id]), LeaderEpoch(epoch));
+        });
+    };
+    lead(cluster, records[0].0);
+    cluster.boot(id);
+    for (epoch, value) in records {
+        lead(cluster, *epoch);
+        cluster.produce(id, Acks::All, &[value]).unwrap();
+    }
+}
+
+/// Both brokers have one record. Broker 2 writes `old` before the restore, and broker 1 `new` after
+/// it. Returns the values of broker 2 once it is in sync again.
+fn rejoin(old: &[(i32, &str)], new: &[(i32, &str)]) -> Vec<String> {
+    let mut cluster = Cluster::start(2, 1);
+    cluster.produce(1, Acks::All, &["a"]).unwrap();
+    cluster.stop(1);
+    cluster.stop(2);
+    write_alone(&mut cluster, 2, old);
+    cluster.stop(2);
+    write_alone(&mut cluster, 1, new);
+    cluster.boot(2);
+    await_condition("broker 2 is in sync", || cluster.controller.partition().isr.contains(&BrokerId(2)));
+    let chunks = cluster.manager(2).partition(AT).unwrap().inspect_log(0, 1 << 20).unwrap();
+    let mut values = Vec::new();
+    for batch in chunks.into_iter().flat_map(|chunk| split_batches(chunk, false)).map(Result::unwrap) {
+        values
+            .extend(batch.records().map(|record| String::from_utf8(record.unwrap().value.unwrap().to_vec()).unwrap()));
+    }
+    values
+}
+
+#[test]
+fn a_follower_drops_its_records_of_an_epoch_that_was_handed_out_twice() {
+    let new = [(3, "new1"), (3, "new2"), (3, "new3")];
+    assert_eq!(rejoin(&[(3, "old1"), (3, "old2")], &new), ["a", "new1", "new2", "new3"]);
+}
+
+#[test]
+fn a_follower_goes_back_through_all_epochs_that_were_handed_out_twice() {
+    let old = [(2, "old1"), (3, "old2"), (3, "old3")];
+    assert_eq!(rejoin(&old, &[(2, "new1"), (3, "new2")]), ["a", "new1", "new2"]);
+}
+
+#[test]
+fn a_follower_that_is_ahead_of_the_metadata_gets_in_sync() {
+    assert_eq!(rejoin(&[(7, "old")], &[(2, "new")]), ["a", "new"]);
+}
