@@ -3,8 +3,9 @@ use std::sync::Arc;
 use bytes::Bytes;
 use raftsman_log::LogConfig;
 use raftsman_metadata::{ConfigResource, MetadataImage, ThrottledReplicas, TimestampType, TopicConfig};
+use raftsman_net::panics::contain;
 use raftsman_records::{Compression, InvalidRecords, TargetCompression, ValidationLimits, validate};
-use raftsman_types::WallTime;
+use raftsman_types::{ErrorCode, WallTime};
 
 use crate::{AppendError, AppendOrigin, FetchTerms, ReplicaConfig};
 
@@ -68,9 +69,13 @@ impl TopicSettings {
             target_compression: self.target_compression,
             ..ValidationLimits::at(now)
         };
-        match validate(&records, &limits) {
-            Ok(batch) => Ok(batch.into_bytes()),
-            Err(error) => {
+        match contain("checking a producer's records", || validate(&records, &limits)) {
+            Ok(Ok(batch)) => Ok(batch.into_bytes()),
+            Err(panicked) => {
+                let (code, message) = (ErrorCode::UnknownServerError, panicked.to_string());
+                Err(AppendError::Invalid { code, message, records: Vec::new() })
+            }
+            Ok(Err(error)) => {
                 let (code, message) = (error.error_code(), error.to_string());
                 let records = if let InvalidRecords::Records(errors) = error { errors.named } else { Vec::new() };
                 Err(AppendError::Invalid { code, message, records })

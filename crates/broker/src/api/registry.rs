@@ -44,7 +44,8 @@ pub(super) struct Call {
 
 /// Declares a line of the table. `overlapping` requests may run at the same time on a connection.
 /// A panic in a `reading` request ends only its connection, so its handler must change no
-/// replicated state. Handlers that ask a coordinator do not qualify: they run its state machine.
+/// replicated state. Other handlers contain the parts that only read: see `Machine::only_reads`
+/// for those that ask a coordinator.
 macro_rules! api {
     (reading $key:path, $versions:expr, $handle:path) => {
         api!(@ $key, $versions, false, |context, call| Box::pin($crate::api::registry::reading(call.serve(context, $handle))))

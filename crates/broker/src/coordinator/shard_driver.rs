@@ -9,6 +9,7 @@ use raftsman_coordinator::runtime::{
     TransactionalProducer, WriteId,
 };
 use raftsman_metadata::MetadataImage;
+use raftsman_net::panics::contain;
 use raftsman_protocol::Str;
 use raftsman_types::{ErrorCode, LeaderEpoch, MonotonicTime, Offset, ProducerId, TopicId, TopicIdPartition, Uuid};
 use tokio::sync::oneshot;
@@ -131,7 +132,12 @@ impl<M: Machine> ShardDriver<M> {
         };
         let (sender, mut receiver) = oneshot::channel();
         inner.waiting.insert(id, sender);
-        self.step(&mut inner, Event::Request(&caller, request));
+        let mut step = || self.step(&mut inner, Event::Request(&caller, request));
+        if !M::only_reads(request) {
+            step();
+        } else if contain("a request that only reads a coordinator", step).is_err() {
+            inner.answer(id, Err(ErrorCode::UnknownServerError));
+        }
         match receiver.try_recv() {
             Ok(answer) => Ok(answer),
             Err(_) => Err(receiver),

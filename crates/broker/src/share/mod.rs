@@ -37,6 +37,8 @@ pub use dead_letters::DeadLetterTopics;
 pub(crate) use driver::Driver;
 use driver::Shared;
 pub use metrics::AcknowledgedRecords;
+#[cfg(test)]
+pub(crate) use reading::BYTES_READ;
 pub(crate) use reading::Portion;
 pub(crate) use session_partitions::SessionPartitions;
 pub(crate) use sessions::{FINAL, FIRST};

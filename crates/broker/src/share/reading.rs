@@ -18,12 +18,20 @@ const FIRST_READ: usize = 16 * 1024;
 /// were unusually large.
 const GROWTH_MAX: usize = 8;
 
+#[cfg(test)]
+thread_local! {
+    /// The bytes that share fetches on this thread have read from logs.
+    pub(crate) static BYTES_READ: std::cell::Cell<usize> = const { std::cell::Cell::new(0) };
+}
+
 /// Records that a member has acquired.
 #[derive(Debug, Default)]
 pub(crate) struct Portion {
     /// Whole batches with these records, and perhaps others.
     pub records: Vec<Bytes>,
     pub acquired: Vec<Acquired>,
+    /// Whether the partition's next batch did not fit into the answer.
+    pub is_answer_full: bool,
 }
 
 impl Portion {
@@ -47,12 +55,21 @@ struct Reading {
     max_bytes: usize,
     at_least_one: bool,
     bytes: usize,
-    is_over: bool,
+    /// Why nothing more is read, even if more records are wanted.
+    stop: Option<Stop>,
     batches: Vec<RecordBatch>,
     found: Vec<Found>,
-    /// Whether the last read found no batch, although any size was allowed.
-    is_at_end: bool,
     log_start: Offset,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Stop {
+    /// The group may read no further batch yet.
+    End,
+    /// The next batch does not fit into the answer.
+    Full,
+    /// The next batch is deleted or damaged.
+    Unreadable,
 }
 
 impl Reading {
@@ -64,30 +81,39 @@ impl Reading {
             max_bytes,
             at_least_one,
             bytes: 0,
-            is_over: false,
+            stop: None,
             batches: Vec::new(),
             found: Vec::new(),
-            is_at_end: false,
             log_start: 0,
         }
     }
 
-    /// The bytes of the next read, which returns at least one batch. `None` if enough was read.
-    fn step(&self) -> Option<usize> {
-        if self.is_over || self.seen >= self.wanted {
+    /// The bytes of the next read, and whether its first batch may exceed them. `None` if enough
+    /// was read.
+    fn step(&self) -> Option<(usize, bool)> {
+        if self.stop.is_some() || self.seen >= self.wanted {
             return None;
         }
         let estimate = self.bytes.div_ceil(self.seen.max(1)).saturating_mul(self.wanted - self.seen);
         let step = estimate.min(self.bytes.saturating_mul(GROWTH_MAX)) + FIRST_READ;
-        Some(step.min(self.max_bytes.saturating_sub(self.bytes)))
+        let room = self.max_bytes.saturating_sub(self.bytes);
+        Some((step.min(room), step < room || self.takes_any_size()))
+    }
+
+    fn takes_any_size(&self) -> bool {
+        self.bytes == 0 && self.at_least_one
     }
 
     /// Takes the result of a read. `end` is the offset up to which the group may read.
     fn add(&mut self, fetched: &Fetched, end: Offset) -> Result<(), ErrorCode> {
-        let is_allowed = self.bytes + fetched.bytes() <= self.max_bytes || self.bytes == 0 && self.at_least_one;
-        (self.is_at_end, self.log_start) = (fetched.bytes() == 0, fetched.log_start_offset);
-        if self.is_at_end || !is_allowed {
-            self.is_over = true;
+        self.log_start = fetched.log_start_offset;
+        if fetched.bytes() == 0 {
+            let was_limited = self.step().is_some_and(|(_, at_least_one)| !at_least_one);
+            self.stop = Some(if was_limited && self.next < end { Stop::Full } else { Stop::End });
+            return Ok(());
+        }
+        if self.bytes + fetched.bytes() > self.max_bytes && !self.takes_any_size() {
+            self.stop = Some(Stop::Full);
             return Ok(());
         }
         for batch in batches(fetched)? {
@@ -99,7 +125,7 @@ impl Reading {
             self.batches.push(batch);
         }
         (self.next, self.bytes) = (fetched.next_offset, self.bytes + fetched.bytes());
-        self.is_over = self.next >= end || self.bytes >= self.max_bytes;
+        self.stop = (self.next >= end).then_some(Stop::End).or((self.bytes >= self.max_bytes).then_some(Stop::Full));
         Ok(())
     }
 }
@@ -133,35 +159,42 @@ impl Driver {
                 machine.trim(reading.log_start);
                 machine.acquire(now, &terms.limits, wish, from, &reading.found)
             });
+            let is_answer_full = reading.stop == Some(Stop::Full);
             if !acquired.is_empty() {
-                return Ok((Portion { records: with_any(reading.batches, &acquired), acquired }, Some(Duration::ZERO)));
+                let records = with_any(reading.batches, &acquired);
+                return Ok((Portion { records, acquired, is_answer_full }, Some(Duration::ZERO)));
             }
             if reading.found.is_empty() && from >= reading.log_start {
-                let look_again = if reading.is_at_end { until_a_lock_expires } else { Some(Duration::ZERO) };
-                return Ok((Portion::default(), look_again));
+                let look_again =
+                    if reading.stop == Some(Stop::End) { until_a_lock_expires } else { Some(Duration::ZERO) };
+                return Ok((Portion { is_answer_full, ..Portion::default() }, look_again));
             }
         }
         Ok((Portion::default(), Some(Duration::ZERO)))
     }
 
     async fn read(&self, terms: &Terms, reading: &mut Reading) -> Result<(), ErrorCode> {
-        while let Some(max_bytes) = reading.step() {
+        while let Some((max_bytes, at_least_one)) = reading.step() {
             let read = FetchRead {
                 fetch_offset: reading.next,
                 current_leader_epoch: Some(self.leader_epoch),
                 last_fetched_epoch: None,
                 max_bytes,
-                at_least_one: true,
+                at_least_one,
                 isolation: terms.isolation,
                 allows_follower: false,
             };
             match self.shared.replicas.fetched(self.at, read).await {
-                Ok(fetched) => reading.add(&fetched, fetched.end_for(terms.isolation))?,
+                Ok(fetched) => {
+                    #[cfg(test)]
+                    BYTES_READ.set(BYTES_READ.get() + fetched.bytes());
+                    reading.add(&fetched, fetched.end_for(terms.isolation))?;
+                }
                 Err(FetchError::OffsetOutOfRange { start, .. }) if reading.next < start => {
-                    (reading.log_start, reading.is_over) = (start, true);
+                    (reading.log_start, reading.stop) = (start, Some(Stop::Unreadable));
                 }
                 // The records before a damaged batch are delivered. A later fetch reports the error.
-                Err(FetchError::Damaged) if !reading.found.is_empty() => reading.is_over = true,
+                Err(FetchError::Damaged) if !reading.found.is_empty() => reading.stop = Some(Stop::Unreadable),
                 Err(error) => return Err(error.error_code()),
             }
         }
@@ -218,8 +251,8 @@ mod tests {
             builder.build(offset, LeaderEpoch(0))
         };
         let (mut reading, mut reads) = (Reading::new(0, offsets, max_bytes, at_least_one), 0);
-        while let Some(step) = reading.step() {
-            let count = (step / batch_at(0).len()).max(1) as i64;
+        while let Some((step, at_least_one)) = reading.step() {
+            let count = (step / batch_at(0).len()).max(usize::from(at_least_one)) as i64;
             let chunks = (0..count).map(|index| batch_at(reading.next + 10 * index)).collect();
             let fetched = Fetched { chunks, next_offset: reading.next + 10 * count, ..Fetched::default() };
             reading.add(&fetched, 1_000_000).unwrap();

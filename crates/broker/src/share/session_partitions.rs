@@ -89,6 +89,14 @@ impl SessionPartitions {
         Some(entry.at)
     }
 
+    /// Gives a partition that was taken its turn back: it is the next one.
+    pub fn put_back(&mut self, at: TopicIdPartition) {
+        let Some(&number) = self.numbers.get(&at) else { return };
+        if self.entries.get_mut(&number).is_some_and(|entry| !std::mem::replace(&mut entry.is_due, true)) {
+            self.due.push_front(number);
+        }
+    }
+
     /// Watches a partition that is about to be read. The result makes it due again.
     pub fn watch(&mut self, replicas: &ReplicaManager, at: TopicIdPartition) -> Option<NewsSender> {
         let number = *self.numbers.get(&at)?;

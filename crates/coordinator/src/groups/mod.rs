@@ -152,6 +152,19 @@ impl Machine for Groups {
         }
     }
 
+    fn only_reads(request: &Request) -> bool {
+        matches!(
+            request,
+            Request::OffsetFetch(_)
+                | Request::StableOffsetFetch(_)
+                | Request::DescribeGroup(_)
+                | Request::DescribeConsumerGroup(_)
+                | Request::DescribeShareGroup(_)
+                | Request::DescribeStreamsGroup(_)
+                | Request::ListGroups
+        )
+    }
+
     fn replayed(&mut self, record: &Record, deadlines: &mut Deadlines<Timer>) {
         match record {
             Record::Group { group, value: None } => {

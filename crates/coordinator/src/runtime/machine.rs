@@ -48,6 +48,12 @@ pub trait Machine: Debug + Sized + Send + 'static {
     /// Decides about one input. `rng` is used for ids.
     fn step(&mut self, turn: &mut Turn<'_, Self>, input: Input<'_, Self>, rng: &mut dyn Rng);
 
+    /// Whether a request writes no record and leaves nothing half changed in memory if it panics.
+    /// The node survives a panic in such a request.
+    fn only_reads(_request: &Self::Request) -> bool {
+        false
+    }
+
     /// A record was applied to the state. Anything remembered because of an earlier record can be
     /// forgotten.
     fn replayed(&mut self, record: &Self::Record, deadlines: &mut Deadlines<Self::Timer>);

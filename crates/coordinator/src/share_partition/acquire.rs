@@ -4,6 +4,9 @@ use raftsman_types::{MonotonicTime, Offset};
 use super::spans::Span;
 use super::{Limits, SharePartition, Status};
 
+/// A read passes over at most this many more unavailable offsets than it has available ones.
+const PASSED_OVER_MAX: i64 = 16;
+
 /// A batch that was read from the log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Found {
@@ -42,20 +45,25 @@ struct Taken {
 
 impl SharePartition {
     /// How many offsets from [`next_offset`](Self::next_offset) on have to be read to acquire
-    /// `records_max` records, or all that the limits allow.
+    /// `records_max` records, or all that the limits allow. Records behind a large gap are left to
+    /// the next fetch, because the gap would have to be read as well.
     pub fn offsets_to_read(&self, limits: &Limits, records_max: i64) -> i64 {
         let Some(from) = self.next_offset(limits) else { return 0 };
-        let (mut left, mut end) = (records_max, from);
+        let (mut left, mut available, mut end) = (records_max, 0, from);
+        let is_near = |next: Offset, available: i64| next - from - available <= available + PASSED_OVER_MAX;
         for (first, span) in self.spans.iter().filter(|(_, span)| span.status == Status::Available) {
+            if !is_near(first, available) {
+                return end - from;
+            }
             left = left.min(suspects(limits.deliveries, span.deliveries, span.together).unwrap_or(left));
             let count = left.min(span.last - first + 1);
-            (left, end) = (left - count, first + count);
+            (left, available, end) = (left - count, available + count, first + count);
             if left == 0 {
                 break;
             }
         }
         let new = left.min(limits.records - (self.end - self.start));
-        if new > 0 { self.end + new - from } else { end - from }
+        if new > 0 && is_near(self.end, available) { self.end + new - from } else { end - from }
     }
 
     /// Gives a member the available records among those that were read from `from` on. Offsets between the batches have no record

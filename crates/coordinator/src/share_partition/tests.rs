@@ -56,7 +56,12 @@ fn only_what_can_be_acquired_has_to_be_read() {
     assert_eq!([1, 30, 500].map(|max| partition.offsets_to_read(&LIMITS, max)), [1, 30, 100]);
     acquire(&mut partition, "a", 90, &[(10, 99)]);
     partition.acknowledge(at(1), &LIMITS, "a", &say(20, 22, Acknowledgement::Release)).unwrap();
-    assert_eq!([1, 3, 4, 500].map(|max| partition.offsets_to_read(&LIMITS, max)), [1, 3, 81, 90]);
+    assert_eq!([1, 3, 4, 500].map(|max| partition.offsets_to_read(&LIMITS, max)), [1, 3, 3, 3]);
+    partition.acknowledge(at(1), &LIMITS, "a", &say(30, 30, Acknowledgement::Release)).unwrap();
+    partition.acknowledge(at(1), &LIMITS, "a", &say(90, 90, Acknowledgement::Release)).unwrap();
+    assert_eq!(partition.offsets_to_read(&LIMITS, 500), 11, "only the small gap is read");
+    acquire(&mut partition, "b", 500, &[(10, 89)]);
+    assert_eq!([1, 2, 500].map(|max| partition.offsets_to_read(&LIMITS, max)), [1, 11, 20]);
     acquire(&mut partition, "b", 500, &[(10, 99), (100, 109)]);
     assert_eq!(partition.offsets_to_read(&LIMITS, 500), 0);
     partition.acknowledge(at(1), &LIMITS, "a", &say(10, 10, Acknowledgement::Release)).unwrap();

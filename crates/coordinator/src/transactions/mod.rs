@@ -90,6 +90,10 @@ impl Machine for Transactions {
         }
     }
 
+    fn only_reads(request: &Request) -> bool {
+        matches!(request, Request::Describe(_) | Request::List(_))
+    }
+
     fn replayed(&mut self, record: &Record, deadlines: &mut Deadlines<Timer>) {
         self.written(record, deadlines);
     }

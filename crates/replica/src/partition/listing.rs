@@ -2,6 +2,7 @@ use std::sync::Arc;
 
 use parking_lot::MutexGuard;
 use raftsman_log::{ReadError, TimestampLookup};
+use raftsman_net::panics::contain;
 use raftsman_types::{LeaderEpoch, Offset};
 use tokio::sync::oneshot;
 
@@ -20,6 +21,11 @@ const EARLIEST_LOCAL: i64 = -4;
 const LOOKUPS_MAX: usize = 3;
 
 type Found = (Offset, i64, LeaderEpoch);
+
+/// Runs a search that unpacks batches. It only reads, so a panic ends only the request.
+fn search<T>(find: impl FnOnce() -> T) -> Result<T, FetchError> {
+    contain("a search for a timestamp", find).map_err(|_| FetchError::Panicked)
+}
 
 impl Partition {
     /// Whether ListOffsets has to read batches for this timestamp, which may take long.
@@ -108,7 +114,7 @@ impl Partition {
                 LookupStart::Nothing => return Ok((self.state.lock(), None)),
                 LookupStart::TooCold => break,
             };
-            let found = lookup.find();
+            let found = search(|| lookup.find())?;
             let state = self.state.lock();
             if !state.log.is_still_valid(&lookup) {
                 continue;
@@ -125,10 +131,9 @@ impl Partition {
         }
         let state = self.state.lock();
         self.answering(&state, query)?;
-        let found =
-            lookup_timestamp(&state, timestamp).map(|timestamp| state.log.offset_for_timestamp(timestamp)).transpose();
-        match found {
-            Ok(found) => Ok((state, found.flatten())),
+        let Some(timestamp) = lookup_timestamp(&state, timestamp) else { return Ok((state, None)) };
+        match search(|| state.log.offset_for_timestamp(timestamp))? {
+            Ok(found) => Ok((state, found)),
             Err(error) => {
                 drop(state);
                 Err(self.read_failed(&error))

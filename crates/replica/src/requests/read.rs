@@ -115,6 +115,9 @@ pub enum FetchError {
     /// The log directory has failed. The broker's log has the error.
     #[error("the partition's log directory is offline")]
     Storage,
+    /// The broker's log says where.
+    #[error("reading the records ended in a panic, which is a bug in Raftsman")]
+    Panicked,
 }
 
 impl FetchError {
@@ -127,6 +130,7 @@ impl FetchError {
             FetchError::OffsetOutOfRange { .. } => ErrorCode::OffsetOutOfRange,
             FetchError::OffsetNotAvailable => ErrorCode::OffsetNotAvailable,
             FetchError::Damaged => ErrorCode::CorruptMessage,
+            FetchError::Panicked => ErrorCode::UnknownServerError,
             // Clients retry after this code.
             FetchError::TooManyOpenFiles | FetchError::Storage => ErrorCode::KafkaStorageError,
         }

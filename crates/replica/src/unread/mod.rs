@@ -13,6 +13,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use futures::future::join_all;
+use raftsman_net::panics::contain;
 use raftsman_types::{BrokerId, Offset, TopicIdPartition};
 use tokio::sync::oneshot;
 
@@ -90,7 +91,7 @@ impl ReplicaManager {
         let (sender, answered) = oneshot::channel();
         let inner = Arc::downgrade(&self.inner);
         let manager = self.clone();
-        tokio::task::spawn_blocking(move || {
+        let measure = move || {
             let (unread, missing) = manager.look_at(&positions);
             drop((manager, positions));
             // Who asked may have given up.
@@ -102,8 +103,9 @@ impl ReplicaManager {
                     _ => return,
                 }
             }
-        });
-        // Without an answer the broker is stopping.
+        };
+        tokio::task::spawn_blocking(|| contain("measuring the lag of groups", measure));
+        // Without an answer the broker is stopping, or measuring has panicked.
         answered.await.unwrap_or(nothing)
     }
 

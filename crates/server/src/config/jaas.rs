@@ -8,6 +8,8 @@ use std::collections::BTreeMap;
 use std::iter::Peekable;
 use std::str::Chars;
 
+const FLAGS: [&str; 4] = ["required", "requisite", "sufficient", "optional"];
+
 /// One login module with its options.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LoginModule {
@@ -24,12 +26,17 @@ enum Token {
     Sign(char),
 }
 
-/// Reads login modules, each ended by a semicolon; the last one may lack it.
+/// Reads login modules, each ended by a semicolon; the last one may lack it, unless a `//` comment
+/// may have swallowed it together with options.
 ///
 /// # Errors
 /// What is wrong with the text.
 pub fn parse(text: &str) -> Result<Vec<LoginModule>, &'static str> {
-    modules(&tokens(text)?)
+    let (tokens, has_line_comment) = tokens(text)?;
+    if has_line_comment && tokens.last().is_some_and(|last| *last != Token::Sign(';')) {
+        return Err("the last login module lacks its ; after a // comment, which lasts to the end of its line");
+    }
+    modules(&tokens)
 }
 
 /// Reads the sections of a JAAS file.
@@ -37,7 +44,7 @@ pub fn parse(text: &str) -> Result<Vec<LoginModule>, &'static str> {
 /// # Errors
 /// What is wrong with the text.
 pub fn parse_file(text: &str) -> Result<BTreeMap<String, Vec<LoginModule>>, &'static str> {
-    let (tokens, mut sections) = (tokens(text)?, BTreeMap::new());
+    let (tokens, mut sections) = (tokens(text)?.0, BTreeMap::new());
     let mut rest = tokens.as_slice();
     loop {
         rest = match rest {
@@ -63,7 +70,7 @@ fn module(tokens: &[Token]) -> Result<LoginModule, &'static str> {
     let [Token::Text(class), Token::Text(flag), options @ ..] = tokens else {
         return Err("a login module begins with its class and the word required");
     };
-    if !["required", "requisite", "sufficient", "optional"].iter().any(|known| known.eq_ignore_ascii_case(flag)) {
+    if !is_flag(flag) {
         return Err("after the class of a login module comes the word required");
     }
     let options = options.chunks(3).map(|option| match option {
@@ -74,25 +81,32 @@ fn module(tokens: &[Token]) -> Result<LoginModule, &'static str> {
     Ok(LoginModule { class, options: options.collect::<Result<_, _>>()? })
 }
 
-fn tokens(mut text: &str) -> Result<Vec<Token>, &'static str> {
-    let mut tokens = Vec::new();
+fn is_flag(word: &str) -> bool {
+    FLAGS.iter().any(|known| known.eq_ignore_ascii_case(word))
+}
+
+/// The tokens, and whether the text has a `//` comment.
+fn tokens(mut text: &str) -> Result<(Vec<Token>, bool), &'static str> {
+    let (mut tokens, mut has_line_comment) = (Vec::new(), false);
     loop {
         text = text.trim_start();
-        let Some(first) = text.chars().next() else { return Ok(tokens) };
+        let Some(first) = text.chars().next() else { return Ok((tokens, has_line_comment)) };
         let is_value = tokens.last() == Some(&Token::Sign('='));
-        text = if let Some(comment) = text.strip_prefix("/*") {
+        text = if let Some(comment) = text.strip_prefix("/*").filter(|_| !is_value) {
             comment.split_once("*/").ok_or("a comment has no end")?.1
-        } else if text.starts_with("//") {
+        } else if text.starts_with("//") && !is_value {
+            has_line_comment = true;
             text.split_once(['\n', '\r']).map_or("", |(_, rest)| rest)
         } else if matches!(first, '"' | '\'') {
             let (quoted, length) = quoted(&text[1..], first)?;
             tokens.push(Token::Text(quoted));
             &text[length + 2..]
-        } else if ends_word(text, is_value) {
+        } else if ends_word(first, is_value) {
             tokens.push(Token::Sign(first));
             &text[1..]
         } else {
-            let end = text.char_indices().map(|(at, _)| at).find(|at| ends_word(&text[*at..], is_value));
+            let after_flag = text.find('/').filter(|at| !is_value && is_flag(&text[..*at]));
+            let end = after_flag.or_else(|| text.find(|c: char| ends_word(c, is_value)));
             let (word, rest) = text.split_at(end.unwrap_or(text.len()));
             tokens.push(Token::Text(word.to_owned()));
             rest
@@ -100,11 +114,10 @@ fn tokens(mut text: &str) -> Result<Vec<Token>, &'static str> {
     }
 }
 
-/// A value without quotes may have more characters than Java allows, such as the `=` of base64.
-fn ends_word(rest: &str, is_value: bool) -> bool {
-    rest.starts_with(|c: char| c.is_whitespace() || c == ';' || (!is_value && matches!(c, '=' | '{' | '}')))
-        || rest.starts_with("//")
-        || rest.starts_with("/*")
+/// A word may have more characters than Java allows, such as the `=` and `//` of base64. A comment
+/// that began inside a password would shorten it.
+fn ends_word(c: char, is_value: bool) -> bool {
+    c.is_whitespace() || c == ';' || (!is_value && matches!(c, '=' | '{' | '}'))
 }
 
 /// The text up to the closing quote with its escapes resolved, and its length as written.
@@ -154,14 +167,19 @@ mod tests {
             (r#"a="\t\101\477\q""#, "\tA'7q"),
             (r#""a"="http://h/* */""#, "http://h/* */"),
             ("a=c2VjcmV0==", "c2VjcmV0=="),
-            ("/* a=no; */ a=yes// a=no;\n", "yes"),
+            ("a=Q//x9/*Z", "Q//x9/*Z"),
+            ("a=//x9", "//x9"),
+            ("a=/*x9", "/*x9"),
+            ("/* a=no; */ a=yes // a=no;\n", "yes"),
             ("a=\"\" // it's empty\r", ""),
         ] {
-            let modules = parse(&format!("org.PlainLoginModule required\n{written}; Scram REQUIRED")).unwrap();
+            let modules = parse(&format!("org.PlainLoginModule required\n{written}; Scram REQUIRED/**/;")).unwrap();
             assert_eq!((&*modules[0].class, &*modules[1].class), ("PlainLoginModule", "Scram"), "{written}");
             assert_eq!(modules[0].options, [("a".to_owned(), value.to_owned())].into(), "{written}");
         }
         assert_eq!(parse(" ; \n"), Ok(Vec::new()));
+        let options = parse("A required user_a://b=Q//x user_bob=b").unwrap().remove(0).options;
+        assert_eq!([&options["user_a://b"], &options["user_bob"]], ["Q//x", "b"]);
     }
 
     #[test]
@@ -183,6 +201,7 @@ mod tests {
             ("A required password=\"secret", "no end"),
             ("A required password=\"secret\n user_a=\"b\";", "no end"),
             ("A required /* user_a=b;", "no end"),
+            ("A required user_a=b // and Bob: user_bob=c;", "lacks its ;"),
         ] {
             assert!(parse(text).unwrap_err().contains(word), "{text}");
         }

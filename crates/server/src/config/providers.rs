@@ -96,7 +96,8 @@ impl<'a> Providers<'a> {
                 return Err(format!("{KEY}.{provider}.{PATTERN} does not allow this variable"));
             }
         }
-        self.variables.get(key).cloned().ok_or_else(|| format!("the environment variable {key} is not set"))
+        let value = self.variables.get(key).ok_or_else(|| format!("the environment variable {key} is not set"))?;
+        Ok(without_line_end(value))
     }
 
     fn property(&self, &Placeholder { provider, path, key, .. }: &Placeholder<'_>) -> Result<String, String> {
@@ -110,12 +111,11 @@ impl<'a> Providers<'a> {
         found.map(|property| property.value).ok_or_else(|| format!("{path} has no key {key}"))
     }
 
-    /// The line end that editors and `echo` add is not part of the value.
     fn file_content(&self, &Placeholder { provider, path, key, .. }: &Placeholder<'_>) -> Result<String, String> {
         if path.is_empty() || Path::new(key).file_name().is_none_or(|name| name != key) {
             return Err(format!("write ${{{provider}:DIRECTORY:FILE}}, with a file directly in that directory"));
         }
-        Ok(self.read(provider, &Path::new(path).join(key))?.trim_end_matches(['\r', '\n']).to_owned())
+        Ok(without_line_end(&self.read(provider, &Path::new(path).join(key))?))
     }
 
     /// Reads a file if the provider may. Links and `..` are followed before that is decided.
@@ -134,6 +134,11 @@ impl<'a> Providers<'a> {
         }
         read_text(path).map_err(unreadable)
     }
+}
+
+/// The line end that editors and `echo` add to a secret is not part of the value.
+fn without_line_end(value: &str) -> String {
+    value.trim_end_matches(['\r', '\n']).to_owned()
 }
 
 /// Only the usual names are quoted. Any other may be a part of a password.

@@ -93,7 +93,7 @@ fn server_options(settings: &Settings, listener: &str) -> Result<(String, Option
     let own = format!("listener.name.{name}.plain.sasl.jaas.config");
     let in_settings = |keys: [&str; 2]| {
         let Some(key) = keys.into_iter().find(|key| settings.is_given(key)) else { return Ok(None) };
-        let modules = jaas::parse(settings.get(key).unwrap_or_default()).map_err(|why| settings.refuse(key, why))?;
+        let modules = jaas::parse(settings.get(key).unwrap_or_default()).map_err(|why| settings.malformed(key, why))?;
         Ok::<_, ConfigError>(Some((key.to_owned(), modules)))
     };
     let mut found = in_settings([&own, "plain.sasl.jaas.config"])?;

@@ -65,6 +65,15 @@ fn a_placeholder_is_resolved_or_ends_the_start() {
 }
 
 #[test]
+fn a_secret_loses_its_line_end_and_one_that_breaks_the_syntax_is_explained() {
+    let file = format!("{PROVIDERS}sasl.jaas.config=PlainLoginModule required user_ann=\"${{env:ANN}}\";");
+    assert_eq!(password(&file, &[("ANN", "secret\r\n")]).as_deref(), Ok("secret"));
+    let error = password(&file, &[("ANN", "secret\nsecret")]).unwrap_err();
+    let why = "cannot be read after its placeholders were replaced: a text in quotes has no end on its line";
+    assert!(error.ends_with(why) && !error.contains("secret"), "{error}");
+}
+
+#[test]
 fn placeholders_work_in_any_setting_of_a_node_or_a_client() {
     let file = format!("{PROVIDERS}num.partitions=${{env:N}}${{env:N}}\nssl.provider=${{env:N}}");
     let described = load(&file, &[], &[("N", "4")]).unwrap().0.settings.given();

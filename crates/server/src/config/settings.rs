@@ -183,6 +183,13 @@ impl Settings {
         self.bad(key, self.get(key).unwrap_or_default(), from, allowed.into())
     }
 
+    /// The error for a value that cannot be parsed. `why` is a sentence that does not quote it.
+    pub(super) fn malformed(&self, key: &str, why: &str) -> ConfigError {
+        let from = self.source(key).unwrap_or(&Source::Default);
+        let when = if self.unresolved.contains_key(key) { " after its placeholders were replaced" } else { "" };
+        ConfigError::Contradiction(format!("{key} ({from}) cannot be read{when}: {why}"))
+    }
+
     pub(super) fn jaas_file(&self) -> Option<&JaasFile> {
         self.jaas_file.as_ref()
     }

@@ -43,8 +43,7 @@ pub(crate) struct Measured {
 pub(crate) async fn text(node: Measured, is_ready: bool) -> Option<String> {
     let groups = async {
         match &node.broker {
-            // This runs the coordinators' machines. In a task of its own, a panic is not contained.
-            Some(broker) => tokio::spawn(tokio::time::timeout(GROUPS_TIMEOUT, groups(broker.clone()))).await.ok()?.ok(),
+            Some(broker) => tokio::time::timeout(GROUPS_TIMEOUT, groups(broker)).await.ok(),
             None => None,
         }
     };
@@ -77,8 +76,8 @@ pub(crate) async fn text(node: Measured, is_ready: bool) -> Option<String> {
     tokio::task::spawn_blocking(|| contain("a request for metrics", write)).await.ok()?.ok()
 }
 
-async fn groups(broker: Arc<BrokerState>) -> Groups {
-    let (lags, counts) = tokio::join!(raftsman_broker::lag::of_groups(&broker), broker.coordinator.count_groups());
+async fn groups(broker: &BrokerState) -> Groups {
+    let (lags, counts) = tokio::join!(raftsman_broker::lag::of_groups(broker), broker.coordinator.count_groups());
     let counts = counts.into_iter().map(|((kind, state), count)| ((kind.to_string(), state.to_string()), count));
     Groups { lags, counts: counts.collect() }
 }

@@ -1,6 +1,7 @@
 //! Converts records for consumers older than Kafka 0.11, which only know the formats before v2.
 
 use bytes::Bytes;
+use raftsman_net::panics::contain;
 use raftsman_records::{DEFAULT_MAX_DECOMPRESSED_BYTES, DownConverter, LegacyFormat, split_batches};
 use raftsman_types::{ErrorCode, Offset, TopicIdPartition};
 
@@ -46,7 +47,8 @@ pub(crate) async fn convert(
     loop {
         let chunks = std::mem::take(&mut fetched.chunks);
         let is_at_end = chunks.is_empty();
-        push(&mut converter, chunks)?;
+        contain("converting records for an old consumer", || push(&mut converter, chunks))
+            .unwrap_or(Err(ErrorCode::UnknownServerError))?;
         if is_at_end || !converter.is_empty() {
             break;
         }

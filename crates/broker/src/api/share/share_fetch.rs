@@ -173,12 +173,14 @@ impl Fetch<'_> {
         }
     }
 
-    /// Reads each partition that is due once, within the request's limits.
+    /// Reads each partition that is due once, until a batch does not fit into the answer. A
+    /// partition that got nothing for that reason is the first of the next answer.
     async fn read_due(&mut self) {
         let Fetch { ctx, request, .. } = *self;
         let bytes_max = usize::try_from(request.max_bytes).unwrap_or(0).min(ctx.state.config.fetch_max_bytes);
-        let (mut bytes, mut room) = (0, i64::from(request.max_records));
+        let (mut bytes, mut room, mut is_full) = (0, i64::from(request.max_records), false);
         while room > 0
+            && !is_full
             && (bytes == 0 || bytes < bytes_max)
             && let Some(at) = self.partitions.take_due()
         {
@@ -187,10 +189,13 @@ impl Fetch<'_> {
             match self.read_one(at, room, (bytes_max.saturating_sub(bytes), bytes == 0)).await {
                 Ok((portion, look_again)) => {
                     self.partitions.look_again(at, look_again);
+                    is_full = portion.is_answer_full;
                     if !portion.acquired.is_empty() {
                         (bytes, room) = (bytes + portion.bytes(), room - portion.count());
                         ctx.state.replicas.count_sent(at, portion.bytes());
                         self.portions.insert(at, Ok(portion));
+                    } else if is_full {
+                        self.partitions.put_back(at);
                     }
                 }
                 Err(error) => match known_error(error) {

@@ -22,6 +22,7 @@ use raftsman_records::Compression;
 use raftsman_types::{ErrorCode, TopicId, Uuid};
 
 use super::sole::{AT, SoleBroker, batch};
+use crate::share::BYTES_READ;
 
 const GROUP: &str = "workers";
 const ACCEPT: i8 = 1;
@@ -55,6 +56,15 @@ async fn join(sole: &SoleBroker, member: &'static str, topic: &'static str) -> S
         }
         tokio::task::yield_now().await;
     }
+}
+
+/// Appends one batch and waits until it is committed.
+async fn produce_to(sole: &SoleBroker, topic: &'static str, values: &[&str]) {
+    let records = Some(batch(Compression::None, values).into());
+    let partition_data = vec![PartitionProduceData { index: 0, records }];
+    let topic_data = vec![TopicProduceData { name: topic.into(), topic_id: Uuid::ZERO, partition_data }];
+    let request = ProduceRequest { acks: -1, timeout_ms: 30_000, topic_data, ..Default::default() };
+    assert_eq!(sole.broker.ask(&request, 9).await.unwrap().responses[0].partition_responses[0].error_code, 0);
 }
 
 fn fetch_request(group: &'static str, member: &'static str, epoch: i32, topic_id: Uuid) -> ShareFetchRequest {
@@ -138,17 +148,35 @@ async fn a_topic_that_appears_after_the_subscription_is_read_from_its_first_offs
     sole.set_of(ConfigResource::group(GROUP), &settings);
     assert!(join(&sole, "m1", "jobs").await.assignment.unwrap().topic_partitions.is_empty());
     sole.add_topic("jobs", TopicId(topic_id));
-    let records = Some(batch(Compression::None, &["first", "second"]).into());
-    let partition_data = vec![PartitionProduceData { index: 0, records }];
-    let topic_data = vec![TopicProduceData { name: "jobs".into(), topic_id, partition_data }];
-    sole.broker
-        .ask(&ProduceRequest { acks: -1, timeout_ms: 30_000, topic_data, ..Default::default() }, 9)
-        .await
-        .unwrap();
+    produce_to(&sole, "jobs", &["first", "second"]).await;
     while join(&sole, "m1", "jobs").await.assignment.unwrap().topic_partitions.is_empty() {
         tokio::task::yield_now().await;
     }
     assert_eq!(acquired(sole.broker.ask(&fetch_request(GROUP, "m1", 0, topic_id), 2).await.unwrap()), [(0, 1, 1)]);
+}
+
+#[tokio::test]
+async fn partitions_with_large_records_take_turns_and_little_is_read_in_vain() {
+    const RECORD_BYTES: usize = 60_000;
+    let (mut sole, value) = (leader().await, "x".repeat(RECORD_BYTES));
+    let mut topics = Vec::new();
+    for (name, id) in ["a", "b", "c", "d"].into_iter().zip(10_u8..) {
+        sole.add_topic(name, TopicId(Uuid([id; 16])));
+        produce_to(&sole, name, &[&value]).await;
+        produce_to(&sole, name, &[&value]).await;
+        topics.extend(fetch_request(GROUP, "m1", 0, Uuid([id; 16])).topics);
+    }
+    let (read_before, mut served) = (BYTES_READ.get(), Vec::new());
+    for epoch in 0..8 {
+        let topics = std::mem::take(&mut topics);
+        let request = ShareFetchRequest { max_bytes: 100_000, topics, ..fetch_request(GROUP, "m1", epoch, Uuid::ZERO) };
+        let answered = sole.broker.ask(&request, 2).await.unwrap().responses;
+        let with_records = answered.iter().filter(|topic| !topic.partitions[0].acquired_records.is_empty());
+        served.extend(with_records.map(|topic| topic.topic_id.0[0]));
+    }
+    assert_eq!(served, [10, 11, 12, 13, 10, 11, 12, 13]);
+    // Three times a partition is read to its end, and the batch of the next one does not fit.
+    assert_eq!((BYTES_READ.get() - read_before) / RECORD_BYTES, 8 + 3);
 }
 
 #[derive(Default)]

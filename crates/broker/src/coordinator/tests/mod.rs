@@ -13,7 +13,7 @@ use bytes::Bytes;
 use fake_log::FakeLog;
 use futures::FutureExt;
 use raftsman_coordinator::groups::{CoordinatorConfig, Groups, Record, Reply, Request};
-use raftsman_coordinator::runtime::{Machine as _, Record as _, Stored, TransactionalProducer};
+use raftsman_coordinator::runtime::{Record as _, Stored, TransactionalProducer};
 use raftsman_metadata::{MetadataDelta, MetadataEntry, MetadataImage, MetadataRecord, PartitionChange, PartitionImage};
 use raftsman_protocol::messages::heartbeat::HeartbeatRequest;
 use raftsman_protocol::messages::join_group::{JoinGroupRequest, JoinGroupRequestProtocol};

@@ -1,6 +1,9 @@
 //! The runtime with a machine that asks other brokers, which groups do not.
 
 use futures::FutureExt;
+use raftsman_coordinator::runtime::{Deadlines, Input, Machine, RequestId, Turn};
+use raftsman_net::panics::containing;
+use raftsman_protocol::Str;
 use raftsman_replica::SystemClock;
 
 use super::errands::{Errands, Request};
@@ -9,14 +12,14 @@ use crate::coordinator::runtime::Runtime;
 use crate::coordinator::shell::Shell;
 
 /// Leads the one partition of the errands' topic. Other brokers answer every errand with 7.
-fn lead(log: Arc<FakeLog>) -> Arc<Runtime<Errands>> {
-    let dial = |_, name| async move { (name, 7) }.boxed();
+fn lead<M: Machine<Config = (), Call = Str, Answer = (Str, i32)>>(log: Arc<FakeLog>) -> Arc<Runtime<M>> {
+    let dial = |_: LeaderEpoch, name: Str| async move { (name, 7) }.boxed();
     let shell = Shell::Running(Handle::current(), Arc::new(dial));
     let config = RuntimeConfig { broker_id: ME, answer_timeout: Duration::from_secs(5), message_max_bytes: 1_000 };
-    let runtime = Runtime::<Errands>::new(shell, log, (), config, Arc::new(SystemClock::start()));
+    let runtime = Runtime::<M>::new(shell, log, (), config, Arc::new(SystemClock::start()));
     tokio::spawn(crate::coordinator::timer::run(Arc::downgrade(&runtime)));
     let mut image = MetadataImage::default();
-    let topic = MetadataRecord::CreateTopic { name: Errands::TOPIC.into(), topic_id: OFFSETS };
+    let topic = MetadataRecord::CreateTopic { name: M::TOPIC.into(), topic_id: OFFSETS };
     image.replay(&MetadataEntry { base_version: image.version, records: vec![topic, partition_of(OFFSETS)] });
     runtime.publish(&MetadataDelta::between(&MetadataImage::default(), &image), &Arc::new(image));
     runtime
@@ -45,7 +48,7 @@ async fn ask(runtime: &Runtime<Errands>, name: &str, request: &Request) -> Optio
 #[tokio::test]
 async fn another_broker_answers_for_the_client() {
     let log = Arc::new(FakeLog::default());
-    let runtime = lead(Arc::clone(&log));
+    let runtime = lead::<Errands>(Arc::clone(&log));
     assert_eq!(run(&runtime, "a").await, Some(7));
     assert_eq!(log.batch_count(), 2, "what was asked and what came of it");
     runtime.shutdown();
@@ -56,7 +59,7 @@ async fn a_new_leader_asks_again_for_what_its_predecessor_did_not_finish() {
     let log = Arc::new(FakeLog::default());
     let sent = errands::Errand { name: "a".into(), progress: Some(errands::Progress::Sent) };
     log.put(batches::encode(&[sent], None, WallTime(0), LIMITS).unwrap().remove(0));
-    let runtime = lead(Arc::clone(&log));
+    let runtime = lead::<Errands>(Arc::clone(&log));
     while log.batch_count() < 2 {
         tokio::task::yield_now().await;
     }
@@ -67,7 +70,7 @@ async fn a_new_leader_asks_again_for_what_its_predecessor_did_not_finish() {
 #[tokio::test]
 async fn records_of_a_transaction_name_its_producer() {
     let log = Arc::new(FakeLog::default());
-    let runtime = lead(Arc::clone(&log));
+    let runtime = lead::<Errands>(Arc::clone(&log));
     let producer = TransactionalProducer { id: ProducerId(5), epoch: ProducerEpoch(2) };
     let at = TopicIdPartition { topic_id: OFFSETS, partition: 0 };
     for (result, committed, expected) in [(1, true, Some(1)), (2, false, Some(7))] {
@@ -79,5 +82,66 @@ async fn records_of_a_transaction_name_its_producer() {
         runtime.end_transaction(at, &marker(producer, committed)).await.unwrap();
         assert_eq!(run(&runtime, "a").await, expected);
     }
+    runtime.shutdown();
+}
+
+/// Answers whether a panic would be contained.
+#[derive(Debug)]
+struct Probe;
+
+#[derive(Debug, PartialEq)]
+enum Probing {
+    Read,
+    Write,
+    PanicWhileReading,
+}
+
+impl Machine for Probe {
+    const TOPIC: &'static str = "__probes";
+
+    type Config = ();
+    type Record = errands::Errand;
+    type State = ();
+    type Request = Probing;
+    type Reply = bool;
+    type Call = Str;
+    type Answer = (Str, i32);
+    type Timer = ();
+
+    fn replay(_state: &mut (), _record: &errands::Errand) {}
+
+    fn load(_turn: &mut Turn<'_, Probe>) -> Probe {
+        Probe
+    }
+
+    fn step(&mut self, turn: &mut Turn<'_, Probe>, input: Input<'_, Probe>, _rng: &mut dyn rand::Rng) {
+        match input {
+            Input::Request(_, Probing::PanicWhileReading) => std::panic::resume_unwind(Box::new(())),
+            Input::Request(caller, _) => turn.reply(caller.request, containing().is_some()),
+            _ => {}
+        }
+    }
+
+    fn only_reads(request: &Probing) -> bool {
+        *request != Probing::Write
+    }
+
+    fn replayed(&mut self, _record: &errands::Errand, _deadlines: &mut Deadlines<()>) {}
+
+    fn abandon(&mut self) -> Vec<RequestId> {
+        Vec::new()
+    }
+}
+
+#[tokio::test]
+async fn a_panic_is_survived_only_in_a_request_that_reads() {
+    let runtime = lead::<Probe>(Arc::default());
+    let driver = runtime.driver_of("a").unwrap();
+    while driver.is_loading() {
+        tokio::task::yield_now().await;
+    }
+    let answers = [Probing::PanicWhileReading, Probing::Read, Probing::Write]
+        .map(|request| driver.ask(&Asker::this_broker(), &request).unwrap());
+    assert_eq!(answers, [Err(ErrorCode::UnknownServerError), Ok(true), Ok(false)]);
     runtime.shutdown();
 }
