@@ -9,7 +9,7 @@
 use std::sync::Arc;
 
 use imbl::OrdMap;
-use raftsman_types::{BrokerEpoch, BrokerId, TopicId};
+use raftsman_types::{BrokerEpoch, BrokerId, TopicId, TopicIdPartition};
 
 use crate::{
     BrokerRegistration, BrokerState, ConfigResource, EntryOutcome, MetadataEntry, MetadataImage, MetadataRecord,
@@ -143,6 +143,9 @@ impl MetadataImage {
     fn delete_topic(&mut self, topic_id: TopicId) {
         if let Some(topic) = self.topics.remove(&topic_id) {
             self.topic_ids.remove(&topic.name);
+            for (partition, _) in topic.partitions.iter().filter(|(_, state)| state.is_moving()) {
+                self.moving.remove(&TopicIdPartition { topic_id, partition: *partition });
+            }
             self.configs.remove(&ConfigResource::topic(topic.name.clone()));
         }
     }
@@ -157,6 +160,7 @@ impl MetadataImage {
         if !topic.partitions.contains_key(&partition) {
             check(&topic.name, partition, state)?;
             Arc::make_mut(topic).partitions.insert(partition, state.clone());
+            self.moving.extend(state.is_moving().then_some(TopicIdPartition { topic_id, partition }));
         }
         Ok(())
     }
@@ -166,6 +170,12 @@ impl MetadataImage {
         let Some(before) = topic.partitions.get(&change.partition) else { return Ok(()) };
         let after = change.applied_to(before);
         check(&topic.name, change.partition, &after)?;
+        let at = TopicIdPartition { topic_id: change.topic_id, partition: change.partition };
+        if after.is_moving() {
+            self.moving.insert(at);
+        } else if before.is_moving() {
+            self.moving.remove(&at);
+        }
         Arc::make_mut(topic).partitions.insert(change.partition, Arc::new(after));
         Ok(())
     }

@@ -74,7 +74,6 @@ pub fn broker_config(config: &ServerConfig, cluster_id: Option<&str>) -> Result<
         delete_topic: settings.flag("delete.topic.enable"),
         raw: settings.given(),
         loggers: logging::loggers(),
-        ..BrokerConfig::default()
     })
 }
 

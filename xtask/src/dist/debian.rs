@@ -17,7 +17,7 @@ User=raftsman
 ExecStart=/usr/bin/raftsman server /etc/raftsman/server.properties
 Restart=on-failure
 # Leaderships are moved first, which takes up to five seconds.
-TimeoutStopSec=30
+TimeoutStopSec=120
 LimitNOFILE=100000
 StateDirectory=raftsman
 ProtectSystem=full

@@ -23,6 +23,7 @@ use crate::cluster::{
 use crate::config::BrokerConfig;
 use crate::coordinator::{CoordinatorService, ShareStateService, TransactionService};
 use crate::metrics::RequestMetrics;
+use crate::peers::Peers;
 use crate::share::{DeadLetterTopics, ShareService};
 use crate::telemetry::ClientMetrics;
 use raftsman_replica::{HeartbeatAnswer, MissingReplicas, ReplicaConfig, ReplicaManager};
@@ -76,15 +77,14 @@ pub(super) fn start(
     let controller = ControllerClient::new(lifecycle.handle().clone(), standing.clone(), endpoints);
     let replicas = open_replicas(&config, directories, &controller, background.handle())?;
     let create_topics = topic_creator(controller.clone());
+    let (peers, tokio) = (Peers::new(config.node_id, config.login.clone()), background.handle().clone());
+    let share_states = ShareStateService::new(&config, replicas.clone(), peers.clone(), tokio.clone());
     let coordinator =
-        CoordinatorService::new(&config, replicas.clone(), create_topics.clone(), background.handle().clone());
+        CoordinatorService::new(&config, replicas.clone(), create_topics.clone(), share_states.clone(), tokio.clone());
     let producer_ids = Arc::new(ProducerIds::new(controller.clone()));
     let (groups, ids) = (coordinator.clone(), producer_ids.source());
-    let transactions = TransactionService::new(&config, replicas.clone(), groups, ids, background.handle().clone());
-    let peers = transactions.peers().clone();
-    let dead_letters = DeadLetterTopics::new(&config, peers.clone(), create_topics);
-    let share_states = ShareStateService::new(&config, replicas.clone(), peers, background.handle().clone());
-    let tokio = background.handle().clone();
+    let transactions = TransactionService::new(&config, replicas.clone(), peers.clone(), groups, ids, tokio.clone());
+    let dead_letters = DeadLetterTopics::new(&config, peers, create_topics);
     let share = ShareService::new(&config.share, replicas.clone(), share_states.clone(), dead_letters, tokio);
     let state = Arc::new(BrokerState {
         share_states,

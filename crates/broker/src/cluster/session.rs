@@ -18,6 +18,8 @@ use raftsman_replica::{HeartbeatAnswer, MissingReplicas};
 
 /// The most unanswered heartbeats before a stream counts as stuck.
 const MAX_UNANSWERED: usize = 32;
+/// The longest time between heartbeats while the metadata changes or this broker stops.
+const HURRIED_INTERVAL: Duration = Duration::from_millis(100);
 const RETRY: Duration = Duration::from_millis(50);
 /// The pause after an answer that will probably not change soon.
 const SLOW_RETRY: Duration = Duration::from_millis(500);
@@ -187,7 +189,7 @@ impl Session {
         let mut images = self.cache.subscribe();
         let mut offline = self.standing.offline_directory_changes();
         let mut wants_shutdown = self.wants_shutdown.clone();
-        let mut last_reply = Instant::now();
+        let (mut last_reply, mut last_sent) = (Instant::now(), Instant::now());
         loop {
             tokio::select! {
                 reply = replies.message() => {
@@ -208,9 +210,12 @@ impl Session {
                         last_reply = Instant::now();
                     }
                 }
-                // A fenced broker is unfenced as soon as it has caught up, so every version is
-                // reported.
-                Ok(()) = images.changed(), if !self.standing.status().unfenced => {}
+                // A fenced broker is unfenced as soon as it has caught up, so it reports every
+                // version at once. Handovers of other brokers wait for a report, too.
+                Ok(()) = images.changed() => if self.standing.status().unfenced {
+                    ticks.reset_at((last_sent + self.heartbeat_interval.min(HURRIED_INTERVAL)).max(Instant::now()));
+                    continue;
+                },
                 Ok(()) = offline.changed() => {}
                 Ok(()) = wants_shutdown.changed() => {}
             }
@@ -219,6 +224,10 @@ impl Session {
             }
             if let Err(end) = self.send_heartbeat(&mut stream, address) {
                 return end;
+            }
+            last_sent = Instant::now();
+            if *wants_shutdown.borrow() {
+                ticks.reset_after(self.heartbeat_interval.min(HURRIED_INTERVAL));
             }
         }
     }

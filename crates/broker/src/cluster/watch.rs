@@ -1,3 +1,4 @@
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -98,11 +99,12 @@ impl MetadataWatch {
             Err(error) => return WatchError::Attempt(error),
         };
         tracing::debug!(controller = address, version = self.image.version, "following metadata");
+        let (controllers, offered) = (self.controllers.clone(), self.offered.subscribe());
+        let mut outdated = pin!(controllers.outdated(address, || offered.borrow().version));
         loop {
             let message = tokio::select! {
-                biased;
                 message = updates.message() => message,
-                () = self.controllers.outdated(address, self.image.version) => return WatchError::Outdated,
+                () = &mut outdated => return WatchError::Outdated,
             };
             match message {
                 Ok(Some(update)) => {

@@ -19,13 +19,13 @@ use crate::output::{complain, say};
 /// Partitions that move at the same time. Few, so that an interrupted command has little to cancel.
 const AT_ONCE: usize = 20;
 /// How often the cluster is asked which moves are over.
-const LOOK_EVERY: Duration = Duration::from_millis(250);
+pub(super) const LOOK_EVERY: Duration = Duration::from_millis(250);
 /// How often brokers are asked how much of a replica they have.
 const MEASURE_EVERY: Duration = Duration::from_secs(2);
 /// A partition that has not arrived and that no broker moves for so long is not moving any more.
 const LOST_AFTER: Duration = Duration::from_secs(10);
 /// How long a cluster that does not answer is asked again.
-const PATIENCE: Duration = Duration::from_secs(60);
+pub(super) const PATIENCE: Duration = Duration::from_secs(60);
 /// The load changes while replicas move. After this many plans it is even enough; only brokers that
 /// leave are emptied further.
 const PLANS: usize = 3;

@@ -1,9 +1,12 @@
 //! Limits for how fast replicas move, in Kafka's settings of topics and brokers (KIP-73).
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Instant;
 
 use raftsman_client::{Client, ClientError, ConfigChange, ConfigEntry, ConfigResource, ConfigSource, ResourceKind};
+use raftsman_types::ErrorCode;
 
+use super::execute::{LOOK_EVERY, PATIENCE};
 use crate::failure::Failure;
 use crate::reassign_partitions::plan::Plan as Assignment;
 use crate::reassign_partitions::throttle::{FOLLOWERS, LEADERS, RATES, throttled_replicas};
@@ -25,16 +28,31 @@ pub async fn set(client: &Client, wanted: &Assignment, current: &Assignment, rat
         });
         let changes: Vec<ConfigChange> = changes.collect();
         if !changes.is_empty() {
-            client.alter_configs(&of(ResourceKind::Topic, topic), &changes).await?;
+            alter(client, &of(ResourceKind::Topic, topic), &changes).await?;
         }
     }
     let live = client.metadata().brokers.keys().copied().collect::<BTreeSet<i32>>();
     let concerned: BTreeSet<i32> = wanted.values().chain(current.values()).flatten().copied().collect();
     for id in concerned.intersection(&live) {
         let changes = RATES.map(|name| ConfigChange::Set(name.to_owned(), rate.to_string()));
-        client.alter_configs(&of(ResourceKind::Broker, &id.to_string()), &changes).await?;
+        alter(client, &of(ResourceKind::Broker, &id.to_string()), &changes).await?;
     }
     Ok(())
+}
+
+/// Changes settings, and repeats that while the outcome is unknown or no controller answers.
+async fn alter(client: &Client, resource: &ConfigResource, changes: &[ConfigChange]) -> Result<(), ClientError> {
+    let began = Instant::now();
+    loop {
+        match client.alter_configs(resource, changes).await {
+            Err(ClientError::Server { code: ErrorCode::RequestTimedOut | ErrorCode::NotController, .. })
+                if began.elapsed() < PATIENCE =>
+            {
+                tokio::time::sleep(LOOK_EVERY).await;
+            }
+            result => return result,
+        }
+    }
 }
 
 /// The list with these replicas, unless it has all of them already.
@@ -80,7 +98,7 @@ async fn delete(
 ) -> Result<bool, Failure> {
     let changes: Vec<ConfigChange> = entries.map(|entry| ConfigChange::Delete(entry.name.clone())).collect();
     if !changes.is_empty() {
-        client.alter_configs(resource, &changes).await?;
+        alter(client, resource, &changes).await?;
     }
     Ok(!changes.is_empty())
 }

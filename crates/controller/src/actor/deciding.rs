@@ -1,7 +1,5 @@
 //! Turns waiting requests into entries, and plans what follows from a decision.
 
-use std::time::Duration;
-
 use raftsman_metadata::MetadataEntry;
 use raftsman_net::panics::contain;
 use raftsman_types::{ErrorCode, MonotonicTime};
@@ -9,10 +7,7 @@ use rand::Rng;
 
 use super::pipeline::{Origin, Parked};
 use super::{Actor, Effect, InFlight, Phase, ProposalId};
-use crate::decide::{self, LEADERS_MOVED_AT_ONCE, Outcome, Reply, Request, RequestError, Situation};
-
-/// How long a broker that lags may delay the next step of a handover.
-const HANDOVER_PATIENCE: Duration = Duration::from_secs(5);
+use crate::decide::{self, Outcome, Reply, Request, RequestError, Situation};
 
 impl<R: Rng> Actor<R> {
     /// Decides requests and proposes entries as far as possible.
@@ -30,9 +25,6 @@ impl<R: Rng> Actor<R> {
         }
         while !self.pipeline.is_full() {
             if let Some(own) = self.urgent.pop_front() {
-                if own.is_handover() {
-                    self.handover_due = now + HANDOVER_PATIENCE;
-                }
                 let request = own.request();
                 self.decide(now, Origin::Own(own), request, effects);
             } else if let Some((id, request)) = self.queue.pop_front() {
@@ -53,7 +45,7 @@ impl<R: Rng> Actor<R> {
         let (outcome, incident) = match &request {
             Some(request) => {
                 let outcome = self.checked_outcome(now, request, effects);
-                self.plan_rebalance(now, request, outcome.records().count());
+                self.plan_rebalance(now, request, &outcome);
                 let incident = self.incidents.describe(&origin, request, self.pipeline.image(), &outcome);
                 (outcome, incident)
             }
@@ -63,7 +55,12 @@ impl<R: Rng> Actor<R> {
             }
         };
         self.parked += 1;
-        let Some(parked) = self.pipeline.accept(origin, outcome, incident) else { return };
+        let is_step = request.is_some_and(|request| outcome.is_step_of(&request));
+        let answerable = self.pipeline.accept(origin, outcome, incident);
+        if is_step {
+            self.pacing.stepped(now, self.pipeline.last_version());
+        }
+        let Some(parked) = answerable else { return };
         match &mut self.in_flight {
             Some(in_flight) => in_flight.parked.push(parked),
             None => self.release(parked, None, self.applied.version, effects),
@@ -91,21 +88,30 @@ impl<R: Rng> Actor<R> {
             },
             Err(panicked) => panicked.to_string(),
         };
-        let message = format!("the controller refused a request and changed nothing: {fault}");
-        effects.extend(self.incidents.refusal(&message).map(Effect::Report));
+        let refused = match request {
+            Request::FenceBroker(dead) => {
+                self.sessions.expire_again(now, dead.broker);
+                format!("to fence broker {}", dead.broker)
+            }
+            Request::Forwarded(forwarded) => format!("a request of the client at {}", forwarded.client.address),
+            _ => "a request of a broker".to_owned(),
+        };
+        let message = format!("the controller refused {refused} and changed nothing: {fault}");
+        effects.extend(self.incidents.refusal(now, &message).map(Effect::Report));
         let error = RequestError { code: ErrorCode::UnknownServerError, message };
         Outcome { entries: Vec::new(), reply: request.refused(error) }
     }
 
-    fn plan_rebalance(&mut self, now: MonotonicTime, request: &Request, changed: usize) {
+    fn plan_rebalance(&mut self, now: MonotonicTime, request: &Request, outcome: &Outcome) {
+        let has_changed = !outcome.entries.is_empty();
         match request {
-            Request::RebalanceLeaders if changed >= LEADERS_MOVED_AT_ONCE => self.rebalance_at = Some(now),
+            Request::RebalanceLeaders if outcome.is_step_of(request) => self.rebalance_at = Some(now),
             // Clients do not reconnect at once to a broker that has come back.
-            Request::UnfenceBroker(_) if changed > 0 => {
+            Request::UnfenceBroker(_) if has_changed => {
                 self.rebalance_at = None;
                 self.rebalance_soon(now);
             }
-            Request::AlterPartition(_) | Request::Balance(_) if changed > 0 => self.rebalance_soon(now),
+            Request::AlterPartition(_) | Request::Balance(_) if has_changed => self.rebalance_soon(now),
             _ => {}
         }
     }

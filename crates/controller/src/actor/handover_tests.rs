@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use raftsman_metadata::MetadataRecord;
 use raftsman_protocol::messages::create_topics::{CreatableReplicaAssignment, CreatableTopic};
 use raftsman_types::ErrorCode;
 
@@ -85,6 +86,25 @@ fn a_broker_that_lags_delays_a_handover_only_for_a_while() {
         beat(&mut bench, 2, true);
     }
     assert_eq!(led_by(&bench, 2), 500);
+    assert!(lines(&mut bench)[0].1.starts_with("broker 1 has not applied new leaders for 5s"));
+    for _ in 0..300 {
+        bench.now += 100;
+        bench.other.clear();
+        send(&mut bench, lagging.clone());
+        beat(&mut bench, 2, true);
+    }
+    assert!(matches!(bench.other.last(), Some(Effect::AnswerHeartbeat { reply, .. }) if reply.may_shut_down));
+}
+
+#[test]
+fn brokers_with_few_partitions_do_not_wait_for_each_other() {
+    let mut bench = cluster(5);
+    for broker in [1, 2] {
+        let heartbeat = Heartbeat { wants_shutdown: true, ..bench.beat(broker) };
+        bench.step(Event::Session(SessionEvent::Heartbeat { stream: StreamId(broker as u64), heartbeat }));
+    }
+    bench.commit_all();
+    assert!(!bench.log.is_active(BrokerId(1)) && !bench.log.is_active(BrokerId(2)));
 }
 
 #[test]
@@ -104,13 +124,14 @@ fn leaderships_return_as_fast_as_the_brokers_take_them() {
         bench.ask(Request::ControlledShutdown(bench.reference(2)));
         bench.commit_all();
     }
-    let mut led = vec![led_by(&bench, 2)];
+    let (mut led, mut slow) = (vec![led_by(&bench, 2)], bench.beat(1));
     for round in 0..140 {
         bench.now += 100;
         // Broker 1 needs five rounds to apply a step.
-        let heartbeat = bench.beat(1);
-        let metadata_version = if round % 5 == 0 { heartbeat.metadata_version } else { 1 };
-        send(&mut bench, Heartbeat { metadata_version, ..heartbeat });
+        if round % 5 == 0 {
+            slow = bench.beat(1);
+        }
+        send(&mut bench, slow.clone());
         beat(&mut bench, 2, false);
         bench.step(Event::Tick);
         bench.commit_all();
@@ -158,6 +179,23 @@ fn a_change_that_cannot_be_replayed_is_refused_and_logged_once() {
     bench.ask(create_on(&bench, "other", &[2]));
     bench.commit_all();
     assert!(bench.log.topic_by_name("other").is_some());
+
+    // The broker is fenced once the partition is gone.
+    let pass_a_session = |bench: &mut Bench| {
+        for _ in 0..12 {
+            bench.now += 100;
+            beat(bench, 1, false);
+            bench.step(Event::Tick);
+            bench.commit_all();
+        }
+        bench.log.is_active(BrokerId(2))
+    };
+    assert!(pass_a_session(&mut bench));
+    bench.log.replay_record(&MetadataRecord::DeleteTopic { topic_id: id });
+    bench.log.version += 1;
+    bench.tell_image();
+    bench.actor.pipeline = Pipeline::new(&bench.log);
+    assert!(!pass_a_session(&mut bench));
 }
 
 #[test]

@@ -3,16 +3,18 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
+use std::time::Duration;
 
-use raftsman_metadata::{BrokerState, MetadataImage, MetadataRecord, PartitionChange, RecoveryState};
-use raftsman_types::BrokerId;
+use raftsman_metadata::{BrokerState, MetadataImage, MetadataRecord, PartitionChange};
+use raftsman_types::{BrokerId, MonotonicTime};
 
 use super::pipeline::{Origin, Own};
-use crate::decide::{Forwarded, KafkaRequest, LEADERS_MOVED_AT_ONCE, Outcome, RegisterBroker, Request};
+use crate::decide::{Forwarded, KafkaRequest, Outcome, RegisterBroker, Request};
 use crate::heartbeat::Expiry;
 
 /// How many partitions a line names.
 const NAMED: usize = 3;
+const REPEAT_AFTER: Duration = Duration::from_secs(60);
 
 /// A line of the log.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -33,15 +35,18 @@ pub enum Severity {
 pub(super) struct Incidents {
     /// What earlier steps did: of a broker that stops, or of a rebalance (`None`).
     steps: BTreeMap<Option<BrokerId>, Changes>,
-    last_refusal: Option<String>,
+    last_refusal: Option<(MonotonicTime, String)>,
 }
 
 impl Incidents {
-    /// The line for a refused change, unless it repeats the last one. Brokers repeat some requests
-    /// with every heartbeat.
-    pub(super) fn refusal(&mut self, text: &str) -> Option<Incident> {
-        let is_new = self.last_refusal.replace(text.to_owned()).is_none_or(|last| last != text);
-        is_new.then(|| Incident { severity: Severity::Error, text: text.to_owned() })
+    /// The line for a refused change, unless it was logged a moment ago. Brokers repeat some
+    /// requests with every heartbeat.
+    pub(super) fn refusal(&mut self, now: MonotonicTime, text: &str) -> Option<Incident> {
+        if self.last_refusal.as_ref().is_some_and(|(at, last)| last == text && now < *at + REPEAT_AFTER) {
+            return None;
+        }
+        self.last_refusal = Some((now, text.to_owned()));
+        Some(Incident { severity: Severity::Error, text: text.to_owned() })
     }
 
     /// The line for an outcome that was decided on `image`, if it is worth one.
@@ -52,17 +57,13 @@ impl Incidents {
         image: &MetadataImage,
         outcome: &Outcome,
     ) -> Option<Incident> {
-        let (key, goes_on) = match request {
+        let key = match request {
             // Leaders log their own changes of the ISR, and the balancer has its own figures.
             Request::AlterPartition(_) | Request::Balance(_) | Request::AllocateProducerIds(_) => return None,
-            Request::RebalanceLeaders => (Some(None), outcome.records().count() >= LEADERS_MOVED_AT_ONCE),
+            Request::RebalanceLeaders => Some(None),
             _ if outcome.entries.is_empty() => return None,
-            Request::ControlledShutdown(broker) => {
-                let is_step = matches!(outcome.records().last(), Some(MetadataRecord::ChangePartition(_)));
-                (Some(Some(broker.broker)), is_step)
-            }
-            Request::FenceBroker(broker) => (Some(Some(broker.broker)), false),
-            _ => (None, false),
+            Request::ControlledShutdown(broker) | Request::FenceBroker(broker) => Some(Some(broker.broker)),
+            _ => None,
         };
         let mut changes = key.and_then(|key| self.steps.remove(&key)).unwrap_or_default();
         for record in outcome.records() {
@@ -70,12 +71,12 @@ impl Incidents {
                 changes.add(image, change);
             }
         }
-        if let Some(key) = key.filter(|_| goes_on) {
+        if let Some(key) = key.filter(|_| outcome.is_step_of(request)) {
             self.steps.insert(key, changes);
             return None;
         }
         let (severity, cause) = cause(origin, request, image, &changes)?;
-        let is_harmful = changes.leaderless.count + changes.unclean.count > 0;
+        let is_harmful = changes.leaderless.count + changes.stranded.count + changes.unclean.count > 0;
         let severity = if is_harmful { Severity::Warning } else { severity };
         Some(Incident { severity, text: format!("{cause}{changes}") })
     }
@@ -152,7 +153,7 @@ fn by_client(forwarded: &Forwarded, image: &MetadataImage, changes: &Changes) ->
                 held => (
                     Severity::Warning,
                     format!(
-                        "broker {id} was unregistered by {client}, and its {held} replicas are out of sync until they are \
+                        "broker {id} was unregistered by {client}, and its replicas of {held} partitions are out of sync until they are \
                          reassigned"
                     ),
                 ),
@@ -173,6 +174,8 @@ struct Changes {
     led_again: Partitions,
     unclean: Partitions,
     leaderless: Partitions,
+    /// Without a leader, and now without an eligible replica, too.
+    stranded: Partitions,
     shrunk: Partitions,
 }
 
@@ -182,9 +185,12 @@ impl Changes {
         let Some(before) = topic.partition(change.partition) else { return };
         let leadership = match change.leader {
             Some(None) => Some(&mut self.leaderless),
-            Some(_) if change.recovery_state == Some(RecoveryState::Recovering) => Some(&mut self.unclean),
+            Some(Some(id)) if !before.isr.contains(&id) && !before.elr.contains(&id) => Some(&mut self.unclean),
             Some(_) if before.leader.is_none() => Some(&mut self.led_again),
             Some(_) => Some(&mut self.new_leader),
+            None if before.leader.is_none() && change.elr.as_ref().is_some_and(Vec::is_empty) => {
+                Some(&mut self.stranded)
+            }
             None => None,
         };
         if let Some(partitions) = leadership {
@@ -204,6 +210,7 @@ impl fmt::Display for Changes {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let kinds = [
             ("No leader", &self.leaderless),
+            ("No leader, and no replica known to have all records", &self.stranded),
             ("Leader that may lack acknowledged records", &self.unclean),
             ("New leader", &self.new_leader),
             ("Led again", &self.led_again),

@@ -52,6 +52,7 @@ mod event;
 #[cfg(test)]
 mod handover_tests;
 mod incident;
+mod pacing;
 mod pipeline;
 mod returns;
 #[cfg(test)]
@@ -71,6 +72,7 @@ use balancer::{Balancer, BalancerStep};
 pub use event::{Effect, Event, NotDecided, ProposalId, ProposalOutcome, RequestId};
 use incident::Incidents;
 pub use incident::{Incident, Severity};
+use pacing::Pacing;
 use pipeline::{Origin, Own, Parked, Pipeline};
 use returns::Returns;
 
@@ -133,10 +135,7 @@ pub struct Actor<R> {
     sessions: Sessions,
     returns: Returns,
     rebalance_at: Option<MonotonicTime>,
-    /// The version after the last step in which leaderships of live brokers moved.
-    last_handover: u64,
-    /// When the next step no longer waits for brokers that lack that version.
-    handover_due: MonotonicTime,
+    pacing: Pacing,
     balancer: Balancer,
     incidents: Incidents,
 }
@@ -161,8 +160,7 @@ impl<R: Rng> Actor<R> {
             sessions,
             returns: Returns::default(),
             rebalance_at: None,
-            last_handover: 0,
-            handover_due: MonotonicTime::default(),
+            pacing: Pacing::default(),
             balancer: Balancer::default(),
             incidents: Incidents::default(),
         }
@@ -237,19 +235,13 @@ impl<R: Rng> Actor<R> {
         self.sessions.tick(now, &self.applied, &mut wanted);
         self.carry_out(now, wanted, effects);
         if self.rebalance_at.is_some_and(|at| now >= at) {
-            if self.may_hand_over(now) {
+            if self.pacing.may_step(now, (&self.sessions, &self.applied), effects) {
                 self.rebalance_at = None;
                 self.ask_oneself(Own::Rebalance);
             } else {
                 self.rebalance_at = Some(now + HEARTBEAT_INTERVAL / 2);
             }
         }
-    }
-
-    /// Whether the next step may move leaderships of live brokers.
-    fn may_hand_over(&self, now: MonotonicTime) -> bool {
-        let is_applied = self.sessions.have_applied(&self.applied, self.last_handover);
-        !self.own.iter().any(Own::is_handover) && (is_applied || now >= self.handover_due)
     }
 
     fn balance(&mut self, now: MonotonicTime, effects: &mut Vec<Effect>) {
@@ -272,11 +264,12 @@ impl<R: Rng> Actor<R> {
                 SessionEffect::Expire(broker, expiry) => self.ask_oneself(Own::Fence(broker, expiry)),
                 SessionEffect::StandAside(broker) => self.ask_oneself(Own::StandAside(broker)),
                 SessionEffect::Unfence(broker) => self.ask_oneself(Own::Unfence(broker)),
-                SessionEffect::StartShutdown(broker) if self.may_hand_over(now) => {
-                    self.ask_oneself(Own::Shutdown(broker))
+                SessionEffect::StartShutdown(broker) => {
+                    // Otherwise the broker asks again with its next heartbeat.
+                    if self.pacing.may_step(now, (&self.sessions, &self.applied), effects) {
+                        self.ask_oneself(Own::Shutdown(broker));
+                    }
                 }
-                // The broker asks again with its next heartbeat.
-                SessionEffect::StartShutdown(_) => {}
                 SessionEffect::DirectoriesOffline(broker, directories) => {
                     self.ask_oneself(Own::DirectoriesOffline(broker, directories));
                 }
@@ -427,6 +420,7 @@ impl<R: Rng> Actor<R> {
         self.rebalance_at = None;
         self.balancer = Balancer::default();
         self.incidents = Incidents::default();
+        self.pacing = Pacing::default();
     }
 
     fn release(&mut self, parked: Parked, failure: Option<NotDecided>, version: u64, effects: &mut Vec<Effect>) {
@@ -439,9 +433,6 @@ impl<R: Rng> Actor<R> {
                 effects.push(Effect::Reply { id, reply, version });
             }
             Origin::Own(own) => {
-                if own.is_handover() {
-                    self.last_handover = version;
-                }
                 self.own.remove(&own);
             }
         }

@@ -34,11 +34,6 @@ pub(super) enum Own {
 }
 
 impl Own {
-    /// Whether it moves leaderships away from brokers that still serve.
-    pub(super) fn is_handover(&self) -> bool {
-        matches!(self, Own::Shutdown(_) | Own::Rebalance)
-    }
-
     /// The request for `decide`. Forming the cluster is decided elsewhere.
     pub(super) fn request(&self) -> Option<Request> {
         Some(match self {
@@ -92,6 +87,11 @@ impl Pipeline {
     /// The image for the next decision.
     pub(super) fn image(&self) -> &MetadataImage {
         &self.image
+    }
+
+    /// The version of the image once everything that is decided is committed.
+    pub(super) fn last_version(&self) -> u64 {
+        self.image.version + u64::from(!self.waiting.is_empty())
     }
 
     /// Whether further requests should wait undecided.

@@ -14,7 +14,7 @@ use super::brokers::refusal;
 use super::election::change_between;
 use super::forwarded::Call;
 use super::outcome::{Decision, Draft};
-use super::reassignment::{cancelled, completed, is_moving, remaining, started};
+use super::reassignment::{cancelled, completed, remaining, started};
 
 pub(super) fn alter_partition_reassignments(
     call: &Call<'_>,
@@ -64,7 +64,7 @@ fn alter(
     let before = topic.partition(index).ok_or_else(|| unknown(format!("Unable to find partition {name}:{index}.")))?;
     let may_lose = image.unclean_leader_election(name, call.situation.settings.unclean_leader_election);
     let after = match &wanted.replicas {
-        None if !is_moving(before) => {
+        None if !before.is_moving() => {
             return Err(refusal(ErrorCode::NoReassignmentInProgress, "No partition reassignment is in progress."));
         }
         None => cancelled(call.situation, draft, (topic, index), before, may_lose).ok_or_else(|| {

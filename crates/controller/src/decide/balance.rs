@@ -18,7 +18,7 @@ use raftsman_types::{BrokerId, TopicIdPartition, TopicPartition};
 
 use super::election::change_between;
 use super::outcome::{Draft, Outcome};
-use super::reassignment::{cancelled, completed, is_moving, remaining, started};
+use super::reassignment::{cancelled, completed, remaining, started};
 use super::{Reply, Situation};
 
 /// Partitions that the balancer moves at the same time.
@@ -61,7 +61,7 @@ pub fn propose_moves(image: &MetadataImage, figures: &LoadFigures) -> Vec<Propos
                 topic: *topic,
                 replicas: remaining(state),
                 bytes: figures.bytes.get(at).copied().unwrap_or(0),
-                is_pinned: is_moving(state),
+                is_pinned: state.is_moving(),
             })
             .collect(),
     };
@@ -99,7 +99,7 @@ fn is_whole(image: &MetadataImage) -> bool {
 }
 
 fn moving_state<'a>(image: &'a MetadataImage, at: &TopicPartition) -> Option<&'a Arc<PartitionImage>> {
-    image.topic_by_name(&at.topic)?.partition(at.partition).filter(|state| is_moving(state))
+    image.topic_by_name(&at.topic)?.partition(at.partition).filter(|state| state.is_moving())
 }
 
 /// How many of the balancer's moves have not ended.
@@ -160,18 +160,18 @@ fn start(situation: &Situation<'_>, draft: &mut Draft, proposal: &ProposedMove) 
     let (index, before) = (proposal.at.partition, topic.partition(proposal.at.partition)?);
     let takes = |id: BrokerId| image.is_active(id) && image.broker(id).is_some_and(|broker| !image.is_cordoned(broker));
     let can_hold = |id: &BrokerId| before.has_replica(*id) || takes(*id);
-    if before.replicas != proposal.before || is_moving(before) || !proposal.after.iter().all(can_hold) {
+    if before.replicas != proposal.before || before.is_moving() || !proposal.after.iter().all(can_hold) {
         return None;
     }
     let after = started(image, &topic, before, &proposal.after);
     let after = completed(situation, draft, (&topic, index), after);
     let at = TopicPartition { topic: topic.name.clone(), partition: index };
-    if is_moving(&after) {
+    if after.is_moving() {
         limit(draft, &at, &before.replicas, &after.adding_replicas);
     }
     let change = change_between(&topic, index, before, &after)?;
     draft.push(MetadataRecord::ChangePartition(change));
-    is_moving(&after).then_some(at)
+    after.is_moving().then_some(at)
 }
 
 /// Leaves a partition where it was. False if that is impossible, because the old replicas cannot lead.

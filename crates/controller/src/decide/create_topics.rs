@@ -188,7 +188,7 @@ fn colliding_name(image: &MetadataImage, name: &str) -> Option<String> {
     let mut words = name.split(['.', '_']);
     let mut spellings = vec![words.next()?.to_owned()];
     for word in words {
-        let longer = spellings.iter().flat_map(|start| ['.', '_'].map(|joint| format!("{start}{joint}{word}")));
+        let longer = spellings.iter().flat_map(|start| [".", "_"].map(|joint| [start, joint, word].concat()));
         spellings = longer.filter(begins_a_name).collect();
     }
     spellings.into_iter().find(|spelling| image.topic_ids.contains_key(spelling.as_str()))

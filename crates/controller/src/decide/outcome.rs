@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use raftsman_metadata::{BrokenInvariant, MetadataImage, MetadataRecord};
 use raftsman_types::{BrokerId, ErrorCode, TopicIdPartition};
 
-use super::{BrokerReference, Reply, RequestError};
+use super::{BrokerReference, LEADERS_MOVED_AT_ONCE, Reply, Request, RequestError};
 
 /// A decision: records, split into entries after each of which the image is valid, and the reply
 /// that is sent once they are committed.
@@ -29,6 +29,15 @@ impl Outcome {
     pub fn check(&self, image: &MetadataImage) -> Result<(), BrokenInvariant> {
         let mut image = image.clone();
         self.records().try_for_each(|record| image.try_replay_record(record))
+    }
+
+    /// Whether it moves a part of many leaderships, so that the request has to be made again.
+    pub fn is_step_of(&self, request: &Request) -> bool {
+        match request {
+            Request::RebalanceLeaders => self.records().count() >= LEADERS_MOVED_AT_ONCE,
+            Request::ControlledShutdown(_) => matches!(self.records().last(), Some(MetadataRecord::ChangePartition(_))),
+            _ => false,
+        }
     }
 
     /// The records of all entries.
@@ -138,7 +147,8 @@ impl Draft {
     }
 
     /// Makes the changes that a client asked for in one topic. They go into one entry, so that no
-    /// broker sees a part of them and a controller that fails leaves all or none.
+    /// broker sees a part of them and a controller that fails leaves all or none. Only changes of
+    /// over 10,000 existing partitions can exceed an entry and be split.
     pub(super) fn as_one_entry<T>(&mut self, change: impl FnOnce(&mut Draft) -> T) -> T {
         self.split_bytes = TOPIC_BYTES;
         let result = change(self);

@@ -11,11 +11,6 @@ use super::brokers::directory_of;
 use super::election::{Electorate, Wanted};
 use super::outcome::Draft;
 
-/// Whether a reassignment of the partition is under way.
-pub(super) fn is_moving(state: &PartitionImage) -> bool {
-    !state.adding_replicas.is_empty() || !state.removing_replicas.is_empty()
-}
-
 /// The replicas that a partition has after a move that is under way.
 pub(super) fn remaining(state: &PartitionImage) -> Vec<BrokerId> {
     state.replicas.iter().copied().filter(|id| !state.removing_replicas.contains(id)).collect()
@@ -59,7 +54,7 @@ pub(super) fn completed(
     (topic, index): (&TopicImage, i32),
     state: PartitionImage,
 ) -> PartitionImage {
-    if !is_moving(&state) || !state.adding_replicas.iter().all(|id| state.isr.contains(id)) {
+    if !state.is_moving() || !state.adding_replicas.iter().all(|id| state.isr.contains(id)) {
         return state;
     }
     let stays = |id: &BrokerId| !state.removing_replicas.contains(id);

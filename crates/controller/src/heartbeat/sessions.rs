@@ -13,6 +13,9 @@ use crate::decide::{BrokerReference, Liveness};
 /// How long to wait for the result of a probe that the driver does not report.
 const PROBE_GIVEN_UP: Duration = Duration::from_millis(5 * PROBE_TIMEOUT.as_millis() as u64);
 
+/// How long a broker that leads nothing any more waits for a broker that lags.
+const STOP_PATIENCE: Duration = Duration::from_secs(20);
+
 /// The sessions of all brokers, on the active controller. Each step gets the committed image.
 #[derive(Debug)]
 pub struct Sessions {
@@ -55,8 +58,8 @@ struct Session {
     /// heartbeat.
     has_expired: bool,
     wants_shutdown: bool,
-    /// While the broker stops: the first version in which it leads nothing.
-    leads_nothing_at: Option<u64>,
+    /// While the broker stops: the first version in which it leads nothing, and when that was seen.
+    leads_nothing_at: Option<(u64, MonotonicTime)>,
 }
 
 #[derive(Debug)]
@@ -102,12 +105,18 @@ impl Sessions {
         self.by_broker.get(&broker).is_some_and(|session| session.wants_shutdown)
     }
 
-    /// Whether all live brokers that may lead have applied this version of the metadata.
-    pub fn have_applied(&self, image: &MetadataImage, version: u64) -> bool {
-        let is_live = |session: &&Session| {
-            session.stream.is_some() && !session.has_expired && image.is_active(session.reference.broker)
-        };
-        self.by_broker.values().filter(is_live).all(|session| session.metadata_version >= version)
+    /// A live broker that may lead and has not applied this version of the metadata.
+    pub fn lagging(&self, image: &MetadataImage, version: u64) -> Option<BrokerId> {
+        let is_live = |id, session: &Session| session.stream.is_some() && !session.has_expired && image.is_active(id);
+        let mut live = self.by_broker.iter().filter(|(id, session)| is_live(**id, session));
+        live.find(|(_, session)| session.metadata_version < version).map(|(id, _)| *id)
+    }
+
+    /// The broker could not be fenced. If it stays silent, its session expires once more.
+    pub fn expire_again(&mut self, now: MonotonicTime, broker: BrokerId) {
+        if let Some(session) = self.by_broker.get_mut(&broker) {
+            (session.has_expired, session.last_heard) = (false, now);
+        }
     }
 
     /// The connected brokers whose heartbeats arrive.
@@ -285,7 +294,7 @@ impl Sessions {
             session.unfenced_from = Some(unfenced_from);
         }
         wishes(&broker, &heartbeat, has_caught_up, effects);
-        let may_shut_down = heartbeat.wants_shutdown && self.may_shut_down(image, &broker);
+        let may_shut_down = heartbeat.wants_shutdown && self.may_shut_down(now, image, &broker);
         let fenced = broker.state == BrokerState::Fenced;
         let reply = self.reply(image, ErrorCode::None, fenced, may_shut_down);
         effects.push(SessionEffect::Answer { stream, reply });
@@ -298,16 +307,24 @@ impl Sessions {
 
     /// Whether a stopping broker may end: it leads nothing, and all other live brokers know the new
     /// leaders.
-    fn may_shut_down(&mut self, image: &MetadataImage, broker: &BrokerRegistration) -> bool {
+    fn may_shut_down(&mut self, now: MonotonicTime, image: &MetadataImage, broker: &BrokerRegistration) -> bool {
         if broker.state != BrokerState::ControlledShutdown {
             return broker.state == BrokerState::Fenced;
         }
         let Some(session) = self.by_broker.get_mut(&broker.id) else { return false };
         if session.leads_nothing_at.is_none() && !leads_any(image, broker.id) {
-            session.leads_nothing_at = Some(image.version);
+            session.leads_nothing_at = Some((image.version, now));
         }
-        let leads_nothing_at = session.leads_nothing_at;
-        leads_nothing_at.is_some_and(|version| self.have_applied(image, version))
+        let Some((version, since)) = session.leads_nothing_at else { return false };
+        let Some(lagging) = self.lagging(image, version) else { return true };
+        let is_overdue = now >= since + STOP_PATIENCE;
+        if is_overdue {
+            tracing::warn!(
+                "broker {} stops although broker {lagging} has not applied the new leaders in {STOP_PATIENCE:?}",
+                broker.id
+            );
+        }
+        is_overdue
     }
 
     fn stream_broken(

@@ -62,7 +62,8 @@ impl Quorum {
             self.farthest.send_replace(farthest);
             let pace = pace_for(farthest, heartbeat);
             pace::set_pace(pace);
-            if (pace > 1.0) != (last_pace > 1.0) {
+            // A busy machine makes a few answers slower, which is no news.
+            if (pace >= 2.0) != (last_pace >= 2.0) {
                 tracing::info!("answers between controllers take {farthest:.0?}: Raft's timings follow");
             }
             last_pace = pace;

@@ -66,7 +66,8 @@ impl MetadataFeed {
             state.log_bytes += bytes as u64;
             state.tail.push_back((batch, bytes));
         }
-        while state.tail_bytes > MAX_TAIL_BYTES || state.tail.len() > MAX_TAIL_BATCHES {
+        // The newest entry stays whatever its size, or it would cost every watcher a snapshot.
+        while state.tail.len() > 1 && (state.tail_bytes > MAX_TAIL_BYTES || state.tail.len() > MAX_TAIL_BATCHES) {
             let Some((_, bytes)) = state.tail.pop_front() else { break };
             state.tail_bytes -= bytes;
         }

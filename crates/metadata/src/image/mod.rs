@@ -4,7 +4,7 @@ mod topic;
 
 use std::sync::Arc;
 
-use imbl::OrdMap;
+use imbl::{OrdMap, OrdSet};
 use raftsman_types::{BrokerEpoch, BrokerId, TopicId, TopicIdPartition};
 
 pub use broker::{BrokerRegistration, BrokerState, Listener};
@@ -29,6 +29,8 @@ pub struct MetadataImage {
     /// Ordered by id, so that decisions that iterate over topics are the same on every node.
     pub topics: OrdMap<TopicId, Arc<TopicImage>>,
     pub topic_ids: OrdMap<Arc<str>, TopicId>,
+    /// The partitions that are being reassigned.
+    pub moving: OrdSet<TopicIdPartition>,
     /// The dynamic settings.
     pub configs: OrdMap<ConfigResource, Arc<Settings>>,
     /// The first producer id that has not been allocated to a broker.

@@ -155,7 +155,7 @@ fn of_topics(before: &MetadataImage, after: &MetadataImage, delta: &MetadataDelt
 }
 
 fn is_moving(partition: Option<&Arc<PartitionImage>>) -> bool {
-    partition.is_some_and(|p| !p.adding_replicas.is_empty() || !p.removing_replicas.is_empty())
+    partition.is_some_and(|p| p.is_moving())
 }
 
 /// Whether the replicas that a move was to remove are gone, and those that it was to add are there.

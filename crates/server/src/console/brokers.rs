@@ -50,8 +50,7 @@ pub(super) async fn moves(State(console): State<Shared>) -> Answer {
     let image = console.metadata.load();
     let mut moves = Vec::new();
     for topic in image.topics.values() {
-        let moving =
-            topic.partitions.iter().filter(|(_, p)| !(p.adding_replicas.is_empty() && p.removing_replicas.is_empty()));
+        let moving = topic.partitions.iter().filter(|(_, p)| p.is_moving());
         for (index, partition) in moving.take(MOVES - moves.len()) {
             let at = TopicPartition { topic: topic.name.clone(), partition: *index };
             let adding: Vec<Value> = partition.adding_replicas.iter().map(|id| progress(&disks, &at, id.0)).collect();

@@ -79,7 +79,7 @@ impl PartitionHealth {
                 && is_under_replicated
                 && partition.isr.len() < image.min_insync_replicas(topic, partition),
             is_leaderless,
-            is_moving: !partition.adding_replicas.is_empty() || !partition.removing_replicas.is_empty(),
+            is_moving: partition.is_moving(),
         }
     }
 }

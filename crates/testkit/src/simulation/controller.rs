@@ -396,7 +396,7 @@ impl ControllerProcess {
                     fabric.send(watcher, me, Frame::Entry(Arc::clone(entry)));
                 }
             }
-            None => fabric.send(watcher, me, Frame::Snapshot(self.feed.image.clone())),
+            None => fabric.send(watcher, me, Frame::Snapshot(Box::new(self.feed.image.clone()))),
         }
         *version = newest;
     }

@@ -147,7 +147,7 @@ pub(super) enum Frame {
     Watch {
         from_version: u64,
     },
-    Snapshot(MetadataImage),
+    Snapshot(Box<MetadataImage>),
     Entry(Arc<MetadataEntry>),
     Ask(Box<Request>),
     PeerReport {

@@ -32,20 +32,20 @@ pub async fn handle(
         });
     }
     let image = ctx.state.metadata().load();
-    let topics = match &request.topics {
-        None => image.topics.values().filter_map(|topic| ongoing(&topic.name, topic.partitions.iter())).collect(),
-        Some(asked) => {
-            let mut wanted: BTreeMap<&str, BTreeSet<i32>> = BTreeMap::new();
-            for topic in asked {
-                wanted.entry(topic.name.as_str()).or_default().extend(&topic.partition_indexes);
-            }
-            let listed = wanted.iter().filter_map(|(name, indexes)| {
-                let topic = image.topic_by_name(name)?;
-                ongoing(name, indexes.iter().filter_map(|index| Some((index, topic.partition(*index)?))))
-            });
-            listed.collect()
+    let mut wanted: BTreeMap<&str, BTreeSet<i32>> = BTreeMap::new();
+    for topic in request.topics.iter().flatten() {
+        wanted.entry(topic.name.as_str()).or_default().extend(&topic.partition_indexes);
+    }
+    if request.topics.is_none() {
+        for (topic, index) in image.moving.iter().filter_map(|at| Some((image.topic(at.topic_id)?, at.partition))) {
+            wanted.entry(&topic.name).or_default().insert(index);
         }
-    };
+    }
+    let listed = wanted.iter().filter_map(|(name, indexes)| {
+        let topic = image.topic_by_name(name)?;
+        ongoing(name, indexes.iter().filter_map(|index| Some((index, topic.partition(*index)?))))
+    });
+    let topics = listed.collect();
     Ok(ListPartitionReassignmentsResponse { topics, ..Default::default() })
 }
 
@@ -54,8 +54,7 @@ fn ongoing<'a>(
     name: &str,
     partitions: impl Iterator<Item = (&'a i32, &'a Arc<PartitionImage>)>,
 ) -> Option<OngoingTopicReassignment> {
-    let moving =
-        partitions.filter(|(_, state)| !(state.adding_replicas.is_empty() && state.removing_replicas.is_empty()));
+    let moving = partitions.filter(|(_, state)| state.is_moving());
     let partitions = moving.map(|(index, partition)| OngoingPartitionReassignment {
         partition_index: *index,
         replicas: node_ids(&partition.replicas),

@@ -1,5 +1,6 @@
 //! What Kafka's tools and consoles ask for besides topics and groups.
 
+use raftsman_metadata::{MetadataRecord, PartitionChange};
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::describe_acls::DescribeAclsRequest;
 use raftsman_protocol::messages::describe_client_quotas::{ComponentData, DescribeClientQuotasRequest};
@@ -44,13 +45,13 @@ async fn resources_with_settings_are_listed_by_type() {
 #[tokio::test]
 async fn replicas_that_move_are_listed() {
     let mut image = cluster();
-    let mut orders = (*image.topics[&ORDERS]).clone();
-    for (index, adding) in [(0, 3), (1, 4)] {
-        let mut moving = (*orders.partitions[&index]).clone();
-        moving.adding_replicas = vec![BrokerId(adding)];
-        orders.partitions.insert(index, moving.into());
+    for (partition, adding) in [(0, 3), (1, 4)] {
+        let adding_replicas = Some(vec![BrokerId(adding)]);
+        let directories = Some(vec![raftsman_types::DirectoryId::ZERO; 3]);
+        let change =
+            PartitionChange { topic_id: ORDERS, partition, adding_replicas, directories, ..Default::default() };
+        image.replay_record(&MetadataRecord::ChangePartition(change));
     }
-    image.topics.insert(ORDERS, orders.into());
     let moving = TestBroker::new(image, BrokerConfig { node_id: BrokerId(1), ..BrokerConfig::default() });
     let still = TestBroker::of_cluster();
     let list = async |broker: &TestBroker, partitions: Option<&[i32]>| {

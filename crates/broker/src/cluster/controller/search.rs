@@ -151,15 +151,15 @@ impl Controllers {
         self.committed.send_if_modified(|known| std::mem::replace(known, version) != version);
     }
 
-    /// Returns when an active controller at another address has had a newer version than this one
-    /// for a while.
-    pub(crate) async fn outdated(&self, address: &str, version: u64) {
+    /// Returns when a version that an active controller at another address has reported is not
+    /// `received` in time.
+    pub(crate) async fn outdated(&self, address: &str, received: impl Fn() -> u64) {
         let mut committed = self.committed.subscribe();
         loop {
             // The sender is a part of `self`, so the wait cannot fail.
-            let _ = committed.wait_for(|committed| *committed > version).await;
+            let wanted = committed.wait_for(|committed| *committed > received()).await.map_or(0, |wanted| *wanted);
             tokio::time::sleep(OUTDATED_AFTER).await;
-            if self.active.lock().as_deref().is_some_and(|active| active != address) {
+            if received() < wanted && self.active.lock().as_deref().is_some_and(|active| active != address) {
                 return;
             }
         }

@@ -32,7 +32,7 @@ impl BrokerProcess {
                 if image.version < self.watched.version {
                     return self.watch_elsewhere(fabric);
                 }
-                self.watched = image;
+                self.watched = *image;
                 self.publish_soon(fabric);
             }
             EndEvent::Frame(_) => {}

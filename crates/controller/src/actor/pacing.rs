@@ -1,0 +1,49 @@
+//! When the next step may move leaderships away from brokers that still serve.
+
+use std::time::Duration;
+
+use raftsman_metadata::MetadataImage;
+use raftsman_types::MonotonicTime;
+
+use super::{Effect, Incident, Severity};
+use crate::heartbeat::Sessions;
+
+/// How long a broker that lags may delay the next step.
+const PATIENCE: Duration = Duration::from_secs(5);
+
+/// The last step of a large handover, until all brokers have applied it.
+#[derive(Debug, Default)]
+pub(super) struct Pacing(Option<Step>);
+
+#[derive(Debug)]
+struct Step {
+    decided_at: MonotonicTime,
+    /// The version that contains it.
+    version: u64,
+}
+
+impl Pacing {
+    pub(super) fn stepped(&mut self, now: MonotonicTime, version: u64) {
+        self.0 = Some(Step { decided_at: now, version });
+    }
+
+    pub(super) fn may_step(
+        &mut self,
+        now: MonotonicTime,
+        (sessions, image): (&Sessions, &MetadataImage),
+        effects: &mut Vec<Effect>,
+    ) -> bool {
+        let Some(step) = &self.0 else { return true };
+        let lagging = sessions.lagging(image, step.version);
+        if image.version < step.version || (lagging.is_some() && now < step.decided_at + PATIENCE) {
+            return false;
+        }
+        effects.extend(lagging.map(|id| {
+            let text =
+                format!("broker {id} has not applied new leaders for {PATIENCE:?}: more leaderships move without it");
+            Effect::Report(Incident { severity: Severity::Warning, text })
+        }));
+        self.0 = None;
+        true
+    }
+}
