@@ -135,7 +135,9 @@ impl ProducerArguments {
             let why = "classes of Java cannot be loaded; there is only Kafka's LineMessageReader";
             return Err(Failure::Usage(format!("--line-reader {class} is not possible: {why}")));
         }
-        let flags: Vec<_> = self.property.iter().chain(&self.reader_property).cloned().collect();
+        // As in Kafka's tool, the flag stands over the file, and a single property over the flag.
+        let topic = [("topic".to_owned(), self.topic.to_string())];
+        let flags: Vec<_> = topic.iter().chain(&self.property).chain(&self.reader_property).cloned().collect();
         Ok(Properties::new(read_values(self.reader_config.as_deref(), &flags)?))
     }
 }

@@ -25,7 +25,6 @@ pub fn run(arguments: &ProducerArguments) -> Result<ExitCode, Failure> {
     let properties = arguments.client_properties()?;
     let reader_properties = arguments.reader_properties()?;
     let reader = LineReader::new(&reader_properties)?;
-    // As in Kafka's tool, this property stands over the flag.
     let topic: Arc<str> = reader_properties.get("topic").unwrap_or(&arguments.topic).into();
     reader_properties.warn_of_unused("the line reader");
     let (client_options, options) = properties.producer_options("console-producer")?;

@@ -34,7 +34,13 @@ pub async fn reset(client: &Client, arguments: &ConsumerGroupsArguments, target:
             true => client.committed_offsets(group).await?.into_keys().collect(),
             false => partitions_of(client, &arguments.topic).await?,
         };
-        let offsets = new_offsets(client, group, partitions, target).await?;
+        let offsets = match new_offsets(client, group, partitions, target).await {
+            Err(Failure::Usage(why)) if groups.len() > 1 && matches!(target, Target::File(_)) => {
+                complain!("Error: {why}");
+                continue;
+            }
+            offsets => offsets?,
+        };
         if arguments.groups.reset.execute && !offsets.is_empty() {
             client.alter_offsets(group, &offsets).await?;
         }

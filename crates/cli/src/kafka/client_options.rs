@@ -10,6 +10,7 @@ use raftsman_records::Compression;
 
 use super::{ClientProperties, class_name, parse_duration};
 use crate::failure::Failure;
+use crate::output::complain;
 
 impl ClientProperties {
     /// The options of a producer and of its client.
@@ -97,7 +98,10 @@ impl ClientProperties {
             return Ok(options);
         }
         let expected = "Kafka's RangeAssignor or RoundRobinAssignor among the classes";
-        if let Some(assignor) = self.parsed("partition.assignment.strategy", expected, assignor)? {
+        let classes = self.get("partition.assignment.strategy").unwrap_or_default();
+        if assignor(classes).is_none() && classes.split(',').any(|class| class.trim().ends_with("StickyAssignor")) {
+            complain!("WARN partition.assignment.strategy={classes} has no effect: this tool assigns ranges");
+        } else if let Some(assignor) = self.parsed("partition.assignment.strategy", expected, assignor)? {
             options.protocol = GroupProtocol::Classic(assignor);
         }
         options.session_timeout = self.millis("session.timeout.ms")?.unwrap_or(options.session_timeout);
@@ -114,11 +118,17 @@ impl ClientProperties {
         self.parsed("transactional.id", expected, |id| id.is_empty().then_some(())).map(drop)
     }
 
-    /// Interceptors may change records, so going on without them is not safe.
+    /// Interceptors may change records, so going on without them is not safe. Confluent's only
+    /// watch.
     ///
     /// # Errors
     /// There are some.
     pub fn refuse_interceptors(&self) -> Result<(), Failure> {
+        let classes = self.get("interceptor.classes").unwrap_or_default();
+        if classes.split(',').all(|class| class.trim().starts_with("io.confluent.monitoring.")) {
+            complain!("WARN interceptor.classes={classes} has no effect: this tool is not monitored");
+            return Ok(());
+        }
         let expected = "none, because classes of Java cannot be loaded";
         self.parsed("interceptor.classes", expected, |classes| classes.is_empty().then_some(())).map(drop)
     }

@@ -1,3 +1,4 @@
+use std::collections::BTreeMap;
 use std::ops::{Deref, DerefMut};
 use std::path::Path;
 use std::time::Duration;
@@ -11,6 +12,10 @@ use crate::failure::Failure;
 /// How often a tool looks for added partitions and topics. Kafka's five minutes are long for a
 /// person who watches.
 const METADATA_MAX_AGE: Duration = Duration::from_secs(5);
+
+/// The beginnings of keys that shared files have and no tool reads. Their placeholders may refer to
+/// secrets that are not on this machine.
+const UNREAD_SECRETS: [&str; 4] = ["ssl.", "basic.auth.", "schema.registry.", "confluent."];
 
 /// A client's properties, from `--command-config` files and `--command-property` flags (and their
 /// older spellings).
@@ -39,8 +44,10 @@ impl ClientProperties {
     /// # Errors
     /// The file cannot be read, or asks for a security protocol that is not served yet.
     pub fn read(file: Option<&Path>, flags: &[(String, String)]) -> Result<ClientProperties, Failure> {
-        let mut values = read_values(file, flags)?;
+        let is_unread = |(key, _): &(String, String)| UNREAD_SECRETS.iter().any(|start| key.starts_with(start));
+        let (unread, mut values): (BTreeMap<_, _>, _) = read_values(file, flags)?.into_iter().partition(is_unread);
         resolve_placeholders(&mut values).map_err(Failure::Usage)?;
+        values.extend(unread);
         let properties = ClientProperties { values: Properties::new(values) };
         properties.login()?;
         Ok(properties)

@@ -50,7 +50,7 @@ struct Layout {
 fn parse_plan(text: &str, groups: &[&str]) -> Result<OffsetPlan, String> {
     let text = text.replace("\r\n", "\n");
     let (separator, rows) = rows(&text);
-    let (layout, rows) = layout(&rows, groups);
+    let (layout, rows) = layout(&rows, groups)?;
     let mut plan = OffsetPlan::new();
     for row in rows {
         let wrong = |why: &str| format!("line {}: {why}, got {:?}", row.number, row.line);
@@ -60,7 +60,8 @@ fn parse_plan(text: &str, groups: &[&str]) -> Result<OffsetPlan, String> {
         let offset = offset.ok_or_else(|| wrong(EXPECTED))?;
         let offset = whole(offset).ok_or_else(|| wrong("expected an offset of digits only, like 1500"))?;
         let behind = layout.columns[3].and_then(|column| row.cells.get(column + 1));
-        if separator == ',' && row.cells.len() > layout.width && behind.is_some_and(|cell| is_digits(cell, 3..=3)) {
+        let may_be_cut = separator == ',' && row.cells.len() > layout.width && (0..1000).contains(&offset);
+        if may_be_cut && behind.is_some_and(|cell| is_digits(cell, 3..=3)) {
             return Err(wrong("the offset may have a comma in it: write 1500 for 1,500, or add a header"));
         }
         let group = group.filter(|name| !name.is_empty()).cloned();
@@ -105,7 +106,7 @@ fn cells(line: &str, separator: char) -> Vec<String> {
 }
 
 /// The layout, and the rows below titles and header. A title has no number behind its first cell.
-fn layout<'a>(rows: &'a [Row<'a>], groups: &[&str]) -> (Layout, &'a [Row<'a>]) {
+fn layout<'a>(rows: &'a [Row<'a>], groups: &[&str]) -> Result<(Layout, &'a [Row<'a>]), String> {
     let named = |row: &Row| {
         let columns = COLUMNS.map(|name| row.cells.iter().position(|cell| cell.eq_ignore_ascii_case(name)));
         columns[1..].iter().all(Option::is_some).then_some(Layout { columns, width: row.cells.len() })
@@ -117,18 +118,30 @@ fn layout<'a>(rows: &'a [Row<'a>], groups: &[&str]) -> (Layout, &'a [Row<'a>]) {
     };
     let mut above = rows.iter().take_while(|row| !has_numbers(row, 2)).enumerate();
     if let Some((at, layout)) = above.find_map(|(at, row)| Some((at, named(row)?))) {
-        return (layout, &rows[at + 1..]);
+        return Ok((layout, &rows[at + 1..]));
     }
-    let rows = &rows[rows.iter().take_while(|row| !has_numbers(row, 1)).count()..];
+    let is_mistyped = |row: &Row| match row.line.split([' ', ':']).filter(|word| !word.is_empty()).collect::<Vec<_>>()[..]
+    {
+        [_, partition, offset] | [_, _, partition, offset] => whole(partition).and(whole(offset)).is_some(),
+        _ => false,
+    };
+    let (titles, rows) = rows.split_at(rows.iter().take_while(|row| !has_numbers(row, 1) && !is_mistyped(row)).count());
     let names_group = |row: &Row| match row.cells.as_slice() {
         [first, second, _, fourth, ..] => {
             whole(second).is_none() || (groups.contains(&first.as_str()) && whole(fourth).is_some())
         }
         _ => false,
     };
-    match rows.iter().any(names_group) {
-        true => (Layout { columns: [Some(0), Some(1), Some(2), Some(3)], width: 4 }, rows),
-        false => (Layout { columns: [None, Some(0), Some(1), Some(2)], width: 3 }, rows),
+    let layout = match rows.iter().any(names_group) {
+        true => Layout { columns: [Some(0), Some(1), Some(2), Some(3)], width: 4 },
+        false => Layout { columns: [None, Some(0), Some(1), Some(2)], width: 3 },
+    };
+    match titles.last().zip(rows.first()) {
+        Some((header, first)) if header.cells.len().min(first.cells.len()) > layout.width => Err(format!(
+            "line {}: it is not clear which column has the offsets: name three of them topic, partition and offset",
+            header.number
+        )),
+        _ => Ok((layout, rows)),
     }
 }
 
@@ -170,7 +183,7 @@ mod tests {
             "Thema;Partition;Position\na;0;5\nb;1;1500",
             "a,0,5,\"checked, twice\"\nb,1,1500",
             ",a,0,5\n,b,1,1500",
-            "a,0,5,17\nb,1,1500,18",
+            "a,0,5,17\nb,1,1500,180",
         ] {
             assert_eq!(read(text).as_deref(), Ok(":a-0=5 :b-1=1500"), "{text:?}");
         }
@@ -186,10 +199,13 @@ mod tests {
             let error = read(&format!("a,0,5\r\n{line}")).unwrap_err();
             assert!(error.starts_with("line 2: "), "{line:?}: {error}");
         }
+        for first in ["a 0 5", "a:0:5", "topic,partition,lag,new offset"] {
+            assert!(read(&format!("{first}\na,1,7,1500")).unwrap_err().starts_with("line 1: "), "{first}");
+        }
         assert!(read("a,0,x\na,1,5").unwrap_err().starts_with("line 1: "), "no title");
         assert!(read("a;0;5\na,1,5\na,2,5").unwrap_err().starts_with("line 1: "), "no title");
         assert!(read("topic,partition,offset\na,0,1,500").unwrap_err().starts_with("line 2: "));
-        for text in ["", "topic,partition,offset\n", "a 0 5"] {
+        for text in ["", "topic,partition,offset\n"] {
             assert!(read(text).unwrap_err().contains("no offsets"), "{text:?}");
         }
     }

@@ -7,6 +7,7 @@ use crate::output::complain;
 
 /// The port of the broker in those tutorials.
 const BROKER_PORT: u16 = 9092;
+const ZOOKEEPER_PORT: u16 = 2181;
 
 /// The broker that stands in for a ZooKeeper on this machine. Says so on standard error.
 ///
@@ -23,10 +24,14 @@ pub fn broker_for_zookeeper(address: &str) -> Result<String, Failure> {
     Ok(broker)
 }
 
-/// Reads `host:port,host:port/chroot`. All hosts must be local, because a command that deletes must
-/// not reach another cluster than was meant.
+/// Reads `host:port,host:port/chroot`. All hosts must be local and the first port the usual one,
+/// because a command that deletes must not reach another cluster than was meant.
 fn local_broker(address: &str, is_local: impl Fn(&str) -> bool) -> Option<String> {
     let servers = address.split('/').next()?.split(',').map(str::trim);
+    let port = servers.clone().next()?.rsplit_once(':').and_then(|(_, port)| port.parse::<u16>().ok());
+    if port.is_some_and(|port| port != ZOOKEEPER_PORT) {
+        return None;
+    }
     let without_port = |server| match str::rsplit_once(server, ':') {
         Some((host, port)) if port.parse::<u16>().is_ok() => host,
         _ => server,
@@ -55,6 +60,7 @@ mod tests {
             (":2181", Some("localhost:9092")),
             ("[::1]:2181,localhost:2182/kafka", Some("[::1]:9092")),
             ("zk1:2181", None),
+            ("localhost:2182/staging", None),
             ("localhost:2181,zk1:2181", None),
             ("", None),
         ] {

@@ -31,7 +31,13 @@ pub async fn reset(client: &Client, arguments: &StreamsGroupsArguments, target: 
             continue;
         }
         let partitions = scope(client, arguments, &group).await?;
-        let offsets = new_offsets(client, name, partitions, target).await?;
+        let offsets = match new_offsets(client, name, partitions, target).await {
+            Err(Failure::Usage(why)) if groups.len() > 1 && matches!(target, Target::File(_)) => {
+                complain!("Error: {why}");
+                continue;
+            }
+            offsets => offsets?,
+        };
         if arguments.groups.reset.execute && !offsets.is_empty() {
             client.alter_offsets(name, &offsets).await?;
         }

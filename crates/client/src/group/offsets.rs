@@ -8,7 +8,7 @@ use raftsman_protocol::messages::offset_commit::{
     OffsetCommitRequest, OffsetCommitRequestPartition, OffsetCommitRequestTopic,
 };
 use raftsman_protocol::messages::offset_fetch::{OffsetFetchRequest, OffsetFetchRequestTopic};
-use raftsman_types::TopicPartition;
+use raftsman_types::{ErrorCode, TopicPartition};
 
 use super::membership::{Membership, is_lost_place};
 use super::options::GroupProtocol;
@@ -122,7 +122,10 @@ impl Membership {
         for topic in &answer.topics {
             for partition in &topic.partitions {
                 let what = || format!("committing offset of {}-{}", topic.name, partition.partition_index);
-                check(partition.error_code, None, what)?;
+                // The topic was deleted, and its offsets with it.
+                if partition.error_code != ErrorCode::UnknownTopicOrPartition.code() {
+                    check(partition.error_code, None, what)?;
+                }
             }
         }
         Ok(())

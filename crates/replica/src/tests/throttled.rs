@@ -106,6 +106,8 @@ fn catching_up_is_no_faster_than_the_rate() {
         for _ in 0..96 {
             cluster.manager(1).append(AT, batch(&[&value]), Acks::Leader, AppendOrigin::Client).unwrap();
         }
+        // A replica can be in sync without records that are not committed.
+        cluster.produce(1, Acks::All, &["committed"]).unwrap();
         throttle(&cluster, side, replica(side), RATE as i64);
         let began = Instant::now();
         cluster.boot(3);
