@@ -1,17 +1,18 @@
 use std::io;
 use std::net::TcpListener;
-use std::sync::Arc;
 use std::sync::mpsc::SyncSender;
+use std::sync::{Arc, Weak};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
-use raftsman_metadata::MetadataImage;
+use raftsman_metadata::{BrokerState, MetadataImage};
 use tokio::runtime::{Builder, Handle, Runtime};
 use tokio::sync::{mpsc, oneshot, watch};
 
 use crate::actor::ActorConfig;
 use crate::config::{ControllerConfig, KafkaClients};
 use crate::health::ControllerHealth;
+use crate::heartbeat::HEARTBEAT_INTERVAL;
 use crate::metrics::ControllerMetrics;
 use crate::raft::{MetadataFeed, OpenError, Quorum, QuorumState, RaftService, Storage};
 use crate::service::{ConnectionLimiter, ControllerService, Driver, Input, LoadSurvey, know_members, serve};
@@ -20,6 +21,8 @@ use crate::service::{ConnectionLimiter, ControllerService, Driver, Input, LoadSu
 const INPUT_LIMIT: usize = 1024;
 /// How long a stopping controller waits for running tasks.
 const STOP_TIMEOUT: Duration = Duration::from_secs(1);
+/// How long the only voter waits until the stopped broker of its node is fenced.
+const FENCING_TIMEOUT: Duration = Duration::from_secs(2);
 /// Stack size of the controller's threads. tonic needs this much in a debug build.
 const STACK_BYTES: usize = 2 << 20;
 
@@ -59,6 +62,7 @@ pub struct ControllerHandle {
     threads: Vec<JoinHandle<()>>,
     clients: Clients,
     metrics: ControllerMetrics,
+    quorum: Weak<Quorum>,
 }
 
 /// The threads that serve Kafka's clients, if there are any.
@@ -123,7 +127,8 @@ impl Controller {
                 return Err(error);
             }
         };
-        let metrics = ControllerMetrics::new(Arc::downgrade(&quorum), health_receiver.clone());
+        let weak_quorum = Arc::downgrade(&quorum);
+        let metrics = ControllerMetrics::new(weak_quorum.clone(), health_receiver.clone());
         let driver = Driver::run(quorum, actor, loads, input_receiver, states, active);
         let decide_thread = spawn("controller", decide_runtime, driver).map_err(StartError::Thread)?;
         Ok(ControllerHandle {
@@ -132,6 +137,7 @@ impl Controller {
             threads: vec![raft_thread, decide_thread],
             clients: Clients(clients),
             metrics,
+            quorum: weak_quorum,
         })
     }
 }
@@ -326,6 +332,25 @@ impl ControllerHandle {
     /// The cluster's id, once it is known.
     pub fn cluster_id(&self) -> Option<Arc<str>> {
         self.health.borrow().cluster_id.clone()
+    }
+
+    /// Waits briefly until the other brokers can know that this node's broker has stopped, if there
+    /// is no other voter that would tell them.
+    pub async fn wait_until_broker_is_fenced(&self) {
+        let health = self.health();
+        let Some(quorum) = self.quorum.upgrade().filter(|_| health.is_active && health.voters == 1) else { return };
+        let feed = quorum.feed();
+        let image = feed.image();
+        if !image.brokers.keys().any(|id| *id != health.node_id && image.is_active(*id)) {
+            return;
+        }
+        let is_fenced = |_: &u64| feed.image().broker(health.node_id).is_none_or(|b| b.state == BrokerState::Fenced);
+        let mut versions = feed.watch_version();
+        let was_fenced = tokio::time::timeout(FENCING_TIMEOUT, versions.wait_for(is_fenced)).await.is_ok();
+        if was_fenced {
+            // The entry is on its way to the brokers.
+            tokio::time::sleep(HEARTBEAT_INTERVAL).await;
+        }
     }
 
     /// Stops the controller. Closes the listener first, so that other nodes notice at once. Blocks

@@ -98,6 +98,9 @@ impl Supervisor {
                 "the logs could not be closed cleanly: they will be recovered at the next start, which takes longer"
             );
         }
+        if let Some(controller) = controller.as_ref().filter(|_| controlled) {
+            controller.wait_until_broker_is_fenced().await;
+        }
         if let Some(controller) = controller
             && tokio::task::spawn_blocking(move || controller.shutdown()).await.is_err()
         {

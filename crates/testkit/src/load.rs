@@ -169,7 +169,9 @@ impl Drop for Load {
                 found.iter_mut().for_each(|record| record.name.truncate(record.name.trim_end().len()));
                 let verdict = self.shared.history.lock().unwrap_or_else(PoisonError::into_inner).judge(&found);
                 // Records go on being acknowledged behind what was read.
-                if !(Verdict { unseen: Vec::new(), ..verdict.clone() }).is_clean() {
+                // Loads with keys are for topics that remove records.
+                let lost = if self.options.keys > 0 { Vec::new() } else { verdict.lost.clone() };
+                if !(Verdict { unseen: Vec::new(), lost, ..verdict.clone() }).is_clean() {
                     eprintln!("broken: the log of {}: {verdict}", self.options.topic);
                 }
             }
