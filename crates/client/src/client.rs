@@ -296,13 +296,7 @@ impl Client {
         leader: (i32, i32),
         at: Option<BrokerAddress>,
     ) -> bool {
-        self.inner.metadata.send_if_modified(|metadata| match metadata.with_leader(topic, partition, leader, at) {
-            Some(next) => {
-                *metadata = Arc::new(next);
-                true
-            }
-            None => false,
-        })
+        self.inner.metadata.send_if_modified(|metadata| metadata.learn_leader(topic, partition, leader, at))
     }
 }
 

@@ -114,25 +114,29 @@ impl Metadata {
         }
     }
 
-    /// Takes in what a broker said of a partition's new leader (KIP-951). Older epochs change nothing.
-    pub(crate) fn with_leader(
-        &self,
+    /// Takes in what a broker said of a partition's new leader (KIP-951), and returns whether that
+    /// was news. Copies the metadata only if it is shared, because thousands of leaders move at once.
+    pub(crate) fn learn_leader(
+        self: &mut Arc<Metadata>,
         topic: &str,
         partition: i32,
         (leader, epoch): (i32, i32),
         endpoint: Option<BrokerAddress>,
-    ) -> Option<Metadata> {
-        let known = self.partition(topic, partition)?;
+    ) -> bool {
         let is_reachable = endpoint.is_some() || self.brokers.contains_key(&leader);
-        if leader < 0 || epoch <= known.leader_epoch || !is_reachable {
-            return None;
+        if leader < 0 || !is_reachable || self.partition(topic, partition).is_none_or(|p| epoch <= p.leader_epoch) {
+            return false;
         }
-        let mut next = self.clone();
+        let next = Arc::make_mut(self);
         next.version += 1;
         next.brokers.extend(endpoint.map(|address| (leader, address)));
-        let found = next.topics.get_mut(topic)?.partitions.iter_mut().find(|p| p.index == partition)?;
-        (found.leader, found.leader_epoch, found.error) = (Some(leader), epoch, ErrorCode::None);
-        Some(next)
+        if let Some(topic) = next.topics.get_mut(topic)
+            && let Ok(at) = topic.partitions.binary_search_by_key(&partition, |p| p.index)
+        {
+            let found = &mut topic.partitions[at];
+            (found.leader, found.leader_epoch, found.error) = (Some(leader), epoch, ErrorCode::None);
+        }
+        true
     }
 }
 
@@ -220,11 +224,13 @@ mod tests {
 
     #[test]
     fn hints_name_newer_leaders_only() {
-        let metadata = Metadata::default().merge(&answer(2, 5));
-        assert_eq!(metadata.with_leader("t", 0, (1, 5), None), None);
-        assert_eq!(metadata.with_leader("t", 0, (9, 6), None), None, "nobody knows where broker 9 is");
-        let next = metadata.with_leader("t", 0, (1, 6), None).unwrap();
-        assert_eq!((next.leader("t", 0), next.version), (Some(1), metadata.version + 1));
+        let mut metadata = Arc::new(Metadata::default().merge(&answer(2, 5)));
+        let (version, place) = (metadata.version, Arc::as_ptr(&metadata));
+        assert!(!metadata.learn_leader("t", 0, (1, 5), None));
+        assert!(!metadata.learn_leader("t", 0, (9, 6), None), "nobody knows where broker 9 is");
+        assert!(metadata.learn_leader("t", 0, (1, 6), None));
+        assert_eq!((metadata.leader("t", 0), metadata.version), (Some(1), version + 1));
+        assert_eq!(Arc::as_ptr(&metadata), place, "it was copied");
     }
 
     #[test]

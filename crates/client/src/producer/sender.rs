@@ -213,9 +213,13 @@ impl PartitionSender {
     }
 
     async fn attempt(&mut self, bytes: &Bytes, attempts: u32, retry: &Retry) -> Attempt {
-        let metadata = self.client.metadata();
-        let Some(leader) = metadata.leader(&self.topic, self.partition) else {
-            return self.look_again(metadata.version, ErrorCode::LeaderNotAvailable).await;
+        // Metadata that is held during a request would have to be copied for each new leader.
+        let (seen, leader) = {
+            let metadata = self.client.metadata();
+            (metadata.version, metadata.leader(&self.topic, self.partition))
+        };
+        let Some(leader) = leader else {
+            return self.look_again(seen, ErrorCode::LeaderNotAvailable).await;
         };
         let version = self.version();
         let sent = async {
@@ -233,10 +237,10 @@ impl PartitionSender {
         };
         match sent.await {
             Ok(None) => Attempt::Acked(None),
-            Ok(Some(answer)) => self.judge(answer, attempts, metadata.version).await,
+            Ok(Some(answer)) => self.judge(answer, attempts, seen).await,
             Err(error) if error.is_retriable() => {
                 // The connection is gone; the metadata may already name another leader.
-                let fresh = self.client.refresh(metadata.version, &[&self.topic]).await;
+                let fresh = self.client.refresh(seen, &[&self.topic]).await;
                 let moved = fresh.is_ok_and(|m| m.leader(&self.topic, self.partition).is_some_and(|l| l != leader));
                 Attempt::Again { error, at_once: moved }
             }
