@@ -7,8 +7,7 @@ use raftsman_testkit::{ClusterOptions, ENDS_WITH_PARENT, ProcessCluster, apache_
 
 use crate::Result;
 
-/// Starts nodes that end with this program. A release build aborts on a panic, so dropping the
-/// cluster is not enough.
+/// Starts nodes that end with this program, also if it is killed.
 pub fn start_cluster(options: ClusterOptions) -> ProcessCluster {
     ProcessCluster::start(&ClusterOptions { ends_with_thread: true, ..options })
 }
