@@ -206,6 +206,8 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
     /// could change that will wake the task.
     fn round(&mut self, cx: &mut Context<'_>) -> Result<bool, End> {
         let mut progress = self.take_frames();
+        // Reading may find the end of the connection, after which no frame is taken any more.
+        let took_all_frames = self.has_room();
         progress |= self.pipeline.poll(cx);
         while let Some(answered) = self.pipeline.pop_complete() {
             progress = true;
@@ -219,7 +221,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
             }
         }
         progress |= self.write(cx);
-        progress |= self.read(cx);
+        progress |= self.read(cx, took_all_frames);
         if self.pipeline.is_empty()
             && self.output.len() == 0
             && let Some(ending) = self.ending.take()
@@ -350,8 +352,8 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
         }
     }
 
-    fn read(&mut self, cx: &mut Context<'_>) -> bool {
-        if !self.has_room() || !self.reserve(cx) {
+    fn read(&mut self, cx: &mut Context<'_>, took_all_frames: bool) -> bool {
+        if !took_all_frames || !self.has_room() || !self.reserve(cx) {
             self.paused.get_or_insert_with(Instant::now);
             return false;
         }

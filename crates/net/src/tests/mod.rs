@@ -291,11 +291,14 @@ fn refusals_end_the_connection_after_what_came_before() {
 fn what_was_sent_before_a_client_hung_up_is_carried_out() {
     let net = serve(config());
     let mut socket = net.connect();
-    let requests: Vec<u8> = (0..50).flat_map(|id| request(b's', id)).collect();
+    // More than may be in flight. The first holds the thread until the end of the connection has arrived.
+    let requests: Vec<u8> = (0..200).flat_map(|id| request(if id == 0 { b'h' } else { b's' }, id)).collect();
     socket.write_all(&requests).unwrap();
     socket.shutdown(Shutdown::Write).unwrap();
+    net.release();
+    response(&mut socket);
     assert!(is_closed(&mut socket));
-    assert_eq!(net.log.completed.lock().len(), 50);
+    assert_eq!(net.log.completed.lock().len(), 200);
 }
 
 #[test]
