@@ -3,10 +3,9 @@
 
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 
 use crate::error::{IoContext, StorageError};
-use crate::fs::{File, FileSystem, OpenMode, read_full_at};
+use crate::fs::{FileSystem, OpenMode, read_full_at};
 
 /// Suffix of a file that has not been renamed into place yet. Opening a log removes those that a
 /// crash left.
@@ -51,21 +50,11 @@ fn write_temporary(fs: &dyn FileSystem, temporary: &Path, bytes: &[u8], sync: bo
 
 /// Reads a small file completely; `None` if it does not exist.
 pub(crate) fn read_small(fs: &dyn FileSystem, path: &Path) -> Result<Option<Vec<u8>>, StorageError> {
-    read_small_through(fs, path, |file| file)
-}
-
-/// Like [`read_small`], reading through the file that `reader` returns.
-pub(crate) fn read_small_through(
-    fs: &dyn FileSystem,
-    path: &Path,
-    reader: impl FnOnce(Arc<dyn File>) -> Arc<dyn File>,
-) -> Result<Option<Vec<u8>>, StorageError> {
     let file = match fs.open(path, OpenMode::Read) {
         Ok(file) => file,
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
         Err(error) => return Err(StorageError::new("open", path, error)),
     };
-    let file = reader(file);
     let length = file.length().context("read", path)?;
     if length > MAX_SMALL_FILE_BYTES {
         return Err(StorageError::new("read", path, io::Error::other(format!("{length} bytes are too many"))));

@@ -1,7 +1,7 @@
 //! Kafka's checkpoint format: a line with the version `0`, a line with the number of entries, then
 //! one line per entry.
 
-use std::fmt::Display;
+use std::fmt::{Display, Write};
 use std::path::Path;
 
 use crate::error::LogError;
@@ -9,8 +9,8 @@ use crate::error::LogError;
 pub(crate) fn format_checkpoint<T: Display>(lines: impl ExactSizeIterator<Item = T>) -> String {
     let mut text = format!("0\n{}\n", lines.len());
     for line in lines {
-        text.push_str(&line.to_string());
-        text.push('\n');
+        // Writing to a string cannot fail.
+        let _ = writeln!(text, "{line}");
     }
     text
 }
@@ -22,6 +22,17 @@ pub(crate) fn parse_checkpoint<T>(
     bytes: &[u8],
     parse: impl Fn(&[&str]) -> Option<T>,
 ) -> Result<Vec<T>, LogError> {
+    let entry = |line: &str| {
+        parse(&line.split_whitespace().collect::<Vec<_>>()).ok_or_else(|| LogError::MalformedFile {
+            path: path.to_owned(),
+            reason: format!("line {line:?} is not a valid entry"),
+        })
+    };
+    checkpoint_lines(path, bytes)?.into_iter().map(entry).collect()
+}
+
+/// The lines of a checkpoint file's entries.
+pub(crate) fn checkpoint_lines<'a>(path: &Path, bytes: &'a [u8]) -> Result<Vec<&'a str>, LogError> {
     let malformed = |reason: String| LogError::MalformedFile { path: path.to_owned(), reason };
     let text = std::str::from_utf8(bytes).map_err(|_| malformed("it is not text".to_owned()))?;
     let mut lines = text.lines();
@@ -32,11 +43,7 @@ pub(crate) fn parse_checkpoint<T>(
         .next()
         .and_then(|line| line.trim().parse().ok())
         .ok_or_else(|| malformed("its second line is not a count".to_owned()))?;
-    let mut entries = Vec::new();
-    for line in lines {
-        let words: Vec<&str> = line.split_whitespace().collect();
-        entries.push(parse(&words).ok_or_else(|| malformed(format!("line {line:?} is not a valid entry")))?);
-    }
+    let entries: Vec<&str> = lines.collect();
     if entries.len() != count {
         return Err(malformed(format!("it has {} lines but says {count}", entries.len())));
     }

@@ -6,6 +6,7 @@ use parking_lot::{Condvar, Mutex, RwLock};
 use raftsman_metadata::{BrokerState, MetadataImage};
 use raftsman_types::{BrokerEpoch, BrokerId, MonotonicTime, TopicIdPartition, WallTime};
 
+use crate::activity::Activity;
 use crate::background::isr_queue::IsrQueue;
 use crate::background::throttle::Throttle;
 use crate::contact::heartbeats::{Contact, HeartbeatAnswer};
@@ -30,6 +31,7 @@ pub(crate) struct Core {
     pub followers: FollowerStreams,
     pub metrics: ReplicaMetrics,
     pub incidents: Incidents,
+    pub activity: Activity,
     /// The metadata image that was published last.
     image: RwLock<Arc<MetadataImage>>,
     broker_epoch: AtomicI64,
@@ -50,6 +52,7 @@ impl Core {
             followers: FollowerStreams::default(),
             metrics: ReplicaMetrics::default(),
             incidents: Incidents::default(),
+            activity: Activity::default(),
             image: RwLock::default(),
             broker_epoch: AtomicI64::new(BrokerEpoch::NONE.0),
             clock,

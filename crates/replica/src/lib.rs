@@ -14,6 +14,7 @@
 
 #![allow(missing_docs, reason = "an item whose name says it all has no comment")]
 
+mod activity;
 mod background;
 mod clock;
 mod config;

@@ -95,6 +95,11 @@ impl ControllerContact {
         self.is_deposed
     }
 
+    /// Whether a controller has answered with metadata that the replicas have not applied yet.
+    pub fn is_behind(&self) -> bool {
+        !self.waiting.is_empty()
+    }
+
     /// When the last heartbeat was sent whose answer counts.
     pub fn last(&self) -> MonotonicTime {
         self.last

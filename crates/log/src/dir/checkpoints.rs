@@ -1,4 +1,4 @@
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::PoisonError;
 
@@ -6,7 +6,7 @@ use raftsman_types::{Offset, TopicPartition};
 
 use super::{DirectoryError, LogDirectory};
 use crate::atomic_file::{read_small, write_atomically};
-use crate::checkpoint::{format_checkpoint, parse_checkpoint};
+use crate::checkpoint::{checkpoint_lines, format_checkpoint, parse_checkpoint};
 use crate::error::LogError;
 
 const RECOVERY_POINTS: &str = "recovery-point-offset-checkpoint";
@@ -82,13 +82,18 @@ impl LogDirectory {
         self.write_offsets(COMPACTED_OFFSETS, offsets)
     }
 
-    /// Removes partitions from all four files.
+    /// Removes partitions from all four files. The other lines are copied without being parsed.
     pub(super) fn forget_offsets(&self, partitions: &[TopicPartition]) -> Result<(), DirectoryError> {
         let _guard = self.checkpoints.lock().unwrap_or_else(PoisonError::into_inner);
+        let names: BTreeSet<String> = partitions.iter().map(|at| format!("{} {}", at.topic, at.partition)).collect();
         for name in [RECOVERY_POINTS, HIGH_WATERMARKS, LOG_START_OFFSETS, COMPACTED_OFFSETS] {
-            let mut offsets = self.read_offsets(name)?;
-            if partitions.iter().filter_map(|partition| offsets.remove(partition)).count() > 0 {
-                self.replace_offsets(name, &offsets)?;
+            let path = self.path.join(name);
+            let Some(bytes) = read_small(&*self.fs, &path)? else { continue };
+            let mut lines = checkpoint_lines(&path, &bytes)?;
+            let count = lines.len();
+            lines.retain(|line| line.rsplit_once(' ').is_none_or(|(name, _)| !names.contains(name)));
+            if lines.len() < count {
+                write_atomically(&*self.fs, &path, format_checkpoint(lines.into_iter()).as_bytes())?;
             }
         }
         Ok(())
@@ -109,10 +114,6 @@ impl LogDirectory {
 
     fn write_offsets(&self, name: &str, offsets: &BTreeMap<TopicPartition, Offset>) -> Result<(), DirectoryError> {
         let _guard = self.checkpoints.lock().unwrap_or_else(PoisonError::into_inner);
-        self.replace_offsets(name, offsets)
-    }
-
-    fn replace_offsets(&self, name: &str, offsets: &BTreeMap<TopicPartition, Offset>) -> Result<(), DirectoryError> {
         let lines = offsets.iter().map(|(partition, offset)| Line(partition, *offset));
         write_atomically(&*self.fs, &self.path.join(name), format_checkpoint(lines).as_bytes())?;
         Ok(())

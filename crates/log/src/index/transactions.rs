@@ -1,16 +1,19 @@
-use std::io::ErrorKind;
+use std::io::{self, ErrorKind};
+use std::ops::{ControlFlow, Range};
 use std::path::PathBuf;
 
 use raftsman_types::{Offset, ProducerId};
 
-use crate::atomic_file::{read_small, read_small_through, remove_if_there};
+use crate::atomic_file::{read_small, remove_if_there};
 use crate::error::{IoContext, StorageError};
-use crate::fs::OpenMode;
+use crate::fs::{File, OpenMode, read_full_at};
 use crate::producer::TransactionSeal;
 use crate::storage::LogStorage;
 
 const VERSION: i16 = 0;
 const ENTRY_BYTES: usize = 34;
+/// How many entries one read of the file takes.
+const BLOCK_ENTRIES: usize = 512;
 
 /// An aborted transaction in one partition. `read_committed` consumers get these to skip the
 /// transaction's records (KIP-98).
@@ -85,6 +88,17 @@ pub(crate) fn parse_transaction_index(bytes: &[u8], base_offset: Offset) -> Opti
     (rest.is_empty() && rising).then_some(entries)
 }
 
+/// The entries with these positions in an index file.
+fn read_entries(file: &dyn File, range: Range<usize>, base_offset: Offset) -> io::Result<Vec<AbortedTransaction>> {
+    let mut bytes = vec![0; range.len() * ENTRY_BYTES];
+    let is_whole = read_full_at(file, &mut bytes, (range.start * ENTRY_BYTES) as u64)? == bytes.len();
+    parse_transaction_index(&bytes, base_offset).filter(|_| is_whole).ok_or_else(damaged)
+}
+
+fn damaged() -> io::Error {
+    io::Error::new(ErrorKind::InvalidData, "it is damaged; restart the broker to rebuild it")
+}
+
 impl TransactionIndex {
     pub(crate) fn path(storage: &LogStorage, base_offset: Offset) -> PathBuf {
         storage.directory.join(format!("{base_offset:020}.txnindex"))
@@ -122,19 +136,49 @@ impl TransactionIndex {
         base_offset: Offset,
     ) -> Result<Vec<AbortedTransaction>, StorageError> {
         let mut entries = Vec::new();
+        let all = self.visit_from(storage, base_offset, base_offset, |entry| {
+            entries.push(entry);
+            ControlFlow::Continue(())
+        });
+        all.map(|_| entries)
+    }
+
+    /// Visits the entries whose markers are at or after `from`, until `visit` breaks. It searches for
+    /// the first one, so a fetch does not cost as much as all transactions in the segment.
+    pub(crate) fn visit_from(
+        &self,
+        storage: &LogStorage,
+        base_offset: Offset,
+        from: Offset,
+        mut visit: impl FnMut(AbortedTransaction) -> ControlFlow<()>,
+    ) -> Result<ControlFlow<()>, StorageError> {
+        let mut visit_all = |entries: &[AbortedTransaction]| {
+            let first = entries.partition_point(|entry| entry.last_offset < from);
+            entries[first..].iter().copied().try_for_each(&mut visit)
+        };
         if self.persisted > 0 {
             let path = TransactionIndex::path(storage, base_offset);
-            let bytes = read_small_through(&*storage.fs, &path, |file| storage.reader(file))?.unwrap_or_default();
-            entries = parse_transaction_index(&bytes, base_offset).unwrap_or_default();
-            if entries.len() < self.persisted {
-                let damaged =
-                    std::io::Error::new(ErrorKind::InvalidData, "it is damaged; restart the broker to rebuild it");
-                return Err(StorageError::new("read", &path, damaged));
+            let file = match storage.fs.open(&path, OpenMode::Read) {
+                Err(error) if error.kind() == ErrorKind::NotFound => Err(damaged()),
+                opened => opened,
+            };
+            let file = storage.reader(file.context("open", &path)?);
+            let read = |range| read_entries(&*file, range, base_offset).context("read", &path);
+            let (mut low, mut high) = (0, if from > base_offset { self.persisted } else { 0 });
+            while high - low > BLOCK_ENTRIES {
+                let middle = low.midpoint(high);
+                match read(middle..middle + 1)?.iter().any(|entry| entry.last_offset < from) {
+                    true => low = middle,
+                    false => high = middle,
+                }
             }
-            entries.truncate(self.persisted);
+            for first in (low..self.persisted).step_by(BLOCK_ENTRIES) {
+                if visit_all(&read(first..self.persisted.min(first + BLOCK_ENTRIES))?).is_break() {
+                    return Ok(ControlFlow::Break(()));
+                }
+            }
         }
-        entries.extend_from_slice(&self.pending);
-        Ok(entries)
+        Ok(visit_all(&self.pending))
     }
 
     /// Length and CRC of the index file. The index must have no pending entries.

@@ -269,6 +269,11 @@ impl Log {
         self.deleted.push(DeletedFiles { paths, due });
     }
 
+    /// Whether files of deleted segments wait for their removal.
+    pub fn has_pending_deletions(&self) -> bool {
+        !self.deleted.is_empty()
+    }
+
     /// Files of deleted segments that are due for removal. Remove them without the log's lock,
     /// because that can take long. Files that are not removed go when the log is opened.
     pub fn take_due_deletions(&mut self, now: WallTime) -> Vec<PathBuf> {

@@ -2,6 +2,8 @@
 //! opened or truncated.
 
 use bytes::Bytes;
+use std::ops::ControlFlow;
+
 use raftsman_records::{BatchHeader, RecordBatch};
 use raftsman_types::{Offset, ProducerEpoch, ProducerId};
 
@@ -74,13 +76,14 @@ impl Log {
         let mut aborted = Vec::new();
         let first = self.segments.partition_point(|segment| segment.base_offset <= from).saturating_sub(1);
         for segment in &self.segments[first..] {
-            for entry in segment.transactions.entries(storage, segment.base_offset)? {
-                if entry.last_offset >= from && entry.first_offset < upto {
+            let visited = segment.transactions.visit_from(storage, segment.base_offset, from, |entry| {
+                if entry.first_offset < upto {
                     aborted.push(entry);
                 }
-                if entry.last_stable_offset >= upto {
-                    return Ok(aborted);
-                }
+                if entry.last_stable_offset >= upto { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+            })?;
+            if visited.is_break() {
+                break;
             }
         }
         Ok(aborted)

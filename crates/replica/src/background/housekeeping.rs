@@ -80,13 +80,11 @@ impl Housekeeping {
         let now = core.now();
         if now >= self.checkpoint_at {
             self.checkpoint_at = now + core.config.checkpoint_interval;
-            for replica in inner.replicas() {
-                replica.flush_or_release();
-            }
-            let replicas = inner.replicas_and_copies();
-            for directory in inner.directories.iter() {
-                directory.check_space();
-                write_checkpoints(directory, &replicas, core);
+            inner.directories.iter().for_each(|directory| directory.check_space());
+            if core.activity.take() {
+                inner.replicas().iter().for_each(|replica| replica.flush_or_release());
+                let replicas = inner.replicas_and_copies();
+                inner.directories.iter().for_each(|directory| write_checkpoints(directory, &replicas, core));
             }
         }
         self.remove_retired(inner);
@@ -113,10 +111,11 @@ impl Housekeeping {
             return;
         }
         self.reported_answer = last_answer;
-        tracing::warn!(
-            broker = %core.me(),
-            "no controller has answered within a session: leaders here go on while all who could replace them follow"
-        );
+        let cause = match core.contact.is_behind() {
+            true => "taking in new metadata lasts longer than a session",
+            false => "no controller has answered within a session",
+        };
+        tracing::warn!(broker = %core.me(), "{cause}: leaders here go on while all who could replace them follow");
     }
 
     /// Distributes the follower quota that has accrued among the streams with throttled

@@ -83,6 +83,11 @@ impl Contact {
         self.rule.lock().last()
     }
 
+    /// See [`ControllerContact::is_behind`].
+    pub fn is_behind(&self) -> bool {
+        self.rule.lock().is_behind()
+    }
+
     /// Whether half a session has passed without an answer. From then on the followers are probed,
     /// so that their answers are there when the contact ends.
     pub fn is_stale(&self, now: MonotonicTime) -> bool {

@@ -217,7 +217,7 @@ impl Partition {
     /// Removes the files of deleted segments whose delay is over. The log is not locked meanwhile.
     pub fn remove_deleted_files(&self) {
         let due = {
-            let mut state = self.state.lock();
+            let mut state = self.state.lock_for_visit();
             state.log.take_due_deletions(self.core.wall_time())
         };
         let fs = self.directory().files.file_system();

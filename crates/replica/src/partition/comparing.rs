@@ -12,7 +12,7 @@ use raftsman_replication::{IsrProposal, SubscribeRequest};
 use raftsman_rpc::replica::BatchIdentity;
 use raftsman_types::{LeaderEpoch, Offset};
 
-use super::{Availability, COLD_READS_MAX, Partition, ReplicaState};
+use super::{Availability, COLD_READS_MAX, Partition, ReplicaState, Role};
 use crate::incidents::Incident;
 
 /// How far the controller is asked to raise a leader epoch. It writes a record for each step.
@@ -70,6 +70,15 @@ impl Partition {
             tokio::task::spawn_blocking(move || partition.load_batch_before(end, cold));
         }
         false
+    }
+
+    /// Looks the last batch up while it is in memory. If the log then stays idle, a change of leader
+    /// does not have to wait for the disk.
+    pub(super) fn remember_last_batch(&self, state: &mut ReplicaState) {
+        if !matches!(&state.role, Role::Leader(leader) if leader.subscribers.is_empty()) {
+            // A batch that is not in memory is read when it is needed.
+            let _ = self.batch_from_memory(state, state.log.log_end_offset());
+        }
     }
 
     fn batch_from_memory(&self, state: &mut ReplicaState, end: Offset) -> Result<(), ColdRead> {

@@ -18,22 +18,28 @@ impl Partition {
     /// little to check.
     pub fn flush_or_release(self: &Arc<Self>) {
         self.remove_deleted_files();
-        let mut state = self.state.lock();
+        let mut state = self.state.lock_for_visit();
         if state.availability != Availability::Online {
             return;
         }
         let end = state.log.log_end_offset();
         let idle = std::mem::replace(&mut state.end_at_checkpoint, end) == end;
-        if state.log.recovery_point() < end {
+        if !idle {
+            self.remember_last_batch(&mut state);
+        }
+        let is_flushed = state.log.recovery_point() >= end;
+        if !is_flushed {
             self.queue_flush();
-        } else if idle {
-            state.log.release_files();
+        }
+        let is_released = is_flushed && idle && state.log.release_files();
+        if !is_released || state.log.has_pending_deletions() {
+            self.core.activity.note();
         }
     }
 
     /// What the checkpoint files say about this replica.
     pub fn checkpoint(&self) -> Option<Checkpoint> {
-        let state = self.state.lock();
+        let state = self.state.lock_for_visit();
         (state.availability != Availability::Offline).then(|| Checkpoint {
             recovery_point: state.log.recovery_point(),
             log_start_offset: state.log.log_start_offset(),
@@ -45,7 +51,7 @@ impl Partition {
 
     /// The offsets returned by [`checkpoint`](Partition::checkpoint) are on the disk.
     pub fn checkpointed(self: &Arc<Self>, checkpoint: Checkpoint) {
-        let mut state = self.state.lock();
+        let mut state = self.state.lock_for_visit();
         // Offsets from before a truncation no longer apply.
         if state.availability == Availability::Offline || state.log.generation() != checkpoint.generation {
             return;
@@ -53,6 +59,7 @@ impl Partition {
         let start = checkpoint.log_start_offset;
         let heeded = state.log.accepts_checkpointed_start(start);
         if let Err(error) = state.log.recovery_point_checkpointed(checkpoint.recovery_point) {
+            self.core.activity.note();
             return self.directory().log_failed(&self.core, &error);
         }
         if !heeded && start > 0 && !self.is_future() {

@@ -42,6 +42,7 @@ pub(crate) use self::moving::{CopyError, CopyRead, LogVersion};
 pub(crate) use self::reading::COLD_READS_MAX;
 pub(crate) use self::sending::{FollowerRead, SendDelay};
 
+use crate::activity::WatchedMutex;
 use crate::core::Core;
 use crate::disk::directory::Directory;
 use crate::follower_stream::fetch_stream::FetchStream;
@@ -61,7 +62,7 @@ pub(crate) struct Partition {
     pub traffic: Arc<TopicTraffic>,
     core: Arc<Core>,
     settings: RwLock<Arc<TopicSettings>>,
-    state: Mutex<ReplicaState>,
+    state: WatchedMutex<ReplicaState>,
     /// Apart from the state, so that waiting requests can be answered even while a blocked write
     /// holds the state's lock.
     commits: Mutex<CommitWaiters>,
@@ -141,6 +142,7 @@ impl Partition {
             if log.accepts_checkpointed_start(log.log_start_offset()) { log.log_start_offset() } else { 0 };
         let is_named = log.directory() == directory.files.partition_path(&topic, at.partition);
         let traffic = core.metrics.topic(&topic);
+        let activity = core.activity.clone();
         Arc::new(Partition {
             at,
             topic,
@@ -149,27 +151,30 @@ impl Partition {
             traffic,
             core,
             settings: RwLock::new(Arc::new(settings)),
-            state: Mutex::new(ReplicaState {
-                compaction_guard: CompactionGuard::new(log.compacted_upto()),
-                log,
-                role: Role::Idle,
-                leader_epoch: LeaderEpoch::NONE,
-                high_watermark,
-                end_at_checkpoint: -1,
-                readers: ReadWaiters::default(),
-                deletions: CommitWaiters::default(),
-                durable_log_start,
-                checkpointed_start: durable_log_start,
-                availability: Availability::Online,
-                cuts: 0,
-                swaps: 0,
-                acked_end: 0,
-                pending_view: None,
-                epoch_request: None,
-                batches: KnownBatches::default(),
-                is_copied: false,
-                held_flushes: None,
-            }),
+            state: WatchedMutex::new(
+                ReplicaState {
+                    compaction_guard: CompactionGuard::new(log.compacted_upto()),
+                    log,
+                    role: Role::Idle,
+                    leader_epoch: LeaderEpoch::NONE,
+                    high_watermark,
+                    end_at_checkpoint: -1,
+                    readers: ReadWaiters::default(),
+                    deletions: CommitWaiters::default(),
+                    durable_log_start,
+                    checkpointed_start: durable_log_start,
+                    availability: Availability::Online,
+                    cuts: 0,
+                    swaps: 0,
+                    acked_end: 0,
+                    pending_view: None,
+                    epoch_request: None,
+                    batches: KnownBatches::default(),
+                    is_copied: false,
+                    held_flushes: None,
+                },
+                activity,
+            ),
             commits: Mutex::default(),
             flush_queued: AtomicBool::new(false),
             housekeeping_queued: AtomicBool::new(false),

@@ -50,9 +50,13 @@ impl ReplicaManager {
         }
         self.reconfigure(delta, &before, image, &mut affected);
         self.inspect_disks_once(&mut publishing, image);
-        self.apply_states(&affected, image);
-        self.inner.awaited.update(delta, me);
+        // Creating thousands of replicas takes longer than a session. One that does not exist leads
+        // nothing, so the controller's answers count before that.
+        let (existing, new) = affected.into_iter().partition(|at| self.partition(*at).is_some());
+        self.apply_states(&existing, image);
         self.inner.core.contact.metadata_applied(image.version);
+        self.apply_states(&new, image);
+        self.inner.awaited.update(delta, me);
     }
 
     /// This broker has registered under a new epoch. Roles taken under an earlier epoch end.

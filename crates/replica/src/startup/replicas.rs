@@ -285,7 +285,8 @@ pub(crate) fn write_checkpoints(directory: &Arc<Directory>, replicas: &[Arc<Part
     }
     let mut last = directory.checkpointed.lock();
     if last.as_ref() != Some(&offsets) {
-        match write_changed(&directory.files, &offsets, last.as_ref()) {
+        // After a failure, the next interval tries again.
+        match write_changed(&directory.files, &offsets, last.as_ref()).inspect_err(|_| core.activity.note()) {
             // Nothing is lost: with the older files, recovery after a crash only has more to check.
             Err(error) if error.is_out_of_space() => return directory.out_of_space(),
             Err(error) if error.is_out_of_files() => return directory.out_of_files(core, &error),

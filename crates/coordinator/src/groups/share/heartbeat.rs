@@ -84,11 +84,16 @@ impl Draft<'_> {
         }
         self.follow(has_subscribed || topics_differ, interval);
         let member = self.group.member(id).cloned().unwrap_or_default();
-        let (epoch, partitions) = (self.group.assignment_epoch(), self.partitions_of(&member));
-        let before = member.current.as_deref().cloned().unwrap_or_default();
+        let (epoch, before) = (self.group.assignment_epoch(), member.current.clone().unwrap_or_default());
         // A member that says everything, or sends an earlier epoch, may have lost the last answer.
         let says_all = request.member_epoch == JOINS || request.subscribed_topic_names.is_some();
-        let is_new = before.partitions != partitions || says_all || request.member_epoch != before.epoch;
+        let may_have_missed = says_all || request.member_epoch != before.epoch;
+        if !may_have_missed && before.epoch == epoch && !self.is_behind() {
+            // A member's target changes only with the assignment's epoch.
+            return Ok(None);
+        }
+        let partitions = self.partitions_of(&member);
+        let is_new = before.partitions != partitions || may_have_missed;
         if before.epoch != epoch || before.partitions != partitions {
             let previous_epoch = if before.epoch == epoch { before.previous_epoch } else { before.epoch };
             let next = Assigned { epoch, previous_epoch, partitions: partitions.clone() };

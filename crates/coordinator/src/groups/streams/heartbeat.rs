@@ -97,8 +97,8 @@ pub(super) fn beat(draft: &mut Draft<'_>, view: View<'_>, beat: Beat<'_>) -> Res
     // A member that has not heard the last answer is told its tasks again. If others come soon, only what it has to give up matters.
     let has_others = || owned.is_some_and(|owned| !owned.iter().eq(current.assigned.keys()));
     let is_urgent = !is_delayed || !current.revoking.is_empty();
-    let is_given =
-        request.member_epoch != current.epoch || before.assigned != current.assigned || is_urgent && has_others();
+    let has_new_tasks = !Arc::ptr_eq(&before, &current) && before.assigned != current.assigned;
+    let is_given = request.member_epoch != current.epoch || has_new_tasks || is_urgent && has_others();
     let mut status = Vec::new();
     if is_delayed {
         status.push(condition(Condition::AssignmentDelayed, "Tasks are assigned a little later, with other changes."));

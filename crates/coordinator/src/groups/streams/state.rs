@@ -64,6 +64,8 @@ pub struct Member {
     pub(super) target: Option<Arc<Tasks>>,
     /// What it has.
     pub(super) current: Option<Arc<Current>>,
+    /// [`Current::is_stable`], kept so that a heartbeat does not cost as much as the member's tasks.
+    is_stable: bool,
 }
 
 /// The tasks that a member has, and how far it has followed the target assignment.
@@ -87,7 +89,10 @@ impl StreamsGroup {
             Change::AssignmentEpoch(value) => self.assignment = value.clone(),
             Change::Member(id, value) => self.members.change(id, |member| member.metadata = value.clone()),
             Change::Target(id, value) => self.members.change(id, |member| member.target = value.clone()),
-            Change::Current(id, value) => self.members.change(id, |member| member.current = value.clone()),
+            Change::Current(id, value) => self.members.change(id, |member| {
+                member.is_stable = value.as_ref().is_some_and(|current| current.is_stable());
+                member.current = value.clone();
+            }),
         }
     }
 
@@ -206,11 +211,13 @@ impl Member {
 
     /// The warm-up tasks in its target.
     pub(super) fn warmups(&self) -> impl Iterator<Item = &Task> {
-        self.target.as_deref().into_iter().flatten().filter(|task| task.role == Role::Warmup)
+        // Tasks are ordered by role, and this role is the last.
+        let first = || Task { role: Role::Warmup, subtopology: Str::default(), partition: i32::MIN };
+        self.target.iter().flat_map(move |target| target.range(first()..))
     }
 
     pub(super) fn is_reconciled_to(&self, epoch: i32) -> bool {
-        self.current.as_ref().is_some_and(|current| current.epoch == epoch && current.is_stable())
+        self.is_stable && self.epoch() == epoch
     }
 
     /// Whether it has to give up tasks first.

@@ -87,6 +87,35 @@ fn aborted_transactions_are_read_without_waiting() {
 }
 
 #[test]
+fn aborted_transactions_are_found_anywhere_in_a_large_index() {
+    const COUNT: i64 = 2_000;
+    let mut rig = Rig::new(raftsman_log::LogConfig { segment_bytes: 1 << 20, ..small_segments() });
+    for id in 0..COUNT {
+        let builder = BatchBuilder::new(Compression::None).producer(ProducerId(id), ProducerEpoch(0), 0);
+        let mut builder = builder.transactional(true);
+        builder.append(NOW.0, None, Some(b"aborted"), &[]);
+        rig.append(builder.build(0, LeaderEpoch(0)), 0);
+        rig.append(marker(id, 0, false), 0);
+    }
+    rig.restart();
+    let found = |rig: &Rig, from, upto| -> Result<Vec<i64>, ReadError> {
+        Ok(rig.log.aborted_transactions(from, upto)?.iter().map(|aborted| aborted.producer_id.0).collect())
+    };
+    assert_eq!(found(&rig, 0, 2 * COUNT).expect("read"), Vec::from_iter(0..COUNT));
+    for first in [0, 499, 500, 501, 511, 512, 999, 1_000, 1_001, COUNT - 2] {
+        assert_eq!(found(&rig, 2 * first + 1, 2 * first + 3).expect("read"), [first, first + 1]);
+    }
+
+    // A fetch at the end does not read the start of the file.
+    let index = rig.file_names(".txnindex").remove(0);
+    let mut content = rig.content(&index);
+    content[0] ^= 1;
+    rig.replace(&index, &content);
+    assert!(found(&rig, 0, 2).is_err());
+    assert_eq!(found(&rig, 2 * COUNT - 2, 2 * COUNT).expect("read"), [COUNT - 1]);
+}
+
+#[test]
 fn deferred_appends_are_read_from_memory() {
     let mut rig = Rig::deferring(small_segments());
     rig.append_batches(3, 3);

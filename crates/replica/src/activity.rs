@@ -1,0 +1,54 @@
+//! Tells whether any replica was used, so that an idle broker does not visit all of them at every
+//! checkpoint interval.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use parking_lot::{Mutex, MutexGuard};
+
+/// Set when replicas have to be visited at the next checkpoint interval.
+#[derive(Clone, Default)]
+pub(crate) struct Activity(Arc<AtomicBool>);
+
+impl Activity {
+    pub fn note(&self) {
+        // Reading first keeps the cache line shared between cores.
+        if !self.0.load(Ordering::SeqCst) {
+            self.0.store(true, Ordering::SeqCst);
+        }
+    }
+
+    /// Whether there was any since the last call.
+    pub fn take(&self) -> bool {
+        self.0.swap(false, Ordering::SeqCst)
+    }
+}
+
+/// A mutex whose every use counts as activity, so that no change of its content can be missed.
+pub(crate) struct WatchedMutex<T> {
+    content: Mutex<T>,
+    activity: Activity,
+}
+
+impl<T> WatchedMutex<T> {
+    pub fn new(content: T, activity: Activity) -> WatchedMutex<T> {
+        activity.note();
+        WatchedMutex { content: Mutex::new(content), activity }
+    }
+
+    pub fn lock(&self) -> MutexGuard<'_, T> {
+        let guard = self.content.lock();
+        // Noted under the lock: a visit that takes this activity finds the change complete.
+        self.activity.note();
+        guard
+    }
+
+    pub fn try_lock(&self) -> Option<MutexGuard<'_, T>> {
+        self.content.try_lock().inspect(|_| self.activity.note())
+    }
+
+    /// For the periodic visit itself, which would otherwise always cause the next one.
+    pub fn lock_for_visit(&self) -> MutexGuard<'_, T> {
+        self.content.lock()
+    }
+}
