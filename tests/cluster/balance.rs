@@ -78,7 +78,8 @@ fn replicas_are_spread_and_brokers_are_emptied_and_filled() {
     let emptied = balance(&tools, &["--drain", "3", "--execute"]);
     assert!(emptied.contains("kafka-cluster unregister") && emptied.contains("--id 3"), "{emptied}");
     wait_until_held(&tools, [(1, 12), (2, 12), (3, 0)]);
-    assert!(balance(&tools, &["--cancel"]).contains("0 moves cancelled"));
+    let cancelled = balance(&tools, &["--cancel"]);
+    assert!(cancelled.contains("0 moves cancelled") && cancelled.contains("Broker 3 is cordoned"), "{cancelled}");
 
     assert!(emptied.contains("one of 3 voters") && emptied.contains("remove-controller"), "{emptied}");
     wait_until("the drained broker to stay empty", PATIENCE, || {

@@ -80,6 +80,12 @@ fn one_node_is_enough() {
 
 #[test]
 #[ignore = "needs Python and network namespaces"]
+fn a_tutorial_that_names_zookeeper_works_line_by_line() {
+    follow("tests/quickstarts/zookeeper-tutorial.md");
+}
+
+#[test]
+#[ignore = "needs Python and network namespaces"]
 fn wiki_edits_are_counted() {
     follow("docs/quickstarts/wiki-edits.md");
 }

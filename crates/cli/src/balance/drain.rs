@@ -24,14 +24,30 @@ pub async fn cordon(client: &Client, brokers: &[i32], planned: &Plan, servers: &
     for id in brokers.iter().filter(|id| planned.stuck.iter().all(|(_, broker)| *broker != BrokerId(**id))) {
         let resource = ConfigResource { kind: ResourceKind::Broker, name: id.to_string() };
         match client.alter_configs(&resource, &[ConfigChange::Set(CORDONED.to_owned(), "*".to_owned())]).await {
-            Ok(()) => say!(
-                "\nBroker {id} is cordoned: it gets no new replicas, also after a restart. To undo:\n  \
-                 raftsman kafka-configs --bootstrap-server {servers} --broker {id} --alter --delete-config {CORDONED}"
-            ),
+            Ok(()) => say_cordoned(*id, servers),
             // It is away, or older than KIP-1066. Its replicas can be moved all the same.
             Err(error) => {
                 complain!("WARN broker {id} cannot be cordoned, so it gets replicas again if it runs: {error}")
             }
         }
     }
+}
+
+/// Says which brokers are cordoned. They stay so when moves are cancelled, because an operator may
+/// have cordoned them for another reason.
+pub async fn name_cordoned(client: &Client, servers: &str) {
+    for id in client.metadata().brokers.keys() {
+        // A broker that does not answer cannot be opened now either.
+        let disks = client.disks(*id).await.unwrap_or_default();
+        if !disks.is_empty() && disks.iter().all(|disk| disk.is_cordoned) {
+            say_cordoned(*id, servers);
+        }
+    }
+}
+
+fn say_cordoned(id: i32, servers: &str) {
+    say!(
+        "\nBroker {id} is cordoned: it gets no new replicas, also after a restart. To undo:\n  \
+         raftsman kafka-configs --bootstrap-server {servers} --broker {id} --alter --delete-config {CORDONED}"
+    );
 }

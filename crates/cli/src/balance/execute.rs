@@ -35,7 +35,7 @@ const PLANS: usize = 3;
 pub async fn execute(client: &Client, arguments: &BalanceArguments, servers: &str) -> Result<ExitCode, Failure> {
     let mut interrupt = Interrupt::watch()?;
     let mut survey = Survey::take(client, arguments).await?;
-    let mut planned = plan(&survey.cluster);
+    let mut planned = survey.plan();
     tables::show(&survey, &planned);
     drain::cordon(client, &arguments.drain, &planned, servers).await;
     let mut plans = 1;
@@ -61,7 +61,7 @@ pub async fn execute(client: &Client, arguments: &BalanceArguments, servers: &st
         // The next broker that is asked may know of the last move a little later.
         interrupt.pause(LOOK_EVERY).await;
         survey = Survey::take(client, arguments).await?;
-        planned = plan(&survey.cluster);
+        planned = survey.plan();
         plans += 1;
         if plans > PLANS {
             planned.moves.retain(|moved| moved.reason == Reason::Drain);
@@ -78,11 +78,25 @@ pub async fn execute(client: &Client, arguments: &BalanceArguments, servers: &st
 
 /// Says how the cluster is now, and how brokers that are empty leave it.
 fn finish(survey: &Survey, planned: &Plan, arguments: &BalanceArguments, servers: &str) -> ExitCode {
-    say!("\nThe cluster is balanced.");
     let mut code = ExitCode::SUCCESS;
+    if plan(&survey.cluster).moves.iter().any(|moved| survey.leaderless.contains(&moved.partition)) {
+        say!("\nThe cluster is balanced, except for partitions without a leader.");
+        code = ExitCode::FAILURE;
+    } else {
+        say!("\nThe cluster is balanced.");
+    }
     for id in &arguments.drain {
         let left = planned.stuck.iter().filter(|(_, broker)| *broker == BrokerId(*id)).count();
-        if left > 0 {
+        let holds = |at: &&usize| survey.cluster.partitions[**at].replicas.contains(&BrokerId(*id));
+        let mut leaderless = survey.leaderless.iter().filter(holds).map(|at| &survey.partitions[*at]);
+        if let Some(first) = leaderless.next() {
+            say!(
+                "Broker {id} keeps {} without a leader, such as {first}. Start a broker that has the records, \
+                 or delete the topics.",
+                count(1 + leaderless.count(), "partition")
+            );
+            code = ExitCode::FAILURE;
+        } else if left > 0 {
             say!("Broker {id} keeps {}, which no other broker can take.", count(left, "replica"));
             code = ExitCode::FAILURE;
         } else if survey.cluster.partitions.iter().all(|partition| !partition.replicas.contains(&BrokerId(*id))) {
@@ -96,7 +110,7 @@ fn finish(survey: &Survey, planned: &Plan, arguments: &BalanceArguments, servers
 }
 
 /// Cancels everything that is under way, and removes its limits.
-pub async fn cancel(client: &Client) -> Result<ExitCode, Failure> {
+pub async fn cancel(client: &Client, servers: &str) -> Result<ExitCode, Failure> {
     let moving: BTreeSet<TopicPartition> = client.list_reassignments().await?.into_iter().map(|m| m.at).collect();
     let left = take_back(client, &moving).await?;
     say!("{} cancelled.", count(moving.len() - left, "move"));
@@ -109,6 +123,7 @@ pub async fn cancel(client: &Client) -> Result<ExitCode, Failure> {
     if limits::remove(client).await? {
         say!("The limits for moving replicas are removed.");
     }
+    drain::name_cordoned(client, servers).await;
     Ok(ExitCode::SUCCESS)
 }
 
@@ -137,6 +152,8 @@ struct Moving {
     to: Vec<i32>,
     /// Since when no broker says that it moves, although it is not where it should be.
     lost: Option<Instant>,
+    /// Since when it has no leader to be copied from.
+    leaderless: Option<Instant>,
 }
 
 /// Carries out one plan.
@@ -175,7 +192,8 @@ impl<'a> Run<'a> {
             progress: Progress::new(0),
         };
         for moved in &survey.moving {
-            let moving = Moving { target: run.current(&moved.at), to: moved.adding.clone(), lost: None };
+            let moving =
+                Moving { target: run.current(&moved.at), to: moved.adding.clone(), lost: None, leaderless: None };
             run.under_way.insert(moved.at.clone(), moving);
         }
         let coming = run.waiting.iter().map(|(at, replicas)| run.bytes(at, &run.new_brokers(at, replicas)));
@@ -247,7 +265,7 @@ impl<'a> Run<'a> {
                     continue;
                 }
                 let to = self.new_brokers(&at, &replicas);
-                self.under_way.insert(at, Moving { target: replicas, to, lost: None });
+                self.under_way.insert(at, Moving { target: replicas, to, lost: None, leaderless: None });
             }
         }
         let moving: BTreeSet<TopicPartition> =
@@ -264,6 +282,9 @@ impl<'a> Run<'a> {
                 self.moved += 1;
                 self.moved_bytes += self.bytes(&at, &moving.to);
             }
+        }
+        if self.measured.elapsed() >= MEASURE_EVERY {
+            self.check_leaders().await?;
         }
         self.measure().await;
         self.progress.show((self.moved, self.partitions), self.moved_bytes + self.partial_bytes);
@@ -296,6 +317,22 @@ impl<'a> Run<'a> {
             }
         }
         Ok(over)
+    }
+
+    /// Fails if a partition under way has been without a leader for long, because it would never arrive.
+    async fn check_leaders(&mut self) -> Result<(), Failure> {
+        let mut topics: Vec<&str> = self.under_way.keys().map(|at| &*at.topic).collect();
+        topics.dedup();
+        let metadata = self.client.describe_topics(Some(&topics)).await?;
+        for (at, state) in &mut self.under_way {
+            let found = metadata.partition(&at.topic, at.partition);
+            let is_leaderless = found.is_some_and(|partition| partition.leader.is_none());
+            state.leaderless = is_leaderless.then(|| state.leaderless.unwrap_or_else(Instant::now));
+            if state.leaderless.is_some_and(|since| since.elapsed() > PATIENCE) {
+                return Err(Failure::Said(format!("{at} has had no leader for {PATIENCE:?}, so it cannot be copied.")));
+            }
+        }
+        Ok(())
     }
 
     /// Asks the receiving brokers how much they have. The figure is only shown, so one that does not

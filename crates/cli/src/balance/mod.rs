@@ -18,7 +18,6 @@ use std::collections::BTreeMap;
 use std::process::ExitCode;
 
 pub use arguments::BalanceArguments;
-use raftsman_balancer::plan;
 
 use crate::failure::Failure;
 use crate::output::say;
@@ -31,11 +30,11 @@ pub fn run(arguments: &BalanceArguments) -> Result<ExitCode, Failure> {
     let action = arguments.action()?;
     let connection = arguments.connection();
     connection.run("raftsman-balance", async |client| match action {
-        Action::Cancel => execute::cancel(&client).await,
+        Action::Cancel => execute::cancel(&client, connection.bootstrap_server()?).await,
         Action::Execute => execute::execute(&client, arguments, connection.bootstrap_server()?).await,
         Action::WriteJson => {
             let survey = Survey::take(&client, arguments).await?;
-            let planned = plan(&survey.cluster);
+            let planned = survey.plan();
             if planned.moves.is_empty() {
                 // Kafka's tool refuses an empty list, and a file without one would only puzzle.
                 return Err(Failure::Said("Nothing has to move, so there is no file to write.".to_owned()));
@@ -45,7 +44,7 @@ pub fn run(arguments: &BalanceArguments) -> Result<ExitCode, Failure> {
         }
         Action::Show => {
             let survey = Survey::take(&client, arguments).await?;
-            let planned = plan(&survey.cluster);
+            let planned = survey.plan();
             tables::show(&survey, &planned);
             drain::warn_of_votes(&client, &arguments.drain, connection.bootstrap_server()?).await;
             if !planned.moves.is_empty() {

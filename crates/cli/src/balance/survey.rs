@@ -2,7 +2,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use futures::future::join_all;
-use raftsman_balancer::{Broker, Cluster, MOST_BYTES, Partition, Plan, Space, Standing};
+use raftsman_balancer::{Broker, Cluster, MOST_BYTES, Partition, Plan, Space, Standing, plan};
 use raftsman_client::{
     Client, ClientError, ConfigResource, Disk, Metadata, Reassignment, RegisteredBroker, ResourceKind,
 };
@@ -10,6 +10,7 @@ use raftsman_metadata::BalancerSettings;
 use raftsman_types::{BrokerId, ErrorCode, TopicPartition};
 
 use super::BalanceArguments;
+use super::tables::count;
 use crate::failure::Failure;
 use crate::output::complain;
 use crate::reassign_partitions::plan::Plan as Assignment;
@@ -22,6 +23,8 @@ pub struct Survey {
     pub partitions: Vec<TopicPartition>,
     /// Replicas that are being moved already. They count where they go.
     pub moving: Vec<Reassignment>,
+    /// The positions of the partitions that have no leader. Nobody can copy them.
+    pub leaderless: BTreeSet<usize>,
     /// How full each broker's disks are, where that is known.
     pub disks: BTreeMap<BrokerId, Space>,
     /// How full disks may get, in percent.
@@ -53,6 +56,20 @@ impl Survey {
             None => max_disk_usage(client).await?,
         };
         survey(&metadata, &registered, moving, &disks, (max_disk_usage, &arguments.drain))
+    }
+
+    /// What has to move and can.
+    pub fn plan(&self) -> Plan {
+        let mut planned = plan(&self.cluster);
+        let all = planned.moves.len();
+        planned.moves.retain(|moved| !self.leaderless.contains(&moved.partition));
+        if planned.moves.len() < all {
+            complain!(
+                "WARN {} left out: nothing can be copied without a leader",
+                count(all - planned.moves.len(), "move")
+            );
+        }
+        planned
     }
 
     /// The new replicas of a plan's partitions.
@@ -106,6 +123,9 @@ fn survey(
             let at = TopicPartition { topic: name.clone(), partition: partition.index };
             let replicas = targets.get(&at).unwrap_or(&partition.replicas).iter().copied().map(BrokerId).collect();
             let (bytes, is_pinned) = (sizes.get(&at).copied().unwrap_or(0), targets.contains_key(&at));
+            if partition.leader.is_none() {
+                found.leaderless.insert(found.partitions.len());
+            }
             found.cluster.partitions.push(Partition { topic: number, replicas, bytes, is_pinned });
             found.partitions.push(at);
         }
@@ -161,7 +181,6 @@ fn capacity(disks: &[Disk], max_usage: u64) -> Option<u64> {
 
 #[cfg(test)]
 mod tests {
-    use raftsman_balancer::plan;
     use raftsman_client::{BrokerAddress, PartitionMetadata, TopicMetadata};
     use raftsman_types::TopicId;
 
@@ -220,6 +239,17 @@ mod tests {
         let moved = &found.cluster.partitions[2];
         assert_eq!((moved.is_pinned, &*moved.replicas), (true, &[BrokerId(3), BrokerId(1)][..]));
         assert_eq!(plan(&found.cluster).moves.len(), 1, "broker 3 gives partition 1 away");
+    }
+
+    #[test]
+    fn a_partition_without_a_leader_is_not_moved() {
+        let mut metadata = metadata(&[1], &[&[2], &[2, 3]]);
+        let mut topic = metadata.topics["t"].clone();
+        (topic.partitions[0].leader, topic.partitions[1].leader) = (None, Some(3));
+        metadata.topics.insert("t".into(), topic);
+        let found = survey(&metadata, &[], Vec::new(), &[(1, vec![disk(&[], 900)])].into(), (95, &[2])).unwrap();
+        assert_eq!(plan(&found.cluster).moves.len(), 2);
+        assert_eq!(found.plan().moves.iter().map(|moved| moved.partition).collect::<Vec<_>>(), [1]);
     }
 
     #[test]
