@@ -18,6 +18,7 @@ mod cluster;
 mod drain;
 mod leaders;
 mod load;
+mod moves;
 mod placement;
 mod plan;
 mod racks;
@@ -28,5 +29,6 @@ mod tests;
 
 pub use cluster::{Broker, Cluster, Partition, Standing};
 pub use load::{Load, loads};
-pub use plan::{Move, Plan, Reason, plan, plan_step};
+pub use moves::{Move, Reason};
+pub use plan::{Plan, plan, plan_step};
 pub use space::{MOST_BYTES, Space};

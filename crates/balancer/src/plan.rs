@@ -1,7 +1,7 @@
 use raftsman_types::BrokerId;
 
 use crate::placement::Placement;
-use crate::{Cluster, drain, leaders, racks, spread};
+use crate::{Cluster, Move, drain, leaders, racks, spread};
 
 /// The steps are repeated while a later one makes room for an earlier one, but not for ever.
 const MOST_ROUNDS: usize = 16;
@@ -12,34 +12,6 @@ pub struct Plan {
     pub moves: Vec<Move>,
     /// Partitions that have to stay on a leaving broker, because no other one can take them.
     pub stuck: Vec<(usize, BrokerId)>,
-}
-
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Move {
-    /// The partition's index in [`Cluster::partitions`].
-    pub partition: usize,
-    /// All its replicas afterwards, the preferred leader first.
-    pub replicas: Vec<BrokerId>,
-    pub reason: Reason,
-}
-
-/// Why a partition gets other replicas, the strongest reason first.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Reason {
-    /// A broker leaves.
-    Drain,
-    /// Replicas share a rack although another one is free.
-    Racks,
-    /// A disk is too full.
-    Disk,
-    /// A broker holds more bytes than another one.
-    Bytes,
-    /// A broker holds more replicas than another one.
-    Replicas,
-    /// A broker holds more replicas of the topic than another one.
-    Topic,
-    /// A broker leads more partitions than another one. No data moves.
-    Leaders,
 }
 
 /// Plans all moves that are worth it.

@@ -29,7 +29,6 @@ pub mod fs;
 mod index;
 mod log;
 mod metrics;
-mod open_files;
 mod producer;
 pub mod raw;
 mod scanner;
@@ -44,12 +43,12 @@ pub use compaction::{
 pub use config::LogConfig;
 pub use error::{AppendError, LogError, ReadError, StorageError};
 pub use flush::FlushTicket;
+pub use fs::OpenFiles;
 pub use index::AbortedTransaction;
 pub use log::{
     AppendInfo, DeletedSegments, Log, LogOpening, PreviousShutdown, ReadData, Recovery, SegmentTime, TimestampLookup,
 };
 pub use metrics::DirectoryMetrics;
-pub use open_files::OpenFiles;
 pub use producer::{ActiveProducer, TransactionMarker};
 pub use raftsman_records::TimestampType;
 pub use tail_cache::CacheBudget;

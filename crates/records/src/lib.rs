@@ -14,6 +14,7 @@ mod crc;
 mod error;
 mod header;
 mod legacy;
+mod limits;
 mod record;
 mod record_checks;
 mod rewrite;
@@ -32,7 +33,8 @@ pub use header::{
     patch_base_offset_and_epoch, patch_log_append_time,
 };
 pub use legacy::{DownConverter, LegacyFormat, StoredMessage, is_legacy_message};
+pub use limits::{TargetCompression, TimestampType, ValidationLimits};
 pub use record::{Record, RecordHeader, RecordIter};
 pub use rewrite::{empty_batch, rewrite_batch};
 pub use split::{BatchIter, split_batches};
-pub use validate::{TargetCompression, TimestampType, ValidationLimits, validate};
+pub use validate::validate;

@@ -2,7 +2,7 @@ use std::ops::RangeInclusive;
 
 use crate::error::{InvalidRecords, RecordError, RecordErrors, RecordFault};
 use crate::header::NO_TIMESTAMP;
-use crate::validate::{TimestampType, ValidationLimits};
+use crate::limits::{TimestampType, ValidationLimits};
 
 /// The most invalid records listed for a batch. Kafka lists all of them; clients fail the others as
 /// well.

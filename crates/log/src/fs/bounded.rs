@@ -4,9 +4,8 @@ use std::sync::Arc;
 
 use raftsman_types::WallTime;
 
-use super::{DirectoryEntry, File, FileLock, FileSystem, OpenMode, Volume, VolumeSpace};
+use super::{DirectoryEntry, File, FileLock, FileSystem, OpenFiles, OpenMode, Volume, VolumeSpace};
 use crate::error::is_out_of_files;
-use crate::open_files::OpenFiles;
 
 /// How many open files may be closed to open one other file. More than one, because other threads
 /// open files, too.

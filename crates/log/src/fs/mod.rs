@@ -6,11 +6,14 @@ mod bounded;
 mod dont_cache;
 mod lock;
 mod memory;
+mod open_files;
 mod real;
 mod volume;
 
 pub use bounded::BoundedFs;
 pub use memory::{Fault, FaultPlan, FaultTarget, MemoryFs, Survival};
+pub use open_files::OpenFiles;
+pub(crate) use open_files::SegmentFile;
 pub use real::RealFs;
 
 use std::fmt;
@@ -20,8 +23,6 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use raftsman_types::WallTime;
-
-use crate::open_files::OpenFiles;
 
 /// Capacity of a volume in bytes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

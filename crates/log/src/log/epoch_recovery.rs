@@ -1,66 +1,11 @@
 //! Restores the leader epochs when a log is opened: from the checkpoint file, as far as the batches
 //! confirm it.
 
-use std::path::PathBuf;
-
-use raftsman_records::BatchHeader;
-use raftsman_types::Offset;
-
+use super::epoch_comparison::agrees_at;
 use super::recovery::LoadedSegments;
 use crate::epoch_cache::EpochCache;
 use crate::error::StorageError;
-use crate::segment::{FindError, Segment};
 use crate::storage::LogStorage;
-
-/// Compares the leader epochs of scanned batches with the checkpoint file. A batch's epoch is not
-/// covered by its CRC.
-///
-/// After a power cut the file may be older than the batches; then all batches written since
-/// contradict it. If only a single batch does, and later ones agree with the file, there is damage:
-/// either the batch has a wrong epoch or the file a wrong start offset.
-#[derive(Debug, Clone, Default)]
-pub(super) struct EpochComparison {
-    contradictions: usize,
-    suspect: Option<Suspect>,
-    /// Whether a batch after the suspect agrees with the file.
-    is_confirmed: bool,
-}
-
-/// A batch whose epoch differs from the checkpoint file.
-#[derive(Debug, Clone)]
-pub(super) struct Suspect {
-    pub(super) segment: PathBuf,
-    pub(super) position: u64,
-    pub(super) base_offset: Offset,
-}
-
-impl EpochComparison {
-    /// Compares the next batch; `locate` returns its file and position.
-    pub(super) fn note(&mut self, stored: &EpochCache, header: &BatchHeader, locate: impl FnOnce() -> (PathBuf, u64)) {
-        let (first, last) = (stored.epoch_of(header.base_offset), stored.epoch_of(header.last_offset()));
-        match last {
-            None => return,
-            Some(file_epoch) if file_epoch == header.partition_leader_epoch => {
-                self.is_confirmed |= self.suspect.is_some();
-                return;
-            }
-            Some(_) => {}
-        }
-        // An epoch never begins within a batch, so here the file is wrong, however many batches
-        // contradict it.
-        self.contradictions += if first.is_some() && first != last { 2 } else { 1 };
-        let base_offset = header.base_offset;
-        self.suspect.get_or_insert_with(|| {
-            let (segment, position) = locate();
-            Suspect { segment, position, base_offset }
-        });
-    }
-
-    /// The single batch that contradicts the file, so that one of the two is damaged.
-    pub(super) fn damaged(&self) -> Option<&Suspect> {
-        self.suspect.as_ref().filter(|_| self.contradictions == 1 && self.is_confirmed)
-    }
-}
 
 /// Combines the checkpoint file with the epochs of the scanned batches, which take precedence. An
 /// epoch that wrote nothing is only in the file and is kept. If batches contradict the file, the
@@ -148,28 +93,4 @@ fn agrees(storage: &LogStorage, stored: &EpochCache, loaded: &LoadedSegments) ->
         }
     }
     Ok(true)
-}
-
-/// Whether the batch at an offset has the epoch that the file says.
-pub(super) fn agrees_at(
-    storage: &LogStorage,
-    stored: &EpochCache,
-    segment: &Segment,
-    offset: Offset,
-) -> Result<bool, StorageError> {
-    if segment.size == 0 {
-        return Ok(true);
-    }
-    let file = segment.reader(storage)?;
-    match segment.find(storage, &*file, offset) {
-        // The log may start within a batch that is older than the file's first epoch.
-        Ok(Some(found)) => {
-            let epoch = found.header.partition_leader_epoch;
-            let file_epoch = |offset| stored.epoch_of(offset).is_none_or(|file_epoch| file_epoch == epoch);
-            Ok(file_epoch(found.header.base_offset) && file_epoch(found.header.last_offset()))
-        }
-        // Reading the batch reports the damage.
-        Ok(None) | Err(FindError::Damaged { .. }) => Ok(true),
-        Err(FindError::Storage(error)) => Err(error),
-    }
 }

@@ -3,6 +3,7 @@
 mod append;
 mod compacting;
 mod deferring;
+mod epoch_comparison;
 mod epoch_recovery;
 mod flushing;
 mod open;
@@ -21,8 +22,9 @@ mod truncation;
 pub(crate) use partition_files::read_topic_id;
 
 pub use append::AppendInfo;
-pub use open::{LogOpening, PreviousShutdown, Recovery};
+pub use open::{LogOpening, PreviousShutdown};
 pub use reading::ReadData;
+pub use recovery::Recovery;
 pub use retention::DeletedSegments;
 pub use timestamps::{SegmentTime, TimestampLookup};
 

@@ -7,10 +7,10 @@ use raftsman_types::{Offset, TopicId, WallTime};
 
 use super::epoch_recovery::restore_epochs;
 use super::partition_files::{
-    CAP_NAME, Caps, cap_path, read_caps, read_topic_id, snapshot_path, snapshots_among, topic_id_path, write_caps,
-    write_first_caps, write_topic_id,
+    CAP_NAME, Caps, base_offset_of, cap_path, read_caps, read_topic_id, snapshot_path, snapshots_among, topic_id_path,
+    write_caps, write_first_caps, write_topic_id,
 };
-use super::recovery::{LoadedSegments, SegmentLoader};
+use super::recovery::{LoadedSegments, Recovery, SegmentLoader};
 use super::swap_recovery::finish_swaps;
 use super::{Log, TailCache};
 use crate::atomic_file::{TEMPORARY_SUFFIX, remove_if_there};
@@ -60,19 +60,6 @@ impl LogOpening {
     pub fn open(self, checked: &dyn Fn(u64)) -> Result<(Log, Recovery), LogError> {
         Log::open_left(self, checked)
     }
-}
-
-/// The work that was necessary to open a log.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct Recovery {
-    /// Bytes whose CRCs were checked.
-    pub scanned_bytes: u64,
-    /// Bytes cut off after the last valid batch, never below the recovery point.
-    pub truncated_bytes: u64,
-    /// Segments removed because they came after a cut.
-    pub removed_segments: usize,
-    /// Indexes rebuilt from the batches.
-    pub rebuilt_indexes: usize,
 }
 
 impl Log {
@@ -369,10 +356,4 @@ fn list_segments(
         }
     }
     Ok(segments)
-}
-
-pub(super) fn base_offset_of(name: &str, suffix: &str) -> Option<Offset> {
-    let digits = name.strip_suffix(suffix)?;
-    let all_digits = digits.len() == 20 && digits.bytes().all(|b| b.is_ascii_digit());
-    if all_digits { digits.parse().ok() } else { None }
 }

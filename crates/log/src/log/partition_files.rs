@@ -106,6 +106,12 @@ impl fmt::Display for Caps {
     }
 }
 
+pub(super) fn base_offset_of(name: &str, suffix: &str) -> Option<Offset> {
+    let digits = name.strip_suffix(suffix)?;
+    let all_digits = digits.len() == 20 && digits.bytes().all(|b| b.is_ascii_digit());
+    if all_digits { digits.parse().ok() } else { None }
+}
+
 pub(super) fn snapshot_path(storage: &LogStorage, offset: Offset) -> PathBuf {
     storage.directory.join(format!("{offset:020}{SNAPSHOT_SUFFIX}"))
 }

@@ -4,8 +4,7 @@ use std::path::{Path, PathBuf};
 use raftsman_records::{BATCH_HEADER_BYTES, BatchError};
 use raftsman_types::{LeaderEpoch, Offset, WallTime};
 
-use super::Recovery;
-use super::epoch_recovery::{EpochComparison, agrees_at};
+use super::epoch_comparison::{EpochComparison, agrees_at};
 use super::partition_files::{has_snapshot, read_snapshot};
 use crate::config::LogConfig;
 use crate::epoch_cache::EpochCache;
@@ -17,6 +16,19 @@ use crate::storage::LogStorage;
 
 /// Progress is reported whenever this much was checked.
 const PROGRESS_BYTES: u64 = 1 << 20;
+
+/// The work that was necessary to open a log.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Recovery {
+    /// Bytes whose CRCs were checked.
+    pub scanned_bytes: u64,
+    /// Bytes cut off after the last valid batch, never below the recovery point.
+    pub truncated_bytes: u64,
+    /// Segments removed because they came after a cut.
+    pub removed_segments: usize,
+    /// Indexes rebuilt from the batches.
+    pub rebuilt_indexes: usize,
+}
 
 /// Loads the segments of a log: trusts those that were flushed and scans the others.
 pub(super) struct SegmentLoader<'a> {

@@ -7,8 +7,7 @@ use std::path::PathBuf;
 
 use raftsman_types::Offset;
 
-use super::open::base_offset_of;
-use super::partition_files::read_snapshot;
+use super::partition_files::{base_offset_of, read_snapshot};
 use super::recovery::refuse_legacy_format;
 use crate::atomic_file::remove_if_there;
 use crate::compaction::CleanedFiles;

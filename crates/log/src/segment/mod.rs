@@ -18,9 +18,8 @@ use raftsman_types::{Offset, WallTime};
 
 use crate::atomic_file::remove_if_there;
 use crate::error::{IoContext, StorageError};
-use crate::fs::{File, OpenMode, write_pieces_or_cut};
+use crate::fs::{File, OpenMode, SegmentFile, write_pieces_or_cut};
 use crate::index::{IndexEntry, OffsetEntry, SparseIndex, TimeEntry, TransactionIndex};
-use crate::open_files::SegmentFile;
 use crate::scanner::{Depth, KnownBounds};
 use crate::storage::LogStorage;
 

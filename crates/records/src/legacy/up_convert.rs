@@ -5,8 +5,8 @@ use super::message_set::MessageSet;
 use crate::batch::{DEFAULT_MAX_DECOMPRESSED_BYTES, RecordBatch};
 use crate::builder::BatchBuilder;
 use crate::error::InvalidRecords;
+use crate::limits::ValidationLimits;
 use crate::record_checks::RecordChecks;
-use crate::validate::ValidationLimits;
 
 /// Converts a produced message set to one v2 batch, with Kafka's rules: all messages have the same
 /// format, a compressed wrapper is alone and has no other wrapper in it, and every CRC is valid.

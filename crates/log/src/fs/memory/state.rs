@@ -105,6 +105,15 @@ impl Default for FsState {
 }
 
 impl Content {
+    /// Treats unsynced data as written although the disk has zeros.
+    pub(super) fn lose_unsynced(&mut self) {
+        self.durable.truncate(self.dirty_from);
+        self.durable.resize(self.current.len(), 0);
+        self.dirty_from = self.current.len();
+        self.has_lost_some = true;
+        self.failed_write_backs.add();
+    }
+
     pub(super) fn crash(&mut self, survival: &mut impl FnMut(usize) -> Survival) {
         self.failed_write_backs = FailedWriteBacks::default();
         if std::mem::take(&mut self.has_lost_some) {

@@ -5,7 +5,6 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use rustix::io::Errno;
 
 use super::MemoryFs;
-use super::state::Content;
 
 /// Failed write-backs of one file or a whole volume. As on Linux, each handle reports an error
 /// once: for failures since it was opened, and for earlier ones that no handle has reported.
@@ -21,6 +20,10 @@ pub(super) struct FailedWriteBacks {
 pub(super) struct ReportedFailures(AtomicU64);
 
 impl FailedWriteBacks {
+    pub(super) fn add(&mut self) {
+        self.count += 1;
+    }
+
     pub(super) fn known_at_open(&self) -> ReportedFailures {
         ReportedFailures(AtomicU64::new(self.reported))
     }
@@ -29,17 +32,6 @@ impl FailedWriteBacks {
     pub(super) fn report(&mut self, known: &ReportedFailures) -> io::Result<()> {
         self.reported = self.count;
         if known.0.swap(self.count, Ordering::Relaxed) < self.count { Err(Errno::IO.into()) } else { Ok(()) }
-    }
-}
-
-impl Content {
-    /// Treats unsynced data as written although the disk has zeros.
-    fn lose_unsynced(&mut self) {
-        self.durable.truncate(self.dirty_from);
-        self.durable.resize(self.current.len(), 0);
-        self.dirty_from = self.current.len();
-        self.has_lost_some = true;
-        self.failed_write_backs.count += 1;
     }
 }
 
@@ -53,7 +45,7 @@ impl MemoryFs {
         let mut state = self.state();
         let id = state.find(path)?;
         state.file_mut(id)?.lose_unsynced();
-        state.failed_write_backs.count += 1;
+        state.failed_write_backs.add();
         Ok(())
     }
 }

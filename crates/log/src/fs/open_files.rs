@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, TryLockError};
 
+use super::{File, FileSystem, OpenMode, Volume};
 use crate::error::{IoContext, StorageError};
-use crate::fs::{File, FileSystem, OpenMode, Volume};
 
 /// How many of the least recently used files are searched for one that can be closed without a
 /// sync.
