@@ -6,17 +6,17 @@ use parking_lot::{Condvar, Mutex, RwLock};
 use raftsman_metadata::{BrokerState, MetadataImage};
 use raftsman_types::{BrokerEpoch, BrokerId, MonotonicTime, TopicIdPartition, WallTime};
 
-use crate::background::isr_queue::IsrQueue;
-use crate::background::throttle::Throttle;
 use crate::contact::heartbeats::{Contact, HeartbeatAnswer};
 use crate::contact::link::ControllerLink;
 use crate::disk::directory::Directory;
 use crate::follower_stream::fetch_stream::FetchStream;
 use crate::incidents::Incidents;
+use crate::isr_queue::IsrQueue;
 use crate::leader_stream::follower_streams::FollowerStreams;
 use crate::leader_stream::send_stream::SendStream;
 use crate::metrics::ReplicaMetrics;
 use crate::partition::Partition;
+use crate::throttle::Throttle;
 use crate::{Clock, ReplicaConfig};
 
 /// What all replicas of a broker share. It owns no partitions.

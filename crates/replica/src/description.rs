@@ -3,11 +3,11 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use raftsman_log::ActiveProducer;
-use raftsman_types::{DirectoryId, Offset, TopicIdPartition};
+use raftsman_types::{DirectoryId, TopicIdPartition};
 
 use crate::disk::directory::Directory;
 use crate::moves::request::absolute;
-use crate::partition::Partition;
+use crate::partition::{Partition, ReplicaDescription};
 use crate::{FetchError, ReplicaManager};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -33,19 +33,6 @@ pub struct DirectoryState {
     pub is_full: bool,
     /// Free bytes at the last check; `None` before the first.
     pub free_bytes: Option<u64>,
-}
-
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ReplicaDescription {
-    pub topic: Arc<str>,
-    pub partition: i32,
-    /// Bytes of all segments.
-    pub size_bytes: u64,
-    /// How many records the log end is behind the high watermark that the replica knows, or behind
-    /// the replica's log end for a copy.
-    pub offset_lag: Offset,
-    /// Whether it is a copy that will take the place of the replica in another log directory.
-    pub is_future: bool,
 }
 
 impl ReplicaManager {

@@ -24,18 +24,19 @@ use bytes::Bytes;
 use raftsman_log::dir::LogDirectory;
 use raftsman_log::{ReadError, Stopped, Throttler};
 use raftsman_rpc::replica as pb;
-use raftsman_types::{BrokerEpoch, BrokerId, LeaderEpoch, MonotonicTime, Offset, PartitionEpoch, TopicIdPartition};
+use raftsman_types::{BrokerEpoch, BrokerId, LeaderEpoch, MonotonicTime, Offset, TopicIdPartition};
 use tokio::sync::oneshot;
 use tonic::Status;
 
 use crate::background::cleaner::Cleaner;
 use crate::background::drivers::Drivers;
 use crate::background::housekeeping::Housekeeping;
-use crate::background::isr_queue::IsrBatch;
 use crate::disk::flusher::FlushRound;
 use crate::follower_stream::follower_connection::{FollowerConnection, FollowerFrames};
-use crate::leader_stream::leader_connection::{LeaderConnection, LeaderFrames};
+use crate::isr_queue::IsrBatch;
+use crate::manager::leader_connection::{LeaderConnection, LeaderFrames};
 use crate::partition::{CompactionRun, Partition};
+pub use crate::partition::{LeaderInspection, ReplicaInspection};
 use crate::requests::waiters::CommitOutcome;
 use crate::{
     AppendError, Clock, ControllerLink, DeleteRecordsError, HeartbeatAnswer, IsrChange, IsrChangeFailure,
@@ -110,44 +111,6 @@ pub struct WantedStream {
     pub leader: BrokerId,
     pub host: Arc<str>,
     pub port: u16,
-}
-
-/// The state of a replica, for checking invariants.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ReplicaInspection {
-    /// Set if the replica leads.
-    pub leader: Option<LeaderInspection>,
-    /// The leader that it follows, and in which epoch.
-    pub follows: Option<(BrokerId, LeaderEpoch)>,
-    /// The newest leader epoch in the metadata.
-    pub leader_epoch: LeaderEpoch,
-    /// The newest leader epoch in the log.
-    pub log_epoch: LeaderEpoch,
-    /// Everything below is committed, as far as the replica knows.
-    pub high_watermark: Offset,
-    pub log_start_offset: Offset,
-    /// Everything below is on the disk.
-    pub flushed_offset: Offset,
-    pub log_end_offset: Offset,
-    /// Increases whenever the log is truncated or restarted.
-    pub cuts: u64,
-    /// Increases whenever a compacted segment replaces others.
-    pub swaps: u64,
-    /// Whether its log directory has failed.
-    pub is_offline: bool,
-}
-
-/// The state of a leader.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct LeaderInspection {
-    pub leader_epoch: LeaderEpoch,
-    /// The ISR that the controller committed last.
-    pub committed_isr: Vec<BrokerId>,
-    /// The ISR that the high watermark depends on: the committed one and a change that may have
-    /// been committed.
-    pub maximal_isr: Vec<BrokerId>,
-    /// The partition epoch of the committed ISR.
-    pub partition_epoch: PartitionEpoch,
 }
 
 impl SteppedReplicas {

@@ -8,7 +8,7 @@ use parking_lot::Mutex;
 use tokio::runtime::Handle;
 use tokio::task::AbortHandle;
 
-use super::{cleaner, housekeeping, isr_queue};
+use super::{cleaner, housekeeping};
 use crate::background::cleaner::Cleaner;
 use crate::config::CleanerConfig;
 use crate::core::Core;
@@ -16,7 +16,7 @@ use crate::disk::flusher;
 use crate::follower_stream::dialer;
 use crate::follower_stream::fetch_stream::FetchStream;
 use crate::manager::Inner;
-use crate::moves;
+use crate::{isr_queue, moves};
 
 /// Threads and tasks, or a simulation that takes each step by hand.
 pub(crate) enum Drivers {

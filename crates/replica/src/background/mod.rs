@@ -2,5 +2,3 @@ pub(crate) mod cleaner;
 pub(crate) mod compaction_queue;
 pub(crate) mod drivers;
 pub(crate) mod housekeeping;
-pub(crate) mod isr_queue;
-pub(crate) mod throttle;

@@ -1,3 +1,2 @@
 pub(crate) mod heartbeats;
-pub(crate) mod leadership;
 pub(crate) mod link;

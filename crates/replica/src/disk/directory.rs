@@ -16,8 +16,8 @@ use crate::disk::retired::RetiredReplicas;
 use crate::disk::space::{DiskSpace, SpaceLevel};
 use crate::disk::watch::DiskWatch;
 use crate::incidents::Incident;
+use crate::log_interval::LogInterval;
 use crate::partition::Partition;
-use crate::startup::progress::LogInterval;
 
 /// One log directory of the broker. It is online until a write or a flush in it fails.
 pub(crate) struct Directory {

@@ -1,5 +1,5 @@
 use super::ReplicaState;
-use crate::startup::absent::Absence;
+use crate::requests::absence::Absence;
 
 /// Whether a replica can be used.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -1,17 +1,69 @@
+use std::sync::Arc;
+
 use bytes::Bytes;
 use raftsman_log::{ActiveProducer, ReadError};
-use raftsman_types::Offset;
+use raftsman_types::{BrokerId, LeaderEpoch, Offset, PartitionEpoch};
 
 use super::{Availability, Partition, Role};
-use crate::stepped::{LeaderInspection, ReplicaInspection};
-use crate::{FetchError, ReplicaDescription};
+use crate::FetchError;
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ReplicaDescription {
+    pub topic: Arc<str>,
+    pub partition: i32,
+    /// Bytes of all segments.
+    pub size_bytes: u64,
+    /// How many records the log end is behind the high watermark that the replica knows, or behind
+    /// the replica's log end for a copy.
+    pub offset_lag: Offset,
+    /// Whether it is a copy that will take the place of the replica in another log directory.
+    pub is_future: bool,
+}
+
+/// The state of a replica, for checking invariants.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ReplicaInspection {
+    /// Set if the replica leads.
+    pub leader: Option<LeaderInspection>,
+    /// The leader that it follows, and in which epoch.
+    pub follows: Option<(BrokerId, LeaderEpoch)>,
+    /// The newest leader epoch in the metadata.
+    pub leader_epoch: LeaderEpoch,
+    /// The newest leader epoch in the log.
+    pub log_epoch: LeaderEpoch,
+    /// Everything below is committed, as far as the replica knows.
+    pub high_watermark: Offset,
+    pub log_start_offset: Offset,
+    /// Everything below is on the disk.
+    pub flushed_offset: Offset,
+    pub log_end_offset: Offset,
+    /// Increases whenever the log is truncated or restarted.
+    pub cuts: u64,
+    /// Increases whenever a compacted segment replaces others.
+    pub swaps: u64,
+    /// Whether its log directory has failed.
+    pub is_offline: bool,
+}
+
+/// The state of a leader.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct LeaderInspection {
+    pub leader_epoch: LeaderEpoch,
+    /// The ISR that the controller committed last.
+    pub committed_isr: Vec<BrokerId>,
+    /// The ISR that the high watermark depends on: the committed one and a change that may have
+    /// been committed.
+    pub maximal_isr: Vec<BrokerId>,
+    /// The partition epoch of the committed ISR.
+    pub partition_epoch: PartitionEpoch,
+}
 
 impl Partition {
     /// Its size on the disk; `None` if it is not online.
     pub fn describe(&self) -> Option<ReplicaDescription> {
         let state = self.state.lock();
         (state.availability == Availability::Online).then(|| ReplicaDescription {
-            topic: std::sync::Arc::clone(&self.topic),
+            topic: Arc::clone(&self.topic),
             partition: self.at.partition,
             size_bytes: state.log.size_in_bytes(),
             offset_lag: (state.high_watermark - state.log.log_end_offset()).max(0),

@@ -37,6 +37,7 @@ use self::availability::Availability;
 pub(crate) use self::cleaning::CompactionRun;
 use self::comparing::KnownBatches;
 use self::home::Home;
+pub use self::inspection::{LeaderInspection, ReplicaDescription, ReplicaInspection};
 use self::moving::HeldFlushes;
 pub(crate) use self::moving::{CopyError, CopyRead, LogVersion};
 pub(crate) use self::reading::COLD_READS_MAX;

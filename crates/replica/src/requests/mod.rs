@@ -1,7 +1,6 @@
+pub(crate) mod absence;
 pub(crate) mod append;
-pub(crate) mod data_waiter;
 pub(crate) mod deletion;
-pub(crate) mod offsets;
 pub(crate) mod read;
 pub(crate) mod refused_batches;
 pub(crate) mod transactions;

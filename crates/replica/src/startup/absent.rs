@@ -17,9 +17,10 @@ use parking_lot::Mutex;
 use raftsman_metadata::{MetadataImage, PartitionImage};
 use raftsman_types::{DirectoryId, TopicIdPartition, TopicPartition};
 
+use crate::ReplicaManager;
 use crate::incidents::Incident;
 use crate::publish::recorded_directory;
-use crate::{AppendError, DeleteRecordsError, FetchError, ReplicaManager};
+use crate::requests::absence::Absence;
 
 #[derive(Default)]
 pub(crate) struct Absent {
@@ -46,15 +47,6 @@ pub struct MissingReplicas {
     /// Nothing shows that they ever existed. No record was acknowledged while the metadata counted
     /// on them.
     pub never_made: BTreeSet<TopicIdPartition>,
-}
-
-/// Why a replica is not available.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Absence {
-    /// It is on other brokers, or on none.
-    NotHere,
-    Offline,
-    Deleted,
 }
 
 /// Where a replica may be that was not found.
@@ -208,31 +200,5 @@ impl ReplicaManager {
         let name = |path: &Path| path.file_name().map(OsStr::to_owned);
         let whole: Vec<_> = self.inner.partitions.read().values().filter_map(|replica| name(&replica.path())).collect();
         whole.into_iter().chain(self.inner.damaged.lock().values().filter_map(|replica| name(&replica.path))).collect()
-    }
-}
-
-impl From<Absence> for AppendError {
-    fn from(absence: Absence) -> AppendError {
-        match absence {
-            Absence::NotHere => AppendError::NotLeaderOrFollower,
-            Absence::Offline => AppendError::Storage,
-            Absence::Deleted => AppendError::UnknownTopicOrPartition,
-        }
-    }
-}
-
-impl From<Absence> for DeleteRecordsError {
-    fn from(absence: Absence) -> DeleteRecordsError {
-        AppendError::from(absence).into()
-    }
-}
-
-impl From<Absence> for FetchError {
-    fn from(absence: Absence) -> FetchError {
-        match absence {
-            Absence::NotHere => FetchError::NotLeaderOrFollower,
-            Absence::Offline => FetchError::Storage,
-            Absence::Deleted => FetchError::UnknownTopicOrPartition,
-        }
     }
 }

@@ -7,35 +7,10 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use raftsman_types::MonotonicTime;
 
+use crate::log_interval::LogInterval;
+
 /// The interval between log lines about one directory.
 const PROGRESS_LOG_INTERVAL: Duration = Duration::from_secs(5);
-
-/// Limits how often something is logged. Lines that were missed are not made up for.
-#[derive(Debug)]
-pub(crate) struct LogInterval {
-    every: Duration,
-    due: MonotonicTime,
-}
-
-impl LogInterval {
-    fn begin(now: MonotonicTime, every: Duration) -> LogInterval {
-        LogInterval { every, due: now + every }
-    }
-
-    /// Starts an interval that allows the first line at once.
-    pub fn starting_now(every: Duration) -> LogInterval {
-        LogInterval { every, due: MonotonicTime::from_start(Duration::ZERO) }
-    }
-
-    /// Whether to log now. If so, the next interval begins.
-    pub fn is_due(&mut self, now: MonotonicTime) -> bool {
-        let due = now >= self.due;
-        if due {
-            self.due = now + self.every;
-        }
-        due
-    }
-}
 
 /// How many replicas of one directory are open. The threads that open them share it.
 #[derive(Debug)]
@@ -100,18 +75,6 @@ mod tests {
 
     fn at(millis: u64) -> MonotonicTime {
         MonotonicTime::from_millis(millis)
-    }
-
-    #[test]
-    fn lines_are_logged_once_per_interval_and_missed_ones_are_skipped() {
-        let mut log_interval = LogInterval::begin(at(1_000), Duration::from_secs(5));
-        assert!(!log_interval.is_due(at(1_000)) && !log_interval.is_due(at(5_999)));
-        assert!(log_interval.is_due(at(6_000)));
-        assert!(!log_interval.is_due(at(6_000)) && !log_interval.is_due(at(10_999)));
-        // One large replica took a long time, so nothing was checked meanwhile.
-        assert!(log_interval.is_due(at(60_000)));
-        assert!(!log_interval.is_due(at(60_001)) && !log_interval.is_due(at(64_999)));
-        assert!(log_interval.is_due(at(65_000)));
     }
 
     #[test]

@@ -9,7 +9,7 @@ use raftsman_rpc::replica::replication_server::{Replication, ReplicationServer};
 use tonic::{Request, Response, Status, Streaming};
 
 use crate::ReplicaManager;
-use crate::leader_stream::leader_connection::{LeaderConnection, LeaderFrames};
+use crate::manager::leader_connection::{LeaderConnection, LeaderFrames};
 use crate::unread::{positions_from_pb, reply_to_pb};
 
 /// The largest frame that a follower may send. It has positions and acks, but no records.

@@ -1,3 +1,11 @@
+pub(crate) mod data_waiter;
+pub(crate) mod leader_connection;
+pub(crate) mod leadership;
+mod measuring;
+mod offsets;
+pub(crate) mod service;
+mod transactions;
+
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::future::Future;
 use std::path::PathBuf;
@@ -11,17 +19,18 @@ use raftsman_metadata::MetadataImage;
 use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId, LeaderEpoch, Offset, TopicIdPartition};
 use tokio::sync::watch;
 
+use self::service::ReplicationService;
 use crate::background::drivers::Drivers;
 use crate::contact::link::ControllerLink;
 use crate::core::Core;
 use crate::disk::directory::Directory;
 use crate::disk::log_memory::LogMemory;
 use crate::follower_stream::fetch_stream::FetchStream;
-use crate::leader_stream::service::ReplicationService;
 use crate::moves::Moves;
 use crate::partition::Partition;
 use crate::publish::{AwaitedReplicas, SharedPartitions};
-use crate::startup::absent::{Absence, Absent};
+use crate::requests::absence::Absence;
+use crate::startup::absent::Absent;
 use crate::startup::opening::DamagedReplica;
 use crate::startup::replicas;
 use crate::unread::RecordTimes;

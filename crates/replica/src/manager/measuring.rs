@@ -1,0 +1,64 @@
+//! The gauges that are computed from the replicas' state on request, and access to the counters.
+
+use std::sync::Arc;
+
+use raftsman_metadata::PartitionImage;
+use raftsman_types::{Histogram, TopicIdPartition};
+
+use crate::partition::Partition;
+use crate::{Assigned, LedPartition, ReplicaManager, ReplicaMeasures, ReplicaMetrics};
+
+impl ReplicaManager {
+    pub fn metrics(&self) -> &ReplicaMetrics {
+        &self.inner.core.metrics
+    }
+
+    /// Counts records that were sent to a consumer.
+    pub fn count_sent(&self, at: TopicIdPartition, bytes: usize) {
+        if let Some(partition) = self.inner.partitions.read().get(&at) {
+            partition.traffic.bytes_out.add(bytes as u64);
+        }
+    }
+
+    /// How long the flushes of each online log directory took.
+    pub fn visit_flushes(&self, mut visit: impl FnMut(&std::path::Path, &Histogram)) {
+        for directory in self.inner.directories.iter() {
+            visit(&directory.path, &directory.files.metrics().flushes);
+        }
+    }
+
+    /// All replicas that are online, except those whose disk does not answer. Waits for the locks of
+    /// all replicas, one after the other, so do not call it on a thread that serves clients.
+    pub fn measure(&self) -> Vec<ReplicaMeasures> {
+        let answers = |partition: &Arc<Partition>| !partition.directory().disk.is_write_stuck();
+        self.inner.replicas().iter().filter(|partition| answers(partition)).filter_map(|p| p.measure()).collect()
+    }
+
+    /// What the metadata says about this broker's partitions.
+    pub fn measure_assigned(&self) -> Assigned {
+        let (image, me) = (self.inner.core.image(), self.inner.core.me());
+        let mut assigned = Assigned::default();
+        for topic in image.topics.values() {
+            for (index, partition) in topic.partitions.iter().filter(|(_, partition)| partition.has_replica(me)) {
+                assigned.replicas += 1;
+                if partition.leader != Some(me) {
+                    continue;
+                }
+                let (in_sync, min) = (partition.isr.len(), image.min_insync_replicas(topic, partition));
+                assigned.reassigning += usize::from(is_moving(partition));
+                assigned.led.push(LedPartition {
+                    topic: topic.name.clone(),
+                    partition: *index,
+                    is_under_replicated: in_sync + partition.adding_replicas.len() < partition.replicas.len(),
+                    is_under_min_isr: in_sync < min,
+                    is_at_min_isr: in_sync == min,
+                });
+            }
+        }
+        assigned
+    }
+}
+
+fn is_moving(partition: &PartitionImage) -> bool {
+    !partition.adding_replicas.is_empty() || !partition.removing_replicas.is_empty()
+}
