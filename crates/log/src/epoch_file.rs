@@ -15,11 +15,11 @@ use crate::fs::{FileSystem, OpenMode, read_full_at};
 #[derive(Debug)]
 pub(crate) struct EpochFile {
     path: PathBuf,
-    versions: Mutex<Versions>,
+    versions: Mutex<FileVersions>,
 }
 
 #[derive(Debug, Default)]
-struct Versions {
+struct FileVersions {
     written: u64,
     durable: u64,
 }
@@ -129,7 +129,7 @@ impl EpochFile {
         versions.durable = versions.durable.max(version);
     }
 
-    fn versions(&self) -> MutexGuard<'_, Versions> {
+    fn versions(&self) -> MutexGuard<'_, FileVersions> {
         self.versions.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

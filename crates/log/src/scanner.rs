@@ -120,7 +120,7 @@ pub(crate) struct WalkEnd {
 
 /// What to check of each batch.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Depth {
+pub(crate) enum CheckDepth {
     /// The header only, for batches that are known to be valid.
     Headers,
     Crc,
@@ -270,7 +270,7 @@ fn wrong(base_offset: Offset, what: &'static str) -> BatchError {
 pub(crate) fn walk(
     scanner: &mut BatchScanner<'_>,
     known: KnownBounds<'_>,
-    depth: Depth,
+    depth: CheckDepth,
     mut visit: impl FnMut(u64, &BatchHeader) -> Result<ControlFlow<()>, StorageError>,
 ) -> Result<WalkEnd, StorageError> {
     let mut order = OrderCheck::new(known);
@@ -281,7 +281,7 @@ pub(crate) fn walk(
             Scanned::End => return Ok(order.end(position, None)),
             Scanned::Bad(problem) => return Ok(order.end(position, Some(problem))),
         };
-        if depth == Depth::Crc
+        if depth == CheckDepth::Crc
             && let Err(problem) = RecordBatch::parse(scanner.batch(&header)?).and_then(|batch| batch.check_crc())
         {
             return Ok(order.end(position, Some(problem)));

@@ -32,14 +32,14 @@ pub struct RecordHeader {
 #[derive(Debug)]
 pub struct RecordIter {
     header: BatchHeader,
-    body: Body,
+    body: RecordBytes,
     position: usize,
     next_index: i32,
     max_record_bytes: usize,
 }
 
 #[derive(Debug)]
-enum Body {
+enum RecordBytes {
     /// Not started yet: the first call of `next` decompresses the records.
     Compressed {
         bytes: Bytes,
@@ -55,7 +55,7 @@ impl RecordIter {
         let bytes = batch.slice(BATCH_HEADER_BYTES..);
         RecordIter {
             header: *header,
-            body: Body::Compressed { bytes, max_decompressed_bytes },
+            body: RecordBytes::Compressed { bytes, max_decompressed_bytes },
             position: 0,
             next_index: 0,
             max_record_bytes: usize::MAX,
@@ -90,11 +90,11 @@ impl RecordIter {
         &mut self,
         read: impl Fn(&BatchHeader, &Bytes, usize) -> Result<(T, usize), &'static str>,
     ) -> Result<Option<T>, BatchError> {
-        if let Body::Compressed { bytes, max_decompressed_bytes } = &self.body {
+        if let RecordBytes::Compressed { bytes, max_decompressed_bytes } = &self.body {
             let opened = self.open(bytes, *max_decompressed_bytes)?;
-            self.body = Body::Open(opened);
+            self.body = RecordBytes::Open(opened);
         }
-        let Body::Open(body) = &self.body else { return Ok(None) };
+        let RecordBytes::Open(body) = &self.body else { return Ok(None) };
         let base_offset = self.header.base_offset;
         if self.next_index >= self.header.record_count {
             if self.position != body.len() {
@@ -126,7 +126,7 @@ impl Iterator for RecordIter {
     fn next(&mut self) -> Option<Result<Record, BatchError>> {
         let read = self.read_next(read_record).transpose();
         if !matches!(read, Some(Ok(_))) {
-            self.body = Body::Done;
+            self.body = RecordBytes::Done;
         }
         read
     }

@@ -118,7 +118,7 @@ pub(crate) const STOPS: &str = "it is stopping";
 /// The cause of [`Incident::LeftIsr`] if neither the leader nor the metadata knows a better one.
 pub(crate) const TAKEN_OUT: &str = "the controller took it out; the active controller's log says why";
 
-struct Tally {
+struct IncidentCount {
     count: usize,
     /// Those of the counted partitions that the incident may hit again.
     counted: BTreeSet<TopicIdPartition>,
@@ -127,7 +127,7 @@ struct Tally {
     last: MonotonicTime,
 }
 
-impl Tally {
+impl IncidentCount {
     fn due(&self) -> MonotonicTime {
         (self.last + QUIET).min(self.first + DELAY_MAX)
     }
@@ -147,7 +147,7 @@ struct LostConnection {
 
 #[derive(Default)]
 pub(crate) struct Incidents {
-    tallies: Mutex<BTreeMap<Incident, Tally>>,
+    tallies: Mutex<BTreeMap<Incident, IncidentCount>>,
     connections: Mutex<BTreeMap<BrokerId, LostConnection>>,
 }
 
@@ -165,7 +165,7 @@ impl Incidents {
     }
 
     pub fn next_due(&self) -> Option<MonotonicTime> {
-        self.tallies.lock().values().map(Tally::due).min()
+        self.tallies.lock().values().map(IncidentCount::due).min()
     }
 
     /// Takes the lines that are due, in the order in which their incidents began.
@@ -205,7 +205,7 @@ impl Core {
     fn count_incident(&self, at: Option<TopicIdPartition>, incident: Incident, example: impl FnOnce() -> String) {
         let now = self.now();
         let mut tallies = self.incidents.tallies.lock();
-        let empty = Tally { count: 0, counted: BTreeSet::new(), examples: Vec::new(), first: now, last: now };
+        let empty = IncidentCount { count: 0, counted: BTreeSet::new(), examples: Vec::new(), first: now, last: now };
         let tally = tallies.entry(incident).or_insert(empty);
         tally.count += usize::from(at.is_none_or(|at| tally.counted.insert(at)));
         tally.last = now;

@@ -51,18 +51,18 @@ pub use config::{CleanerConfig, ReplicaConfig};
 pub use contact::heartbeats::HeartbeatAnswer;
 pub use contact::link::{BoxFuture, ControllerLink, IsrChange, IsrChangeFailure, IsrChangeResult};
 pub use description::{DirectoryDescription, DirectoryState};
-pub use manager::data_waiter::{DataWaiter, NewsSender};
+pub use manager::data_waiter::{DataWaiter, DataWaker};
 pub use manager::leadership::ProofOfLeadership;
 pub use manager::service::{LeaderStream, ReplicationService};
 pub use manager::{OpenError, ReplicaManager};
-pub use metrics::{Assigned, LedPartition, ReplicaMeasures, ReplicaMetrics, TopicTraffic};
+pub use metrics::{AssignedPartitions, LedPartition, ReplicaMeasures, ReplicaMetrics, TopicTraffic};
 pub use moves::request::MoveReplicaError;
 pub use partition::ReplicaDescription;
 pub use raftsman_log::TransactionMarker;
 pub use requests::append::{Acks, AppendError, AppendOrigin, Appended};
 pub use requests::deletion::{DeleteRecordsError, RecordsDeleted};
 pub use requests::read::{
-    FetchError, FetchRead, FetchTerms, Fetched, Isolation, ListedOffset, OffsetReader, PartitionState, ReplicaRole,
+    FetchError, FetchRead, FetchSettings, Fetched, Isolation, ListedOffset, OffsetReader, PartitionState, ReplicaRole,
 };
 pub use requests::refused_batches::RefusedBatches;
 pub use requests::transactions::{TransactionGuard, TransactionStatus, TransactionalBatch};

@@ -64,7 +64,7 @@ pub struct LedPartition {
 
 /// The partitions that the metadata assigns to this broker.
 #[derive(Debug, Clone, Default)]
-pub struct Assigned {
+pub struct AssignedPartitions {
     pub replicas: usize,
     pub led: Vec<LedPartition>,
     /// Partitions with replicas that are being moved.

@@ -7,7 +7,7 @@ use raftsman_net::panics::contain;
 use raftsman_records::{Compression, InvalidRecords, TargetCompression, ValidationLimits, validate};
 use raftsman_types::{ErrorCode, WallTime};
 
-use crate::{AppendError, AppendOrigin, FetchTerms, ReplicaConfig};
+use crate::{AppendError, AppendOrigin, FetchSettings, ReplicaConfig};
 
 /// The only setting of replicas that brokers have and topics do not.
 pub(crate) const PRODUCER_ID_EXPIRATION_MS: &str = "producer.id.expiration.ms";
@@ -16,7 +16,7 @@ pub(crate) const PRODUCER_ID_EXPIRATION_MS: &str = "producer.id.expiration.ms";
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct TopicSettings {
     pub log: LogConfig,
-    pub fetch_terms: FetchTerms,
+    pub fetch_settings: FetchSettings,
     /// Whether clients may delete its records. Not allowed if the topic is only compacted.
     pub deletes_records: bool,
     /// Replicas whose leaders throttle what they send to followers that are not in sync. Shared,
@@ -43,7 +43,7 @@ impl TopicSettings {
             max_decompressed_record_bytes: settings.max_decompressed_message_bytes.max(0) as usize,
             timestamp_before_max_ms: settings.message_timestamp_before_max_ms,
             timestamp_after_max_ms: settings.message_timestamp_after_max_ms,
-            fetch_terms: FetchTerms { down_conversion: settings.message_downconversion_enable },
+            fetch_settings: FetchSettings { down_conversion: settings.message_downconversion_enable },
             deletes_records: settings.cleanup_policy.delete || !settings.cleanup_policy.compact,
             target_compression: target_compression(&settings),
             throttled_leaders: Arc::new(settings.leader_throttled_replicas.clone()),
@@ -218,7 +218,7 @@ mod tests {
                 tail_cache_bytes: LogConfig::default().tail_cache_bytes,
                 defer_from_bytes: 2,
             },
-            fetch_terms: FetchTerms { down_conversion: false },
+            fetch_settings: FetchSettings { down_conversion: false },
             deletes_records: true,
             throttled_leaders: Arc::new(ThrottledReplicas::All),
             throttled_followers: Arc::new(ThrottledReplicas::parse("1:2")),
@@ -236,7 +236,7 @@ mod tests {
         let settings = settings_of(&[]);
         let defaults = ValidationLimits::at(WallTime(0));
         assert_eq!(settings.log, LogConfig { flush_messages: i64::MAX as u64, ..ours });
-        assert_eq!(settings.fetch_terms, FetchTerms { down_conversion: true });
+        assert_eq!(settings.fetch_settings, FetchSettings { down_conversion: true });
         assert_eq!(settings.target_compression, TargetCompression::Producer);
         assert_eq!(settings.max_decompressed_record_bytes, defaults.max_decompressed_record_bytes);
         assert_eq!(settings.timestamp_after_max_ms, defaults.timestamp_after_max_ms);

@@ -6,9 +6,9 @@
 //! [`SteppedReplicas`] takes the steps that the drivers would take, one at a time and in any order:
 //!
 //! - [`begin_flush`](SteppedReplicas::begin_flush) and [`Flush::complete`] replace the flusher
-//!   thread, and [`keep_house`](SteppedReplicas::keep_house) the housekeeping thread;
+//!   thread, and [`run_housekeeping`](SteppedReplicas::run_housekeeping) the housekeeping thread;
 //! - [`begin_cleaning`](SteppedReplicas::begin_cleaning) and [`clean`](SteppedReplicas::clean)
-//!   replace the cleaner thread, and [`move_on`](SteppedReplicas::move_on) those that move replicas
+//!   replace the cleaner thread, and [`step_move`](SteppedReplicas::step_move) those that move replicas
 //!   between log directories;
 //! - [`isr_request`](SteppedReplicas::isr_request) and [`IsrRequest::answered`] replace the task
 //!   that talks to the controller. There is one, which waits for each answer before it sends the
@@ -203,7 +203,7 @@ impl SteppedReplicas {
 
     /// Does the housekeeping that is due. Call it about every 100 ms, and sooner when
     /// [`is_urgent`](SteppedReplicas::is_urgent).
-    pub fn keep_house(&mut self) {
+    pub fn run_housekeeping(&mut self) {
         let work = self.manager.core().housekeeping.take();
         self.housekeeping.run(&self.manager.inner, work);
     }
@@ -247,7 +247,7 @@ impl SteppedReplicas {
 
     /// Takes the next step of a replica that moves to another log directory. Returns false if none
     /// is due.
-    pub fn move_on(&self) -> bool {
+    pub fn step_move(&self) -> bool {
         let inner = &self.manager.inner;
         let due = inner.moves.take_due(inner.core.now());
         due.map(|due| inner.moves.step(due, inner)).is_some()
@@ -336,11 +336,11 @@ impl FollowerStream {
     }
 
     /// The leader has accepted the stream.
-    pub fn stands(&mut self) {
+    pub fn connected(&mut self) {
         self.connection.connected();
     }
 
-    pub fn take_in(&mut self, frame: pb::LeaderFrame) {
+    pub fn receive(&mut self, frame: pb::LeaderFrame) {
         self.connection.receive(frame);
     }
 
@@ -377,7 +377,7 @@ impl AcceptedStream {
         ready(self.frames.poll_frame(&mut Context::from_waker(Waker::noop())))
     }
 
-    pub fn take_in(&self, frame: pb::FollowerFrame) {
+    pub fn receive(&self, frame: pb::FollowerFrame) {
         self.connection.receive(frame);
     }
 

@@ -8,12 +8,12 @@ use raftsman_types::{BrokerId, MonotonicTime, PartitionEpoch};
 pub struct Isr {
     committed: Vec<BrokerId>,
     partition_epoch: PartitionEpoch,
-    pending: Option<Pending>,
+    pending: Option<PendingProposal>,
 }
 
 /// A change that was proposed and not decided yet, as far as the leader knows.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Pending {
+pub struct PendingProposal {
     pub proposed: Vec<BrokerId>,
     /// When to send the proposal again. `None` while an answer is expected, or if only the metadata
     /// can show the result.
@@ -37,7 +37,7 @@ impl Isr {
     }
 
     /// The proposal that is under way.
-    pub fn pending(&self) -> Option<&Pending> {
+    pub fn pending(&self) -> Option<&PendingProposal> {
         self.pending.as_ref()
     }
 
@@ -58,11 +58,11 @@ impl Isr {
     /// If one is under way already.
     pub fn propose(&mut self, proposed: Vec<BrokerId>) {
         assert!(self.pending.is_none(), "one ISR change at a time: {:?} is under way", self.pending);
-        self.pending = Some(Pending { proposed, resend_at: None, unknown_at: None });
+        self.pending = Some(PendingProposal { proposed, resend_at: None, unknown_at: None });
     }
 
     /// The proposal under way, to note that it is sent again or that its outcome is unknown.
-    pub fn pending_mut(&mut self) -> Option<&mut Pending> {
+    pub fn pending_mut(&mut self) -> Option<&mut PendingProposal> {
         self.pending.as_mut()
     }
 

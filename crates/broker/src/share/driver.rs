@@ -7,7 +7,7 @@ use raftsman_coordinator::share_partition::{DeadLetters, KeptPartition, Limits, 
 use raftsman_coordinator::share_state::{Action, Key, NOT_BEGUN, Request};
 use raftsman_metadata::ShareBegin;
 use raftsman_protocol::Str;
-use raftsman_replica::{Clock, Isolation, NewsSender, ReplicaManager, ReplicaRole, SystemClock};
+use raftsman_replica::{Clock, DataWaker, Isolation, ReplicaManager, ReplicaRole, SystemClock};
 use raftsman_types::{ErrorCode, LeaderEpoch, MonotonicTime, Offset, TopicIdPartition};
 use tokio::runtime::Handle;
 use tokio::sync::watch;
@@ -52,14 +52,14 @@ struct Inner {
     /// Whether another driver goes on with what was stored.
     has_ended: bool,
     /// The members that have fetched since members were last woken.
-    waiting: HashMap<Str, NewsSender>,
+    waiting: HashMap<Str, DataWaker>,
     /// The group's limits at the last fetch.
     limits: Limits,
 }
 
 impl Inner {
     fn wake_members(&mut self) {
-        std::mem::take(&mut self.waiting).values().for_each(NewsSender::send);
+        std::mem::take(&mut self.waiting).values().for_each(DataWaker::send);
     }
 }
 
@@ -141,7 +141,7 @@ impl Driver {
     }
 
     /// Has a member woken once, when records are given back or there is room for new ones again.
-    pub(super) fn watch(&self, member: &Str, news: NewsSender, limits: Limits) {
+    pub(super) fn watch(&self, member: &Str, news: DataWaker, limits: Limits) {
         let mut inner = self.inner.lock();
         inner.waiting.insert(member.detached(), news);
         inner.limits = limits;

@@ -4,7 +4,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use raftsman_coordinator::share_partition::{Acquired, Found, SharePartition, Wish};
 use raftsman_records::{RecordBatch, split_batches};
-use raftsman_replica::{FetchError, FetchRead, Fetched, NewsSender};
+use raftsman_replica::{DataWaker, FetchError, FetchRead, Fetched};
 use raftsman_types::{ErrorCode, MonotonicTime, Offset};
 
 use super::{Driver, Terms};
@@ -138,7 +138,7 @@ impl Driver {
         terms: &Terms,
         wish: Wish<'_>,
         (max_bytes, at_least_one): (usize, bool),
-        news: NewsSender,
+        news: DataWaker,
     ) -> Result<(Portion, Option<Duration>), ErrorCode> {
         let _turn = self.fetching.lock().await;
         self.watch(wish.member, news, terms.limits);

@@ -1,7 +1,7 @@
 use std::collections::{BTreeSet, HashMap, VecDeque};
 use std::time::Duration;
 
-use raftsman_replica::{DataWaiter, NewsSender, ReplicaManager};
+use raftsman_replica::{DataWaiter, DataWaker, ReplicaManager};
 use raftsman_types::TopicIdPartition;
 use tokio::time::Instant;
 
@@ -79,7 +79,7 @@ impl SessionPartitions {
             self.set_timer(number, None);
             self.make_due(number);
         }
-        self.waiter.take_news().into_iter().for_each(|number| self.make_due(number));
+        self.waiter.take_changed().into_iter().for_each(|number| self.make_due(number));
     }
 
     /// Takes the partition whose turn it is.
@@ -98,7 +98,7 @@ impl SessionPartitions {
     }
 
     /// Watches a partition that is about to be read. The result makes it due again.
-    pub fn watch(&mut self, replicas: &ReplicaManager, at: TopicIdPartition) -> Option<NewsSender> {
+    pub fn watch(&mut self, replicas: &ReplicaManager, at: TopicIdPartition) -> Option<DataWaker> {
         let number = *self.numbers.get(&at)?;
         self.waiter.watch(replicas, at, number);
         Some(self.waiter.sender(number))

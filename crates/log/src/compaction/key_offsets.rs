@@ -7,20 +7,20 @@ use siphasher::sip128::SipHasher13;
 #[derive(Debug)]
 pub(crate) struct KeyOffsets {
     hasher: SipHasher13,
-    slots: Vec<Slot>,
+    slots: Vec<KeySlot>,
     keys: usize,
     keys_max: usize,
 }
 
 /// 24 bytes; all zeros means free.
 #[derive(Debug, Clone, Copy, Default)]
-struct Slot {
+struct KeySlot {
     hash: [u64; 2],
     /// The offset plus one.
     next_offset: i64,
 }
 
-const SLOT_BYTES: usize = size_of::<Slot>();
+const SLOT_BYTES: usize = size_of::<KeySlot>();
 
 impl KeyOffsets {
     /// Allocates room for as many keys as fit `bytes` at `load_factor`, but for no more than
@@ -32,7 +32,7 @@ impl KeyOffsets {
         let count = wanted.max(16);
         KeyOffsets {
             hasher: SipHasher13::new_with_key(hash_key),
-            slots: vec![Slot::default(); count],
+            slots: vec![KeySlot::default(); count],
             keys: 0,
             keys_max: ((count as f64 * load_factor) as usize).min(count - 1),
         }

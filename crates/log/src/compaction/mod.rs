@@ -17,7 +17,7 @@ mod transactions;
 pub use cleaned::CleanedGroup;
 pub(crate) use cleaned::{CleanedFiles, RenamedFiles};
 pub use error::{CompactionError, Stopped};
-pub(crate) use pass::Source;
+pub(crate) use pass::SourceSegment;
 pub use pass::{Compaction, CompactionStats, Throttler};
 pub use plan::CompactionPlan;
 pub(crate) use plan::SegmentFacts;

@@ -45,7 +45,7 @@ pub struct CompactionStats {
 
 /// One sealed segment, as it was when the compaction started.
 #[derive(Debug)]
-pub(crate) struct Source {
+pub(crate) struct SourceSegment {
     pub(crate) facts: SegmentFacts,
     pub(crate) transactions: TransactionIndex,
 }
@@ -67,7 +67,7 @@ pub struct Compaction {
     pub(crate) last_batches: HashMap<ProducerId, LastBatches>,
     pub(crate) deletions_kept_from: Offset,
     /// Ordered by base offset, up to the plan's end.
-    pub(crate) sources: Vec<Source>,
+    pub(crate) sources: Vec<SourceSegment>,
     /// Aborted transactions that began below the plan's end and ended after it.
     pub(crate) aborted_later: Vec<AbortedTransaction>,
     pub(crate) keys: Option<KeyOffsets>,
@@ -239,7 +239,7 @@ fn follow(transactions: &mut CleanedTransactions, batch: &RecordBatch) -> Marker
 /// false. Returns whether the end was reached.
 fn walk_batches(
     storage: &LogStorage,
-    source: &Source,
+    source: &SourceSegment,
     block_bytes: usize,
     throttler: &dyn Throttler,
     visit: &mut dyn FnMut(&BatchHeader, Bytes, bool) -> Result<bool, CompactionError>,
@@ -269,7 +269,7 @@ fn walk_batches(
 /// Parses a batch and checks its CRC, because rewriting a damaged batch would give it a valid one.
 fn checked(
     storage: &LogStorage,
-    source: &Source,
+    source: &SourceSegment,
     header: &BatchHeader,
     bytes: Bytes,
 ) -> Result<RecordBatch, CompactionError> {
@@ -279,7 +279,7 @@ fn checked(
 
 fn damaged(
     storage: &LogStorage,
-    source: &Source,
+    source: &SourceSegment,
     header: &BatchHeader,
     error: raftsman_records::BatchError,
 ) -> CompactionError {

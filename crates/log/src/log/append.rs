@@ -30,7 +30,7 @@ pub struct AppendInfo {
 }
 
 /// Batches ready to be written, with their parsed headers.
-struct Checked {
+struct CheckedBatches {
     bytes: Bytes,
     headers: Vec<BatchHeader>,
     controls: Vec<Option<ControlRecord>>,
@@ -135,7 +135,7 @@ impl Log {
 
     /// Whether the log is empty and starts within the first batch. DeleteRecords can move the
     /// leader's log start into a batch, but the leader always sends whole batches.
-    fn begins_before_empty_log(&self, checked: &Checked) -> bool {
+    fn begins_before_empty_log(&self, checked: &CheckedBatches) -> bool {
         self.log_start_offset == self.log_end_offset
             && checked.headers.first().is_some_and(|first| {
                 first.base_offset < self.log_end_offset && first.last_offset() >= self.log_end_offset
@@ -149,7 +149,7 @@ impl Log {
         }
     }
 
-    fn check_sizes(&self, checked: &Checked) -> Result<(), AppendError> {
+    fn check_sizes(&self, checked: &CheckedBatches) -> Result<(), AppendError> {
         let limit = self.config.max_message_bytes;
         // A marker that does not fit would leave its transaction open for ever.
         let is_too_large = |header: &&BatchHeader| header.size_in_bytes() > limit && !header.is_control();
@@ -165,7 +165,11 @@ impl Log {
 
     /// Checks Kafka's rules for sequence numbers. Returns the offsets of the original if a batch is
     /// a duplicate.
-    fn check_producers(&self, checked: &Checked, now: WallTime) -> Result<Option<(Offset, Offset)>, AppendError> {
+    fn check_producers(
+        &self,
+        checked: &CheckedBatches,
+        now: WallTime,
+    ) -> Result<Option<(Offset, Offset)>, AppendError> {
         if let [header] = &checked.headers[..] {
             return Ok(match self.producers.check(header)? {
                 SequenceCheck::Next => None,
@@ -187,7 +191,7 @@ impl Log {
         Ok(None)
     }
 
-    fn check_continues(&self, checked: &Checked) -> Result<(), AppendError> {
+    fn check_continues(&self, checked: &CheckedBatches) -> Result<(), AppendError> {
         let mut expected = self.log_end_offset;
         let mut latest = self.latest_epoch();
         for header in &checked.headers {
@@ -210,11 +214,11 @@ impl Log {
     /// Writes batches that have passed every check, then updates the state in memory.
     fn write(
         &mut self,
-        checked: Checked,
+        checked: CheckedBatches,
         log_append_time: Option<i64>,
         now: WallTime,
     ) -> Result<AppendInfo, AppendError> {
-        let Checked { bytes, headers, controls } = checked;
+        let CheckedBatches { bytes, headers, controls } = checked;
         let (Some(first), Some(last)) = (headers.first(), headers.last()) else {
             return Err(AppendError::Batch(raftsman_records::BatchError::Truncated {
                 needed: raftsman_records::BATCH_HEADER_BYTES,
@@ -336,7 +340,7 @@ impl Log {
 }
 
 /// Splits the bytes into batches and parses their headers.
-fn check_batches(bytes: Bytes, check_crc: bool) -> Result<Checked, AppendError> {
+fn check_batches(bytes: Bytes, check_crc: bool) -> Result<CheckedBatches, AppendError> {
     let mut headers = Vec::with_capacity(1);
     let mut controls = Vec::with_capacity(1);
     for batch in split_batches(bytes.clone(), false) {
@@ -352,10 +356,10 @@ fn check_batches(bytes: Bytes, check_crc: bool) -> Result<Checked, AppendError> 
         controls.push(batch.control_record()?);
         headers.push(header);
     }
-    Ok(Checked { bytes, headers, controls })
+    Ok(CheckedBatches { bytes, headers, controls })
 }
 
-impl Checked {
+impl CheckedBatches {
     /// Sets offsets, leader epoch and append time in the bytes and in the headers.
     fn assign(&mut self, first_offset: Offset, leader_epoch: LeaderEpoch, log_append_time: Option<i64>) {
         let bytes = std::mem::take(&mut self.bytes);

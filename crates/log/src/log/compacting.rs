@@ -6,7 +6,7 @@ use raftsman_types::{Offset, WallTime};
 use super::Log;
 use crate::compaction::{
     CleanedFiles, CleanedGroup, Compaction, CompactionLimits, CompactionPlan, CompactionStats, RenamedFiles,
-    SegmentFacts, Source,
+    SegmentFacts, SourceSegment,
 };
 use crate::error::{IoContext, LogError, StorageError};
 use crate::index::AbortedTransaction;
@@ -88,8 +88,10 @@ impl Log {
         let Some((plan, facts)) = self.plan_compaction(high_watermark, now)? else { return Ok(None) };
         let aborted_later = self.aborted_across(plan.upto)?;
         self.compactions += 1;
-        let source =
-            |(facts, segment): (SegmentFacts, &Segment)| Source { facts, transactions: segment.transactions.clone() };
+        let source = |(facts, segment): (SegmentFacts, &Segment)| SourceSegment {
+            facts,
+            transactions: segment.transactions.clone(),
+        };
         let sources =
             facts.into_iter().zip(&self.segments).filter(|(facts, _)| facts.next_base <= plan.upto).map(source);
         Ok(Some(Compaction {

@@ -17,14 +17,14 @@ use crate::storage::LogStorage;
 #[derive(Debug, Clone, Default)]
 pub(super) struct EpochComparison {
     contradictions: usize,
-    suspect: Option<Suspect>,
+    suspect: Option<SuspectBatch>,
     /// Whether a batch after the suspect agrees with the file.
     is_confirmed: bool,
 }
 
 /// A batch whose epoch differs from the checkpoint file.
 #[derive(Debug, Clone)]
-pub(super) struct Suspect {
+pub(super) struct SuspectBatch {
     pub(super) segment: PathBuf,
     pub(super) position: u64,
     pub(super) base_offset: Offset,
@@ -48,12 +48,12 @@ impl EpochComparison {
         let base_offset = header.base_offset;
         self.suspect.get_or_insert_with(|| {
             let (segment, position) = locate();
-            Suspect { segment, position, base_offset }
+            SuspectBatch { segment, position, base_offset }
         });
     }
 
     /// The single batch that contradicts the file, so that one of the two is damaged.
-    pub(super) fn damaged(&self) -> Option<&Suspect> {
+    pub(super) fn damaged(&self) -> Option<&SuspectBatch> {
         self.suspect.as_ref().filter(|_| self.contradictions == 1 && self.is_confirmed)
     }
 }

@@ -17,7 +17,7 @@ use crate::atomic_file::{read_small, remove_if_there, write_renamed};
 use crate::checkpoint::{format_checkpoint, parse_checkpoint};
 use crate::error::{IoContext, LogError, StorageError};
 use crate::fs::{DirectoryEntry, FileSystem};
-use crate::producer::{ProducerState, Snapshot, TransactionSeal, decode_snapshot, encode_snapshot};
+use crate::producer::{ProducerSnapshot, ProducerState, TransactionSeal, decode_snapshot, encode_snapshot};
 use crate::storage::LogStorage;
 
 /// The file that limits the recovery point.
@@ -130,7 +130,7 @@ pub(super) fn write_snapshot(
 }
 
 /// The snapshot as of `offset`; `None` if it is missing or unreadable.
-pub(super) fn read_snapshot(storage: &LogStorage, offset: Offset) -> Result<Option<Snapshot>, StorageError> {
+pub(super) fn read_snapshot(storage: &LogStorage, offset: Offset) -> Result<Option<ProducerSnapshot>, StorageError> {
     let bytes = read_small(&*storage.fs, &snapshot_path(storage, offset))?;
     Ok(bytes.and_then(|bytes| decode_snapshot(&bytes, offset).ok()))
 }

@@ -7,7 +7,7 @@ use super::stored_batches::StoredBatches;
 use crate::cold_read::ColdRead;
 use crate::error::{IoContext, ReadError};
 use crate::fs::read_full_at;
-use crate::segment::{Found, Segment};
+use crate::segment::{FoundBatch, Segment};
 use crate::storage::LogStorage;
 
 /// A read of at least this size is assumed to be part of a sequential scan.
@@ -34,7 +34,7 @@ impl ReadData {
 }
 
 /// The state of a read.
-struct Reading {
+struct ReadState {
     data: ReadData,
     remaining_bytes: usize,
     upto: Offset,
@@ -43,7 +43,7 @@ struct Reading {
     is_over: bool,
 }
 
-impl Reading {
+impl ReadState {
     /// How many of `bytes`, which start with a batch, to return: whole batches within the limits.
     /// Also returns whether the read ends there.
     fn take(&mut self, bytes: &Bytes) -> (usize, bool) {
@@ -150,7 +150,7 @@ impl Log {
         max_bytes: usize,
         upto: Offset,
         at_least_one: bool,
-    ) -> Result<Reading, ReadError> {
+    ) -> Result<ReadState, ReadError> {
         let (start, end) = (self.log_start_offset, self.log_end_offset);
         if from < start || from > end {
             return Err(ReadError::OutOfRange { offset: from, start, end });
@@ -158,12 +158,12 @@ impl Log {
         let data = ReadData { chunks: Vec::new(), next_offset: from };
         let upto = upto.min(end);
         let is_over = from >= upto || (max_bytes == 0 && !at_least_one);
-        Ok(Reading { data, remaining_bytes: max_bytes, upto, at_least_one, is_over })
+        Ok(ReadState { data, remaining_bytes: max_bytes, upto, at_least_one, is_over })
     }
 
     /// Reads from the tail cache; false if `from` is not in it. Data of sealed segments is always
     /// read from the file, so that damage is noticed early and not after a restart.
-    fn read_cached(&self, from: Offset, reading: &mut Reading) -> bool {
+    fn read_cached(&self, from: Offset, reading: &mut ReadState) -> bool {
         if self.segments.last().is_some_and(|active| from < active.base_offset) {
             return false;
         }
@@ -182,7 +182,7 @@ impl Log {
         true
     }
 
-    fn read_segments(&self, storage: &LogStorage, from: Offset, reading: &mut Reading) -> Result<(), ReadError> {
+    fn read_segments(&self, storage: &LogStorage, from: Offset, reading: &mut ReadState) -> Result<(), ReadError> {
         let first = self.segments.partition_point(|segment| segment.base_offset <= from).saturating_sub(1);
         for (i, segment) in self.segments.iter().enumerate().skip(first) {
             let end = self.segments.get(i + 1).map_or(self.log_end_offset, |next| next.base_offset);
@@ -203,7 +203,7 @@ impl Log {
         segment: &Segment,
         end: Offset,
         from: Offset,
-        reading: &mut Reading,
+        reading: &mut ReadState,
     ) -> Result<bool, ReadError> {
         if segment.size == 0 {
             return Ok(false);
@@ -217,7 +217,7 @@ impl Log {
         if !found.offset_is_confirmed {
             segment.check_gap(storage, &*file, &found, from)?;
         }
-        let Found { mut position, header, offset_is_confirmed } = found;
+        let FoundBatch { mut position, header, offset_is_confirmed } = found;
         // A batch that reaches beyond its segment is damaged, so it is checked below.
         if header.next_offset() > reading.upto && header.next_offset() <= end && offset_is_confirmed {
             return Ok(true);

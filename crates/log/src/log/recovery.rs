@@ -10,7 +10,7 @@ use crate::config::LogConfig;
 use crate::epoch_cache::EpochCache;
 use crate::error::{IoContext, LogError, ReadError, StorageError};
 use crate::fs::OpenMode;
-use crate::scanner::{BatchScanner, Depth, KnownBounds, WalkEnd};
+use crate::scanner::{BatchScanner, CheckDepth, KnownBounds, WalkEnd};
 use crate::segment::Segment;
 use crate::storage::LogStorage;
 
@@ -46,7 +46,7 @@ pub(super) struct SegmentLoader<'a> {
 }
 
 /// The result of reading a segment batch by batch.
-struct Scan {
+struct SegmentScan {
     segment: Segment,
     end: WalkEnd,
     next_offset: Offset,
@@ -224,7 +224,7 @@ impl SegmentLoader<'_> {
         length: u64,
         next_base: Option<Offset>,
     ) -> Result<bool, LogError> {
-        let Scan {
+        let SegmentScan {
             mut segment,
             end: WalkEnd { position, problem },
             next_offset,
@@ -278,7 +278,7 @@ impl SegmentLoader<'_> {
         base_offset: Offset,
         length: u64,
         next_base: Option<Offset>,
-    ) -> Result<Scan, StorageError> {
+    ) -> Result<SegmentScan, StorageError> {
         let next_epoch = next_base.map(|next| Segment::first_epoch(self.storage, next)).transpose()?.flatten();
         let known = KnownBounds { next_epoch, ..self.known(loaded, base_offset, next_base)? };
         let interval = self.config.index_interval_bytes;
@@ -290,29 +290,31 @@ impl SegmentLoader<'_> {
             let (mut is_transactional, mut has_producers) = (false, false);
             let (mut passed, mut reported, mut expected) = (0, 0, base_offset);
             let unread = Segment::unread(self.storage, base_offset, upto, self.now);
-            let (segment, end, next_offset) = unread.rebuild(self.storage, known, Depth::Crc, interval, |header| {
-                let epoch = header.partition_leader_epoch;
-                is_transactional |= header.is_transactional();
-                has_producers |= header.has_producer_id();
-                if let Some(stored) = self.epochs {
-                    epoch_comparison.note(stored, header, || (Segment::log_path(self.storage, base_offset), passed));
-                }
-                passed += header.size_in_bytes() as u64;
-                if passed - reported >= PROGRESS_BYTES {
-                    (self.checked)(passed - std::mem::replace(&mut reported, passed));
-                }
-                if epochs.last().is_none_or(|(last, _)| *last != epoch) {
-                    // Batches that compaction removed before this one may have had the same epoch.
-                    epochs.push((epoch, if epochs.is_empty() { header.base_offset } else { expected }));
-                }
-                expected = header.next_offset();
-            })?;
+            let (segment, end, next_offset) =
+                unread.rebuild(self.storage, known, CheckDepth::Crc, interval, |header| {
+                    let epoch = header.partition_leader_epoch;
+                    is_transactional |= header.is_transactional();
+                    has_producers |= header.has_producer_id();
+                    if let Some(stored) = self.epochs {
+                        epoch_comparison
+                            .note(stored, header, || (Segment::log_path(self.storage, base_offset), passed));
+                    }
+                    passed += header.size_in_bytes() as u64;
+                    if passed - reported >= PROGRESS_BYTES {
+                        (self.checked)(passed - std::mem::replace(&mut reported, passed));
+                    }
+                    if epochs.last().is_none_or(|(last, _)| *last != epoch) {
+                        // Batches that compaction removed before this one may have had the same epoch.
+                        epochs.push((epoch, if epochs.is_empty() { header.base_offset } else { expected }));
+                    }
+                    expected = header.next_offset();
+                })?;
             (self.checked)(passed - reported);
             let WalkEnd { position, problem } = end;
             let problem = first_problem.take().or(problem);
             if passed <= position {
                 let end = WalkEnd { position, problem };
-                return Ok(Scan {
+                return Ok(SegmentScan {
                     segment,
                     end,
                     next_offset,

@@ -13,7 +13,7 @@ use crate::atomic_file::remove_if_there;
 use crate::compaction::CleanedFiles;
 use crate::error::{IoContext, LogError, StorageError};
 use crate::fs::{DirectoryEntry, OpenMode};
-use crate::scanner::{BatchScanner, Depth, KnownBounds, walk};
+use crate::scanner::{BatchScanner, CheckDepth, KnownBounds, walk};
 use crate::storage::LogStorage;
 
 const BLOCK_BYTES: usize = 256 * 1024;
@@ -59,7 +59,7 @@ pub(super) fn finish_swaps(
                 tracing::warn!(log = %storage.directory.display(), base_offset, %problem.reason, "removing an incomplete compacted segment");
                 continue;
             }
-            Err(Broken { position, offset, reason }) => {
+            Err(InvalidSegment { position, offset, reason }) => {
                 let path = swap_path(storage, base_offset);
                 return Err(LogError::DamagedBelowRecoveryPoint { path, position, offset, recovery_point, reason });
             }
@@ -80,20 +80,20 @@ fn swap_path(storage: &LogStorage, base_offset: Offset) -> PathBuf {
 }
 
 /// Where a segment differs from what was written.
-struct Broken {
+struct InvalidSegment {
     position: u64,
     offset: Offset,
     reason: String,
 }
 
 /// The end offset of a complete segment.
-fn end_of_swap(storage: &LogStorage, base_offset: Offset) -> Result<Result<Offset, Broken>, LogError> {
+fn end_of_swap(storage: &LogStorage, base_offset: Offset) -> Result<Result<Offset, InvalidSegment>, LogError> {
     let path = swap_path(storage, base_offset);
     let file = storage.fs.open(&path, OpenMode::Read).context("open", &path)?;
     let length = file.length().context("read", &path)?;
     let mut scanner = BatchScanner::new(&*file, &path, 0, length, BLOCK_BYTES);
     let mut end = base_offset;
-    let walked = walk(&mut scanner, KnownBounds::from(base_offset), Depth::Crc, |_, header| {
+    let walked = walk(&mut scanner, KnownBounds::from(base_offset), CheckDepth::Crc, |_, header| {
         end = header.next_offset();
         Ok(ControlFlow::Continue(()))
     })?;
@@ -102,9 +102,11 @@ fn end_of_swap(storage: &LogStorage, base_offset: Offset) -> Result<Result<Offse
     }
     Ok(match walked.problem {
         // Even a segment without records has the header of its last batch.
-        None if end == base_offset => Err(Broken { position: 0, offset: end, reason: "it is empty".to_owned() }),
+        None if end == base_offset => {
+            Err(InvalidSegment { position: 0, offset: end, reason: "it is empty".to_owned() })
+        }
         None => Ok(end),
-        Some(problem) => Err(Broken { position: walked.position, offset: end, reason: problem.to_string() }),
+        Some(problem) => Err(InvalidSegment { position: walked.position, offset: end, reason: problem.to_string() }),
     })
 }
 
@@ -115,12 +117,12 @@ fn ends_where_another_begins(
     storage: &LogStorage,
     end: Offset,
     next_base: Option<Offset>,
-) -> Result<Result<Offset, Broken>, StorageError> {
+) -> Result<Result<Offset, InvalidSegment>, StorageError> {
     let may_end_here = match next_base {
         Some(next) if next > end => read_snapshot(storage, next)?.is_none_or(|snapshot| snapshot.seal.is_none()),
         next => next.is_some(),
     };
-    let broken = || Broken { position: 0, offset: end, reason: "no segment begins where it ends".to_owned() };
+    let broken = || InvalidSegment { position: 0, offset: end, reason: "no segment begins where it ends".to_owned() };
     Ok(if may_end_here { Ok(end) } else { Err(broken()) })
 }
 

@@ -43,7 +43,7 @@ impl TransactionSeal {
 
 /// The content of a snapshot file.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct Snapshot {
+pub(crate) struct ProducerSnapshot {
     pub(crate) producers: ProducerState,
     /// `None` in snapshots written by Kafka.
     pub(crate) seal: Option<TransactionSeal>,
@@ -104,7 +104,7 @@ pub struct SnapshotEntry {
 }
 
 /// Decodes a snapshot taken at `offset`, or returns why it is invalid.
-pub(crate) fn decode_snapshot(bytes: &[u8], offset: Offset) -> Result<Snapshot, &'static str> {
+pub(crate) fn decode_snapshot(bytes: &[u8], offset: Offset) -> Result<ProducerSnapshot, &'static str> {
     let (entries, trailer) = parts(bytes)?;
     let (seal, unreplicated) = match trailer.split_first_chunk::<TRAILER_BYTES>() {
         Some(([a, b, c, d, e, f, g, h, length @ .., i, j, k, l], rest)) => {
@@ -121,7 +121,7 @@ pub(crate) fn decode_snapshot(bytes: &[u8], offset: Offset) -> Result<Snapshot, 
     let entries: Vec<_> = entries.collect::<Option<_>>().ok_or("it has batches that cannot be below its offset")?;
     let mut producers = ProducerState::from_batches(entries.into_iter());
     producers.unreplicated = unreplicated;
-    Ok(Snapshot { producers, seal })
+    Ok(ProducerSnapshot { producers, seal })
 }
 
 fn decode_unreplicated(bytes: &[u8], offset: Offset) -> Result<UnreplicatedTransactions, &'static str> {

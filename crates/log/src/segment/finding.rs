@@ -9,11 +9,11 @@ use super::{LOOKUP_BLOCK_BYTES, Segment, WALK_BLOCK_BYTES};
 use crate::error::StorageError;
 use crate::fs::File;
 use crate::index::TimeEntry;
-use crate::scanner::{BatchScanner, Depth, KnownBounds, Scanned, walk};
+use crate::scanner::{BatchScanner, CheckDepth, KnownBounds, Scanned, walk};
 use crate::storage::LogStorage;
 
 #[derive(Debug)]
-pub(crate) struct Found {
+pub(crate) struct FoundBatch {
     pub(crate) position: u64,
     pub(crate) header: BatchHeader,
     /// Whether the previous batch or an index entry confirms its offset. If not, it follows a gap.
@@ -60,7 +60,7 @@ impl Segment {
         &self,
         storage: &LogStorage,
         file: &dyn File,
-        found: &Found,
+        found: &FoundBatch,
         offset: Offset,
     ) -> Result<(), FindError> {
         let Some((indexed, last_offset)) = self.ceiling(storage, offset)? else { return Ok(()) };
@@ -76,7 +76,7 @@ impl Segment {
         let path = self.path(storage);
         let mut scanner = BatchScanner::new(file, &path, found.position, self.size, WALK_BLOCK_BYTES);
         let known = KnownBounds::from(header.base_offset);
-        let walked = walk(&mut scanner, known, Depth::Headers, |_, _| Ok(ControlFlow::Continue(())))?;
+        let walked = walk(&mut scanner, known, CheckDepth::Headers, |_, _| Ok(ControlFlow::Continue(())))?;
         let Some(_) = walked.problem else { return Ok(()) };
         let what = "it follows a gap where the index has another batch";
         let source = BatchError::Inconsistent { base_offset: header.base_offset, what };
@@ -124,7 +124,7 @@ impl Segment {
         storage: &LogStorage,
         file: &dyn File,
         offset: Offset,
-    ) -> Result<Option<Found>, FindError> {
+    ) -> Result<Option<FoundBatch>, FindError> {
         let path = self.path(storage);
         let floor = self.floor(storage, offset)?;
         let found = self.find_from(file, &path, floor, offset);
@@ -190,7 +190,7 @@ impl Segment {
         path: &Path,
         floor: Option<(u64, Offset)>,
         offset: Offset,
-    ) -> Result<Option<Found>, FindError> {
+    ) -> Result<Option<FoundBatch>, FindError> {
         let from = floor.map_or(0, |(position, _)| position);
         let damaged = |position, source| Err(FindError::Damaged { path: path.to_owned(), position, source });
         let mut scanner = BatchScanner::new(file, path, from, self.size, LOOKUP_BLOCK_BYTES);
@@ -215,7 +215,7 @@ impl Segment {
                 return damaged(suspect, BatchError::Inconsistent { base_offset: header.base_offset, what });
             }
             if header.last_offset() >= offset {
-                return Ok(Some(Found { position, header, offset_is_confirmed }));
+                return Ok(Some(FoundBatch { position, header, offset_is_confirmed }));
             }
             (expected, last) = (header.next_offset(), Some((position, offset_is_confirmed)));
             scanner.skip(&header);
@@ -232,7 +232,7 @@ impl Segment {
         let path = self.path(storage);
         let file = self.reader(storage)?;
         let mut scanner = BatchScanner::new(&*file, &path, 0, self.size, WALK_BLOCK_BYTES);
-        let walked = walk(&mut scanner, KnownBounds::from(self.base_offset), Depth::Headers, |_, header| {
+        let walked = walk(&mut scanner, KnownBounds::from(self.base_offset), CheckDepth::Headers, |_, header| {
             visit(header);
             Ok(ControlFlow::Continue(()))
         })?;

@@ -8,7 +8,7 @@ use crate::atomic_file::remove_if_there;
 use crate::error::{IoContext, StorageError};
 use crate::fs::{File, OpenMode};
 use crate::index::{OffsetEntry, SparseIndex, TimeEntry, TransactionIndex};
-use crate::scanner::{BatchScanner, Depth, KnownBounds, Scanned, WalkEnd, walk};
+use crate::scanner::{BatchScanner, CheckDepth, KnownBounds, Scanned, WalkEnd, walk};
 use crate::storage::LogStorage;
 
 impl Segment {
@@ -35,10 +35,10 @@ impl Segment {
             SparseIndex::<TimeEntry>::load(storage, base_offset)?,
         );
         let (Some(offset_index), Some(time_index)) = indexes else {
-            return segment.rebuild(storage, known, Depth::Headers, index_interval_bytes, |_| ());
+            return segment.rebuild(storage, known, CheckDepth::Headers, index_interval_bytes, |_| ());
         };
         if size == 0 || (offset_index.last().is_some() && time_index.last().is_none()) {
-            return segment.rebuild(storage, known, Depth::Headers, index_interval_bytes, |_| ());
+            return segment.rebuild(storage, known, CheckDepth::Headers, index_interval_bytes, |_| ());
         }
         let path = segment.path(storage);
         let file = segment.reader(storage)?;
@@ -57,7 +57,7 @@ impl Segment {
                 );
             if !fits {
                 tracing::warn!(segment = %path.display(), "rebuilding an index that does not fit its segment");
-                return segment.rebuild(storage, known, Depth::Headers, index_interval_bytes, |_| ());
+                return segment.rebuild(storage, known, CheckDepth::Headers, index_interval_bytes, |_| ());
             }
             known_from_here.first_offset = None;
             segment.max_timestamp = time.timestamp;
@@ -77,12 +77,12 @@ impl Segment {
         segment.index_is_new = false;
         let indexed_timestamp = segment.time_index.last().map(|time| time.timestamp);
         let (end, next_offset) =
-            segment.walk_from(storage, position, known_from_here, Depth::Headers, index_interval_bytes, |_| ())?;
+            segment.walk_from(storage, position, known_from_here, CheckDepth::Headers, index_interval_bytes, |_| ())?;
         // The time index of a sealed segment ends with its largest timestamp.
         let is_stale = is_sealed && indexed_timestamp.is_some_and(|indexed| segment.max_timestamp > indexed);
         if end.problem.is_none() && (is_stale || !segment.newest_time_entry_fits(storage, &*file)?) {
             tracing::warn!(segment = %path.display(), "rebuilding a time index that does not fit its segment");
-            return segment.rebuild(storage, known, Depth::Headers, index_interval_bytes, |_| ());
+            return segment.rebuild(storage, known, CheckDepth::Headers, index_interval_bytes, |_| ());
         }
         Ok((segment, end, next_offset))
     }
@@ -104,7 +104,7 @@ impl Segment {
         mut self,
         storage: &LogStorage,
         known: KnownBounds<'_>,
-        depth: Depth,
+        depth: CheckDepth,
         index_interval_bytes: u64,
         visit: impl FnMut(&BatchHeader),
     ) -> Result<(Segment, WalkEnd, Offset), StorageError> {
@@ -137,7 +137,7 @@ impl Segment {
         storage: &LogStorage,
         position: u64,
         known: KnownBounds<'_>,
-        depth: Depth,
+        depth: CheckDepth,
         index_interval_bytes: u64,
         mut visit: impl FnMut(&BatchHeader),
     ) -> Result<(WalkEnd, Offset), StorageError> {

@@ -4,7 +4,7 @@ mod loading;
 mod pending;
 
 pub(crate) use deferring::Deferral;
-pub(crate) use finding::{FindError, Found};
+pub(crate) use finding::{FindError, FoundBatch};
 pub(crate) use pending::DueWrites;
 use pending::PendingWrites;
 
@@ -20,7 +20,7 @@ use crate::atomic_file::remove_if_there;
 use crate::error::{IoContext, StorageError};
 use crate::fs::{File, OpenMode, SegmentFile, write_pieces_or_cut};
 use crate::index::{IndexEntry, OffsetEntry, SparseIndex, TimeEntry, TransactionIndex};
-use crate::scanner::{Depth, KnownBounds};
+use crate::scanner::{CheckDepth, KnownBounds};
 use crate::storage::LogStorage;
 
 /// The most index entries kept in memory before they are written. There is one for every 4 KiB of
@@ -335,7 +335,7 @@ impl Segment {
         };
         self.offset_index.truncate(storage, base_offset, |entry| u64::from(entry.position) <= from)?;
         let known = KnownBounds { first_offset: None, ..KnownBounds::from(base_offset) };
-        self.walk_from(storage, from, known, Depth::Headers, index_interval_bytes, |_| ())?;
+        self.walk_from(storage, from, known, CheckDepth::Headers, index_interval_bytes, |_| ())?;
         Ok(())
     }
 

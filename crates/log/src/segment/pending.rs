@@ -17,14 +17,14 @@ use crate::tail_cache::CacheBudget;
 pub(crate) struct PendingWrites {
     /// Position in the file of the first piece.
     start: u64,
-    pieces: VecDeque<Piece>,
+    pieces: VecDeque<DeferredAppend>,
     bytes: u64,
     write_state: Arc<SharedWriteState>,
     budget: Option<Arc<CacheBudget>>,
 }
 
 #[derive(Debug)]
-struct Piece {
+struct DeferredAppend {
     base_offset: Offset,
     bytes: Bytes,
 }
@@ -124,7 +124,7 @@ impl PendingWrites {
         let granted = self.budget.as_ref().is_none_or(|budget| budget.try_charge(bytes.len()));
         if granted {
             self.bytes += bytes.len() as u64;
-            self.pieces.push_back(Piece { base_offset, bytes: bytes.clone() });
+            self.pieces.push_back(DeferredAppend { base_offset, bytes: bytes.clone() });
         }
         granted
     }

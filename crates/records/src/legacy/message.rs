@@ -63,7 +63,7 @@ impl LegacyMessage {
         }
         let crcs = Crcs { stored: u32::from_be_bytes(array_at(&message, 0)), computed: crc32(&message[CRC_BYTES..]) };
         let malformed = |what| BatchError::MalformedRecord { base_offset: offset, index: 0, what };
-        let mut fields = Fields { bytes: &message, position: CRC_BYTES + 2 };
+        let mut fields = FieldReader { bytes: &message, position: CRC_BYTES + 2 };
         let timestamp = match magic {
             0 => NO_TIMESTAMP,
             _ => i64::from_be_bytes(fields.take().ok_or_else(|| malformed("no timestamp"))?),
@@ -125,12 +125,12 @@ pub(super) fn put_message(
 }
 
 /// Reads the fields of a message, with bounds checks.
-struct Fields<'a> {
+struct FieldReader<'a> {
     bytes: &'a Bytes,
     position: usize,
 }
 
-impl Fields<'_> {
+impl FieldReader<'_> {
     fn take<const N: usize>(&mut self) -> Option<[u8; N]> {
         let taken = self.bytes.get(self.position..)?.first_chunk::<N>()?;
         self.position += N;

@@ -21,12 +21,12 @@ use crate::{isr_queue, moves};
 /// Threads and tasks, or a simulation that takes each step by hand.
 pub(crate) enum Drivers {
     /// Threads flush, compact and do the housekeeping; tasks on this runtime talk to other nodes.
-    Running(Running),
+    Running(RunningDrivers),
     /// Nothing happens except through [`stepped`](crate::stepped).
     Stepped,
 }
 
-pub(crate) struct Running {
+pub(crate) struct RunningDrivers {
     runtime: Handle,
     threads: Mutex<Vec<JoinHandle<()>>>,
     isr_task: Mutex<Option<AbortHandle>>,
@@ -38,7 +38,7 @@ pub(crate) struct Running {
 impl Drivers {
     pub fn on(runtime: Handle, cleaner: CleanerConfig) -> Drivers {
         let cleaner = Arc::new(Cleaner::new(cleaner, rand::random()));
-        Drivers::Running(Running {
+        Drivers::Running(RunningDrivers {
             runtime,
             threads: Mutex::default(),
             isr_task: Mutex::default(),
@@ -130,7 +130,7 @@ impl Drivers {
     }
 }
 
-impl Running {
+impl RunningDrivers {
     fn start_cleaners(&self, threads: &mut Vec<JoinHandle<()>>, inner: &Arc<Inner>) -> std::io::Result<()> {
         for number in self.cleaner.threads_to_start() {
             let (cleaner, inner) = (Arc::clone(&self.cleaner), Arc::downgrade(inner));

@@ -29,7 +29,7 @@ pub(crate) struct LeaderAddress {
 pub(crate) struct FetchStream {
     pub leader: BrokerId,
     core: Arc<Core>,
-    state: Mutex<StreamState>,
+    state: Mutex<FetchStreamState>,
     /// Wakes the task that sends frames.
     waker: AtomicWaker,
     /// Wakes the stream's task when its address or its partitions have changed.
@@ -38,7 +38,7 @@ pub(crate) struct FetchStream {
 }
 
 #[derive(Default)]
-struct StreamState {
+struct FetchStreamState {
     address: Option<LeaderAddress>,
     /// All partitions that follow this leader.
     partitions: BTreeMap<TopicIdPartition, Arc<Partition>>,
@@ -368,7 +368,7 @@ impl FetchStream {
     }
 }
 
-impl StreamState {
+impl FetchStreamState {
     /// The next frame; `None` if there is nothing to send but less credit than `credit_due`.
     fn take_frame(&mut self, credit_due: u32) -> Option<pb::FollowerFrame> {
         let mut frame = pb::FollowerFrame { hello: self.hello.take(), ..Default::default() };
@@ -443,7 +443,7 @@ mod tests {
         (subscribe, frame.unsubscribe.clone(), frame.without_room.clone(), acks)
     }
 
-    fn say(state: &mut StreamState, subscriptions: impl IntoIterator<Item = u32>) {
+    fn say(state: &mut FetchStreamState, subscriptions: impl IntoIterator<Item = u32>) {
         for subscription in subscriptions {
             state.unsubscribe.push(subscription);
             state.without_room.push(subscription);
@@ -453,7 +453,7 @@ mod tests {
 
     #[test]
     fn acks_and_ends_of_a_subscription_are_sent_in_a_later_frame() {
-        let mut state = StreamState::default();
+        let mut state = FetchStreamState::default();
         state.subscribe.extend((5..7).map(|subscription| pb::Subscribe { subscription, ..Default::default() }));
         say(&mut state, 4..7);
         let first = state.take_frame(1).expect("there is something to say");
@@ -465,7 +465,7 @@ mod tests {
 
     #[test]
     fn a_probe_is_answered_after_all_earlier_subscriptions_and_their_ends() {
-        let mut state = StreamState { probe: Some(7), ..StreamState::default() };
+        let mut state = FetchStreamState { probe: Some(7), ..FetchStreamState::default() };
         state.subscribe.push(pb::Subscribe { subscription: 5, ..Default::default() });
         say(&mut state, [5]);
         let echoes: Vec<u64> = std::iter::from_fn(|| state.take_frame(1)).map(|frame| frame.echo).collect();
@@ -474,7 +474,7 @@ mod tests {
 
     #[test]
     fn the_order_is_kept_with_more_subscriptions_than_fit_into_a_frame() {
-        let mut state = StreamState::default();
+        let mut state = FetchStreamState::default();
         let all = PER_FRAME_MAX as u32 + 1;
         state.subscribe.extend((0..all).map(|subscription| pb::Subscribe { subscription, ..Default::default() }));
         say(&mut state, 0..all);

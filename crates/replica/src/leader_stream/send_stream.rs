@@ -37,7 +37,7 @@ pub(crate) struct SendStream {
     /// The number that the follower gave the stream.
     pub stream: u64,
     core: Arc<Core>,
-    state: Mutex<StreamState>,
+    state: Mutex<SendStreamState>,
     waker: AtomicWaker,
     housekeeping_queued: AtomicBool,
     /// When the last probe was sent that the follower has answered, in microseconds of the clock; 0
@@ -46,7 +46,7 @@ pub(crate) struct SendStream {
 }
 
 #[derive(Default)]
-struct StreamState {
+struct SendStreamState {
     subscriptions: BTreeMap<u32, Subscription>,
     /// Subscriptions with records to send, in order.
     ready: VecDeque<u32>,
@@ -81,7 +81,7 @@ struct Subscription {
 }
 
 /// The subscription that is next.
-struct Ready {
+struct ReadySubscription {
     subscription: u32,
     partition: Arc<Partition>,
     from: Offset,
@@ -396,7 +396,7 @@ impl SendStream {
         }
     }
 
-    fn next_ready(&self) -> Option<Ready> {
+    fn next_ready(&self) -> Option<ReadySubscription> {
         let mut state = self.state.lock();
         while state.credit > 0 {
             let subscription = state.ready.pop_front()?;
@@ -406,7 +406,7 @@ impl SendStream {
                 let partition = Arc::clone(&entry.partition);
                 let (from, cold_reads) = (entry.next_offset, entry.cold_reads);
                 let allowance = state.allowances.get(&subscription).copied();
-                return Some(Ready { subscription, partition, from, cold_reads, allowance });
+                return Some(ReadySubscription { subscription, partition, from, cold_reads, allowance });
             }
         }
         None
@@ -448,7 +448,7 @@ impl SendStream {
     }
 }
 
-impl StreamState {
+impl SendStreamState {
     fn forget(&mut self, subscription: u32) {
         self.subscriptions.remove(&subscription);
         self.allowances.remove(&subscription);

@@ -6,7 +6,7 @@ use raftsman_metadata::PartitionImage;
 use raftsman_types::{Histogram, TopicIdPartition};
 
 use crate::partition::Partition;
-use crate::{Assigned, LedPartition, ReplicaManager, ReplicaMeasures, ReplicaMetrics};
+use crate::{AssignedPartitions, LedPartition, ReplicaManager, ReplicaMeasures, ReplicaMetrics};
 
 impl ReplicaManager {
     pub fn metrics(&self) -> &ReplicaMetrics {
@@ -35,9 +35,9 @@ impl ReplicaManager {
     }
 
     /// What the metadata says about this broker's partitions.
-    pub fn measure_assigned(&self) -> Assigned {
+    pub fn measure_assigned(&self) -> AssignedPartitions {
         let (image, me) = (self.inner.core.image(), self.inner.core.me());
-        let mut assigned = Assigned::default();
+        let mut assigned = AssignedPartitions::default();
         for topic in image.topics.values() {
             for (index, partition) in topic.partitions.iter().filter(|(_, partition)| partition.has_replica(me)) {
                 assigned.replicas += 1;

@@ -30,13 +30,13 @@ use crate::moves::Moves;
 use crate::partition::Partition;
 use crate::publish::{AwaitedReplicas, SharedPartitions};
 use crate::requests::absence::Absence;
-use crate::startup::absent::Absent;
+use crate::startup::absent::AbsentReplicas;
 use crate::startup::opening::DamagedReplica;
 use crate::startup::replicas;
 use crate::unread::RecordTimes;
 use crate::{
     Acks, AppendError, AppendOrigin, Appended, CleanerConfig, Clock, DeleteRecordsError, FetchError, FetchRead,
-    FetchTerms, Fetched, PartitionState, RecordsDeleted, ReplicaConfig, ReplicaRole, SystemClock,
+    FetchSettings, Fetched, PartitionState, RecordsDeleted, ReplicaConfig, ReplicaRole, SystemClock,
 };
 
 /// How long DeleteRecords waits for this broker's own disk, whatever timeout the client sets. The
@@ -71,7 +71,7 @@ pub(crate) struct Inner {
     /// Replicas whose logs are damaged below the flushed offset. They are copied again from their
     /// leaders, if the metadata allows it.
     pub damaged: Mutex<BTreeMap<TopicIdPartition, DamagedReplica>>,
-    pub absent: Absent,
+    pub absent: AbsentReplicas,
     /// Replicas that move between the log directories.
     pub moves: Arc<Moves>,
     /// Replicas that could not be created because the disk was full or too many files were open.
@@ -80,7 +80,7 @@ pub(crate) struct Inner {
     pub memory: LogMemory,
     pub record_times: RecordTimes,
     /// Locked while the set of replicas or their roles change.
-    pub publishing: Mutex<Publishing>,
+    pub publishing: Mutex<PublishState>,
     pub awaited: AwaitedReplicas,
     stuck_writes: watch::Sender<bool>,
     clean_shutdown_epoch: BrokerEpoch,
@@ -89,7 +89,7 @@ pub(crate) struct Inner {
 
 /// What [`publish`](ReplicaManager::publish) remembers between calls.
 #[derive(Default)]
-pub(crate) struct Publishing {
+pub(crate) struct PublishState {
     /// Whether missing and stray replicas were looked for since this broker registered.
     pub disks_inspected: bool,
     pub was_ever_registered: bool,
@@ -141,7 +141,7 @@ impl ReplicaManager {
                 directories: opened.directories.into(),
                 moves: Arc::default(),
                 unusable: opened.unusable,
-                absent: Absent::new(opened.gone, opened.incomplete),
+                absent: AbsentReplicas::new(opened.gone, opened.incomplete),
                 partitions: RwLock::new(opened.partitions),
                 damaged: Mutex::new(opened.damaged),
                 pending_replicas: Mutex::default(),
@@ -351,8 +351,8 @@ impl ReplicaManager {
     }
 
     /// The topic's settings for fetch requests of old versions; `None` if there is no replica here.
-    pub fn fetch_terms(&self, at: TopicIdPartition) -> Option<FetchTerms> {
-        self.partition(at).map(|partition| partition.fetch_terms())
+    pub fn fetch_settings(&self, at: TopicIdPartition) -> Option<FetchSettings> {
+        self.partition(at).map(|partition| partition.fetch_settings())
     }
 
     /// The current state of a replica; `None` if there is none here.

@@ -30,13 +30,13 @@ pub(crate) struct DirectoryMove {
     copy: Arc<Partition>,
     /// The position of the copy's directory among the broker's.
     to: usize,
-    stage: Stage,
+    stage: MoveStage,
     /// The replica's log as the copy was compared with it.
     version: Option<LogVersion>,
     unflushed_bytes: usize,
 }
 
-enum Stage {
+enum MoveStage {
     /// The copy may differ from the replica's log.
     Comparing,
     Copying,
@@ -49,7 +49,7 @@ enum Stage {
     },
 }
 
-pub(crate) enum Progress {
+pub(crate) enum MoveProgress {
     /// The next step is due then.
     Next(MonotonicTime),
     Over,
@@ -58,7 +58,7 @@ pub(crate) enum Progress {
 impl DirectoryMove {
     pub fn new(replica: Arc<Partition>, copy: Arc<Partition>, to: usize) -> DirectoryMove {
         replica.set_copied(true);
-        DirectoryMove { replica, copy, to, stage: Stage::Comparing, version: None, unflushed_bytes: 0 }
+        DirectoryMove { replica, copy, to, stage: MoveStage::Comparing, version: None, unflushed_bytes: 0 }
     }
 
     pub fn copy(&self) -> &Arc<Partition> {
@@ -67,31 +67,31 @@ impl DirectoryMove {
 
     /// Whether only the old files are left to be deleted.
     pub fn has_taken_over(&self) -> bool {
-        matches!(self.stage, Stage::TakenOver { .. })
+        matches!(self.stage, MoveStage::TakenOver { .. })
     }
 
-    pub fn step(&mut self, inner: &Inner) -> Progress {
-        let wait = match std::mem::replace(&mut self.stage, Stage::Comparing) {
-            Stage::Comparing => self.compare(),
-            Stage::Copying => self.copy_some(&inner.core).and_then(|wait| self.or_take_over(inner, wait)),
-            Stage::TakingOver => self.take_over(inner),
-            Stage::TakenOver { old, from } => {
+    pub fn step(&mut self, inner: &Inner) -> MoveProgress {
+        let wait = match std::mem::replace(&mut self.stage, MoveStage::Comparing) {
+            MoveStage::Comparing => self.compare(),
+            MoveStage::Copying => self.copy_some(&inner.core).and_then(|wait| self.or_take_over(inner, wait)),
+            MoveStage::TakingOver => self.take_over(inner),
+            MoveStage::TakenOver { old, from } => {
                 if self.finish(inner, &old, &from) {
-                    return Progress::Over;
+                    return MoveProgress::Over;
                 }
-                self.stage = Stage::TakenOver { old, from };
+                self.stage = MoveStage::TakenOver { old, from };
                 Ok(OUT_OF_FILES)
             }
         };
         match wait {
-            Ok(wait) => Progress::Next(inner.core.now() + wait),
+            Ok(wait) => MoveProgress::Next(inner.core.now() + wait),
             Err(error) if error.is_out_of_files() => {
                 self.copy.directory().out_of_files(&inner.core, &error);
-                Progress::Next(inner.core.now() + OUT_OF_FILES)
+                MoveProgress::Next(inner.core.now() + OUT_OF_FILES)
             }
             Err(error) => {
                 inner.move_failed(&self.replica, &self.copy, &error);
-                Progress::Over
+                MoveProgress::Over
             }
         }
     }
@@ -104,7 +104,7 @@ impl DirectoryMove {
         }
         self.version = Some(comparison.version);
         if self.copy.agree(&comparison)? {
-            self.stage = Stage::Copying;
+            self.stage = MoveStage::Copying;
         }
         Ok(Duration::ZERO)
     }
@@ -114,7 +114,7 @@ impl DirectoryMove {
         let Some(version) = self.version else { return Ok(Some(Duration::ZERO)) };
         let allowance = core.throttle.move_allowance(core.now());
         if allowance == 0 {
-            self.stage = Stage::Copying;
+            self.stage = MoveStage::Copying;
             return Ok(Some(THROTTLED));
         }
         let from = self.copy.log_end().end;
@@ -122,7 +122,7 @@ impl DirectoryMove {
             CopyRead::Changed => Ok(Some(Duration::ZERO)),
             // Loaded several times, and not in memory yet.
             CopyRead::Cold(_) => {
-                self.stage = Stage::Copying;
+                self.stage = MoveStage::Copying;
                 Ok(Some(Duration::ZERO))
             }
             CopyRead::Records { chunks, log_start_offset, high_watermark, more } => {
@@ -134,7 +134,7 @@ impl DirectoryMove {
                 if self.unflushed_bytes >= FLUSH_BYTES {
                     self.flush()?;
                 }
-                self.stage = Stage::Copying;
+                self.stage = MoveStage::Copying;
                 Ok(more.then_some(Duration::ZERO))
             }
         }
@@ -174,7 +174,7 @@ impl DirectoryMove {
         let image = core.image();
         let recorded = image.partition(at).and_then(|state| recorded_directory(state, core.me()));
         if recorded == Some(target) {
-            self.stage = Stage::TakingOver;
+            self.stage = MoveStage::TakingOver;
             return Ok(Duration::ZERO);
         }
         core.link.replica_is_in(at, target, recorded.unwrap_or(DirectoryId::ZERO));
@@ -195,7 +195,7 @@ impl DirectoryMove {
         match taken? {
             Some(old) => {
                 inner.moves.forget(&self.copy);
-                self.stage = Stage::TakenOver { old, from };
+                self.stage = MoveStage::TakenOver { old, from };
                 Ok(Duration::ZERO)
             }
             None => Ok(RETRY),

@@ -18,7 +18,7 @@ use raftsman_types::{DirectoryId, MonotonicTime, TopicIdPartition, TopicPartitio
 
 use crate::core::Core;
 use crate::manager::Inner;
-use crate::moves::directory_move::{DirectoryMove, Progress};
+use crate::moves::directory_move::{DirectoryMove, MoveProgress};
 use crate::partition::Partition;
 
 /// The most replicas that are not there yet and whose directory is remembered.
@@ -135,12 +135,12 @@ impl Moves {
     /// Takes one step of a move.
     pub fn step(&self, mut taken: DirectoryMove, inner: &Inner) {
         match taken.step(inner) {
-            Progress::Next(due) => {
+            MoveProgress::Next(due) => {
                 self.state.lock().waiting.push((due, taken));
                 // Another thread may wait for a later step.
                 self.wake.notify_one();
             }
-            Progress::Over => {}
+            MoveProgress::Over => {}
         }
     }
 

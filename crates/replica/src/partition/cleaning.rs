@@ -12,11 +12,11 @@ use super::{Availability, Partition, ReplicaState, Role};
 pub(crate) struct CompactionRun {
     partition: Arc<Partition>,
     limits: CompactionLimits,
-    stage: Stage,
+    stage: CompactionStage,
 }
 
 /// The last step that is done.
-enum Stage {
+enum CompactionStage {
     Chosen,
     Begun(Box<Compaction>),
     /// The keys are read, and all compacted groups so far have replaced their segments.
@@ -33,7 +33,7 @@ enum Stage {
 
 impl CompactionRun {
     pub fn new(partition: Arc<Partition>, limits: CompactionLimits) -> CompactionRun {
-        CompactionRun { partition, limits, stage: Stage::Chosen }
+        CompactionRun { partition, limits, stage: CompactionStage::Chosen }
     }
 
     pub fn partition(&self) -> &Arc<Partition> {
@@ -46,42 +46,42 @@ impl CompactionRun {
     /// # Errors
     /// [`CompactionError`]: the compaction is over, and the reason is logged if it matters.
     pub fn step(&mut self, throttler: &dyn Throttler) -> Result<bool, CompactionError> {
-        let stage = std::mem::replace(&mut self.stage, Stage::Over);
+        let stage = std::mem::replace(&mut self.stage, CompactionStage::Over);
         self.stage = self.after(stage, throttler).inspect_err(|error| self.partition.compaction_failed(error))?;
-        Ok(!matches!(self.stage, Stage::Over))
+        Ok(!matches!(self.stage, CompactionStage::Over))
     }
 
-    fn after(&self, stage: Stage, throttler: &dyn Throttler) -> Result<Stage, CompactionError> {
+    fn after(&self, stage: CompactionStage, throttler: &dyn Throttler) -> Result<CompactionStage, CompactionError> {
         let partition = &self.partition;
         Ok(match stage {
-            Stage::Chosen => {
+            CompactionStage::Chosen => {
                 let begun = partition.begin_compaction(self.limits)?;
-                begun.map_or(Stage::Over, |compaction| Stage::Begun(Box::new(compaction)))
+                begun.map_or(CompactionStage::Over, |compaction| CompactionStage::Begun(Box::new(compaction)))
             }
-            Stage::Begun(mut compaction) => {
+            CompactionStage::Begun(mut compaction) => {
                 compaction.read_keys(throttler)?;
-                Stage::Swapped(compaction)
+                CompactionStage::Swapped(compaction)
             }
-            Stage::Swapped(mut compaction) => match compaction.next_group(throttler)? {
-                Some(group) => Stage::Written(compaction, group),
+            CompactionStage::Swapped(mut compaction) => match compaction.next_group(throttler)? {
+                Some(group) => CompactionStage::Written(compaction, group),
                 None => {
                     partition.compaction_finished(&compaction);
-                    Stage::Over
+                    CompactionStage::Over
                 }
             },
-            Stage::Written(compaction, group) => {
+            CompactionStage::Written(compaction, group) => {
                 partition.announce_swap(&group)?;
-                Stage::Announced(compaction, group)
+                CompactionStage::Announced(compaction, group)
             }
-            Stage::Announced(compaction, group) => {
+            CompactionStage::Announced(compaction, group) => {
                 group.sync_names()?;
-                Stage::Synced(compaction, group)
+                CompactionStage::Synced(compaction, group)
             }
-            Stage::Synced(compaction, group) => {
+            CompactionStage::Synced(compaction, group) => {
                 partition.swap(group)?;
-                Stage::Swapped(compaction)
+                CompactionStage::Swapped(compaction)
             }
-            Stage::Over => Stage::Over,
+            CompactionStage::Over => CompactionStage::Over,
         })
     }
 }

@@ -20,7 +20,7 @@ const EARLIEST_LOCAL: i64 = -4;
 /// keeps the log locked.
 const LOOKUPS_MAX: usize = 3;
 
-type Found = (Offset, i64, LeaderEpoch);
+type FoundRecord = (Offset, i64, LeaderEpoch);
 
 /// Runs a search that unpacks batches. It only reads, so a panic ends only the request.
 fn search<T>(find: impl FnOnce() -> T) -> Result<T, FetchError> {
@@ -107,7 +107,7 @@ impl Partition {
         &self,
         timestamp: i64,
         query: OffsetQuery,
-    ) -> Result<(MutexGuard<'_, ReplicaState>, Option<Found>), FetchError> {
+    ) -> Result<(MutexGuard<'_, ReplicaState>, Option<FoundRecord>), FetchError> {
         for _ in 0..LOOKUPS_MAX {
             let lookup = match self.begin_lookup(timestamp, query)? {
                 LookupStart::Lookup(lookup) => lookup,

@@ -5,7 +5,7 @@ use super::{Availability, COLD_READS_MAX, Partition, Role};
 use crate::metrics::ReplicaMeasures;
 
 /// The committed records from a position on.
-pub(crate) struct Ahead {
+pub(crate) struct RecordsAhead {
     pub records: Offset,
     /// The first of them that still exists.
     pub first: Offset,
@@ -31,7 +31,7 @@ impl Partition {
 
     /// What a consumer at this offset has not read yet, as far as this replica knows. `None` if it
     /// neither leads nor follows.
-    pub fn ahead_of(&self, offset: Offset) -> Option<Ahead> {
+    pub fn ahead_of(&self, offset: Offset) -> Option<RecordsAhead> {
         let state = self.state.lock();
         if matches!(state.role, Role::Idle) {
             return None;
@@ -40,7 +40,7 @@ impl Partition {
         let first = offset.max(state.log.log_start_offset());
         let time_ms = if first < end { state.log.recent_time_of(first) } else { None };
         // Groups may commit any number as their offset.
-        Some(Ahead { records: end.saturating_sub(offset).max(0), first, time_ms })
+        Some(RecordsAhead { records: end.saturating_sub(offset).max(0), first, time_ms })
     }
 
     /// The time of any record, as in [`raftsman_log::Log::time_of_without_waiting`].

@@ -10,9 +10,9 @@ mod availability;
 mod cleaning;
 mod comparing;
 mod deleting;
+mod directory;
 mod flushing;
 mod following;
-mod home;
 mod inspection;
 mod leading;
 mod listing;
@@ -36,7 +36,7 @@ use raftsman_types::{LeaderEpoch, Offset, TopicIdPartition, WallTime};
 use self::availability::Availability;
 pub(crate) use self::cleaning::CompactionRun;
 use self::comparing::KnownBatches;
-use self::home::Home;
+use self::directory::ReplicaDirectory;
 pub use self::inspection::{LeaderInspection, ReplicaDescription, ReplicaInspection};
 use self::moving::HeldFlushes;
 pub(crate) use self::moving::{CopyError, CopyRead, LogVersion};
@@ -51,12 +51,12 @@ use crate::leader_stream::send_stream::SendStream;
 use crate::metrics::TopicTraffic;
 use crate::requests::waiters::{CommitWaiters, ReadWaiters};
 use crate::settings::TopicSettings;
-use crate::{AppendError, FetchTerms, PartitionState, ReplicaRole};
+use crate::{AppendError, FetchSettings, PartitionState, ReplicaRole};
 
 pub(crate) struct Partition {
     pub at: TopicIdPartition,
     pub topic: Arc<str>,
-    home: Home,
+    directory: ReplicaDirectory,
     /// The directory of its files, if this is a copy that does not have a replica's name yet.
     future_path: Option<PathBuf>,
     pub traffic: Arc<TopicTraffic>,
@@ -145,7 +145,7 @@ impl Partition {
         Arc::new(Partition {
             at,
             topic,
-            home: Home::new(directory),
+            directory: ReplicaDirectory::new(directory),
             future_path: (!is_named).then(|| log.directory().to_owned()),
             traffic,
             core,
@@ -179,7 +179,7 @@ impl Partition {
 
     /// The log directory that the replica is in.
     pub fn directory(&self) -> &Arc<Directory> {
-        self.home.directory()
+        self.directory.get()
     }
 
     /// Applies a topic's changed settings.
@@ -197,8 +197,8 @@ impl Partition {
     }
 
     /// The topic's settings for fetch requests of old versions.
-    pub fn fetch_terms(&self) -> FetchTerms {
-        self.settings.read().fetch_terms
+    pub fn fetch_settings(&self) -> FetchSettings {
+        self.settings.read().fetch_settings
     }
 
     /// The state for request handlers, health checks and tests.

@@ -213,7 +213,7 @@ impl Partition {
         next.log.take_over(&state.log, target.files.partition_path(&self.topic, self.at.partition))?;
         drop(write);
         std::mem::swap(&mut state.log, &mut next.log);
-        self.home.move_to(directories, index);
+        self.directory.move_to(directories, index);
         // Nothing may be written down about the old log any more.
         next.availability = Availability::Offline;
         next.log.abandon_files();

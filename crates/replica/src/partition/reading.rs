@@ -5,7 +5,7 @@ use raftsman_types::{BrokerId, LeaderEpoch, Offset};
 
 use super::serving::Certainty;
 use super::{Availability, LeaderRole, Partition, ReplicaState, Role};
-use crate::requests::waiters::News;
+use crate::requests::waiters::ChangedPartitions;
 use crate::{FetchError, FetchRead, Fetched, Isolation};
 
 /// A read may need an index entry, a batch header and the batches from the disk. If it needs more
@@ -13,10 +13,10 @@ use crate::{FetchError, FetchRead, Fetched, Isolation};
 pub(crate) const COLD_READS_MAX: usize = 6;
 
 /// The aborted transactions in the records that were read, if the client asked for them.
-type Aborted = Option<Vec<AbortedTransaction>>;
+type AbortedTransactions = Option<Vec<AbortedTransaction>>;
 
 impl Fetched {
-    fn with(mut self, data: ReadData, aborted: Aborted) -> Fetched {
+    fn with(mut self, data: ReadData, aborted: AbortedTransactions) -> Fetched {
         (self.chunks, self.next_offset, self.aborted) = (data.chunks, data.next_offset, aborted);
         self
     }
@@ -28,7 +28,7 @@ fn read_without_waiting(
     log: &Log,
     read: FetchRead,
     upto: Offset,
-) -> Result<Result<(ReadData, Aborted), ColdRead>, ReadError> {
+) -> Result<Result<(ReadData, AbortedTransactions), ColdRead>, ReadError> {
     let data = match log.read_without_waiting(read.fetch_offset, read.max_bytes, upto, read.at_least_one)? {
         Ok(data) => data,
         Err(cold) => return Ok(Err(cold)),
@@ -189,12 +189,12 @@ impl Partition {
         Ok(state.log.end_offset_for(epoch))
     }
 
-    pub fn add_reader(&self, number: u32, news: &Arc<News>) {
-        self.state.lock().readers.add(number, news);
+    pub fn add_reader(&self, number: u32, changed: &Arc<ChangedPartitions>) {
+        self.state.lock().readers.add(number, changed);
     }
 
-    pub fn remove_reader(&self, number: u32, news: &Arc<News>) {
-        self.state.lock().readers.remove(number, news);
+    pub fn remove_reader(&self, number: u32, changed: &Arc<ChangedPartitions>) {
+        self.state.lock().readers.remove(number, changed);
     }
 
     /// Whether the replica is online and the client's leader epoch is current.

@@ -22,7 +22,7 @@ pub(crate) struct FollowerRead {
     pub allowance: Option<u64>,
 }
 
-pub(crate) struct Piece {
+pub(crate) struct FollowerRecords {
     pub records: Bytes,
     pub previous_offset: Offset,
     pub previous_epoch: LeaderEpoch,
@@ -50,7 +50,7 @@ struct SendLimit {
 
 impl Partition {
     /// The next records for a follower; `None` if there are none or the subscription is over.
-    pub fn read_for_follower(self: &Arc<Self>, read: &FollowerRead) -> Result<Option<Piece>, SendDelay> {
+    pub fn read_for_follower(self: &Arc<Self>, read: &FollowerRead) -> Result<Option<FollowerRecords>, SendDelay> {
         let &FollowerRead { key, from, may_wait, .. } = read;
         let state = self.state.lock();
         let Role::Leader(leader) = &state.role else { return Ok(None) };
@@ -78,7 +78,7 @@ impl Partition {
                 if limit.counts {
                     self.core.throttle.spend(ThrottledSide::Leader, records.len(), self.core.now());
                 }
-                Ok(Some(Piece {
+                Ok(Some(FollowerRecords {
                     previous_offset: from,
                     previous_epoch: state.epoch_before(from),
                     next_offset: read.next_offset,

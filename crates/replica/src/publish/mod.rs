@@ -22,7 +22,7 @@ pub(crate) use self::awaited::AwaitedReplicas;
 pub(crate) use self::shared::SharedPartitions;
 use crate::ReplicaManager;
 use crate::follower_stream::fetch_stream::LeaderAddress;
-use crate::manager::Publishing;
+use crate::manager::PublishState;
 
 impl ReplicaManager {
     /// Applies a change of the metadata: replicas are created or deleted, and start to lead or to
@@ -88,7 +88,7 @@ impl ReplicaManager {
     }
 
     /// Compares the disks with the first image that has this broker's current registration.
-    fn inspect_disks_once(&self, publishing: &mut Publishing, image: &MetadataImage) {
+    fn inspect_disks_once(&self, publishing: &mut PublishState, image: &MetadataImage) {
         if !publishing.disks_inspected && self.is_registered_in(image) {
             publishing.disks_inspected = true;
             let (at_start, me) = (!std::mem::replace(&mut publishing.was_ever_registered, true), self.inner.core.me());

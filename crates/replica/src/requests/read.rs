@@ -29,7 +29,7 @@ impl From<Isolation> for OffsetReader {
 
 /// A topic's settings for fetch requests of old versions.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct FetchTerms {
+pub struct FetchSettings {
     /// `message.downconversion.enable`: whether records are converted to formats 0 and 1.
     pub down_conversion: bool,
 }

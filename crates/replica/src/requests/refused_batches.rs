@@ -29,12 +29,12 @@ const IN_FLIGHT_RECORDS_MAX: i32 = 1 << 24;
 pub struct RefusedBatches {
     /// By a hash of producer and partition. If two have the same hash, a client retries once more
     /// than necessary.
-    refusals: HashMap<u64, Refusal>,
+    refusals: HashMap<u64, RefusedBatch>,
     count: u64,
 }
 
 #[derive(Debug, Clone, Copy)]
-struct Refusal {
+struct RefusedBatch {
     producer_epoch: ProducerEpoch,
     /// The first sequence number of the last refused batch.
     sequence: i32,
@@ -87,7 +87,7 @@ impl RefusedBatches {
             self.forget_oldest();
         }
         self.count += 1;
-        let refusal = Refusal { producer_epoch: batch.producer_epoch, sequence, error, number: self.count };
+        let refusal = RefusedBatch { producer_epoch: batch.producer_epoch, sequence, error, number: self.count };
         self.refusals.insert(key, refusal);
     }
 
@@ -99,7 +99,7 @@ impl RefusedBatches {
     }
 }
 
-impl Refusal {
+impl RefusedBatch {
     /// Whether a batch was sent behind the refused one, before the client knew of the refusal.
     /// After 2³¹−1, sequence numbers continue with 0.
     fn is_before(&self, batch: &BatchHeader) -> bool {

@@ -57,13 +57,13 @@ impl CommitWaiters {
 
 /// What a reader of several partitions has not looked at yet.
 #[derive(Default)]
-pub(crate) struct News {
+pub(crate) struct ChangedPartitions {
     /// The reader's own numbers of the partitions with news.
     partitions: Mutex<HashSet<u32>>,
     signal: Notify,
 }
 
-impl News {
+impl ChangedPartitions {
     pub fn add(&self, partition: u32) {
         if self.partitions.lock().insert(partition) {
             // A reader that is not waiting keeps the notification and returns at once from its next
@@ -85,22 +85,22 @@ impl News {
 /// removed.
 #[derive(Default)]
 pub(crate) struct ReadWaiters {
-    waiting: Vec<(u32, Arc<News>)>,
+    waiting: Vec<(u32, Arc<ChangedPartitions>)>,
 }
 
 impl ReadWaiters {
-    pub fn add(&mut self, partition: u32, news: &Arc<News>) {
-        self.waiting.push((partition, Arc::clone(news)));
+    pub fn add(&mut self, partition: u32, changed: &Arc<ChangedPartitions>) {
+        self.waiting.push((partition, Arc::clone(changed)));
     }
 
-    pub fn remove(&mut self, partition: u32, news: &Arc<News>) {
-        self.waiting.retain(|(number, waiting)| *number != partition || !Arc::ptr_eq(waiting, news));
+    pub fn remove(&mut self, partition: u32, changed: &Arc<ChangedPartitions>) {
+        self.waiting.retain(|(number, waiting)| *number != partition || !Arc::ptr_eq(waiting, changed));
     }
 
     /// There are more records to read, or the partition's leader has changed.
     pub fn wake(&self) {
-        for (partition, news) in &self.waiting {
-            news.add(*partition);
+        for (partition, changed) in &self.waiting {
+            changed.add(*partition);
         }
     }
 }

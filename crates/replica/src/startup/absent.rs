@@ -23,7 +23,7 @@ use crate::publish::recorded_directory;
 use crate::requests::absence::Absence;
 
 #[derive(Default)]
-pub(crate) struct Absent {
+pub(crate) struct AbsentReplicas {
     /// Replicas that are lost although their log directory works: they had been flushed, or their
     /// topic id cannot be read.
     gone: BTreeSet<TopicPartition>,
@@ -55,9 +55,9 @@ enum ReplicaLocation {
     Nowhere,
 }
 
-impl Absent {
-    pub fn new(gone: BTreeSet<TopicPartition>, incomplete: BTreeSet<TopicPartition>) -> Absent {
-        Absent { gone, incomplete, ..Absent::default() }
+impl AbsentReplicas {
+    pub fn new(gone: BTreeSet<TopicPartition>, incomplete: BTreeSet<TopicPartition>) -> AbsentReplicas {
+        AbsentReplicas { gone, incomplete, ..AbsentReplicas::default() }
     }
 
     /// Why this broker has no replica of a partition.

@@ -66,7 +66,7 @@ pub(crate) struct Opening<'a> {
 }
 
 /// A replica that was found on the disk.
-struct Found {
+struct FoundReplica {
     at: TopicIdPartition,
     name: TopicPartition,
     path: PathBuf,
@@ -124,12 +124,12 @@ impl Opening<'_> {
 
     /// What is known about a replica before its log is open. `None` if a crash interrupted its
     /// creation, which is completed later.
-    fn identify(&self, replica: &PartitionDirectory) -> Option<Found> {
+    fn identify(&self, replica: &PartitionDirectory) -> Option<FoundReplica> {
         let at = TopicIdPartition { topic_id: replica.topic_id?, partition: replica.partition };
         let name = TopicPartition { topic: replica.topic.as_str().into(), partition: replica.partition };
         // The topic's own settings are known only with the metadata. They do not affect recovery.
         let settings = TopicSettings::of(&name.topic, &self.core.image(), &self.core.config);
-        Some(Found { at, name, path: replica.path.clone(), settings })
+        Some(FoundReplica { at, name, path: replica.path.clone(), settings })
     }
 
     fn log_progress(&self, report: Option<ProgressReport>) {
@@ -138,7 +138,7 @@ impl Opening<'_> {
         }
     }
 
-    fn recover(&self, found: &Found) -> Result<Log, LogError> {
+    fn recover(&self, found: &FoundReplica) -> Result<Log, LogError> {
         let shutdown = match self.checkpoints {
             Checkpoints { is_synced: true, .. } => PreviousShutdown::UncleanSynced,
             Checkpoints { clean: true, .. } => PreviousShutdown::Clean,
@@ -175,7 +175,7 @@ impl Opening<'_> {
 
     /// Completes the opening of a log after its sync, if it needed one. All its records now count
     /// as flushed.
-    fn finish(&self, found: &Found, mut log: Log, ticket: Option<FlushTicket>) -> Result<Log, LogError> {
+    fn finish(&self, found: &FoundReplica, mut log: Log, ticket: Option<FlushTicket>) -> Result<Log, LogError> {
         if let Some(ticket) = ticket {
             log.complete_flush(ticket)?;
             log.release_files();
@@ -189,14 +189,14 @@ impl Opening<'_> {
         Ok(log)
     }
 
-    fn replica(&self, found: Found, mut log: Log) -> Arc<Partition> {
+    fn replica(&self, found: FoundReplica, mut log: Log) -> Arc<Partition> {
         self.memory.grant(&mut log);
         let high_watermark = log.known_high_watermark();
         let (core, directory) = (Arc::clone(self.core), Arc::clone(self.directory));
         Partition::new(core, found.at, found.name.topic, directory, log, high_watermark, found.settings)
     }
 
-    fn failed(&self, found: &Found, error: LogError) -> Option<OpenedReplica> {
+    fn failed(&self, found: &FoundReplica, error: LogError) -> Option<OpenedReplica> {
         if let LogError::Storage(error) = &error {
             self.directory.fail(self.core, error);
             return None;

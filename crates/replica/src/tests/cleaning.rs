@@ -158,9 +158,9 @@ fn a_topic_that_is_not_compacted_stays_as_it_is() {
     assert_eq!(before, 30 * KEYS);
 }
 
-struct Free;
+struct NoThrottle;
 
-impl Throttler for Free {
+impl Throttler for NoThrottle {
     fn maybe_throttle(&self, _bytes: u64) -> Result<(), Stopped> {
         Ok(())
     }
@@ -210,11 +210,11 @@ fn a_compaction_on_a_full_disk_is_tried_again() {
     for steps_before in [3, 5] {
         let mut run = choose();
         for _ in 0..steps_before {
-            assert!(run.step(&Free).unwrap());
+            assert!(run.step(&NoThrottle).unwrap());
         }
         let fault = Fault::ErrorFromHere(std::io::ErrorKind::StorageFull);
         disk.inject(FaultPlan { target: FaultTarget::Write, skip: 0, fault });
-        let outcome = run.step(&Free);
+        let outcome = run.step(&NoThrottle);
         assert!(disk.disarm(), "the step writes something");
         let error = outcome.map(|_| ()).unwrap_err();
         assert!(matches!(&error, CompactionError::Storage(error) if error.is_out_of_space()), "{error}");
@@ -223,7 +223,7 @@ fn a_compaction_on_a_full_disk_is_tried_again() {
         assert_eq!(table(&cluster, 1), before);
     }
     let mut run = choose();
-    while run.step(&Free).unwrap() {}
+    while run.step(&NoThrottle).unwrap() {}
     cleaner.ended(&run, &Ok(()));
     let (newest, count) = table(&cluster, 1);
     assert_eq!(newest, before.0);

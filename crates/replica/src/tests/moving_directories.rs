@@ -21,7 +21,7 @@ fn a_replica_moves_while_it_is_written_to_and_back_again() {
         broker.produce(&format!("before {i}"));
     }
     broker.move_to("/b/").unwrap();
-    broker.replicas.move_on();
+    broker.replicas.step_move();
     let described = broker.replicas.manager().describe_directories();
     let copy = described[1].replicas.first().expect("the copy is shown");
     assert_eq!((copy.is_future, copy.offset_lag), (true, 20));
@@ -46,13 +46,13 @@ fn a_crash_at_any_step_loses_nothing() {
             }
             broker.move_to("/b").unwrap();
             for step in 0..steps {
-                broker.replicas.move_on();
+                broker.replicas.step_move();
                 // Some crashes come right after a step, before anything else happens.
                 if step + 1 < steps || steps % 2 == 0 {
                     broker.produce(&format!("during {step}"));
                 }
             }
-            let was_over = !broker.replicas.move_on() && broker.place() == Path::new("/b");
+            let was_over = !broker.replicas.step_move() && broker.place() == Path::new("/b");
             broker.restart(loses_power);
             broker.produce("after");
             if broker.copies() > 0 {
@@ -83,7 +83,7 @@ fn a_crash_between_any_two_changes_of_files_loses_nothing() {
             broker.fs.inject(FaultPlan { target: FaultTarget::AnyChange, skip, fault });
             let _ = broker.move_to("/b");
             for _ in 0..20 {
-                broker.replicas.move_on();
+                broker.replicas.step_move();
                 broker.settle();
             }
             let was_over = !broker.fs.disarm();
@@ -107,10 +107,10 @@ fn the_directory_where_it_is_ends_a_move() {
     let mut broker = Broker::start();
     broker.produce("one");
     broker.move_to("/b").unwrap();
-    broker.replicas.move_on();
+    broker.replicas.step_move();
     broker.move_to("/a").unwrap();
     assert_eq!(broker.copies(), 0);
-    while broker.replicas.move_on() {}
+    while broker.replicas.step_move() {}
     broker.check("ended", "/a");
     broker.restart(false);
     broker.check("ended and started again", "/a");
@@ -123,7 +123,7 @@ fn without_controllers_the_copy_waits() {
     broker.has_controllers = false;
     broker.move_to("/b").unwrap();
     for i in 0..30 {
-        broker.replicas.move_on();
+        broker.replicas.step_move();
         broker.produce(&format!("{i}"));
     }
     assert_eq!((broker.copies(), broker.place()), (1, PathBuf::from("/a")));
@@ -138,7 +138,7 @@ fn a_full_or_failed_target_ends_the_move_and_nothing_else() {
     broker.produce("one");
     broker.move_to("/b").unwrap();
     broker.fs.set_capacity(Some(1));
-    while broker.replicas.move_on() {}
+    while broker.replicas.step_move() {}
     assert_eq!(broker.copies(), 0, "there is no room");
     broker.fs.set_capacity(None);
     broker.clock.0.fetch_add(10_000, Ordering::Relaxed);
@@ -147,7 +147,7 @@ fn a_full_or_failed_target_ends_the_move_and_nothing_else() {
     broker.move_to("/b").unwrap();
     let fault = Fault::Error(std::io::ErrorKind::PermissionDenied);
     broker.fs.inject(FaultPlan { target: FaultTarget::AnyChange, skip: 0, fault });
-    while broker.replicas.move_on() {}
+    while broker.replicas.step_move() {}
     broker.settle();
     assert_eq!((broker.copies(), broker.replicas.manager().offline_directories()), (0, 1));
     broker.produce("two");
@@ -168,7 +168,7 @@ fn what_was_deleted_stays_deleted_and_producers_are_known() {
     manager.delete_records(AT, 4).unwrap();
     broker.move_to("/b").unwrap();
     for _ in 0..4 {
-        broker.replicas.move_on();
+        broker.replicas.step_move();
     }
     manager.delete_records(AT, 6).unwrap();
     broker.finish_move();
@@ -191,7 +191,7 @@ fn a_truncated_log_is_copied_as_it_is_now() {
     }
     broker.move_to("/b").unwrap();
     for _ in 0..4 {
-        broker.replicas.move_on();
+        broker.replicas.step_move();
     }
     broker.change_partition(|partition| partition.leader = None);
     broker.replicas.manager().partition(AT).unwrap().truncate(6);
@@ -254,7 +254,7 @@ fn moves_are_throttled() {
         let described = broker.replicas.manager().describe_directories();
         described.iter().flat_map(|d| &d.replicas).filter(|r| r.is_future).map(|r| r.offset_lag).sum()
     };
-    while broker.replicas.move_on() {}
+    while broker.replicas.step_move() {}
     assert!(lag(&broker) > 0);
     broker.finish_move();
     let took = broker.clock.monotonic().since(began);

@@ -146,19 +146,19 @@ fn a_directory_is_used_unless_one_of_its_own_files_could_not_be_written_back() {
 
 /// A clock that makes the first threads that ask for the time wait for each other. Opening a
 /// replica reads it.
-struct Meeting {
+struct BarrierClock {
     together: usize,
     asked: Mutex<Vec<ThreadId>>,
     more: Condvar,
 }
 
-impl Meeting {
-    fn of(together: usize) -> Arc<Meeting> {
-        Arc::new(Meeting { together, asked: Mutex::default(), more: Condvar::new() })
+impl BarrierClock {
+    fn of(together: usize) -> Arc<BarrierClock> {
+        Arc::new(BarrierClock { together, asked: Mutex::default(), more: Condvar::new() })
     }
 }
 
-impl Clock for Meeting {
+impl Clock for BarrierClock {
     fn monotonic(&self) -> MonotonicTime {
         MonotonicTime::from_millis(1)
     }
@@ -203,7 +203,7 @@ fn directories_are_opened_in_parallel_and_a_failed_one_does_not_affect_the_other
 
     // With one thread for each directory, none has to wait for another.
     let config = ReplicaConfig { recovery_threads: 1, ..ReplicaConfig::new(BrokerId(1)) };
-    let (link, clock) = (Arc::new(NoController::default()), Meeting::of(3));
+    let (link, clock) = (Arc::new(NoController::default()), BarrierClock::of(3));
     let drivers = Drivers::on(runtime.handle().clone(), config.cleaner);
     let manager = ReplicaManager::open_in(drivers, config, files, link, clock.clone()).unwrap();
 
@@ -226,7 +226,7 @@ fn a_simulation_opens_its_directories_one_by_one_on_its_own_thread() {
     let files = four_directories(&fs);
     // Even if the configuration allows more threads.
     let config = ReplicaConfig { recovery_threads: 3, ..ReplicaConfig::new(BrokerId(1)) };
-    let (link, clock) = (Arc::new(NoController::default()), Meeting::of(1));
+    let (link, clock) = (Arc::new(NoController::default()), BarrierClock::of(1));
     let manager = ReplicaManager::open_in(Drivers::Stepped, config, files, link, clock.clone()).unwrap();
     assert_eq!(manager.directory_ids(), DIRECTORIES.map(|(_, number)| DirectoryId(Uuid([number; 16]))));
     assert_eq!(*clock.asked.lock(), [std::thread::current().id(); 4]);

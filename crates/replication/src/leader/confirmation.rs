@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use raftsman_types::MonotonicTime;
 
-use super::progress::Progress;
+use super::progress::ReplicaProgress;
 use super::{Leader, SubscriptionKey};
 
 /// Whether a leader's followers confirm that no other broker leads.
@@ -49,7 +49,7 @@ impl Leader {
             return FollowerConfirmation::Missing;
         }
         let anyone = self.unclean_election.unwrap_or(unclean_default);
-        let may_be_elected = |replica: &&Progress| {
+        let may_be_elected = |replica: &&ReplicaProgress| {
             let is_clean = self.isr.counts(replica.broker) || self.elr.contains(&replica.broker);
             replica.broker != self.me && (anyone || is_clean)
         };

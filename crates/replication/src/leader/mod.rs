@@ -18,7 +18,7 @@ pub use proposals::FollowerTrouble;
 use crate::epochs::{self, LeaderLog, LogComparison, LogEnd};
 use crate::isr::Isr;
 use crate::{Durability, LogPosition, high_watermark};
-use progress::Progress;
+use progress::ReplicaProgress;
 
 /// The log start of a replica that has not reported it, with the value that Kafka uses.
 const UNKNOWN_START: Offset = -1;
@@ -72,7 +72,7 @@ pub struct Leader {
     /// A follower has reported a later leader epoch, so this leader was replaced.
     is_superseded: bool,
     /// All replicas in the metadata's order, including this broker, whose own progress is in `log`.
-    replicas: Vec<Progress>,
+    replicas: Vec<ReplicaProgress>,
     min_insync_replicas: usize,
     durability: Durability,
     recovering: bool,
@@ -383,7 +383,7 @@ impl Leader {
         for updated in &view.replicas {
             let known = before.iter().position(|p| p.broker == updated.broker).map(|i| before.swap_remove(i));
             let mut progress =
-                known.unwrap_or_else(|| Progress::new(updated.broker, updated.broker_epoch, updated.eligible));
+                known.unwrap_or_else(|| ReplicaProgress::new(updated.broker, updated.broker_epoch, updated.eligible));
             progress.broker_epoch = updated.broker_epoch;
             progress.eligible = updated.eligible;
             self.replicas.push(progress);
@@ -397,7 +397,7 @@ impl Leader {
         }
     }
 
-    fn replica_mut(&mut self, broker: BrokerId) -> Option<&mut Progress> {
+    fn replica_mut(&mut self, broker: BrokerId) -> Option<&mut ReplicaProgress> {
         self.replicas.iter_mut().find(|r| r.broker == broker)
     }
 
@@ -435,7 +435,7 @@ impl Leader {
     /// The maximal ISR counts for safety. A follower that is about to join counts, too: otherwise
     /// the high watermark of a single leader would move ahead of it with every append, and it could
     /// never join.
-    fn holds_high_watermark(&self, replica: &Progress, now: MonotonicTime) -> bool {
+    fn holds_high_watermark(&self, replica: &ReplicaProgress, now: MonotonicTime) -> bool {
         self.isr.counts(replica.broker)
             || (replica.eligible
                 && replica.key.is_some()

@@ -7,7 +7,7 @@ use crate::Durability;
 
 /// What a leader knows about one replica.
 #[derive(Debug, Clone)]
-pub(super) struct Progress {
+pub(super) struct ReplicaProgress {
     pub broker: BrokerId,
     /// The current broker epoch in the metadata.
     pub broker_epoch: BrokerEpoch,
@@ -21,10 +21,10 @@ pub(super) struct Progress {
     /// The last probe that it answered on streams that have broken since.
     pub probed_before: Option<MonotonicTime>,
     /// What it acked in this leader epoch, and under which broker epoch.
-    acked: Option<Acked>,
+    acked: Option<AckedOffsets>,
     /// When its counted offset last reached the leader's log end.
     last_caught_up: Option<MonotonicTime>,
-    mark: Option<Mark>,
+    mark: Option<LogEndMark>,
     /// How long it took to reach the previous mark.
     last_span: Option<Duration>,
     /// Until when the high watermark waits for it, because it is about to be in sync.
@@ -53,7 +53,7 @@ const JOIN_MARGIN: Duration = Duration::from_millis(250);
 /// An earlier log end of the leader. Reaching it shows that the follower had caught up with that
 /// time.
 #[derive(Debug, Clone, Copy)]
-struct Mark {
+struct LogEndMark {
     end: Offset,
     at: MonotonicTime,
     /// Acks since then.
@@ -61,16 +61,16 @@ struct Mark {
 }
 
 #[derive(Debug, Clone, Copy)]
-struct Acked {
+struct AckedOffsets {
     broker_epoch: BrokerEpoch,
     written: Offset,
     flushed: Offset,
     log_start: Offset,
 }
 
-impl Progress {
-    pub fn new(broker: BrokerId, broker_epoch: BrokerEpoch, eligible: bool) -> Progress {
-        Progress {
+impl ReplicaProgress {
+    pub fn new(broker: BrokerId, broker_epoch: BrokerEpoch, eligible: bool) -> ReplicaProgress {
+        ReplicaProgress {
             broker,
             broker_epoch,
             eligible,
@@ -102,7 +102,7 @@ impl Progress {
             // The broker has restarted, so earlier answers no longer count.
             self.probed_before = None;
         }
-        self.acked = Some(Acked { broker_epoch: key.broker_epoch, written, flushed, log_start });
+        self.acked = Some(AckedOffsets { broker_epoch: key.broker_epoch, written, flushed, log_start });
         (self.mark, self.last_span, self.joins_until) = (None, None, None);
     }
 
@@ -168,7 +168,7 @@ impl Progress {
             self.last_span = Some(took);
         }
         if self.mark.is_none() {
-            self.mark = Some(Mark { end: leader_end, at: now, acks: 0 });
+            self.mark = Some(LogEndMark { end: leader_end, at: now, acks: 0 });
         }
     }
 

@@ -2,7 +2,7 @@
 
 use raftsman_types::{BrokerEpoch, BrokerId, ErrorCode, MonotonicTime, PartitionEpoch};
 
-use super::progress::Progress;
+use super::progress::ReplicaProgress;
 use super::{IsrAnswer, IsrProposal, Leader, LeaderEffect};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -18,10 +18,10 @@ impl Leader {
         if self.isr.pending().is_some() {
             return;
         }
-        let joins = |r: &&Progress| self.may_join(r, now);
+        let joins = |r: &&ReplicaProgress| self.may_join(r, now);
         let most = if self.one_by_one { 1 } else { self.replicas.len() };
         let joining: Vec<BrokerId> = self.replicas.iter().filter(joins).map(|r| r.broker).take(most).collect();
-        let may_recover = |r: &Progress| r.broker == self.me && r.blocked_until <= now;
+        let may_recover = |r: &ReplicaProgress| r.broker == self.me && r.blocked_until <= now;
         if joining.is_empty() && !(self.recovering && self.replicas.iter().any(may_recover)) {
             return;
         }
@@ -51,7 +51,7 @@ impl Leader {
     /// A follower may join when it has everything that is or may be committed: all records below
     /// the high watermark, and all records of earlier leaders, which may have committed them
     /// without this leader's knowledge.
-    fn may_join(&self, replica: &Progress, now: MonotonicTime) -> bool {
+    fn may_join(&self, replica: &ReplicaProgress, now: MonotonicTime) -> bool {
         replica.broker != self.me
             && !self.isr.counts(replica.broker)
             && replica.eligible
@@ -100,7 +100,7 @@ impl Leader {
             return;
         }
         let lag = self.settings.replica_lag_time_max;
-        let is_fit = |r: &Progress| r.eligible && !r.disk_full && r.is_caught_up(now, lag);
+        let is_fit = |r: &ReplicaProgress| r.eligible && !r.disk_full && r.is_caught_up(now, lag);
         let stays = |id: &BrokerId| *id == self.me || self.replicas.iter().any(|r| r.broker == *id && is_fit(r));
         let staying: Vec<BrokerId> = self.isr.committed().iter().copied().filter(stays).collect();
         if staying.len() < self.isr.committed().len() {

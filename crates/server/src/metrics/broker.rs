@@ -6,7 +6,7 @@ use raftsman_broker::coordinator::{CoordinatorMetrics, TransactionOverview};
 use raftsman_broker::lag::GroupLag;
 use raftsman_broker::metrics::RequestMetrics;
 use raftsman_net::{ListenerMetrics, NetworkMetrics};
-use raftsman_replica::{Assigned, DirectoryState, ReplicaManager, ReplicaMeasures, TopicTraffic};
+use raftsman_replica::{AssignedPartitions, DirectoryState, ReplicaManager, ReplicaMeasures, TopicTraffic};
 use raftsman_types::Counter;
 
 use super::page::{Label, Page};
@@ -110,7 +110,7 @@ fn replicas(page: &mut Page, replicas: &ReplicaManager) {
     });
 }
 
-fn assignment(page: &mut Page, assigned: &Assigned, online: usize) {
+fn assignment(page: &mut Page, assigned: &AssignedPartitions, online: usize) {
     let led = &assigned.led;
     page.value(&PARTITIONS, assigned.replicas);
     page.value(&LEADERS, led.len());

@@ -10,7 +10,7 @@ use std::thread::ThreadId;
 
 use raftsman_types::WallTime;
 
-use self::state::{Content, FsState, Handle, Inode, ROOT, names};
+use self::state::{FileContent, FsState, Handle, Inode, ROOT, names};
 use self::write_back::{FailedWriteBacks, ReportedFailures};
 use super::{DirectoryEntry, File, FileLock, FileSystem, OpenMode, Volume, VolumeSpace};
 
@@ -157,7 +157,7 @@ impl FileSystem for MemoryFs {
                 }
                 state.change(FaultTarget::Write)?;
                 let (parent, name) = state.find_parent(path)?;
-                let content = Content { modified: state.now, ..Content::default() };
+                let content = FileContent { modified: state.now, ..FileContent::default() };
                 state.add(parent, name, Inode::File(content))?
             }
             Err(error) => return Err(error),

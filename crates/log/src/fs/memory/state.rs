@@ -60,11 +60,11 @@ impl Drop for Handle {
 #[derive(Debug)]
 pub(super) enum Inode {
     Directory { current: BTreeMap<String, u64>, durable: BTreeMap<String, u64> },
-    File(Content),
+    File(FileContent),
 }
 
 #[derive(Debug, Default)]
-pub(super) struct Content {
+pub(super) struct FileContent {
     pub(super) current: Vec<u8>,
     pub(super) durable: Vec<u8>,
     /// Position of the first byte that may differ from `durable`.
@@ -104,7 +104,7 @@ impl Default for FsState {
     }
 }
 
-impl Content {
+impl FileContent {
     /// Treats unsynced data as written although the disk has zeros.
     pub(super) fn lose_unsynced(&mut self) {
         self.durable.truncate(self.dirty_from);
@@ -292,7 +292,7 @@ impl FsState {
         }
     }
 
-    pub(super) fn file_mut(&mut self, id: u64) -> io::Result<&mut Content> {
+    pub(super) fn file_mut(&mut self, id: u64) -> io::Result<&mut FileContent> {
         match self.inodes.get_mut(&id) {
             Some(Inode::File(content)) => Ok(content),
             Some(Inode::Directory { .. }) => Err(ErrorKind::IsADirectory.into()),

@@ -142,7 +142,7 @@ impl Broker {
     /// Does what other threads and the controller would do until now.
     pub(crate) fn settle(&mut self) {
         self.clock.0.fetch_add(100, Ordering::Relaxed);
-        self.replicas.keep_house();
+        self.replicas.run_housekeeping();
         for _ in 0..3 {
             self.replicas.begin_flush().into_iter().for_each(crate::stepped::Flush::complete);
         }
@@ -172,14 +172,14 @@ impl Broker {
     /// Takes steps until the move is over. Produces meanwhile.
     pub(crate) fn finish_move(&mut self) {
         for step in 0..STEPS_MAX {
-            self.replicas.move_on();
+            self.replicas.step_move();
             if step % 5 == 0 {
                 self.produce(&format!("during {step}"));
             }
             self.settle();
             if self.copies() == 0 {
                 // The old files are deleted last.
-                self.replicas.move_on();
+                self.replicas.step_move();
                 return;
             }
         }

@@ -62,7 +62,7 @@ impl BrokerProcess {
             if fabric.now() < until && fabric.one_in(40) {
                 self.ask_for_move(fabric);
             }
-            moved = self.replicas.move_on();
+            moved = self.replicas.step_move();
         }
         let wait = if moved { Duration::from_micros(fabric.between(50, 5000)) } else { fabric.millis(5, 60) };
         self.set_timer(fabric, wait, Timer::MoveReplicas);

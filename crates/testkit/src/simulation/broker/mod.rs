@@ -240,7 +240,7 @@ impl BrokerProcess {
                 return;
             }
             Timer::Housekeeping => {
-                self.replicas.keep_house();
+                self.replicas.run_housekeeping();
                 self.say_places(fabric);
                 self.set_timer(fabric, HOUSEKEEPING, Timer::Housekeeping);
             }
@@ -334,7 +334,7 @@ impl BrokerProcess {
 
     fn drain(&mut self, fabric: &mut Fabric) {
         if self.replicas.is_urgent() {
-            self.replicas.keep_house();
+            self.replicas.run_housekeeping();
         }
         if self.flushes.is_empty() {
             self.flushes = self.replicas.begin_flush();

@@ -110,9 +110,9 @@ impl BrokerProcess {
             }
             EndEvent::Frame(Frame::Accepted) => {
                 out.stands = true;
-                stream.stands();
+                stream.connected();
             }
-            EndEvent::Frame(Frame::ToFollower(frame)) => stream.take_in(frame),
+            EndEvent::Frame(Frame::ToFollower(frame)) => stream.receive(frame),
             EndEvent::Frame(_) => {}
             EndEvent::NotConnected { .. } | EndEvent::Closed => {
                 let stood = out.stands;
@@ -144,7 +144,7 @@ impl BrokerProcess {
     /// A follower's frame came.
     pub(super) fn follower_says(&mut self, connection: ConnectionId, frame: pb::FollowerFrame, fabric: &mut Fabric) {
         if let Some(stream) = self.accepted.get(&connection) {
-            stream.take_in(frame);
+            stream.receive(frame);
             return;
         }
         match self.replicas.accept(frame) {

@@ -77,7 +77,7 @@ pub(super) async fn read(ctx: &Context, session: &mut Session, terms: Terms<'_>,
     // Most requests are answered at once, and waiting has a price for each partition.
     let mut watches = is_kept;
     loop {
-        for number in session.waiter.take_news() {
+        for number in session.waiter.take_changed() {
             session.partitions.make_due(number);
         }
         let pass = read_due(ctx, session, terms, watches, &mut answers).await;

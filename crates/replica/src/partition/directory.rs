@@ -5,23 +5,23 @@ use crate::disk::directory::Directory;
 
 /// The log directory that a replica is in. Every request asks for it, so it is read without a lock,
 /// and for a replica that has never moved that costs one load.
-pub(super) struct Home {
+pub(super) struct ReplicaDirectory {
     first: Arc<Directory>,
-    moved: OnceLock<Moved>,
+    moved: OnceLock<MovedDirectory>,
 }
 
-struct Moved {
+struct MovedDirectory {
     directories: Arc<[Arc<Directory>]>,
     current: AtomicUsize,
 }
 
-impl Home {
-    pub fn new(directory: Arc<Directory>) -> Home {
+impl ReplicaDirectory {
+    pub fn new(directory: Arc<Directory>) -> ReplicaDirectory {
         directory.replicas.fetch_add(1, Ordering::Relaxed);
-        Home { first: directory, moved: OnceLock::new() }
+        ReplicaDirectory { first: directory, moved: OnceLock::new() }
     }
 
-    pub fn directory(&self) -> &Arc<Directory> {
+    pub fn get(&self) -> &Arc<Directory> {
         match self.moved.get() {
             None => &self.first,
             Some(moved) => &moved.directories[moved.current.load(Ordering::Acquire)],
@@ -31,15 +31,15 @@ impl Home {
     /// The replica is in the directory with this index from now on. `directories` are all that the
     /// broker has, always the same.
     pub fn move_to(&self, directories: &Arc<[Arc<Directory>]>, index: usize) {
-        self.directory().replicas.fetch_sub(1, Ordering::Relaxed);
+        self.get().replicas.fetch_sub(1, Ordering::Relaxed);
         directories[index].replicas.fetch_add(1, Ordering::Relaxed);
-        let moved = || Moved { directories: Arc::clone(directories), current: AtomicUsize::new(index) };
+        let moved = || MovedDirectory { directories: Arc::clone(directories), current: AtomicUsize::new(index) };
         self.moved.get_or_init(moved).current.store(index, Ordering::Release);
     }
 }
 
-impl Drop for Home {
+impl Drop for ReplicaDirectory {
     fn drop(&mut self) {
-        self.directory().replicas.fetch_sub(1, Ordering::Relaxed);
+        self.get().replicas.fetch_sub(1, Ordering::Relaxed);
     }
 }
