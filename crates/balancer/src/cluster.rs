@@ -15,14 +15,14 @@ pub struct Broker {
     pub id: BrokerId,
     /// Racks count only if all brokers that are present have one, as in Kafka.
     pub rack: Option<Arc<str>>,
-    pub standing: Standing,
+    pub availability: BrokerAvailability,
     /// The most bytes of replicas that the broker's disks may hold, if that is known.
     pub capacity: Option<u64>,
 }
 
 /// What may happen to a broker's replicas.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Standing {
+pub enum BrokerAvailability {
     /// It can take replicas and give some away.
     Present,
     /// It gives replicas away, but gets none.

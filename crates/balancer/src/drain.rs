@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use raftsman_types::BrokerId;
 
 use crate::placement::Placement;
-use crate::{Reason, Standing};
+use crate::{BrokerAvailability, Reason};
 
 pub(crate) fn drain(placement: &mut Placement<'_>) {
     for from in leaving(placement) {
@@ -45,5 +45,5 @@ pub(crate) fn stuck(placement: &Placement<'_>) -> Vec<(usize, BrokerId)> {
 
 fn leaving(placement: &Placement<'_>) -> Vec<usize> {
     let brokers = placement.brokers().iter().enumerate();
-    brokers.filter(|(_, broker)| broker.standing == Standing::Leaving).map(|(at, _)| at).collect()
+    brokers.filter(|(_, broker)| broker.availability == BrokerAvailability::Leaving).map(|(at, _)| at).collect()
 }

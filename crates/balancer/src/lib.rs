@@ -27,7 +27,7 @@ mod spread;
 #[cfg(test)]
 mod tests;
 
-pub use cluster::{Broker, Cluster, Partition, Standing};
+pub use cluster::{Broker, BrokerAvailability, Cluster, Partition};
 pub use load::{Load, loads};
 pub use moves::{Move, Reason};
 pub use plan::{Plan, plan, plan_step};

@@ -2,7 +2,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use raftsman_types::BrokerId;
 
-use crate::{Cluster, Move, Partition, Reason, Standing};
+use crate::{BrokerAvailability, Cluster, Move, Partition, Reason};
 
 /// What moving the average replica costs, in units of the gain. With 0.1, brokers end up within about
 /// a tenth of each other.
@@ -20,7 +20,7 @@ pub(crate) const LEAST_AVERAGE_BYTES: f64 = 67_108_864.0;
 /// all replicas. Every move that is worth it lowers that sum, so planning comes to an end.
 pub(crate) struct Placement<'a> {
     cluster: &'a Cluster,
-    brokers: Vec<Holder>,
+    brokers: Vec<PlacedBroker>,
     /// The replicas of each partition now.
     replicas: Vec<Vec<usize>>,
     /// The replicas of each partition at the start.
@@ -35,9 +35,9 @@ pub(crate) struct Placement<'a> {
 
 /// A broker with what it holds.
 #[derive(Clone)]
-pub(crate) struct Holder {
+pub(crate) struct PlacedBroker {
     pub id: BrokerId,
-    pub standing: Standing,
+    pub availability: BrokerAvailability,
     /// Brokers without a known rack share none with others if racks count.
     pub rack: usize,
     pub capacity: u64,
@@ -66,9 +66,9 @@ impl Gain {
     }
 }
 
-impl Holder {
+impl PlacedBroker {
     pub fn takes(&self) -> bool {
-        self.standing == Standing::Present
+        self.availability == BrokerAvailability::Present
     }
 
     fn add(&mut self, at: usize, partition: &Partition) {
@@ -86,7 +86,7 @@ impl Holder {
 
     /// Whether replicas may leave it to even out the load.
     pub fn gives(&self) -> bool {
-        matches!(self.standing, Standing::Present | Standing::Cordoned)
+        matches!(self.availability, BrokerAvailability::Present | BrokerAvailability::Cordoned)
     }
 }
 
@@ -101,7 +101,7 @@ impl<'a> Placement<'a> {
                 brokers[*id].add(at, &cluster.partitions[at]);
             }
         }
-        let counted = || brokers.iter().filter(|b| b.standing != Standing::Away);
+        let counted = || brokers.iter().filter(|b| b.availability != BrokerAvailability::Away);
         let sharing = brokers.iter().filter(|b| b.gives()).count().max(1) as f64;
         let average_bytes = (counted().map(|b| b.bytes).sum::<u64>() as f64 / sharing).max(LEAST_AVERAGE_BYTES);
         let average_replicas = (counted().map(|b| b.held.len()).sum::<usize>() as f64 / sharing).max(1.0);
@@ -110,7 +110,7 @@ impl<'a> Placement<'a> {
         Placement { cluster, brokers, replicas, original, average_bytes, average_replicas, changed, changes: 0, most }
     }
 
-    pub fn brokers(&self) -> &[Holder] {
+    pub fn brokers(&self) -> &[PlacedBroker] {
         &self.brokers
     }
 
@@ -149,7 +149,7 @@ impl<'a> Placement<'a> {
     /// Whether moving any replica between the two could be worth it.
     pub fn may_pay(&self, from: usize, to: usize) -> bool {
         let [from, to] = [from, to].map(|at| &self.brokers[at]);
-        let filled = |b: &Holder| b.bytes as f64 / self.average_bytes / b.share;
+        let filled = |b: &PlacedBroker| b.bytes as f64 / self.average_bytes / b.share;
         let replicas = from.held.len() as f64 - to.held.len() as f64 - 1.0;
         let of_a_topic = f64::from(from.most_of_a_topic) - 1.0;
         let by_replicas = 2.0 * (replicas + of_a_topic.max(0.0)) / self.average_replicas;
@@ -269,16 +269,16 @@ impl<'a> Placement<'a> {
 }
 
 /// All brokers, also those that only replicas name.
-fn holders(cluster: &Cluster) -> Vec<Holder> {
-    let present = || cluster.brokers.iter().filter(|b| b.standing == Standing::Present);
+fn holders(cluster: &Cluster) -> Vec<PlacedBroker> {
+    let present = || cluster.brokers.iter().filter(|b| b.availability == BrokerAvailability::Present);
     let by_rack = present().all(|b| b.rack.is_some());
     let names: BTreeSet<&str> = cluster.brokers.iter().filter_map(|b| b.rack.as_deref()).collect();
     let names: Vec<&str> = names.into_iter().collect();
     let average_capacity = average_capacity(present().map(|b| b.capacity));
     let topics = cluster.partitions.iter().map(|partition| partition.topic + 1).max().unwrap_or(0);
-    let empty = Holder {
+    let empty = PlacedBroker {
         id: BrokerId::NONE,
-        standing: Standing::Away,
+        availability: BrokerAvailability::Away,
         rack: 0,
         capacity: u64::MAX,
         share: 1.0,
@@ -287,13 +287,13 @@ fn holders(cluster: &Cluster) -> Vec<Holder> {
         of_topic: vec![0; topics],
         most_of_a_topic: 0,
     };
-    let mut holders: Vec<Holder> = Vec::with_capacity(cluster.brokers.len());
+    let mut holders: Vec<PlacedBroker> = Vec::with_capacity(cluster.brokers.len());
     for broker in &cluster.brokers {
         let rack = broker.rack.as_deref().and_then(|rack| names.binary_search(&rack).ok());
         let share = broker.capacity.zip(average_capacity).map_or(1.0, |(capacity, average)| capacity as f64 / average);
-        holders.push(Holder {
+        holders.push(PlacedBroker {
             id: broker.id,
-            standing: broker.standing,
+            availability: broker.availability,
             rack: if by_rack { rack.unwrap_or(names.len() + holders.len()) } else { 0 },
             capacity: broker.capacity.unwrap_or(u64::MAX),
             // A disk without room still has a load that can be compared.
@@ -306,7 +306,7 @@ fn holders(cluster: &Cluster) -> Vec<Holder> {
     let unlisted: BTreeSet<BrokerId> = named.filter(|id| !listed.contains(id)).collect();
     for id in unlisted {
         let rack = if by_rack { names.len() + holders.len() } else { 0 };
-        holders.push(Holder { id, rack, ..empty.clone() });
+        holders.push(PlacedBroker { id, rack, ..empty.clone() });
     }
     holders
 }

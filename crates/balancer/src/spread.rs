@@ -1,7 +1,7 @@
 //! Evens out bytes and replicas.
 
 use crate::placement::{LEAST_GAIN, Placement};
-use crate::{Reason, Standing};
+use crate::{BrokerAvailability, Reason};
 
 /// Moves replicas from the fullest broker to the emptiest until no move is worth it.
 pub(crate) fn spread(placement: &mut Placement<'_>) {
@@ -87,7 +87,7 @@ pub(crate) fn take_back(placement: &mut Placement<'_>) {
 fn can_return(placement: &Placement<'_>, at: usize, from: usize, home: usize) -> bool {
     let holder = &placement.brokers()[home];
     let has_room = holder.capacity.saturating_sub(holder.bytes) >= placement.partition(at).bytes;
-    holder.standing != Standing::Leaving
+    holder.availability != BrokerAvailability::Leaving
         && has_room
         && placement.gain(at, from, home).total() >= -LEAST_GAIN
         && placement.racks_after(at, from, home) >= placement.racks_of(at)

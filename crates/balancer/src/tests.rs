@@ -8,13 +8,13 @@ use rand::rngs::StdRng;
 use rand::{Rng, RngExt, SeedableRng};
 
 use crate::placement::{LEAST_AVERAGE_BYTES, average_capacity};
-use crate::{Broker, Cluster, Load, Move, Partition, Plan, Reason, Standing, loads, plan, plan_step};
+use crate::{Broker, BrokerAvailability, Cluster, Load, Move, Partition, Plan, Reason, loads, plan, plan_step};
 
 const CLUSTERS: u64 = 2_000;
 const MIB: u64 = 1 << 20;
 
-fn broker(id: i32, rack: Option<&str>, standing: Standing) -> Broker {
-    Broker { id: BrokerId(id), rack: rack.map(Arc::from), standing, capacity: None }
+fn broker(id: i32, rack: Option<&str>, availability: BrokerAvailability) -> Broker {
+    Broker { id: BrokerId(id), rack: rack.map(Arc::from), availability, capacity: None }
 }
 
 fn partition(replicas: &[i32], bytes: u64) -> Partition {
@@ -30,15 +30,15 @@ fn draw(seed: u64) -> Cluster {
     let has_capacities = rng.random_bool(0.3);
     let brokers: Vec<Broker> = (1..=count)
         .map(|id| {
-            let standing = match rng.random_range(0..20) {
-                0 => Standing::Away,
-                1 => Standing::Cordoned,
-                2 => Standing::Leaving,
-                _ => Standing::Present,
+            let availability = match rng.random_range(0..20) {
+                0 => BrokerAvailability::Away,
+                1 => BrokerAvailability::Cordoned,
+                2 => BrokerAvailability::Leaving,
+                _ => BrokerAvailability::Present,
             };
             let rack = (!racks.is_empty()).then(|| racks[rng.random_range(0..racks.len())]);
             let capacity = has_capacities.then(|| rng.random_range(2_000..20_000) * MIB);
-            Broker { capacity, ..broker(id, rack, standing) }
+            Broker { capacity, ..broker(id, rack, availability) }
         })
         .collect();
     let crowded = rng.random_range(1..=count);
@@ -93,10 +93,13 @@ fn racks(cluster: &Cluster, replicas: &[BrokerId]) -> usize {
 fn unevenness(cluster: &Cluster) -> f64 {
     let loads = loads(cluster, &[]);
     let holders = holders(cluster);
-    let present = cluster.brokers.iter().filter(|b| b.standing == Standing::Present);
+    let present = cluster.brokers.iter().filter(|b| b.availability == BrokerAvailability::Present);
     let average_capacity = average_capacity(present.map(|b| b.capacity));
-    let counted = || loads.iter().filter(|(id, _)| holders[id].standing != Standing::Away);
-    let sharing = cluster.brokers.iter().filter(|b| matches!(b.standing, Standing::Present | Standing::Cordoned));
+    let counted = || loads.iter().filter(|(id, _)| holders[id].availability != BrokerAvailability::Away);
+    let sharing = cluster
+        .brokers
+        .iter()
+        .filter(|b| matches!(b.availability, BrokerAvailability::Present | BrokerAvailability::Cordoned));
     let sharing = sharing.count().max(1) as f64;
     let bytes = counted().map(|(_, load)| load.bytes).sum::<u64>() as f64 / sharing;
     let bytes = bytes.max(LEAST_AVERAGE_BYTES);
@@ -108,7 +111,7 @@ fn unevenness(cluster: &Cluster) -> f64 {
     };
     let mut of_topics: BTreeMap<(BrokerId, usize), f64> = BTreeMap::new();
     for partition in &cluster.partitions {
-        for id in partition.replicas.iter().filter(|id| holders[id].standing != Standing::Away) {
+        for id in partition.replicas.iter().filter(|id| holders[id].availability != BrokerAvailability::Away) {
             *of_topics.entry((*id, partition.topic)).or_default() += 1.0 / replicas;
         }
     }
@@ -123,12 +126,12 @@ fn check_partition(cluster: &Cluster, moved: &Move) {
     assert_ne!(moved.replicas, before.replicas, "nothing changes: {moved:?}");
     assert!(!before.is_pinned, "a pinned partition moves: {moved:?}");
     for id in moved.replicas.iter().filter(|id| !before.replicas.contains(id)) {
-        assert_eq!(holders[id].standing, Standing::Present, "{id} gets a replica: {moved:?}");
+        assert_eq!(holders[id].availability, BrokerAvailability::Present, "{id} gets a replica: {moved:?}");
     }
     for id in before.replicas.iter().filter(|id| !moved.replicas.contains(id)) {
-        assert_ne!(holders[id].standing, Standing::Away, "{id} may come back: {moved:?}");
+        assert_ne!(holders[id].availability, BrokerAvailability::Away, "{id} may come back: {moved:?}");
     }
-    let leaves = before.replicas.iter().any(|id| holders[id].standing == Standing::Leaving);
+    let leaves = before.replicas.iter().any(|id| holders[id].availability == BrokerAvailability::Leaving);
     let (racks_before, racks_after) = (racks(cluster, &before.replicas), racks(cluster, &moved.replicas));
     assert!(leaves || racks_after >= racks_before, "fewer racks than before: {moved:?}");
     if moved.reason == Reason::Leaders {
@@ -142,10 +145,10 @@ fn check_drained(cluster: &Cluster, plan: &Plan) {
     let loads = loads(&next, &[]);
     for (at, partition) in next.partitions.iter().enumerate().filter(|(_, partition)| !partition.is_pinned) {
         for id in &partition.replicas {
-            let is_leaving = holders(cluster)[id].standing == Standing::Leaving;
+            let is_leaving = holders(cluster)[id].availability == BrokerAvailability::Leaving;
             assert_eq!(is_leaving, plan.stuck.contains(&(at, *id)), "partition {at} on broker {id}");
             let takes = |b: &&Broker| {
-                b.standing == Standing::Present
+                b.availability == BrokerAvailability::Present
                     && !partition.replicas.contains(&b.id)
                     && b.capacity.is_none_or(|capacity| loads[&b.id].bytes + partition.bytes <= capacity)
             };
@@ -210,7 +213,7 @@ fn with_a_new_broker(seed: u64, brokers: i32, partitions: usize) -> Cluster {
         Partition { topic: at / 30, ..partition(&replicas, rng.random_range(500..1500) * MIB) }
     });
     let partitions = partitions.collect();
-    Cluster { brokers: (1..=brokers + 1).map(|id| broker(id, None, Standing::Present)).collect(), partitions }
+    Cluster { brokers: (1..=brokers + 1).map(|id| broker(id, None, BrokerAvailability::Present)).collect(), partitions }
 }
 
 #[test]
@@ -242,7 +245,7 @@ fn a_new_broker_fills_with_hardly_more_bytes_than_its_share() {
 
 #[test]
 fn a_few_bytes_move_nothing() {
-    let present = |id| broker(id, None, Standing::Present);
+    let present = |id| broker(id, None, BrokerAvailability::Present);
     let with = |bytes: u64| {
         let partitions = (0..12).map(|at| partition(&[at % 3 + 1], if at % 3 == 0 { bytes } else { 0 })).collect();
         Cluster { brokers: (1..=3).map(present).collect(), partitions }
@@ -273,7 +276,7 @@ fn small_steps_lead_to_the_same_end() {
 
 #[test]
 fn a_small_cluster_is_planned_as_a_person_would() {
-    let [present, leaving] = [Standing::Present, Standing::Leaving];
+    let [present, leaving] = [BrokerAvailability::Present, BrokerAvailability::Leaving];
     let three = |last| vec![broker(1, Some("a"), present), broker(2, Some("b"), present), broker(3, Some("b"), last)];
     let cluster = Cluster { brokers: three(present), partitions: vec![partition(&[2, 3], 10)] };
     let racks = plan(&cluster).moves;

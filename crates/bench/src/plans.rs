@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use raftsman_balancer::{Broker, Cluster, Partition, Plan, Standing, loads, plan, plan_step};
+use raftsman_balancer::{Broker, BrokerAvailability, Cluster, Partition, Plan, loads, plan, plan_step};
 use raftsman_types::BrokerId;
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
@@ -22,7 +22,9 @@ pub fn run(mut arguments: Arguments) -> Result {
     measure("a twentieth of the brokers is new", &grown, plan);
     measure("the same, only the next 10 moves", &grown, |cluster| plan_step(cluster, 10));
     let mut leaving = drawn.clone();
-    leaving.brokers[..brokers as usize / 20].iter_mut().for_each(|broker| broker.standing = Standing::Leaving);
+    leaving.brokers[..brokers as usize / 20]
+        .iter_mut()
+        .for_each(|broker| broker.availability = BrokerAvailability::Leaving);
     measure("a twentieth of the brokers leaves", &leaving, plan);
     Ok(())
 }
@@ -33,7 +35,7 @@ fn cluster(used: i32, brokers: i32, partitions: usize) -> Cluster {
     let broker = |id| Broker {
         id: BrokerId(id),
         rack: Some(Arc::from(["a", "b", "c"][id as usize % 3])),
-        standing: Standing::Present,
+        availability: BrokerAvailability::Present,
         capacity: None,
     };
     let mut draw = |at: usize| {

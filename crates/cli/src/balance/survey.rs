@@ -2,7 +2,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use futures::future::join_all;
-use raftsman_balancer::{Broker, Cluster, MOST_BYTES, Partition, Plan, Space, Standing};
+use raftsman_balancer::{Broker, BrokerAvailability, Cluster, MOST_BYTES, Partition, Plan, Space};
 use raftsman_client::{
     Client, ClientError, ConfigResource, Disk, Metadata, Reassignment, RegisteredBroker, ResourceKind,
 };
@@ -124,17 +124,17 @@ fn survey(
         let rack = known.and_then(|b| b.rack.clone()).or_else(|| registration.and_then(|b| b.rack.clone()));
         let is_away = known.is_none() || registration.is_some_and(|broker| broker.is_fenced);
         let held = disks.get(&id);
-        let standing = match held {
-            _ if leaving.contains(&id) => Standing::Leaving,
-            _ if is_away => Standing::Away,
-            Some(disks) if disks.iter().any(|disk| !disk.is_cordoned) => Standing::Present,
-            _ => Standing::Cordoned,
+        let availability = match held {
+            _ if leaving.contains(&id) => BrokerAvailability::Leaving,
+            _ if is_away => BrokerAvailability::Away,
+            Some(disks) if disks.iter().any(|disk| !disk.is_cordoned) => BrokerAvailability::Present,
+            _ => BrokerAvailability::Cordoned,
         };
         let (rack, capacity) = (rack.map(Arc::from), held.and_then(|disks| capacity(disks, max_disk_usage)));
-        found.cluster.brokers.push(Broker { id: BrokerId(id), rack, standing, capacity });
+        found.cluster.brokers.push(Broker { id: BrokerId(id), rack, availability, capacity });
     }
     found.moving = moving;
-    if !found.cluster.brokers.iter().any(|broker| broker.standing == Standing::Present) {
+    if !found.cluster.brokers.iter().any(|broker| broker.availability == BrokerAvailability::Present) {
         return Err(Failure::Said(
             "No broker could take a replica: all of them leave, are away or cordoned.".to_owned(),
         ));
@@ -205,13 +205,14 @@ mod tests {
             [(1, vec![disk(&[(0, 50)], 900), disk(&[(2, 30)], 900)]), (2, vec![cordoned]), (3, vec![disk(&[], 0)])];
         let moved = Reassignment { at: at(2), replicas: vec![3, 1, 2], adding: vec![3], removing: vec![2] };
         let found = survey(&metadata, &[fenced], vec![moved], &disks.into(), (95, &[3])).unwrap();
-        let standings: Vec<(i32, Standing)> = found.cluster.brokers.iter().map(|b| (b.id.0, b.standing)).collect();
+        let standings: Vec<(i32, BrokerAvailability)> =
+            found.cluster.brokers.iter().map(|b| (b.id.0, b.availability)).collect();
         let expected = [
-            (1, Standing::Present),
-            (2, Standing::Cordoned),
-            (3, Standing::Leaving),
-            (4, Standing::Away),
-            (9, Standing::Away),
+            (1, BrokerAvailability::Present),
+            (2, BrokerAvailability::Cordoned),
+            (3, BrokerAvailability::Leaving),
+            (4, BrokerAvailability::Away),
+            (9, BrokerAvailability::Away),
         ];
         assert_eq!(standings, expected);
         assert_eq!(found.cluster.brokers[0].capacity, Some(80 + 900 - 50), "one volume with two directories");

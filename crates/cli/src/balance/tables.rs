@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use raftsman_balancer::{Broker, Load, Move, Plan, Reason, Space, Standing, loads};
+use raftsman_balancer::{Broker, BrokerAvailability, Load, Move, Plan, Reason, Space, loads};
 use raftsman_types::BrokerId;
 
 use super::survey::Survey;
@@ -74,7 +74,7 @@ fn brokers(survey: &Survey, plan: &Plan) -> Table {
     let all = &survey.cluster.brokers;
     let (before, after) = (loads(&survey.cluster, &[]), loads(&survey.cluster, &plan.moves));
     let has_racks = all.iter().any(|broker| broker.rack.is_some());
-    let is_special = all.iter().any(|broker| broker.standing != Standing::Present);
+    let is_special = all.iter().any(|broker| broker.availability != BrokerAvailability::Present);
     let columns = [
         ("BROKER", true),
         ("RACK", has_racks),
@@ -104,11 +104,11 @@ fn broker_cells(survey: &Survey, broker: &Broker, (before, after): (&Loads, &Loa
         let percent = |used: u64| format!("{}%", percent(used, *space));
         change(percent(space.used), percent((space.used + then.bytes).saturating_sub(now.bytes)))
     });
-    let state = match broker.standing {
-        Standing::Present => "",
-        Standing::Cordoned => "cordoned",
-        Standing::Away => "away",
-        Standing::Leaving => "leaves",
+    let state = match broker.availability {
+        BrokerAvailability::Present => "",
+        BrokerAvailability::Cordoned => "cordoned",
+        BrokerAvailability::Away => "away",
+        BrokerAvailability::Leaving => "leaves",
     };
     [
         broker.id.to_string(),
@@ -209,7 +209,7 @@ mod tests {
         let broker = |id| Broker {
             id: BrokerId(id),
             rack: Some("eu-west1".into()),
-            standing: if id == 100 { Standing::Leaving } else { Standing::Present },
+            availability: if id == 100 { BrokerAvailability::Leaving } else { BrokerAvailability::Present },
             capacity: None,
         };
         let partitions = (0..1_800).map(|_| Partition {

@@ -9,7 +9,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use raftsman_balancer::{Broker, Cluster, Partition, Space, Standing, plan_step};
+use raftsman_balancer::{Broker, BrokerAvailability, Cluster, Partition, Space, plan_step};
 use raftsman_metadata::{
     BalancerSettings, BrokerRegistration, BrokerState, ConfigResource, MetadataImage, MetadataRecord, PartitionImage,
     StaticSettings, ThrottledSide,
@@ -77,10 +77,10 @@ fn broker(image: &MetadataImage, registration: &BrokerRegistration, figures: &Lo
     Broker {
         id: registration.id,
         rack: registration.rack.clone(),
-        standing: match image.is_cordoned(registration) {
-            _ if !is_present => Standing::Away,
-            true => Standing::Cordoned,
-            false => Standing::Present,
+        availability: match image.is_cordoned(registration) {
+            _ if !is_present => BrokerAvailability::Away,
+            true => BrokerAvailability::Cordoned,
+            false => BrokerAvailability::Present,
         },
         capacity: figures
             .disks
