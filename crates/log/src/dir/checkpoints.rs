@@ -14,9 +14,9 @@ const HIGH_WATERMARKS: &str = "replication-offset-checkpoint";
 const LOG_START_OFFSETS: &str = "log-start-offset-checkpoint";
 const COMPACTED_OFFSETS: &str = "cleaner-offset-checkpoint";
 
-struct CheckpointLine<'a>(&'a TopicPartition, Offset);
+struct Line<'a>(&'a TopicPartition, Offset);
 
-impl fmt::Display for CheckpointLine<'_> {
+impl fmt::Display for Line<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} {} {}", self.0.topic, self.0.partition, self.1)
     }
@@ -113,7 +113,7 @@ impl LogDirectory {
     }
 
     fn replace_offsets(&self, name: &str, offsets: &BTreeMap<TopicPartition, Offset>) -> Result<(), DirectoryError> {
-        let lines = offsets.iter().map(|(partition, offset)| CheckpointLine(partition, *offset));
+        let lines = offsets.iter().map(|(partition, offset)| Line(partition, *offset));
         write_atomically(&*self.fs, &self.path.join(name), format_checkpoint(lines).as_bytes())?;
         Ok(())
     }
