@@ -2,7 +2,7 @@ use std::sync::Arc;
 
 use raftsman_types::BrokerId;
 
-/// What a plan is made from.
+/// The input of a plan.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Cluster {
     /// Brokers that hold replicas but are not listed count as away.
@@ -23,13 +23,14 @@ pub struct Broker {
 /// What may happen to a broker's replicas.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum BrokerAvailability {
-    /// It can take replicas and give some away.
+    /// The broker can take replicas and give some away.
     Present,
-    /// It gives replicas away, but gets none.
+    /// The broker gives replicas away, but gets none.
     Cordoned,
-    /// It is fenced or stops. Its replicas stay where they are, because it may come back.
+    /// The broker is fenced or stopping. Its replicas stay where they are, because it may come
+    /// back.
     Away,
-    /// It has to be emptied, whether it is alive or not.
+    /// The broker has to be emptied, whether it is alive or not.
     Leaving,
 }
 

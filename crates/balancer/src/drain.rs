@@ -10,7 +10,7 @@ use crate::{BrokerAvailability, Reason};
 pub(crate) fn drain(placement: &mut Placement<'_>) {
     for from in leaving(placement) {
         let mut held = placement.brokers()[from].held.clone();
-        // The largest first, as long as every broker has room for them.
+        // The largest replicas move first, while the other brokers still have room for them.
         held.sort_unstable_by_key(|at| (Reverse(placement.partition(*at).bytes), *at));
         for at in held {
             if placement.is_full() {
@@ -31,7 +31,7 @@ pub(crate) fn drain(placement: &mut Placement<'_>) {
     }
 }
 
-/// What is left on leaving brokers, with the broker.
+/// The partitions that could not be moved off a leaving broker, each with that broker.
 pub(crate) fn stuck(placement: &Placement<'_>) -> Vec<(usize, BrokerId)> {
     if placement.is_full() {
         return Vec::new();

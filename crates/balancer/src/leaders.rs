@@ -1,9 +1,9 @@
-//! Evens out for how many partitions each broker is the preferred leader. No data moves for it.
+//! Evens out the number of partitions that each broker is the preferred leader of. No data moves.
 
 use crate::placement::Placement;
 
-/// Brokers may differ by this part of the average, because every new leader costs clients a refresh
-/// of their metadata.
+/// The brokers' numbers of leaderships may differ by this fraction of the average, because every
+/// new leader costs clients a refresh of their metadata.
 const TOLERANCE: f64 = 0.1;
 
 /// A leadership that one broker can hand to the next.

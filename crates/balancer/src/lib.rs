@@ -4,12 +4,12 @@
 //!
 //! # Rules
 //!
-//! - A partition keeps its number of replicas, and never gets into fewer racks than it is in.
+//! - A partition keeps its number of replicas, and never ends up in fewer racks than before.
 //! - Brokers that leave are emptied. Brokers that are away or cordoned get nothing.
-//! - Apart from that, a replica only moves if that evens out more than it costs. The cost grows with
-//!   the replica's size, so the load ends up nearly even, not exactly.
-//! - Whether a move is worth it depends only on where the replicas are. A plan ends when no such move
-//!   is left, so the next plan for the same cluster is empty.
+//! - Apart from that, a replica moves only if the gain in evenness exceeds the cost. The cost grows
+//!   with the replica's size, so the load ends up nearly even, not exactly.
+//! - Whether a move is worth it depends only on where the replicas are. A plan ends when no such
+//!   move is left, so the next plan for the same cluster is empty.
 //!
 //! Reading order: `cluster` (what goes in), `plan` (the order of the steps), `placement` (the state
 //! that they change, and what a move is worth), then a file for each step.

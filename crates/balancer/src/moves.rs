@@ -9,7 +9,7 @@ pub struct Move {
     pub reason: Reason,
 }
 
-/// Why a partition gets other replicas, the strongest reason first.
+/// Why a partition gets new replicas, the strongest reason first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Reason {
     /// A broker leaves.

@@ -7,10 +7,11 @@ use crate::{BrokerAvailability, Cluster, Move, Partition, Reason};
 /// What moving the average replica costs, in units of the gain. With 0.1, brokers end up within about
 /// a tenth of each other.
 const COST: f64 = 0.1;
-/// A move that gains less is none.
+/// A smaller gain counts as no gain.
 pub(crate) const LEAST_GAIN: f64 = 1e-9;
-/// If brokers hold less than this on average, their bytes are compared with this instead. A few records
-/// are copied at once and do not show where data will gather, so replicas are spread by number then.
+/// The lower limit for the average bytes per broker. In a nearly empty cluster the sizes do not
+/// show where data will accumulate, and a few records are copied quickly, so replicas are spread by
+/// number instead.
 pub(crate) const LEAST_AVERAGE_BYTES: f64 = 67_108_864.0;
 
 /// Where all replicas are while a plan is made. Brokers and partitions are named by their indexes.
@@ -27,18 +28,19 @@ pub(crate) struct Placement<'a> {
     original: Vec<Vec<usize>>,
     average_bytes: f64,
     average_replicas: f64,
-    /// The reason of each partition that was changed, and when that was.
+    /// For each changed partition: the number of its first change, and its strongest reason.
     changed: BTreeMap<usize, (usize, Reason)>,
     changes: usize,
     most: usize,
 }
 
-/// A broker with what it holds.
+/// A broker with the replicas that it holds.
 #[derive(Clone)]
 pub(crate) struct PlacedBroker {
     pub id: BrokerId,
     pub availability: BrokerAvailability,
-    /// Brokers without a known rack share none with others if racks count.
+    /// The index of its rack. If racks count, a broker without a known rack gets an index of its
+    /// own.
     pub rack: usize,
     pub capacity: u64,
     /// Its capacity, relative to the average.
@@ -48,7 +50,7 @@ pub(crate) struct PlacedBroker {
     pub held: Vec<usize>,
     /// How many replicas of each topic it has.
     of_topic: Vec<u32>,
-    /// At least as many as it has of any topic.
+    /// An upper bound for the values in `of_topic`.
     most_of_a_topic: u32,
 }
 
@@ -130,7 +132,7 @@ impl<'a> Placement<'a> {
         &self.original[at]
     }
 
-    /// Rises with every change.
+    /// The number of changes so far.
     pub fn changes(&self) -> usize {
         self.changes
     }
@@ -146,7 +148,7 @@ impl<'a> Placement<'a> {
         holder.bytes as f64 / self.average_bytes / holder.share + holder.held.len() as f64 / self.average_replicas
     }
 
-    /// Whether moving any replica between the two could be worth it.
+    /// A quick check whether moving any replica from `from` to `to` could be worth it.
     pub fn may_pay(&self, from: usize, to: usize) -> bool {
         let [from, to] = [from, to].map(|at| &self.brokers[at]);
         let filled = |b: &PlacedBroker| b.bytes as f64 / self.average_bytes / b.share;
@@ -160,7 +162,7 @@ impl<'a> Placement<'a> {
         let (size, topic) = (self.size(at), self.partition(at).topic);
         let [from, to] = [from, to].map(|at| &self.brokers[at]);
         let [less, more] = [from, to].map(|b| b.bytes as f64 / self.average_bytes);
-        // A replica that moves makes one side smaller by one and the other one larger.
+        // A move lowers one count by one and raises the other by one.
         let by_count = |from: f64, to: f64| 2.0 * (from - to - 1.0) / (self.average_replicas * self.average_replicas);
         Gain {
             bytes: (2.0 * less - size) * size / from.share - (2.0 * more + size) * size / to.share,
@@ -169,7 +171,7 @@ impl<'a> Placement<'a> {
         }
     }
 
-    /// The gain of a move for what it costs, or `None` if it is not worth it.
+    /// The gain of a move divided by its cost, or `None` if the move is not worth it.
     pub fn worth(&self, at: usize, from: usize, to: usize) -> Option<f64> {
         let gain = self.gain(at, from, to).total();
         let cost = self.size(at) + 1.0 / self.average_replicas;
@@ -220,8 +222,8 @@ impl<'a> Placement<'a> {
         self.note(at, reason);
     }
 
-    /// Puts replicas that are where they were back into their old places in the order, so that no
-    /// leadership changes without a reason.
+    /// Restores the original position of every replica that is still on its original broker, so
+    /// that no leadership changes without a reason.
     pub fn restore_order(&mut self) {
         for at in self.changed.keys().copied().collect::<Vec<usize>>() {
             let (original, now) = (&self.original[at], &self.replicas[at]);
@@ -257,7 +259,7 @@ impl<'a> Placement<'a> {
     pub fn moved(&self) -> impl Iterator<Item = Move> {
         let mut changed: Vec<(Reason, usize, usize)> =
             self.changed.iter().map(|(at, (when, reason))| (*reason, *when, *at)).collect();
-        // What evens out the load goes on in the order in which it gains most.
+        // Moves that even out the load keep the order in which they were planned: the best first.
         changed
             .sort_unstable_by_key(|(reason, when, _)| ((*reason).min(Reason::Disk), *reason == Reason::Leaders, *when));
         changed.into_iter().map(|(reason, _, partition)| Move {
@@ -268,7 +270,7 @@ impl<'a> Placement<'a> {
     }
 }
 
-/// All brokers, also those that only replicas name.
+/// All brokers, including those that are not listed but appear in a partition's replicas.
 fn holders(cluster: &Cluster) -> Vec<PlacedBroker> {
     let present = || cluster.brokers.iter().filter(|b| b.availability == BrokerAvailability::Present);
     let by_rack = present().all(|b| b.rack.is_some());
@@ -296,7 +298,7 @@ fn holders(cluster: &Cluster) -> Vec<PlacedBroker> {
             availability: broker.availability,
             rack: if by_rack { rack.unwrap_or(names.len() + holders.len()) } else { 0 },
             capacity: broker.capacity.unwrap_or(u64::MAX),
-            // A disk without room still has a load that can be compared.
+            // The lower limit keeps the load of a broker without any capacity finite.
             share: share.max(0.01),
             ..empty.clone()
         });
@@ -311,8 +313,9 @@ fn holders(cluster: &Cluster) -> Vec<PlacedBroker> {
     holders
 }
 
-/// The average capacity of brokers that share by capacity. `None` if one is not known, or if all are
-/// about the same: what else is on the disks should not count then.
+/// The average capacity, if load should be shared by capacity. `None` if a capacity is unknown, or
+/// if all are about the same: then small differences, such as other files on the disks, should not
+/// move replicas.
 pub(crate) fn average_capacity(capacities: impl Iterator<Item = Option<u64>>) -> Option<f64> {
     let capacities: Vec<u64> = capacities.collect::<Option<_>>()?;
     let (least, most) = (*capacities.iter().min()?, *capacities.iter().max()?);

@@ -3,10 +3,11 @@ use raftsman_types::BrokerId;
 use crate::placement::Placement;
 use crate::{Cluster, Move, drain, leaders, racks, spread};
 
-/// The steps are repeated while a later one makes room for an earlier one, but not for ever.
+/// The most rounds of planning. The steps are repeated because a later one can make room for an
+/// earlier one.
 const MOST_ROUNDS: usize = 16;
 
-/// Which partitions get other replicas, the most urgent first.
+/// The partitions that get new replicas, the most urgent first.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Plan {
     pub moves: Vec<Move>,
@@ -19,7 +20,8 @@ pub fn plan(cluster: &Cluster) -> Plan {
     plan_step(cluster, usize::MAX)
 }
 
-/// Plans at most this many moves. That is much quicker for a large cluster. After them, plan again.
+/// Plans at most `most` moves, which is much quicker for a large cluster. Plan again when they are
+/// done.
 pub fn plan_step(cluster: &Cluster, most: usize) -> Plan {
     let mut placement = Placement::new(cluster, most);
     for round in 1..=MOST_ROUNDS {
@@ -33,10 +35,11 @@ pub fn plan_step(cluster: &Cluster, most: usize) -> Plan {
         spread::take_back(&mut placement);
     }
     placement.restore_order();
-    // Replicas that still have to move bring leaderships with them.
+    // A partial plan evens out leaders only if no replica has to move, because later moves would
+    // change the leaders again.
     if most == usize::MAX || placement.moved().next().is_none() {
         leaders::even_out(&mut placement);
     }
-    // Several leaderships may have changed hands at once.
+    // One chain of handovers can change several partitions, so the plan may exceed `most`.
     Plan { moves: placement.moved().take(most).collect(), stuck: drain::stuck(&placement) }
 }

@@ -1,4 +1,4 @@
-//! Brings replicas of a partition that share a rack into different ones.
+//! Moves replicas of a partition that share a rack into different racks.
 
 use std::collections::BTreeSet;
 
@@ -21,7 +21,8 @@ pub(crate) fn separate(placement: &mut Placement<'_>) {
     }
 }
 
-/// The fullest of the replicas that share a rack, and the emptiest broker of a rack without any.
+/// Chooses a move: from the fullest broker that shares its rack with another replica, to the
+/// emptiest broker in a rack without a replica.
 fn into_another_rack(placement: &Placement<'_>, at: usize) -> Option<(usize, usize)> {
     let brokers = placement.brokers();
     let replicas = placement.replicas(at);

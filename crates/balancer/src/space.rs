@@ -1,7 +1,7 @@
 use std::collections::BTreeSet;
 
-/// More bytes than any replica or disk has. Larger figures are cut, so that no sum overflows, whatever a
-/// broker says.
+/// More bytes than any replica or disk has. Larger figures are capped, so that no sum overflows,
+/// whatever a broker reports.
 pub const MOST_BYTES: u64 = 1 << 46;
 
 /// How full the disks of a broker are together, in bytes.

@@ -34,7 +34,7 @@ pub(crate) fn spread(placement: &mut Placement<'_>) {
     }
 }
 
-/// The partition that gains most for what it costs.
+/// The partition whose move has the best ratio of gain to cost.
 fn best_between(placement: &Placement<'_>, from: usize, to: usize) -> Option<usize> {
     if !placement.brokers()[to].takes() || !placement.may_pay(from, to) {
         return None;
@@ -63,7 +63,7 @@ fn reason(placement: &Placement<'_>, at: usize, from: usize, to: usize) -> Reaso
     }
 }
 
-/// Returns replicas to where they were if later moves have made theirs useless.
+/// Undoes moves that later moves have made useless.
 pub(crate) fn take_back(placement: &mut Placement<'_>) {
     loop {
         let before = placement.changes();

@@ -1,4 +1,4 @@
-//! What holds for every plan, checked on thousands of drawn clusters.
+//! Properties of every plan, checked on thousands of random clusters.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -89,7 +89,7 @@ fn racks(cluster: &Cluster, replicas: &[BrokerId]) -> usize {
     replicas.iter().filter_map(|id| holders[id].rack.clone()).collect::<BTreeSet<_>>().len()
 }
 
-/// What the cluster's brokers carry beyond an even share, as in `placement`.
+/// The unevenness of the cluster, as defined in `placement`.
 fn unevenness(cluster: &Cluster) -> f64 {
     let loads = loads(cluster, &[]);
     let holders = holders(cluster);
@@ -139,7 +139,7 @@ fn check_partition(cluster: &Cluster, moved: &Move) {
     }
 }
 
-/// A broker that leaves keeps only what nobody else can take.
+/// A leaving broker keeps only the replicas that no other broker can take.
 fn check_drained(cluster: &Cluster, plan: &Plan) {
     let next = after(cluster, &plan.moves);
     let loads = loads(&next, &[]);
@@ -194,7 +194,7 @@ fn every_move_is_a_gain() {
     }
 }
 
-/// All bytes that replicas move, and the least that these new loads need.
+/// The bytes that the moves copy, and the minimum that is needed to reach the new loads.
 fn moved_and_needed(cluster: &Cluster, moves: &[Move]) -> (u64, u64) {
     let came = moves.iter().map(|moved| {
         let before = &cluster.partitions[moved.partition];
@@ -205,7 +205,7 @@ fn moved_and_needed(cluster: &Cluster, moves: &[Move]) -> (u64, u64) {
     (came.sum(), now.iter().map(|(id, load)| load.bytes.saturating_sub(before[id].bytes)).sum())
 }
 
-/// `brokers` that share everything, and one that is new.
+/// A cluster in which `brokers` brokers hold all replicas, and one more broker is empty.
 fn with_a_new_broker(seed: u64, brokers: i32, partitions: usize) -> Cluster {
     let mut rng = StdRng::seed_from_u64(seed);
     let partitions = (0..partitions).map(|at| {

@@ -104,7 +104,7 @@ impl EpochFile {
         let mut stored = vec![0; text.len() + 1];
         let length = read_full_at(&*file, &mut stored, 0).context("read", &self.path)?;
         let header = text.split_inclusive('\n').take(2).map(str::len).sum::<usize>();
-        // From the line feed that ends the header.
+        // Compares from the line feed that ends the header.
         let entries = stored[..length].get(header - 1..);
         if !entries.is_some_and(|entries| text.as_bytes()[header - 1..].starts_with(entries)) {
             return Ok(false);

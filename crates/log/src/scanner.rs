@@ -24,7 +24,6 @@ pub(crate) struct BatchScanner<'a> {
     block_start: u64,
 }
 
-/// The result of reading at the scanner's position.
 pub(crate) enum Scanned<T> {
     Batch(T),
     /// The file ends exactly here.
@@ -172,8 +171,8 @@ struct OrderCheck<'a> {
     behind_gap: Option<(u64, Offset)>,
     /// The current leader epoch, with position and offset of its first batch.
     epoch: Option<(LeaderEpoch, u64, Offset)>,
-    /// Number of batches whose epoch contradicts the checkpoint file, and the last such batch if it
-    /// is the last of all.
+    /// The number of batches whose epoch contradicts the checkpoint file. `unknown_epoch` is set if
+    /// the latest batch is one of them.
     unknown_epochs: usize,
     unknown_epoch: Option<(u64, Offset)>,
     shows_compaction: bool,

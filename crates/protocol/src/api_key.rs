@@ -14,7 +14,6 @@ macro_rules! api_keys {
             /// All keys, in order.
             pub const ALL: &'static [ApiKey] = &[$(ApiKey::$name),*];
 
-            /// The key with this number.
             pub fn from_code(code: i16) -> Option<ApiKey> {
                 match code {
                     $($code => Some(ApiKey::$name),)*

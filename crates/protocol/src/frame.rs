@@ -23,12 +23,10 @@ impl Frame {
         self.length == 0
     }
 
-    /// The chunks in order.
     pub fn chunks(&self) -> &[Bytes] {
         &self.chunks
     }
 
-    /// The chunks in order, owned.
     pub fn into_chunks(self) -> Vec<Bytes> {
         self.chunks
     }

@@ -22,8 +22,8 @@ pub trait Message: Sized {
     /// Sets the field `throttle_time_ms`. Does nothing if the message has none.
     fn set_throttle_time_ms(&mut self, _throttle_time_ms: i32) {}
 
-    /// Passes on every error code in a response, also those that say that there is no error. Other
-    /// messages have none.
+    /// Calls `visit` with every error code in a response, including the code for "no error". Does
+    /// nothing for other messages.
     fn visit_errors(&self, _visit: &mut dyn FnMut(i16)) {}
 }
 

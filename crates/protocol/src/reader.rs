@@ -75,42 +75,34 @@ impl Reader {
         Ok(self.fixed::<1>()?[0] != 0)
     }
 
-    /// Reads an `int8`.
     pub fn i8(&mut self) -> Result<i8, DecodeError> {
         self.fixed().map(i8::from_be_bytes)
     }
 
-    /// Reads an `int16`.
     pub fn i16(&mut self) -> Result<i16, DecodeError> {
         self.fixed().map(i16::from_be_bytes)
     }
 
-    /// Reads a `uint16`.
     pub fn u16(&mut self) -> Result<u16, DecodeError> {
         self.fixed().map(u16::from_be_bytes)
     }
 
-    /// Reads an `int32`.
     pub fn i32(&mut self) -> Result<i32, DecodeError> {
         self.fixed().map(i32::from_be_bytes)
     }
 
-    /// Reads a `uint32`.
     pub fn u32(&mut self) -> Result<u32, DecodeError> {
         self.fixed().map(u32::from_be_bytes)
     }
 
-    /// Reads an `int64`.
     pub fn i64(&mut self) -> Result<i64, DecodeError> {
         self.fixed().map(i64::from_be_bytes)
     }
 
-    /// Reads a `float64`.
     pub fn f64(&mut self) -> Result<f64, DecodeError> {
         self.fixed().map(f64::from_be_bytes)
     }
 
-    /// Reads a `uuid`.
     pub fn uuid(&mut self) -> Result<Uuid, DecodeError> {
         self.fixed().map(Uuid)
     }
@@ -151,7 +143,6 @@ impl Reader {
         Ok(bytes)
     }
 
-    /// Reads a string that may be null.
     pub fn nullable_string(&mut self, flexible: bool) -> Result<Option<Str>, DecodeError> {
         let Some(length) = self.length(flexible, true)? else { return Ok(None) };
         let at = self.position;
@@ -159,23 +150,19 @@ impl Reader {
         Str::from_utf8(bytes).map(Some).map_err(|_| DecodeError::NotUtf8 { at })
     }
 
-    /// Reads a string.
     pub fn string(&mut self, flexible: bool) -> Result<Str, DecodeError> {
         self.nullable_string(flexible)?.ok_or(DecodeError::Null { what: "string", at: self.position })
     }
 
-    /// Reads bytes that may be null.
     pub fn nullable_bytes(&mut self, flexible: bool) -> Result<Option<Bytes>, DecodeError> {
         let Some(length) = self.length(flexible, false)? else { return Ok(None) };
         self.slice("bytes field", length, usize::MAX).map(Some)
     }
 
-    /// Reads bytes.
     pub fn bytes(&mut self, flexible: bool) -> Result<Bytes, DecodeError> {
         self.nullable_bytes(flexible)?.ok_or(DecodeError::Null { what: "bytes field", at: self.position })
     }
 
-    /// Reads records that may be null.
     pub fn nullable_records(&mut self, flexible: bool) -> Result<Option<Records>, DecodeError> {
         let Some(bytes) = self.nullable_bytes(flexible)? else { return Ok(None) };
         if !bytes.is_empty() {

@@ -14,12 +14,11 @@ impl Records {
         self.length
     }
 
-    /// Whether there are no bytes.
     pub fn is_empty(&self) -> bool {
         self.length == 0
     }
 
-    /// The chunks in order. None is empty.
+    /// The chunks in order. No chunk is empty.
     pub fn chunks(&self) -> &[Bytes] {
         &self.chunks
     }

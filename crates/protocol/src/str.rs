@@ -20,7 +20,6 @@ impl Str {
         if std::str::from_utf8(&bytes).is_ok() { Ok(Str(bytes)) } else { Err(bytes) }
     }
 
-    /// A copy of the text.
     pub fn copy_from(text: &str) -> Str {
         Str(Bytes::copy_from_slice(text.as_bytes()))
     }
@@ -30,7 +29,6 @@ impl Str {
         Str(Bytes::copy_from_slice(&self.0))
     }
 
-    /// The text.
     pub fn as_str(&self) -> &str {
         // The bytes are checked again instead of using `from_utf8_unchecked`. That takes a few
         // nanoseconds for a name, and the crate needs no unsafe code.
@@ -42,7 +40,6 @@ impl Str {
         &self.0
     }
 
-    /// Whether the text is empty.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }

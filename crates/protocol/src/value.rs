@@ -3,7 +3,7 @@ use raftsman_types::Uuid;
 
 use crate::{Message, Str};
 
-/// A message that is stored in a log and not sent.
+/// A message that is stored in a log, not sent over the network.
 pub trait Data: Message {
     /// Its fields by Kafka's names and in Kafka's order, as far as the version has them. Tagged
     /// fields are only included if they differ from their defaults.

@@ -83,42 +83,34 @@ impl Writer {
         self.buffer.push(u8::from(value));
     }
 
-    /// Writes an `int8`.
     pub fn i8(&mut self, value: i8) {
         self.buffer.extend_from_slice(&value.to_be_bytes());
     }
 
-    /// Writes an `int16`.
     pub fn i16(&mut self, value: i16) {
         self.buffer.extend_from_slice(&value.to_be_bytes());
     }
 
-    /// Writes a `uint16`.
     pub fn u16(&mut self, value: u16) {
         self.buffer.extend_from_slice(&value.to_be_bytes());
     }
 
-    /// Writes an `int32`.
     pub fn i32(&mut self, value: i32) {
         self.buffer.extend_from_slice(&value.to_be_bytes());
     }
 
-    /// Writes a `uint32`.
     pub fn u32(&mut self, value: u32) {
         self.buffer.extend_from_slice(&value.to_be_bytes());
     }
 
-    /// Writes an `int64`.
     pub fn i64(&mut self, value: i64) {
         self.buffer.extend_from_slice(&value.to_be_bytes());
     }
 
-    /// Writes a `float64`.
     pub fn f64(&mut self, value: f64) {
         self.buffer.extend_from_slice(&value.to_be_bytes());
     }
 
-    /// Writes a `uuid`.
     pub fn uuid(&mut self, value: Uuid) {
         self.buffer.extend_from_slice(&value.0);
     }
@@ -145,7 +137,6 @@ impl Writer {
         Ok(())
     }
 
-    /// Writes a string.
     pub fn string(&mut self, value: &Str, flexible: bool) -> Result<(), EncodeError> {
         let bytes = value.as_bytes();
         let Ok(length) = i16::try_from(bytes.len()) else {
@@ -160,7 +151,6 @@ impl Writer {
         Ok(())
     }
 
-    /// Writes a string or null.
     pub fn nullable_string(&mut self, value: Option<&Str>, flexible: bool) -> Result<(), EncodeError> {
         match value {
             Some(value) => self.string(value, flexible)?,
@@ -183,14 +173,12 @@ impl Writer {
         }
     }
 
-    /// Writes bytes.
     pub fn bytes(&mut self, value: &Bytes, flexible: bool) -> Result<(), EncodeError> {
         self.length("bytes field", value.len(), flexible)?;
         self.append(value);
         Ok(())
     }
 
-    /// Writes bytes or null.
     pub fn nullable_bytes(&mut self, value: Option<&Bytes>, flexible: bool) -> Result<(), EncodeError> {
         match value {
             Some(value) => self.bytes(value, flexible)?,
@@ -199,7 +187,6 @@ impl Writer {
         Ok(())
     }
 
-    /// Writes records or null.
     pub fn nullable_records(&mut self, value: Option<&Records>, flexible: bool) -> Result<(), EncodeError> {
         match value {
             Some(records) => {
@@ -211,7 +198,6 @@ impl Writer {
         Ok(())
     }
 
-    /// Writes a struct or null.
     pub fn nullable_struct<T>(
         &mut self,
         value: Option<&T>,
@@ -231,7 +217,6 @@ impl Writer {
         value.map_or(Ok(()), |value| write(self, value))
     }
 
-    /// Writes an array.
     pub fn array<T>(
         &mut self,
         elements: &[T],
@@ -242,7 +227,6 @@ impl Writer {
         elements.iter().try_for_each(|element| write(self, element))
     }
 
-    /// Writes an array or null.
     pub fn nullable_array<T>(
         &mut self,
         elements: Option<&[T]>,

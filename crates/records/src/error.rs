@@ -27,7 +27,6 @@ pub enum BatchError {
     /// The stored and the computed CRC-32C differ.
     #[error("record batch at offset {base_offset} has CRC {stored:#010x} but its bytes give {computed:#010x}")]
     CrcMismatch {
-        /// The batch's first offset.
         base_offset: i64,
         /// The CRC in the header.
         stored: u32,
@@ -36,20 +35,13 @@ pub enum BatchError {
     },
     /// Header fields contradict each other or the records.
     #[error("record batch at offset {base_offset} is inconsistent: {what}")]
-    Inconsistent {
-        /// The batch's first offset.
-        base_offset: i64,
-        /// The contradiction.
-        what: &'static str,
-    },
+    Inconsistent { base_offset: i64, what: &'static str },
     /// The records cannot be parsed.
     #[error("record {index} of the batch at offset {base_offset} is malformed: {what}")]
     MalformedRecord {
-        /// The batch's first offset.
         base_offset: i64,
         /// The record's position in the batch, from 0.
         index: i32,
-        /// The reason.
         what: &'static str,
     },
     /// A record of a compressed batch exceeds `max.decompressed.message.bytes`.
@@ -57,7 +49,6 @@ pub enum BatchError {
         "record {index} of the batch at offset {base_offset} has {bytes} bytes unpacked, over the topic's limit of {limit}"
     )]
     RecordTooLarge {
-        /// The batch's first offset.
         base_offset: i64,
         /// The record's position in the batch, from 0.
         index: i32,
@@ -123,13 +114,7 @@ pub enum InvalidRecords {
     LogAppendTime,
     /// Producer id, epoch and sequence contradict each other.
     #[error("producer {producer_id} with epoch {epoch} and base sequence {base_sequence}: {what}")]
-    Producer {
-        producer_id: ProducerId,
-        epoch: i16,
-        base_sequence: i32,
-        /// The contradiction.
-        what: &'static str,
-    },
+    Producer { producer_id: ProducerId, epoch: i16, base_sequence: i32, what: &'static str },
     /// zstd requires Produce v7 (KIP-110).
     #[error("zstd needs Produce version 7 or later")]
     ZstdTooEarly,
@@ -220,7 +205,6 @@ pub enum DownConversionError {
 }
 
 impl DownConversionError {
-    /// Kafka's error code for it.
     pub fn error_code(&self) -> ErrorCode {
         match self {
             DownConversionError::Zstd { .. } => ErrorCode::UnsupportedCompressionType,
@@ -230,7 +214,7 @@ impl DownConversionError {
 }
 
 impl InvalidRecords {
-    /// The error code of Kafka's log validator for it.
+    /// The error code that Kafka's log validator returns for this error.
     pub fn error_code(&self) -> ErrorCode {
         match self {
             InvalidRecords::Batch(error) => error.error_code(),

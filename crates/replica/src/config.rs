@@ -14,8 +14,8 @@ pub struct ReplicaConfig {
     /// How long an in-sync follower may stay behind before its leader asks to remove it from the
     /// ISR (`replica.lag.time.max.ms`).
     pub replica_lag_time_max: Duration,
-    /// How long after an answered heartbeat this broker's leaders are certain that they still lead
-    /// (`broker.session.timeout.ms`).
+    /// How long after an answered heartbeat this broker is certain that it still leads its
+    /// partitions (`broker.session.timeout.ms`).
     pub session_timeout: Duration,
     /// How this broker authenticates at leaders, if their listeners need it.
     pub login: Option<Login>,
@@ -56,8 +56,8 @@ pub struct ReplicaConfig {
     pub reconnect_backoff_max: Duration,
     /// Threads that open the replicas of one log directory (`num.recovery.threads.per.data.dir`).
     pub recovery_threads: usize,
-    /// Threads that move replicas between log directories (`num.replica.alter.log.dirs.threads`). As
-    /// many as there are directories if `None`.
+    /// Threads that move replicas between log directories (`num.replica.alter.log.dirs.threads`).
+    /// `None` means one per directory.
     pub mover_threads: Option<usize>,
     /// Bytes of recent batches kept in memory for reads at the end of the log, over all partitions.
     pub tail_cache_bytes: usize,

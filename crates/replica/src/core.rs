@@ -93,10 +93,10 @@ impl Core {
         self.broker_epoch.swap(epoch.0, Ordering::AcqRel) != epoch.0
     }
 
-    /// The controller answered a heartbeat that was sent at `sent`. Returns whether the answer
-    /// counts as contact. It does not if the controller has fenced this broker and the metadata
-    /// here does not show that yet: other brokers may already lead partitions that this one still
-    /// believes to lead.
+    /// Records the controller's answer to a heartbeat that was sent at `sent`. Returns whether the
+    /// answer counts as contact. It does not if the controller has fenced this broker and the
+    /// metadata here does not show that yet: other brokers may already lead this broker's
+    /// partitions.
     pub fn controller_heard(&self, sent: MonotonicTime, answer: &HeartbeatAnswer) -> bool {
         let believes = |image: &MetadataImage| {
             let registration = image.broker(self.me()).filter(|r| r.broker_epoch == self.broker_epoch());

@@ -14,9 +14,9 @@ use crate::{FetchError, ReplicaManager};
 pub struct DirectoryDescription {
     /// Absolute, as Kafka shows it, also if `log.dirs` has a relative path.
     pub path: PathBuf,
-    /// Whether it failed. Then nothing else is known about it.
+    /// Whether the directory has failed. If so, nothing else is known about it.
     pub is_offline: bool,
-    /// The size of its volume in bytes and what may still be written, if the system reports it.
+    /// The total and the free bytes of its volume, if the system reports them.
     pub volume: Option<(u64, u64)>,
     /// Whether it gets no new replicas (KIP-1066).
     pub is_cordoned: bool,
@@ -60,7 +60,7 @@ impl ReplicaManager {
         self.describe(self.inner.replicas(), self.inner.moves.copies())
     }
 
-    /// Describes all directories with only these replicas.
+    /// Describes all directories, but lists only the `wanted` replicas.
     pub fn describe_directories_with(&self, wanted: &HashSet<TopicIdPartition>) -> Vec<DirectoryDescription> {
         let mut copies = self.inner.moves.copies();
         copies.retain(|copy| wanted.contains(&copy.at));

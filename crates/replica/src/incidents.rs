@@ -33,7 +33,7 @@ pub(crate) enum Incident {
     IsrChangeUnconfirmed(String),
     Truncated {
         leader: BrokerId,
-        /// Whether records below the high watermark went.
+        /// Whether records below the high watermark were dropped.
         committed: bool,
     },
     Restarted {
@@ -120,7 +120,7 @@ pub(crate) const TAKEN_OUT: &str = "the controller took it out; the active contr
 
 struct IncidentCount {
     count: usize,
-    /// Those of the counted partitions that the incident may hit again.
+    /// The counted partitions, for incidents that may hit a partition more than once.
     counted: BTreeSet<TopicIdPartition>,
     examples: Vec<String>,
     first: MonotonicTime,
@@ -152,7 +152,7 @@ pub(crate) struct Incidents {
 }
 
 impl Incidents {
-    /// Gives a cause to the partitions whose ISRs a broker has just left without a known one.
+    /// Sets the cause for the ISRs that `broker` has just left without a known cause.
     pub fn explain_leaving(&self, broker: BrokerId, cause: &'static str) {
         let mut tallies = self.tallies.lock();
         for too_few in [false, true] {
@@ -185,7 +185,7 @@ impl Incidents {
         }
     }
 
-    /// Logs everything, because the broker stops.
+    /// Logs all incidents, due or not. Call it when the broker stops.
     pub fn log_all(&self, now: MonotonicTime) {
         self.log_due(now + QUIET);
     }
@@ -197,7 +197,8 @@ impl Core {
         self.count_incident(None, incident, example);
     }
 
-    /// The same for an incident that may hit a partition repeatedly. A line counts it once.
+    /// Like [`incident`](Self::incident), for one that may hit a partition repeatedly. Each log
+    /// line counts the partition once.
     pub fn incident_in(&self, at: TopicIdPartition, incident: Incident, example: impl FnOnce() -> String) {
         self.count_incident(Some(at), incident, example);
     }
@@ -217,9 +218,9 @@ impl Core {
         }
     }
 
-    /// A stream to or from another broker broke or cannot be opened. That is logged once for both
-    /// directions, and not at all if the metadata says already that one of the two is stopping or
-    /// fenced.
+    /// Logs that a stream to or from another broker broke or cannot be opened. It logs once for
+    /// both directions, and only at debug level if the metadata already says that one of the two
+    /// brokers is stopping or fenced.
     pub fn connection_lost(&self, broker: BrokerId, cause: &str) {
         let (image, now) = (self.image(), self.now());
         let mut connections = self.incidents.connections.lock();
@@ -229,7 +230,7 @@ impl Core {
         }
         connections.insert(broker, LostConnection { at: now, is_back: false });
         drop(connections);
-        // These are the words of HTTP/2 and of the system for a socket that the other side closed.
+        // HTTP/2 and the operating system use these words for a socket that the other side closed.
         let is_closed = ["broken pipe", "connection reset"].iter().any(|words| cause.to_lowercase().contains(words));
         let cause = match (is_closed, self.contact.is_live(now)) {
             (false, _) => cause,
@@ -239,7 +240,7 @@ impl Core {
         tracing::warn!("lost the replication connection to broker {broker}: {cause}");
     }
 
-    /// A stream to or from another broker was opened.
+    /// Logs that a stream to or from another broker is open again, if its loss was logged.
     pub fn connection_opened(&self, broker: BrokerId) {
         let mut connections = self.incidents.connections.lock();
         if let Some(lost) = connections.get_mut(&broker).filter(|lost| !lost.is_back) {

@@ -30,7 +30,7 @@ impl IsrQueue {
         self.wake.notify_one();
     }
 
-    /// Drops what was not sent.
+    /// Drops the proposals that were not sent.
     pub fn clear(&self) {
         self.waiting.lock().clear();
     }

@@ -2,7 +2,7 @@ use std::time::Duration;
 
 use raftsman_types::MonotonicTime;
 
-/// Limits how often something is logged. Lines that were missed are not made up for.
+/// Limits how often something is logged. Skipped lines are not logged later.
 #[derive(Debug)]
 pub(crate) struct LogInterval {
     every: Duration,
@@ -14,7 +14,7 @@ impl LogInterval {
         LogInterval { every, due: now + every }
     }
 
-    /// Starts an interval that allows the first line at once.
+    /// An interval that allows the first line at once.
     pub fn starting_now(every: Duration) -> LogInterval {
         LogInterval { every, due: MonotonicTime::from_start(Duration::ZERO) }
     }

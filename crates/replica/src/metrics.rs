@@ -1,5 +1,4 @@
-//! What the replicas of this broker count, and what is computed from their state when somebody
-//! asks.
+//! The counters and gauges of this broker's replicas.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -22,7 +21,6 @@ pub struct TopicTraffic {
     pub failed_reads: Counter,
 }
 
-/// Counters of a broker's replicas.
 #[derive(Debug, Default)]
 pub struct ReplicaMetrics {
     pub isr_shrinks: Counter,
@@ -30,12 +28,12 @@ pub struct ReplicaMetrics {
     /// Bytes of records received from leaders and sent to followers.
     pub replicated_in: Counter,
     pub replicated_out: Counter,
-    /// By name, so that the numbers of a topic that is created again go on. A topic stays here when
-    /// the broker's last replica of it has moved away, because its sum must not fall.
+    /// Keyed by name, so that the counts continue when a topic is created again. A topic stays here
+    /// after the broker's last replica of it has moved away, because a counter must not fall.
     topics: Mutex<BTreeMap<Arc<str>, Arc<TopicTraffic>>>,
 }
 
-/// One replica at the moment.
+/// The current size and offsets of one replica.
 #[derive(Debug, Clone)]
 pub struct ReplicaMeasures {
     pub topic: Arc<str>,

@@ -84,7 +84,7 @@ impl TopicSettings {
     }
 }
 
-/// The value that was altered while the broker runs, else that of its start.
+/// The value that was set at run time, otherwise the one from the broker's start.
 fn producer_id_expiration_ms(image: &MetadataImage, config: &ReplicaConfig) -> i64 {
     let resources = [ConfigResource::broker(config.broker_id), ConfigResource::cluster()];
     let altered = resources.iter().find_map(|resource| image.config(resource, PRODUCER_ID_EXPIRATION_MS));

@@ -227,7 +227,7 @@ impl SteppedReplicas {
         flushes
     }
 
-    /// Starts to compact the log that is next. Finish it before the next one begins, as the cleaner
+    /// Starts to compact the next due log. Finish it before the next one begins, as the cleaner
     /// thread does.
     pub fn begin_cleaning(&self) -> Option<Cleaning> {
         self.cleaner.choose(&self.manager.inner).map(Cleaning)
@@ -335,7 +335,7 @@ impl FollowerStream {
         ready(self.frames.poll_frame(&mut Context::from_waker(Waker::noop())))
     }
 
-    /// The leader has accepted the stream.
+    /// Subscribes all partitions. Call it when the leader has accepted the stream.
     pub fn connected(&mut self) {
         self.connection.connected();
     }
@@ -359,7 +359,7 @@ impl FollowerStream {
         self.connection.is_superseded()
     }
 
-    /// The connection is closed.
+    /// Reports that the connection is closed.
     pub fn ended(self) {
         self.connection.ended();
     }
@@ -381,7 +381,7 @@ impl AcceptedStream {
         self.connection.receive(frame);
     }
 
-    /// The connection is closed.
+    /// Reports that the connection is closed.
     pub fn ended(self) {
         self.connection.ended();
     }

@@ -13,7 +13,7 @@ pub(crate) struct Throttle {
     follower: Quota,
     /// For moves between this broker's log directories.
     moves: Quota,
-    /// How often the follower's rate was changed.
+    /// How many times the follower rate has changed.
     changes: AtomicU64,
 }
 
@@ -52,7 +52,6 @@ impl Throttle {
         self.changes.load(Ordering::Acquire)
     }
 
-    /// Whether a rate is set.
     pub fn is_set(&self, side: ThrottledSide) -> bool {
         self.quota(side).is_set.load(Ordering::Acquire)
     }
@@ -62,7 +61,6 @@ impl Throttle {
         self.quota(side).state.lock().allowance(now)
     }
 
-    /// Counts bytes that are sent.
     pub fn spend(&self, side: ThrottledSide, bytes: usize, now: MonotonicTime) {
         self.quota(side).state.lock().spend(bytes, now);
     }

@@ -38,7 +38,6 @@ impl Allowances {
         usize::try_from(outstanding).unwrap_or(0)
     }
 
-    /// Removes all subscriptions.
     pub fn clear(&mut self) {
         *self = Allowances::default();
     }

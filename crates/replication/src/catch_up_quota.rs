@@ -24,7 +24,7 @@ const RESUME_AFTER: Duration = Duration::from_millis(100);
 #[derive(Debug, Clone)]
 pub struct CatchUpQuota {
     bytes_per_second: i64,
-    /// What may be sent; negative if too much was.
+    /// What may be sent, in units of 1/[`BYTE`] bytes; negative if too much was sent.
     units: i128,
     filled_at: MonotonicTime,
     waits: bool,
@@ -59,7 +59,6 @@ impl CatchUpQuota {
         if self.waits { 0 } else { usize::try_from(self.units / BYTE).unwrap_or(usize::MAX) }
     }
 
-    /// Counts bytes that are sent.
     pub fn spend(&mut self, bytes: usize, now: MonotonicTime) {
         if self.bytes_per_second != i64::MAX {
             self.fill(now);

@@ -6,8 +6,8 @@
 //!
 //! 1. They are removed only below the offset that all replicas have flushed, in sync or not.
 //! 2. A follower that the first rule may not have covered drops its log and copies it again. It may
-//!    have been no replica for a while, or have begun its copy with another leader than this one
-//!    (see [`is_sole_source_of`](crate::Leader::is_sole_source_of)).
+//!    not have been a replica for a while, or may have begun its copy from another leader (see
+//!    [`is_sole_source_of`](crate::Leader::is_sole_source_of)).
 
 use std::ops::Range;
 

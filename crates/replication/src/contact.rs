@@ -7,14 +7,14 @@ use raftsman_types::{MonotonicTime, PauseDetector};
 
 use crate::FollowerConfirmation;
 
-/// The most answers that wait for their metadata. One arrives in each heartbeat interval.
+/// The most heartbeat answers that wait for their metadata. One arrives in each heartbeat interval.
 const WAITING_MAX: usize = 32;
 
 /// This broker's contact with the active controller, and what its leaders may conclude from it.
 ///
 /// The controller fences a broker that is silent for a session, and elects other leaders. So for
-/// one session after sending a heartbeat that was answered, no other broker leads what this broker
-/// leads according to the metadata committed at the time of the answer.
+/// one session after sending a heartbeat that was answered, this broker keeps the leaderships that
+/// it has in the metadata committed at the time of the answer.
 ///
 /// After that a leader may have been replaced, or there may be no controller to replace it. Its
 /// followers know more: see [`FollowerConfirmation`]. A leader continues while the controller or
@@ -23,7 +23,7 @@ const WAITING_MAX: usize = 32;
 #[derive(Debug, Clone)]
 pub struct ControllerContact {
     session_timeout: Duration,
-    /// When the last heartbeat was sent whose answer counts.
+    /// The send time of the last heartbeat whose answer counts as contact.
     last: MonotonicTime,
     /// The metadata version that this broker's replicas have applied.
     metadata_version: u64,
@@ -51,8 +51,8 @@ impl ControllerContact {
         }
     }
 
-    /// The controller answered a heartbeat that was *sent* at `sent`. The session starts then, not
-    /// with the answer. The controller had committed `metadata_version` by then.
+    /// Records the answer to a heartbeat that was *sent* at `sent`. The session starts then, not
+    /// with the answer. `metadata_version` is what the controller had committed when it answered.
     pub fn heartbeat_answered(&mut self, sent: MonotonicTime, metadata_version: u64) {
         if metadata_version <= self.metadata_version {
             return self.count(sent);
@@ -63,7 +63,7 @@ impl ControllerContact {
         self.waiting.push_back((metadata_version, sent));
     }
 
-    /// This broker's replicas have applied the metadata of this version.
+    /// Records that this broker's replicas have applied this version of the metadata.
     pub fn metadata_applied(&mut self, metadata_version: u64) {
         self.metadata_version = self.metadata_version.max(metadata_version);
         while let Some((_, sent)) = self.waiting.pop_front_if(|(version, _)| *version <= metadata_version) {
@@ -76,26 +76,25 @@ impl ControllerContact {
         self.is_deposed = false;
     }
 
-    /// The controllers have fenced this broker or do not know its registration, and its metadata
-    /// does not show that yet. Lasts until a later answer counts or this broker has registered
-    /// again.
+    /// Records that the controllers have fenced this broker or do not know its registration,
+    /// although its metadata does not show that yet. This lasts until a later answer counts or this
+    /// broker has registered again.
     pub fn depose(&mut self) {
         self.waiting.clear();
         self.is_deposed = true;
     }
 
-    /// This broker has registered again. It leads nothing that it led before.
+    /// Records that this broker has registered again, which ends all its earlier leaderships.
     pub fn registered(&mut self) {
         self.is_deposed = false;
     }
 
-    /// Whether the controllers have said that other brokers may lead what this one believes to
-    /// lead.
+    /// Whether the controllers have said that other brokers may lead this broker's partitions.
     pub fn is_deposed(&self) -> bool {
         self.is_deposed
     }
 
-    /// When the last heartbeat was sent whose answer counts.
+    /// The send time of the last heartbeat whose answer counts as contact.
     pub fn last(&self) -> MonotonicTime {
         self.last
     }
@@ -136,7 +135,7 @@ impl ControllerContact {
         now < self.listens_until && !self.is_deposed && !self.is_live(now)
     }
 
-    /// It is known now what happened during the pause.
+    /// Ends the wait after a pause, because this broker now knows what happened during it.
     pub fn stop_listening(&mut self) {
         self.listens_until = MonotonicTime::default();
     }

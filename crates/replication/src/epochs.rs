@@ -34,7 +34,7 @@ pub struct LeaderLog {
 /// How a follower's log relates to the leader's.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum LogComparison {
-    /// The follower's log is the beginning of the leader's.
+    /// The follower's log is a prefix of the leader's.
     Agree,
     /// The logs differ. The follower has to truncate to the end of `epoch`, at most to `end`, and
     /// ask again.

@@ -215,7 +215,8 @@ impl Follower {
         if let FollowerState::Subscribed(subscription) = self.state { Some(subscription) } else { None }
     }
 
-    /// Whether the follower waits for time to pass.
+    /// Whether the follower needs a [`Tick`](FollowerEvent::Tick) to retry a subscription or to
+    /// check its disk.
     pub fn waits(&self) -> bool {
         matches!(self.state, FollowerState::Backoff(_) | FollowerState::DiskFull(_))
     }
@@ -224,12 +225,12 @@ impl Follower {
         self.durability
     }
 
-    /// The metadata changed within the same leader epoch.
+    /// Applies a change of the metadata within the same leader epoch.
     pub fn set_durability(&mut self, durability: Durability) {
         self.durability = durability;
     }
 
-    /// Processes an event and adds the effects that it has.
+    /// Processes an event and appends its effects to `effects`.
     pub fn step(&mut self, now: MonotonicTime, event: FollowerEvent, effects: &mut Vec<FollowerEffect>) {
         match event {
             FollowerEvent::Connected => {
@@ -316,8 +317,8 @@ impl Follower {
         self.state = FollowerState::Backoff(now + RETRY_DELAY);
     }
 
-    /// The leader is told at once. Otherwise commits would wait for this follower until it has
-    /// lagged for too long.
+    /// Tells the leader at once that the disk is full. Otherwise commits would wait for this
+    /// follower until it has lagged for too long.
     fn disk_full(&mut self, now: MonotonicTime, effects: &mut Vec<FollowerEffect>) {
         match self.state {
             FollowerState::Subscribed(subscription) => effects.push(FollowerEffect::ReportDiskFull { subscription }),
@@ -344,7 +345,7 @@ impl Follower {
             || !known(self.last_record_epoch);
         let follows_on = previous_offset == self.log.end && same_epoch;
         if !follows_on {
-            // The leader has a wrong position of this log. Subscribe again with the right one.
+            // The leader has the wrong position for this log. Subscribe again with the right one.
             return self.subscribe(effects);
         }
         // Only written records can be committed here, so the high watermark rises after the append.
@@ -423,10 +424,10 @@ impl Follower {
         }
     }
 
-    /// The leader has no records below `start` and cannot compare this log's records there. If they
-    /// are known to be committed, all replicas had them: they are deleted like other deleted
-    /// records, and the state of their producers is kept. Otherwise no other replica may have them,
-    /// so they are removed with everything learnt from them.
+    /// Moves the log start to the leader's `start`, below which the leader cannot compare records.
+    /// If this log's records there are known to be committed, all replicas had them: they are
+    /// deleted as usual, and their producer state is kept. Otherwise no other replica may have
+    /// them, so the log is restarted without them and their producer state.
     fn begin_at(&mut self, now: MonotonicTime, start: Offset, effects: &mut Vec<FollowerEffect>) {
         if self.high_watermark < start || self.log.start > start {
             return effects.push(FollowerEffect::Restart { at: start });

@@ -66,14 +66,15 @@ impl Isr {
         self.pending.as_mut()
     }
 
-    /// The proposal under way has not taken effect and never will.
+    /// Drops the pending proposal. Call it only if the proposal has not taken effect and never
+    /// will.
     pub fn abandon(&mut self) {
         self.pending = None;
     }
 
     /// Sets the committed ISR from a newer state of the partition. That ends the proposal under
-    /// way: it was based on an older epoch, so either this is its result or it has none. Returns
-    /// whether the state was new.
+    /// way: it was based on an older epoch, so either the new state is its result or it can no
+    /// longer take effect. Returns whether the state was new.
     pub fn commit(&mut self, isr: Vec<BrokerId>, partition_epoch: PartitionEpoch) -> bool {
         if partition_epoch <= self.partition_epoch {
             return false;

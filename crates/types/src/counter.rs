@@ -25,8 +25,7 @@ pub struct Histogram {
 }
 
 impl Histogram {
-    /// The upper limits of all ranges but the last, which has none. A duration that equals a limit
-    /// is below it.
+    /// The upper limits of all ranges but the last, which has none. Each limit is inclusive.
     pub const LIMITS: [Duration; 16] = [
         Duration::from_micros(100),
         Duration::from_micros(250),

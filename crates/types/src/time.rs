@@ -41,7 +41,7 @@ impl Add<Duration> for MonotonicTime {
 impl Sub<Duration> for MonotonicTime {
     type Output = MonotonicTime;
 
-    /// Stops at the clock's zero.
+    /// Saturates at the clock's zero.
     fn sub(self, less: Duration) -> MonotonicTime {
         MonotonicTime { since_start: self.since_start.saturating_sub(less) }
     }

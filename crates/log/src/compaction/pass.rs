@@ -35,7 +35,7 @@ pub trait Throttler {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct CompactionStats {
     pub bytes_before: u64,
-    /// Bytes of the segments that replaced them.
+    /// Bytes of the compacted segments.
     pub bytes_after: u64,
     /// Number of distinct keys.
     pub keys: usize,
@@ -116,8 +116,8 @@ impl Compaction {
                     return Ok(true);
                 }
                 for record in batch.records() {
-                    // The CRC is right, so the client sent it like this. The batch is kept as it is
-                    // and its keys are ignored.
+                    // The CRC is right, so the client sent this malformed record. The batch is kept
+                    // as it is and its remaining keys are ignored.
                     let Ok(record) = record else { break };
                     let Some(key) = record.key.filter(|_| record.offset >= first_dirty) else { continue };
                     if !keys.put(&key, record.offset) {
@@ -230,7 +230,7 @@ fn follow(transactions: &mut CleanedTransactions, batch: &RecordBatch) -> Marker
     }
     match batch.control_record() {
         Ok(control) => transactions.marker(batch.header(), control.as_ref()),
-        // Its meaning is unknown, so it is kept.
+        // The control record cannot be parsed, so it is kept.
         Err(_) => MarkerStatus { is_obsolete: false, aborted: None },
     }
 }

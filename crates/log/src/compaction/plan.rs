@@ -3,7 +3,7 @@ use raftsman_types::{Offset, WallTime};
 
 use crate::config::LogConfig;
 
-/// The properties of a sealed segment that compaction is planned by.
+/// The properties of a sealed segment that are needed to plan a compaction.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct SegmentFacts {
     pub(crate) base_offset: Offset,
@@ -28,7 +28,7 @@ pub struct CompactionPlan {
     /// `min.compaction.lag.ms`.
     pub upto: Offset,
     pub clean_bytes: u64,
-    /// Bytes of the segments between there and `upto`.
+    /// Bytes of the segments between `first_dirty` and `upto`.
     pub dirty_bytes: u64,
     /// Whether a record has exceeded `max.compaction.lag.ms`.
     pub is_overdue: bool,

@@ -36,7 +36,7 @@ pub(crate) struct BatchContext {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Retained {
     All,
-    /// This batch replaces it.
+    /// The rewritten batch, with fewer records or a new delete horizon.
     Part(Bytes),
     Nothing,
 }
@@ -58,8 +58,8 @@ impl RetentionRules<'_> {
         let (mut retained, mut has_tombstone) = (Vec::new(), false);
         if !drop_all {
             for record in batch.records() {
-                // The CRC is right, so the client sent it like this. `read_keys` ignored its keys,
-                // so all of it is kept.
+                // The CRC is right, so the client sent this malformed record. `read_keys` could not
+                // read all keys of the batch, so all of it is kept.
                 let Ok(record) = record else { return Ok(Retained::All) };
                 if is_marker || self.stays(&record, past_horizon) {
                     has_tombstone |= record.value.is_none();
@@ -93,8 +93,8 @@ impl RetentionRules<'_> {
         is_newest && (record.value.is_some() || !past_horizon)
     }
 
-    /// Whether the batch tells the sequence numbers or the epoch of a producer that the log still
-    /// remembers.
+    /// Whether the batch holds the last sequence numbers or the epoch of a producer that the log
+    /// still remembers.
     fn keeps_header(&self, batch: &RecordBatch) -> bool {
         let header = batch.header();
         let Some(last) = self.last_batches.get(&header.producer_id) else { return false };

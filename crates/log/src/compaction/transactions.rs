@@ -19,7 +19,7 @@ pub(crate) struct CleanedTransactions {
 #[derive(Debug)]
 struct AbortedUnderWay {
     transaction: AbortedTransaction,
-    /// Whether the log still has a batch of it.
+    /// Whether the log still has a batch of the transaction.
     has_data: bool,
 }
 

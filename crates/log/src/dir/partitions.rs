@@ -77,7 +77,7 @@ impl LogDirectory {
         self.free_path(&name, id, FUTURE_SUFFIX).map(Some)
     }
 
-    /// Gives a closed partition's directory another name, durably.
+    /// Renames a closed partition's directory durably.
     pub fn rename_partition(&self, from: &Path, to: &Path) -> Result<(), DirectoryError> {
         if from != to {
             self.fs.rename(from, to).context("rename", from)?;
@@ -176,7 +176,7 @@ fn partition_of(entry: &DirectoryEntry) -> Option<TopicPartition> {
     (entry.is_directory && &*partition.topic != "__cluster_metadata").then_some(partition)
 }
 
-/// How the name of a directory ends that is no partition's own.
+/// The end of a directory's name for a deleted, stray or future partition.
 fn ending(id: u128, suffix: &str) -> String {
     format!(".{id:032x}{suffix}")
 }

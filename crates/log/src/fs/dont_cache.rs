@@ -31,7 +31,6 @@ impl Default for DontCache {
     }
 }
 
-/// Writes with the flag.
 pub(super) fn flagged(file: &fs::File, slices: &[IoSlice<'_>], offset: u64) -> rustix::io::Result<usize> {
     rustix::io::pwritev2(file, slices, offset, DONTCACHE)
 }
@@ -43,7 +42,7 @@ impl DontCache {
         DontCache { works: AtomicBool::new(cfg!(target_os = "linux")), write: Box::new(write) }
     }
 
-    /// Whether the flag has not been refused yet.
+    /// Whether the flag is usable: it has not been refused so far.
     pub(super) fn works(&self) -> bool {
         self.works.load(Ordering::Relaxed)
     }

@@ -258,7 +258,8 @@ impl SegmentFile {
         mode: OpenMode,
     ) -> Result<Arc<dyn File>, StorageError> {
         if mode == OpenMode::Read && fs.open_files().is_none() && !self.is_open() {
-            // Only the log itself would ever close it.
+            // Without a limit on open files nothing would close an idle file, so a file that is
+            // only read is not kept open.
             return open(fs, &path(), mode);
         }
         let slot = self.slot.get_or_init(|| Arc::new(FileSlot::new(fs.open_files().cloned())));

@@ -115,7 +115,7 @@ impl TransactionIndex {
         self.persisted == 0 && self.pending.is_empty()
     }
 
-    /// All entries, read from disk only as far as `storage` allows.
+    /// All entries. The file is read through `storage`, which may allow only reads from memory.
     pub(crate) fn entries(
         &self,
         storage: &LogStorage,

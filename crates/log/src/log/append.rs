@@ -12,7 +12,6 @@ use crate::error::{AppendError, LogError, StorageError};
 use crate::producer::{SequenceCheck, TransactionMarker};
 use crate::segment::Segment;
 
-/// The result of an append.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct AppendInfo {
     /// Offset of the first record; for a duplicate, that of the original.
@@ -127,7 +126,7 @@ impl Log {
         });
         self.producers = producers;
         if self.offline.is_none() {
-            // The restart removed their snapshot, whether the rest succeeded or not.
+            // The restart has removed the producers' snapshot, even if it failed later.
             self.keep_producers()?;
         }
         begun
@@ -179,8 +178,8 @@ impl Log {
         if !checked.headers.iter().any(BatchHeader::has_producer_id) {
             return Ok(None);
         }
-        // Several batches with producers never come from a client. Each one is checked after the
-        // preceding ones were applied.
+        // Clients never send several batches with producer ids at once. Each batch is checked after
+        // the preceding ones were applied.
         let mut producers = self.producers.clone();
         for (header, control) in checked.headers.iter().zip(&checked.controls) {
             if let SequenceCheck::Duplicate(first, last) = producers.check(header)? {

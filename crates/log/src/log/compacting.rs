@@ -272,7 +272,7 @@ impl Log {
     }
 
     /// Files of deleted segments that are due for removal. Remove them without the log's lock,
-    /// because that can take long. Files that are not removed go when the log is opened.
+    /// because that can take long. Any that remain are removed when the log is next opened.
     pub fn take_due_deletions(&mut self, now: WallTime) -> Vec<PathBuf> {
         if self.deleted.is_empty() {
             return Vec::new();

@@ -87,7 +87,6 @@ pub struct Log {
     lifted_caps: Option<(Caps, u64)>,
     /// The recovery point in the directory's checkpoint file. Recovery checks nothing below it.
     checkpointed_recovery_point: Offset,
-    /// The offset up to which the log is compacted.
     compacted_upto: Offset,
     /// Number of compactions started.
     compactions: u64,

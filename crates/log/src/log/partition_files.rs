@@ -194,7 +194,7 @@ impl Log {
         if let Some(caps) = self.caps {
             let removed = remove_if_there(&*self.storage.fs, &cap_path(&self.storage));
             self.take_offline_unless_transient(removed)?;
-            // The next flush makes this durable.
+            // The next flush makes the removal durable.
             self.names_changed += 1;
             self.lifted_caps = Some((caps, self.names_changed));
             self.caps = None;

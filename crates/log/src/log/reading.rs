@@ -33,7 +33,6 @@ impl ReadData {
     }
 }
 
-/// The state of a read.
 struct ReadState {
     data: ReadData,
     remaining_bytes: usize,

@@ -1,4 +1,4 @@
-//! A log that is moved to another directory: a complete copy takes its place.
+//! Moves a log to another directory: a complete copy takes its place.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -9,12 +9,12 @@ use crate::error::{IoContext, LogError};
 use crate::storage::LogStorage;
 
 impl Log {
-    /// Renames the directory of this log to `directory` and continues `original`, of which this log
-    /// has all records. It also takes over what cannot be read from the records: leader epochs
-    /// without any, and producers whose batches are deleted. Durable after the next flush.
+    /// Renames this log's directory to `directory` and makes this log the successor of `original`,
+    /// whose records it must all have. It also takes what the records do not show: leader epochs
+    /// without records, and producers whose batches are deleted. Durable after the next flush.
     ///
     /// # Errors
-    /// Storage. The original can go on as if nothing had happened.
+    /// Storage. The original is unchanged and can still be used.
     pub fn take_over(&mut self, original: &Log, directory: PathBuf) -> Result<(), LogError> {
         self.check_online()?;
         let bounds = |log: &Log| (log.log_start_offset, log.log_end_offset);
@@ -33,7 +33,7 @@ impl Log {
         self.names_changed += 1;
         // The name of the directory has to be synced.
         self.is_new = true;
-        // Flushes and compactions of the original must not be taken for those of this log.
+        // Flushes and compactions of the original must not be mistaken for those of this log.
         self.generation = self.generation.max(original.generation) + 1;
         self.compactions = self.compactions.max(original.compactions) + 1;
         self.compacted_upto = original.compacted_upto.min(self.checkpointed_recovery_point);

@@ -54,7 +54,7 @@ pub(super) fn finish_swaps(
         };
         let end = match ended {
             Ok(end) => end,
-            // It has not replaced the originals yet.
+            // The incomplete segment has not replaced the originals yet.
             Err(problem) if logs.contains_key(&base_offset) || base_offset >= recovery_point => {
                 tracing::warn!(log = %storage.directory.display(), base_offset, %problem.reason, "removing an incomplete compacted segment");
                 continue;
@@ -79,7 +79,7 @@ fn swap_path(storage: &LogStorage, base_offset: Offset) -> PathBuf {
     storage.directory.join(format!("{base_offset:020}.log.swap"))
 }
 
-/// Where a segment differs from what was written.
+/// Where and why a compacted segment is invalid.
 struct InvalidSegment {
     position: u64,
     offset: Offset,

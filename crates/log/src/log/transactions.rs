@@ -20,8 +20,8 @@ use crate::scanner::{BatchScanner, Scanned};
 use crate::segment::LOOKUP_BLOCK_BYTES;
 use crate::storage::LogStorage;
 
-/// How many producers are handed to a replica that starts after their batches were deleted: those
-/// active most recently. This many fit into a frame.
+/// The most producers that are sent to a replica that starts after their batches were deleted. The
+/// most recently active are chosen. This many fit into a frame.
 const HANDED_OVER_MAX: usize = 1000;
 
 /// The index entry of a transaction that has just been completed, if it was aborted.
@@ -155,7 +155,7 @@ impl Log {
         Ok(())
     }
 
-    /// In ascending order of their ids.
+    /// The log's producers, in ascending order of their ids.
     pub fn active_producers(&self) -> Vec<ActiveProducer> {
         self.producers.active()
     }
@@ -273,7 +273,7 @@ impl Log {
                 self.segments[i].transactions = TransactionIndex::of(aborted);
                 match bases.get(i + 1) {
                     Some(end) => self.seal_found_transactions(i, *end)?,
-                    // Closing the log writes the next one.
+                    // Closing the log writes a new snapshot.
                     None => remove_snapshot(&self.storage, self.log_end_offset)?,
                 }
             }

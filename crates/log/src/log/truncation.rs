@@ -36,8 +36,8 @@ impl Log {
         }
         // The truncation may have removed a batch that begins below `offset`.
         self.empty_epoch_changed |= self.epochs.truncate_from_end(offset.min(cut_at));
-        // After a leader's restart all its partitions get here one after another, most of them with
-        // every record of the new leader.
+        // The epochs are written only if records were removed. After a leader's restart all its
+        // partitions get here one after another, and most of them lose no record.
         if removes_records {
             self.epoch_version += u64::from(std::mem::take(&mut self.empty_epoch_changed));
             self.write_epochs_or_later()?;
@@ -150,7 +150,7 @@ impl Log {
         self.log_end_offset = new_end;
         self.flushed_offset = self.flushed_offset.min(new_end);
         self.forget_compaction_past(new_end);
-        // Only if the log starts within the removed batch.
+        // This lowers the log start only if the log started within the removed batch.
         self.log_start_offset = self.log_start_offset.min(new_end);
         self.tail.truncate(new_end);
         Ok(())
@@ -164,7 +164,8 @@ impl Log {
             newest
                 .remove_files(&self.storage)
                 .map_err(|error| if removed_any { error.into_permanent() } else { error })?;
-            // The file is gone, so records appended to it would be lost.
+            // An error here is permanent: the file is gone, so records appended to it would be
+            // lost.
             self.storage.sync_directory().map_err(StorageError::into_permanent)?;
             removed_any = true;
             self.segments.pop();
@@ -178,10 +179,10 @@ impl Log {
     }
 
     /// Removes everything on disk that refers to offsets after `new_end`, except for the batches.
-    /// It goes before them, so that a crash never leaves a reference to missing batches. A
-    /// checkpointed log start remains valid up to `log_start`. If there is no space to write the
-    /// limits, nothing is removed. If the truncation itself fails, what was removed here is not
-    /// needed.
+    /// This comes before the batches are removed, so that a crash never leaves a reference to
+    /// missing batches. A checkpointed log start remains valid up to `log_start`. If there is no
+    /// space to write the limits, nothing is removed. If the truncation itself fails, what was
+    /// removed here is not needed.
     fn forget_past(&mut self, new_end: Offset, log_start: Offset) -> Result<(), StorageError> {
         self.generation += 1;
         if new_end < self.flushed_offset || new_end < self.log_start_offset {

@@ -5,7 +5,8 @@ use raftsman_types::{Offset, ProducerEpoch};
 pub(crate) const BATCHES_PER_PRODUCER: usize = 5;
 
 /// The arrival time of a batch that was read from the disk. The producer's idle time then counts
-/// from the next check for idle producers: the batch's timestamp is the client's and may be any.
+/// from the next check for idle producers, because the batch's timestamp is set by the client and
+/// may have any value.
 pub(crate) const NOT_SEEN: i64 = i64::MAX;
 
 /// What is needed to recognise a repeat of an appended batch.

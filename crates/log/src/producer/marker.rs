@@ -33,7 +33,8 @@ impl ProducerState {
         let TransactionMarker { producer_id, producer_epoch, coordinator_epoch, bumps_epoch, .. } = *marker;
         let Some(entry) = self.get(producer_id) else { return Ok(()) };
         let (current, got) = (entry.epoch.0, producer_epoch.0);
-        // In the marker's own epoch the next transaction may have begun.
+        // With `bumps_epoch`, records in the marker's own epoch belong to the next transaction, so
+        // the marker is late.
         let is_late = bumps_epoch && got == current && (entry.transaction_start >= 0 || !entry.batches.is_empty());
         if got < current || is_late {
             return Err(AppendError::InvalidProducerEpoch { producer_id, current, got });

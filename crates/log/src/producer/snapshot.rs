@@ -3,8 +3,8 @@
 //!
 //! Ours have one entry for each remembered batch of a producer, oldest first: after a leader has
 //! restarted, a client may repeat all five requests in flight. Kafka uses the last entry of each
-//! id, so it reads these files correctly. The producers are ordered by their last activity, which
-//! the entries of those without a batch do not show otherwise.
+//! id, so it reads these files correctly. The producers are ordered by their last activity, because
+//! the entry of a producer without a batch has no offset that would show it.
 
 use raftsman_records::crc32c;
 use raftsman_types::{Offset, ProducerEpoch, ProducerId};

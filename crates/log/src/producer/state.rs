@@ -37,7 +37,6 @@ pub(crate) struct LastBatches {
     pub(crate) epoch: ProducerEpoch,
 }
 
-/// The result of checking a batch's sequence numbers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum SequenceCheck {
     /// The batch can be appended.
@@ -149,12 +148,13 @@ impl ProducerState {
             return Err(AppendError::OutsideOfTransaction { producer_id });
         }
         if header.base_sequence == NO_SEQUENCE {
-            // Offsets that a group's coordinator writes for a producer.
+            // A group's coordinator writes offsets for a producer without sequence numbers.
             return Ok(SequenceCheck::Next);
         }
         let expected = match (got == current, entry.last_sequence()) {
             (false, _) => 0,
-            // Only its marker is left and the data is gone, so any sequence may follow.
+            // The log has only a marker of the producer and none of its data, so any sequence may
+            // follow.
             (true, NO_SEQUENCE) => return Ok(SequenceCheck::Next),
             (true, i32::MAX) => 0,
             (true, last) => last + 1,
@@ -234,15 +234,15 @@ impl ProducerState {
     /// See `Log::may_have_ended`.
     pub(crate) fn may_have_ended(&self, id: ProducerId, offset: Offset, bumps_epoch: bool) -> bool {
         match self.producers.get(&id) {
-            // The batch is refused for its epoch.
+            // The marker has raised the epoch, so a late batch is refused for its epoch anyway.
             Some(_) if bumps_epoch => false,
             Some(entry) => entry.last_marker >= offset,
             None => self.forgotten_marker >= offset,
         }
     }
 
-    /// Closes the transactions whose records are all below `log_start`. They concern no reader any
-    /// more, and if nobody ends them they would hold up `read_committed` consumers for ever.
+    /// Closes the transactions whose records are all below `log_start`. No reader can see them any
+    /// more, and without a marker they would hold up `read_committed` consumers for ever.
     pub(crate) fn close_deleted(&mut self, log_start: Offset) {
         let deleted: Vec<Offset> = self.open.range(..log_start).map(|(first_offset, _)| *first_offset).collect();
         for first_offset in deleted {

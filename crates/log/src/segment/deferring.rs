@@ -72,7 +72,7 @@ impl Segment {
         }
         if let Some(pending) = &mut self.pending {
             pending.written(size);
-            // Otherwise keep it, because a running flush may share it.
+            // Kept while anything is unsynced, because a running flush may share it.
             if pending.is_empty() && self.synced_size == self.size {
                 self.pending = None;
             }

@@ -58,7 +58,7 @@ pub(crate) struct Segment {
     /// The first batch's timestamp, or -1 if there is none. `segment.ms` counts from it.
     first_timestamp: i64,
     created: WallTime,
-    /// Distinguishes this log's share of `segment.jitter.ms` from that of others.
+    /// Gives each log a different share of `segment.jitter.ms`.
     jitter_seed: u32,
     /// Whether the index files may still be from an earlier process.
     index_is_new: bool,
@@ -111,8 +111,8 @@ impl Segment {
         Ok(segment)
     }
 
-    /// Adds a batch at `position` to the indexes. Like Kafka, it gets an entry only if enough bytes
-    /// came since the last one.
+    /// Adds a batch at `position` to the indexes. As in Kafka, the batch gets an entry only if
+    /// enough bytes came since the last one.
     pub(crate) fn note_batch(&mut self, position: u64, header: &BatchHeader, index_interval_bytes: u64) {
         if position == 0 {
             self.first_timestamp = header.max_timestamp;

@@ -29,8 +29,7 @@ struct DeferredAppend {
     bytes: Bytes,
 }
 
-/// Shared by the log and its running flushes. Whoever writes to the file after `start` holds the
-/// lock.
+/// Shared by the log and its running flushes. Every write to the file after `start` holds the lock.
 #[derive(Debug)]
 struct SharedWriteState {
     state: Mutex<WriteState>,

@@ -36,7 +36,7 @@ fn elements_that_are_larger_in_memory_are_limited_by_the_frame() {
     };
     assert_eq!(dense(500), Ok(500), "no client's few names are too many");
     assert!(matches!(dense(100_000), Err(DecodeError::TooDense { frame_bytes: 100_003, .. })));
-    // Not one array alone, but all of a frame together.
+    // The limit applies to all arrays of a frame together, not to each one.
     let mut nested = Vec::new();
     for _ in 0..1_000 {
         nested.extend([101u8; 1]);

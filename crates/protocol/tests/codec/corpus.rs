@@ -7,7 +7,7 @@ use bytes::Bytes;
 
 use crate::entry::Entry;
 
-/// Has Kafka's classes write lines `<message> <version> <body in hexadecimal>`.
+/// Runs Kafka's classes, which write lines `<message> <version> <body in hexadecimal>`.
 fn corpus() -> String {
     let run = |script: &str, arguments: &[&str]| {
         let path = format!("{}/../../tests/compat/{script}", env!("CARGO_MANIFEST_DIR"));

@@ -6,7 +6,7 @@ use raftsman_protocol::{Message, Reader, Writer};
 
 use crate::registry::ENTRIES;
 
-/// A message without its type.
+/// The codec of one message, with its type erased.
 pub struct Entry {
     pub name: &'static str,
     pub versions: RangeInclusive<i16>,

@@ -10,7 +10,6 @@ use bytes::Bytes;
 /// The codec that the records of a batch are compressed with.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash)]
 pub enum Compression {
-    /// No compression.
     #[default]
     None,
     /// RFC 1952.
@@ -64,7 +63,6 @@ impl Compression {
     }
 }
 
-/// Why records cannot be decompressed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum CompressionError {
     /// The bytes are not valid output of the codec.

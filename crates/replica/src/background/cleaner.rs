@@ -16,7 +16,7 @@ use crate::partition::{CompactionRun, Partition};
 const THROTTLE_WAIT_MAX: Duration = Duration::from_millis(500);
 /// The I/O rate is measured over this time.
 const THROTTLE_WINDOW: Duration = Duration::from_secs(1);
-/// The least buffer for a scan or a copy, however small `log.cleaner.io.buffer.size` is.
+/// The smallest buffer for a scan or a copy, however small `log.cleaner.io.buffer.size` is.
 const IO_BUFFER_BYTES_MIN: usize = 4 << 10;
 
 /// The state that the cleaner threads share.
@@ -28,7 +28,7 @@ pub(crate) struct Cleaner {
 
 struct CleanerState {
     config: CleanerConfig,
-    /// The numbers of the threads that run.
+    /// The numbers of the running threads.
     running: BTreeSet<usize>,
     queue: CompactionQueue,
     window_began: Instant,
@@ -59,7 +59,7 @@ impl Cleaner {
         (0..wanted).filter(|number| state.running.insert(*number)).collect()
     }
 
-    /// Applies other settings, from the next compaction on. `log.cleaner.enable` stays as it is.
+    /// Applies new settings, from the next compaction on. `log.cleaner.enable` stays as it is.
     pub fn reconfigure(&self, config: CleanerConfig) {
         let mut state = self.state.lock();
         state.config = CleanerConfig { enabled: state.config.enabled, ..config };
@@ -83,7 +83,7 @@ impl Cleaner {
         self.wake.notify_all();
     }
 
-    /// Cleans the log that is next. Returns false if none is due, or if the cleaner should pause.
+    /// Compacts the next log. Returns false if none is due, or if the cleaner should pause.
     fn clean_one(&self, inner: &Inner) -> bool {
         let Some(mut run) = self.choose(inner) else { return false };
         let outcome = loop {
@@ -96,13 +96,13 @@ impl Cleaner {
         self.ended(&run, &outcome)
     }
 
-    /// A compaction returned by [`choose`](Cleaner::choose) is over. Returns whether another may
-    /// start at once.
+    /// Records the outcome of a compaction from [`choose`](Cleaner::choose). Returns whether
+    /// another may start at once.
     pub fn ended(&self, run: &CompactionRun, outcome: &Result<(), CompactionError>) -> bool {
         self.state.lock().queue.end(run.partition().at, outcome)
     }
 
-    /// Returns a compaction of the log that is next and that no other thread compacts.
+    /// Returns a compaction of the next due log that no other thread is compacting.
     pub fn choose(&self, inner: &Inner) -> Option<CompactionRun> {
         let partition = self.next_of_round(inner).or_else(|| {
             let replicas = inner.replicas();
@@ -175,7 +175,8 @@ impl Throttler for Cleaner {
     }
 }
 
-/// Cleans until the cleaner is stopped, has fewer threads than this one's number, or the replicas are dropped.
+/// Compacts logs until the cleaner is stopped, this thread is no longer needed, or the replicas are
+/// dropped.
 pub(crate) fn drive(cleaner: &Cleaner, thread: usize, inner: &Weak<Inner>) {
     while !cleaner.leaves(thread) {
         let Some(replicas) = inner.upgrade() else { return };

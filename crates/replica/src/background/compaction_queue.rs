@@ -35,7 +35,7 @@ impl CompactionQueue {
         !self.uncleanable.contains(&at) && self.busy.insert(at)
     }
 
-    /// A compaction is over. Returns whether another may start at once.
+    /// Records the outcome of a compaction. Returns whether another may start at once.
     pub fn end(&mut self, at: TopicIdPartition, outcome: &Result<(), CompactionError>) -> bool {
         self.busy.remove(&at);
         match outcome {

@@ -31,7 +31,7 @@ pub(crate) struct RunningDrivers {
     threads: Mutex<Vec<JoinHandle<()>>>,
     isr_task: Mutex<Option<AbortHandle>>,
     cleaner: Arc<Cleaner>,
-    /// Whether the threads run that move replicas between log directories.
+    /// Whether the threads that move replicas between log directories have been started.
     has_movers: AtomicBool,
 }
 
@@ -73,7 +73,7 @@ impl Drivers {
         Ok(())
     }
 
-    /// Applies other settings of the cleaner, and starts or ends its threads.
+    /// Applies new cleaner settings, and starts or ends its threads.
     ///
     /// # Errors
     /// If a thread cannot be started.

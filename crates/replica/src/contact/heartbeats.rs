@@ -24,7 +24,7 @@ pub(crate) struct Contact {
     rule: Mutex<ControllerContact>,
     session_timeout: Duration,
     /// When the contact ends, in microseconds of the replicas' clock; 0 while this broker is
-    /// deposed. Kept apart from the lock because every request reads it.
+    /// deposed. Kept outside the lock because every request reads it.
     live_until: AtomicU64,
     /// Whether unclean elections are allowed for topics without that setting in the metadata. True
     /// until a controller denies it.
@@ -51,34 +51,35 @@ impl Contact {
         result
     }
 
-    /// The controller answered a heartbeat that was sent at `sent`.
+    /// Records the controller's answer to a heartbeat that was sent at `sent`.
     pub fn heartbeat_answered(&self, sent: MonotonicTime, answer: &HeartbeatAnswer) {
         self.unclean_default.store(answer.unclean_leader_election.unwrap_or(true), Ordering::Relaxed);
         self.change(|rule| rule.heartbeat_answered(sent, answer.metadata_version));
     }
 
-    /// The replicas have applied the metadata of this version.
+    /// Records that the replicas have applied this version of the metadata.
     pub fn metadata_applied(&self, metadata_version: u64) {
         self.change(|rule| rule.metadata_applied(metadata_version));
     }
 
-    /// Other brokers may lead what this broker believes to lead.
+    /// Records that other brokers may now lead this broker's partitions.
     pub fn depose(&self) {
         self.change(ControllerContact::depose);
     }
 
-    /// This broker has registered again.
+    /// Records that this broker has registered again.
     pub fn registered(&self) {
         self.change(ControllerContact::registered);
     }
 
-    /// Whether a controller answered within a session. If so, no other broker leads what this one
-    /// leads.
+    /// Whether a controller answered within a session. If so, no other broker leads this broker's
+    /// partitions.
     pub fn is_live(&self, now: MonotonicTime) -> bool {
         micros(now) <= self.live_until.load(Ordering::Acquire)
     }
 
-    /// When the last heartbeat was sent whose answer counts; the start, before there was one.
+    /// The send time of the last heartbeat whose answer counted as contact; before that, the start
+    /// time.
     pub fn last_answer(&self) -> MonotonicTime {
         self.rule.lock().last()
     }
@@ -94,8 +95,8 @@ impl Contact {
         self.rule.lock().may_serve(now, confirmation)
     }
 
-    /// Whether requests that wait for a commit on such a leader keep waiting. They do for half a
-    /// session longer than the leader serves.
+    /// Whether requests that wait for a commit keep waiting. They wait half a session longer than
+    /// [`may_serve`](Self::may_serve) allows new requests.
     ///
     /// If a controller has died, another one is usually active by then and clients need not notice.
     /// Failing all requests at the end of the session would make every client ask for the new
@@ -118,7 +119,7 @@ impl Contact {
         self.rule.lock().detect_pause(now)
     }
 
-    /// When the housekeeping has to check again for a contact that ends or a pause.
+    /// When the housekeeping thread must next check for lost contact or a pause.
     pub fn next_pause_check(&self, now: MonotonicTime) -> MonotonicTime {
         if self.is_stale(now) {
             return now + self.session_timeout / 8;
@@ -132,17 +133,17 @@ impl Contact {
         !self.is_live(now) && self.rule.lock().is_listening(now)
     }
 
-    /// It is known now what happened during the pause.
+    /// Ends the wait after a pause, because this broker now knows what happened during it.
     pub fn stop_listening(&self) {
         self.change(ControllerContact::stop_listening);
     }
 
-    /// A follower answered a probe.
+    /// Wakes the waiters after a follower has answered a probe.
     pub fn probe_answered(&self) {
         self.news.notify_waiters();
     }
 
-    /// Waits until a condition holds that depends on controllers, followers and the time.
+    /// Waits until `condition` holds. It may depend on controllers, followers and the time.
     pub async fn wait_until(&self, condition: impl Fn() -> bool) {
         loop {
             let news = self.news.notified();
@@ -157,12 +158,12 @@ impl Contact {
     }
 }
 
-/// Converts a time of the clock to a number, for atomics and the wire.
+/// Converts a monotonic time to microseconds, for atomics and the wire.
 pub(crate) fn micros(time: MonotonicTime) -> u64 {
     u64::try_from(time.since(MonotonicTime::default()).as_micros()).unwrap_or(u64::MAX)
 }
 
-/// Converts such a number back.
+/// The inverse of [`micros`].
 pub(crate) fn from_micros(micros: u64) -> MonotonicTime {
     MonotonicTime::from_start(Duration::from_micros(micros))
 }

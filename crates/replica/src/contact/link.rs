@@ -18,12 +18,12 @@ pub trait ControllerLink: Send + Sync + 'static {
     fn alter_partition(&self, changes: Vec<IsrChange>)
     -> BoxFuture<'_, Result<Vec<IsrChangeResult>, IsrChangeFailure>>;
 
-    /// The connection to another broker broke and could not be opened again. The controller should
-    /// check that broker.
+    /// Reports that the connection to another broker broke and could not be opened again, so that
+    /// the controller checks that broker.
     fn report_unreachable(&self, broker: BrokerId);
 
-    /// A write or flush in this log directory failed, so it is offline from now on. Sent with the
-    /// next heartbeat.
+    /// Reports, with the next heartbeat, that this log directory is offline because a write or
+    /// flush in it failed.
     fn directory_offline(&self, directory: DirectoryId);
 
     /// Reports the log directory of a replica: `actual` is where it is, or would be had that
@@ -50,7 +50,8 @@ pub struct IsrChange {
     pub new_isr: Vec<(BrokerId, BrokerEpoch)>,
     /// Whether the leader has recovered from an unclean election (KIP-704).
     pub recovered: bool,
-    /// The last epoch in the leader's log, if it asks for a higher one instead of another ISR.
+    /// The last epoch in the leader's log, if the leader asks for a higher leader epoch instead of
+    /// a new ISR.
     pub log_epoch: Option<LeaderEpoch>,
 }
 

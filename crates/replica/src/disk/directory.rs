@@ -47,8 +47,8 @@ pub(crate) struct Directory {
 
 /// The interval between log lines about too many open files.
 const OPEN_FILES_LOG_INTERVAL: Duration = Duration::from_secs(10);
-/// The least number of logs to flush together, even if few files may be open. With this many, one
-/// sync of the whole volume is cheap for each.
+/// This many logs may be flushed together even if the limit of open files is low. With this many,
+/// one sync of the whole volume costs little per log.
 const FLUSHED_TOGETHER_MIN: usize = 16;
 
 /// The offsets of all replicas in a directory, as written to its checkpoint files.
@@ -122,13 +122,12 @@ impl Directory {
         }
     }
 
-    /// Checks the free disk space.
     pub fn check_space(&self) {
         self.space.check(&**self.files.file_system(), &self.path);
     }
 
-    /// A write failed because the disk is full. Nothing was left half-written, and the write may be
-    /// tried again.
+    /// Records that a write failed because the disk is full. Nothing was left half-written, and the
+    /// write may be tried again.
     pub fn out_of_space(&self) {
         self.space.exhausted(&self.path);
     }
@@ -141,8 +140,8 @@ impl Directory {
         }
     }
 
-    /// A file could not be opened because too many are open. The disk is fine, and the operation
-    /// may be tried again.
+    /// Logs that a file could not be opened because too many are open. The disk is fine, and the
+    /// operation may be tried again.
     pub fn out_of_files(&self, core: &Core, error: &dyn std::fmt::Display) {
         if self.open_files_log.lock().is_due(core.now()) {
             tracing::error!(

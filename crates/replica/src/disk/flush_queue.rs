@@ -4,7 +4,7 @@ use std::time::Duration;
 use parking_lot::{Condvar, Mutex, MutexGuard};
 use raftsman_types::MonotonicTime;
 
-/// The least time between two group commits while no ack waits for them. Consumers wait for the
+/// The minimum time between two group commits while no ack waits for them. Consumers wait for the
 /// high watermark, so a single record is flushed at once. Without this interval a stream of single
 /// records would be flushed every few records.
 const DELAYED_FLUSH_INTERVAL: Duration = Duration::from_millis(2);
@@ -54,8 +54,8 @@ impl<T> FlushQueue<T> {
         self.wake_for(state, urgency);
     }
 
-    /// Makes something that is already queued urgent. If the thread has just taken it, the next
-    /// group commit begins slightly early.
+    /// Makes the queued flushes urgent. If the thread has just taken them, the next group commit
+    /// begins slightly early.
     pub fn make_urgent(&self) {
         if !self.urgent.load(Ordering::Acquire) {
             self.wake_for(self.state.lock(), FlushUrgency::Urgent);
@@ -77,7 +77,7 @@ impl<T> FlushQueue<T> {
         }
     }
 
-    /// Ends the thread after what is queued now.
+    /// Ends the thread once it has flushed what is queued now.
     pub fn stop(&self) {
         self.state.lock().stop = true;
         self.wake.notify_one();

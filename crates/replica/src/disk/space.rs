@@ -3,13 +3,13 @@ use std::sync::atomic::{AtomicI64, AtomicU8, AtomicU64, Ordering};
 
 use raftsman_log::fs::FileSystem;
 
-/// The reserve is at most one byte in this many of the volume.
+/// The reserve is at most the volume's size divided by this.
 const RESERVE_PART: u64 = 20;
 /// The most bytes to write before the next check, even on an empty disk: other programs may fill
 /// it, too.
 const CHECK_EVERY_BYTES: u64 = 64 << 20;
 
-/// No volume is this large.
+/// Stands for "not checked yet". No volume is this large.
 const UNKNOWN: u64 = u64::MAX;
 
 /// How much space a log directory's volume has for records.
@@ -20,7 +20,7 @@ pub(crate) enum SpaceLevel {
     Exhausted = 0,
     /// Only the reserve is left. Clients' writes are refused; the broker's own continue.
     Reserve = 1,
-    /// Enough for everybody.
+    /// Enough for all writes.
     Sufficient = 2,
 }
 
@@ -50,7 +50,7 @@ impl DiskSpace {
         }
     }
 
-    /// The space that is left for a write of this many bytes.
+    /// Counts a write of this many bytes, checks the volume if that is due, and returns the level.
     pub fn before_write(&self, bytes: usize, fs: &dyn FileSystem, directory: &Path) -> SpaceLevel {
         let left = self.until_check.fetch_sub(i64::try_from(bytes).unwrap_or(i64::MAX), Ordering::Relaxed);
         if left < i64::try_from(bytes).unwrap_or(i64::MAX) { self.check(fs, directory) } else { self.last_level() }
@@ -70,7 +70,7 @@ impl DiskSpace {
         Some(self.free_bytes.load(Ordering::Relaxed)).filter(|bytes| *bytes != UNKNOWN)
     }
 
-    /// A write failed because the disk is full.
+    /// Records that a write failed because the disk is full.
     pub fn exhausted(&self, directory: &Path) {
         self.until_check.store(0, Ordering::Relaxed);
         self.free_bytes.store(0, Ordering::Relaxed);

@@ -6,7 +6,7 @@ use raftsman_types::MonotonicTime;
 
 use crate::disk::writes::{DiskWrites, PendingWrite};
 
-/// The longest time after a stall in which a disk has to work normally before it is trusted again.
+/// The longest time that a disk has to work normally after a stall before it is trusted again.
 const PROBATION_MAX: Duration = Duration::from_secs(30);
 
 /// Detects a log directory's disk that has stopped answering. It is told when a write begins and
@@ -17,8 +17,8 @@ const PROBATION_MAX: Duration = Duration::from_secs(30);
 /// long as the stall lasted. Otherwise a disk that stalls again and again would take its replicas
 /// offline each time.
 ///
-/// Time without checks does not count. The disk is checked with every heartbeat, so this process
-/// was paused then (or sent no heartbeats, and is fenced for that).
+/// A long gap between checks does not count. The disk is checked with every heartbeat, so a gap
+/// means that this process was paused (or sent no heartbeats, and is fenced for that).
 #[derive(Debug)]
 pub(crate) struct DiskWatch {
     patience: Duration,
@@ -32,12 +32,11 @@ struct WatchState {
     waits_since: Option<MonotonicTime>,
     /// When the oldest blocked write began, while there is one.
     stuck_since: Option<MonotonicTime>,
-    /// When the disk was checked last.
     checked_at: Option<MonotonicTime>,
     /// When the last long gap between checks was noticed. Operations that were under way then are
     /// timed from there.
     resumed_at: Option<MonotonicTime>,
-    /// Until when the disk has to work normally.
+    /// Until then the disk still counts as stalled, although it works again.
     on_probation_until: Option<MonotonicTime>,
     was_stalled: bool,
 }
@@ -66,12 +65,11 @@ impl DiskWatch {
         self.writes.is_stuck()
     }
 
-    /// A flush has begun.
     pub fn flush_began(&self, now: MonotonicTime) {
         self.state.lock().waits_since = Some(now);
     }
 
-    /// A part of the flush is done.
+    /// Records that one step of the flush is done.
     pub fn progressed(&self, now: MonotonicTime) {
         let mut state = self.state.lock();
         let Some(since) = state.waits_since.replace(now) else { return };
@@ -82,7 +80,6 @@ impl DiskWatch {
         }
     }
 
-    /// The whole flush is done.
     pub fn flush_ended(&self, now: MonotonicTime) {
         self.progressed(now);
         self.state.lock().waits_since = None;

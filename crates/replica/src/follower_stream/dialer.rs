@@ -25,7 +25,7 @@ const CONNECTION_WINDOW_BYTES: u32 = 8 << 20;
 /// The largest HTTP/2 frame that the leader may send. Each frame costs it a system call, and the
 /// default of 16 KiB would split an ordinary batch into eight.
 const HTTP2_FRAME_BYTES_MAX: u32 = 1 << 20;
-/// How long a leader that is stopped or cut off goes unnoticed.
+/// The longest time that a paused or unreachable leader goes unnoticed.
 const SILENCE_LIMIT: Duration = Duration::from_millis(1500);
 
 /// Space in a frame for everything but batches.

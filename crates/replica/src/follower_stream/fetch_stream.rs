@@ -56,7 +56,7 @@ struct FetchStreamState {
     throttled: Allowances,
     /// Allowances that the leader has not been told yet.
     allowances: BTreeMap<u32, pb::Allowance>,
-    /// The number of rate changes when the current allowances were given.
+    /// The value of `Throttle::follower_rate_changes` when the current allowances were given.
     rate_changes: u64,
     /// The leader's last probe, until it is answered.
     probe: Option<u64>,
@@ -77,7 +77,7 @@ impl FetchStream {
         })
     }
 
-    /// The leader has this address now. The next connection goes there.
+    /// Sets the leader's address for the next connection.
     pub fn set_address(&self, address: LeaderAddress) {
         let mut state = self.state.lock();
         if state.address.as_ref() != Some(&address) {
@@ -87,7 +87,7 @@ impl FetchStream {
         }
     }
 
-    /// This broker has a new epoch, so the current connection must not be used any longer.
+    /// Ends the current connection. Call it when this broker has a new epoch.
     pub fn restart(&self) {
         self.state.lock().generation += 1;
         self.waker.wake();
@@ -122,7 +122,7 @@ impl FetchStream {
         connected
     }
 
-    /// A partition no longer follows over this stream.
+    /// Removes a partition and ends its subscription.
     pub fn remove(&self, at: TopicIdPartition) {
         let mut state = self.state.lock();
         state.partitions.remove(&at);
@@ -201,7 +201,7 @@ impl FetchStream {
         self.waker.wake();
     }
 
-    /// Records of a subscription arrived. Returns its partition, if it still follows. Counts the
+    /// Returns the partition for received records, if the subscription still exists. Counts the
     /// bytes against this broker's quota if the partition is throttled.
     pub fn records_received(self: &Arc<Self>, subscription: u32, bytes: usize) -> Option<Arc<Partition>> {
         let mut state = self.state.lock();
@@ -271,7 +271,7 @@ impl FetchStream {
         }
     }
 
-    /// Records were processed, so the leader may send as many bytes more.
+    /// Gives the leader credit for `bytes` of records that were processed.
     pub fn return_credit(&self, bytes: usize) {
         let mut state = self.state.lock();
         state.credit = state.credit.saturating_add(u32::try_from(bytes).unwrap_or(u32::MAX));
@@ -282,7 +282,7 @@ impl FetchStream {
         }
     }
 
-    /// The leader asks whether this broker still follows.
+    /// Queues the answer to a probe, with which the leader asks whether this broker still follows.
     pub fn probe_received(&self, probe: u64) {
         self.state.lock().probe = Some(probe);
         self.waker.wake();
@@ -320,14 +320,14 @@ impl FetchStream {
         state.generation
     }
 
-    /// The connection is established. Returns the partitions that have to subscribe.
+    /// Marks the connection as established. Returns the partitions that have to subscribe.
     pub fn connected(&self) -> Vec<Arc<Partition>> {
         let mut state = self.state.lock();
         state.connected = true;
         state.partitions.values().cloned().collect()
     }
 
-    /// The connection has ended. Returns the partitions that have to know.
+    /// Marks the connection as ended. Returns the partitions that have to be told.
     pub fn disconnected(&self) -> Vec<Arc<Partition>> {
         let mut state = self.state.lock();
         state.forget_connection();
@@ -345,7 +345,6 @@ impl FetchStream {
         }
     }
 
-    /// Whether the connection of this generation must be closed.
     pub fn is_superseded(&self, generation: u64) -> bool {
         self.state.lock().generation != generation
     }
@@ -369,7 +368,7 @@ impl FetchStream {
 }
 
 impl FetchStreamState {
-    /// The next frame; `None` if there is nothing to send but less credit than `credit_due`.
+    /// The next frame; `None` if there is nothing to send and the credit is below `credit_due`.
     fn take_frame(&mut self, credit_due: u32) -> Option<pb::FollowerFrame> {
         let mut frame = pb::FollowerFrame { hello: self.hello.take(), ..Default::default() };
         // The leader processes the subscriptions of a frame last. Acks and ends of a new
@@ -385,8 +384,8 @@ impl FetchStreamState {
         let later = self.allowances.split_off(&unknown);
         frame.allowances.extend(std::mem::replace(&mut self.allowances, later).into_values());
         if self.subscribe.is_empty() && self.unsubscribe.is_empty() && self.without_room.is_empty() {
-            // Before the end of a subscription is sent, the answer would be false: another broker
-            // may already lead, even this one.
+            // The probe is answered only after all ends of subscriptions were sent. Otherwise the
+            // answer would confirm a leader that another broker, even this one, may have replaced.
             frame.echo = self.probe.take().unwrap_or_default();
         }
         let says = frame.hello.is_some()

@@ -55,7 +55,7 @@ impl FollowerConnection {
         FollowerFrames { stream: Arc::clone(&self.stream), generation: self.generation }
     }
 
-    /// The leader has answered: all partitions subscribe.
+    /// Subscribes all partitions. Call it when the leader has answered.
     pub fn connected(&mut self) {
         self.core.connection_opened(self.stream.leader);
         for partition in self.stream.connected() {
@@ -111,7 +111,7 @@ impl FollowerConnection {
         async move { stream.superseded(generation).await }
     }
 
-    /// The connection is over: tells all partitions.
+    /// Tells all partitions that the connection is over.
     pub fn ended(self) {
         for partition in self.stream.disconnected() {
             partition.stream_event(&self.stream, FollowerEvent::Disconnected);

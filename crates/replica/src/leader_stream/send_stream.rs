@@ -22,7 +22,7 @@ const ANSWERS_MAX: usize = 1000;
 const ANSWER_BYTES_MAX: usize = 512 << 10;
 /// The most bytes of producer states that wait to be sent. The last answer may exceed it.
 const QUEUED_BYTES_MAX: usize = 4 << 20;
-/// The most partitions' data in one frame.
+/// The most data entries in one frame.
 const PIECES_MAX: usize = 1000;
 
 /// The leader's side of one follower's stream: the follower's subscriptions, and what has to be
@@ -40,8 +40,7 @@ pub(crate) struct SendStream {
     state: Mutex<SendStreamState>,
     waker: AtomicWaker,
     housekeeping_queued: AtomicBool,
-    /// When the last probe was sent that the follower has answered, in microseconds of the clock; 0
-    /// for none.
+    /// The send time of the last probe that the follower has answered, in microseconds; 0 for none.
     probed: AtomicU64,
 }
 
@@ -75,12 +74,12 @@ struct Subscription {
     /// Whether the subscription is in `ready` or will return there, once its next records are in
     /// memory or a quota allows them.
     ready: bool,
-    /// How often the next read had to wait for the disk.
+    /// How many times the next records had to be loaded from the disk.
     cold_reads: usize,
     stale: bool,
 }
 
-/// The subscription that is next.
+/// The subscription whose records are sent next.
 struct ReadySubscription {
     subscription: u32,
     partition: Arc<Partition>,
@@ -143,14 +142,14 @@ impl SendStream {
         self.waker.wake();
     }
 
-    /// The follower answered a probe. It has ended all subscriptions before that it no longer
-    /// follows.
+    /// Records the follower's answer to a probe. Before it answers, a follower ends all
+    /// subscriptions that it no longer follows.
     pub fn probe_answered(&self, probe: u64) {
         // A probe cannot have been sent in the future, whatever the follower claims.
         self.probed.fetch_max(probe.min(micros(self.core.now())), Ordering::AcqRel);
     }
 
-    /// When the last probe was sent that the follower has answered.
+    /// The send time of the last probe that the follower has answered.
     pub fn probed(&self) -> Option<MonotonicTime> {
         let probed = self.probed.load(Ordering::Acquire);
         (probed > 0).then(|| from_micros(probed))
@@ -204,7 +203,7 @@ impl SendStream {
         self.state.lock().subscriptions.get(&subscription).map(|s| Arc::clone(&s.partition))
     }
 
-    /// The partition's log has grown.
+    /// Queues a subscription because its partition's log has grown.
     pub fn has_data(&self, subscription: u32) {
         let mut state = self.state.lock();
         let Some(entry) = state.subscriptions.get_mut(&subscription) else { return };
@@ -216,8 +215,9 @@ impl SendStream {
         self.waker.wake();
     }
 
-    /// The partition's high watermark has risen. The next data tells the follower. If there is
-    /// none, the housekeeping thread has it sent soon: followers need it only when leaders change.
+    /// Notes that the partition's high watermark has risen. The next data carries it to the
+    /// follower. Without data it is sent at the next tick: followers need it only when leaders
+    /// change.
     pub fn watermark_moved(self: &Arc<Self>, subscription: u32) {
         let mut state = self.state.lock();
         let Some(entry) = state.subscriptions.get_mut(&subscription) else { return };
@@ -235,8 +235,8 @@ impl SendStream {
         }
     }
 
-    /// Time passed: sends high watermarks that the followers do not know yet, and checks throttled
-    /// subscriptions again.
+    /// Sends high watermarks that the followers do not know yet, and checks throttled subscriptions
+    /// again.
     pub fn tick(&self) {
         self.housekeeping_queued.store(false, Ordering::Release);
         let mut state = self.state.lock();
@@ -279,7 +279,7 @@ impl SendStream {
 
     pub fn add_credit(&self, bytes: u32) {
         let mut state = self.state.lock();
-        // Limited, whatever the follower sends.
+        // The credit is capped, whatever the follower sends.
         state.credit = (state.credit + i64::from(bytes)).min(i64::from(u32::MAX));
         let blocked = !state.ready.is_empty();
         drop(state);
@@ -288,7 +288,7 @@ impl SendStream {
         }
     }
 
-    /// The stream is closed: tells the partitions.
+    /// Closes the stream and tells the subscribed partitions.
     pub fn close(&self) {
         let mut state = self.state.lock();
         state.closed = true;
@@ -363,12 +363,12 @@ impl SendStream {
         }
     }
 
-    /// The next records of a subscription are only on the disk. Reads them on a blocking thread,
+    /// Loads a subscription's next records from the disk. That happens on a blocking thread,
     /// because this one serves other subscriptions.
     fn read_from_disk(self: &Arc<Self>, subscription: u32, cold: ColdRead) {
         let is_in_line = |entry: &mut Subscription| std::mem::replace(&mut entry.ready, true);
-        // While the subscription waits, appends do not queue it again. If one has since its turn
-        // began, it is queued already.
+        // `ready` keeps appends from queueing the subscription while it waits. If `ready` is
+        // already set, an append has queued it since its turn began.
         if self.state.lock().subscriptions.get_mut(&subscription).is_none_or(is_in_line) {
             return;
         }
@@ -384,8 +384,8 @@ impl SendStream {
         });
     }
 
-    /// A quota allows a subscription nothing now. If records were appended since its turn began, it
-    /// is already queued and must not be queued twice.
+    /// Parks a subscription until its quota is checked again. If records were appended since its
+    /// turn began, it is already queued and must not be queued twice.
     fn wait_for_quota(self: &Arc<Self>, subscription: u32) {
         let mut state = self.state.lock();
         let Some(entry) = state.subscriptions.get_mut(&subscription) else { return };
@@ -428,7 +428,7 @@ impl SendStream {
 
     fn take_stale(&self, frame: &mut pb::LeaderFrame) {
         let mut state = self.state.lock();
-        // If a frame is sent anyway, adding them costs little.
+        // High watermarks cost little in a frame that is sent anyway.
         if !std::mem::take(&mut state.tell_stale) && frame.data.is_empty() && frame.states.is_empty() {
             return;
         }

@@ -7,15 +7,15 @@ use crate::ReplicaManager;
 use crate::partition::Partition;
 use crate::requests::waiters::ChangedPartitions;
 
-/// Hears of new records in partitions, for a long poll or for all fetches of a session. Each
-/// partition has a number that the reader chooses.
+/// Waits for new records in several partitions, for a long poll or for all fetches of a session.
+/// The reader chooses a number for each partition.
 #[derive(Default)]
 pub struct DataWaiter {
     changed: Arc<ChangedPartitions>,
     watched: HashMap<u32, Arc<Partition>>,
 }
 
-/// Reports other news than commits about one partition of a [`DataWaiter`].
+/// Wakes a [`DataWaiter`] for one partition, for a reason other than a commit.
 #[derive(Clone)]
 pub struct DataWaker {
     changed: Weak<ChangedPartitions>,
@@ -32,8 +32,8 @@ impl DataWaker {
 }
 
 impl DataWaiter {
-    /// From now on every commit in this partition and every change of its leader is news. Read the
-    /// partition after this call: earlier commits are none.
+    /// From now on, every commit in this partition and every change of its leader wakes the waiter.
+    /// Read the partition after this call: earlier commits do not wake it.
     pub fn watch(&mut self, replicas: &ReplicaManager, at: TopicIdPartition, number: u32) {
         let found = replicas.partition(at);
         if let (Some(watched), Some(found)) = (self.watched.get(&number), &found)
@@ -58,13 +58,14 @@ impl DataWaiter {
         }
     }
 
-    /// Completes when there is news that was not taken.
+    /// Completes when a partition has changed since the last call of
+    /// [`take_changed`](Self::take_changed).
     pub async fn woken(&self) {
         self.changed.arrived().await;
     }
 
-    /// The numbers of the partitions with news since the last call. One that was forgotten can be
-    /// among them.
+    /// The numbers of the partitions that have changed since the last call. It may include a
+    /// partition that was forgotten meanwhile.
     pub fn take_changed(&self) -> HashSet<u32> {
         self.changed.take()
     }

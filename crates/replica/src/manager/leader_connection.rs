@@ -68,7 +68,7 @@ impl LeaderConnection {
         }
     }
 
-    /// The follower did not end the connection itself.
+    /// Logs that the connection broke without the follower ending it.
     pub fn broke(&self, cause: &str) {
         self.manager.core().connection_lost(self.send_stream.follower, cause);
     }

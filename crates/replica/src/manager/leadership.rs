@@ -11,9 +11,9 @@ use crate::core::Core;
 use crate::partition::Partition;
 
 impl ReplicaManager {
-    /// The controller answered a heartbeat that was sent at `sent`. Leaders here are certain of
-    /// their leadership for one session from then on. Returns whether the answer counts as contact.
-    /// It does not if the broker was fenced and its metadata does not show that yet.
+    /// Records the controller's answer to a heartbeat that was sent at `sent`. This broker is
+    /// certain of its leaderships for one session from then on. Returns whether the answer counts
+    /// as contact. It does not if the broker was fenced and its metadata does not show that yet.
     pub fn controller_heard(&self, sent: Instant, answer: &HeartbeatAnswer) -> bool {
         let core = &self.inner.core;
         core.controller_heard(core.now() - sent.elapsed(), answer)
@@ -30,15 +30,15 @@ impl ReplicaManager {
         self.core().contact.wait_until(|| self.is_in_contact() == in_contact).await;
     }
 
-    /// The controllers no longer know this broker's registration, so other brokers may lead what it
-    /// led. Lasts until it has registered again.
+    /// Records that the controllers no longer know this broker's registration, so other brokers may
+    /// lead its partitions. This lasts until it has registered again.
     pub fn deposed(&self) {
         self.inner.core.contact.depose();
     }
 
-    /// Whether this broker leads the partition by its metadata but must not answer for it. It was
-    /// replaced already, or it has lost contact with the controllers and with followers that could
-    /// have replaced it.
+    /// Whether the metadata names this broker as the partition's leader, but it must not answer for
+    /// it. It was already replaced, or has lost contact with the controllers and with followers
+    /// that could have replaced it.
     pub fn has_lost_leadership(&self, at: TopicIdPartition) -> bool {
         let core = self.core();
         !core.contact.is_live(core.now()) && self.partition(at).is_some_and(|partition| partition.has_lost_leadership())
@@ -67,7 +67,8 @@ impl ReplicaManager {
         core.contact.is_listening(core.now())
     }
 
-    /// A follower answered a probe. If that confirms all leaders here, the wait after a pause ends.
+    /// Handles a follower's answer to a probe. If all leaders here are then confirmed, the wait
+    /// after a pause ends.
     pub(crate) fn probe_answered(&self) {
         let core = self.core();
         if core.contact.is_listening(core.now())
@@ -102,8 +103,8 @@ pub struct ProofOfLeadership {
 }
 
 impl ProofOfLeadership {
-    /// Whether the followers have confirmed it, or cannot any more. In the second case the leader
-    /// refuses the request.
+    /// Whether the followers have confirmed the leader, or no longer can. In the second case the
+    /// leader refuses the request.
     pub fn is_over(&self) -> bool {
         !self.partition.awaits_proof(self.since)
     }

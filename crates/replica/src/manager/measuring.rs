@@ -27,8 +27,8 @@ impl ReplicaManager {
         }
     }
 
-    /// All replicas that are online, except those whose disk does not answer. Waits for the locks of
-    /// all replicas, one after the other, so do not call it on a thread that serves clients.
+    /// Measures all online replicas, except those whose disk does not answer. Takes the lock of
+    /// each replica in turn, so do not call it on a thread that serves clients.
     pub fn measure(&self) -> Vec<ReplicaMeasures> {
         let answers = |partition: &Arc<Partition>| !partition.directory().disk.is_write_stuck();
         self.inner.replicas().iter().filter(|partition| answers(partition)).filter_map(|p| p.measure()).collect()

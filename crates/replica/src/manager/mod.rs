@@ -201,8 +201,7 @@ impl ReplicaManager {
     }
 
     /// Becomes true when a write has blocked for so long that the disk counts as stalled, and false
-    /// when it returns. The thread that made the write is blocked, and everything else that runs on
-    /// it.
+    /// when it returns. Meanwhile the writing thread is blocked, with every task on it.
     pub fn stuck_writes(&self) -> watch::Receiver<bool> {
         self.inner.stuck_writes.subscribe()
     }
@@ -270,8 +269,8 @@ impl ReplicaManager {
         }
     }
 
-    /// Deletes the records below an offset on this broker, or below the high watermark for -1
-    /// (KIP-107). The followers delete them when they learn of it:
+    /// Deletes the records below an offset on this broker, or below the high watermark if the
+    /// offset is -1 (KIP-107). The followers delete them when they learn of it:
     /// [`deleted`](ReplicaManager::deleted) waits for that.
     ///
     /// # Errors
@@ -350,7 +349,8 @@ impl ReplicaManager {
         self.partition(at).map_or_else(Vec::new, |partition| partition.followers_with(offset))
     }
 
-    /// The topic's settings for fetch requests of old versions; `None` if there is no replica here.
+    /// The topic's settings that apply to old versions of Fetch; `None` if there is no replica
+    /// here.
     pub fn fetch_settings(&self, at: TopicIdPartition) -> Option<FetchSettings> {
         self.partition(at).map(|partition| partition.fetch_settings())
     }
@@ -381,10 +381,11 @@ impl ReplicaManager {
         ReplicationService::new(self.clone())
     }
 
-    /// Applies other settings of compaction, from the next one on. `log.cleaner.enable` stays as it is.
+    /// Applies new compaction settings, from the next compaction on. `log.cleaner.enable` stays as
+    /// it is.
     ///
     /// # Errors
-    /// The system gives no more threads.
+    /// If a thread cannot be started.
     pub fn reconfigure_cleaner(&self, config: CleanerConfig) -> std::io::Result<()> {
         self.inner.drivers.reconfigure_cleaner(&self.inner, config)
     }
@@ -452,7 +453,7 @@ impl Inner {
         all
     }
 
-    /// Starts the threads that move replicas between log directories, unless they run.
+    /// Starts the threads that move replicas between log directories, unless they are running.
     pub fn start_movers(self: &Arc<Self>) -> std::io::Result<()> {
         self.drivers.start_movers(self)
     }

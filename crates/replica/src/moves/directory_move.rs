@@ -16,9 +16,9 @@ const STEP_BYTES_MAX: usize = 1 << 20;
 const FLUSH_BYTES: usize = 32 << 20;
 /// The pause while the quota is used up.
 const THROTTLED: Duration = Duration::from_millis(100);
-/// The pause of a copy that has everything, until the controller has recorded its directory.
+/// The pause while a complete copy waits for the controller to record its directory.
 const UNRECORDED: Duration = Duration::from_millis(20);
-/// The pause after a copy that had everything could not take over.
+/// The pause after a complete copy could not take over.
 const RETRY: Duration = Duration::from_millis(50);
 /// The pause while too many files are open.
 const OUT_OF_FILES: Duration = Duration::from_secs(1);
@@ -28,10 +28,10 @@ const OUT_OF_FILES: Duration = Duration::from_secs(1);
 pub(crate) struct DirectoryMove {
     replica: Arc<Partition>,
     copy: Arc<Partition>,
-    /// The position of the copy's directory among the broker's.
+    /// The index of the copy's directory among the broker's directories.
     to: usize,
     stage: MoveStage,
-    /// The replica's log as the copy was compared with it.
+    /// The version of the replica's log when the copy was compared with it.
     version: Option<LogVersion>,
     unflushed_bytes: usize,
 }
@@ -42,7 +42,7 @@ enum MoveStage {
     Copying,
     /// The copy has nearly everything, and the controller knows its directory.
     TakingOver,
-    /// The copy is the replica's log. The old one is still there.
+    /// The copy has become the replica's log. The old log is not deleted yet.
     TakenOver {
         old: PathBuf,
         from: Arc<Directory>,
@@ -50,7 +50,7 @@ enum MoveStage {
 }
 
 pub(crate) enum MoveProgress {
-    /// The next step is due then.
+    /// When the next step is due.
     Next(MonotonicTime),
     Over,
 }
@@ -109,7 +109,8 @@ impl DirectoryMove {
         Ok(Duration::ZERO)
     }
 
-    /// Copies the next records. Returns how long to wait then; `None` if the copy has everything.
+    /// Copies the next records. Returns the wait before the next step; `None` if the copy is
+    /// complete.
     fn copy_some(&mut self, core: &Core) -> Result<Option<Duration>, CopyError> {
         let Some(version) = self.version else { return Ok(Some(Duration::ZERO)) };
         let allowance = core.throttle.move_allowance(core.now());
@@ -120,7 +121,7 @@ impl DirectoryMove {
         let from = self.copy.log_end().end;
         match self.read(from, allowance.min(STEP_BYTES_MAX), version)? {
             CopyRead::Changed => Ok(Some(Duration::ZERO)),
-            // Loaded several times, and not in memory yet.
+            // The records are still not in memory after several loads.
             CopyRead::Cold(_) => {
                 self.stage = MoveStage::Copying;
                 Ok(Some(Duration::ZERO))
@@ -140,7 +141,8 @@ impl DirectoryMove {
         }
     }
 
-    /// Reads from the replica's log. What is not in memory is loaded without its lock first.
+    /// Reads from the replica's log. Records that are not in memory are loaded first, without
+    /// holding the replica's lock.
     fn read(&self, from: i64, max_bytes: usize, version: LogVersion) -> Result<CopyRead, CopyError> {
         for _ in 0..COLD_READS_MAX {
             match self.replica.read_for_copy(from, max_bytes, version, false)? {
@@ -157,16 +159,16 @@ impl DirectoryMove {
         self.copy.flush_copy()
     }
 
-    /// Once the copy has everything, the controller is told where the replica will be. Until it
-    /// knows, the copy keeps up.
+    /// Once the copy is complete, tells the controller the replica's new directory. Until the
+    /// metadata shows it, the copy keeps following the replica.
     fn or_take_over(&mut self, inner: &Inner, wait: Option<Duration>) -> Result<Duration, CopyError> {
         if let Some(wait) = wait {
             return Ok(wait);
         }
         let (core, at, target) = (&inner.core, self.copy.at, self.copy.directory().id);
         if inner.moves.announced(at) != Some(target) {
-            // If the old directory is lost from now on, the next start has to notice that the copy
-            // is not the whole replica: its flushed offset will show that there was one.
+            // If the old directory is lost from now on, the next start must notice that the copy is
+            // not the whole replica. The copy's flushed offset will show that a replica existed.
             self.flush()?;
             self.copy.directory().queue_checkpoint(core);
             inner.moves.announce(&self.copy);
@@ -181,8 +183,8 @@ impl DirectoryMove {
         Ok(UNRECORDED)
     }
 
-    /// The copy is flushed twice, so that the second time takes only a moment. Acks for flushed
-    /// records wait for that one.
+    /// Makes the copy the replica's log. The copy is flushed twice, so that the second flush is
+    /// short: acks for flushed records wait for that one.
     fn take_over(&mut self, inner: &Inner) -> Result<Duration, CopyError> {
         let Some(version) = self.version else { return Ok(Duration::ZERO) };
         self.flush()?;

@@ -1,5 +1,5 @@
-//! Copies that a start has found: of moves that were under way, and of those that a crash
-//! interrupted between the two renames at their end. Kafka's have the same names.
+//! Copies found at start-up, left by moves that were under way or that a crash interrupted between
+//! their two final renames. The copies have the same names as in Kafka.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -14,8 +14,8 @@ use crate::partition::Partition;
 use crate::publish::recorded_directory;
 
 impl ReplicaManager {
-    /// Keeps the copies that were found when the replicas were opened. Until it is known what
-    /// becomes of them, the replicas are not compacted.
+    /// Keeps the copies that were found when the replicas were opened. Their replicas are not
+    /// compacted until the copies are resolved.
     pub(crate) fn take_copies(&self, copies: Vec<Arc<Partition>>) {
         for copy in &copies {
             if let Some(replica) = self.inner.partitions.read().get(&copy.at) {
@@ -25,15 +25,15 @@ impl ReplicaManager {
         self.inner.moves.found(copies);
     }
 
-    /// Continues, finishes or ends the moves that the last run of this broker left. The first image
-    /// with this broker's registration shows which.
+    /// Continues, finishes or cancels the moves that the last run of this broker left. The first
+    /// image with this broker's registration decides which.
     pub(crate) fn resolve_copies(&self, image: &MetadataImage) {
         for copy in self.inner.moves.copies() {
             let replica = self.inner.partitions.read().get(&copy.at).cloned();
             let state = image.partition(copy.at).filter(|state| state.has_replica(self.inner.core.me()));
             match (replica, state) {
                 (Some(replica), Some(state)) => self.inner.resolve_copy(replica, copy, state),
-                // Its directory has failed, or it is lost: see `adopt_copy`.
+                // The replica's directory has failed, or the replica is lost: see `adopt_copy`.
                 (None, Some(_)) => {}
                 (replica, None) => self.inner.discard(&copy, replica.as_deref()),
             }
@@ -48,14 +48,15 @@ impl Inner {
         };
         if copy.is_future() {
             if self.moves.copy_of(copy.at).is_some_and(|first| !Arc::ptr_eq(&first, &copy)) {
-                // An older one. Only one move of a replica can go on.
+                // This copy is from an older move. Only one move of a replica can continue.
                 return self.discard(&copy, Some(&replica));
             }
             tracing::info!(partition = %replica.name(), to = %copy.directory().path.display(), "the replica's move to another log directory goes on");
             copy.set_settings(&Arc::new(replica.settings_for_copy()));
             return self.begin_move(replica, copy, to);
         }
-        // Both have a replica's name. The metadata knew the new directory before the copy got it.
+        // Both directories have a replica's name. The copy was renamed only after the metadata had
+        // recorded its directory, so the metadata decides.
         let recorded = recorded_directory(state, self.core.me());
         let copy_is_right = recorded == Some(copy.directory().id) && recorded != Some(replica.directory().id);
         let (right, wrong) = if copy_is_right { (copy, replica) } else { (replica, copy) };
@@ -82,9 +83,9 @@ impl Inner {
         };
     }
 
-    /// The replica is lost, but a copy of it is left in another directory. It becomes the replica,
-    /// which spares most of the copying from the leader. The metadata does not count on it. Renames
-    /// its files to `path` and returns up to where they were flushed.
+    /// Turns the copy of a lost replica into the replica, which saves most of the copying from the
+    /// leader. The metadata does not rely on its records. Renames its files to `path` and returns
+    /// their flushed offset.
     pub fn adopt_copy(&self, copy: &Arc<Partition>, path: &Path) -> Option<Offset> {
         let (directory, flushed_offset) = (copy.directory(), copy.snapshot().flushed_offset);
         if !copy.end_copy() {

@@ -1,7 +1,7 @@
 //! Replicas that move to another log directory of this broker (KIP-113).
 //!
-//! A copy is made in the other directory while the replica goes on in its own. When the copy has
-//! everything and the controller knows where the replica will be, the copy takes over, and the old
+//! A copy is made in the other directory while the replica keeps working in its own. When the copy
+//! is complete and the controller knows where the replica will be, the copy takes over, and the old
 //! files are deleted. Reading order: `directory_move` (the steps), `request` (how moves begin and
 //! end), `leftovers` (what a start finds after a crash).
 
@@ -21,7 +21,7 @@ use crate::manager::Inner;
 use crate::moves::directory_move::{DirectoryMove, MoveProgress};
 use crate::partition::Partition;
 
-/// The most replicas that are not there yet and whose directory is remembered.
+/// The most entries in `MovesState::chosen`.
 const CHOSEN_MAX: usize = 100_000;
 
 /// All moves between the log directories of this broker.
@@ -33,19 +33,19 @@ pub(crate) struct Moves {
 
 #[derive(Default)]
 struct MovesState {
-    /// The copies that are being made, and those that a start has found and nobody uses yet.
+    /// The copies that are being made, and unused ones that were found at start-up.
     copies: Vec<Arc<Partition>>,
     /// Moves that no thread works on at the moment, with the time of their next step.
     waiting: Vec<(MonotonicTime, DirectoryMove)>,
     /// The directory of each copy that is about to take over, as the controller was told.
     announced: BTreeMap<TopicIdPartition, DirectoryId>,
-    /// Where replicas will be made that are not on this broker yet.
+    /// The directories chosen for replicas that are not on this broker yet.
     chosen: BTreeMap<TopicPartition, DirectoryId>,
     stop: bool,
 }
 
 impl Moves {
-    /// Copies that a start has found.
+    /// Adds the copies that were found at start-up.
     pub fn found(&self, copies: Vec<Arc<Partition>>) {
         self.state.lock().copies.extend(copies);
     }
@@ -77,7 +77,7 @@ impl Moves {
         }
     }
 
-    /// The directory in which a replica will be in a moment, if the controller has to know.
+    /// The directory that a replica is about to move to, as announced to the controller.
     pub fn announced(&self, at: TopicIdPartition) -> Option<DirectoryId> {
         self.state.lock().announced.get(&at).copied()
     }
@@ -86,12 +86,13 @@ impl Moves {
         self.state.lock().announced.insert(copy.at, copy.directory().id);
     }
 
-    /// A copy does not take over after all. Returns whether the controller was told that it does.
+    /// Withdraws the announcement that a copy takes over. Returns whether there was one.
     fn retract(&self, at: TopicIdPartition) -> bool {
         self.state.lock().announced.remove(&at).is_some()
     }
 
-    /// Decides where a replica will be made. Returns false if too many are waiting already.
+    /// Chooses the directory for a replica that is not here yet. Returns false if too many choices
+    /// are stored.
     fn choose(&self, replica: TopicPartition, directory: DirectoryId) -> bool {
         let mut state = self.state.lock();
         let is_allowed = state.chosen.len() < CHOSEN_MAX || state.chosen.contains_key(&replica);

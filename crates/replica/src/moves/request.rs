@@ -1,4 +1,4 @@
-//! How moves begin and end.
+//! Starts and cancels moves.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -30,7 +30,7 @@ pub enum MoveReplicaError {
     TooManyOpenFiles,
     #[error("the topic's name is too long for the name of a copy")]
     NameTooLong,
-    /// It will be made in that directory if this broker gets it.
+    /// The replica will be created in the requested directory if this broker gets it.
     #[error("this broker does not have the replica")]
     NotHere,
     #[error("there is no such partition")]
@@ -56,9 +56,9 @@ impl MoveReplicaError {
 }
 
 impl ReplicaManager {
-    /// Begins to move a replica to another log directory of this broker. The directory where it is
-    /// already ends a move. For a replica that is not here yet this decides where it will be made.
-    /// May block on the disk.
+    /// Starts to move a replica to another log directory of this broker. Naming its current
+    /// directory cancels a move. For a replica that is not here yet, this chooses where it will be
+    /// created. May block on the disk.
     ///
     /// # Errors
     /// [`MoveReplicaError`]. Nothing has changed, except after `NotHere` and `UnknownPartition`.
@@ -119,7 +119,7 @@ impl ReplicaManager {
         }
     }
 
-    /// The online log directory with this path, by its position.
+    /// The index of the online log directory with this path.
     fn directory_at(&self, path: &str) -> Result<usize, MoveReplicaError> {
         let wanted = absolute(Path::new(path.trim()));
         let found = self.inner.directories.iter().position(|directory| absolute(&directory.path) == wanted);
@@ -133,7 +133,7 @@ impl ReplicaManager {
     }
 }
 
-/// The path without differences that do not matter, such as a slash at the end.
+/// The path made absolute and normalized, for example without a trailing slash.
 pub(crate) fn absolute(path: &Path) -> PathBuf {
     std::path::absolute(path).unwrap_or_else(|_| path.to_owned()).components().collect()
 }
@@ -175,7 +175,7 @@ impl Inner {
         }
     }
 
-    /// Ends the move of a replica, if it moves, and removes the copy.
+    /// Cancels a replica's move, if there is one, and removes the copy.
     pub fn end_move(&self, at: TopicIdPartition) {
         while let Some(copy) = self.moves.copy_of(at) {
             let replica = self.partitions.read().get(&at).cloned();
@@ -206,12 +206,12 @@ impl Inner {
         is_left
     }
 
-    /// A move cannot go on. The replica stays where it is.
+    /// Handles a move that cannot continue. The replica stays where it is.
     pub(super) fn move_failed(&self, replica: &Arc<Partition>, copy: &Arc<Partition>, error: &CopyError) {
         let to = copy.directory();
         match error {
             CopyError::Ended if !to.is_offline() => {}
-            // If the replica's directory works again after a restart, the move goes on.
+            // If the replica's directory works again after a restart, the move continues.
             CopyError::SourceGone => {
                 if self.moves.retract(copy.at) && replica.directory().is_offline() {
                     self.core.link.replica_is_in(replica.at, replica.directory().id, DirectoryId::ZERO);

@@ -13,7 +13,7 @@ use crate::disk::flush_queue::FlushUrgency;
 use crate::requests::transactions::{TransactionGuard, TransactionStatus, TransactionalBatch};
 use crate::{Acks, AppendError, AppendOrigin, Appended};
 
-/// A leader's right to append: its epoch, and how certain it is that no later one has begun.
+/// The epoch in which a leader may append, and how certain it is that no later epoch has begun.
 type Leadership = (LeaderEpoch, Certainty);
 
 impl Partition {
@@ -36,14 +36,14 @@ impl Partition {
         self.write(state, acks, leadership, now, |log, epoch| log.append_as_leader(records, epoch, now))
     }
 
-    /// Appends the marker that ends a producer's transaction; for a coordinator only in the epoch
-    /// that its state is based on.
+    /// Appends the marker that ends a producer's transaction. A coordinator on this broker passes
+    /// the leader epoch that its state is based on as `known`; the append fails in any other epoch.
     pub fn append_marker(
         self: &Arc<Self>,
         marker: &TransactionMarker,
         known: Option<LeaderEpoch>,
     ) -> Result<Appended, AppendError> {
-        // A full disk must not keep transactions open: what coordinators write has a reserve.
+        // A full disk must not keep transactions open, so markers may use the reserve.
         if !self.directory().has_space(raftsman_records::BATCH_HEADER_BYTES, false) {
             return Err(self.directory().disk_full_error());
         }
@@ -163,7 +163,7 @@ impl Partition {
     }
 }
 
-/// Checks what depends on who appends.
+/// Runs the checks that depend on the origin of the records.
 fn check_origin(log: &Log, epoch: LeaderEpoch, origin: AppendOrigin, records: &Bytes) -> Result<(), AppendError> {
     let gap = || AppendError::OutOfOrderSequence("the log has no earlier batch of the producer".to_owned());
     match origin {
@@ -176,8 +176,8 @@ fn check_origin(log: &Log, epoch: LeaderEpoch, origin: AppendOrigin, records: &B
     }
 }
 
-/// Appends a transactional batch only to a transaction whose coordinator knows of the partition.
-/// Otherwise nobody would end the transaction here.
+/// Allows a transactional batch only if the transaction's coordinator knows of the partition.
+/// Otherwise no marker would ever end the transaction here.
 fn check_transaction(
     log: &Log,
     epoch: LeaderEpoch,

@@ -19,14 +19,14 @@ pub(crate) struct CompactionRun {
 enum CompactionStage {
     Chosen,
     Begun(Box<Compaction>),
-    /// The keys are read, and all compacted groups so far have replaced their segments.
+    /// The keys have been read, and every group compacted so far has replaced its segments.
     Swapped(Box<Compaction>),
     /// A compacted group is written beside the log.
     Written(Box<Compaction>, CleanedGroup),
     /// From this step on, recovery after a crash uses the group instead of the segments that it
     /// replaces.
     Announced(Box<Compaction>, CleanedGroup),
-    /// The file names that say so are on the disk.
+    /// The file names that announce the swap are synced.
     Synced(Box<Compaction>, CleanedGroup),
     Over,
 }
@@ -40,8 +40,8 @@ impl CompactionRun {
         &self.partition
     }
 
-    /// Takes the next step; returns false once there is none. The log is locked only to begin, to
-    /// announce and to swap.
+    /// Takes the next step; returns false once there is none. The log is locked only to begin the
+    /// compaction, to announce a swap and to swap.
     ///
     /// # Errors
     /// [`CompactionError`]: the compaction is over, and the reason is logged if it matters.
@@ -119,8 +119,9 @@ impl Partition {
         Ok(begun.map(|compaction| compaction.keeping_deletions_from(replicated_offset)))
     }
 
-    /// Where a subscribing follower's last epoch ends in this log. `None`, which makes the follower
-    /// start again at the log start, also if compaction may have removed something that it needs.
+    /// Where a subscribing follower's last epoch ends in this log. `None` makes the follower start
+    /// again at the log start. It is also returned if compaction may have removed something that
+    /// the follower needs.
     pub(super) fn epoch_end_for(
         &self,
         state: &ReplicaState,

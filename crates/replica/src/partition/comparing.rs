@@ -1,8 +1,8 @@
 //! Logs whose leader epochs do not fit the metadata, as after a restored backup.
 //!
-//! A replica whose log is ahead of the metadata has the leader epoch raised. That cannot help a
-//! replica that was away while its epochs were handed out a second time, so a leader also compares
-//! the last batch of every follower with its own.
+//! A replica whose log is ahead of the metadata asks the controller to raise the leader epoch. That
+//! does not help a replica that was away while its epochs were handed out a second time, so a
+//! leader also compares the last batch of every follower with its own.
 
 use std::sync::Arc;
 
@@ -15,10 +15,11 @@ use raftsman_types::{LeaderEpoch, Offset};
 use super::{Availability, COLD_READS_MAX, Partition, ReplicaState};
 use crate::incidents::Incident;
 
-/// How far the controller is asked to raise a leader epoch. It writes a record for each step.
+/// The most epochs by which the controller is asked to raise a leader epoch. It writes a record for
+/// each one.
 const EPOCHS_BEHIND_MAX: i32 = 100_000;
 
-/// Followers may wait for different batches at the same time.
+/// The most batches that are remembered. Followers may wait for different ones at the same time.
 const KNOWN_MAX: usize = 8;
 
 /// The log's generation, its number of cuts, and the offset after the record that was asked for.
@@ -36,7 +37,8 @@ impl ReplicaState {
         (self.log.generation(), self.cuts, end)
     }
 
-    /// What [`Partition::batch_before`] returns, unless the log has to be read for it.
+    /// The result of [`Partition::batch_before`] if it is known without reading the log; otherwise
+    /// the key to store it under.
     fn known_batch(&self, end: Offset) -> Result<Option<BatchIdentity>, BatchKey> {
         if end <= self.log.log_start_offset() || end > self.log.log_end_offset() {
             return Ok(None);
@@ -98,8 +100,9 @@ impl Partition {
         state.batches.is_loading = false;
     }
 
-    /// Like `epoch_end_for`. But if the logs agree by their epochs and differ in the follower's last
-    /// batch, that epoch had two leaders, and only the one before it may be common.
+    /// Like `epoch_end_for`, but also compares the follower's last batch. If the epochs agree and
+    /// that batch differs, its epoch had two leaders, so the logs can agree only up to the epoch
+    /// before it.
     pub(super) fn common_epoch_end(
         &self,
         state: &mut ReplicaState,
@@ -107,7 +110,8 @@ impl Partition {
         last_batch: Option<BatchIdentity>,
     ) -> Option<(LeaderEpoch, Offset)> {
         let (epoch, end) = self.epoch_end_for(state, request)?;
-        // A subscription of another leader epoch is refused, and its log may have been cut since.
+        // A subscription of another leader epoch is refused anyway, and the follower's log may have
+        // been truncated since.
         let agrees =
             request.leader_epoch == state.leader_epoch && epoch == request.last_epoch && end >= request.log_end_offset;
         if let Some(theirs) = last_batch.filter(|_| agrees)

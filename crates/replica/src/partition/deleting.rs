@@ -12,7 +12,7 @@ use crate::{DeleteRecordsError, RecordsDeleted};
 const HIGH_WATERMARK: Offset = -1;
 
 impl Partition {
-    /// Moves the log start up to an offset, or to the high watermark for -1 (KIP-107).
+    /// Moves the log start up to an offset, or to the high watermark if the offset is -1 (KIP-107).
     pub fn delete_records(self: &Arc<Self>, offset: Offset) -> Result<RecordsDeleted, DeleteRecordsError> {
         if !self.settings.read().deletes_records {
             return Err(DeleteRecordsError::PolicyViolation);
@@ -41,7 +41,7 @@ impl Partition {
         Ok(RecordsDeleted { before, leader_epoch })
     }
 
-    /// Forgets producers that have been idle for long.
+    /// Forgets producers that have been idle for `producer.id.expiration.ms`.
     pub fn expire_producers(&self) {
         self.state.lock().log.expire_producers(self.core.wall_time());
     }
@@ -88,8 +88,8 @@ impl Partition {
         }
     }
 
-    /// Whether every other live replica has deleted these records, so that only this broker's disk
-    /// is missing.
+    /// Whether every other live replica has deleted these records, so that the request waits only
+    /// for this broker's disk.
     pub fn is_deleted_elsewhere(&self, deleted: RecordsDeleted) -> bool {
         match &self.state.lock().role {
             Role::Leader(leader) => leader.machine.followers_low_watermark() >= deleted.before,

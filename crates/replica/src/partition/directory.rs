@@ -3,8 +3,8 @@ use std::sync::{Arc, OnceLock};
 
 use crate::disk::directory::Directory;
 
-/// The log directory that a replica is in. Every request asks for it, so it is read without a lock,
-/// and for a replica that has never moved that costs one load.
+/// The log directory that a replica is in. Every request needs it, so it is read without a lock:
+/// one atomic load for a replica that has never moved.
 pub(super) struct ReplicaDirectory {
     first: Arc<Directory>,
     moved: OnceLock<MovedDirectory>,
@@ -28,8 +28,8 @@ impl ReplicaDirectory {
         }
     }
 
-    /// The replica is in the directory with this index from now on. `directories` are all that the
-    /// broker has, always the same.
+    /// Records that the replica is now in `directories[index]`. Every call must pass the same list:
+    /// all of the broker's directories.
     pub fn move_to(&self, directories: &Arc<[Arc<Directory>]>, index: usize) {
         self.get().replicas.fetch_sub(1, Ordering::Relaxed);
         directories[index].replicas.fetch_add(1, Ordering::Relaxed);

@@ -64,8 +64,8 @@ impl Partition {
         self.update_durable_log_start(&mut state);
     }
 
-    /// A group commit begins in a log directory. The returned ticket covers all records that are
-    /// written so far.
+    /// Begins this log's part of a group commit in `directory`. The returned ticket covers all
+    /// records that are written so far.
     pub fn begin_flush(self: &Arc<Self>, directory: &Arc<Directory>) -> Option<FlushTicket> {
         let mut state = self.state.lock();
         self.flush_queued.store(false, Ordering::Release);
@@ -78,7 +78,7 @@ impl Partition {
         if state.availability == Availability::Online { state.log.begin_flush() } else { None }
     }
 
-    /// A group commit has ended in a log directory.
+    /// Completes this log's part of a group commit in `directory`.
     pub fn flushed(self: &Arc<Self>, ticket: FlushTicket, directory: &Arc<Directory>) {
         let mut state = self.state.lock();
         if state.availability != Availability::Online || !Arc::ptr_eq(self.directory(), directory) {
@@ -144,7 +144,7 @@ impl Partition {
         }
     }
 
-    /// Queues a flush of this log.
+    /// Queues an urgent flush of this log.
     pub(super) fn queue_flush(self: &Arc<Self>) {
         self.queue_flush_with(FlushUrgency::Urgent);
     }

@@ -59,8 +59,8 @@ impl Partition {
         self.queue_flush();
     }
 
-    /// The stream to the leader was opened or broke, or time passed. Returns whether the follower
-    /// waits for time to pass.
+    /// Steps the follower after its stream was opened or broke, or with a tick. Returns whether the
+    /// follower needs further ticks.
     pub fn stream_event(self: &Arc<Self>, stream: &Arc<FetchStream>, event: FollowerEvent) -> bool {
         let mut state = self.state.lock();
         if state.follows_over(stream) {
@@ -69,7 +69,7 @@ impl Partition {
         matches!(&state.role, Role::Follower(follower) if follower.machine.waits())
     }
 
-    /// Records arrived from the leader. Returns whether the follower waits for time to pass.
+    /// Handles records from the leader. Returns whether the follower needs a tick.
     pub fn data(self: &Arc<Self>, stream: &Arc<FetchStream>, data: pb::Data) -> bool {
         let mut state = self.state.lock();
         if !state.follows_over(stream) {
@@ -92,8 +92,8 @@ impl Partition {
         waits
     }
 
-    /// Whether the records it receives count against the follower quota (KIP-73). In-sync replicas
-    /// are never throttled.
+    /// Whether this replica's received records count against the follower quota (KIP-73). In-sync
+    /// replicas are never throttled.
     pub fn is_throttled_follower(&self) -> bool {
         let me = self.core.me();
         self.core.throttle.is_set(ThrottledSide::Follower)
@@ -102,7 +102,7 @@ impl Partition {
     }
 
     /// Handles the leader's answer to a subscription, or its new watermarks. Returns whether the
-    /// follower waits for time to pass.
+    /// follower needs a tick.
     pub fn subscription_state(self: &Arc<Self>, stream: &Arc<FetchStream>, answer: pb::SubscriptionState) -> bool {
         use pb::subscription_state::State as Answer;
         let mut state = self.state.lock();
@@ -125,8 +125,8 @@ impl Partition {
                 state.compaction_guard.set_replicated_offset(replicated_offset);
                 FollowerEvent::Watermark { subscription, high_watermark, log_start_offset }
             }
-            // A newer version of the leader sends a message that this version does not know. It
-            // answers nothing that was asked.
+            // An unknown message from a newer version of the leader. It cannot be the answer to
+            // anything that this version asked.
             None => return false,
         };
         self.step_follower(&mut state, event, producers);
@@ -161,7 +161,8 @@ impl Partition {
                     FollowerEffect::Subscribe { log_end_offset, last_epoch, flushed_offset, log_start_offset } => {
                         // The leader treats the records reported here as written.
                         if !self.write_out(state) {
-                            // On a full disk, or without a free file, it subscribes later.
+                            // The disk is full or too many files are open, so the follower
+                            // subscribes later.
                             events.push(FollowerEvent::AppendRefused);
                             continue;
                         }
@@ -209,7 +210,7 @@ impl Partition {
 
     fn report_truncation(&self, state: &ReplicaState, leader: BrokerId, to: Offset) {
         let end = state.log.log_end_offset();
-        // Otherwise only epochs without records go.
+        // Otherwise the truncation removes only epochs without records.
         if to < end {
             let incident = Incident::Truncated { leader, committed: to < state.high_watermark };
             self.core.incident_in(self.at, incident, || format!("{} from offset {end} to {to}", self.name()));
@@ -217,7 +218,8 @@ impl Partition {
     }
 
     fn check_disk(&self) -> FollowerEvent {
-        // As much as clients need, or the next record would fill the disk again.
+        // Requires as much space as a client's write. With less, the next record would fill the
+        // disk again.
         let has_space = self.directory().has_space(1, true);
         if has_space { FollowerEvent::DiskHasSpace } else { FollowerEvent::DiskFull }
     }
@@ -265,8 +267,8 @@ impl Partition {
                     }
                 };
                 let begun_anew = state.log.generation() != generation;
-                // Restarted as above, but without the batch: until it is written, the log is empty
-                // and ends where the batch begins.
+                // The log was restarted as above, but the batch was not written. Until it is, the
+                // log is empty and ends where the batch begins.
                 let moved = begun_anew.then(|| self.log_start_uncertain(state));
                 state.high_watermark = state.high_watermark.min(state.log.log_end_offset());
                 [put_off].into_iter().chain(moved).collect()

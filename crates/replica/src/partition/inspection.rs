@@ -13,8 +13,8 @@ pub struct ReplicaDescription {
     pub partition: i32,
     /// Bytes of all segments.
     pub size_bytes: u64,
-    /// How many records the log end is behind the high watermark that the replica knows, or behind
-    /// the replica's log end for a copy.
+    /// How many records the log end is behind the high watermark that the replica knows. For a
+    /// copy: how many it is behind the replica's log end.
     pub offset_lag: Offset,
     /// Whether it is a copy that will take the place of the replica in another log directory.
     pub is_future: bool,
@@ -45,7 +45,6 @@ pub struct ReplicaInspection {
     pub is_offline: bool,
 }
 
-/// The state of a leader.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LeaderInspection {
     pub leader_epoch: LeaderEpoch,
@@ -59,7 +58,7 @@ pub struct LeaderInspection {
 }
 
 impl Partition {
-    /// Its size on the disk; `None` if it is not online.
+    /// The replica's size and lag; `None` if it is not online.
     pub fn describe(&self) -> Option<ReplicaDescription> {
         let state = self.state.lock();
         (state.availability == Availability::Online).then(|| ReplicaDescription {

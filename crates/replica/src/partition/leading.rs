@@ -114,7 +114,7 @@ impl Partition {
         self.step_leader(&mut state, LeaderEvent::Subscribed { request, log_start_offset, epoch_end });
     }
 
-    /// A follower reports its written and flushed offsets.
+    /// Handles a follower's report of its written and flushed offsets.
     pub fn acked(self: &Arc<Self>, key: SubscriptionKey, ack: &pb::Ack) {
         let mut state = self.state.lock();
         if matches!(state.role, Role::Leader(_)) {
@@ -136,7 +136,7 @@ impl Partition {
         }
     }
 
-    /// A follower ended its subscription because its disk is full.
+    /// Handles a follower that ended its subscription because its disk is full.
     pub fn follower_disk_full(self: &Arc<Self>, key: SubscriptionKey) {
         let mut state = self.state.lock();
         if matches!(state.role, Role::Leader(_)) {
@@ -144,7 +144,7 @@ impl Partition {
         }
     }
 
-    /// The controller answered a proposal, or no answer will come.
+    /// Handles the controller's answer to a proposal, or the lack of one.
     pub fn isr_answered(
         self: &Arc<Self>,
         leader_epoch: LeaderEpoch,
@@ -162,7 +162,7 @@ impl Partition {
         }
     }
 
-    /// Time passed.
+    /// Does the replica's work that depends on time.
     pub fn tick(self: &Arc<Self>) {
         let mut state = self.state.lock();
         self.housekeeping_queued.store(false, Ordering::Release);

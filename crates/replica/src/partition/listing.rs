@@ -22,7 +22,7 @@ const LOOKUPS_MAX: usize = 3;
 
 type FoundRecord = (Offset, i64, LeaderEpoch);
 
-/// Runs a search that unpacks batches. It only reads, so a panic ends only the request.
+/// Runs a search that decompresses batches. It only reads, so a panic ends only the request.
 fn search<T>(find: impl FnOnce() -> T) -> Result<T, FetchError> {
     contain("a search for a timestamp", find).map_err(|_| FetchError::Panicked)
 }
@@ -192,15 +192,13 @@ impl Partition {
     }
 }
 
-/// For whom ListOffsets looks, and which leader epoch the client knows, if it checks that
-/// (KIP-320).
+/// Who asks for an offset, and the leader epoch that the client knows, if it checks that (KIP-320).
 #[derive(Clone, Copy)]
 struct OffsetQuery {
     reader: OffsetReader,
     current_leader_epoch: Option<LeaderEpoch>,
 }
 
-/// The result of starting a lookup.
 enum LookupStart {
     Lookup(TimestampLookup),
     /// No record has this timestamp or a later one.

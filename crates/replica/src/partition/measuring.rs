@@ -7,14 +7,15 @@ use crate::metrics::ReplicaMeasures;
 /// The committed records from a position on.
 pub(crate) struct RecordsAhead {
     pub records: Offset,
-    /// The first of them that still exists.
+    /// The offset of the first of these records that still exists.
     pub first: Offset,
-    /// Its time as in [`raftsman_log::Log::recent_time_of`], if it is among the recent records.
+    /// That record's time as in [`raftsman_log::Log::recent_time_of`], if it is among the recent
+    /// records.
     pub time_ms: Option<i64>,
 }
 
 impl Partition {
-    /// Its state for metrics; `None` if it is not online.
+    /// The replica's state for metrics; `None` if it is not online.
     pub fn measure(&self) -> Option<ReplicaMeasures> {
         let state = self.state.lock();
         let (start, end) = (state.log.log_start_offset(), state.log.log_end_offset());
@@ -53,9 +54,9 @@ impl Partition {
         }
     }
 
-    /// The same, and may wait for the disk.
+    /// Like [`time_of`](Self::time_of), but may wait for the disk.
     pub fn time_from_disk(&self, offset: Offset, mut cold: ColdRead) -> Option<i64> {
-        // What is loaded without the replica's lock does not delay appends.
+        // Loads without the replica's lock, so that appends are not delayed.
         for _ in 0..COLD_READS_MAX {
             if !cold.load() {
                 break;
@@ -69,7 +70,8 @@ impl Partition {
         found.unwrap_or_else(|error| self.no_time(offset, &error))
     }
 
-    /// Those who read the records get the error, and the log directory goes offline then.
+    /// Only logs the error. A consumer that reads the record gets it too, and that read handles the
+    /// failure.
     fn no_time(&self, offset: Offset, error: &ReadError) -> Option<i64> {
         tracing::debug!(partition = %self.name(), offset, "no time of a record for metrics: {error}");
         None

@@ -63,7 +63,7 @@ pub(crate) struct Partition {
     core: Arc<Core>,
     settings: RwLock<Arc<TopicSettings>>,
     state: Mutex<ReplicaState>,
-    /// Apart from the state, so that waiting requests can be answered even while a blocked write
+    /// Kept outside the state, so that waiting requests can be answered even while a blocked write
     /// holds the state's lock.
     commits: Mutex<CommitWaiters>,
     flush_queued: AtomicBool,
@@ -87,15 +87,15 @@ struct ReplicaState {
     /// `accepts_checkpointed_start`.
     checkpointed_start: Offset,
     availability: Availability,
-    /// How often the log was truncated or restarted.
+    /// How many times the log was truncated or restarted.
     cuts: u64,
-    /// How often compacted segments replaced others.
+    /// How many times compacted segments, or a moved copy, replaced the log's segments.
     swaps: u64,
     compaction_guard: CompactionGuard,
     /// The end of the records that producers were told are written, committed or not.
     acked_end: Offset,
-    /// New metadata for this leader that says that acks are for written records. It is applied once
-    /// all records are written.
+    /// New metadata that changes this leader's durability to `Written`. It is applied once all
+    /// deferred records are written.
     pending_view: Option<Box<LeadershipView>>,
     /// Set while the leader epoch is too low for this log to lead or follow in it.
     epoch_request: Option<Box<IsrProposal>>,
@@ -177,7 +177,6 @@ impl Partition {
         })
     }
 
-    /// The log directory that the replica is in.
     pub fn directory(&self) -> &Arc<Directory> {
         self.directory.get()
     }
@@ -191,12 +190,11 @@ impl Partition {
         }
     }
 
-    /// Counts this partition for a line in the log.
+    /// Counts an incident of this partition for the broker's log.
     pub fn incident(&self, incident: Incident) {
         self.core.incident_in(self.at, incident, || self.name());
     }
 
-    /// The topic's settings for fetch requests of old versions.
     pub fn fetch_settings(&self) -> FetchSettings {
         self.settings.read().fetch_settings
     }
@@ -219,8 +217,7 @@ impl Partition {
         }
     }
 
-    /// No broker leads, or the metadata does not say which: this replica neither serves nor
-    /// follows.
+    /// Makes this replica neither lead nor follow, because the metadata names no leader.
     pub fn become_idle(self: &Arc<Self>, leader_epoch: LeaderEpoch) {
         let mut state = self.state.lock();
         if leader_epoch >= state.leader_epoch && state.availability == Availability::Online {
@@ -229,14 +226,14 @@ impl Partition {
         }
     }
 
-    /// The metadata does not have this broker's current registration yet, so the replica's role no
-    /// longer applies.
+    /// Ends the replica's role, because the metadata does not have this broker's current
+    /// registration yet.
     pub fn resign(self: &Arc<Self>) {
         self.leave_role(&mut self.state.lock(), &AppendError::NotLeaderOrFollower);
     }
 
-    /// A write to the directory is blocked and may hold the lock of this replica's state. Fails the
-    /// waiting requests, so that clients look for another leader.
+    /// Fails the waiting requests, so that clients look for another leader. Used while a write to
+    /// the directory is blocked, so it does not wait for the lock that the write may hold.
     pub fn fail_waiters(&self) {
         self.commits.lock().fail(&AppendError::NotLeaderOrFollower);
         if let Some(mut state) = self.state.try_lock() {
@@ -245,8 +242,8 @@ impl Partition {
         }
     }
 
-    /// The directory failed: fails the waiting requests. The replica serves nothing until the
-    /// broker restarts.
+    /// Fails the waiting requests after the directory has failed. The replica serves nothing until
+    /// the broker restarts.
     pub fn go_offline(self: &Arc<Self>) {
         let mut state = self.state.lock();
         if state.availability == Availability::Online {
@@ -256,8 +253,7 @@ impl Partition {
         }
     }
 
-    /// Ends the replica before its deletion: fails the waiting requests, and nothing more is
-    /// written.
+    /// Closes the replica before its deletion: waiting requests fail, and nothing more is written.
     pub fn end(self: &Arc<Self>) {
         let mut state = self.state.lock();
         state.availability = if self.core.is_deleted(self.at) { Availability::Deleted } else { Availability::Closed };
@@ -303,17 +299,16 @@ impl Partition {
         Ok(())
     }
 
-    /// Prepares a follower for acks that mean `durability`. If they are for written records, none
-    /// should stay in memory until the next flush. Records that cannot be written now are not
-    /// acked.
+    /// Prepares a follower to ack with this `durability`. With `Written`, no record may stay in
+    /// memory until the next flush. Records that cannot be written now are not acked.
     fn prepare_acks(self: &Arc<Self>, state: &mut ReplicaState, durability: Durability) {
         if durability == Durability::Written {
             self.write_out(state);
         }
     }
 
-    /// The same for a leader, which acks everything in its log. If some records cannot be written
-    /// now, acks stay for flushed records until they are.
+    /// Like [`prepare_acks`](Self::prepare_acks) for a leader, which acks everything in its log. If
+    /// some records cannot be written now, the durability stays `Flushed` until they are.
     fn prepare_to_lead(self: &Arc<Self>, state: &mut ReplicaState, view: LeadershipView) -> LeadershipView {
         let is_ready = view.durability != Durability::Written || self.write_out(state);
         state.pending_view = (!is_ready).then(|| Box::new(view.clone()));

@@ -15,35 +15,35 @@ use super::{Availability, Partition, ReplicaState};
 use crate::disk::directory::Directory;
 use crate::settings::TopicSettings;
 
-/// How long records may count as flushed later than they are, because a copy has to have them, too.
+/// The longest time that flushed records are not counted as flushed while a copy takes over.
 const HOLD_MAX: Duration = Duration::from_millis(500);
 /// The most bytes that are copied while the replica is locked.
 const LAST_BYTES_MAX: usize = 4 << 20;
 
-/// Changes when records that a copy has may be gone from the log, or others in their place.
+/// Changes whenever records that a copy already has may have been removed from the log or replaced.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct LogVersion {
     generation: u64,
     swaps: u64,
 }
 
-/// Records count as flushed only up to an offset for a moment.
+/// While a copy takes over, records count as flushed only below `upto`, at most until `until`.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct HeldFlushes {
     pub upto: Offset,
     until: MonotonicTime,
 }
 
-/// What a replica has for its copy.
+/// The result of reading a replica's log for its copy.
 pub(crate) enum CopyRead {
     Records {
         chunks: Vec<Bytes>,
         log_start_offset: Offset,
         high_watermark: Offset,
-        /// Whether the log had more.
+        /// Whether the log has more records.
         more: bool,
     },
-    /// They have to be read from the disk first.
+    /// The records have to be read from the disk first.
     Cold(ColdRead),
     /// The two logs have to be compared again.
     Changed,
@@ -54,11 +54,11 @@ pub(crate) struct CopyComparison {
     pub logs: LogComparison,
     pub version: LogVersion,
     pub log_start_offset: Offset,
-    /// The producers that a copy has to know that begins at the log start offset.
+    /// The producer states for a copy that has to start at the log start offset.
     pub producers: Bytes,
 }
 
-/// Why a copy cannot go on.
+/// Why a copy cannot continue.
 #[derive(Debug, Clone, thiserror::Error)]
 pub(crate) enum CopyError {
     #[error("the replica is not available any more")]
@@ -154,9 +154,9 @@ impl Partition {
         }
     }
 
-    /// From now on no more records count as flushed. A copy that has flushed what counts by now can
-    /// take over at once, however much is written. If it does not within a moment, records count
-    /// again.
+    /// Stops counting further records as flushed. A copy that has flushed the records counted so
+    /// far can then take over at once, however much is still appended. The hold ends after
+    /// [`HOLD_MAX`].
     pub fn hold_flushes(self: &Arc<Self>) {
         let mut state = self.state.lock();
         let upto = state.position().flushed;
@@ -172,7 +172,7 @@ impl Partition {
         }
     }
 
-    /// Time passed.
+    /// Ends the hold on flushes if its time is over.
     pub(super) fn check_held_flushes(self: &Arc<Self>, state: &mut ReplicaState) {
         let Some(held) = state.held_flushes else { return };
         if self.core.now() >= held.until {
@@ -183,9 +183,9 @@ impl Partition {
         }
     }
 
-    /// Replaces the log by its copy, if that has everything: all records, as far as they count as
-    /// flushed on the disk, and the log start that would survive a crash. Returns the directory of
-    /// the old log's files.
+    /// Replaces the log by its copy if the copy is complete: it has all records, has flushed those
+    /// that count as flushed, and its log start would survive a crash. Returns the directory of the
+    /// old log's files.
     pub fn take_over(
         self: &Arc<Self>,
         copy: &Arc<Partition>,
@@ -214,7 +214,7 @@ impl Partition {
         drop(write);
         std::mem::swap(&mut state.log, &mut next.log);
         self.directory.move_to(directories, index);
-        // Nothing may be written down about the old log any more.
+        // `next` holds the old log now, which must not be written or checkpointed any more.
         next.availability = Availability::Offline;
         next.log.abandon_files();
         (state.durable_log_start, state.checkpointed_start) = (next.durable_log_start, next.checkpointed_start);
@@ -228,8 +228,8 @@ impl Partition {
         Ok(Some(old_path))
     }
 
-    /// Copies what was appended since the last read, if it is little and in memory. Returns whether
-    /// the copy has everything.
+    /// Copies the records appended since the last read, if they are few and in memory. Returns
+    /// whether the copy is complete.
     fn copy_last_records(&self, state: &ReplicaState, next: &mut ReplicaState) -> Result<bool, CopyError> {
         let (end, now) = (state.log.log_end_offset(), self.core.wall_time());
         let mut left = LAST_BYTES_MAX;
@@ -251,7 +251,7 @@ impl Partition {
 
 /// The copy's side.
 impl Partition {
-    /// Whether its files do not have a replica's name yet.
+    /// Whether the copy's directory does not have a replica's name yet.
     pub fn is_future(&self) -> bool {
         self.future_path.is_some()
     }
@@ -282,7 +282,7 @@ impl Partition {
         Ok(false)
     }
 
-    /// Removes all records, because some of those that the replica no longer has may be among them.
+    /// Empties the copy, because it may have records that compaction has removed from the replica.
     pub fn restart(self: &Arc<Self>, at: Offset, producers: &Bytes) -> Result<(), CopyError> {
         let mut state = self.state.lock();
         state.check_copy()?;
@@ -292,7 +292,7 @@ impl Partition {
         Ok(())
     }
 
-    /// Whether the disk has as much room as clients need.
+    /// Fails unless the disk has as much room as a client's write needs.
     pub fn check_space(&self, bytes: usize) -> Result<(), CopyError> {
         let directory = self.directory();
         if directory.has_space(bytes, true) { Ok(()) } else { Err(CopyError::Full(directory.path.clone())) }
@@ -375,7 +375,7 @@ impl ReplicaState {
 }
 
 impl LogVersion {
-    /// Whether compacted segments have replaced others since.
+    /// Whether compacted segments have replaced others since `earlier`.
     pub fn was_compacted_since(self, earlier: LogVersion) -> bool {
         self.swaps != earlier.swaps
     }

@@ -124,8 +124,8 @@ impl Partition {
         Ok((fetched, Some(upto)))
     }
 
-    /// The same for a consumer that prefers a follower to a leader that is further away (KIP-392). After
-    /// any error it goes back to the leader.
+    /// Like [`check_fetch`](Self::check_fetch), on a follower that is nearer to the consumer than
+    /// the leader (KIP-392). After any error the consumer goes back to the leader.
     fn check_nearby(&self, state: &ReplicaState, read: &FetchRead) -> Result<(Fetched, Option<Offset>), FetchError> {
         if !matches!(state.role, Role::Follower(_)) || !self.core.contact.is_live(self.core.now()) {
             return Err(FetchError::NotLeaderOrFollower);

@@ -35,7 +35,7 @@ pub(crate) struct FollowerRecords {
 
 /// Why records cannot be sent now, although the log has more.
 pub(crate) enum SendDelay {
-    /// They have to be read from the disk first.
+    /// The records have to be read from the disk first.
     Cold(ColdRead),
     /// The quota of the follower or of this broker is used up.
     Throttled,

@@ -17,7 +17,7 @@ pub(crate) enum Certainty {
     /// within a session. Another broker may have become leader since, so errors that clients treat
     /// as final are not sent.
     Followed,
-    /// Another broker may have led for long.
+    /// Another broker may have been the leader for some time.
     Lost,
 }
 
@@ -81,8 +81,8 @@ impl Partition {
         }
     }
 
-    /// A follower's stream broke. The follower may still follow this leader and open another
-    /// stream.
+    /// Handles a follower's broken stream. The follower may still follow this leader and open
+    /// another stream.
     pub fn stream_broken(self: &Arc<Self>, key: SubscriptionKey, probed: Option<MonotonicTime>) {
         let mut state = self.state.lock();
         self.lose_stream(&mut state, key, probed);

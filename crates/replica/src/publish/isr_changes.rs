@@ -9,7 +9,7 @@ use crate::ReplicaManager;
 use crate::incidents::{Incident, STOPS, TAKEN_OUT};
 
 impl ReplicaManager {
-    /// Call it before the leaders learn of the change, while they still know its cause.
+    /// Call it before the leaders learn of the change, while they still know why it happened.
     pub(super) fn report_isr_changes(&self, delta: &MetadataDelta, earlier: &MetadataImage, image: &MetadataImage) {
         let (core, me) = (&self.inner.core, self.inner.core.me());
         // A large change takes a broker out of ISRs in several entries, and changes its state last.
@@ -26,7 +26,7 @@ impl ReplicaManager {
             core.metrics.isr_shrinks.add(u64::from(left().next().is_some()));
             core.metrics.isr_expands.add(u64::from(joined().next().is_some()));
             let name = || format!("{}-{}", change.topic, change.at.partition);
-            // A replica that was moved away is not missed.
+            // A replica that was moved to another broker is not reported.
             for broker in left().filter(|id| after.has_replica(*id)) {
                 let cause = cause_in_metadata(broker, earlier, image);
                 let cause = cause.unwrap_or_else(|| self.cause_at_leader(change.at, broker));

@@ -1,4 +1,5 @@
-//! Applies changes of the metadata to the replicas on this broker. A change costs what it touches.
+//! Applies changes of the metadata to the replicas on this broker. The cost of a change depends
+//! only on the partitions that it touches.
 //!
 //! This file gives replicas their roles. `creating`, `removing` and `reconfiguring` do the rest,
 //! `isr_changes` reports what happened, and `awaited` says whether the broker has caught up.
@@ -43,7 +44,7 @@ impl ReplicaManager {
         for broker in &delta.brokers {
             let (old, new) = (before.broker(*broker), image.broker(*broker));
             let durability = |registration: &Arc<BrokerRegistration>| registration.log_durability;
-            // Followers only have to know what acks guarantee.
+            // Another broker's registration matters to followers only if its durability changes.
             let concerns_all = *broker == me || old.map(durability) != new.map(durability);
             let is_led = |at: &TopicIdPartition| image.partition(*at).is_some_and(|state| state.leader == Some(me));
             affected.extend(publishing.shared.with(*broker).filter(|at| concerns_all || is_led(at)));
@@ -55,7 +56,7 @@ impl ReplicaManager {
         self.inner.core.contact.metadata_applied(image.version);
     }
 
-    /// This broker has registered under a new epoch. Roles taken under an earlier epoch end.
+    /// Takes the epoch of this broker's new registration. Roles taken under an earlier epoch end.
     pub fn registered(&self, broker_epoch: BrokerEpoch) {
         self.take_broker_epoch(broker_epoch);
         self.inner.core.contact.registered();
@@ -132,13 +133,14 @@ impl ReplicaManager {
         }
     }
 
-    /// Gives a replica the role that the image says, and creates it if necessary.
+    /// Gives a replica its role in the image, and creates it if necessary.
     fn apply_state(&self, at: TopicIdPartition, topic: &TopicImage, state: &PartitionImage, image: &MetadataImage) {
         let core = &self.inner.core;
         let me = core.me();
         let existing = self.inner.partitions.read().get(&at).cloned();
         // The image shows the roles of this broker's previous run, which must not be taken up
-        // again. A replica that it does not give to this broker may be here by a newer one.
+        // again. Nothing is deleted either: a newer image may have assigned a replica to this
+        // broker.
         if !self.is_registered_in(image) {
             if let Some(partition) = existing {
                 partition.resign();

@@ -11,11 +11,12 @@ use crate::ReplicaManager;
 use crate::partition::Partition;
 use crate::settings::{PRODUCER_ID_EXPIRATION_MS, TopicSettings};
 
-/// The settings of topics and brokers on which leaders and followers act.
+/// The topic and broker settings that affect how replicas lead and follow.
 const OF_ROLES: [&str; 4] = ["min.insync.replicas", "unclean.leader.election.enable", "durability", "log.durability"];
 
 impl ReplicaManager {
-    /// Adds the partitions to `affected` whose roles have to be applied again.
+    /// Applies the changed settings, and adds the partitions whose roles have to be applied again
+    /// to `affected`.
     pub(super) fn reconfigure(
         &self,
         delta: &MetadataDelta,
@@ -25,7 +26,7 @@ impl ReplicaManager {
     ) {
         let core = &self.inner.core;
         let of = |topic: &str| Arc::new(TopicSettings::of(topic, image, &core.config));
-        // No topic has an empty name.
+        // No topic has an empty name, so `of("")` gives the defaults.
         let (defaults, mut of_topics) = (LazyCell::new(|| of("")), HashMap::new());
         for resource in &delta.configs {
             let changed = changed_keys(resource, before, image);
@@ -42,8 +43,8 @@ impl ReplicaManager {
         }
     }
 
-    /// Applies what is not a setting of replicas, and returns the replicas whose settings may have
-    /// changed.
+    /// Applies the broker-wide settings (throttles, cordons), and returns the replicas whose own
+    /// settings may have changed.
     fn reconfigure_broker_or_topic(
         &self,
         resource: &ConfigResource,

@@ -4,7 +4,8 @@ use std::sync::Arc;
 use raftsman_metadata::{MetadataDelta, PartitionImage};
 use raftsman_types::{BrokerId, TopicIdPartition};
 
-/// The partitions with a replica on this broker, by each broker that has one, including this one.
+/// For each broker, including this one, the partitions that have a replica both there and on this
+/// broker.
 #[derive(Default)]
 pub(crate) struct SharedPartitions(BTreeMap<BrokerId, BTreeSet<TopicIdPartition>>);
 

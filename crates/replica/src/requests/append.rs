@@ -31,7 +31,6 @@ pub enum AppendOrigin {
     Coordinator(LeaderEpoch),
 }
 
-/// The result of an append.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Appended {
     /// The offset of the first record. For a repeated batch, that of its first copy.
@@ -116,7 +115,8 @@ impl AppendError {
             AppendError::Invalid { code, .. } => *code,
             AppendError::OutOfOrderSequence(_) => ErrorCode::OutOfOrderSequenceNumber,
             AppendError::InvalidProducerEpoch(_) => ErrorCode::InvalidProducerEpoch,
-            // Clients of all versions retry after this one, and the coordinator then says more.
+            // Clients of all versions retry after this code, and the retry gets the coordinator's
+            // exact error.
             AppendError::TransactionEnded => ErrorCode::NotEnoughReplicas,
             AppendError::UnknownProducer(_) => ErrorCode::UnknownProducerId,
         }

@@ -2,7 +2,7 @@ use raftsman_types::{ErrorCode, LeaderEpoch, Offset};
 
 use crate::AppendError;
 
-/// Records that the leader has deleted, and its followers may not have yet.
+/// A deletion that the leader has done, and that its followers may not have done yet.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct RecordsDeleted {
     /// Records below this offset are deleted.
@@ -23,11 +23,7 @@ pub enum DeleteRecordsError {
     #[error(
         "cannot delete before offset {offset}: only records below the high watermark {high_watermark} can be deleted"
     )]
-    OffsetOutOfRange {
-        /// The requested offset.
-        offset: Offset,
-        high_watermark: Offset,
-    },
+    OffsetOutOfRange { offset: Offset, high_watermark: Offset },
     /// The topic is only compacted.
     #[error("the topic's cleanup.policy does not include delete")]
     PolicyViolation,
@@ -53,7 +49,6 @@ impl DeleteRecordsError {
 }
 
 impl From<AppendError> for DeleteRecordsError {
-    /// The error for requests that wait for a deletion.
     fn from(error: AppendError) -> DeleteRecordsError {
         match error {
             AppendError::Storage => DeleteRecordsError::Storage,

@@ -115,7 +115,7 @@ pub enum FetchError {
     /// The log directory has failed. The broker's log has the error.
     #[error("the partition's log directory is offline")]
     Storage,
-    /// The broker's log says where.
+    /// The broker's log has the location of the panic.
     #[error("reading the records ended in a panic, which is a bug in Raftsman")]
     Panicked,
 }

@@ -2,7 +2,7 @@
 
 use raftsman_types::{LeaderEpoch, Offset};
 
-/// What a client's transactional batch needs besides [`AppendOrigin::Client`](crate::AppendOrigin).
+/// What the append of a transactional batch needs to know, in addition to a plain client's batch.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct TransactionalBatch {
     pub status: TransactionStatus,
@@ -24,8 +24,9 @@ pub enum TransactionStatus {
     Unchecked,
 }
 
-/// Where a log stood before a transaction's coordinator was asked. If a marker ends the transaction
-/// between the answer and the append, the append fails: nobody would end it again.
+/// The state of a log before the transaction's coordinator was asked. If a marker ends the
+/// transaction between the answer and the append, the append fails: no further marker would follow
+/// it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct TransactionGuard {
     pub(crate) leader_epoch: LeaderEpoch,

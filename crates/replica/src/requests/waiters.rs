@@ -34,7 +34,7 @@ impl CommitWaiters {
         receiver
     }
 
-    /// Everything below `high_watermark` is committed.
+    /// Answers the requests that wait for offsets below `high_watermark`.
     pub fn committed(&mut self, high_watermark: Offset) {
         while let Some((offset, _)) = self.waiting.front()
             && *offset < high_watermark
@@ -55,10 +55,10 @@ impl CommitWaiters {
     }
 }
 
-/// What a reader of several partitions has not looked at yet.
+/// The partitions that have changed since a reader last checked.
 #[derive(Default)]
 pub(crate) struct ChangedPartitions {
-    /// The reader's own numbers of the partitions with news.
+    /// The partitions, by the numbers that the reader gave them.
     partitions: Mutex<HashSet<u32>>,
     signal: Notify,
 }
@@ -81,7 +81,7 @@ impl ChangedPartitions {
     }
 }
 
-/// Fetch requests and sessions that want to hear of a partition's commits. They stay until they are
+/// The fetch requests and sessions that watch a partition's commits. They stay until they are
 /// removed.
 #[derive(Default)]
 pub(crate) struct ReadWaiters {
@@ -97,7 +97,7 @@ impl ReadWaiters {
         self.waiting.retain(|(number, waiting)| *number != partition || !Arc::ptr_eq(waiting, changed));
     }
 
-    /// There are more records to read, or the partition's leader has changed.
+    /// Tells all readers that there are more records, or that the partition's leader has changed.
     pub fn wake(&self) {
         for (partition, changed) in &self.waiting {
             changed.add(*partition);

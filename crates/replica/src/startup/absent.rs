@@ -30,8 +30,8 @@ pub(crate) struct AbsentReplicas {
     /// Replicas with a directory but without a topic id. Their creation was interrupted and is
     /// completed later.
     incomplete: BTreeSet<TopicPartition>,
-    /// Replicas that existed before this broker started, when the metadata does not say in which
-    /// directory.
+    /// Replicas that existed before this broker started, and whose directory the metadata does not
+    /// name.
     directory_unknown: Mutex<BTreeSet<TopicIdPartition>>,
     /// Replicas that are not created because they may be in a failed directory.
     in_failed_directory: Mutex<BTreeSet<TopicIdPartition>>,
@@ -65,14 +65,14 @@ impl AbsentReplicas {
         if self.in_failed_directory.lock().contains(&at) { Absence::Offline } else { Absence::NotHere }
     }
 
-    /// The replica no longer belongs on this broker.
+    /// Forgets a replica that no longer belongs on this broker.
     pub fn forget(&self, at: TopicIdPartition) {
         self.directory_unknown.lock().remove(&at);
         self.in_failed_directory.lock().remove(&at);
     }
 
-    /// This broker has registered again. The image with the new registration will show which
-    /// replicas the metadata counts on.
+    /// Clears the missing replicas after a new registration. The image with that registration will
+    /// show which replicas the metadata counts on.
     pub fn registered(&self) {
         self.set_missing(MissingReplicas::default());
     }

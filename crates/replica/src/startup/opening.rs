@@ -21,7 +21,7 @@ use crate::startup::progress::{OpeningProgress, ProgressReport};
 /// The most replicas that are recovered and then synced together. That is enough to make one sync
 /// of the whole volume cheap for each, and few enough to keep all their files open.
 const TOGETHER_MAX: usize = 128;
-/// The least number, which works with any limit of open files.
+/// The fewest replicas that are opened together. This works with any limit of open files.
 const TOGETHER_MIN: usize = 4;
 
 /// How many replicas each of `threads` threads may open together. All threads together use half of
@@ -82,8 +82,8 @@ impl Opening<'_> {
         parallel_map(&groups, threads, |group| self.open_group(group)).into_iter().flatten().collect()
     }
 
-    /// Opens copies of replicas that were moving here. Those that cannot be used are removed: they
-    /// are made again.
+    /// Opens copies of replicas that were moving here. Those that cannot be used are removed: the
+    /// move creates them again.
     pub fn open_copies(&self, found: Vec<PartitionDirectory>, threads: usize, together: usize) -> Vec<Arc<Partition>> {
         let remove = |path: &Path| {
             self.directory.retire(self.core, &[path.to_owned()], Duration::ZERO);

@@ -35,13 +35,13 @@ impl OpeningProgress {
         OpeningProgress { replicas, opened: AtomicUsize::new(0), checked_bytes: AtomicU64::new(0), log_interval }
     }
 
-    /// One more replica is open, or known to be damaged.
+    /// Counts a replica that is open, or known to be damaged.
     pub fn opened(&self, now: MonotonicTime) -> Option<ProgressReport> {
         self.opened.fetch_add(1, Ordering::Relaxed);
         self.report_if_due(now)
     }
 
-    /// More bytes of batches were checked.
+    /// Counts bytes of batches that were checked.
     pub fn checked(&self, bytes: u64, now: MonotonicTime) -> Option<ProgressReport> {
         self.checked_bytes.fetch_add(bytes, Ordering::Relaxed);
         self.report_if_due(now)
@@ -52,7 +52,7 @@ impl OpeningProgress {
     }
 
     fn report_if_due(&self, now: MonotonicTime) -> Option<ProgressReport> {
-        // If another thread holds the lock, it checks at the same time.
+        // If the lock is taken, another thread is making the same check.
         let due = self.log_interval.try_lock().is_some_and(|mut log_interval| log_interval.is_due(now));
         due.then(|| ProgressReport {
             opened: self.opened.load(Ordering::Relaxed),

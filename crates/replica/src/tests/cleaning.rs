@@ -113,8 +113,7 @@ fn every_replica_compacts_its_log_while_consumers_read() {
     assert_eq!(left, newest(89));
     assert!(count < 15 * KEYS, "{count} records");
 
-    // The checkpoint keeps how far the log was compacted after a kill, and a new replica gets all
-    // keys.
+    // The compacted offset in the checkpoint survives a kill, and a new replica gets all keys.
     await_condition("the checkpoint is written", || {
         std::fs::read_to_string(cluster.path(2).join("cleaner-offset-checkpoint"))
             .is_ok_and(|text| text.contains("orders 0 "))

@@ -15,7 +15,7 @@ use crate::{Acks, AppendError, AppendOrigin, DeleteRecordsError, FetchError, Iso
 fn with_memory(brokers: i32, min_insync_replicas: u32) -> (Cluster, MemoryFs) {
     let memory = MemoryFs::new();
     let file_systems: BTreeMap<i32, Arc<dyn FileSystem>> = [(1, Arc::new(memory.clone()) as _)].into();
-    // Nothing is written but what a test causes.
+    // No checkpoints, so that the only writes are those that a test causes.
     let configure = |config: &mut ReplicaConfig| config.checkpoint_interval = Duration::from_secs(3600);
     (Cluster::on(brokers, min_insync_replicas, file_systems, configure), memory)
 }

@@ -205,8 +205,8 @@ fn a_log_restarted_on_a_full_disk_restores_no_deleted_records() {
     assert_eq!(cluster.controller.offline(), []);
 }
 
-/// A batch waits in memory for its flush, which finds the disk full, when the topic's acks become
-/// acks for written records.
+/// A batch waits in memory because its flush finds the disk full. Then the topic changes to
+/// `durability=written`.
 #[test]
 fn unwritten_records_are_not_acked_as_written() {
     let disk = MemoryFs::new();

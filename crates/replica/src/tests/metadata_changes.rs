@@ -79,7 +79,7 @@ fn directories_in(broker: &Broker, path: &str) -> usize {
 #[test]
 fn leaderships_are_given_up_and_taken_over_without_touching_a_file() {
     let mut broker = leader_of_many(A);
-    // This flushes what the creation of the logs has left.
+    // This flushes the files that were written when the logs were created.
     elect(&mut broker, 1);
     let before = broker.fs.changes();
     elect(&mut broker, 2);

@@ -34,7 +34,8 @@ fn a_replica_moves_while_it_is_written_to_and_back_again() {
     broker.check("after a restart", "/a");
 }
 
-/// After any number of steps the broker is killed, or its machine loses power. Then the move goes on.
+/// The broker is killed, or its machine loses power, after any number of steps. The move then
+/// continues.
 #[test]
 fn a_crash_at_any_step_loses_nothing() {
     for loses_power in [false, true] {
@@ -71,7 +72,7 @@ fn a_crash_at_any_step_loses_nothing() {
     }
 }
 
-/// As above, but within the steps: before each single change of a file.
+/// Like the test above, but crashes within the steps: before each change of a file.
 #[test]
 fn a_crash_between_any_two_changes_of_files_loses_nothing() {
     for fault in [Fault::PowerCut, Fault::ErrorFromHere(std::io::ErrorKind::Other)] {
@@ -204,7 +205,7 @@ fn a_truncated_log_is_copied_as_it_is_now() {
     broker.check("truncated", "/b");
 }
 
-/// Kafka does the same with the directory of a replica that the broker does not have yet.
+/// As in Kafka, a directory can be chosen for a replica that the broker does not have yet.
 #[test]
 fn the_directory_of_a_new_replica_can_be_chosen() {
     let mut broker = Broker::start();
@@ -236,7 +237,7 @@ fn cordoned_directories_get_no_replicas() {
     broker.check("uncordoned", "/b");
 }
 
-/// Bytes a second for moves limit them, and nothing else.
+/// The rate for moves between directories limits those moves and nothing else.
 #[test]
 fn moves_are_throttled() {
     let mut broker = Broker::start();

@@ -224,7 +224,7 @@ fn directories_are_opened_in_parallel_and_a_failed_one_does_not_affect_the_other
 fn a_simulation_opens_its_directories_one_by_one_on_its_own_thread() {
     let fs = MemoryFs::new();
     let files = four_directories(&fs);
-    // Even if the configuration allows more threads.
+    // Everything runs on this thread, even if the configuration allows more threads.
     let config = ReplicaConfig { recovery_threads: 3, ..ReplicaConfig::new(BrokerId(1)) };
     let (link, clock) = (Arc::new(NoController::default()), BarrierClock::of(1));
     let manager = ReplicaManager::open_in(Drivers::Stepped, config, files, link, clock.clone()).unwrap();

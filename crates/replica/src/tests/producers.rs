@@ -3,7 +3,7 @@ use std::time::Duration;
 use super::cluster::{AT, Cluster, await_condition, idempotent_batch};
 use crate::{Acks, AppendError, AppendOrigin, ReplicaConfig};
 
-/// `producer.id.expiration.ms`
+/// Tests `producer.id.expiration.ms`.
 #[test]
 fn producers_that_are_idle_for_long_are_forgotten() {
     fn configure(config: &mut ReplicaConfig) {

@@ -458,7 +458,8 @@ fn a_replica_that_was_moved_away_is_deleted_here_and_copied_there() {
 fn metadata_from_before_the_registration_deletes_no_replica() {
     let cluster = Cluster::start(2, 1);
     cluster.produce(1, Acks::All, &["a"]).unwrap();
-    // What a broker may hear first after a restart: another registration, and other replicas.
+    // After a restart a broker may first get older metadata, with another registration and other
+    // replicas.
     cluster.controller.change(|image| {
         let mut earlier = (**image.broker(BrokerId(2)).unwrap()).clone();
         earlier.broker_epoch = BrokerEpoch(earlier.broker_epoch.0 - 1);

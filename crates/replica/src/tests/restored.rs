@@ -6,7 +6,7 @@ use raftsman_types::{BrokerId, LeaderEpoch};
 use super::cluster::{AT, Cluster, await_condition, ids};
 use crate::Acks;
 
-/// Starts a broker as the only in-sync replica, and has it write each value in its epoch.
+/// Starts a broker as the only in-sync replica, and writes each value in the given epoch.
 fn write_alone(cluster: &mut Cluster, id: i32, records: &[(i32, &str)]) {
     let lead = |cluster: &Cluster, epoch| {
         cluster.controller.change_partition(|state| {

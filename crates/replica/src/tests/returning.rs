@@ -58,7 +58,7 @@ fn put(cluster: &Cluster, producer: Option<i64>, key: &str, value: Option<&str>)
     })
 }
 
-/// Has these brokers compact often enough to remove a transaction's records, and then its marker.
+/// Compacts on these brokers often enough to remove a transaction's records, and then its marker.
 fn compact(cluster: &Cluster, brokers: &[i32]) {
     for _ in 0..4 {
         let upto = put(cluster, None, "filler", Some(""));

@@ -94,7 +94,7 @@ fn a_replica_removed_from_the_list_is_no_longer_throttled() {
     }
 }
 
-/// Checks only the least duration, which also holds on a slow machine.
+/// Checks only the minimum duration, which also holds on a slow machine.
 #[test]
 fn catching_up_is_no_faster_than_the_rate() {
     const RATE: usize = 1 << 20;

@@ -73,7 +73,7 @@ fn changes_of_the_isr_are_counted_by_the_leader() {
     };
     assert_eq!(counted(1), (0, 0));
     cluster.controller.change_partition(|partition| partition.isr = ids(&[1, 2]));
-    // The follower is in sync, so the leader has it back.
+    // The follower has caught up, so the leader adds it to the ISR again.
     await_condition("the follower is in the ISR again", || counted(1) == (1, 1));
     assert_eq!((counted(2), counted(3)), ((0, 0), (0, 0)));
     let measured = cluster.manager(1).measure_assigned();
@@ -97,7 +97,7 @@ fn traffic_is_counted_by_topic_and_outlives_its_replicas() {
     let numbers = [&counted.bytes_in, &counted.records_in, &counted.bytes_out, &counted.failed_writes].map(|c| c.get());
     assert_eq!((&*name, numbers), ("orders", [size as u64, 10, 7, 1]));
     drop(counted);
-    // The topic is still there, so its sums must not fall.
+    // The topic still exists, so its counters must not fall.
     cluster.controller.change_partition(|partition| partition.replicas = ids(&[2]));
     assert!(cluster.manager(1).measure().is_empty());
     assert_eq!(traffic().len(), 1);

@@ -1,9 +1,9 @@
 //! What consumers have not read yet: how many records, and how old the first of them is.
 //!
-//! The number comes from the replica's state. The age needs the record's timestamp. It is taken
-//! from recent records in memory, or from an earlier question about the same record, or from the
-//! log's files as far as they are in memory. What is not, is read after the answer, for the next
-//! question.
+//! The number comes from the replica's state. The age needs the record's timestamp. It comes from
+//! the recent records in memory, from an earlier lookup of the same record, or from the log's files
+//! if they are in the page cache. Any other timestamp is read from the disk after the answer, for
+//! the next request.
 
 mod remote;
 mod times;
@@ -23,9 +23,9 @@ use crate::ReplicaManager;
 use crate::partition::Partition;
 use crate::publish::address_of;
 
-/// How long one answer may look into the logs' files.
+/// The longest time that one request spends on lookups in the logs' files.
 const FILE_LOOKUPS: Duration = Duration::from_millis(20);
-/// How long records may be looked up after an answer.
+/// The longest time spent on lookups from the disk after an answer.
 const LATE_LOOKUPS: Duration = Duration::from_millis(500);
 
 /// The offset that a consumer reads next.
@@ -53,7 +53,7 @@ impl ReplicaManager {
         for (index, (at, offset)) in positions.iter().enumerate() {
             let Some(partition) = image.partition(*at) else { continue };
             let Some(leader) = partition.leader else { continue };
-            // An in-sync replica has the committed records, but for those of the last moment.
+            // An in-sync replica knows of all committed records except the very latest.
             match self.partition(*at).filter(|_| partition.isr.contains(&me)) {
                 Some(replica) => {
                     here.push(index);
@@ -77,7 +77,7 @@ impl ReplicaManager {
         answers
     }
 
-    /// The same, as far as this broker's replicas know.
+    /// Like [`unread`](Self::unread), from this broker's replicas only.
     pub(crate) async fn unread_here(&self, positions: Vec<Position>) -> Vec<Option<Unread>> {
         let replicas = positions.into_iter().map(|(at, offset)| Some((self.partition(at)?, offset)));
         self.unread_of(replicas.collect()).await
@@ -94,7 +94,7 @@ impl ReplicaManager {
         let measure = move || {
             let (unread, missing) = manager.look_at(&positions);
             drop((manager, positions));
-            // Who asked may have given up.
+            // The caller may have stopped waiting.
             let _ = sender.send(unread);
             let deadline = Instant::now() + LATE_LOOKUPS;
             for position in missing {
@@ -109,7 +109,7 @@ impl ReplicaManager {
         answered.await.unwrap_or(nothing)
     }
 
-    /// Also returns the first unread records whose times are not in memory.
+    /// Measures the positions. Also returns the first unread records whose times are not in memory.
     fn look_at(&self, positions: &[Option<(Arc<Partition>, Offset)>]) -> (Vec<Option<Unread>>, Vec<Position>) {
         let core = &self.inner.core;
         let (now, wall) = (core.now(), core.wall_time());
@@ -139,7 +139,7 @@ impl ReplicaManager {
         (unread.collect(), missing)
     }
 
-    /// Reads the time of a record from the disk, for the next question about it.
+    /// Reads the time of a record from the disk and stores it for the next request.
     fn find_time(&self, (at, offset): Position) {
         let Some(partition) = self.partition(at) else { return };
         let time_ms = partition.time_of(offset).unwrap_or_else(|cold| partition.time_from_disk(offset, cold));

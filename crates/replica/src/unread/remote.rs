@@ -10,10 +10,11 @@ use super::{Position, Unread};
 use crate::core::Core;
 use crate::follower_stream::fetch_stream::LeaderAddress;
 
-/// How long a leader may take to answer. Metrics are asked for again soon.
+/// How long a leader may take to answer. It can be short, because metrics are requested again soon.
 const TIMEOUT: Duration = Duration::from_millis(500);
 
-/// Asks a leader. The connection is closed afterwards, because the next question comes much later.
+/// Asks a leader what is unread. The connection is closed afterwards, because the next request
+/// comes much later.
 pub(super) async fn ask(
     core: &Core,
     leader: BrokerId,
@@ -57,7 +58,7 @@ fn request_to_pb(positions: &[Position]) -> pb::UnreadRequest {
 }
 
 /// # Errors
-/// A topic's id is malformed.
+/// If a topic id is malformed.
 pub(crate) fn positions_from_pb(request: &pb::UnreadRequest) -> Result<Vec<Position>, Status> {
     let position = |position: &pb::Position| {
         let id = id_from_bytes("topic_id", &position.topic_id).map_err(|e| Status::invalid_argument(e.to_string()))?;

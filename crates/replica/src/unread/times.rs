@@ -6,12 +6,12 @@ use raftsman_types::MonotonicTime;
 
 use super::Position;
 
-/// How long a time is kept that nobody asks for. Longer than the usual interval between two
-/// questions.
+/// How long an unused time is kept. Longer than the usual interval between two requests for
+/// metrics.
 const KEPT: Duration = Duration::from_secs(300);
 
-/// Times of records that were read from the logs' files, so that a consumer that stands still costs
-/// one lookup.
+/// Times of records that were read from the logs' files, so that a consumer that does not advance
+/// costs only one lookup.
 #[derive(Debug, Default)]
 pub(crate) struct RecordTimes(Mutex<HashMap<Position, KnownTime>>);
 

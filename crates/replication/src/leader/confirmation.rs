@@ -17,9 +17,10 @@ use super::{Leader, SubscriptionKey};
 pub enum FollowerConfirmation {
     /// No other replica can be elected.
     NotNeeded,
-    /// Each of them answered a probe that was sent at this time or later, and still followed.
+    /// Every replica that could be elected answered a probe that was sent at this time or later,
+    /// and was still following.
     Since(MonotonicTime),
-    /// At least one of them does not follow, or has not answered a probe.
+    /// At least one replica that could be elected does not follow, or has not answered a probe.
     Missing,
 }
 
@@ -38,8 +39,8 @@ impl Leader {
     /// How the followers confirm this leader.
     ///
     /// `unclean_default` applies if the metadata does not say whether unclean elections are
-    /// allowed; pass true if it is unknown. `probed` returns, for a subscription, when the last
-    /// probe was sent that was answered on its stream.
+    /// allowed; pass true if it is unknown. `probed` returns, for a subscription, the send time of
+    /// the last probe that was answered on its stream.
     pub fn confirmation(
         &self,
         unclean_default: bool,

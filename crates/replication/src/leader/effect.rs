@@ -13,7 +13,8 @@ pub struct IsrProposal {
     pub new_isr: Vec<(BrokerId, BrokerEpoch)>,
     /// Whether the leader has recovered from an unclean election.
     pub recovered: bool,
-    /// The last epoch in the sender's log, if it asks for a higher one instead of another ISR.
+    /// The last epoch in the sender's log, if the sender asks for a higher leader epoch instead of
+    /// a new ISR.
     pub log_epoch: Option<LeaderEpoch>,
 }
 

@@ -123,7 +123,7 @@ pub enum LeaderEvent {
     /// The stream of a subscription broke.
     StreamBroken {
         key: SubscriptionKey,
-        /// When the last probe was sent that was answered on it.
+        /// The send time of the last probe that was answered on the stream.
         probed: Option<MonotonicTime>,
     },
     /// A follower ended a subscription because its disk is full.

@@ -164,7 +164,7 @@ impl Leader {
             .fold(self.high_watermark, Offset::min)
     }
 
-    /// Whether a follower has all its records from this leader, and was a replica all the time.
+    /// Whether a follower got all its records from this leader, and has been a replica ever since.
     pub fn is_sole_source_of(&self, follower: BrokerId) -> bool {
         self.replicas.iter().any(|replica| replica.broker == follower && replica.began_empty)
     }
@@ -187,7 +187,7 @@ impl Leader {
         if in_sync < required { Err(NotEnoughReplicas { in_sync, required }) } else { Ok(()) }
     }
 
-    /// Processes an event and adds the effects that it has.
+    /// Processes an event and appends its effects to `effects`.
     pub fn step(&mut self, now: MonotonicTime, event: LeaderEvent, effects: &mut Vec<LeaderEffect>) {
         match event {
             LeaderEvent::Appended { log_end_offset } => self.appended(now, log_end_offset, effects),
@@ -225,7 +225,8 @@ impl Leader {
         alive.map(|replica| replica.log_start().unwrap_or(UNKNOWN_START)).fold(Offset::MAX, Offset::min)
     }
 
-    /// The low watermark can also fall: a broker that returns still has what was deleted meanwhile.
+    /// Recomputes the low watermark. It can also fall: a broker that returns still has what was
+    /// deleted meanwhile.
     fn move_low_watermark(&mut self, effects: &mut Vec<LeaderEffect>) {
         let to = self.followers_low_watermark().min(self.durable_start);
         if to != self.low_watermark {
@@ -334,8 +335,8 @@ impl Leader {
     }
 
     /// Ends a subscription. The follower's acked offsets stay valid, because its log has these
-    /// records. It leaves the ISR later, when it lags or the controller fences it. `probed` returns
-    /// which answered probe still counts, given the last one on earlier streams.
+    /// records. It leaves the ISR later, when it lags or the controller fences it. `probed` maps
+    /// the last probe answered on earlier streams to the one that counts from now on.
     fn subscription_ended(
         &mut self,
         now: MonotonicTime,
@@ -350,8 +351,8 @@ impl Leader {
         self.advance_high_watermark(now, effects);
     }
 
-    /// A follower's disk is full. It cannot write more records, so its removal from the ISR is
-    /// proposed at once, without the time that a slow follower gets.
+    /// Handles a follower whose disk is full. It cannot write more records, so its removal from the
+    /// ISR is proposed at once, without the time that a slow follower gets.
     fn follower_disk_full(&mut self, now: MonotonicTime, key: SubscriptionKey, effects: &mut Vec<LeaderEffect>) {
         let Some(replica) = self.replicas.iter_mut().find(|r| r.key == Some(key)) else { return };
         (replica.key, replica.probed_before) = (None, None);
@@ -432,9 +433,9 @@ impl Leader {
         }
     }
 
-    /// The maximal ISR counts for safety. A follower that is about to join counts, too: otherwise
-    /// the high watermark of a single leader would move ahead of it with every append, and it could
-    /// never join.
+    /// Whether the high watermark waits for this replica. For safety it waits for the maximal ISR.
+    /// It also waits for a follower that is about to join: otherwise the high watermark of a single
+    /// leader would move ahead with every append, and the follower could never join.
     fn holds_high_watermark(&self, replica: &ReplicaProgress, now: MonotonicTime) -> bool {
         self.isr.counts(replica.broker)
             || (replica.eligible

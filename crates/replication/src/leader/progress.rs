@@ -18,7 +18,7 @@ pub(super) struct ReplicaProgress {
     /// The newest subscription so far. Messages of an earlier stream may arrive late and must not
     /// end the newer subscription.
     pub newest: Option<SubscriptionKey>,
-    /// The last probe that it answered on streams that have broken since.
+    /// The send time of the last probe that the replica answered on streams that have broken since.
     pub probed_before: Option<MonotonicTime>,
     /// What it acked in this leader epoch, and under which broker epoch.
     acked: Option<AckedOffsets>,
@@ -40,23 +40,24 @@ pub(super) struct ReplicaProgress {
 /// A follower that reaches an earlier log end of the leader within this time is close enough to
 /// wait for.
 const NEAR: Duration = Duration::from_millis(250);
-/// So is one that needs this many acks, if its disk is slow. Records that arrive during one flush
-/// are part of the next, and those that arrive meanwhile of a third.
+/// A follower with a slow disk is also close enough if it needs at most this many acks. Records
+/// that arrive during one flush are part of the next flush, and those that arrive during that one
+/// are part of a third.
 const NEAR_ACKS: u32 = 3;
 /// A follower that takes longer is never close enough: all acks would take this long once it is in
 /// sync.
 const NEAR_MAX: Duration = Duration::from_secs(5);
-/// Added to twice that time. The follower should need no longer for the records that arrived
-/// meanwhile.
+/// The high watermark waits for a joining follower twice as long as it took to reach its last mark,
+/// plus this margin. It should need no longer for the records that arrived meanwhile.
 const JOIN_MARGIN: Duration = Duration::from_millis(250);
 
-/// An earlier log end of the leader. Reaching it shows that the follower had caught up with that
-/// time.
+/// An earlier log end of the leader. A follower that reaches it counts as caught up at the time
+/// `at`.
 #[derive(Debug, Clone, Copy)]
 struct LogEndMark {
     end: Offset,
     at: MonotonicTime,
-    /// Acks since then.
+    /// The number of acks since `at`.
     acks: u32,
 }
 
@@ -130,8 +131,8 @@ impl ReplicaProgress {
         })
     }
 
-    /// When the last probe was sent that it answered as a follower of this leader. `None` if it has
-    /// not acked anything under its current broker epoch.
+    /// The send time of the last probe that the replica answered as a follower of this leader.
+    /// `None` if it has not acked anything under its current broker epoch.
     pub fn followed(
         &self,
         durability: Durability,

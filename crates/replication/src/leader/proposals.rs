@@ -147,7 +147,7 @@ impl Leader {
         self.propose(now, effects);
     }
 
-    /// The controller refused the proposal under way.
+    /// Handles the controller's refusal of the pending proposal.
     fn refused(&mut self, now: MonotonicTime, error: ErrorCode) {
         let lifetime = self.settings.isr_request_lifetime;
         let Some(pending) = self.isr.pending_mut() else { return };
@@ -178,7 +178,7 @@ impl Leader {
             | ErrorCode::NewLeaderElected
             | ErrorCode::UnknownTopicOrPartition
             | ErrorCode::UnknownTopicId => pending.resend_at = None,
-            // A temporary reason.
+            // Any other error is temporary.
             _ => pending.resend_at = Some(now + self.settings.isr_retry),
         }
     }

@@ -75,7 +75,7 @@ pub(super) struct FileContent {
     /// Whether a reader would have to wait for a disk.
     pub(super) is_cold: bool,
     pub(super) failed_write_backs: FailedWriteBacks,
-    /// Whether unsynced data was lost in one of them.
+    /// Whether a failed write-back has lost unsynced data.
     pub(super) has_lost_some: bool,
 }
 

@@ -339,7 +339,7 @@ fn compaction_removes_aborted_data_below_the_last_stable_offset() {
     assert!(plan.is_none_or(|plan| plan.upto <= open), "{plan:?}");
 }
 
-/// The abort marker was in a segment that was not compacted yet, so the aborted record counted as
+/// The abort marker is in a segment that is not compacted yet. The aborted record must not count as
 /// the newest of its key.
 #[test]
 fn an_aborted_record_does_not_replace_an_earlier_committed_one() {

@@ -33,9 +33,8 @@ fn batch_bytes(rig: &Rig) -> u64 {
     rig.all()[0].size_in_bytes() as u64
 }
 
-/// A batch's offset is not covered by its CRC. When damage raised one, the next batch seemed wrong
-/// and the log seemed to end above the recovery point, so everything after it was cut off as a torn
-/// tail.
+/// A batch's offset is not covered by its CRC. If damage raises one, the next batch seems wrong and
+/// the log seems to end above the recovery point. The rest must not be cut off as a torn tail.
 #[test]
 fn a_raised_batch_offset_does_not_truncate_flushed_data() {
     let mut rig = filled();
@@ -389,8 +388,8 @@ fn a_swap_file_must_end_where_another_segment_begins() {
     }
 }
 
-/// A read that reached a file truncated at the end of a batch did not return, and one truncated
-/// within a batch returned nothing.
+/// A read must report damage whether the file was truncated at the end of a batch or within one. It
+/// must neither hang nor return nothing.
 #[test]
 fn reads_report_a_file_truncated_while_the_log_is_open() {
     for spared_bytes in [0, 30, 70] {

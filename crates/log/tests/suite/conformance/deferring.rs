@@ -36,7 +36,7 @@ fn deferred_appends_are_readable_and_written_by_the_flush() {
     assert_eq!(rig.all(), all);
 }
 
-/// An acknowledgement after the write, without a flush, requires this.
+/// An acknowledgement that does not wait for a flush requires all earlier appends to be written.
 #[test]
 fn an_immediate_write_includes_deferred_appends() {
     let mut rig = deferring();

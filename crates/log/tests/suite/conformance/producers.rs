@@ -305,7 +305,7 @@ fn markers_above_the_high_watermark_do_not_raise_the_last_stable_offset() {
     assert_eq!(rig.log.last_stable_offset_below(9), 9);
 }
 
-/// The batches with the markers are not read again, so the producer snapshots have to tell.
+/// The batches with the markers are not read again, so the producer snapshots have to list them.
 #[test]
 fn markers_above_the_high_watermark_do_not_raise_the_last_stable_offset_after_a_restart() {
     let mut rig = Rig::new(small_segments());

@@ -35,7 +35,7 @@ pub fn open(files: &Files, config: &LogConfig) -> Result<Opened, String> {
     let shared: Arc<dyn FileSystem> = Arc::new(fs.clone());
     let text = |error: DirectoryError| error.to_string();
     let directory = LogDirectory::open(Arc::clone(&shared), ROOT).map_err(text)?;
-    // The server adds what to do.
+    // The server adds the remedy to this error.
     let properties = directory.read_meta_properties().map_err(|error| format!("{error}; put the file back"))?;
     if properties.is_none() {
         return Err(format!("{ROOT}/meta.properties is not there; remedy: put it back"));
@@ -149,8 +149,8 @@ impl Case<'_> {
         self.written.iter().any(|(.., other)| other.bytes() == batch.bytes()) || self.moved_in_a_gap(batch).is_some()
     }
 
-    /// The batch that was elsewhere, if `moved` is now in a gap of a compacted log. Its offset is
-    /// not covered by its CRC, and no neighbour contradicts it.
+    /// The original of `moved`, if damage has shifted that batch within a gap of a compacted log.
+    /// Its offset is not covered by its CRC, and no neighbour contradicts it.
     fn moved_in_a_gap(&self, moved: &RecordBatch) -> Option<&RecordBatch> {
         let batches = &self.world.truth.batches;
         let original = batches.values().find(|other| other.bytes()[8..] == moved.bytes()[8..])?;

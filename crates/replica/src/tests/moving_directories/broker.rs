@@ -42,7 +42,8 @@ impl Clock for TestClock {
 #[derive(Default)]
 pub(crate) struct Link {
     place: Mutex<Option<DirectoryId>>,
-    /// How often a role was applied to a replica, which names its directory each time.
+    /// How many times the directory of a replica was reported. That happens whenever a role is
+    /// applied.
     pub(crate) places_named: AtomicU64,
 }
 
@@ -71,7 +72,7 @@ pub(crate) struct Broker {
     pub(crate) link: Arc<Link>,
     image: MetadataImage,
     pub(crate) replicas: SteppedReplicas,
-    /// Whether the controllers hear and answer.
+    /// Whether the controllers are reachable.
     pub(crate) has_controllers: bool,
     pub(crate) acked: Vec<String>,
 }
@@ -122,7 +123,7 @@ impl Broker {
         });
     }
 
-    /// Ends the process, or the power, and starts the broker again.
+    /// Kills the process or cuts the power, and starts the broker again.
     pub(crate) fn restart(&mut self, loses_power: bool) {
         // Nothing of the old process writes after this.
         if loses_power {
@@ -224,7 +225,7 @@ impl Broker {
         }
     }
 
-    /// Everything that was acknowledged is there, and nothing is left of the move.
+    /// Checks that everything acknowledged is there, and that the move has left no files behind.
     pub(crate) fn check(&mut self, what: &str, path: &str) {
         self.produce("last");
         assert_eq!(self.values(), self.acked, "{what}");
