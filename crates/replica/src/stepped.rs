@@ -8,8 +8,8 @@
 //! - [`begin_flush`](SteppedReplicas::begin_flush) and [`Flush::complete`] replace the flusher
 //!   thread, and [`run_housekeeping`](SteppedReplicas::run_housekeeping) the housekeeping thread;
 //! - [`begin_cleaning`](SteppedReplicas::begin_cleaning) and [`clean`](SteppedReplicas::clean)
-//!   replace the cleaner thread, and [`step_move`](SteppedReplicas::step_move) those that move replicas
-//!   between log directories;
+//!   replace the cleaner thread, and [`step_move`](SteppedReplicas::step_move) those that move
+//!   replicas between log directories;
 //! - [`isr_request`](SteppedReplicas::isr_request) and [`IsrRequest::answered`] replace the task
 //!   that talks to the controller. There is one, which waits for each answer before it sends the
 //!   next request;

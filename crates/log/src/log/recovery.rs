@@ -304,7 +304,7 @@ impl SegmentLoader<'_> {
                         (self.checked)(passed - std::mem::replace(&mut reported, passed));
                     }
                     if epochs.last().is_none_or(|(last, _)| *last != epoch) {
-                        // Batches that compaction removed before this one may have had the same epoch.
+                        // Batches that compaction removed just before may have had this epoch.
                         epochs.push((epoch, if epochs.is_empty() { header.base_offset } else { expected }));
                     }
                     expected = header.next_offset();

@@ -30,7 +30,7 @@ pub(crate) fn format_of(version: i16) -> Option<LegacyFormat> {
 /// off, those are refused that need a conversion.
 pub(crate) fn check(ctx: &Context, at: TopicIdPartition, version: i16) -> Result<(), ErrorCode> {
     let is_refused = format_of(version).is_some()
-        && ctx.state.replicas.fetch_settings(at).is_some_and(|settings| !settings.down_conversion);
+        && ctx.state.replicas.fetch_settings(at).is_some_and(|topic| !topic.down_conversion);
     if is_refused { Err(ErrorCode::UnsupportedVersion) } else { Ok(()) }
 }
 
@@ -43,7 +43,7 @@ pub(crate) async fn convert(
     mut fetched: Fetched,
     terms: Terms,
 ) -> Result<Fetched, ErrorCode> {
-    let mut converter = DownConverter::new(settings.format, settings.first_offset, settings.max_bytes);
+    let mut converter = DownConverter::new(terms.format, terms.first_offset, terms.max_bytes);
     loop {
         let chunks = std::mem::take(&mut fetched.chunks);
         let is_at_end = chunks.is_empty();
@@ -57,9 +57,9 @@ pub(crate) async fn convert(
             fetch_offset: fetched.next_offset,
             current_leader_epoch: None,
             last_fetched_epoch: None,
-            max_bytes: settings.max_bytes,
+            max_bytes: terms.max_bytes,
             at_least_one: true,
-            isolation: settings.isolation,
+            isolation: terms.isolation,
         };
         let next = ctx.state.replicas.fetched(at, read).await.map_err(|error| error.error_code())?;
         (fetched.chunks, fetched.next_offset) = (next.chunks, next.next_offset);
