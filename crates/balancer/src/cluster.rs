@@ -2,7 +2,7 @@ use std::sync::Arc;
 
 use raftsman_types::BrokerId;
 
-/// What a plan is made from.
+/// The input of a plan.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Cluster {
     /// Brokers that hold replicas but are not listed count as away.
@@ -15,21 +15,22 @@ pub struct Broker {
     pub id: BrokerId,
     /// Racks count only if all brokers that are present have one, as in Kafka.
     pub rack: Option<Arc<str>>,
-    pub standing: Standing,
+    pub availability: BrokerAvailability,
     /// The most bytes of replicas that the broker's disks may hold, if that is known.
     pub capacity: Option<u64>,
 }
 
 /// What may happen to a broker's replicas.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Standing {
-    /// It can take replicas and give some away.
+pub enum BrokerAvailability {
+    /// The broker can take replicas and give some away.
     Present,
-    /// It gives replicas away, but gets none.
+    /// The broker gives replicas away, but gets none.
     Cordoned,
-    /// It is fenced or stops. Its replicas stay where they are, because it may come back.
+    /// The broker is fenced or stopping. Its replicas stay where they are, because it may come
+    /// back.
     Away,
-    /// It has to be emptied, whether it is alive or not.
+    /// The broker has to be emptied, whether it is alive or not.
     Leaving,
 }
 

@@ -5,12 +5,12 @@ use std::cmp::Reverse;
 use raftsman_types::BrokerId;
 
 use crate::placement::Placement;
-use crate::{Reason, Standing};
+use crate::{BrokerAvailability, Reason};
 
 pub(crate) fn drain(placement: &mut Placement<'_>) {
     for from in leaving(placement) {
         let mut held = placement.brokers()[from].held.clone();
-        // The largest first, as long as every broker has room for them.
+        // The largest replicas move first, while the other brokers still have room for them.
         held.sort_unstable_by_key(|at| (Reverse(placement.partition(*at).bytes), *at));
         for at in held {
             if placement.is_full() {
@@ -31,7 +31,7 @@ pub(crate) fn drain(placement: &mut Placement<'_>) {
     }
 }
 
-/// What is left on leaving brokers, with the broker.
+/// The partitions that could not be moved off a leaving broker, each with that broker.
 pub(crate) fn stuck(placement: &Placement<'_>) -> Vec<(usize, BrokerId)> {
     if placement.is_full() {
         return Vec::new();
@@ -45,5 +45,5 @@ pub(crate) fn stuck(placement: &Placement<'_>) -> Vec<(usize, BrokerId)> {
 
 fn leaving(placement: &Placement<'_>) -> Vec<usize> {
     let brokers = placement.brokers().iter().enumerate();
-    brokers.filter(|(_, broker)| broker.standing == Standing::Leaving).map(|(at, _)| at).collect()
+    brokers.filter(|(_, broker)| broker.availability == BrokerAvailability::Leaving).map(|(at, _)| at).collect()
 }

@@ -2,15 +2,16 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use raftsman_types::BrokerId;
 
-use crate::{Cluster, Move, Partition, Reason, Standing};
+use crate::{BrokerAvailability, Cluster, Move, Partition, Reason};
 
 /// What moving the average replica costs, in units of the gain. With 0.1, brokers end up within about
 /// a tenth of each other.
 const COST: f64 = 0.1;
-/// A move that gains less is none.
+/// A smaller gain counts as no gain.
 pub(crate) const LEAST_GAIN: f64 = 1e-9;
-/// If brokers hold less than this on average, their bytes are compared with this instead. A few records
-/// are copied at once and do not show where data will gather, so replicas are spread by number then.
+/// The lower limit for the average bytes per broker. In a nearly empty cluster the sizes do not
+/// show where data will accumulate, and a few records are copied quickly, so replicas are spread by
+/// number instead.
 pub(crate) const LEAST_AVERAGE_BYTES: f64 = 67_108_864.0;
 
 /// Where all replicas are while a plan is made. Brokers and partitions are named by their indexes.
@@ -20,25 +21,26 @@ pub(crate) const LEAST_AVERAGE_BYTES: f64 = 67_108_864.0;
 /// all replicas. Every move that is worth it lowers that sum, so planning comes to an end.
 pub(crate) struct Placement<'a> {
     cluster: &'a Cluster,
-    brokers: Vec<Holder>,
+    brokers: Vec<PlacedBroker>,
     /// The replicas of each partition now.
     replicas: Vec<Vec<usize>>,
     /// The replicas of each partition at the start.
     original: Vec<Vec<usize>>,
     average_bytes: f64,
     average_replicas: f64,
-    /// The reason of each partition that was changed, and when that was.
+    /// For each changed partition: the number of its first change, and its strongest reason.
     changed: BTreeMap<usize, (usize, Reason)>,
     changes: usize,
     most: usize,
 }
 
-/// A broker with what it holds.
+/// A broker with the replicas that it holds.
 #[derive(Clone)]
-pub(crate) struct Holder {
+pub(crate) struct PlacedBroker {
     pub id: BrokerId,
-    pub standing: Standing,
-    /// Brokers without a known rack share none with others if racks count.
+    pub availability: BrokerAvailability,
+    /// The index of its rack. If racks count, a broker without a known rack gets an index of its
+    /// own.
     pub rack: usize,
     pub capacity: u64,
     /// Its capacity, relative to the average.
@@ -48,7 +50,7 @@ pub(crate) struct Holder {
     pub held: Vec<usize>,
     /// How many replicas of each topic it has.
     of_topic: Vec<u32>,
-    /// At least as many as it has of any topic.
+    /// An upper bound for the values in `of_topic`.
     most_of_a_topic: u32,
 }
 
@@ -66,9 +68,9 @@ impl Gain {
     }
 }
 
-impl Holder {
+impl PlacedBroker {
     pub fn takes(&self) -> bool {
-        self.standing == Standing::Present
+        self.availability == BrokerAvailability::Present
     }
 
     fn add(&mut self, at: usize, partition: &Partition) {
@@ -86,7 +88,7 @@ impl Holder {
 
     /// Whether replicas may leave it to even out the load.
     pub fn gives(&self) -> bool {
-        matches!(self.standing, Standing::Present | Standing::Cordoned)
+        matches!(self.availability, BrokerAvailability::Present | BrokerAvailability::Cordoned)
     }
 }
 
@@ -101,7 +103,7 @@ impl<'a> Placement<'a> {
                 brokers[*id].add(at, &cluster.partitions[at]);
             }
         }
-        let counted = || brokers.iter().filter(|b| b.standing != Standing::Away);
+        let counted = || brokers.iter().filter(|b| b.availability != BrokerAvailability::Away);
         let sharing = brokers.iter().filter(|b| b.gives()).count().max(1) as f64;
         let average_bytes = (counted().map(|b| b.bytes).sum::<u64>() as f64 / sharing).max(LEAST_AVERAGE_BYTES);
         let average_replicas = (counted().map(|b| b.held.len()).sum::<usize>() as f64 / sharing).max(1.0);
@@ -110,7 +112,7 @@ impl<'a> Placement<'a> {
         Placement { cluster, brokers, replicas, original, average_bytes, average_replicas, changed, changes: 0, most }
     }
 
-    pub fn brokers(&self) -> &[Holder] {
+    pub fn brokers(&self) -> &[PlacedBroker] {
         &self.brokers
     }
 
@@ -130,7 +132,7 @@ impl<'a> Placement<'a> {
         &self.original[at]
     }
 
-    /// Rises with every change.
+    /// The number of changes so far.
     pub fn changes(&self) -> usize {
         self.changes
     }
@@ -146,10 +148,10 @@ impl<'a> Placement<'a> {
         holder.bytes as f64 / self.average_bytes / holder.share + holder.held.len() as f64 / self.average_replicas
     }
 
-    /// Whether moving any replica between the two could be worth it.
+    /// A quick check whether moving any replica from `from` to `to` could be worth it.
     pub fn may_pay(&self, from: usize, to: usize) -> bool {
         let [from, to] = [from, to].map(|at| &self.brokers[at]);
-        let filled = |b: &Holder| b.bytes as f64 / self.average_bytes / b.share;
+        let filled = |b: &PlacedBroker| b.bytes as f64 / self.average_bytes / b.share;
         let replicas = from.held.len() as f64 - to.held.len() as f64 - 1.0;
         let of_a_topic = f64::from(from.most_of_a_topic) - 1.0;
         let by_replicas = 2.0 * (replicas + of_a_topic.max(0.0)) / self.average_replicas;
@@ -160,7 +162,7 @@ impl<'a> Placement<'a> {
         let (size, topic) = (self.size(at), self.partition(at).topic);
         let [from, to] = [from, to].map(|at| &self.brokers[at]);
         let [less, more] = [from, to].map(|b| b.bytes as f64 / self.average_bytes);
-        // A replica that moves makes one side smaller by one and the other one larger.
+        // A move lowers one count by one and raises the other by one.
         let by_count = |from: f64, to: f64| 2.0 * (from - to - 1.0) / (self.average_replicas * self.average_replicas);
         Gain {
             bytes: (2.0 * less - size) * size / from.share - (2.0 * more + size) * size / to.share,
@@ -169,7 +171,7 @@ impl<'a> Placement<'a> {
         }
     }
 
-    /// The gain of a move for what it costs, or `None` if it is not worth it.
+    /// The gain of a move divided by its cost, or `None` if the move is not worth it.
     pub fn worth(&self, at: usize, from: usize, to: usize) -> Option<f64> {
         let gain = self.gain(at, from, to).total();
         let cost = self.size(at) + 1.0 / self.average_replicas;
@@ -220,8 +222,8 @@ impl<'a> Placement<'a> {
         self.note(at, reason);
     }
 
-    /// Puts replicas that are where they were back into their old places in the order, so that no
-    /// leadership changes without a reason.
+    /// Restores the original position of every replica that is still on its original broker, so
+    /// that no leadership changes without a reason.
     pub fn restore_order(&mut self) {
         for at in self.changed.keys().copied().collect::<Vec<usize>>() {
             let (original, now) = (&self.original[at], &self.replicas[at]);
@@ -257,7 +259,7 @@ impl<'a> Placement<'a> {
     pub fn moved(&self) -> impl Iterator<Item = Move> {
         let mut changed: Vec<(Reason, usize, usize)> =
             self.changed.iter().map(|(at, (when, reason))| (*reason, *when, *at)).collect();
-        // What evens out the load goes on in the order in which it gains most.
+        // Moves that even out the load keep the order in which they were planned: the best first.
         changed
             .sort_unstable_by_key(|(reason, when, _)| ((*reason).min(Reason::Disk), *reason == Reason::Leaders, *when));
         changed.into_iter().map(|(reason, _, partition)| Move {
@@ -268,17 +270,17 @@ impl<'a> Placement<'a> {
     }
 }
 
-/// All brokers, also those that only replicas name.
-fn holders(cluster: &Cluster) -> Vec<Holder> {
-    let present = || cluster.brokers.iter().filter(|b| b.standing == Standing::Present);
+/// All brokers, including those that are not listed but appear in a partition's replicas.
+fn holders(cluster: &Cluster) -> Vec<PlacedBroker> {
+    let present = || cluster.brokers.iter().filter(|b| b.availability == BrokerAvailability::Present);
     let by_rack = present().all(|b| b.rack.is_some());
     let names: BTreeSet<&str> = cluster.brokers.iter().filter_map(|b| b.rack.as_deref()).collect();
     let names: Vec<&str> = names.into_iter().collect();
     let average_capacity = average_capacity(present().map(|b| b.capacity));
     let topics = cluster.partitions.iter().map(|partition| partition.topic + 1).max().unwrap_or(0);
-    let empty = Holder {
+    let empty = PlacedBroker {
         id: BrokerId::NONE,
-        standing: Standing::Away,
+        availability: BrokerAvailability::Away,
         rack: 0,
         capacity: u64::MAX,
         share: 1.0,
@@ -287,16 +289,16 @@ fn holders(cluster: &Cluster) -> Vec<Holder> {
         of_topic: vec![0; topics],
         most_of_a_topic: 0,
     };
-    let mut holders: Vec<Holder> = Vec::with_capacity(cluster.brokers.len());
+    let mut holders: Vec<PlacedBroker> = Vec::with_capacity(cluster.brokers.len());
     for broker in &cluster.brokers {
         let rack = broker.rack.as_deref().and_then(|rack| names.binary_search(&rack).ok());
         let share = broker.capacity.zip(average_capacity).map_or(1.0, |(capacity, average)| capacity as f64 / average);
-        holders.push(Holder {
+        holders.push(PlacedBroker {
             id: broker.id,
-            standing: broker.standing,
+            availability: broker.availability,
             rack: if by_rack { rack.unwrap_or(names.len() + holders.len()) } else { 0 },
             capacity: broker.capacity.unwrap_or(u64::MAX),
-            // A disk without room still has a load that can be compared.
+            // The lower limit keeps the load of a broker without any capacity finite.
             share: share.max(0.01),
             ..empty.clone()
         });
@@ -306,13 +308,14 @@ fn holders(cluster: &Cluster) -> Vec<Holder> {
     let unlisted: BTreeSet<BrokerId> = named.filter(|id| !listed.contains(id)).collect();
     for id in unlisted {
         let rack = if by_rack { names.len() + holders.len() } else { 0 };
-        holders.push(Holder { id, rack, ..empty.clone() });
+        holders.push(PlacedBroker { id, rack, ..empty.clone() });
     }
     holders
 }
 
-/// The average capacity of brokers that share by capacity. `None` if one is not known, or if all are
-/// about the same: what else is on the disks should not count then.
+/// The average capacity, if load should be shared by capacity. `None` if a capacity is unknown, or
+/// if all are about the same: then small differences, such as other files on the disks, should not
+/// move replicas.
 pub(crate) fn average_capacity(capacities: impl Iterator<Item = Option<u64>>) -> Option<f64> {
     let capacities: Vec<u64> = capacities.collect::<Option<_>>()?;
     let (least, most) = (*capacities.iter().min()?, *capacities.iter().max()?);

@@ -15,11 +15,11 @@ use crate::fs::{FileSystem, OpenMode, read_full_at};
 #[derive(Debug)]
 pub(crate) struct EpochFile {
     path: PathBuf,
-    versions: Mutex<Versions>,
+    versions: Mutex<FileVersions>,
 }
 
 #[derive(Debug, Default)]
-struct Versions {
+struct FileVersions {
     written: u64,
     durable: u64,
 }
@@ -104,7 +104,7 @@ impl EpochFile {
         let mut stored = vec![0; text.len() + 1];
         let length = read_full_at(&*file, &mut stored, 0).context("read", &self.path)?;
         let header = text.split_inclusive('\n').take(2).map(str::len).sum::<usize>();
-        // From the line feed that ends the header.
+        // Compares from the line feed that ends the header.
         let entries = stored[..length].get(header - 1..);
         if !entries.is_some_and(|entries| text.as_bytes()[header - 1..].starts_with(entries)) {
             return Ok(false);
@@ -129,7 +129,7 @@ impl EpochFile {
         versions.durable = versions.durable.max(version);
     }
 
-    fn versions(&self) -> MutexGuard<'_, Versions> {
+    fn versions(&self) -> MutexGuard<'_, FileVersions> {
         self.versions.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

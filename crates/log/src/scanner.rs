@@ -24,7 +24,6 @@ pub(crate) struct BatchScanner<'a> {
     block_start: u64,
 }
 
-/// The result of reading at the scanner's position.
 pub(crate) enum Scanned<T> {
     Batch(T),
     /// The file ends exactly here.
@@ -120,7 +119,7 @@ pub(crate) struct WalkEnd {
 
 /// What to check of each batch.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Depth {
+pub(crate) enum CheckDepth {
     /// The header only, for batches that are known to be valid.
     Headers,
     Crc,
@@ -172,8 +171,8 @@ struct OrderCheck<'a> {
     behind_gap: Option<(u64, Offset)>,
     /// The current leader epoch, with position and offset of its first batch.
     epoch: Option<(LeaderEpoch, u64, Offset)>,
-    /// Number of batches whose epoch contradicts the checkpoint file, and the last such batch if it
-    /// is the last of all.
+    /// The number of batches whose epoch contradicts the checkpoint file. `unknown_epoch` is set if
+    /// the latest batch is one of them.
     unknown_epochs: usize,
     unknown_epoch: Option<(u64, Offset)>,
     shows_compaction: bool,
@@ -270,7 +269,7 @@ fn wrong(base_offset: Offset, what: &'static str) -> BatchError {
 pub(crate) fn walk(
     scanner: &mut BatchScanner<'_>,
     known: KnownBounds<'_>,
-    depth: Depth,
+    depth: CheckDepth,
     mut visit: impl FnMut(u64, &BatchHeader) -> Result<ControlFlow<()>, StorageError>,
 ) -> Result<WalkEnd, StorageError> {
     let mut order = OrderCheck::new(known);
@@ -281,7 +280,7 @@ pub(crate) fn walk(
             Scanned::End => return Ok(order.end(position, None)),
             Scanned::Bad(problem) => return Ok(order.end(position, Some(problem))),
         };
-        if depth == Depth::Crc
+        if depth == CheckDepth::Crc
             && let Err(problem) = RecordBatch::parse(scanner.batch(&header)?).and_then(|batch| batch.check_crc())
         {
             return Ok(order.end(position, Some(problem)));

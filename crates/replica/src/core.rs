@@ -7,17 +7,17 @@ use raftsman_metadata::{BrokerState, MetadataImage};
 use raftsman_types::{BrokerEpoch, BrokerId, MonotonicTime, TopicIdPartition, WallTime};
 
 use crate::activity::Activity;
-use crate::background::isr_queue::IsrQueue;
-use crate::background::throttle::Throttle;
 use crate::contact::heartbeats::{Contact, HeartbeatAnswer};
 use crate::contact::link::ControllerLink;
 use crate::disk::directory::Directory;
 use crate::follower_stream::fetch_stream::FetchStream;
 use crate::incidents::Incidents;
+use crate::isr_queue::IsrQueue;
 use crate::leader_stream::follower_streams::FollowerStreams;
 use crate::leader_stream::send_stream::SendStream;
 use crate::metrics::ReplicaMetrics;
 use crate::partition::Partition;
+use crate::throttle::Throttle;
 use crate::{Clock, ReplicaConfig};
 
 /// What all replicas of a broker share. It owns no partitions.
@@ -96,10 +96,10 @@ impl Core {
         self.broker_epoch.swap(epoch.0, Ordering::AcqRel) != epoch.0
     }
 
-    /// The controller answered a heartbeat that was sent at `sent`. Returns whether the answer
-    /// counts as contact. It does not if the controller has fenced this broker and the metadata
-    /// here does not show that yet: other brokers may already lead partitions that this one still
-    /// believes to lead.
+    /// Records the controller's answer to a heartbeat that was sent at `sent`. Returns whether the
+    /// answer counts as contact. It does not if the controller has fenced this broker and the
+    /// metadata here does not show that yet: other brokers may already lead this broker's
+    /// partitions.
     pub fn controller_heard(&self, sent: MonotonicTime, answer: &HeartbeatAnswer) -> bool {
         let believes = |image: &MetadataImage| {
             let registration = image.broker(self.me()).filter(|r| r.broker_epoch == self.broker_epoch());

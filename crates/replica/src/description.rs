@@ -3,20 +3,20 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use raftsman_log::ActiveProducer;
-use raftsman_types::{DirectoryId, Offset, TopicIdPartition};
+use raftsman_types::{DirectoryId, TopicIdPartition};
 
 use crate::disk::directory::Directory;
 use crate::moves::request::absolute;
-use crate::partition::Partition;
+use crate::partition::{Partition, ReplicaDescription};
 use crate::{FetchError, ReplicaManager};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DirectoryDescription {
     /// Absolute, as Kafka shows it, also if `log.dirs` has a relative path.
     pub path: PathBuf,
-    /// Whether it failed. Then nothing else is known about it.
+    /// Whether the directory has failed. If so, nothing else is known about it.
     pub is_offline: bool,
-    /// The size of its volume in bytes and what may still be written, if the system reports it.
+    /// The total and the free bytes of its volume, if the system reports them.
     pub volume: Option<(u64, u64)>,
     /// Whether it gets no new replicas (KIP-1066).
     pub is_cordoned: bool,
@@ -33,19 +33,6 @@ pub struct DirectoryState {
     pub is_full: bool,
     /// Free bytes at the last check; `None` before the first.
     pub free_bytes: Option<u64>,
-}
-
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ReplicaDescription {
-    pub topic: Arc<str>,
-    pub partition: i32,
-    /// Bytes of all segments.
-    pub size_bytes: u64,
-    /// How many records the log end is behind the high watermark that the replica knows, or behind
-    /// the replica's log end for a copy.
-    pub offset_lag: Offset,
-    /// Whether it is a copy that will take the place of the replica in another log directory.
-    pub is_future: bool,
 }
 
 impl ReplicaManager {
@@ -73,7 +60,7 @@ impl ReplicaManager {
         self.describe(self.inner.replicas(), self.inner.moves.copies())
     }
 
-    /// Describes all directories with only these replicas.
+    /// Describes all directories, but lists only the `wanted` replicas.
     pub fn describe_directories_with(&self, wanted: &HashSet<TopicIdPartition>) -> Vec<DirectoryDescription> {
         let mut copies = self.inner.moves.copies();
         copies.retain(|copy| wanted.contains(&copy.at));

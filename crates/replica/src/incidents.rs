@@ -33,7 +33,7 @@ pub(crate) enum Incident {
     IsrChangeUnconfirmed(String),
     Truncated {
         leader: BrokerId,
-        /// Whether records below the high watermark went.
+        /// Whether records below the high watermark were dropped.
         committed: bool,
     },
     Restarted {
@@ -118,16 +118,16 @@ pub(crate) const STOPS: &str = "it is stopping";
 /// The cause of [`Incident::LeftIsr`] if neither the leader nor the metadata knows a better one.
 pub(crate) const TAKEN_OUT: &str = "the controller took it out; the active controller's log says why";
 
-struct Tally {
+struct IncidentCount {
     count: usize,
-    /// Those of the counted partitions that the incident may hit again.
+    /// The counted partitions, for incidents that may hit a partition more than once.
     counted: BTreeSet<TopicIdPartition>,
     examples: Vec<String>,
     first: MonotonicTime,
     last: MonotonicTime,
 }
 
-impl Tally {
+impl IncidentCount {
     fn due(&self) -> MonotonicTime {
         (self.last + QUIET).min(self.first + DELAY_MAX)
     }
@@ -147,12 +147,12 @@ struct LostConnection {
 
 #[derive(Default)]
 pub(crate) struct Incidents {
-    tallies: Mutex<BTreeMap<Incident, Tally>>,
+    tallies: Mutex<BTreeMap<Incident, IncidentCount>>,
     connections: Mutex<BTreeMap<BrokerId, LostConnection>>,
 }
 
 impl Incidents {
-    /// Gives a cause to the partitions whose ISRs a broker has just left without a known one.
+    /// Sets the cause for the ISRs that `broker` has just left without a known cause.
     pub fn explain_leaving(&self, broker: BrokerId, cause: &'static str) {
         let mut tallies = self.tallies.lock();
         for too_few in [false, true] {
@@ -165,7 +165,7 @@ impl Incidents {
     }
 
     pub fn next_due(&self) -> Option<MonotonicTime> {
-        self.tallies.lock().values().map(Tally::due).min()
+        self.tallies.lock().values().map(IncidentCount::due).min()
     }
 
     /// Takes the lines that are due, in the order in which their incidents began.
@@ -185,7 +185,7 @@ impl Incidents {
         }
     }
 
-    /// Logs everything, because the broker stops.
+    /// Logs all incidents, due or not. Call it when the broker stops.
     pub fn log_all(&self, now: MonotonicTime) {
         self.log_due(now + QUIET);
     }
@@ -197,7 +197,8 @@ impl Core {
         self.count_incident(None, incident, example);
     }
 
-    /// The same for an incident that may hit a partition repeatedly. A line counts it once.
+    /// Like [`incident`](Self::incident), for one that may hit a partition repeatedly. Each log
+    /// line counts the partition once.
     pub fn incident_in(&self, at: TopicIdPartition, incident: Incident, example: impl FnOnce() -> String) {
         self.count_incident(Some(at), incident, example);
     }
@@ -205,7 +206,7 @@ impl Core {
     fn count_incident(&self, at: Option<TopicIdPartition>, incident: Incident, example: impl FnOnce() -> String) {
         let now = self.now();
         let mut tallies = self.incidents.tallies.lock();
-        let empty = Tally { count: 0, counted: BTreeSet::new(), examples: Vec::new(), first: now, last: now };
+        let empty = IncidentCount { count: 0, counted: BTreeSet::new(), examples: Vec::new(), first: now, last: now };
         let tally = tallies.entry(incident).or_insert(empty);
         tally.count += usize::from(at.is_none_or(|at| tally.counted.insert(at)));
         tally.last = now;
@@ -217,9 +218,9 @@ impl Core {
         }
     }
 
-    /// A stream to or from another broker broke or cannot be opened. That is logged once for both
-    /// directions, and not at all if the metadata says already that one of the two is stopping or
-    /// fenced.
+    /// Logs that a stream to or from another broker broke or cannot be opened. It logs once for
+    /// both directions, and only at debug level if the metadata already says that one of the two
+    /// brokers is stopping or fenced.
     pub fn connection_lost(&self, broker: BrokerId, cause: &str) {
         let (image, now) = (self.image(), self.now());
         let mut connections = self.incidents.connections.lock();
@@ -229,7 +230,7 @@ impl Core {
         }
         connections.insert(broker, LostConnection { at: now, is_back: false });
         drop(connections);
-        // These are the words of HTTP/2 and of the system for a socket that the other side closed.
+        // HTTP/2 and the operating system use these words for a socket that the other side closed.
         let is_closed = ["broken pipe", "connection reset"].iter().any(|words| cause.to_lowercase().contains(words));
         let cause = match (is_closed, self.contact.is_live(now)) {
             (false, _) => cause,
@@ -239,7 +240,7 @@ impl Core {
         tracing::warn!("lost the replication connection to broker {broker}: {cause}");
     }
 
-    /// A stream to or from another broker was opened.
+    /// Logs that a stream to or from another broker is open again, if its loss was logged.
     pub fn connection_opened(&self, broker: BrokerId) {
         let mut connections = self.incidents.connections.lock();
         if let Some(lost) = connections.get_mut(&broker).filter(|lost| !lost.is_back) {

@@ -6,10 +6,10 @@
 //! [`SteppedReplicas`] takes the steps that the drivers would take, one at a time and in any order:
 //!
 //! - [`begin_flush`](SteppedReplicas::begin_flush) and [`Flush::complete`] replace the flusher
-//!   thread, and [`keep_house`](SteppedReplicas::keep_house) the housekeeping thread;
+//!   thread, and [`run_housekeeping`](SteppedReplicas::run_housekeeping) the housekeeping thread;
 //! - [`begin_cleaning`](SteppedReplicas::begin_cleaning) and [`clean`](SteppedReplicas::clean)
-//!   replace the cleaner thread, and [`move_on`](SteppedReplicas::move_on) those that move replicas
-//!   between log directories;
+//!   replace the cleaner thread, and [`step_move`](SteppedReplicas::step_move) those that move
+//!   replicas between log directories;
 //! - [`isr_request`](SteppedReplicas::isr_request) and [`IsrRequest::answered`] replace the task
 //!   that talks to the controller. There is one, which waits for each answer before it sends the
 //!   next request;
@@ -24,18 +24,19 @@ use bytes::Bytes;
 use raftsman_log::dir::LogDirectory;
 use raftsman_log::{ReadError, Stopped, Throttler};
 use raftsman_rpc::replica as pb;
-use raftsman_types::{BrokerEpoch, BrokerId, LeaderEpoch, MonotonicTime, Offset, PartitionEpoch, TopicIdPartition};
+use raftsman_types::{BrokerEpoch, BrokerId, LeaderEpoch, MonotonicTime, Offset, TopicIdPartition};
 use tokio::sync::oneshot;
 use tonic::Status;
 
 use crate::background::cleaner::Cleaner;
 use crate::background::drivers::Drivers;
 use crate::background::housekeeping::Housekeeping;
-use crate::background::isr_queue::IsrBatch;
 use crate::disk::flusher::FlushRound;
 use crate::follower_stream::follower_connection::{FollowerConnection, FollowerFrames};
-use crate::leader_stream::leader_connection::{LeaderConnection, LeaderFrames};
+use crate::isr_queue::IsrBatch;
+use crate::manager::leader_connection::{LeaderConnection, LeaderFrames};
 use crate::partition::{CompactionRun, Partition};
+pub use crate::partition::{LeaderInspection, ReplicaInspection};
 use crate::requests::waiters::CommitOutcome;
 use crate::{
     AppendError, Clock, ControllerLink, DeleteRecordsError, HeartbeatAnswer, IsrChange, IsrChangeFailure,
@@ -110,44 +111,6 @@ pub struct WantedStream {
     pub leader: BrokerId,
     pub host: Arc<str>,
     pub port: u16,
-}
-
-/// The state of a replica, for checking invariants.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ReplicaInspection {
-    /// Set if the replica leads.
-    pub leader: Option<LeaderInspection>,
-    /// The leader that it follows, and in which epoch.
-    pub follows: Option<(BrokerId, LeaderEpoch)>,
-    /// The newest leader epoch in the metadata.
-    pub leader_epoch: LeaderEpoch,
-    /// The newest leader epoch in the log.
-    pub log_epoch: LeaderEpoch,
-    /// Everything below is committed, as far as the replica knows.
-    pub high_watermark: Offset,
-    pub log_start_offset: Offset,
-    /// Everything below is on the disk.
-    pub flushed_offset: Offset,
-    pub log_end_offset: Offset,
-    /// Increases whenever the log is truncated or restarted.
-    pub cuts: u64,
-    /// Increases whenever a compacted segment replaces others.
-    pub swaps: u64,
-    /// Whether its log directory has failed.
-    pub is_offline: bool,
-}
-
-/// The state of a leader.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct LeaderInspection {
-    pub leader_epoch: LeaderEpoch,
-    /// The ISR that the controller committed last.
-    pub committed_isr: Vec<BrokerId>,
-    /// The ISR that the high watermark depends on: the committed one and a change that may have
-    /// been committed.
-    pub maximal_isr: Vec<BrokerId>,
-    /// The partition epoch of the committed ISR.
-    pub partition_epoch: PartitionEpoch,
 }
 
 impl SteppedReplicas {
@@ -240,7 +203,7 @@ impl SteppedReplicas {
 
     /// Does the housekeeping that is due. Call it about every 100 ms, and sooner when
     /// [`is_urgent`](SteppedReplicas::is_urgent).
-    pub fn keep_house(&mut self) {
+    pub fn run_housekeeping(&mut self) {
         let work = self.manager.core().housekeeping.take();
         self.housekeeping.run(&self.manager.inner, work);
     }
@@ -264,7 +227,7 @@ impl SteppedReplicas {
         flushes
     }
 
-    /// Starts to compact the log that is next. Finish it before the next one begins, as the cleaner
+    /// Starts to compact the next due log. Finish it before the next one begins, as the cleaner
     /// thread does.
     pub fn begin_cleaning(&self) -> Option<Cleaning> {
         self.cleaner.choose(&self.manager.inner).map(Cleaning)
@@ -284,7 +247,7 @@ impl SteppedReplicas {
 
     /// Takes the next step of a replica that moves to another log directory. Returns false if none
     /// is due.
-    pub fn move_on(&self) -> bool {
+    pub fn step_move(&self) -> bool {
         let inner = &self.manager.inner;
         let due = inner.moves.take_due(inner.core.now());
         due.map(|due| inner.moves.step(due, inner)).is_some()
@@ -372,12 +335,12 @@ impl FollowerStream {
         ready(self.frames.poll_frame(&mut Context::from_waker(Waker::noop())))
     }
 
-    /// The leader has accepted the stream.
-    pub fn stands(&mut self) {
+    /// Subscribes all partitions. Call it when the leader has accepted the stream.
+    pub fn connected(&mut self) {
         self.connection.connected();
     }
 
-    pub fn take_in(&mut self, frame: pb::LeaderFrame) {
+    pub fn receive(&mut self, frame: pb::LeaderFrame) {
         self.connection.receive(frame);
     }
 
@@ -396,7 +359,7 @@ impl FollowerStream {
         self.connection.is_superseded()
     }
 
-    /// The connection is closed.
+    /// Reports that the connection is closed.
     pub fn ended(self) {
         self.connection.ended();
     }
@@ -414,11 +377,11 @@ impl AcceptedStream {
         ready(self.frames.poll_frame(&mut Context::from_waker(Waker::noop())))
     }
 
-    pub fn take_in(&self, frame: pb::FollowerFrame) {
+    pub fn receive(&self, frame: pb::FollowerFrame) {
         self.connection.receive(frame);
     }
 
-    /// The connection is closed.
+    /// Reports that the connection is closed.
     pub fn ended(self) {
         self.connection.ended();
     }

@@ -35,7 +35,7 @@ pub trait Throttler {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct CompactionStats {
     pub bytes_before: u64,
-    /// Bytes of the segments that replaced them.
+    /// Bytes of the compacted segments.
     pub bytes_after: u64,
     /// Number of distinct keys.
     pub keys: usize,
@@ -45,7 +45,7 @@ pub struct CompactionStats {
 
 /// One sealed segment, as it was when the compaction started.
 #[derive(Debug)]
-pub(crate) struct Source {
+pub(crate) struct SourceSegment {
     pub(crate) facts: SegmentFacts,
     pub(crate) transactions: TransactionIndex,
 }
@@ -67,7 +67,7 @@ pub struct Compaction {
     pub(crate) last_batches: HashMap<ProducerId, LastBatches>,
     pub(crate) deletions_kept_from: Offset,
     /// Ordered by base offset, up to the plan's end.
-    pub(crate) sources: Vec<Source>,
+    pub(crate) sources: Vec<SourceSegment>,
     /// Aborted transactions that began below the plan's end and ended after it.
     pub(crate) aborted_later: Vec<AbortedTransaction>,
     pub(crate) keys: Option<KeyOffsets>,
@@ -116,8 +116,8 @@ impl Compaction {
                     return Ok(true);
                 }
                 for record in batch.records() {
-                    // The CRC is right, so the client sent it like this. The batch is kept as it is
-                    // and its keys are ignored.
+                    // The CRC is right, so the client sent this malformed record. The batch is kept
+                    // as it is and its remaining keys are ignored.
                     let Ok(record) = record else { break };
                     let Some(key) = record.key.filter(|_| record.offset >= first_dirty) else { continue };
                     if !keys.put(&key, record.offset) {
@@ -230,7 +230,7 @@ fn follow(transactions: &mut CleanedTransactions, batch: &RecordBatch) -> Marker
     }
     match batch.control_record() {
         Ok(control) => transactions.marker(batch.header(), control.as_ref()),
-        // Its meaning is unknown, so it is kept.
+        // The control record cannot be parsed, so it is kept.
         Err(_) => MarkerStatus { is_obsolete: false, aborted: None },
     }
 }
@@ -239,7 +239,7 @@ fn follow(transactions: &mut CleanedTransactions, batch: &RecordBatch) -> Marker
 /// false. Returns whether the end was reached.
 fn walk_batches(
     storage: &LogStorage,
-    source: &Source,
+    source: &SourceSegment,
     block_bytes: usize,
     throttler: &dyn Throttler,
     visit: &mut dyn FnMut(&BatchHeader, Bytes, bool) -> Result<bool, CompactionError>,
@@ -269,7 +269,7 @@ fn walk_batches(
 /// Parses a batch and checks its CRC, because rewriting a damaged batch would give it a valid one.
 fn checked(
     storage: &LogStorage,
-    source: &Source,
+    source: &SourceSegment,
     header: &BatchHeader,
     bytes: Bytes,
 ) -> Result<RecordBatch, CompactionError> {
@@ -279,7 +279,7 @@ fn checked(
 
 fn damaged(
     storage: &LogStorage,
-    source: &Source,
+    source: &SourceSegment,
     header: &BatchHeader,
     error: raftsman_records::BatchError,
 ) -> CompactionError {

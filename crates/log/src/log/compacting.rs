@@ -6,7 +6,7 @@ use raftsman_types::{Offset, WallTime};
 use super::Log;
 use crate::compaction::{
     CleanedFiles, CleanedGroup, Compaction, CompactionLimits, CompactionPlan, CompactionStats, RenamedFiles,
-    SegmentFacts, Source,
+    SegmentFacts, SourceSegment,
 };
 use crate::error::{IoContext, LogError, StorageError};
 use crate::index::AbortedTransaction;
@@ -88,8 +88,10 @@ impl Log {
         let Some((plan, facts)) = self.plan_compaction(high_watermark, now)? else { return Ok(None) };
         let aborted_later = self.aborted_across(plan.upto)?;
         self.compactions += 1;
-        let source =
-            |(facts, segment): (SegmentFacts, &Segment)| Source { facts, transactions: segment.transactions.clone() };
+        let source = |(facts, segment): (SegmentFacts, &Segment)| SourceSegment {
+            facts,
+            transactions: segment.transactions.clone(),
+        };
         let sources =
             facts.into_iter().zip(&self.segments).filter(|(facts, _)| facts.next_base <= plan.upto).map(source);
         Ok(Some(Compaction {
@@ -275,7 +277,7 @@ impl Log {
     }
 
     /// Files of deleted segments that are due for removal. Remove them without the log's lock,
-    /// because that can take long. Files that are not removed go when the log is opened.
+    /// because that can take long. Any that remain are removed when the log is next opened.
     pub fn take_due_deletions(&mut self, now: WallTime) -> Vec<PathBuf> {
         if self.deleted.is_empty() {
             return Vec::new();

@@ -17,7 +17,7 @@ use crate::atomic_file::{read_small, remove_if_there, write_renamed};
 use crate::checkpoint::{format_checkpoint, parse_checkpoint};
 use crate::error::{IoContext, LogError, StorageError};
 use crate::fs::{DirectoryEntry, FileSystem};
-use crate::producer::{ProducerState, Snapshot, TransactionSeal, decode_snapshot, encode_snapshot};
+use crate::producer::{ProducerSnapshot, ProducerState, TransactionSeal, decode_snapshot, encode_snapshot};
 use crate::storage::LogStorage;
 
 /// The file that limits the recovery point.
@@ -106,6 +106,12 @@ impl fmt::Display for Caps {
     }
 }
 
+pub(super) fn base_offset_of(name: &str, suffix: &str) -> Option<Offset> {
+    let digits = name.strip_suffix(suffix)?;
+    let all_digits = digits.len() == 20 && digits.bytes().all(|b| b.is_ascii_digit());
+    if all_digits { digits.parse().ok() } else { None }
+}
+
 pub(super) fn snapshot_path(storage: &LogStorage, offset: Offset) -> PathBuf {
     storage.directory.join(format!("{offset:020}{SNAPSHOT_SUFFIX}"))
 }
@@ -124,7 +130,7 @@ pub(super) fn write_snapshot(
 }
 
 /// The snapshot as of `offset`; `None` if it is missing or unreadable.
-pub(super) fn read_snapshot(storage: &LogStorage, offset: Offset) -> Result<Option<Snapshot>, StorageError> {
+pub(super) fn read_snapshot(storage: &LogStorage, offset: Offset) -> Result<Option<ProducerSnapshot>, StorageError> {
     let bytes = read_small(&*storage.fs, &snapshot_path(storage, offset))?;
     Ok(bytes.and_then(|bytes| decode_snapshot(&bytes, offset).ok()))
 }
@@ -188,7 +194,7 @@ impl Log {
         if let Some(caps) = self.caps {
             let removed = remove_if_there(&*self.storage.fs, &cap_path(&self.storage));
             self.take_offline_unless_transient(removed)?;
-            // The next flush makes this durable.
+            // The next flush makes the removal durable.
             self.names_changed += 1;
             self.lifted_caps = Some((caps, self.names_changed));
             self.caps = None;

@@ -4,7 +4,7 @@ mod loading;
 mod pending;
 
 pub(crate) use deferring::Deferral;
-pub(crate) use finding::{FindError, Found};
+pub(crate) use finding::{FindError, FoundBatch};
 pub(crate) use pending::DueWrites;
 use pending::PendingWrites;
 
@@ -18,10 +18,9 @@ use raftsman_types::{Offset, WallTime};
 
 use crate::atomic_file::remove_if_there;
 use crate::error::{IoContext, StorageError};
-use crate::fs::{File, OpenMode, write_pieces_or_cut};
+use crate::fs::{File, OpenMode, SegmentFile, write_pieces_or_cut};
 use crate::index::{IndexEntry, OffsetEntry, SparseIndex, TimeEntry, TransactionIndex};
-use crate::open_files::SegmentFile;
-use crate::scanner::{Depth, KnownBounds};
+use crate::scanner::{CheckDepth, KnownBounds};
 use crate::storage::LogStorage;
 
 /// The most index entries kept in memory before they are written. There is one for every 4 KiB of
@@ -59,7 +58,7 @@ pub(crate) struct Segment {
     /// The first batch's timestamp, or -1 if there is none. `segment.ms` counts from it.
     first_timestamp: i64,
     created: WallTime,
-    /// Distinguishes this log's share of `segment.jitter.ms` from that of others.
+    /// Gives each log a different share of `segment.jitter.ms`.
     jitter_seed: u32,
     /// Whether the index files may still be from an earlier process.
     index_is_new: bool,
@@ -112,8 +111,8 @@ impl Segment {
         Ok(segment)
     }
 
-    /// Adds a batch at `position` to the indexes. Like Kafka, it gets an entry only if enough bytes
-    /// came since the last one.
+    /// Adds a batch at `position` to the indexes. As in Kafka, the batch gets an entry only if
+    /// enough bytes came since the last one.
     pub(crate) fn note_batch(&mut self, position: u64, header: &BatchHeader, index_interval_bytes: u64) {
         if position == 0 {
             self.first_timestamp = header.max_timestamp;
@@ -336,7 +335,7 @@ impl Segment {
         };
         self.offset_index.truncate(storage, base_offset, |entry| u64::from(entry.position) <= from)?;
         let known = KnownBounds { first_offset: None, ..KnownBounds::from(base_offset) };
-        self.walk_from(storage, from, known, Depth::Headers, index_interval_bytes, |_| ())?;
+        self.walk_from(storage, from, known, CheckDepth::Headers, index_interval_bytes, |_| ())?;
         Ok(())
     }
 

@@ -17,20 +17,19 @@ use crate::tail_cache::CacheBudget;
 pub(crate) struct PendingWrites {
     /// Position in the file of the first piece.
     start: u64,
-    pieces: VecDeque<Piece>,
+    pieces: VecDeque<DeferredAppend>,
     bytes: u64,
     write_state: Arc<SharedWriteState>,
     budget: Option<Arc<CacheBudget>>,
 }
 
 #[derive(Debug)]
-struct Piece {
+struct DeferredAppend {
     base_offset: Offset,
     bytes: Bytes,
 }
 
-/// Shared by the log and its running flushes. Whoever writes to the file after `start` holds the
-/// lock.
+/// Shared by the log and its running flushes. Every write to the file after `start` holds the lock.
 #[derive(Debug)]
 struct SharedWriteState {
     state: Mutex<WriteState>,
@@ -124,7 +123,7 @@ impl PendingWrites {
         let granted = self.budget.as_ref().is_none_or(|budget| budget.try_charge(bytes.len()));
         if granted {
             self.bytes += bytes.len() as u64;
-            self.pieces.push_back(Piece { base_offset, bytes: bytes.clone() });
+            self.pieces.push_back(DeferredAppend { base_offset, bytes: bytes.clone() });
         }
         granted
     }

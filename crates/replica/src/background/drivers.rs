@@ -8,7 +8,7 @@ use parking_lot::Mutex;
 use tokio::runtime::Handle;
 use tokio::task::AbortHandle;
 
-use super::{cleaner, housekeeping, isr_queue};
+use super::{cleaner, housekeeping};
 use crate::background::cleaner::Cleaner;
 use crate::config::CleanerConfig;
 use crate::core::Core;
@@ -16,29 +16,29 @@ use crate::disk::flusher;
 use crate::follower_stream::dialer;
 use crate::follower_stream::fetch_stream::FetchStream;
 use crate::manager::Inner;
-use crate::moves;
+use crate::{isr_queue, moves};
 
 /// Threads and tasks, or a simulation that takes each step by hand.
 pub(crate) enum Drivers {
     /// Threads flush, compact and do the housekeeping; tasks on this runtime talk to other nodes.
-    Running(Running),
+    Running(RunningDrivers),
     /// Nothing happens except through [`stepped`](crate::stepped).
     Stepped,
 }
 
-pub(crate) struct Running {
+pub(crate) struct RunningDrivers {
     runtime: Handle,
     threads: Mutex<Vec<JoinHandle<()>>>,
     isr_task: Mutex<Option<AbortHandle>>,
     cleaner: Arc<Cleaner>,
-    /// Whether the threads run that move replicas between log directories.
+    /// Whether the threads that move replicas between log directories have been started.
     has_movers: AtomicBool,
 }
 
 impl Drivers {
     pub fn on(runtime: Handle, cleaner: CleanerConfig) -> Drivers {
         let cleaner = Arc::new(Cleaner::new(cleaner, rand::random()));
-        Drivers::Running(Running {
+        Drivers::Running(RunningDrivers {
             runtime,
             threads: Mutex::default(),
             isr_task: Mutex::default(),
@@ -73,7 +73,7 @@ impl Drivers {
         Ok(())
     }
 
-    /// Applies other settings of the cleaner, and starts or ends its threads.
+    /// Applies new cleaner settings, and starts or ends its threads.
     ///
     /// # Errors
     /// If a thread cannot be started.
@@ -130,7 +130,7 @@ impl Drivers {
     }
 }
 
-impl Running {
+impl RunningDrivers {
     fn start_cleaners(&self, threads: &mut Vec<JoinHandle<()>>, inner: &Arc<Inner>) -> std::io::Result<()> {
         for number in self.cleaner.threads_to_start() {
             let (cleaner, inner) = (Arc::clone(&self.cleaner), Arc::downgrade(inner));

@@ -16,9 +16,9 @@ const STEP_BYTES_MAX: usize = 1 << 20;
 const FLUSH_BYTES: usize = 32 << 20;
 /// The pause while the quota is used up.
 const THROTTLED: Duration = Duration::from_millis(100);
-/// The pause of a copy that has everything, until the controller has recorded its directory.
+/// The pause while a complete copy waits for the controller to record its directory.
 const UNRECORDED: Duration = Duration::from_millis(20);
-/// The pause after a copy that had everything could not take over.
+/// The pause after a complete copy could not take over.
 const RETRY: Duration = Duration::from_millis(50);
 /// The pause while too many files are open.
 const OUT_OF_FILES: Duration = Duration::from_secs(1);
@@ -28,29 +28,29 @@ const OUT_OF_FILES: Duration = Duration::from_secs(1);
 pub(crate) struct DirectoryMove {
     replica: Arc<Partition>,
     copy: Arc<Partition>,
-    /// The position of the copy's directory among the broker's.
+    /// The index of the copy's directory among the broker's directories.
     to: usize,
-    stage: Stage,
-    /// The replica's log as the copy was compared with it.
+    stage: MoveStage,
+    /// The version of the replica's log when the copy was compared with it.
     version: Option<LogVersion>,
     unflushed_bytes: usize,
 }
 
-enum Stage {
+enum MoveStage {
     /// The copy may differ from the replica's log.
     Comparing,
     Copying,
     /// The copy has nearly everything, and the controller knows its directory.
     TakingOver,
-    /// The copy is the replica's log. The old one is still there.
+    /// The copy has become the replica's log. The old log is not deleted yet.
     TakenOver {
         old: PathBuf,
         from: Arc<Directory>,
     },
 }
 
-pub(crate) enum Progress {
-    /// The next step is due then.
+pub(crate) enum MoveProgress {
+    /// When the next step is due.
     Next(MonotonicTime),
     Over,
 }
@@ -58,7 +58,7 @@ pub(crate) enum Progress {
 impl DirectoryMove {
     pub fn new(replica: Arc<Partition>, copy: Arc<Partition>, to: usize) -> DirectoryMove {
         replica.set_copied(true);
-        DirectoryMove { replica, copy, to, stage: Stage::Comparing, version: None, unflushed_bytes: 0 }
+        DirectoryMove { replica, copy, to, stage: MoveStage::Comparing, version: None, unflushed_bytes: 0 }
     }
 
     pub fn copy(&self) -> &Arc<Partition> {
@@ -67,31 +67,31 @@ impl DirectoryMove {
 
     /// Whether only the old files are left to be deleted.
     pub fn has_taken_over(&self) -> bool {
-        matches!(self.stage, Stage::TakenOver { .. })
+        matches!(self.stage, MoveStage::TakenOver { .. })
     }
 
-    pub fn step(&mut self, inner: &Inner) -> Progress {
-        let wait = match std::mem::replace(&mut self.stage, Stage::Comparing) {
-            Stage::Comparing => self.compare(),
-            Stage::Copying => self.copy_some(&inner.core).and_then(|wait| self.or_take_over(inner, wait)),
-            Stage::TakingOver => self.take_over(inner),
-            Stage::TakenOver { old, from } => {
+    pub fn step(&mut self, inner: &Inner) -> MoveProgress {
+        let wait = match std::mem::replace(&mut self.stage, MoveStage::Comparing) {
+            MoveStage::Comparing => self.compare(),
+            MoveStage::Copying => self.copy_some(&inner.core).and_then(|wait| self.or_take_over(inner, wait)),
+            MoveStage::TakingOver => self.take_over(inner),
+            MoveStage::TakenOver { old, from } => {
                 if self.finish(inner, &old, &from) {
-                    return Progress::Over;
+                    return MoveProgress::Over;
                 }
-                self.stage = Stage::TakenOver { old, from };
+                self.stage = MoveStage::TakenOver { old, from };
                 Ok(OUT_OF_FILES)
             }
         };
         match wait {
-            Ok(wait) => Progress::Next(inner.core.now() + wait),
+            Ok(wait) => MoveProgress::Next(inner.core.now() + wait),
             Err(error) if error.is_out_of_files() => {
                 self.copy.directory().out_of_files(&inner.core, &error);
-                Progress::Next(inner.core.now() + OUT_OF_FILES)
+                MoveProgress::Next(inner.core.now() + OUT_OF_FILES)
             }
             Err(error) => {
                 inner.move_failed(&self.replica, &self.copy, &error);
-                Progress::Over
+                MoveProgress::Over
             }
         }
     }
@@ -104,25 +104,26 @@ impl DirectoryMove {
         }
         self.version = Some(comparison.version);
         if self.copy.agree(&comparison)? {
-            self.stage = Stage::Copying;
+            self.stage = MoveStage::Copying;
         }
         Ok(Duration::ZERO)
     }
 
-    /// Copies the next records. Returns how long to wait then; `None` if the copy has everything.
+    /// Copies the next records. Returns the wait before the next step; `None` if the copy is
+    /// complete.
     fn copy_some(&mut self, core: &Core) -> Result<Option<Duration>, CopyError> {
         let Some(version) = self.version else { return Ok(Some(Duration::ZERO)) };
         let allowance = core.throttle.move_allowance(core.now());
         if allowance == 0 {
-            self.stage = Stage::Copying;
+            self.stage = MoveStage::Copying;
             return Ok(Some(THROTTLED));
         }
         let from = self.copy.log_end().end;
         match self.read(from, allowance.min(STEP_BYTES_MAX), version)? {
             CopyRead::Changed => Ok(Some(Duration::ZERO)),
-            // Loaded several times, and not in memory yet.
+            // The records are still not in memory after several loads.
             CopyRead::Cold(_) => {
-                self.stage = Stage::Copying;
+                self.stage = MoveStage::Copying;
                 Ok(Some(Duration::ZERO))
             }
             CopyRead::Records { chunks, log_start_offset, high_watermark, more } => {
@@ -134,13 +135,14 @@ impl DirectoryMove {
                 if self.unflushed_bytes >= FLUSH_BYTES {
                     self.flush()?;
                 }
-                self.stage = Stage::Copying;
+                self.stage = MoveStage::Copying;
                 Ok(more.then_some(Duration::ZERO))
             }
         }
     }
 
-    /// Reads from the replica's log. What is not in memory is loaded without its lock first.
+    /// Reads from the replica's log. Records that are not in memory are loaded first, without
+    /// holding the replica's lock.
     fn read(&self, from: i64, max_bytes: usize, version: LogVersion) -> Result<CopyRead, CopyError> {
         for _ in 0..COLD_READS_MAX {
             match self.replica.read_for_copy(from, max_bytes, version, false)? {
@@ -157,16 +159,16 @@ impl DirectoryMove {
         self.copy.flush_copy()
     }
 
-    /// Once the copy has everything, the controller is told where the replica will be. Until it
-    /// knows, the copy keeps up.
+    /// Once the copy is complete, tells the controller the replica's new directory. Until the
+    /// metadata shows it, the copy keeps following the replica.
     fn or_take_over(&mut self, inner: &Inner, wait: Option<Duration>) -> Result<Duration, CopyError> {
         if let Some(wait) = wait {
             return Ok(wait);
         }
         let (core, at, target) = (&inner.core, self.copy.at, self.copy.directory().id);
         if inner.moves.announced(at) != Some(target) {
-            // If the old directory is lost from now on, the next start has to notice that the copy
-            // is not the whole replica: its flushed offset will show that there was one.
+            // If the old directory is lost from now on, the next start must notice that the copy is
+            // not the whole replica. The copy's flushed offset will show that a replica existed.
             self.flush()?;
             self.copy.directory().queue_checkpoint(core);
             inner.moves.announce(&self.copy);
@@ -174,15 +176,15 @@ impl DirectoryMove {
         let image = core.image();
         let recorded = image.partition(at).and_then(|state| recorded_directory(state, core.me()));
         if recorded == Some(target) {
-            self.stage = Stage::TakingOver;
+            self.stage = MoveStage::TakingOver;
             return Ok(Duration::ZERO);
         }
         core.link.replica_is_in(at, target, recorded.unwrap_or(DirectoryId::ZERO));
         Ok(UNRECORDED)
     }
 
-    /// The copy is flushed twice, so that the second time takes only a moment. Acks for flushed
-    /// records wait for that one.
+    /// Makes the copy the replica's log. The copy is flushed twice, so that the second flush is
+    /// short: acks for flushed records wait for that one.
     fn take_over(&mut self, inner: &Inner) -> Result<Duration, CopyError> {
         let Some(version) = self.version else { return Ok(Duration::ZERO) };
         self.flush()?;
@@ -195,7 +197,7 @@ impl DirectoryMove {
         match taken? {
             Some(old) => {
                 inner.moves.forget(&self.copy);
-                self.stage = Stage::TakenOver { old, from };
+                self.stage = MoveStage::TakenOver { old, from };
                 Ok(Duration::ZERO)
             }
             None => Ok(RETRY),

@@ -34,7 +34,7 @@ impl CommitWaiters {
         receiver
     }
 
-    /// Everything below `high_watermark` is committed.
+    /// Answers the requests that wait for offsets below `high_watermark`.
     pub fn committed(&mut self, high_watermark: Offset) {
         while let Some((offset, _)) = self.waiting.front()
             && *offset < high_watermark
@@ -55,15 +55,15 @@ impl CommitWaiters {
     }
 }
 
-/// What a reader of several partitions has not looked at yet.
+/// The partitions that have changed since a reader last checked.
 #[derive(Default)]
-pub(crate) struct News {
-    /// The reader's own numbers of the partitions with news.
+pub(crate) struct ChangedPartitions {
+    /// The partitions, by the numbers that the reader gave them.
     partitions: Mutex<HashSet<u32>>,
     signal: Notify,
 }
 
-impl News {
+impl ChangedPartitions {
     pub fn add(&self, partition: u32) {
         if self.partitions.lock().insert(partition) {
             // A reader that is not waiting keeps the notification and returns at once from its next
@@ -81,26 +81,26 @@ impl News {
     }
 }
 
-/// Fetch requests and sessions that want to hear of a partition's commits. They stay until they are
+/// The fetch requests and sessions that watch a partition's commits. They stay until they are
 /// removed.
 #[derive(Default)]
 pub(crate) struct ReadWaiters {
-    waiting: Vec<(u32, Arc<News>)>,
+    waiting: Vec<(u32, Arc<ChangedPartitions>)>,
 }
 
 impl ReadWaiters {
-    pub fn add(&mut self, partition: u32, news: &Arc<News>) {
-        self.waiting.push((partition, Arc::clone(news)));
+    pub fn add(&mut self, partition: u32, changed: &Arc<ChangedPartitions>) {
+        self.waiting.push((partition, Arc::clone(changed)));
     }
 
-    pub fn remove(&mut self, partition: u32, news: &Arc<News>) {
-        self.waiting.retain(|(number, waiting)| *number != partition || !Arc::ptr_eq(waiting, news));
+    pub fn remove(&mut self, partition: u32, changed: &Arc<ChangedPartitions>) {
+        self.waiting.retain(|(number, waiting)| *number != partition || !Arc::ptr_eq(waiting, changed));
     }
 
-    /// There are more records to read, or the partition's leader has changed.
+    /// Tells all readers that there are more records, or that the partition's leader has changed.
     pub fn wake(&self) {
-        for (partition, news) in &self.waiting {
-            news.add(*partition);
+        for (partition, changed) in &self.waiting {
+            changed.add(*partition);
         }
     }
 }

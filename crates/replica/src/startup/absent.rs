@@ -17,20 +17,21 @@ use parking_lot::Mutex;
 use raftsman_metadata::{MetadataImage, PartitionImage};
 use raftsman_types::{DirectoryId, TopicIdPartition, TopicPartition};
 
+use crate::ReplicaManager;
 use crate::incidents::Incident;
 use crate::publish::recorded_directory;
-use crate::{AppendError, DeleteRecordsError, FetchError, ReplicaManager};
+use crate::requests::absence::Absence;
 
 #[derive(Default)]
-pub(crate) struct Absent {
+pub(crate) struct AbsentReplicas {
     /// Replicas that are lost although their log directory works: they had been flushed, or their
     /// topic id cannot be read.
     gone: BTreeSet<TopicPartition>,
     /// Replicas with a directory but without a topic id. Their creation was interrupted and is
     /// completed later.
     incomplete: BTreeSet<TopicPartition>,
-    /// Replicas that existed before this broker started, when the metadata does not say in which
-    /// directory.
+    /// Replicas that existed before this broker started, and whose directory the metadata does not
+    /// name.
     directory_unknown: Mutex<BTreeSet<TopicIdPartition>>,
     /// Replicas that are not created because they may be in a failed directory.
     in_failed_directory: Mutex<BTreeSet<TopicIdPartition>>,
@@ -48,24 +49,15 @@ pub struct MissingReplicas {
     pub never_made: BTreeSet<TopicIdPartition>,
 }
 
-/// Why a replica is not available.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Absence {
-    /// It is on other brokers, or on none.
-    NotHere,
-    Offline,
-    Deleted,
-}
-
 /// Where a replica may be that was not found.
 enum ReplicaLocation {
     FailedDirectory,
     Nowhere,
 }
 
-impl Absent {
-    pub fn new(gone: BTreeSet<TopicPartition>, incomplete: BTreeSet<TopicPartition>) -> Absent {
-        Absent { gone, incomplete, ..Absent::default() }
+impl AbsentReplicas {
+    pub fn new(gone: BTreeSet<TopicPartition>, incomplete: BTreeSet<TopicPartition>) -> AbsentReplicas {
+        AbsentReplicas { gone, incomplete, ..AbsentReplicas::default() }
     }
 
     /// Why this broker has no replica of a partition.
@@ -73,14 +65,14 @@ impl Absent {
         if self.in_failed_directory.lock().contains(&at) { Absence::Offline } else { Absence::NotHere }
     }
 
-    /// The replica no longer belongs on this broker.
+    /// Forgets a replica that no longer belongs on this broker.
     pub fn forget(&self, at: TopicIdPartition) {
         self.directory_unknown.lock().remove(&at);
         self.in_failed_directory.lock().remove(&at);
     }
 
-    /// This broker has registered again. The image with the new registration will show which
-    /// replicas the metadata counts on.
+    /// Clears the missing replicas after a new registration. The image with that registration will
+    /// show which replicas the metadata counts on.
     pub fn registered(&self) {
         self.set_missing(MissingReplicas::default());
     }
@@ -208,31 +200,5 @@ impl ReplicaManager {
         let name = |path: &Path| path.file_name().map(OsStr::to_owned);
         let whole: Vec<_> = self.inner.partitions.read().values().filter_map(|replica| name(&replica.path())).collect();
         whole.into_iter().chain(self.inner.damaged.lock().values().filter_map(|replica| name(&replica.path))).collect()
-    }
-}
-
-impl From<Absence> for AppendError {
-    fn from(absence: Absence) -> AppendError {
-        match absence {
-            Absence::NotHere => AppendError::NotLeaderOrFollower,
-            Absence::Offline => AppendError::Storage,
-            Absence::Deleted => AppendError::UnknownTopicOrPartition,
-        }
-    }
-}
-
-impl From<Absence> for DeleteRecordsError {
-    fn from(absence: Absence) -> DeleteRecordsError {
-        AppendError::from(absence).into()
-    }
-}
-
-impl From<Absence> for FetchError {
-    fn from(absence: Absence) -> FetchError {
-        match absence {
-            Absence::NotHere => FetchError::NotLeaderOrFollower,
-            Absence::Offline => FetchError::Storage,
-            Absence::Deleted => FetchError::UnknownTopicOrPartition,
-        }
     }
 }

@@ -7,7 +7,7 @@ use crate::Durability;
 
 /// What a leader knows about one replica.
 #[derive(Debug, Clone)]
-pub(super) struct Progress {
+pub(super) struct ReplicaProgress {
     pub broker: BrokerId,
     /// The current broker epoch in the metadata.
     pub broker_epoch: BrokerEpoch,
@@ -18,13 +18,13 @@ pub(super) struct Progress {
     /// The newest subscription so far. Messages of an earlier stream may arrive late and must not
     /// end the newer subscription.
     pub newest: Option<SubscriptionKey>,
-    /// The last probe that it answered on streams that have broken since.
+    /// The send time of the last probe that the replica answered on streams that have broken since.
     pub probed_before: Option<MonotonicTime>,
     /// What it acked in this leader epoch, and under which broker epoch.
-    acked: Option<Acked>,
+    acked: Option<AckedOffsets>,
     /// When its counted offset last reached the leader's log end.
     last_caught_up: Option<MonotonicTime>,
-    mark: Option<Mark>,
+    mark: Option<LogEndMark>,
     /// How long it took to reach the previous mark.
     last_span: Option<Duration>,
     /// Until when the high watermark waits for it, because it is about to be in sync.
@@ -40,37 +40,38 @@ pub(super) struct Progress {
 /// A follower that reaches an earlier log end of the leader within this time is close enough to
 /// wait for.
 const NEAR: Duration = Duration::from_millis(250);
-/// So is one that needs this many acks, if its disk is slow. Records that arrive during one flush
-/// are part of the next, and those that arrive meanwhile of a third.
+/// A follower with a slow disk is also close enough if it needs at most this many acks. Records
+/// that arrive during one flush are part of the next flush, and those that arrive during that one
+/// are part of a third.
 const NEAR_ACKS: u32 = 3;
 /// A follower that takes longer is never close enough: all acks would take this long once it is in
 /// sync.
 const NEAR_MAX: Duration = Duration::from_secs(5);
-/// Added to twice that time. The follower should need no longer for the records that arrived
-/// meanwhile.
+/// The high watermark waits for a joining follower twice as long as it took to reach its last mark,
+/// plus this margin. It should need no longer for the records that arrived meanwhile.
 const JOIN_MARGIN: Duration = Duration::from_millis(250);
 
-/// An earlier log end of the leader. Reaching it shows that the follower had caught up with that
-/// time.
+/// An earlier log end of the leader. A follower that reaches it counts as caught up at the time
+/// `at`.
 #[derive(Debug, Clone, Copy)]
-struct Mark {
+struct LogEndMark {
     end: Offset,
     at: MonotonicTime,
-    /// Acks since then.
+    /// The number of acks since `at`.
     acks: u32,
 }
 
 #[derive(Debug, Clone, Copy)]
-struct Acked {
+struct AckedOffsets {
     broker_epoch: BrokerEpoch,
     written: Offset,
     flushed: Offset,
     log_start: Offset,
 }
 
-impl Progress {
-    pub fn new(broker: BrokerId, broker_epoch: BrokerEpoch, eligible: bool) -> Progress {
-        Progress {
+impl ReplicaProgress {
+    pub fn new(broker: BrokerId, broker_epoch: BrokerEpoch, eligible: bool) -> ReplicaProgress {
+        ReplicaProgress {
             broker,
             broker_epoch,
             eligible,
@@ -102,7 +103,7 @@ impl Progress {
             // The broker has restarted, so earlier answers no longer count.
             self.probed_before = None;
         }
-        self.acked = Some(Acked { broker_epoch: key.broker_epoch, written, flushed, log_start });
+        self.acked = Some(AckedOffsets { broker_epoch: key.broker_epoch, written, flushed, log_start });
         (self.mark, self.last_span, self.joins_until) = (None, None, None);
     }
 
@@ -130,8 +131,8 @@ impl Progress {
         })
     }
 
-    /// When the last probe was sent that it answered as a follower of this leader. `None` if it has
-    /// not acked anything under its current broker epoch.
+    /// The send time of the last probe that the replica answered as a follower of this leader.
+    /// `None` if it has not acked anything under its current broker epoch.
     pub fn followed(
         &self,
         durability: Durability,
@@ -168,7 +169,7 @@ impl Progress {
             self.last_span = Some(took);
         }
         if self.mark.is_none() {
-            self.mark = Some(Mark { end: leader_end, at: now, acks: 0 });
+            self.mark = Some(LogEndMark { end: leader_end, at: now, acks: 0 });
         }
     }
 

@@ -29,8 +29,8 @@ pub(crate) fn format_of(version: i16) -> Option<LegacyFormat> {
 /// Checks whether the topic serves consumers of this version. If `message.downconversion.enable` is
 /// off, those are refused that need a conversion.
 pub(crate) fn check(ctx: &Context, at: TopicIdPartition, version: i16) -> Result<(), ErrorCode> {
-    let is_refused =
-        format_of(version).is_some() && ctx.state.replicas.fetch_terms(at).is_some_and(|terms| !terms.down_conversion);
+    let is_refused = format_of(version).is_some()
+        && ctx.state.replicas.fetch_settings(at).is_some_and(|topic| !topic.down_conversion);
     if is_refused { Err(ErrorCode::UnsupportedVersion) } else { Ok(()) }
 }
 

@@ -60,11 +60,11 @@ impl Drop for Handle {
 #[derive(Debug)]
 pub(super) enum Inode {
     Directory { current: BTreeMap<String, u64>, durable: BTreeMap<String, u64> },
-    File(Content),
+    File(FileContent),
 }
 
 #[derive(Debug, Default)]
-pub(super) struct Content {
+pub(super) struct FileContent {
     pub(super) current: Vec<u8>,
     pub(super) durable: Vec<u8>,
     /// Position of the first byte that may differ from `durable`.
@@ -75,7 +75,7 @@ pub(super) struct Content {
     /// Whether a reader would have to wait for a disk.
     pub(super) is_cold: bool,
     pub(super) failed_write_backs: FailedWriteBacks,
-    /// Whether unsynced data was lost in one of them.
+    /// Whether a failed write-back has lost unsynced data.
     pub(super) has_lost_some: bool,
 }
 
@@ -104,7 +104,16 @@ impl Default for FsState {
     }
 }
 
-impl Content {
+impl FileContent {
+    /// Treats unsynced data as written although the disk has zeros.
+    pub(super) fn lose_unsynced(&mut self) {
+        self.durable.truncate(self.dirty_from);
+        self.durable.resize(self.current.len(), 0);
+        self.dirty_from = self.current.len();
+        self.has_lost_some = true;
+        self.failed_write_backs.add();
+    }
+
     pub(super) fn crash(&mut self, survival: &mut impl FnMut(usize) -> Survival) {
         self.failed_write_backs = FailedWriteBacks::default();
         if std::mem::take(&mut self.has_lost_some) {
@@ -283,7 +292,7 @@ impl FsState {
         }
     }
 
-    pub(super) fn file_mut(&mut self, id: u64) -> io::Result<&mut Content> {
+    pub(super) fn file_mut(&mut self, id: u64) -> io::Result<&mut FileContent> {
         match self.inodes.get_mut(&id) {
             Some(Inode::File(content)) => Ok(content),
             Some(Inode::Directory { .. }) => Err(ErrorKind::IsADirectory.into()),

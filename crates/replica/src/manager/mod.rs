@@ -1,3 +1,11 @@
+pub(crate) mod data_waiter;
+pub(crate) mod leader_connection;
+pub(crate) mod leadership;
+mod measuring;
+mod offsets;
+pub(crate) mod service;
+mod transactions;
+
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::future::Future;
 use std::path::PathBuf;
@@ -11,23 +19,24 @@ use raftsman_metadata::MetadataImage;
 use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId, LeaderEpoch, Offset, TopicIdPartition};
 use tokio::sync::watch;
 
+use self::service::ReplicationService;
 use crate::background::drivers::Drivers;
 use crate::contact::link::ControllerLink;
 use crate::core::Core;
 use crate::disk::directory::Directory;
 use crate::disk::log_memory::LogMemory;
 use crate::follower_stream::fetch_stream::FetchStream;
-use crate::leader_stream::service::ReplicationService;
 use crate::moves::Moves;
 use crate::partition::Partition;
 use crate::publish::{AwaitedReplicas, SharedPartitions};
-use crate::startup::absent::{Absence, Absent};
+use crate::requests::absence::Absence;
+use crate::startup::absent::AbsentReplicas;
 use crate::startup::opening::DamagedReplica;
 use crate::startup::replicas;
 use crate::unread::RecordTimes;
 use crate::{
     Acks, AppendError, AppendOrigin, Appended, CleanerConfig, Clock, DeleteRecordsError, FetchError, FetchRead,
-    FetchTerms, Fetched, PartitionState, RecordsDeleted, ReplicaConfig, ReplicaRole, SystemClock,
+    FetchSettings, Fetched, PartitionState, RecordsDeleted, ReplicaConfig, ReplicaRole, SystemClock,
 };
 
 /// How long DeleteRecords waits for this broker's own disk, whatever timeout the client sets. The
@@ -62,7 +71,7 @@ pub(crate) struct Inner {
     /// Replicas whose logs are damaged below the flushed offset. They are copied again from their
     /// leaders, if the metadata allows it.
     pub damaged: Mutex<BTreeMap<TopicIdPartition, DamagedReplica>>,
-    pub absent: Absent,
+    pub absent: AbsentReplicas,
     /// Replicas that move between the log directories.
     pub moves: Arc<Moves>,
     /// Replicas that could not be created because the disk was full or too many files were open.
@@ -71,7 +80,7 @@ pub(crate) struct Inner {
     pub memory: LogMemory,
     pub record_times: RecordTimes,
     /// Locked while the set of replicas or their roles change.
-    pub publishing: Mutex<Publishing>,
+    pub publishing: Mutex<PublishState>,
     pub awaited: AwaitedReplicas,
     stuck_writes: watch::Sender<bool>,
     clean_shutdown_epoch: BrokerEpoch,
@@ -80,7 +89,7 @@ pub(crate) struct Inner {
 
 /// What [`publish`](ReplicaManager::publish) remembers between calls.
 #[derive(Default)]
-pub(crate) struct Publishing {
+pub(crate) struct PublishState {
     /// Whether missing and stray replicas were looked for since this broker registered.
     pub disks_inspected: bool,
     pub was_ever_registered: bool,
@@ -132,7 +141,7 @@ impl ReplicaManager {
                 directories: opened.directories.into(),
                 moves: Arc::default(),
                 unusable: opened.unusable,
-                absent: Absent::new(opened.gone, opened.incomplete),
+                absent: AbsentReplicas::new(opened.gone, opened.incomplete),
                 partitions: RwLock::new(opened.partitions),
                 damaged: Mutex::new(opened.damaged),
                 pending_replicas: Mutex::default(),
@@ -192,8 +201,7 @@ impl ReplicaManager {
     }
 
     /// Becomes true when a write has blocked for so long that the disk counts as stalled, and false
-    /// when it returns. The thread that made the write is blocked, and everything else that runs on
-    /// it.
+    /// when it returns. Meanwhile the writing thread is blocked, with every task on it.
     pub fn stuck_writes(&self) -> watch::Receiver<bool> {
         self.inner.stuck_writes.subscribe()
     }
@@ -261,8 +269,8 @@ impl ReplicaManager {
         }
     }
 
-    /// Deletes the records below an offset on this broker, or below the high watermark for -1
-    /// (KIP-107). The followers delete them when they learn of it:
+    /// Deletes the records below an offset on this broker, or below the high watermark if the
+    /// offset is -1 (KIP-107). The followers delete them when they learn of it:
     /// [`deleted`](ReplicaManager::deleted) waits for that.
     ///
     /// # Errors
@@ -341,9 +349,10 @@ impl ReplicaManager {
         self.partition(at).map_or_else(Vec::new, |partition| partition.followers_with(offset))
     }
 
-    /// The topic's settings for fetch requests of old versions; `None` if there is no replica here.
-    pub fn fetch_terms(&self, at: TopicIdPartition) -> Option<FetchTerms> {
-        self.partition(at).map(|partition| partition.fetch_terms())
+    /// The topic's settings that apply to old versions of Fetch; `None` if there is no replica
+    /// here.
+    pub fn fetch_settings(&self, at: TopicIdPartition) -> Option<FetchSettings> {
+        self.partition(at).map(|partition| partition.fetch_settings())
     }
 
     /// The current state of a replica; `None` if there is none here.
@@ -372,10 +381,11 @@ impl ReplicaManager {
         ReplicationService::new(self.clone())
     }
 
-    /// Applies other settings of compaction, from the next one on. `log.cleaner.enable` stays as it is.
+    /// Applies new compaction settings, from the next compaction on. `log.cleaner.enable` stays as
+    /// it is.
     ///
     /// # Errors
-    /// The system gives no more threads.
+    /// If a thread cannot be started.
     pub fn reconfigure_cleaner(&self, config: CleanerConfig) -> std::io::Result<()> {
         self.inner.drivers.reconfigure_cleaner(&self.inner, config)
     }
@@ -443,7 +453,7 @@ impl Inner {
         all
     }
 
-    /// Starts the threads that move replicas between log directories, unless they run.
+    /// Starts the threads that move replicas between log directories, unless they are running.
     pub fn start_movers(self: &Arc<Self>) -> std::io::Result<()> {
         self.drivers.start_movers(self)
     }

@@ -1,0 +1,80 @@
+use std::collections::{HashMap, HashSet};
+use std::sync::{Arc, Weak};
+
+use raftsman_types::TopicIdPartition;
+
+use crate::ReplicaManager;
+use crate::partition::Partition;
+use crate::requests::waiters::ChangedPartitions;
+
+/// Waits for new records in several partitions, for a long poll or for all fetches of a session.
+/// The reader chooses a number for each partition.
+#[derive(Default)]
+pub struct DataWaiter {
+    changed: Arc<ChangedPartitions>,
+    watched: HashMap<u32, Arc<Partition>>,
+}
+
+/// Wakes a [`DataWaiter`] for one partition, for a reason other than a commit.
+#[derive(Clone)]
+pub struct DataWaker {
+    changed: Weak<ChangedPartitions>,
+    number: u32,
+}
+
+impl DataWaker {
+    /// Does nothing if the waiter was dropped.
+    pub fn send(&self) {
+        if let Some(changed) = self.changed.upgrade() {
+            changed.add(self.number);
+        }
+    }
+}
+
+impl DataWaiter {
+    /// From now on, every commit in this partition and every change of its leader wakes the waiter.
+    /// Read the partition after this call: earlier commits do not wake it.
+    pub fn watch(&mut self, replicas: &ReplicaManager, at: TopicIdPartition, number: u32) {
+        let found = replicas.partition(at);
+        if let (Some(watched), Some(found)) = (self.watched.get(&number), &found)
+            && Arc::ptr_eq(watched, found)
+        {
+            return;
+        }
+        self.forget(number);
+        if let Some(found) = found {
+            found.add_reader(number, &self.changed);
+            self.watched.insert(number, found);
+        }
+    }
+
+    pub fn sender(&self, number: u32) -> DataWaker {
+        DataWaker { changed: Arc::downgrade(&self.changed), number }
+    }
+
+    pub fn forget(&mut self, number: u32) {
+        if let Some(partition) = self.watched.remove(&number) {
+            partition.remove_reader(number, &self.changed);
+        }
+    }
+
+    /// Completes when a partition has changed since the last call of
+    /// [`take_changed`](Self::take_changed).
+    pub async fn woken(&self) {
+        self.changed.arrived().await;
+    }
+
+    /// The numbers of the partitions that have changed since the last call. It may include a
+    /// partition that was forgotten meanwhile.
+    pub fn take_changed(&self) -> HashSet<u32> {
+        self.changed.take()
+    }
+}
+
+impl Drop for DataWaiter {
+    fn drop(&mut self) {
+        for (number, partition) in &self.watched {
+            partition.remove_reader(*number, &self.changed);
+        }
+    }
+}
