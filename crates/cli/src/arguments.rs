@@ -1,5 +1,4 @@
 use std::ffi::OsString;
-use std::path::PathBuf;
 
 use clap::{Args, Parser, Subcommand};
 
@@ -20,13 +19,13 @@ pub struct Arguments {
 #[derive(Debug, Subcommand)]
 pub enum Command {
     /// Start one node.
-    Server(ServerArguments),
+    Server(crate::server::ServerArguments),
     /// Start a cluster of several nodes on this machine.
     Cluster(crate::cluster::Arguments),
     /// Kill nodes of a cluster under load and show that nothing is lost.
     Demo(crate::demo::Arguments),
     /// Say whether a cluster is well: exit code 0 if it is.
-    Health(HealthArguments),
+    Health(crate::health::HealthArguments),
     /// Spread replicas evenly over the brokers, or empty a broker that is to leave.
     Balance(crate::balance::BalanceArguments),
     /// Create, list, describe, change and delete topics, as kafka-topics.sh does.
@@ -122,47 +121,10 @@ pub struct RunClassArguments {
     pub words: Vec<OsString>,
 }
 
-/// `raftsman server`.
-#[derive(Debug, Args)]
-pub struct ServerArguments {
-    /// A server.properties as Kafka's; without one, a node of its own on ports 9092 and 9093.
-    pub properties: Option<PathBuf>,
-    /// A setting over the file and the environment; may be repeated.
-    #[arg(long = "override", value_name = "KEY=VALUE", value_parser = key_value)]
-    pub overrides: Vec<(String, String)>,
-    /// How the log is written: text or json. Overrides RAFTSMAN_LOG_FORMAT.
-    #[arg(long, value_name = "FORMAT")]
-    pub log_format: Option<raftsman_server::logging::LogFormat>,
-}
-
-/// `raftsman health`.
-#[derive(Debug, Args)]
-pub struct HealthArguments {
-    /// The cluster, host:port with commas between.
-    #[arg(long, default_value = "127.0.0.1:9092", value_name = "HOST:PORT", value_parser = crate::kafka::servers)]
-    pub bootstrap_server: String,
-    /// A file with properties of the client, such as its login.
-    #[arg(long, value_name = "FILE")]
-    pub command_config: Option<PathBuf>,
-    /// How long to wait for an answer.
-    #[arg(long, default_value_t = 5000, value_name = "MS")]
-    pub timeout_ms: u64,
-    /// Only ask whether a server answers and is in contact with its cluster, as a container's
-    /// health check should: that another node is down is no reason to call this one ill.
-    #[arg(long)]
-    pub server_only: bool,
-}
-
-/// Reads `key=value`; the value may be empty.
-pub fn key_value(text: &str) -> Result<(String, String), String> {
-    match text.split_once('=') {
-        Some((key, value)) if !key.trim().is_empty() => Ok((key.trim().to_owned(), value.trim().to_owned())),
-        _ => Err("expected key=value".to_owned()),
-    }
-}
-
 #[cfg(test)]
 mod tests {
+    use std::path::PathBuf;
+
     use clap::CommandFactory;
 
     use super::*;

@@ -46,7 +46,7 @@ mod verifiable;
 use std::ffi::OsString;
 use std::process::ExitCode;
 
-use clap::Parser;
+use clap::{CommandFactory, Parser};
 
 use crate::arguments::{Arguments, Command};
 use crate::failure::Failure;
@@ -113,8 +113,8 @@ fn run(Arguments { log_level, command }: Arguments) -> Result<ExitCode, Failure>
         Command::KafkaE2eLatency(command) => performance::run_latency(&command),
         Command::KafkaVerifiableProducer(command) => verifiable::run_producer(&command),
         Command::KafkaVerifiableConsumer(command) => verifiable::run_consumer(&command),
-        Command::Completion(command) => manual::completion(&command),
-        Command::Manual => manual::manual(),
+        Command::Completion(command) => manual::completion(&command, Arguments::command()),
+        Command::Manual => manual::manual(&Arguments::command()),
         Command::KafkaRunClass(command) => {
             Ok(start(&invocation::words(invocation::of_class(&command.words)?.into_iter())))
         }

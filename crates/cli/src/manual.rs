@@ -2,10 +2,9 @@
 
 use std::process::ExitCode;
 
-use clap::CommandFactory;
+use clap::Command;
 use clap_complete::Shell;
 
-use crate::arguments::Arguments;
 use crate::failure::Failure;
 use crate::output::say;
 
@@ -16,16 +15,15 @@ pub struct CompletionArguments {
     shell: Shell,
 }
 
-pub fn completion(arguments: &CompletionArguments) -> Result<ExitCode, Failure> {
+pub fn completion(arguments: &CompletionArguments, mut command: Command) -> Result<ExitCode, Failure> {
     let mut text = Vec::new();
-    clap_complete::generate(arguments.shell, &mut Arguments::command(), "raftsman", &mut text);
+    clap_complete::generate(arguments.shell, &mut command, "raftsman", &mut text);
     say!("{}", String::from_utf8_lossy(&text));
     Ok(ExitCode::SUCCESS)
 }
 
 /// Prints one page with all commands and their flags, for `man`.
-pub fn manual() -> Result<ExitCode, Failure> {
-    let command = Arguments::command();
+pub fn manual(command: &Command) -> Result<ExitCode, Failure> {
     let mut text = Vec::new();
     let page = clap_mangen::Man::new(command.clone());
     page.render(&mut text).map_err(Failure::system("cannot write the manual"))?;

@@ -1,13 +1,28 @@
 //! `raftsman server`: one node, until a signal ends it.
 
+use std::path::PathBuf;
 use std::process::ExitCode;
 
+use clap::Args;
 use raftsman_server::config::process_environment;
 use raftsman_server::{Server, ServerConfig, ServerHandle, Warning, logging};
 use tokio::signal::unix::{SignalKind, signal};
 
-use crate::arguments::ServerArguments;
 use crate::failure::Failure;
+use crate::kafka::key_value;
+
+/// `raftsman server`.
+#[derive(Debug, Args)]
+pub struct ServerArguments {
+    /// A server.properties as Kafka's; without one, a node of its own on ports 9092 and 9093.
+    pub properties: Option<PathBuf>,
+    /// A setting over the file and the environment; may be repeated.
+    #[arg(long = "override", value_name = "KEY=VALUE", value_parser = key_value)]
+    pub overrides: Vec<(String, String)>,
+    /// How the log is written: text or json. Overrides RAFTSMAN_LOG_FORMAT.
+    #[arg(long, value_name = "FORMAT")]
+    pub log_format: Option<raftsman_server::logging::LogFormat>,
+}
 
 /// Starts the node and runs it until SIGTERM or SIGINT (then it hands its leaderships over first; a
 /// second signal ends it at once), or until it cannot go on.

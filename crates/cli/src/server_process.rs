@@ -10,9 +10,10 @@ use clap::Args;
 use raftsman_server::config::{properties, read_text};
 use rustix::process::{Pid, Signal, kill_process};
 
-use crate::arguments::{ServerArguments, key_value};
 use crate::failure::Failure;
+use crate::kafka::key_value;
 use crate::output::say;
+use crate::server::ServerArguments;
 
 /// `raftsman kafka-server-start`.
 #[derive(Debug, Clone, Args)]

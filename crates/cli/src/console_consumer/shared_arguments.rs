@@ -3,10 +3,8 @@ use std::path::PathBuf;
 use clap::Args;
 
 use super::formatter::Formatter;
-use crate::arguments::key_value;
-use crate::console_producer::raw_key_value;
 use crate::failure::Failure;
-use crate::kafka::{ClientProperties, ConnectionArguments, Properties, read_values};
+use crate::kafka::{ClientProperties, ConnectionArguments, Properties, key_value, raw_key_value, read_values};
 
 /// Reads a limit of the console consumers, for which a negative number means none.
 pub fn limit(text: &str) -> Result<u64, std::num::ParseIntError> {

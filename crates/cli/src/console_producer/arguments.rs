@@ -2,9 +2,10 @@ use std::path::PathBuf;
 
 use clap::Args;
 
-use crate::arguments::key_value;
 use crate::failure::Failure;
-use crate::kafka::{ClientProperties, ConnectionArguments, Properties, class_name, read_values, servers};
+use crate::kafka::{
+    ClientProperties, ConnectionArguments, Properties, class_name, key_value, raw_key_value, read_values, servers,
+};
 
 /// The flags of kafka-console-producer.sh, Kafka's deprecated spellings among them.
 #[derive(Debug, Clone, Args)]
@@ -79,13 +80,6 @@ pub struct ProducerArguments {
     /// Without effect: the system sizes buffers.
     #[arg(long, hide = true)]
     pub socket_buffer_size: Option<u64>,
-}
-
-/// As `key_value`, but a separator made of blanks keeps them.
-pub fn raw_key_value(text: &str) -> Result<(String, String), String> {
-    let (key, _) = key_value(text)?;
-    let value = text.split_once('=').map_or("", |(_, value)| value);
-    Ok((key, value.to_owned()))
 }
 
 impl ProducerArguments {

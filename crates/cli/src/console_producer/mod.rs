@@ -10,7 +10,7 @@ use std::sync::Arc;
 use raftsman_client::{Client, Delivery, Producer, ProducerRecord};
 use raftsman_types::ErrorCode;
 
-pub use arguments::{ProducerArguments, raw_key_value};
+pub use arguments::ProducerArguments;
 
 use crate::failure::Failure;
 use crate::kafka::{block_on, report_unreachable};

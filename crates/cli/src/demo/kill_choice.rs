@@ -1,7 +1,6 @@
-use std::collections::BTreeMap;
 use std::fmt;
 
-use super::topic_state::PartitionState;
+use super::topic_state::{PartitionState, leading};
 
 /// Which node is killed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -51,12 +50,6 @@ pub fn choose(
         KillKind::Follower => nodes.min_by_key(|node| (led[node], rank(node))),
         KillKind::ActiveController => nodes.into_iter().find(|node| *node == controller),
     }
-}
-
-/// How many partitions each node leads.
-pub fn leading(nodes: &[i32], partitions: &[PartitionState]) -> BTreeMap<i32, usize> {
-    let count = |node: i32| partitions.iter().filter(|partition| partition.leader == Some(node)).count();
-    nodes.iter().map(|node| (*node, count(*node))).collect()
 }
 
 #[cfg(test)]

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use raftsman_client::{Client, ClientError, ClientOptions, NewTopic};
 use tokio::task::JoinSet;
 
-use super::kill_choice::{KillKind, choose, leading};
+use super::kill_choice::{KillKind, choose};
 use super::load::Load;
 use super::progress::SharedProgress;
 use super::reader::{follow, read_back};
@@ -13,7 +13,7 @@ use super::recovery::{Gaps, Recovery};
 use super::report::{KillReport, Report};
 use super::screen::Screen;
 use super::tamper::{Tamper, alter};
-use super::topic_state::{PartitionState, affected_by, judge_settled, states_of};
+use super::topic_state::{PartitionState, affected_by, judge_settled, leading, states_of};
 use crate::cluster::{Node, ask_each, bootstrap_servers, check_alive, client_of, judge, wait_until_ready};
 
 /// The topic that everything goes through.

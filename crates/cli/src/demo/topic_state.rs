@@ -1,8 +1,7 @@
+use std::collections::BTreeMap;
 use std::fmt;
 
 use raftsman_client::Metadata;
-
-use super::kill_choice::leading;
 
 /// What the demo looks at of a partition.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -37,6 +36,12 @@ pub fn states_of(metadata: &Metadata, topic: &str) -> Vec<PartitionState> {
         isr: p.isr.clone(),
     };
     topic.partitions.iter().map(state).collect()
+}
+
+/// How many partitions each node leads.
+pub fn leading(nodes: &[i32], partitions: &[PartitionState]) -> BTreeMap<i32, usize> {
+    let count = |node: i32| partitions.iter().filter(|partition| partition.leader == Some(node)).count();
+    nodes.iter().map(|node| (*node, count(*node))).collect()
 }
 
 /// Whether the topic is as good as new: every replica in sync, leadership spread, and every node knows it. Answers

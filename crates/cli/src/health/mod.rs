@@ -8,17 +8,36 @@ mod leaders;
 mod quorum;
 mod report;
 
+use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
 
+use clap::Args;
 use raftsman_client::{Client, ClientOptions};
 use tokio::time::{Instant, timeout_at};
 
-use crate::arguments::HealthArguments;
 use crate::failure::Failure;
 use crate::kafka::{ClientProperties, block_on};
 use crate::output::say;
 use report::Report;
+
+/// `raftsman health`.
+#[derive(Debug, Args)]
+pub struct HealthArguments {
+    /// The cluster, host:port with commas between.
+    #[arg(long, default_value = "127.0.0.1:9092", value_name = "HOST:PORT", value_parser = crate::kafka::servers)]
+    pub bootstrap_server: String,
+    /// A file with properties of the client, such as its login.
+    #[arg(long, value_name = "FILE")]
+    pub command_config: Option<PathBuf>,
+    /// How long to wait for an answer.
+    #[arg(long, default_value_t = 5000, value_name = "MS")]
+    pub timeout_ms: u64,
+    /// Only ask whether a server answers and is in contact with its cluster, as a container's
+    /// health check should: that another node is down is no reason to call this one ill.
+    #[arg(long)]
+    pub server_only: bool,
+}
 
 /// Prints nodes, quorum and partitions that miss something. Ends with 0 only if nothing is amiss.
 pub fn run(arguments: &HealthArguments) -> Result<ExitCode, Failure> {

@@ -180,7 +180,7 @@ mod tests {
     use super::*;
 
     fn properties(line: &str) -> ClientProperties {
-        let flags: Vec<_> = line.split(' ').map(|pair| crate::arguments::key_value(pair).unwrap()).collect();
+        let flags: Vec<_> = line.split(' ').map(|pair| crate::kafka::key_value(pair).unwrap()).collect();
         ClientProperties::read(None, &flags).unwrap()
     }
 

@@ -5,6 +5,7 @@ mod client_options;
 mod client_properties;
 mod connection;
 pub mod json_file;
+mod key_value;
 mod offsets;
 mod partitions;
 mod plan_file;
@@ -18,6 +19,7 @@ mod zookeeper;
 
 pub use client_properties::ClientProperties;
 pub use connection::ConnectionArguments;
+pub use key_value::{key_value, raw_key_value};
 pub use offsets::{Offsets, log_offsets, within_logs};
 pub use partitions::partitions_of;
 pub use plan_file::read_plan;

@@ -8,10 +8,10 @@ use raftsman_client::{Client, GroupConsumer};
 
 use super::MEBIBYTE;
 use super::metrics::print_metrics;
-use crate::console_producer::raw_key_value;
 use crate::failure::Failure;
 use crate::kafka::{
-    ClientProperties, TopicFilter, block_on, broker_for_zookeeper, check_served, chosen, report_unreachable,
+    ClientProperties, TopicFilter, block_on, broker_for_zookeeper, check_served, chosen, raw_key_value,
+    report_unreachable,
 };
 use crate::output::{complain, say};
 

@@ -16,9 +16,8 @@ use super::metrics::print_metrics;
 use super::pace::Pace;
 use super::payload::Payload;
 use super::statistics::Statistics;
-use crate::console_producer::raw_key_value;
 use crate::failure::Failure;
-use crate::kafka::{ClientProperties, block_on, report_unreachable};
+use crate::kafka::{ClientProperties, block_on, raw_key_value, report_unreachable};
 use crate::output::{complain, say};
 
 /// Records on their way at a time.

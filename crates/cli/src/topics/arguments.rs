@@ -1,8 +1,7 @@
 use clap::Args;
 
-use crate::arguments::key_value;
 use crate::failure::Failure;
-use crate::kafka::ConnectionArguments;
+use crate::kafka::{ConnectionArguments, key_value};
 
 /// The flags of kafka-topics.sh.
 #[derive(Debug, Clone, Default, Args)]
