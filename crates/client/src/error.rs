@@ -109,6 +109,16 @@ impl ClientError {
         }
     }
 
+    /// Returns `Fenced` if the error's code means that the producer's epoch is over.
+    pub(crate) fn or_fenced(self, transactional_id: &str) -> ClientError {
+        match self.code() {
+            Some(ErrorCode::ProducerFenced | ErrorCode::InvalidProducerEpoch) => {
+                ClientError::Fenced { transactional_id: transactional_id.to_owned() }
+            }
+            _ => self,
+        }
+    }
+
     /// Whether another try may succeed.
     pub fn is_retriable(&self) -> bool {
         match self {

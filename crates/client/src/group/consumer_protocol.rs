@@ -9,7 +9,7 @@ use raftsman_protocol::Str;
 use raftsman_protocol::messages::consumer_group_heartbeat::{ConsumerGroupHeartbeatRequest, TopicPartitions};
 use raftsman_types::{ErrorCode, TopicPartition, Uuid};
 
-use super::membership::{Membership, millis};
+use super::membership::{Membership, ServerAssignment, millis};
 use super::options::GroupProtocol;
 use crate::ClientError;
 use crate::connection::check;
@@ -21,17 +21,6 @@ const JOINING: i32 = 0;
 const LEAVING: i32 = -1;
 /// A static member leaves with this epoch and keeps its partitions until its session ends.
 const LEAVING_STATIC: i32 = -2;
-
-/// Sorted partitions by topic id.
-type Partitions = BTreeMap<Uuid, Vec<i32>>;
-
-#[derive(Debug, Default)]
-pub(super) struct ServerAssignment {
-    /// What the member reads.
-    owned: Partitions,
-    /// What the coordinator wants it to read.
-    target: Partitions,
-}
 
 impl Membership {
     /// Joins if necessary, and confirms the coordinator's assignment. The caller has stopped reading.

@@ -11,10 +11,9 @@ use raftsman_protocol::messages::join_group::{JoinGroupRequest, JoinGroupRequest
 use raftsman_protocol::messages::leave_group::{LeaveGroupRequest, MemberIdentity};
 use raftsman_protocol::messages::sync_group::{SyncGroupRequest, SyncGroupRequestAssignment};
 use raftsman_protocol::{DecodeError, EncodeError, Message, Reader, Str, Writer};
-use raftsman_types::{ErrorCode, TopicPartition};
+use raftsman_types::{ErrorCode, TopicPartition, Uuid};
 use tokio::time::Instant;
 
-use super::consumer_protocol::ServerAssignment;
 use super::options::{GroupOptions, GroupProtocol};
 use crate::connection::check;
 use crate::coordinator::{Coordinated, Coordinator};
@@ -28,6 +27,17 @@ const LEAVE_GROUP_VERSION: i16 = 5;
 const PROTOCOL_TYPE: &str = "consumer";
 /// Version of subscriptions and assignments. All clients can read it.
 const BLOB_VERSION: i16 = 0;
+
+/// Sorted partitions by topic id.
+pub(super) type Partitions = BTreeMap<Uuid, Vec<i32>>;
+
+#[derive(Debug, Default)]
+pub(super) struct ServerAssignment {
+    /// What the member reads.
+    pub owned: Partitions,
+    /// What the coordinator wants it to read.
+    pub target: Partitions,
+}
 
 /// The membership in a group.
 #[derive(Debug)]

@@ -15,7 +15,6 @@ use super::identity::{Identity, IdentitySource, TransactionalIdentity};
 use super::options::{Acks, ProducerOptions};
 use super::{Acked, ClientError};
 use crate::retry::Retry;
-use crate::transaction::fenced;
 use crate::{BrokerAddress, Client, Lane, ProducerRecord};
 
 /// The last version with topic names; hints about new leaders come with 10 (KIP-951).
@@ -100,7 +99,7 @@ impl PartitionSender {
         while let Some(batch) = self.next_batch().await {
             let mut outcome = self.deliver(&batch).await;
             if let (Err(error), Some(identity)) = (&outcome, &self.transactions) {
-                outcome = Err(fenced(error.clone(), &identity.transactional_id));
+                outcome = Err(error.clone().or_fenced(&identity.transactional_id));
                 self.spent = Some(identity.current());
             } else if outcome.is_err() {
                 // Whether the batch was appended may stay unknown: its sequences must not be used again.

@@ -14,4 +14,3 @@ mod session;
 pub use offsets::GroupMetadata;
 pub use options::TransactionOptions;
 pub use producer::{Transaction, TransactionalProducer};
-pub(crate) use session::fenced;

@@ -147,18 +147,8 @@ pub(super) async fn ask<R: Request>(
                 coordinator.failed(&error);
                 retry.pause(|| error.to_string()).await?;
             }
-            Err(error) => return Err(fenced(error, transactional_id)),
+            Err(error) => return Err(error.or_fenced(transactional_id)),
             done => return done,
         }
-    }
-}
-
-/// Says it plainly if an error means that this producer's epoch is over.
-pub(crate) fn fenced(error: ClientError, transactional_id: &str) -> ClientError {
-    match error.code() {
-        Some(ErrorCode::ProducerFenced | ErrorCode::InvalidProducerEpoch) => {
-            ClientError::Fenced { transactional_id: transactional_id.to_owned() }
-        }
-        _ => error,
     }
 }
