@@ -8,7 +8,7 @@ use super::ClientQuotas;
 use super::data::{FetchSessions, ProduceHistory};
 use crate::cluster::{ControllerClient, MetadataCache, ProducerIds, Standing};
 use crate::config::BrokerConfig;
-use crate::coordinator::{CoordinatorService, MarkerWriter, ShareStateService, TransactionService};
+use crate::coordinator::{Asker, CoordinatorService, MarkerWriter, ShareStateService, TransactionService};
 use crate::metrics::RequestMetrics;
 use crate::share::{ShareConnection, ShareService};
 use crate::telemetry::ClientMetrics;
@@ -32,6 +32,17 @@ pub struct Context<S = BrokerState> {
     /// The connection's sessions of share groups.
     pub share: Arc<ShareConnection>,
     pub state: Arc<S>,
+}
+
+impl Context {
+    /// The client of this request, as coordinators know it.
+    pub fn asker(&self, version: i16) -> Asker {
+        Asker {
+            version,
+            client_id: self.client_id.clone().unwrap_or_default(),
+            client_host: Str::from(format!("/{}", self.client_address.ip())),
+        }
+    }
 }
 
 /// The parts of a broker that handlers use.

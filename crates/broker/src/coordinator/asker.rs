@@ -1,7 +1,5 @@
 use raftsman_protocol::Str;
 
-use crate::api::Context;
-
 /// Who asks a coordinator.
 #[derive(Debug, Clone)]
 pub struct Asker {
@@ -14,15 +12,6 @@ pub struct Asker {
 }
 
 impl Asker {
-    /// The client of a request.
-    pub fn of(ctx: &Context, version: i16) -> Asker {
-        Asker {
-            version,
-            client_id: ctx.client_id.clone().unwrap_or_default(),
-            client_host: Str::from(format!("/{}", ctx.client_address.ip())),
-        }
-    }
-
     /// This broker itself, in the newest version.
     pub(crate) fn this_broker() -> Asker {
         Asker { version: i16::MAX, client_id: Str::default(), client_host: Str::default() }

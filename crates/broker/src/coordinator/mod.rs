@@ -38,7 +38,7 @@ use coordinator_log::CoordinatorLog;
 pub use markers::MarkerWriter;
 pub use overview::CommittedOffset;
 pub use raftsman_coordinator::CoordinatorMetrics;
-pub use service::CoordinatorService;
+pub use service::{CoordinatorService, TopicCreator};
 pub use share_state::ShareStateService;
 pub(crate) use share_state::is_temporary;
 pub(crate) use transactions::has_partition;

@@ -2,6 +2,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use futures::FutureExt;
+use futures::future::BoxFuture;
 use raftsman_coordinator::groups::{
     self, Call, ConsumerGroupConfig, CoordinatorConfig, Groups, Reply, Request, ShareGroupConfig, StreamsGroupConfig,
 };
@@ -16,8 +17,10 @@ use super::runtime::{Dial, Runtime, RuntimeConfig};
 use super::shard_driver::{Answer, ShardDriver};
 use super::shell::Shell;
 use super::{Asker, CoordinatorLog, ShareStateService, Verification, timer};
-use crate::api::CreateTopics;
 use crate::config::BrokerConfig;
+
+/// Creates topics. Returns the reason if some of them do not exist then.
+pub type TopicCreator = dyn Fn(groups::TopicsToCreate) -> BoxFuture<'static, Option<String>> + Send + Sync;
 
 /// The groups of this broker. Cheap to clone.
 #[derive(Clone)]
@@ -33,7 +36,7 @@ impl CoordinatorService {
     pub fn new(
         config: &BrokerConfig,
         replicas: ReplicaManager,
-        create_topics: Arc<CreateTopics>,
+        create_topics: Arc<TopicCreator>,
         share_states: ShareStateService,
         runtime: Handle,
     ) -> CoordinatorService {

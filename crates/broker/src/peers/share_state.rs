@@ -1,8 +1,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftsman_coordinator::share_partition::StateBatch;
-use raftsman_coordinator::share_state::{Action, Change, Key, NOT_BEGUN, Reply, Request, Stored};
+use raftsman_coordinator::share_state::{Action, Change, Key, NOT_BEGUN, Reply, Request, StateBatch, Stored};
 use raftsman_protocol::messages::{
     delete_share_group_state as delete, initialize_share_group_state as initialize, read_share_group_state as read,
     read_share_group_state_summary as summary, write_share_group_state as write,

@@ -18,8 +18,8 @@ use raftsman_replica::{Clock, FetchError, FetchRead, Isolation};
 use raftsman_types::{BrokerId, ErrorCode, LeaderEpoch, Offset};
 
 use super::Driver;
-use crate::api::CreateTopics;
 use crate::config::BrokerConfig;
+use crate::coordinator::TopicCreator;
 use crate::peers::Peers;
 
 /// The newest version that names topics.
@@ -38,7 +38,7 @@ pub struct DeadLetterTopics {
     creates: bool,
     max_message_bytes: usize,
     peers: Peers,
-    create: Arc<CreateTopics>,
+    create: Arc<TopicCreator>,
 }
 
 /// Why dead letters were not written.
@@ -59,7 +59,7 @@ struct Destination {
 }
 
 impl DeadLetterTopics {
-    pub fn new(config: &BrokerConfig, peers: Peers, create: Arc<CreateTopics>) -> DeadLetterTopics {
+    pub fn new(config: &BrokerConfig, peers: Peers, create: Arc<TopicCreator>) -> DeadLetterTopics {
         DeadLetterTopics {
             prefix: config.share.dead_letter_prefix.clone(),
             creates: config.share.creates_dead_letter_topics,

@@ -18,7 +18,7 @@ use raftsman_types::{ErrorCode, TopicId, validate_topic_name};
 use crate::api::admin::forward::Outcome;
 use crate::api::admin::incremental_alter_configs::check_own_id;
 use crate::api::authorize::{Operation, Resource};
-use crate::api::cluster::metadata_lag::await_new_topics;
+use crate::api::metadata_lag::await_new_topics;
 use crate::api::{Close, Context, Node};
 use crate::config::LogLevel;
 

@@ -8,7 +8,7 @@ use raftsman_protocol::messages::list_config_resources::{
 use raftsman_types::ErrorCode;
 
 use crate::api::authorize::{Operation, Resource};
-use crate::api::cluster::cluster_view::ClusterView;
+use crate::api::cluster_view::ClusterView;
 use crate::api::{Close, Context};
 
 const ALL_TYPES: &[ConfigResourceType] = &[

@@ -12,7 +12,7 @@ use raftsman_protocol::messages::list_partition_reassignments::{
 use raftsman_types::ErrorCode;
 
 use crate::api::authorize::{Operation, Resource};
-use crate::api::cluster::cluster_view::node_ids;
+use crate::api::cluster_view::node_ids;
 use crate::api::{Close, Context, Node};
 
 /// Answers from the cached image. As in Kafka, unknown partitions are left out.

@@ -4,7 +4,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::FutureExt;
-use futures::future::BoxFuture;
 use raftsman_coordinator::groups::TopicsToCreate;
 use raftsman_protocol::messages::create_topics::CreateTopicsRequest;
 use raftsman_rpc::controller::ForwardRequest;
@@ -12,15 +11,13 @@ use raftsman_types::ErrorCode;
 
 use super::forward::ask_controller;
 use crate::cluster::ControllerClient;
+use crate::coordinator::TopicCreator;
 
 /// The version of the request: the newest without settings in the answer.
 const CREATE_TOPICS_VERSION: i16 = 4;
 const TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Creates topics. Returns the reason if some of them do not exist then.
-pub type CreateTopics = dyn Fn(TopicsToCreate) -> BoxFuture<'static, Option<String>> + Send + Sync;
-
-pub(crate) fn creator(controller: ControllerClient) -> Arc<CreateTopics> {
+pub(crate) fn creator(controller: ControllerClient) -> Arc<TopicCreator> {
     Arc::new(move |asked| {
         let controller = controller.clone();
         async move {

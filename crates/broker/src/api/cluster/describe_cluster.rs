@@ -7,7 +7,7 @@ use raftsman_protocol::messages::describe_cluster::{
 };
 use raftsman_types::ErrorCode;
 
-use crate::api::cluster::cluster_view::ClusterView;
+use crate::api::cluster_view::ClusterView;
 use crate::api::{Close, Context};
 
 /// The types of endpoints, each with its name in Kafka's messages.

@@ -14,8 +14,8 @@ use raftsman_protocol::messages::describe_topic_partitions::{
 use raftsman_types::{ErrorCode, TopicId, TopicIdPartition, is_internal_topic, validate_topic_name};
 
 use crate::api::authorize::{Operation, Resource};
-use crate::api::cluster::cluster_view::{ClusterView, node_ids};
-use crate::api::cluster::metadata_lag::await_new_topics;
+use crate::api::cluster_view::{ClusterView, node_ids};
+use crate::api::metadata_lag::await_new_topics;
 use crate::api::{Close, Context};
 
 /// `max.request.partition.size.limit`.

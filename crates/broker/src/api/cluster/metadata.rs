@@ -14,9 +14,9 @@ use raftsman_types::{ErrorCode, TopicId, TopicIdPartition, is_internal_topic, va
 
 use crate::api::admin::auto_topics;
 use crate::api::authorize::{Operation, Resource};
-use crate::api::cluster::cluster_view::{ClusterView, node_ids};
 use crate::api::cluster::fresh_leaders::await_fresh_leaders;
-use crate::api::cluster::metadata_lag::await_new_topics;
+use crate::api::cluster_view::{ClusterView, node_ids};
+use crate::api::metadata_lag::await_new_topics;
 use crate::api::{Close, Context};
 
 /// From this version on clients know LISTENER_NOT_FOUND.

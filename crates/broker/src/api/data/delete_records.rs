@@ -10,8 +10,8 @@ use raftsman_types::{ErrorCode, Offset, TopicIdPartition, is_internal_topic};
 use tokio::time::Instant;
 
 use crate::api::authorize::{Operation, Resource};
-use crate::api::cluster::metadata_lag::await_metadata;
 use crate::api::data::list_offsets::COMMIT_PATIENCE;
+use crate::api::metadata_lag::await_metadata;
 use crate::api::{Close, Context};
 use raftsman_replica::RecordsDeleted;
 

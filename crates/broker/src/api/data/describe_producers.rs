@@ -12,7 +12,7 @@ use raftsman_types::{ErrorCode, TopicIdPartition, validate_topic_name};
 
 use crate::api::admin::forward::Outcome;
 use crate::api::authorize::{Operation, Resource};
-use crate::api::cluster::metadata_lag::await_metadata;
+use crate::api::metadata_lag::await_metadata;
 use crate::api::{Close, Context};
 
 /// Answers for each partition separately. As in Kafka, followers answer too: clients ask the leader

@@ -10,7 +10,7 @@ use raftsman_types::{ErrorCode, LeaderEpoch, Offset, TopicIdPartition};
 use tokio::time::Instant;
 
 use crate::api::authorize::{Operation, Resource};
-use crate::api::cluster::metadata_lag::await_metadata;
+use crate::api::metadata_lag::await_metadata;
 use crate::api::{Close, Context};
 use raftsman_replica::{Isolation, ListedOffset, OffsetReader};
 

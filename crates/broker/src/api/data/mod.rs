@@ -6,6 +6,7 @@ pub(super) mod list_offsets;
 pub(super) mod offset_for_leader_epoch;
 pub(super) mod produce;
 mod produce_queue;
+mod produce_refusal;
 mod produce_transactions;
 
 pub use fetch::FetchSessions;

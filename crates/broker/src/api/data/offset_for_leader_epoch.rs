@@ -8,7 +8,7 @@ use raftsman_protocol::messages::offset_for_leader_epoch::{
 use raftsman_types::{ErrorCode, LeaderEpoch, TopicIdPartition};
 
 use crate::api::authorize::{Operation, Resource};
-use crate::api::cluster::metadata_lag::await_metadata;
+use crate::api::metadata_lag::await_metadata;
 use crate::api::{Close, Context};
 
 /// Answers for every partition on its own.

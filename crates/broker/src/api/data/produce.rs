@@ -3,27 +3,24 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use raftsman_metadata::MetadataImage;
 use raftsman_protocol::messages::produce::{
     BatchIndexAndErrorMessage, LeaderIdAndEpoch, NodeEndpoint, PartitionProduceData, PartitionProduceResponse,
     ProduceRequest, ProduceResponse, TopicProduceData, TopicProduceResponse,
 };
 use raftsman_protocol::{Records, Str};
 use raftsman_records::{BatchHeader, Compression, RecordError};
-use raftsman_types::{ErrorCode, TopicId, TopicIdPartition, Uuid, is_internal_topic};
+use raftsman_types::{ErrorCode, TopicId, TopicIdPartition, Uuid};
 use tokio::time::Instant;
 
-use crate::api::authorize::{Operation, Resource};
 use crate::api::cluster::leader_hints::LeaderHints;
-use crate::api::cluster::metadata_lag::await_metadata;
+use crate::api::metadata_lag::await_metadata;
 use crate::api::{Answered, Close, Context, Usage};
 use raftsman_replica::{Acks, AppendError, AppendOrigin, Appended, RefusedBatches};
 
 use super::produce_queue::Turn;
+use super::produce_refusal::{Refusal, target};
 use super::produce_transactions::Transactions;
 
-/// From this version on topics are named by id (KIP-516).
-const TOPIC_IDS_FROM: i16 = 13;
 /// Below this version records may be of the formats before v2.
 const V2_ONLY_FROM: i16 = 3;
 /// From this version on clients know KAFKA_STORAGE_ERROR (KIP-112).
@@ -58,35 +55,6 @@ struct Append {
     /// The header as it came; `None` for messages of the formats before v2.
     batch: Option<BatchHeader>,
     outcome: Result<Appended, Refusal>,
-}
-
-/// Why a partition's records were not taken.
-#[derive(Debug)]
-pub(super) struct Refusal {
-    code: ErrorCode,
-    message: Option<String>,
-    /// The single records at fault, if it is them.
-    records: Vec<RecordError>,
-}
-
-impl From<AppendError> for Refusal {
-    fn from(error: AppendError) -> Refusal {
-        let (code, message) = (error.error_code(), Some(error.to_string()));
-        let records = if let AppendError::Invalid { records, .. } = error { records } else { Vec::new() };
-        Refusal { code, message, records }
-    }
-}
-
-impl From<ErrorCode> for Refusal {
-    fn from(code: ErrorCode) -> Refusal {
-        Refusal { code, message: None, records: Vec::new() }
-    }
-}
-
-impl Refusal {
-    pub fn because(code: ErrorCode, message: &str) -> Refusal {
-        Refusal { message: Some(message.to_owned()), ..code.into() }
-    }
 }
 
 impl Topic {
@@ -200,27 +168,6 @@ async fn append_all<'a>(
         appended.push(topic);
     }
     appended
-}
-
-/// Which topic is meant, or why none is.
-pub(super) fn target(
-    ctx: &Context,
-    image: &MetadataImage,
-    name: &str,
-    topic_id: TopicId,
-    version: i16,
-) -> Result<TopicId, ErrorCode> {
-    let found = if version >= TOPIC_IDS_FROM {
-        Some(image.topic(topic_id).ok_or(ErrorCode::UnknownTopicId)?)
-    } else {
-        image.topic_by_name(name)
-    };
-    // A refused client must not learn whether the name exists.
-    if !ctx.is_authorized(Operation::Write, Resource::Topic(found.map_or(name, |topic| &topic.name))) {
-        return Err(ErrorCode::TopicAuthorizationFailed);
-    }
-    let topic = found.ok_or(ErrorCode::UnknownTopicOrPartition)?;
-    if is_internal_topic(&topic.name) { Err(ErrorCode::InvalidTopicException) } else { Ok(topic.id) }
 }
 
 /// Appends a partition's records. What was in flight behind a batch that was refused is refused like it.

@@ -12,7 +12,7 @@ use raftsman_records::{BATCH_HEADER_BYTES, BatchHeader};
 use raftsman_replica::{TransactionStatus, TransactionalBatch};
 use raftsman_types::{ErrorCode, TopicId, TopicIdPartition};
 
-use super::produce::{Refusal, target};
+use super::produce_refusal::{Refusal, target};
 use crate::api::Context;
 use crate::api::authorize::{Operation, Resource};
 

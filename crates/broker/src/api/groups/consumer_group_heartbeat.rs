@@ -8,7 +8,6 @@ use raftsman_types::ErrorCode;
 
 use crate::api::authorize::{Operation, Resource};
 use crate::api::{Close, Context};
-use crate::coordinator::Asker;
 
 use super::serves_consumer_groups;
 
@@ -24,7 +23,7 @@ pub async fn handle(
     let refused = check(ctx, &request);
     let request = Request::ConsumerGroupHeartbeat(request, ctx.principal.clone());
     let reply = match refused {
-        Ok(()) => ctx.state.coordinator.ask(&Asker::of(ctx, version), &request).await,
+        Ok(()) => ctx.state.coordinator.ask(&ctx.asker(version), &request).await,
         Err(error) => request.refusal(version, error),
     };
     match reply {

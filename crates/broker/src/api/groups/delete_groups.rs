@@ -9,7 +9,6 @@ use raftsman_types::ErrorCode;
 use crate::api::authorize::{Operation, Resource};
 use crate::api::share::delete_states;
 use crate::api::{Close, Context};
-use crate::coordinator::Asker;
 
 /// Answers once the deletions are committed.
 ///
@@ -28,7 +27,7 @@ async fn delete(ctx: &Context, group_id: Str, version: i16) -> Result<DeletableG
     let reply = if states != ErrorCode::None {
         request.refusal(version, states)
     } else if is_allowed {
-        ctx.state.coordinator.ask(&Asker::of(ctx, version), &request).await
+        ctx.state.coordinator.ask(&ctx.asker(version), &request).await
     } else {
         request.refusal(version, ErrorCode::GroupAuthorizationFailed)
     };

@@ -10,7 +10,6 @@ use raftsman_types::ErrorCode;
 
 use crate::api::authorize::{Operation, Resource};
 use crate::api::{Close, Context};
-use crate::coordinator::Asker;
 
 pub async fn handle(
     ctx: &Context,
@@ -31,7 +30,7 @@ async fn describe(ctx: &Context, group_id: Str, with_operations: bool, version: 
     let is_allowed = ctx.is_authorized(Operation::Describe, Resource::Group(&group_id));
     let request = Request::DescribeGroup(group_id.clone());
     let reply = if is_allowed {
-        ctx.state.coordinator.ask(&Asker::of(ctx, version), &request).await
+        ctx.state.coordinator.ask(&ctx.asker(version), &request).await
     } else {
         request.refusal(version, ErrorCode::GroupAuthorizationFailed)
     };

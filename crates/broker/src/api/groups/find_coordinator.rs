@@ -8,11 +8,10 @@ use raftsman_protocol::messages::find_coordinator::{Coordinator, FindCoordinator
 use raftsman_types::{BrokerId, ErrorCode, TopicIdPartition};
 
 use crate::api::authorize::{Operation, Resource};
-use crate::api::cluster::cluster_view::ClusterView;
+use crate::api::cluster_view::ClusterView;
+use crate::api::internal_topics;
 use crate::api::{Close, Context};
 use crate::coordinator::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
-
-use super::internal_topics;
 
 /// From this version on a request has several keys (KIP-699).
 const SEVERAL_KEYS_FROM: i16 = 4;

@@ -5,14 +5,13 @@ use raftsman_protocol::messages::list_groups::{ListGroupsRequest, ListGroupsResp
 
 use crate::api::authorize::{Operation, Resource};
 use crate::api::{Close, Context};
-use crate::coordinator::Asker;
 
 /// Answers with the groups in the given states and of the given types. Without any, lists all.
 ///
 /// # Errors
 /// None that end the connection.
 pub async fn handle(ctx: &Context, request: ListGroupsRequest, version: i16) -> Result<ListGroupsResponse, Close> {
-    let (mut groups, error) = ctx.state.coordinator.list_groups(&Asker::of(ctx, version)).await;
+    let (mut groups, error) = ctx.state.coordinator.list_groups(&ctx.asker(version)).await;
     groups.retain(|group| is_wanted(&request, group));
     groups.retain(|group| {
         ctx.is_authorized(Operation::Describe, Resource::Cluster)

@@ -8,7 +8,6 @@ pub(super) mod delete_groups;
 pub(super) mod describe_groups;
 pub(super) mod find_coordinator;
 pub(super) mod heartbeat;
-pub(super) mod internal_topics;
 pub(super) mod join_group;
 pub(super) mod leave_group;
 pub(super) mod list_groups;

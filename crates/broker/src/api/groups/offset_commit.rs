@@ -11,7 +11,6 @@ use raftsman_types::{ErrorCode, TopicId};
 
 use crate::api::authorize::{Operation, Resource};
 use crate::api::{Close, Context};
-use crate::coordinator::Asker;
 
 /// From this version on topics are named by id.
 const TOPIC_IDS_FROM: i16 = 10;
@@ -26,9 +25,8 @@ pub async fn handle(ctx: &Context, request: OffsetCommitRequest, version: i16) -
         return response(refusal);
     }
     let names_ids = version >= TOPIC_IDS_FROM;
-    let store = async |known| {
-        response(ctx.state.coordinator.ask(&Asker::of(ctx, version), &Request::OffsetCommit(known)).await)
-    };
+    let store =
+        async |known| response(ctx.state.coordinator.ask(&ctx.asker(version), &Request::OffsetCommit(known)).await);
     commit(ctx, request, names_ids, store).await
 }
 

@@ -12,7 +12,6 @@ use raftsman_types::ErrorCode;
 
 use crate::api::authorize::{Operation, Resource};
 use crate::api::{Close, Context};
-use crate::coordinator::Asker;
 
 /// Answers once the deletions are committed. Partitions that may not be read or do not exist are refused here.
 ///
@@ -33,7 +32,7 @@ pub async fn handle(ctx: &Context, request: OffsetDeleteRequest, version: i16) -
     let (accepted, refused) = split(request.topics, refusal);
     // Asked even without topics: an error of the group comes first.
     let asked = Request::OffsetDelete(OffsetDeleteRequest { group_id: request.group_id, topics: accepted });
-    let mut deleted = response(ctx.state.coordinator.ask(&Asker::of(ctx, version), &asked).await)?;
+    let mut deleted = response(ctx.state.coordinator.ask(&ctx.asker(version), &asked).await)?;
     if deleted.error_code == ErrorCode::None.code() {
         deleted.topics = merged(refused, deleted.topics);
     }

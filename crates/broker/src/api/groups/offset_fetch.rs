@@ -15,7 +15,7 @@ use raftsman_types::{ErrorCode, TopicId, Uuid};
 
 use crate::api::authorize::{Operation, Resource};
 use crate::api::{Close, Context};
-use crate::coordinator::{Asker, OFFSETS_TOPIC};
+use crate::coordinator::OFFSETS_TOPIC;
 
 /// From this version on an error of the whole group stands beside the topics.
 const ERROR_ON_TOP_FROM: i16 = 2;
@@ -77,7 +77,7 @@ async fn fetch(
     let is_allowed = ctx.is_authorized(Operation::Describe, Resource::Group(&group.group_id));
     let request = ask(group);
     let reply = if is_allowed {
-        ctx.state.coordinator.ask(&Asker::of(ctx, version), &request).await
+        ctx.state.coordinator.ask(&ctx.asker(version), &request).await
     } else {
         request.refusal(version, ErrorCode::GroupAuthorizationFailed)
     };

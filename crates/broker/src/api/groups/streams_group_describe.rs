@@ -12,7 +12,6 @@ use raftsman_types::ErrorCode;
 
 use crate::api::authorize::{Operation, Resource};
 use crate::api::{Close, Context};
-use crate::coordinator::Asker;
 
 use super::serves_streams_groups;
 
@@ -46,7 +45,7 @@ async fn describe(ctx: &Context, group_id: Str, with_operations: bool, version: 
     } else if !ctx.is_authorized(Operation::Describe, Resource::Group(&group_id)) {
         request.refusal(version, ErrorCode::GroupAuthorizationFailed)
     } else {
-        ctx.state.coordinator.ask(&Asker::of(ctx, version), &request).await
+        ctx.state.coordinator.ask(&ctx.asker(version), &request).await
     };
     let Reply::DescribeStreamsGroup(mut described) = reply else {
         return Err(Close::because(format!("the coordinator answered a StreamsGroupDescribe with {reply:?}")));

@@ -10,7 +10,6 @@ use raftsman_types::ErrorCode;
 
 use crate::api::authorize::{Operation, Resource};
 use crate::api::{Close, Context};
-use crate::coordinator::Asker;
 
 use super::serves_streams_groups;
 
@@ -31,7 +30,7 @@ pub async fn handle(
     };
     let request = Request::StreamsGroupHeartbeat(request, creator);
     let reply = match refused {
-        Ok(()) => ctx.state.coordinator.ask(&Asker::of(ctx, version), &request).await,
+        Ok(()) => ctx.state.coordinator.ask(&ctx.asker(version), &request).await,
         Err(error) => request.refusal(version, error),
     };
     match reply {

@@ -6,7 +6,6 @@ use raftsman_types::ErrorCode;
 
 use crate::api::authorize::{Operation, Resource};
 use crate::api::{Close, Context};
-use crate::coordinator::Asker;
 
 /// Answers when the leader's assignment is stored.
 ///
@@ -16,7 +15,7 @@ pub async fn handle(ctx: &Context, request: SyncGroupRequest, version: i16) -> R
     let is_allowed = ctx.is_authorized(Operation::Read, Resource::Group(&request.group_id));
     let request = Request::SyncGroup(request);
     let reply = if is_allowed {
-        ctx.state.coordinator.ask(&Asker::of(ctx, version), &request).await
+        ctx.state.coordinator.ask(&ctx.asker(version), &request).await
     } else {
         request.refusal(version, ErrorCode::GroupAuthorizationFailed)
     };

@@ -16,7 +16,7 @@ use raftsman_types::{ErrorCode, ProducerEpoch, ProducerId};
 use super::offset_commit;
 use crate::api::authorize::{Operation, Resource};
 use crate::api::{Close, Context};
-use crate::coordinator::{Asker, OFFSETS_TOPIC};
+use crate::coordinator::OFFSETS_TOPIC;
 
 /// From this version on topics are named by id, and clients know STALE_MEMBER_EPOCH (KIP-1319).
 const TOPIC_IDS_FROM: i16 = 6;
@@ -87,7 +87,7 @@ async fn store(
     let outcomes = ctx.state.transactions.join(asked).await;
     match outcomes.first().map_or(ErrorCode::UnknownServerError, |(_, outcome)| *outcome) {
         ErrorCode::None => {
-            let asker = Asker::of(ctx, version);
+            let asker = ctx.asker(version);
             let coordinator = &ctx.state.coordinator;
             let reply = match version >= ADDS_FROM {
                 // The transaction has an epoch of its own: once it has ended, the log refuses the offsets. A marker that came

@@ -8,7 +8,6 @@ use std::time::Duration;
 
 use super::serves_share_groups;
 use crate::api::Context;
-use crate::coordinator::Asker;
 
 /// How long administrators wait for a share coordinator.
 const PATIENCE: Duration = Duration::from_secs(5);
@@ -22,7 +21,7 @@ pub(super) async fn topics_of(
     if !serves_share_groups(&ctx.state) {
         return Err(ErrorCode::UnsupportedVersion);
     }
-    match ctx.state.coordinator.ask(&Asker::of(ctx, 0), &Request::ShareGroupTopics(group.clone(), change)).await {
+    match ctx.state.coordinator.ask(&ctx.asker(0), &Request::ShareGroupTopics(group.clone(), change)).await {
         Reply::ShareGroupTopics(topics) => topics,
         other => {
             tracing::error!("the coordinator answered with {other:?} when it was asked for a share group's topics");

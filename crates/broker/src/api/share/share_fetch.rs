@@ -17,7 +17,7 @@ use tokio::time::Instant;
 use super::acknowledging::{Said, batch, check_renewals, note};
 use super::{check_member, resolve};
 use crate::api::cluster::leader_hints::LeaderHints;
-use crate::api::groups::internal_topics;
+use crate::api::internal_topics;
 use crate::api::{Close, Context};
 use crate::share::{FINAL, FIRST, Portion, SessionPartitions, Terms};
 

@@ -13,7 +13,6 @@ use raftsman_types::ErrorCode;
 use super::serves_share_groups;
 use crate::api::authorize::{Operation, Resource};
 use crate::api::{Close, Context};
-use crate::coordinator::Asker;
 
 /// Answers with what is committed.
 ///
@@ -39,7 +38,7 @@ async fn describe(ctx: &Context, group_id: Str, with_operations: bool, version: 
     } else if !ctx.is_authorized(Operation::Describe, Resource::Group(&group_id)) {
         request.refusal(version, ErrorCode::GroupAuthorizationFailed)
     } else {
-        ctx.state.coordinator.ask(&Asker::of(ctx, version), &request).await
+        ctx.state.coordinator.ask(&ctx.asker(version), &request).await
     };
     let Reply::DescribeShareGroup(mut described) = reply else {
         return Err(Close::because(format!("the coordinator answered a ShareGroupDescribe with {reply:?}")));

@@ -6,9 +6,8 @@ use raftsman_types::ErrorCode;
 
 use super::serves_share_groups;
 use crate::api::authorize::{Operation, Resource};
-use crate::api::groups::internal_topics;
+use crate::api::internal_topics;
 use crate::api::{Close, Context};
-use crate::coordinator::Asker;
 
 /// Answers once what the heartbeat has changed is committed.
 ///
@@ -26,7 +25,7 @@ pub async fn handle(
     }
     let request = Request::ShareGroupHeartbeat(request);
     let reply = match refused {
-        Ok(()) => ctx.state.coordinator.ask(&Asker::of(ctx, version), &request).await,
+        Ok(()) => ctx.state.coordinator.ask(&ctx.asker(version), &request).await,
         Err(error) => request.refusal(version, error),
     };
     match reply {

@@ -1,8 +1,7 @@
 //! The requests with which partitions' leaders ask the share coordinator (keys 83 to 87, KIP-932). Only other brokers may.
 
 use futures::future::join_all;
-use raftsman_coordinator::share_partition::StateBatch;
-use raftsman_coordinator::share_state::{Action, Change, Key, NOT_BEGUN, Reply, Request};
+use raftsman_coordinator::share_state::{Action, Change, Key, NOT_BEGUN, Reply, Request, StateBatch};
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::{
     delete_share_group_state as delete, initialize_share_group_state as initialize, read_share_group_state as read,
@@ -12,14 +11,13 @@ use raftsman_types::{ErrorCode, Uuid};
 
 use crate::api::authorize::{Operation, Resource};
 use crate::api::{Close, Context};
-use crate::coordinator::Asker;
 
 async fn ask(ctx: &Context, group: &Str, topic: Uuid, partition: i32, action: Action) -> Reply {
     if !ctx.is_authorized(Operation::ClusterAction, Resource::Cluster) {
         return Err(ErrorCode::ClusterAuthorizationFailed);
     }
     let key = Key { group: group.detached(), topic, partition };
-    ctx.state.share_states.ask_here(&Asker::of(ctx, 0), &Request { key, action }).await
+    ctx.state.share_states.ask_here(&ctx.asker(0), &Request { key, action }).await
 }
 
 fn code(reply: &Reply) -> i16 {

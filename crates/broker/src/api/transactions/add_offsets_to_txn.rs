@@ -7,9 +7,9 @@ use raftsman_types::{ErrorCode, ProducerEpoch, ProducerId};
 
 use super::errors::known_error;
 use crate::api::authorize::{Operation, Resource};
-use crate::api::groups::internal_topics;
+use crate::api::internal_topics;
 use crate::api::{Close, Context};
-use crate::coordinator::{Asker, OFFSETS_TOPIC};
+use crate::coordinator::OFFSETS_TOPIC;
 
 /// From this version on clients know PRODUCER_FENCED.
 const FENCED_FROM: i16 = 2;
@@ -57,7 +57,7 @@ async fn add(ctx: &Context, request: AddOffsetsToTxnRequest, version: i16) -> Re
         verify_only: false,
         bumps_epoch: false,
     });
-    match ctx.state.transactions.ask(&Asker::of(ctx, version), &asked).await {
+    match ctx.state.transactions.ask(&ctx.asker(version), &asked).await {
         Reply::AddPartitions(outcomes) => Ok(match outcomes.first() {
             Some((_, ErrorCode::None)) => Ok(()),
             Some((_, error)) => Err(*error),

@@ -15,7 +15,7 @@ use raftsman_types::{ErrorCode, ProducerEpoch, ProducerId, is_internal_topic};
 use super::errors::known_error;
 use crate::api::authorize::{Operation, Resource};
 use crate::api::{Close, Context};
-use crate::coordinator::{Asker, has_partition};
+use crate::coordinator::has_partition;
 
 /// From this version on a request has several transactions, and only brokers may send it.
 const OF_BROKERS_FROM: i16 = 4;
@@ -73,7 +73,7 @@ async fn add(
                 verify_only: transaction.verify_only,
                 bumps_epoch: version >= OF_BROKERS_FROM,
             });
-            match ctx.state.transactions.ask(&Asker::of(ctx, version), &asked).await {
+            match ctx.state.transactions.ask(&ctx.asker(version), &asked).await {
                 Reply::AddPartitions(outcomes) => outcomes,
                 other => {
                     return Err(Close::because(format!(

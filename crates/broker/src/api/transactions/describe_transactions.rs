@@ -10,7 +10,6 @@ use raftsman_types::ErrorCode;
 
 use crate::api::authorize::{Operation, Resource};
 use crate::api::{Close, Context};
-use crate::coordinator::Asker;
 
 /// Topics that the client may not describe are left out.
 ///
@@ -30,7 +29,7 @@ async fn describe(ctx: &Context, transactional_id: Str, version: i16) -> Result<
     let is_allowed = ctx.is_authorized(Operation::Describe, Resource::TransactionalId(&transactional_id));
     let request = Request::Describe(transactional_id);
     let reply = if is_allowed {
-        ctx.state.transactions.ask(&Asker::of(ctx, version), &request).await
+        ctx.state.transactions.ask(&ctx.asker(version), &request).await
     } else {
         request.refusal(ErrorCode::TransactionalIdAuthorizationFailed)
     };

@@ -7,7 +7,6 @@ use raftsman_types::ErrorCode;
 use super::errors::known_error;
 use crate::api::authorize::{Operation, Resource};
 use crate::api::{Close, Context};
-use crate::coordinator::Asker;
 
 /// From this version on clients know PRODUCER_FENCED.
 const FENCED_FROM: i16 = 2;
@@ -22,7 +21,7 @@ pub async fn handle(ctx: &Context, request: EndTxnRequest, version: i16) -> Resu
     let is_allowed = ctx.is_authorized(Operation::Write, Resource::TransactionalId(&request.transactional_id));
     let request = Request::EndTransaction(request);
     let reply = if is_allowed {
-        ctx.state.transactions.ask(&Asker::of(ctx, version), &request).await
+        ctx.state.transactions.ask(&ctx.asker(version), &request).await
     } else {
         request.refusal(ErrorCode::TransactionalIdAuthorizationFailed)
     };

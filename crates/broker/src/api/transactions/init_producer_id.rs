@@ -7,7 +7,6 @@ use raftsman_types::{ErrorCode, ProducerEpoch, ProducerId};
 use super::errors::known_error;
 use crate::api::authorize::{Operation, Resource};
 use crate::api::{Close, Context};
-use crate::coordinator::Asker;
 
 /// From this version on clients know PRODUCER_FENCED.
 const FENCED_FROM: i16 = 4;
@@ -54,7 +53,7 @@ async fn transactional(
     if !ctx.state.transactions.is_served() {
         return Ok(refused(ErrorCode::CoordinatorNotAvailable));
     }
-    match ctx.state.transactions.ask(&Asker::of(ctx, version), &Request::InitProducerId(request)).await {
+    match ctx.state.transactions.ask(&ctx.asker(version), &Request::InitProducerId(request)).await {
         Reply::InitProducerId(mut response) => {
             response.error_code = known_error(response.error_code, version, FENCED_FROM, ABORTABLE_FROM);
             Ok(response)

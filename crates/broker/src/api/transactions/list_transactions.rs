@@ -9,7 +9,6 @@ use raftsman_types::{ErrorCode, ProducerId};
 
 use crate::api::authorize::{Operation, Resource};
 use crate::api::{Close, Context};
-use crate::coordinator::Asker;
 
 /// The states that a filter may name. Transactions are never in the last two here.
 const STATES: &[&str] = &[
@@ -46,7 +45,7 @@ pub async fn handle(
         producers: request.producer_id_filters.into_iter().map(ProducerId).collect(),
         open_longer_than_ms: Some(request.duration_filter).filter(|duration| *duration >= 0),
     };
-    let mut listed = match ctx.state.transactions.list(&Asker::of(ctx, version), &filter).await {
+    let mut listed = match ctx.state.transactions.list(&ctx.asker(version), &filter).await {
         Ok(listed) => listed,
         Err(error) => return Ok(refused(error)),
     };

@@ -16,8 +16,8 @@ use raftsman_types::ErrorCode;
 use self::partitions::Partitions;
 use self::reading::{Answer, Answers, Terms};
 pub use self::sessions::FetchSessions;
-use crate::api::cluster::metadata_lag::await_metadata;
 use crate::api::data::down_conversion;
+use crate::api::metadata_lag::await_metadata;
 use crate::api::{Answered, Close, Context, Usage};
 
 /// Answers a consumer's fetch.

@@ -1,0 +1,62 @@
+//! Why the records for a partition of a produce request are refused, and the check of their topic.
+
+use raftsman_metadata::MetadataImage;
+use raftsman_records::RecordError;
+use raftsman_replica::AppendError;
+use raftsman_types::{ErrorCode, TopicId, is_internal_topic};
+
+use crate::api::Context;
+use crate::api::authorize::{Operation, Resource};
+
+/// From this version on topics are named by id (KIP-516).
+const TOPIC_IDS_FROM: i16 = 13;
+
+/// Why a partition's records were not taken.
+#[derive(Debug)]
+pub(super) struct Refusal {
+    pub code: ErrorCode,
+    pub message: Option<String>,
+    /// The single records at fault, if it is them.
+    pub records: Vec<RecordError>,
+}
+
+impl From<AppendError> for Refusal {
+    fn from(error: AppendError) -> Refusal {
+        let (code, message) = (error.error_code(), Some(error.to_string()));
+        let records = if let AppendError::Invalid { records, .. } = error { records } else { Vec::new() };
+        Refusal { code, message, records }
+    }
+}
+
+impl From<ErrorCode> for Refusal {
+    fn from(code: ErrorCode) -> Refusal {
+        Refusal { code, message: None, records: Vec::new() }
+    }
+}
+
+impl Refusal {
+    pub fn because(code: ErrorCode, message: &str) -> Refusal {
+        Refusal { message: Some(message.to_owned()), ..code.into() }
+    }
+}
+
+/// Which topic is meant, or why none is.
+pub(super) fn target(
+    ctx: &Context,
+    image: &MetadataImage,
+    name: &str,
+    topic_id: TopicId,
+    version: i16,
+) -> Result<TopicId, ErrorCode> {
+    let found = if version >= TOPIC_IDS_FROM {
+        Some(image.topic(topic_id).ok_or(ErrorCode::UnknownTopicId)?)
+    } else {
+        image.topic_by_name(name)
+    };
+    // A refused client must not learn whether the name exists.
+    if !ctx.is_authorized(Operation::Write, Resource::Topic(found.map_or(name, |topic| &topic.name))) {
+        return Err(ErrorCode::TopicAuthorizationFailed);
+    }
+    let topic = found.ok_or(ErrorCode::UnknownTopicOrPartition)?;
+    if is_internal_topic(&topic.name) { Err(ErrorCode::InvalidTopicException) } else { Ok(topic.id) }
+}
