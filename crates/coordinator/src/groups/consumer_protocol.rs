@@ -1,6 +1,7 @@
 //! What Kafka's classic consumers put into the opaque bytes of a group: a version, then a subscription or an assignment.
 
 use std::cmp::min;
+use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use raftsman_metadata::MetadataImage;
@@ -8,10 +9,12 @@ use raftsman_protocol::messages::consumer_protocol::{
     ConsumerProtocolAssignment, ConsumerProtocolSubscription, TopicPartition,
 };
 use raftsman_protocol::{Message, Reader, Str};
-use raftsman_types::TopicId;
+use raftsman_types::{TopicId, Uuid};
 
-use super::consumer::Partitions;
 use crate::runtime::versioned;
+
+/// Partitions by topic id. No set is empty.
+pub type Partitions = BTreeMap<Uuid, BTreeSet<i32>>;
 
 /// The protocol type of Kafka's consumers.
 pub(super) const CONSUMER_PROTOCOL_TYPE: &str = "consumer";

@@ -142,7 +142,7 @@ impl Machine for Groups {
         match input {
             Input::Request(caller, request) => self.serve(turn, caller, request, rng),
             Input::Timer(first, Timer::Expiry) => self.expire_offsets(turn, &first),
-            Input::Timer(group_id, Timer::Member(id, wait)) => self.consumer_timer_due(turn, &group_id, &id, wait),
+            Input::Timer(group_id, Timer::Member(id, wait)) => self.member_timer_due(turn, &group_id, &id, wait),
             Input::Timer(group_id, Timer::DeletedTopics) => self.deleted_topics.retry(turn, &group_id),
             Input::Timer(group_id, timer) => self.timer_due(turn, &group_id, &timer),
             Input::TopicsDeleted(topics) => self.deleted_topics.note(turn, topics),
@@ -263,9 +263,16 @@ impl Groups {
         }
     }
 
-    fn consumer_timer_due(&mut self, turn: &mut Turn<'_>, group_id: &Str, member_id: &Str, wait: Wait) {
+    fn member_timer_due(&mut self, turn: &mut Turn<'_>, group_id: &Str, member_id: &Str, wait: Wait) {
         turn.judge_by([Subject::Members(group_id.clone())]);
-        self.member_timer_due(turn, group_id, member_id, wait);
+        self.member_timers.cancel(turn.deadlines, MemberOf(group_id, member_id), wait);
+        if streams::streams_group(turn.state, group_id).is_some() {
+            self.streams_member_late(turn, group_id, member_id, wait);
+        } else if consumer::consumer_group(turn.state, group_id).is_some() {
+            self.consumer_member_late(turn, group_id, member_id, wait);
+        } else {
+            self.share_session_ended(turn, group_id, member_id);
+        }
     }
 
     fn timer_due(&mut self, turn: &mut Turn<'_>, group_id: &Str, timer: &Timer) {

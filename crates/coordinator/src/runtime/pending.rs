@@ -3,7 +3,9 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use raftsman_types::ProducerId;
 
 use super::Record;
-use super::stored::Position;
+
+/// Position of a record in the log's order.
+pub(super) type Position = u64;
 
 /// Records of open transactions. For each key, a transaction keeps only its last record, so a
 /// transaction that writes the same keys again and again needs no more memory.

@@ -2,7 +2,7 @@ use std::collections::HashMap;
 
 use raftsman_types::{ProducerEpoch, ProducerId};
 
-use super::pending::Pending;
+use super::pending::{Pending, Position};
 use super::{Machine, Record};
 
 /// A producer, as transactional batches and markers name it.
@@ -34,9 +34,6 @@ pub struct Stored<M: Machine> {
     latest: HashMap<<M::Record as Record>::Key, Position>,
     next: Position,
 }
-
-/// Position of a record in the log's order.
-pub(super) type Position = u64;
 
 impl<M: Machine> Default for Stored<M> {
     fn default() -> Stored<M> {

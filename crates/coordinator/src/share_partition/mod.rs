@@ -29,11 +29,7 @@ use dead_letters::given_up;
 pub use kept::KeptPartition;
 use spans::{Span, Spans};
 
-/// The numbers of states in requests and records.
-const AVAILABLE: i8 = 0;
-pub(crate) const ACKNOWLEDGED: i8 = 2;
-pub(crate) const ARCHIVING: i8 = 3;
-pub(crate) const ARCHIVED: i8 = 4;
+use crate::share_state::{ACKNOWLEDGED, ARCHIVED, ARCHIVING, AVAILABLE, StateBatch};
 
 /// What holds for all members of the group.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -76,16 +72,6 @@ enum Status {
         is_rejected: bool,
     },
     Archived,
-}
-
-/// A range of records in the share coordinator's form.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct StateBatch {
-    pub first: Offset,
-    pub last: Offset,
-    /// Kafka's number of the state.
-    pub state: i8,
-    pub deliveries: i16,
 }
 
 impl SharePartition {

@@ -1,6 +1,6 @@
 use raftsman_types::Offset;
 
-use crate::share_partition::{ACKNOWLEDGED, ARCHIVED, ARCHIVING, StateBatch};
+use super::{ACKNOWLEDGED, ARCHIVED, ARCHIVING, StateBatch};
 
 /// Adds what a leader has written to what was known, from the start on. A record keeps the furthest state that it had: the network
 /// may deliver a write after a newer one. The result is in order, and neighbours that are alike are one batch.

@@ -7,6 +7,7 @@
 //!
 //! Each write is a whole snapshot in Kafka's format, so that compaction keeps the log short.
 
+mod batch;
 mod decide;
 mod merge;
 mod record;
@@ -23,7 +24,8 @@ use raftsman_types::{ErrorCode, Offset, TopicId, Uuid};
 use rand::Rng;
 
 use crate::runtime::{self, Deadlines, Input, Machine, RequestId};
-use crate::share_partition::StateBatch;
+pub use batch::StateBatch;
+pub(crate) use batch::{ACKNOWLEDGED, ARCHIVED, ARCHIVING, AVAILABLE};
 pub use record::Record;
 
 /// Deleted topics are looked for so long after loading. By then this broker's metadata has all topics that the state had.

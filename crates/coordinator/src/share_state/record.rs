@@ -8,7 +8,7 @@ use raftsman_protocol::{EncodeError, Message, Reader};
 
 use super::{Key, Stored};
 use crate::runtime::{self, RecordError, read_versioned, versioned};
-use crate::share_partition::StateBatch;
+use crate::share_state::StateBatch;
 
 const SNAPSHOT: i16 = 0;
 const VALUE: i16 = 0;

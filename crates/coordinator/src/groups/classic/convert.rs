@@ -1,45 +1,33 @@
 //! Classic groups that become consumer groups, and back, while their members go on (KIP-848).
 
-use std::sync::Arc;
-
 use raftsman_metadata::MetadataImage;
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::consumer_group_records::{
     ClassicMemberMetadata, ClassicProtocol, ConsumerGroupMemberMetadataValue,
-    ConsumerGroupTargetAssignmentMetadataValue,
 };
 use raftsman_types::ErrorCode;
 
 use super::join::refused_join;
 use super::sync::refused_sync;
 use super::{Group, Member, as_millis};
-use crate::groups::consumer::{Change, Current, Held, MemberState, Partitions};
-use crate::groups::{Reply, Turn, consumer_protocol};
+use crate::groups::consumer_protocol::{self, Partitions};
+use crate::groups::{Reply, Turn};
 
 impl Group {
-    /// The members and partitions as those of a consumer group in the epoch of this generation. The error says why that is not
-    /// possible.
-    pub(crate) fn to_consumer_group(&self, image: &MetadataImage) -> Result<Vec<Change>, &'static str> {
+    /// The members as those of a consumer group, each with its id and its partitions. The error
+    /// says why the group cannot be converted.
+    pub(crate) fn to_consumer_members(
+        &self,
+        image: &MetadataImage,
+    ) -> Result<Vec<(Str, ConsumerGroupMemberMetadataValue, Partitions)>, &'static str> {
         if !self.has_consumers() {
             return Err("the group does not use the consumer embedded protocol");
         }
-        let mut changes = vec![Change::AssignmentEpoch(Some(ConsumerGroupTargetAssignmentMetadataValue {
-            assignment_epoch: self.generation,
-            assignment_timestamp: 0,
-        }))];
-        for member in self.members.values() {
+        let convert = |member: &Member| {
             let (subscription, partitions) = self.to_consumer_member(member, image)?;
-            let epoch = self.generation;
-            let held =
-                partitions.iter().map(|(topic, indexes)| (*topic, indexes.iter().map(|i| (*i, epoch)).collect()));
-            let assigned: Held = held.collect();
-            let state = MemberState::Stable;
-            let current = Current { epoch, previous_epoch: epoch, state, assigned, revoking: Held::new() };
-            changes.push(Change::Subscription(member.id.clone(), Some(Arc::new(subscription))));
-            changes.push(Change::Target(member.id.clone(), Some(Arc::new(partitions))));
-            changes.push(Change::Current(member.id.clone(), Some(Arc::new(current))));
-        }
-        Ok(changes)
+            Ok((member.id.clone(), subscription, partitions))
+        };
+        self.members.values().map(convert).collect()
     }
 
     fn to_consumer_member(

@@ -13,7 +13,7 @@ use raftsman_protocol::messages::consumer_group_records::{
 use raftsman_types::{ErrorCode, Uuid, WallTime};
 
 use super::assignor::{Candidate, ReplicaRacks};
-use super::heartbeat::AssignmentHints;
+use super::hints::AssignmentHints;
 use super::reconcile::{self, Goal};
 use super::{Assignor, Change, ConsumerGroup, Current, Member, Partitions, topics};
 use crate::ClientPattern;

@@ -7,17 +7,16 @@ use raftsman_protocol::messages::consumer_group_heartbeat::{
     Assignment, ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse, TopicPartitions,
 };
 use raftsman_protocol::messages::consumer_group_records::ConsumerGroupMemberMetadataValue;
-use raftsman_types::{ErrorCode, MonotonicTime, Uuid};
+use raftsman_types::{ErrorCode, Uuid};
 
 use super::check::{JOINS, LEAVES_FOR_NOW};
 use super::draft::{Draft, View};
+use super::hints::AssignmentHints;
 use super::state::partitions_of;
-use super::timers::{MemberOf, MemberTimers};
+use super::timers::MemberOf;
 use super::{Change, ConsumerGroup, Current, Held, Member, Refusal};
 use crate::groups::pace::{calming_interval, settling_interval};
 
-/// How late a heartbeat may be before the member counts as possibly dead.
-const LATE: Duration = Duration::from_millis(500);
 /// A member that has not listed its new partitions after this time is sent them again.
 const NAMED_WITHIN: Duration = Duration::from_secs(5);
 
@@ -33,28 +32,6 @@ pub(in crate::groups) struct Beat<'a> {
     /// Whether topics may have changed since the group last looked.
     pub topics_changed: bool,
     pub hints: AssignmentHints<'a>,
-}
-
-/// State outside the log that influences the next assignment.
-#[derive(Debug, Clone, Copy)]
-pub(in crate::groups) struct AssignmentHints<'a> {
-    /// The member that sends this request. It gets free partitions at once.
-    pub sender: &'a Str,
-    pub timers: &'a MemberTimers,
-    /// Whether a member has left partitions behind that nobody got yet.
-    pub has_orphans: bool,
-}
-
-impl AssignmentHints<'_> {
-    /// How long it takes until a member learns of an assignment that is made now. `None` if that cannot be told: it is late, and may
-    /// be dead, or has not been heard of yet.
-    pub fn reached_in(self, group_id: &Str, member_id: &Str, now: MonotonicTime) -> Option<Duration> {
-        if member_id == self.sender {
-            return Some(Duration::ZERO);
-        }
-        let next = self.timers.last_answer(MemberOf(group_id, member_id))?.pace.next_heartbeat;
-        (next + LATE > now).then(|| next.since(now))
-    }
 }
 
 /// Takes a member's heartbeat: notes what is new, assigns partitions if anything is, and leads the member on.

@@ -13,12 +13,12 @@ use rand::Rng;
 use super::check::{JOINS, check_heartbeat};
 use super::classic_members::supports;
 use super::draft::{Draft, View};
-use super::heartbeat::{AssignmentHints, Beat, assignment, beat, is_other, wanted_interval};
+use super::heartbeat::{Beat, assignment, beat, is_other, wanted_interval};
+use super::hints::AssignmentHints;
 use super::leave::leave;
 use super::timers::{MemberOf, Wait};
-use super::{Change, ConsumerGroup, Member, Refusal};
+use super::{Change, ConsumerGroup, Member, Refusal, upgrade};
 use crate::groups::classic::Group;
-use crate::groups::streams::streams_group;
 use crate::groups::{Groups, Record, Reply, State, Turn};
 use crate::runtime::Caller;
 use crate::{Client, Incident};
@@ -177,22 +177,15 @@ impl Groups {
         }
     }
 
-    /// A member has not done in time what it has to: it is removed.
-    pub(in crate::groups) fn member_timer_due(
+    /// Removes a member that has missed a deadline.
+    pub(in crate::groups) fn consumer_member_late(
         &mut self,
         turn: &mut Turn<'_>,
         group_id: &Str,
         member_id: &Str,
         wait: Wait,
     ) {
-        let of = MemberOf(group_id, member_id);
-        self.member_timers.cancel(turn.deadlines, of, wait);
-        if streams_group(turn.state, group_id).is_some() {
-            return self.streams_member_late(turn, group_id, member_id, wait);
-        }
-        let Some(group) = consumer_group(turn.state, group_id) else {
-            return self.share_session_ended(turn, group_id, member_id);
-        };
+        let Some(group) = consumer_group(turn.state, group_id) else { return };
         let Some(member) = group.member(member_id) else { return };
         let Some(known) = &member.subscription else { return };
         let session = turn.config.consumer.session_timeout(&self.image, group_id);
@@ -206,7 +199,7 @@ impl Groups {
         let mut draft = Draft::of(group_id, Some(group));
         draft.remove(std::slice::from_ref(member_id));
         self.settle(turn, draft);
-        self.check_again(turn, of, wait);
+        self.check_again(turn, MemberOf(group_id, member_id), wait);
     }
 
     /// Lets the timer of a member that was just removed look again.
@@ -225,7 +218,7 @@ impl Groups {
         if !view.config.consumer.allows_upgrade {
             return Err(refuse("online upgrade is disabled"));
         }
-        let changes = classic.to_consumer_group(view.image).map_err(refuse)?;
+        let changes = upgrade::changes_from(classic, view.image).map_err(refuse)?;
         changes.into_iter().for_each(|change| draft.write(change));
         let (epoch, metadata_hash) = (draft.group.assignment_epoch(), draft.hash(view));
         draft.write(Change::Epoch(Some(ConsumerGroupMetadataValue { epoch, metadata_hash })));

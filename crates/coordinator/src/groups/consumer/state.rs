@@ -10,15 +10,12 @@ use raftsman_protocol::messages::consumer_group_records::{
 };
 use raftsman_types::{TopicId, Uuid};
 
-use super::Change;
 use super::check::LEAVES_FOR_NOW;
 use super::totals::Totals;
+use super::{Change, Partitions};
 use crate::ClientPattern;
 use crate::groups::deleted_topics::DeletedTopics;
 use crate::groups::members::Members;
-
-/// Partitions by topic id. No set is empty.
-pub type Partitions = BTreeMap<Uuid, BTreeSet<i32>>;
 
 /// The same, each partition with the epoch in which the member got it.
 pub type Held = BTreeMap<Uuid, BTreeMap<i32, i32>>;

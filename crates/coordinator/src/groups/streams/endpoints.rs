@@ -1,7 +1,6 @@
 //! Where the state of an application can be asked for: Kafka Streams tells its users which instance has which partitions.
 
 use std::collections::{BTreeMap, HashMap};
-use std::hash::{DefaultHasher, Hash, Hasher};
 
 use raftsman_metadata::MetadataImage;
 use raftsman_protocol::Str;
@@ -57,16 +56,6 @@ fn topics(
         }
     }
     topics
-}
-
-/// A hash of a member's endpoint and tasks, if it has an endpoint.
-pub(super) fn digest(member: &Member) -> Option<usize> {
-    let endpoint = member.metadata.as_ref()?.user_endpoint.as_ref()?;
-    let mut hasher = DefaultHasher::new();
-    (&endpoint.host, endpoint.port).hash(&mut hasher);
-    let assigned = member.current.iter().flat_map(|current| current.assigned.keys());
-    assigned.filter(|task| task.role != Role::Warmup).for_each(|task| task.hash(&mut hasher));
-    Some(hasher.finish() as usize)
 }
 
 /// A number that changes with what [`find`] returns; 0 if that is nothing. Members tell which number

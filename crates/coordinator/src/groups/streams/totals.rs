@@ -1,6 +1,8 @@
+use std::hash::{DefaultHasher, Hash, Hasher};
+
 use raftsman_protocol::Str;
 
-use super::{Member, Role, Task, endpoints};
+use super::{Member, Role, Task};
 use crate::groups::consumer::LEAVES_FOR_NOW;
 use crate::groups::members::StoredMember;
 use crate::groups::tally::{Delta, Tally};
@@ -13,7 +15,7 @@ pub struct Totals {
     pub warmups: usize,
     /// The epochs of members that are stable or have left for now.
     pub settled: Tally<i32>,
-    /// Members with an endpoint, and the sum of their [`endpoints::digest`].
+    /// Members with an endpoint, and the sum of their [`endpoint_digest`].
     pub endpoints: usize,
     pub endpoint_digests: usize,
     /// The active tasks that members have, or are giving up.
@@ -36,6 +38,16 @@ impl Totals {
             || task.role == Role::Active
                 && self.active.count(&(task.subtopology.clone(), task.partition)) > own(Role::Active)
     }
+}
+
+/// A hash of a member's endpoint and tasks, if it has an endpoint.
+fn endpoint_digest(member: &Member) -> Option<usize> {
+    let endpoint = member.metadata.as_ref()?.user_endpoint.as_ref()?;
+    let mut hasher = DefaultHasher::new();
+    (&endpoint.host, endpoint.port).hash(&mut hasher);
+    let assigned = member.current.iter().flat_map(|current| current.assigned.keys());
+    assigned.filter(|task| task.role != Role::Warmup).for_each(|task| task.hash(&mut hasher));
+    Some(hasher.finish() as usize)
 }
 
 fn process(member: &Member) -> Str {
@@ -61,7 +73,7 @@ impl StoredMember for Member {
             let current = member.current.as_deref();
             let settled = current.filter(|current| current.is_stable() || current.epoch == LEAVES_FOR_NOW);
             totals.settled.change(settled.map(|current| current.epoch), delta);
-            if let Some(digest) = endpoints::digest(member) {
+            if let Some(digest) = endpoint_digest(member) {
                 delta.apply(&mut totals.endpoints, 1_usize);
                 delta.apply(&mut totals.endpoint_digests, digest);
             }

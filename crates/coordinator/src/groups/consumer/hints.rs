@@ -1,0 +1,31 @@
+use std::time::Duration;
+
+use raftsman_protocol::Str;
+use raftsman_types::MonotonicTime;
+
+use super::timers::{MemberOf, MemberTimers};
+
+/// How late a heartbeat may be before the member counts as possibly dead.
+const LATE: Duration = Duration::from_millis(500);
+
+/// State outside the log that influences the next assignment.
+#[derive(Debug, Clone, Copy)]
+pub(in crate::groups) struct AssignmentHints<'a> {
+    /// The member that sends this request. It gets free partitions at once.
+    pub sender: &'a Str,
+    pub timers: &'a MemberTimers,
+    /// Whether a member has left partitions behind that nobody got yet.
+    pub has_orphans: bool,
+}
+
+impl AssignmentHints<'_> {
+    /// How long it takes until a member learns of an assignment that is made now. `None` if that cannot be told: it is late, and may
+    /// be dead, or has not been heard of yet.
+    pub fn reached_in(self, group_id: &Str, member_id: &Str, now: MonotonicTime) -> Option<Duration> {
+        if member_id == self.sender {
+            return Some(Duration::ZERO);
+        }
+        let next = self.timers.last_answer(MemberOf(group_id, member_id))?.pace.next_heartbeat;
+        (next + LATE > now).then(|| next.since(now))
+    }
+}
