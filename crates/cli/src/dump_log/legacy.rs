@@ -4,7 +4,7 @@ use raftsman_records::{DEFAULT_MAX_DECOMPRESSED_BYTES, Record, StoredMessage};
 
 use super::arguments::DumpLogArguments;
 use super::decoder::Decoder;
-use super::segment::{Line, Lines, RECORD_INDENT, contents, size};
+use super::line::{Line, Lines, RECORD_INDENT, contents, size};
 
 /// The lines of a message, and of its records.
 ///

@@ -12,6 +12,7 @@ mod findings;
 mod indexes;
 mod json;
 mod legacy;
+mod line;
 mod metadata_records;
 mod record_types;
 mod segment;

@@ -3,18 +3,16 @@
 use std::io::Write;
 use std::path::Path;
 
-use bytes::Bytes;
 use raftsman_records::{BatchHeader, ControlRecordType, NO_SEQUENCE, Record, RecordBatch};
 
 use super::arguments::DumpLogArguments;
 use super::decoder::{Decoder, java_text};
 use super::findings::Findings;
+use super::line::{Line, Lines, RECORD_INDENT, contents, size};
 use super::metadata_records::control_words;
 use super::segment_file::{SegmentFile, Stored};
 use super::{legacy, say};
 use crate::failure::Failure;
-
-pub const RECORD_INDENT: &str = "|";
 
 /// Prints each batch, and each record if asked for.
 ///
@@ -66,16 +64,6 @@ pub fn dump(
     }
     Ok(())
 }
-
-/// One line of the output.
-pub struct Line {
-    /// Of a record: its offset.
-    pub offset: Option<i64>,
-    pub text: String,
-}
-
-/// The lines of a batch or message, made one by one: what can be read is shown in front of what cannot.
-pub type Lines<'a> = Box<dyn Iterator<Item = Result<Line, String>> + 'a>;
 
 fn batch_lines<'a>(
     batch: &'a RecordBatch,
@@ -157,25 +145,6 @@ fn record_line(
     }
     if arguments.prints_contents() && !header.is_control() {
         line.push_str(&contents(record, arguments, decoder)?);
-    }
-    Ok(line)
-}
-
-/// How many bytes there are, -1 of none at all.
-pub fn size(bytes: &Option<Bytes>) -> i64 {
-    bytes.as_ref().map_or(-1, |bytes| bytes.len() as i64)
-}
-
-/// What a record says, behind what is said of it.
-pub fn contents(record: &Record, arguments: &DumpLogArguments, decoder: &Decoder) -> Result<String, String> {
-    let mut line = String::new();
-    let mut before = if arguments.skip_record_metadata { "| " } else { " " };
-    let (key, value) = decoder.decode(record)?;
-    for (word, text) in [("key", key), ("payload", value)] {
-        if let Some(text) = text {
-            line.push_str(&format!("{before}{word}: {text}"));
-            before = " ";
-        }
     }
     Ok(line)
 }

@@ -4,8 +4,7 @@ use raftsman_client::{Client, Metadata, Reassignment};
 use raftsman_types::TopicPartition;
 
 use super::arguments::ReassignPartitionsArguments;
-use super::generate::current;
-use super::plan::{Directories, Plan, to_json};
+use super::plan::{Directories, Plan, current, to_json};
 use super::{log_dirs, throttle};
 use crate::failure::Failure;
 use crate::output::{complain, say};

@@ -6,7 +6,7 @@ use raftsman_client::{Client, Metadata};
 use raftsman_types::{ErrorCode, TopicPartition};
 
 use super::execute::directories;
-use super::plan::{Plan, to_json};
+use super::plan::{Plan, current, to_json};
 use crate::failure::Failure;
 use crate::output::say;
 
@@ -30,15 +30,6 @@ pub async fn generate(client: &Client, topics: &[String], brokers: &[i32], by_ra
     say!("Current partition replica assignment\n{}\n", to_json(&current, &directories(client, &current).await));
     say!("Proposed partition reassignment configuration\n{}", to_json(&proposed, &BTreeMap::new()));
     Ok(())
-}
-
-/// The replicas of all partitions in the metadata.
-pub fn current(metadata: &Metadata) -> Plan {
-    let topics = metadata.topics.iter();
-    let partitions = topics.flat_map(|(name, topic)| topic.partitions.iter().map(move |partition| (name, partition)));
-    partitions
-        .map(|(topic, p)| (TopicPartition { topic: topic.clone(), partition: p.index }, p.replicas.clone()))
-        .collect()
 }
 
 /// The brokers with their racks, in an order in which neighbours are in different racks, as far as

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use raftsman_client::Metadata;
 use raftsman_types::TopicPartition;
 use serde_json::Value;
 
@@ -14,6 +15,15 @@ pub type Plan = BTreeMap<TopicPartition, Vec<i32>>;
 
 /// The log directories of replicas, by partition and broker.
 pub type Directories = BTreeMap<(TopicPartition, i32), String>;
+
+/// The replicas of all partitions in the metadata.
+pub fn current(metadata: &Metadata) -> Plan {
+    let topics = metadata.topics.iter();
+    let partitions = topics.flat_map(|(name, topic)| topic.partitions.iter().map(move |partition| (name, partition)));
+    partitions
+        .map(|(topic, p)| (TopicPartition { topic: topic.clone(), partition: p.index }, p.replicas.clone()))
+        .collect()
+}
 
 /// Reads a plan.
 ///

@@ -1,12 +1,9 @@
-use std::time::{SystemTime, UNIX_EPOCH};
-
 use raftsman_client::{AbortedTransaction, Client, TransactionFilter};
 use raftsman_types::TopicPartition;
 
 use super::arguments::{Abort, TransactionsCommand};
-use super::hanging;
+use super::{at, hanging, now_ms, tabs};
 use crate::failure::Failure;
-use crate::kafka::{Table, TableStyle};
 
 /// Does what was asked for and prints what Kafka's tool would.
 pub async fn execute(client: &Client, command: &TransactionsCommand) -> Result<(), Failure> {
@@ -33,21 +30,6 @@ pub async fn execute(client: &Client, command: &TransactionsCommand) -> Result<(
         TransactionsCommand::ForceTerminate { transactional_id } => client.fence_producer(transactional_id).await?,
     }
     Ok(())
-}
-
-/// A table as this tool prints them.
-pub fn tabs<const N: usize>(titles: [&'static str; N]) -> Table {
-    Table::new(TableStyle::Tabs, &titles.map(|title| (title, 0)))
-}
-
-/// Milliseconds since 1970.
-pub fn now_ms() -> i64 {
-    let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    i64::try_from(now.as_millis()).unwrap_or(i64::MAX)
-}
-
-pub fn at(topic: &str, partition: i32) -> TopicPartition {
-    TopicPartition { topic: topic.into(), partition }
 }
 
 async fn describe(client: &Client, transactional_id: &str) -> Result<(), Failure> {

@@ -7,7 +7,7 @@ use raftsman_client::{Client, ProducerDescription, TransactionFilter};
 use raftsman_types::{ErrorCode, TopicPartition};
 
 use super::arguments::FindHanging;
-use super::execute::{at, now_ms, tabs};
+use super::{at, now_ms, tabs};
 use crate::failure::Failure;
 use crate::kafka::Table;
 

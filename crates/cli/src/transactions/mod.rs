@@ -5,10 +5,14 @@ mod execute;
 mod hanging;
 
 use std::process::ExitCode;
+use std::time::{SystemTime, UNIX_EPOCH};
+
+use raftsman_types::TopicPartition;
 
 pub use arguments::TransactionsArguments;
 
 use crate::failure::Failure;
+use crate::kafka::{Table, TableStyle};
 
 /// Runs the command.
 pub fn run(arguments: &TransactionsArguments) -> Result<ExitCode, Failure> {
@@ -16,4 +20,19 @@ pub fn run(arguments: &TransactionsArguments) -> Result<ExitCode, Failure> {
         execute::execute(&client, &arguments.command).await?;
         Ok(ExitCode::SUCCESS)
     })
+}
+
+/// A table as this tool prints them.
+fn tabs<const N: usize>(titles: [&'static str; N]) -> Table {
+    Table::new(TableStyle::Tabs, &titles.map(|title| (title, 0)))
+}
+
+/// Milliseconds since 1970.
+fn now_ms() -> i64 {
+    let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+    i64::try_from(now.as_millis()).unwrap_or(i64::MAX)
+}
+
+fn at(topic: &str, partition: i32) -> TopicPartition {
+    TopicPartition { topic: topic.into(), partition }
 }
