@@ -105,7 +105,7 @@ pub(super) fn start(
     });
     let threads = Arc::new(NetworkThreads::start(config.network.clone(), Arc::new(Registry::new(state.clone())))?);
     let (wants_shutdown, wishes) = watch::channel(false);
-    let (doors, ready) = watch::channel(false);
+    let (set_ready, ready) = watch::channel(false);
     let (addresses, acceptors) = {
         let _context = lifecycle.enter();
         acceptors(&state, listeners, &threads)?
@@ -113,7 +113,7 @@ pub(super) fn start(
     let publisher = follow_metadata(&state, &lifecycle)?;
     join_cluster(&state, &lifecycle, wishes);
     lifecycle.spawn(free_clients_of_stuck_writes(state.replicas.stuck_writes(), threads.clone()));
-    let opening = lifecycle.spawn(open_doors(acceptors, state.standing.status_changes(), doors));
+    let opening = lifecycle.spawn(accept_when_admitted(acceptors, state.standing.status_changes(), set_ready));
     let parts = Parts { state, threads, opening, lifecycle, background, publisher };
     Ok(BrokerHandle::new(parts, addresses, ready, wants_shutdown))
 }
@@ -204,7 +204,11 @@ const CLIENTS_WAIT: Duration = Duration::from_secs(2);
 
 /// Accepts connections once this broker is admitted to the cluster, or has waited for a while: see
 /// `api::waiting_room`.
-async fn open_doors(acceptors: Vec<Acceptor>, mut statuses: watch::Receiver<Status>, doors: watch::Sender<bool>) {
+async fn accept_when_admitted(
+    acceptors: Vec<Acceptor>,
+    mut statuses: watch::Receiver<Status>,
+    set_ready: watch::Sender<bool>,
+) {
     let soon = tokio::time::timeout(CLIENTS_WAIT, statuses.wait_for(|status| status.unfenced)).await;
     if matches!(soon, Ok(Err(_))) {
         return;
@@ -215,7 +219,7 @@ async fn open_doors(acceptors: Vec<Acceptor>, mut statuses: watch::Receiver<Stat
         accepting.spawn(acceptor.accept_all());
     }
     if statuses.wait_for(|status| status.unfenced).await.is_ok() {
-        doors.send_replace(true);
+        set_ready.send_replace(true);
     }
     accepting.join_all().await;
 }
@@ -248,7 +252,7 @@ fn follow_metadata(state: &Arc<BrokerState>, lifecycle: &Runtime) -> Result<std:
 
 fn join_cluster(state: &Arc<BrokerState>, lifecycle: &Runtime, wants_shutdown: watch::Receiver<bool>) {
     let controller = state.controller.clone();
-    lifecycle.spawn(async move { controller.say_places().await });
+    lifecycle.spawn(async move { controller.report_directories().await });
     let session = Session {
         client: state.controller.clone(),
         standing: state.standing.clone(),

@@ -67,7 +67,7 @@ async fn load<M: Machine>(
     leader_epoch: LeaderEpoch,
 ) -> Result<Stored<M>, LoadError> {
     let log = Arc::clone(&runtime.log);
-    let plan = Plan::make(&*log, at, leader_epoch)?;
+    let plan = LoadRange::make(&*log, at, leader_epoch)?;
     if let Some(last_offset) = plan.must_commit() {
         log.committed(at, leader_epoch, last_offset, COMMIT_WAIT).await?;
     }
@@ -78,21 +78,25 @@ async fn load<M: Machine>(
 
 /// The part of a log that a shard is loaded from.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Plan {
+pub(super) struct LoadRange {
     at: TopicIdPartition,
     leader_epoch: LeaderEpoch,
     start: Offset,
     end: Offset,
 }
 
-impl Plan {
+impl LoadRange {
     /// Everything in the log of a leader in this epoch. Only its shard appends, which does not exist yet.
-    pub fn make(log: &dyn CoordinatorLog, at: TopicIdPartition, leader_epoch: LeaderEpoch) -> Result<Plan, LoadError> {
+    pub fn make(
+        log: &dyn CoordinatorLog,
+        at: TopicIdPartition,
+        leader_epoch: LeaderEpoch,
+    ) -> Result<LoadRange, LoadError> {
         let now = log.state(at).filter(|state| state.role == ReplicaRole::Leader).ok_or(LoadError::NotLeader)?;
         if now.leader_epoch != leader_epoch {
             return Err(LoadError::NotLeader);
         }
-        Ok(Plan { at, leader_epoch, start: now.log_start_offset, end: now.log_end_offset })
+        Ok(LoadRange { at, leader_epoch, start: now.log_start_offset, end: now.log_end_offset })
     }
 
     /// The offset that has to be committed first: nothing may be served that a later leader might not have.

@@ -16,7 +16,7 @@ use tokio::time::Instant;
 
 use super::batches::Limits;
 use super::incident_log::{IncidentLog, Line};
-use super::shard_driver::{Answer, ShardDriver};
+use super::shard_driver::{ShardDriver, ShardReply};
 use super::shell::Shell;
 use super::timer::Timer;
 use super::{Asker, CoordinatorLog, moves};
@@ -35,8 +35,8 @@ pub(super) const LATE: ErrorCode = ErrorCode::CoordinatorNotAvailable;
 
 /// Asks another broker what a machine wants to know. A broker that cannot be reached is an answer, too. The epoch is that in
 /// which this broker leads the machine's partition.
-pub(super) type Dial<M> =
-    dyn Fn(LeaderEpoch, <M as Machine>::Call) -> BoxFuture<'static, <M as Machine>::Answer> + Send + Sync;
+pub(super) type CallSender<M> =
+    dyn Fn(LeaderEpoch, <M as Machine>::Call) -> BoxFuture<'static, <M as Machine>::CallResult> + Send + Sync;
 
 /// All shards of one machine on this broker, and what they share.
 pub(super) struct Runtime<M: Machine> {
@@ -196,7 +196,7 @@ impl<M: Machine> Runtime<M> {
         asker: &Asker,
         request: &M::Request,
         timeout: Option<Duration>,
-    ) -> Answer<M> {
+    ) -> ShardReply<M> {
         if let Some(proof) = self.log.proof_of_leadership(driver.at) {
             proof.await;
         }
@@ -207,7 +207,11 @@ impl<M: Machine> Runtime<M> {
     }
 
     /// Waits for an answer, for ever if `timeout` is none.
-    pub async fn received(&self, timeout: Option<Duration>, receiver: oneshot::Receiver<Answer<M>>) -> Answer<M> {
+    pub async fn received(
+        &self,
+        timeout: Option<Duration>,
+        receiver: oneshot::Receiver<ShardReply<M>>,
+    ) -> ShardReply<M> {
         let received = match timeout {
             None => Ok(receiver.await),
             Some(timeout) => tokio::time::timeout(timeout, receiver).await,

@@ -13,8 +13,8 @@ use raftsman_types::{ErrorCode, LeaderEpoch, ProducerId, TopicIdPartition};
 use tokio::runtime::Handle;
 use tokio::sync::{Mutex, oneshot};
 
-use super::runtime::{Dial, Runtime, RuntimeConfig};
-use super::shard_driver::{Answer, ShardDriver};
+use super::runtime::{CallSender, Runtime, RuntimeConfig};
+use super::shard_driver::{ShardDriver, ShardReply};
 use super::shell::Shell;
 use super::{Asker, CoordinatorLog, ShareStateService, Verification, timer};
 use crate::config::BrokerConfig;
@@ -62,10 +62,10 @@ impl CoordinatorService {
         let dial = move |_: LeaderEpoch, call: Call| match call {
             Call::CreateTopics(asked) => {
                 let (group_id, created) = (asked.group_id.clone(), create_topics(asked));
-                async move { groups::Answer::TopicsCreated { group_id, failure: created.await } }.boxed()
+                async move { groups::CallResult::TopicsCreated { group_id, failure: created.await } }.boxed()
             }
             Call::InitializeSharePartitions(asked) => {
-                share_states.clone().initialize(asked).map(groups::Answer::SharePartitionsInitialized).boxed()
+                share_states.clone().initialize(asked).map(groups::CallResult::SharePartitionsInitialized).boxed()
             }
         };
         CoordinatorService::over(Arc::new(replicas), pure, shared, Arc::new(dial), runtime)
@@ -76,7 +76,7 @@ impl CoordinatorService {
         log: Arc<dyn CoordinatorLog>,
         machine: CoordinatorConfig,
         config: RuntimeConfig,
-        dial: Arc<Dial<Groups>>,
+        dial: Arc<CallSender<Groups>>,
         tokio: Handle,
     ) -> CoordinatorService {
         let shell = Shell::Running(tokio.clone(), dial);
@@ -138,7 +138,7 @@ impl CoordinatorService {
         &self,
         asker: &Asker,
         request: &Request,
-        answer: Result<Answer<Groups>, oneshot::Receiver<Answer<Groups>>>,
+        answer: Result<ShardReply<Groups>, oneshot::Receiver<ShardReply<Groups>>>,
     ) -> Reply {
         let answer = match answer {
             Ok(answer) => answer,
@@ -153,7 +153,7 @@ impl CoordinatorService {
         asker: &Asker,
         request: &Request,
         verification: Option<&Verification>,
-    ) -> Result<Answer<Groups>, oneshot::Receiver<Answer<Groups>>> {
+    ) -> Result<ShardReply<Groups>, oneshot::Receiver<ShardReply<Groups>>> {
         if let Err(error) = request.check(&self.runtime.config) {
             return Ok(Err(error));
         }

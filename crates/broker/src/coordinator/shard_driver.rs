@@ -27,7 +27,7 @@ const COMMIT_WAIT: Duration = Duration::from_secs(10);
 const COMMIT_RETRY: Duration = Duration::from_millis(100);
 
 /// The answer to a request, or an error of the coordinator as such.
-pub(super) type Answer<M> = Result<<M as Machine>::Reply, ErrorCode>;
+pub(super) type ShardReply<M> = Result<<M as Machine>::Reply, ErrorCode>;
 
 /// One partition that this broker leads, in one leader epoch.
 pub(super) struct ShardDriver<M: Machine> {
@@ -40,7 +40,7 @@ pub(super) struct ShardDriver<M: Machine> {
 struct Inner<M: Machine> {
     phase: Phase<M>,
     next_request: u64,
-    waiting: HashMap<RequestId, oneshot::Sender<Answer<M>>>,
+    waiting: HashMap<RequestId, oneshot::Sender<ShardReply<M>>>,
     verifications: Verifications,
     /// The last write that is in the log and not known to be committed.
     uncommitted: Option<Uncommitted>,
@@ -99,7 +99,7 @@ impl<M: Machine> ShardDriver<M> {
         self: &Arc<Self>,
         asker: &Asker,
         request: &M::Request,
-    ) -> Result<Answer<M>, oneshot::Receiver<Answer<M>>> {
+    ) -> Result<ShardReply<M>, oneshot::Receiver<ShardReply<M>>> {
         self.ask_verified(asker, request, None)
     }
 
@@ -110,7 +110,7 @@ impl<M: Machine> ShardDriver<M> {
         asker: &Asker,
         request: &M::Request,
         verification: Option<&Verification>,
-    ) -> Result<Answer<M>, oneshot::Receiver<Answer<M>>> {
+    ) -> Result<ShardReply<M>, oneshot::Receiver<ShardReply<M>>> {
         if !self.runtime.log.is_serving(self.at, self.leader_epoch) {
             // The metadata here may be old: only the replica knows whether it may still serve.
             return Ok(Err(ErrorCode::NotCoordinator));
@@ -178,10 +178,10 @@ impl<M: Machine> ShardDriver<M> {
     }
 
     /// Another broker answered a call. The answer is dropped with the shard that made the call.
-    pub fn answered(self: &Arc<Self>, incarnation: u64, answer: M::Answer) {
+    pub fn answered(self: &Arc<Self>, incarnation: u64, answer: M::CallResult) {
         let mut inner = self.inner.lock();
         if inner.incarnation == incarnation {
-            self.step(&mut inner, Event::Answer(answer));
+            self.step(&mut inner, Event::CallResult(answer));
         }
     }
 
@@ -443,7 +443,7 @@ impl<M: Machine> Inner<M> {
         }
     }
 
-    fn answer(&mut self, request: RequestId, answer: Answer<M>) {
+    fn answer(&mut self, request: RequestId, answer: ShardReply<M>) {
         if let Some(waiting) = self.waiting.remove(&request) {
             // The client may have hung up.
             let _ = waiting.send(answer);

@@ -7,19 +7,19 @@ use rand::rngs::StdRng;
 use tokio::runtime::Handle;
 
 use super::loader;
-use super::runtime::{Dial, Runtime};
+use super::runtime::{CallSender, Runtime};
 use super::shard_driver::ShardDriver;
 
 /// What runs around the shards: tasks, or a simulation that takes each step by hand.
 pub(super) enum Shell<M: Machine> {
     /// Tasks on this runtime read logs, wait for commits, keep time and ask other brokers.
-    Running(Handle, Arc<Dial<M>>),
+    Running(Handle, Arc<CallSender<M>>),
     /// Nothing happens unless [`stepped`](super::stepped) says so.
-    Stepped(Box<Mutex<Work<M>>>),
+    Stepped(Box<Mutex<PendingWork<M>>>),
 }
 
 /// What tasks would do, in the order in which they would have been started.
-pub(super) struct Work<M: Machine> {
+pub(super) struct PendingWork<M: Machine> {
     pub rng: StdRng,
     pub loads: Vec<Arc<ShardDriver<M>>>,
     pub commits: Vec<Arc<ShardDriver<M>>>,
@@ -36,7 +36,12 @@ pub(super) struct OpenCall<M: Machine> {
 impl<M: Machine> Shell<M> {
     /// A simulation's; `rng` makes the ids of new members.
     pub fn stepped(rng: StdRng) -> Shell<M> {
-        Shell::Stepped(Box::new(Mutex::new(Work { rng, loads: Vec::new(), commits: Vec::new(), calls: Vec::new() })))
+        Shell::Stepped(Box::new(Mutex::new(PendingWork {
+            rng,
+            loads: Vec::new(),
+            commits: Vec::new(),
+            calls: Vec::new(),
+        })))
     }
 
     /// Has a shard's log read.

@@ -8,7 +8,7 @@
 //! | [`take_up_commits`](SteppedCoordinator::take_up_commits) | waits for commits |
 //! | [`tick`](SteppedCoordinator::tick) | keeps time |
 //! | [`take_calls`](SteppedCoordinator::take_calls), [`answered`](SteppedCoordinator::answered) | asks other brokers |
-//! | [`Question::poll`] | waits for an answer |
+//! | [`PendingRequest::poll`] | waits for an answer |
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -21,9 +21,9 @@ use raftsman_types::{BrokerId, ErrorCode, LeaderEpoch, MonotonicTime, ProducerId
 use rand::rngs::StdRng;
 use tokio::sync::oneshot;
 
-use super::loader::{Plan, RETRY};
+use super::loader::{LoadRange, RETRY};
 use super::runtime::{LATE, Runtime, RuntimeConfig, UNANSWERED};
-use super::shard_driver::{Answer, ShardDriver, Uncommitted};
+use super::shard_driver::{ShardDriver, ShardReply, Uncommitted};
 pub use super::share_state::is_temporary;
 use super::shell::{OpenCall, Shell};
 use super::{Asker, CoordinatorService, Verification};
@@ -54,8 +54,8 @@ struct Load<M: Machine> {
 enum LoadStage {
     /// Nothing is done yet, or not before this time.
     Waits(Option<MonotonicTime>),
-    Commits(Plan, CommitWait),
-    Reads(Plan),
+    Commits(LoadRange, CommitWait),
+    Reads(LoadRange),
     Ended,
 }
 
@@ -88,11 +88,11 @@ impl<M: Machine> PendingCall<M> {
 }
 
 /// A request that was put to a coordinator.
-pub struct Question<M: Machine> {
+pub struct PendingRequest<M: Machine> {
     request: M::Request,
     version: i16,
     refusal: fn(&M::Request, i16, ErrorCode) -> M::Reply,
-    answer: Result<Option<Answer<M>>, oneshot::Receiver<Answer<M>>>,
+    answer: Result<Option<ShardReply<M>>, oneshot::Receiver<ShardReply<M>>>,
     gives_up_at: Option<MonotonicTime>,
 }
 
@@ -124,7 +124,7 @@ impl SteppedGroups {
         asker: &Asker,
         request: groups::Request,
         verification: Option<&Verification>,
-    ) -> Question<Groups> {
+    ) -> PendingRequest<Groups> {
         let service = self.service();
         let (timeout, answer) = (service.timeout(&request), service.put(asker, &request, verification));
         self.question(asker, request, groups::Request::refusal, answer, timeout)
@@ -163,7 +163,7 @@ impl SteppedTransactions {
     }
 
     /// Puts a request about one transactional id to the coordinator, as in [`TransactionService::ask`](super::TransactionService::ask).
-    pub fn ask(&mut self, asker: &Asker, request: transactions::Request) -> Question<transactions::Transactions> {
+    pub fn ask(&mut self, asker: &Asker, request: transactions::Request) -> PendingRequest<transactions::Transactions> {
         let id = request.transactional_id().ok_or(ErrorCode::InvalidRequest);
         let answer = match id.and_then(|id| self.runtime.driver_of(id)) {
             Ok(driver) => driver.ask(asker, &request),
@@ -186,7 +186,7 @@ impl SteppedShareStates {
     }
 
     /// Puts a request to the coordinator, as in [`ShareStateService::ask_here`](super::ShareStateService::ask_here).
-    pub fn ask(&mut self, asker: &Asker, request: share_state::Request) -> Question<share_state::ShareState> {
+    pub fn ask(&mut self, asker: &Asker, request: share_state::Request) -> PendingRequest<share_state::ShareState> {
         let answer = match self.runtime.driver_of(&request.key.name()) {
             Ok(driver) => driver.ask(asker, &request),
             Err(error) => Ok(Err(error)),
@@ -225,12 +225,12 @@ impl<M: Machine> SteppedCoordinator<M> {
         asker: &Asker,
         request: M::Request,
         refusal: fn(&M::Request, i16, ErrorCode) -> M::Reply,
-        answer: Result<Answer<M>, oneshot::Receiver<Answer<M>>>,
+        answer: Result<ShardReply<M>, oneshot::Receiver<ShardReply<M>>>,
         timeout: Option<Duration>,
-    ) -> Question<M> {
+    ) -> PendingRequest<M> {
         self.collect();
         let gives_up_at = timeout.map(|timeout| self.runtime.now().monotonic + timeout);
-        Question { request, version: asker.version, refusal, answer: answer.map(Some), gives_up_at }
+        PendingRequest { request, version: asker.version, refusal, answer: answer.map(Some), gives_up_at }
     }
 
     /// Takes what shards ask of others.
@@ -239,7 +239,7 @@ impl<M: Machine> SteppedCoordinator<M> {
     }
 
     /// Gives a shard the answer to its call.
-    pub fn answered(&mut self, call: PendingCall<M>, answer: M::Answer) {
+    pub fn answered(&mut self, call: PendingCall<M>, answer: M::CallResult) {
         call.0.driver.answered(call.0.incarnation, answer);
         self.collect();
     }
@@ -322,7 +322,7 @@ impl<M: Machine> Load<M> {
             let again = LoadStage::Waits(Some(now + RETRY));
             self.stage = match std::mem::replace(&mut self.stage, LoadStage::Ended) {
                 LoadStage::Waits(Some(until)) if now < until => LoadStage::Waits(Some(until)),
-                LoadStage::Waits(_) => match Plan::make(&*runtime.log, at, leader_epoch) {
+                LoadStage::Waits(_) => match LoadRange::make(&*runtime.log, at, leader_epoch) {
                     Err(_) => again,
                     Ok(plan) => match plan.must_commit() {
                         None => LoadStage::Reads(plan),
@@ -394,7 +394,7 @@ impl<M: Machine> Commit<M> {
     }
 }
 
-impl<M: Machine> Question<M> {
+impl<M: Machine> PendingRequest<M> {
     /// The answer, once it is there.
     pub fn poll(&mut self, now: MonotonicTime) -> Option<M::Reply> {
         let answer = match &mut self.answer {

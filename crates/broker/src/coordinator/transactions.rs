@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use raftsman_coordinator::transactions::{
-    AddPartitions, Answer, Call, Filter, ListedTransaction, Partition, Reply, Request, Status, Transaction,
+    AddPartitions, Call, CallResult, Filter, ListedTransaction, Partition, Reply, Request, Status, Transaction,
     Transactions,
 };
 use raftsman_metadata::{MetadataDelta, MetadataImage, features};
@@ -13,7 +13,7 @@ use raftsman_types::{BrokerId, ErrorCode, LeaderEpoch, ProducerId};
 use tokio::runtime::Handle;
 use tokio::sync::Mutex;
 
-use super::runtime::{Dial, Runtime, RuntimeConfig, leader_of};
+use super::runtime::{CallSender, Runtime, RuntimeConfig, leader_of};
 use super::shell::Shell;
 use super::{Asker, CoordinatorService, MarkerWriter, timer};
 use crate::config::BrokerConfig;
@@ -226,9 +226,11 @@ fn refused(asked: &AddPartitions, error: ErrorCode) -> Vec<(Partition, ErrorCode
 }
 
 /// Carries out what the coordinator asks of others.
-fn dial(producer_ids: Arc<NewProducerId>, markers: MarkerWriter) -> Arc<Dial<Transactions>> {
+fn dial(producer_ids: Arc<NewProducerId>, markers: MarkerWriter) -> Arc<CallSender<Transactions>> {
     Arc::new(move |coordinator_epoch: LeaderEpoch, call| match call {
-        Call::ProducerId(transactional_id) => producer_ids().map(|id| Answer::ProducerId(transactional_id, id)).boxed(),
+        Call::ProducerId(transactional_id) => {
+            producer_ids().map(|id| CallResult::ProducerId(transactional_id, id)).boxed()
+        }
         Call::Markers(asked) => {
             let markers = markers.clone();
             let marker = Marker {
@@ -238,7 +240,7 @@ fn dial(producer_ids: Arc<NewProducerId>, markers: MarkerWriter) -> Arc<Dial<Tra
                 bumps_epoch: asked.bumps_epoch,
                 partitions: asked.partitions.clone(),
             };
-            async move { Answer::Markers(asked, markers.write(marker).await) }.boxed()
+            async move { CallResult::Markers(asked, markers.write(marker).await) }.boxed()
         }
     })
 }

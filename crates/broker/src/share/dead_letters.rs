@@ -42,7 +42,7 @@ pub struct DeadLetterTopics {
 }
 
 /// Why dead letters were not written.
-enum Unwritten {
+enum DeadLetterError {
     /// Another attempt has the same result, until settings are changed.
     ForGood(String),
     /// It may work soon.
@@ -70,28 +70,28 @@ impl DeadLetterTopics {
     }
 
     /// Finds where a group's dead letters of a partition go. A topic that is missing is created, if the settings allow it.
-    async fn destination(&self, group: &Str, partition: i32) -> Result<Destination, Unwritten> {
+    async fn destination(&self, group: &Str, partition: i32) -> Result<Destination, DeadLetterError> {
         let image = self.peers.image();
         let resource = ConfigResource::group(&**group);
         let own = |key: &str| image.config(&resource, key).map(|value| value.trim());
         let name = own("errors.deadletterqueue.topic.name").unwrap_or_default();
         let copies_records = own("errors.deadletterqueue.copy.record.enable").is_some_and(is_true);
-        self.check_name(name).map_err(Unwritten::ForGood)?;
+        self.check_name(name).map_err(DeadLetterError::ForGood)?;
         if image.topic_by_name(name).is_none() {
             self.create(group, name).await?;
         }
         let image = self.peers.image();
         let topic = image.topic_by_name(name);
-        let topic = topic.ok_or_else(|| Unwritten::ForNow(format!("{name} is not known yet")))?;
+        let topic = topic.ok_or_else(|| DeadLetterError::ForNow(format!("{name} is not known yet")))?;
         let of_topic = |key: &str| image.config(&ConfigResource::topic(name), key).map(|value| value.trim());
         if !of_topic("errors.deadletterqueue.group.enable").is_some_and(is_true) {
             let reason = format!("{name} is no dead-letter topic: set its errors.deadletterqueue.group.enable to true");
-            return Err(Unwritten::ForGood(reason));
+            return Err(DeadLetterError::ForGood(reason));
         }
         let count = i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX).max(1);
         let partition = partition % count;
         let leader = leader_of(topic, partition)
-            .ok_or_else(|| Unwritten::ForNow(format!("partition {partition} of {name} has no leader")))?;
+            .ok_or_else(|| DeadLetterError::ForNow(format!("partition {partition} of {name} has no leader")))?;
         // What is in force at the leader: it may have been changed for one broker or for all.
         let file = StaticSettings::from([("message.max.bytes".to_owned(), self.max_message_bytes.to_string())]);
         let in_force = image.topic_config(name, Some(leader), &file).ok();
@@ -119,11 +119,11 @@ impl DeadLetterTopics {
         Ok(())
     }
 
-    async fn create(&self, group: &Str, name: &str) -> Result<(), Unwritten> {
+    async fn create(&self, group: &Str, name: &str) -> Result<(), DeadLetterError> {
         if !self.creates {
             let reason =
                 format!("{name} does not exist, and errors.deadletterqueue.auto.create.topics.enable is not true");
-            return Err(Unwritten::ForGood(reason));
+            return Err(DeadLetterError::ForGood(reason));
         }
         let entry = |name: &'static str, value: &'static str| CreatableTopicConfig {
             name: name.into(),
@@ -144,7 +144,7 @@ impl DeadLetterTopics {
         let creator = Creator { principal: nobody(), listener: nobody(), address: nobody() };
         let asked = TopicsToCreate { group_id: group.detached(), topics: vec![topic], creator };
         match (self.create)(asked).await {
-            Some(why) => Err(Unwritten::ForNow(format!("{name} cannot be created: {why}"))),
+            Some(why) => Err(DeadLetterError::ForNow(format!("{name} cannot be created: {why}"))),
             None => {
                 let mut images = self.peers.images();
                 let is_known = images.wait_for(|image| image.topic_by_name(name).is_some());
@@ -154,19 +154,21 @@ impl DeadLetterTopics {
         }
     }
 
-    async fn produce(&self, to: &Destination, batch: Bytes) -> Result<(), Unwritten> {
+    async fn produce(&self, to: &Destination, batch: Bytes) -> Result<(), DeadLetterError> {
         let data = PartitionProduceData { index: to.partition, records: Some(Records::from(batch)) };
         let topic = TopicProduceData { name: to.name.clone(), partition_data: vec![data], ..Default::default() };
         let timeout_ms = i32::try_from(TIMEOUT.as_millis()).unwrap_or(i32::MAX);
         let request = ProduceRequest { transactional_id: None, acks: -1, timeout_ms, topic_data: vec![topic] };
         let answer = self.peers.ask(to.leader, &request, PRODUCE_VERSION, TIMEOUT * 2).await;
-        let answer = answer.map_err(|error| Unwritten::ForNow(error.to_string()))?;
+        let answer = answer.map_err(|error| DeadLetterError::ForNow(error.to_string()))?;
         let written = answer.responses.iter().flat_map(|topic| &topic.partition_responses).next();
         match written.map(|written| ErrorCode::from_code(written.error_code)) {
             Some(ErrorCode::None) => Ok(()),
-            Some(error) if error.is_retriable() => Err(Unwritten::ForNow(format!("writing to {}: {error}", to.name))),
-            Some(error) => Err(Unwritten::ForGood(format!("writing to {}: {error}", to.name))),
-            None => Err(Unwritten::ForNow(format!("writing to {}: no answer", to.name))),
+            Some(error) if error.is_retriable() => {
+                Err(DeadLetterError::ForNow(format!("writing to {}: {error}", to.name)))
+            }
+            Some(error) => Err(DeadLetterError::ForGood(format!("writing to {}: {error}", to.name))),
+            None => Err(DeadLetterError::ForNow(format!("writing to {}: no answer", to.name))),
         }
     }
 }
@@ -200,11 +202,11 @@ impl Driver {
             let (last, written) = self.write(&letters).await;
             match written {
                 Ok(()) => pause = FIRST_PAUSE,
-                Err(Unwritten::ForGood(reason)) => {
+                Err(DeadLetterError::ForGood(reason)) => {
                     let first = letters.first;
                     tracing::error!(%group, %partition, first, last, "records are given up without a dead letter: {reason}");
                 }
-                Err(Unwritten::ForNow(reason)) => {
+                Err(DeadLetterError::ForNow(reason)) => {
                     tracing::warn!(%group, %partition, "dead letters have to wait: {reason}");
                     tokio::time::sleep(pause).await;
                     pause = (pause * 2).min(LONGEST_PAUSE);
@@ -216,7 +218,7 @@ impl Driver {
     }
 
     /// Writes as many dead letters as fit into a batch. Returns the offset of the last one that the result is about.
-    async fn write(&self, letters: &DeadLetters) -> (Offset, Result<(), Unwritten>) {
+    async fn write(&self, letters: &DeadLetters) -> (Offset, Result<(), DeadLetterError>) {
         match self.next_batch(letters).await {
             Ok((to, batch, last)) => (last, self.shared.dead_letters.produce(&to, batch).await),
             Err(error) => (letters.last, Err(error)),
@@ -224,7 +226,7 @@ impl Driver {
     }
 
     /// A batch of dead letters, where it goes, and the offset of the last record in it.
-    async fn next_batch(&self, letters: &DeadLetters) -> Result<(Destination, Bytes, Offset), Unwritten> {
+    async fn next_batch(&self, letters: &DeadLetters) -> Result<(Destination, Bytes, Offset), DeadLetterError> {
         let topics = &self.shared.dead_letters;
         let to = topics.destination(&self.key.group, self.at.partition).await?;
         let (originals, end) = match to.copies_records {
@@ -258,7 +260,7 @@ impl Driver {
 
     /// The records as they are in the log, and the offset up to which one read has found them. Compaction and retention may have
     /// deleted some.
-    async fn originals(&self, letters: &DeadLetters) -> Result<(Vec<Record>, Offset), Unwritten> {
+    async fn originals(&self, letters: &DeadLetters) -> Result<(Vec<Record>, Offset), DeadLetterError> {
         let read = FetchRead {
             fetch_offset: letters.first,
             current_leader_epoch: Some(self.leader_epoch),
@@ -277,7 +279,7 @@ impl Driver {
             Err(FetchError::OffsetOutOfRange { .. }) => return Ok((Vec::new(), letters.last)),
             // It stays damaged. The letter says at least where the record was.
             Err(FetchError::Damaged) => return Ok((Vec::new(), letters.first)),
-            Err(error) => return Err(Unwritten::ForNow(format!("reading records: {}", error.error_code()))),
+            Err(error) => return Err(DeadLetterError::ForNow(format!("reading records: {}", error.error_code()))),
         };
         let end = if fetched.next_offset > letters.first { fetched.next_offset - 1 } else { letters.last };
         let mut records = Vec::new();

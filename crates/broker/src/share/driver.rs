@@ -12,7 +12,7 @@ use raftsman_types::{ErrorCode, LeaderEpoch, MonotonicTime, Offset, TopicIdParti
 use tokio::runtime::Handle;
 use tokio::sync::watch;
 
-use super::{DeadLetterTopics, Terms};
+use super::{DeadLetterTopics, ShareGroupSettings};
 use crate::coordinator::{ShareStateService, is_temporary};
 
 /// How long a member that fetches waits for the share coordinator.
@@ -78,7 +78,7 @@ impl Driver {
         group: &Str,
         at: TopicIdPartition,
         leader_epoch: LeaderEpoch,
-        terms: &Terms,
+        terms: &ShareGroupSettings,
     ) -> Result<Arc<Driver>, ErrorCode> {
         let key = Key { group: group.detached(), topic: at.topic_id.0, partition: at.partition };
         let read = Request { key: key.clone(), action: Action::Read { leader_epoch: leader_epoch.0 } };

@@ -43,7 +43,7 @@ pub(crate) use reading::Portion;
 pub(crate) use session_partitions::SessionPartitions;
 pub(crate) use sessions::{FINAL, FIRST};
 use sessions::{Member, Sessions};
-pub(crate) use settings::Terms;
+pub(crate) use settings::ShareGroupSettings;
 
 /// A partition that no member has asked for is forgotten after this time.
 const IDLE: Duration = Duration::from_secs(300);
@@ -114,7 +114,7 @@ impl ShareService {
         &self,
         group: &Str,
         at: TopicIdPartition,
-        terms: &Terms,
+        terms: &ShareGroupSettings,
     ) -> Result<Arc<Driver>, ErrorCode> {
         let state = self.0.shared.replicas.partition_state(at).filter(|state| state.role == ReplicaRole::Leader);
         let leader_epoch = state.ok_or(ErrorCode::NotLeaderOrFollower)?.leader_epoch;

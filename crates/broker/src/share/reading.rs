@@ -2,12 +2,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use raftsman_coordinator::share_partition::{Acquired, Found, SharePartition, Wish};
+use raftsman_coordinator::share_partition::{AcquireRequest, Acquired, BatchRange, SharePartition};
 use raftsman_records::{RecordBatch, split_batches};
 use raftsman_replica::{FetchError, FetchRead, Fetched, NewsSender};
 use raftsman_types::{ErrorCode, MonotonicTime, Offset};
 
-use super::{Driver, Terms};
+use super::{Driver, ShareGroupSettings};
 
 /// How often a fetch goes on behind records that are deleted or aborted, before other partitions
 /// get their turn.
@@ -58,7 +58,7 @@ struct Reading {
     /// Why nothing more is read, even if more records are wanted.
     stop: Option<Stop>,
     batches: Vec<RecordBatch>,
-    found: Vec<Found>,
+    found: Vec<BatchRange>,
     log_start: Offset,
 }
 
@@ -135,8 +135,8 @@ impl Driver {
     /// time the member has to look again even if neither `news` nor the replica wakes it.
     pub async fn fetch(
         self: &Arc<Self>,
-        terms: &Terms,
-        wish: Wish<'_>,
+        terms: &ShareGroupSettings,
+        wish: AcquireRequest<'_>,
         (max_bytes, at_least_one): (usize, bool),
         news: NewsSender,
     ) -> Result<(Portion, Option<Duration>), ErrorCode> {
@@ -173,7 +173,7 @@ impl Driver {
         Ok((Portion::default(), Some(Duration::ZERO)))
     }
 
-    async fn read(&self, terms: &Terms, reading: &mut Reading) -> Result<(), ErrorCode> {
+    async fn read(&self, terms: &ShareGroupSettings, reading: &mut Reading) -> Result<(), ErrorCode> {
         while let Some((max_bytes, at_least_one)) = reading.step() {
             let read = FetchRead {
                 fetch_offset: reading.next,
@@ -212,7 +212,7 @@ pub fn batches(fetched: &Fetched) -> Result<Vec<RecordBatch>, ErrorCode> {
 }
 
 /// Records of aborted transactions are for members that read uncommitted ones. Of markers, clients say that there is no record.
-pub fn found(batch: &RecordBatch, fetched: &Fetched) -> Found {
+pub fn found(batch: &RecordBatch, fetched: &Fetched) -> BatchRange {
     let (first, last) = (batch.base_offset(), batch.last_offset());
     let producer = batch.header().producer_id;
     let is_aborted = batch.is_transactional()
@@ -220,7 +220,7 @@ pub fn found(batch: &RecordBatch, fetched: &Fetched) -> Found {
         && fetched.aborted.iter().flatten().any(|aborted| {
             aborted.producer_id == producer && (aborted.first_offset..=aborted.last_offset).contains(&first)
         });
-    Found { first, last, is_visible: !is_aborted }
+    BatchRange { first, last, is_visible: !is_aborted }
 }
 
 /// The batches that have some of these records.

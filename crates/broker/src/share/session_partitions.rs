@@ -5,7 +5,7 @@ use raftsman_replica::{DataWaiter, NewsSender, ReplicaManager};
 use raftsman_types::TopicIdPartition;
 use tokio::time::Instant;
 
-use super::Terms;
+use super::ShareGroupSettings;
 
 /// The most partitions in one session.
 const PARTITIONS_MAX: usize = 100_000;
@@ -23,7 +23,7 @@ pub(crate) struct SessionPartitions {
     timers: BTreeSet<(Instant, u32)>,
     waiter: DataWaiter,
     /// The group's settings at the last fetch.
-    terms: Option<Terms>,
+    terms: Option<ShareGroupSettings>,
 }
 
 struct Entry {
@@ -66,7 +66,7 @@ impl SessionPartitions {
     }
 
     /// Makes all partitions due if the group's settings have changed.
-    pub fn use_terms(&mut self, terms: &Terms) {
+    pub fn use_terms(&mut self, terms: &ShareGroupSettings) {
         if self.terms.replace(terms.clone()).is_some_and(|before| before != *terms) {
             let all: Vec<u32> = self.entries.keys().copied().collect();
             all.into_iter().for_each(|number| self.make_due(number));

@@ -6,19 +6,19 @@ use crate::config::ShareConfig;
 
 /// The settings of one share group, from the group itself or the broker.
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) struct Terms {
+pub(crate) struct ShareGroupSettings {
     pub limits: Limits,
     pub isolation: Isolation,
     pub begins: ShareBegin,
     pub allows_renewal: bool,
 }
 
-impl Terms {
-    pub fn of(image: &MetadataImage, config: &ShareConfig, group: &str) -> Terms {
+impl ShareGroupSettings {
+    pub fn of(image: &MetadataImage, config: &ShareConfig, group: &str) -> ShareGroupSettings {
         let resource = ConfigResource::group(group);
         let own = |key: &str| image.config(&resource, key).map(|value| &**value);
         let deliveries = config.delivery_count.of(own("share.delivery.count.limit"));
-        Terms {
+        ShareGroupSettings {
             limits: Limits {
                 lock: config.record_lock.of_group(image, group, "share.record.lock.duration.ms"),
                 deliveries: i16::try_from(deliveries).unwrap_or(i16::MAX),
@@ -47,7 +47,7 @@ mod tests {
         let own = [("share.delivery.count.limit", "50"), ("share.isolation.level", "read_committed")];
         let own = own.into_iter().map(|(key, value)| (key.into(), value.into())).collect();
         image.configs.insert(ConfigResource::group("g"), std::sync::Arc::new(own));
-        let of = |group| Terms::of(&image, &ShareConfig::default(), group);
+        let of = |group| ShareGroupSettings::of(&image, &ShareConfig::default(), group);
         assert_eq!((of("g").limits.deliveries, of("g").isolation), (10, Isolation::ReadCommitted));
         assert_eq!((of("h").limits.deliveries, of("h").begins), (5, ShareBegin::Latest));
     }

@@ -8,7 +8,7 @@ use super::supervisor::RESTART_AFTER;
 
 /// One node, as the user sees it.
 #[derive(Debug)]
-pub struct Shown {
+pub struct NodeSummary {
     /// Its `node.id`.
     pub id: i32,
     /// Where clients reach it.
@@ -20,7 +20,7 @@ pub struct Shown {
 /// What to type next. `program` is how the user calls this program.
 pub fn text(
     program: &str,
-    nodes: &[Shown],
+    nodes: &[NodeSummary],
     controller: i32,
     console: Option<&str>,
     took: Duration,
@@ -73,9 +73,9 @@ pub fn text(
 mod tests {
     use super::*;
 
-    fn shown(count: i32) -> Vec<Shown> {
+    fn shown(count: i32) -> Vec<NodeSummary> {
         (1..=count)
-            .map(|id| Shown {
+            .map(|id| NodeSummary {
                 id,
                 address: format!("127.0.0.1:{}", 9091 + id),
                 process_id: Some(4_710 + id.cast_unsigned()),

@@ -3,7 +3,7 @@ use std::path::PathBuf;
 
 /// Where one node of a cluster on this machine is to live.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Place {
+pub struct NodeLocation {
     /// Where clients and other brokers reach it.
     pub clients: SocketAddr,
     /// Where controllers reach it.
@@ -20,7 +20,7 @@ pub struct NodeLayout {
     /// Its `node.id`.
     pub id: i32,
     /// Where it lives.
-    pub place: Place,
+    pub place: NodeLocation,
     /// Kafka's keys and values.
     pub settings: Vec<(String, String)>,
 }
@@ -48,12 +48,12 @@ impl NodeLayout {
 ///
 /// From three nodes on everything has three replicas, of which two must be in sync; with fewer nodes a killed one
 /// could not be done without anyway, and there is one replica. `overrides` come last, so that they win.
-pub fn lay_out(places: Vec<Place>, overrides: &[(String, String)]) -> Vec<NodeLayout> {
+pub fn lay_out(places: Vec<NodeLocation>, overrides: &[(String, String)]) -> Vec<NodeLayout> {
     let voters: Vec<String> = places.iter().zip(1..).map(|(place, id)| format!("{id}@{}", place.controller)).collect();
     let voters = voters.join(",");
     let is_replicated = places.len() >= 3;
     let (replicas, in_sync) = if is_replicated { ("3", "2") } else { ("1", "1") };
-    let layout = |(place, id): (Place, i32)| {
+    let layout = |(place, id): (NodeLocation, i32)| {
         let settings = [
             ("node.id", id.to_string()),
             ("listeners", format!("PLAINTEXT://{},CONTROLLER://{}", place.clients, place.controller)),
@@ -83,10 +83,10 @@ pub fn bootstrap_servers(nodes: &[NodeLayout]) -> String {
 mod tests {
     use super::*;
 
-    fn places(count: u16) -> Vec<Place> {
+    fn places(count: u16) -> Vec<NodeLocation> {
         let address = |port| SocketAddr::from(([127, 0, 0, 1], port));
         (0..count)
-            .map(|i| Place {
+            .map(|i| NodeLocation {
                 clients: address(9092 + i),
                 controller: address(10_092 + i),
                 console: (i == 0).then(|| address(7092)),

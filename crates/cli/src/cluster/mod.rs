@@ -21,7 +21,7 @@ use raftsman_server::ServerConfig;
 use crate::output::{complain, say};
 
 use layout::NodeLayout;
-pub use layout::{Place, bootstrap_servers, lay_out};
+pub use layout::{NodeLocation, bootstrap_servers, lay_out};
 pub use node::Node;
 pub use parent::die_with_parent;
 pub use readiness::{ask_each, client_of, judge};
@@ -111,9 +111,9 @@ async fn run_nodes(arguments: &Arguments, nodes: &mut [Node], end: &mut EndSigna
         ready = wait_until_ready(nodes, READY_WITHIN) => ready?,
         () = end.received() => return Ok(()),
     };
-    let shown: Vec<guide::Shown> = nodes
+    let shown: Vec<guide::NodeSummary> = nodes
         .iter()
-        .map(|node| guide::Shown {
+        .map(|node| guide::NodeSummary {
             id: node.id(),
             address: node.layout().place.clients.to_string(),
             process_id: node.process_id(),
@@ -160,10 +160,10 @@ pub fn check_alive(nodes: &mut [Node]) -> Result<(), String> {
     Ok(())
 }
 
-fn places(arguments: &Arguments) -> Vec<Place> {
+fn places(arguments: &Arguments) -> Vec<NodeLocation> {
     let address = |port| SocketAddr::from((Ipv4Addr::LOCALHOST, port));
     (0..arguments.nodes)
-        .map(|i| Place {
+        .map(|i| NodeLocation {
             clients: address(arguments.base_port + i),
             controller: address(arguments.base_port + TO_CONTROLLER_PORTS + i),
             console: console_port(arguments.base_port + i).map(address),

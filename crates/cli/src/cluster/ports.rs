@@ -42,7 +42,7 @@ fn describe(in_use: &[(i32, &str, SocketAddr)]) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::super::layout::{Place, lay_out};
+    use super::super::layout::{NodeLocation, lay_out};
     use super::*;
 
     #[test]
@@ -50,7 +50,7 @@ mod tests {
         let taken = TcpListener::bind("127.0.0.1:0").unwrap();
         let free = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
         let clients = taken.local_addr().unwrap();
-        let place = Place { clients, controller: free, console: None, directory: "d".into() };
+        let place = NodeLocation { clients, controller: free, console: None, directory: "d".into() };
         let nodes = lay_out(vec![place], &[]);
         let error = check(&nodes).unwrap_err();
         let expected = format!("port {} (for the clients of node 1) is in use already", clients.port());

@@ -4,10 +4,10 @@ use std::time::Duration;
 use raftsman_client::{Client, ClientError, ClientOptions, ClusterDescription};
 
 /// What one node answers when asked how the cluster is, or why it does not.
-pub type View = Result<ClusterDescription, ClientError>;
+pub type DescribeResult = Result<ClusterDescription, ClientError>;
 
 /// Asks each node, by itself, how it sees the cluster.
-pub async fn ask_each(addresses: &[SocketAddr]) -> Vec<(SocketAddr, View)> {
+pub async fn ask_each(addresses: &[SocketAddr]) -> Vec<(SocketAddr, DescribeResult)> {
     let mut views = Vec::with_capacity(addresses.len());
     for address in addresses {
         views.push((*address, ask(*address).await));
@@ -31,12 +31,12 @@ pub fn client_of(address: SocketAddr) -> Result<Client, ClientError> {
     Client::unconnected(&address.to_string(), options)
 }
 
-async fn ask(address: SocketAddr) -> View {
+async fn ask(address: SocketAddr) -> DescribeResult {
     client_of(address)?.describe_cluster().await
 }
 
 /// Whether the cluster serves: every node sees every node, none fenced, and the same active controller. If not, why.
-pub fn judge(views: &[(SocketAddr, View)]) -> Result<i32, String> {
+pub fn judge(views: &[(SocketAddr, DescribeResult)]) -> Result<i32, String> {
     let mut controllers = Vec::new();
     for (address, view) in views {
         let cluster = view.as_ref().map_err(|error| format!("{address} does not answer yet: {error}"))?;
@@ -58,7 +58,7 @@ mod tests {
 
     use super::*;
 
-    fn view(controller_id: Option<i32>, fenced: &[i32]) -> View {
+    fn view(controller_id: Option<i32>, fenced: &[i32]) -> DescribeResult {
         let brokers = (1..=2).map(|node_id| NodeDescription {
             node_id,
             host: "h".to_owned(),
@@ -68,7 +68,7 @@ mod tests {
         Ok(ClusterDescription { cluster_id: "c".to_owned(), controller_id, brokers: brokers.collect() })
     }
 
-    fn judged(views: [View; 2]) -> Result<i32, String> {
+    fn judged(views: [DescribeResult; 2]) -> Result<i32, String> {
         let address = SocketAddr::from(([127, 0, 0, 1], 9092));
         judge(&views.map(|view| (address, view)))
     }

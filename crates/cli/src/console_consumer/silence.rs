@@ -17,12 +17,12 @@ const LONGEST: Duration = Duration::from_secs(5);
 
 /// Tells once why a consumer prints nothing although every broker answers.
 pub struct Silence {
-    question: Option<Question>,
+    question: Option<Diagnosis>,
     /// Looks for the reason while the consumer goes on.
     search: Option<JoinHandle<()>>,
 }
 
-struct Question {
+struct Diagnosis {
     client: Client,
     topic: String,
     group: Option<String>,
@@ -33,7 +33,7 @@ impl Silence {
     pub fn new(client: Client, arguments: &ConsumerArguments, properties: &ClientProperties) -> Silence {
         // A user who names a partition and an offset knows where they are.
         let topic = arguments.topic.clone().filter(|_| arguments.offset.is_none());
-        let question = topic.map(|topic| Question {
+        let question = topic.map(|topic| Diagnosis {
             client,
             topic,
             group: properties.get("group.id").map(str::to_owned),
@@ -64,7 +64,7 @@ impl Silence {
     }
 }
 
-impl Question {
+impl Diagnosis {
     async fn reason(&self) -> Result<Option<String>, Failure> {
         if !self.client.unreachable_brokers().is_empty() {
             return Ok(None);

@@ -23,7 +23,7 @@ use std::time::Duration;
 
 use scratch::Scratch;
 use screen::Screen;
-use story::{Plan, Story};
+use story::{DemoOptions, Story};
 use tamper::Tamper;
 
 use crate::cluster::{EndSignals, Node, lay_out};
@@ -57,8 +57,8 @@ pub struct Arguments {
 }
 
 impl Arguments {
-    fn plan(&self) -> Plan {
-        Plan {
+    fn plan(&self) -> DemoOptions {
+        DemoOptions {
             kills: usize::from(self.kills),
             partitions: self.partitions,
             rate: self.rate.unwrap_or(RATE_PER_PARTITION * self.partitions.unsigned_abs()),
@@ -100,7 +100,7 @@ enum Ending {
 }
 
 /// Plays the demo and clears up after it.
-async fn play(plan: Plan) -> Result<Ending, String> {
+async fn play(plan: DemoOptions) -> Result<Ending, String> {
     let mut end = EndSignals::listen().map_err(|error| format!("cannot listen to signals: {error}"))?;
     let failed = |error: std::io::Error| format!("no place for the nodes: {error}");
     let mut scratch = Scratch::make().map_err(failed)?;

@@ -48,7 +48,7 @@ pub async fn follow(client: Client, topic: Arc<str>, partitions: i32, progress: 
 /// A partition cannot be read to its end.
 pub async fn read_back(client: Client, topic: &Arc<str>, partitions: i32) -> Result<Vec<Found>, String> {
     let mut consumer = reader(client, topic, partitions).await.map_err(|error| error.to_string())?;
-    let mut place = Place::new(partitions);
+    let mut place = ReadPositions::new(partitions);
     let mut found = Vec::new();
     let mut last_came = Instant::now();
     loop {
@@ -74,13 +74,13 @@ pub async fn read_back(client: Client, topic: &Arc<str>, partitions: i32) -> Res
 }
 
 /// How far each partition is read.
-struct Place {
+struct ReadPositions {
     next: BTreeMap<i32, i64>,
 }
 
-impl Place {
-    fn new(partitions: i32) -> Place {
-        Place { next: (0..partitions).map(|partition| (partition, 0)).collect() }
+impl ReadPositions {
+    fn new(partitions: i32) -> ReadPositions {
+        ReadPositions { next: (0..partitions).map(|partition| (partition, 0)).collect() }
     }
 
     /// Takes a record in. Offsets never go back, or the reader itself is at fault.
@@ -121,7 +121,7 @@ mod tests {
 
     #[test]
     fn done_is_when_every_partition_is_read_to_its_end() {
-        let mut place = Place::new(2);
+        let mut place = ReadPositions::new(2);
         assert_eq!(place.missing([(0, 0)].into_iter()), [1], "nobody told the end of partition 1");
         assert_eq!(place.missing([(0, 2), (1, 0)].into_iter()), [0]);
         place.read(&record(0, 0)).unwrap();

@@ -3,7 +3,7 @@ use std::net::{Ipv4Addr, TcpListener};
 use std::path::PathBuf;
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use crate::cluster::Place;
+use crate::cluster::NodeLocation;
 use crate::output::complain;
 
 /// A folder for the data of one demo, removed in the end unless it is worth looking at.
@@ -36,7 +36,7 @@ impl Scratch {
     ///
     /// # Errors
     /// A loopback address cannot be listened on.
-    pub fn places(&self, count: u8) -> io::Result<Vec<Place>> {
+    pub fn places(&self, count: u8) -> io::Result<Vec<NodeLocation>> {
         let [_, _, a, b] = (std::process::id() ^ moment()).to_be_bytes();
         (1..=count)
             .map(|node| {
@@ -44,7 +44,7 @@ impl Scratch {
                 let host = Ipv4Addr::new(127, a.max(1), b, node);
                 // Both stay open until both are known, or they could be the same.
                 let (clients, controller) = (free_port(host)?, free_port(host)?);
-                Ok(Place {
+                Ok(NodeLocation {
                     clients: clients.local_addr()?,
                     controller: controller.local_addr()?,
                     console: None,

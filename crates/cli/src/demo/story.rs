@@ -30,7 +30,7 @@ const AWAY: Duration = Duration::from_secs(1);
 
 /// What a demo does.
 #[derive(Debug, Clone)]
-pub struct Plan {
+pub struct DemoOptions {
     /// How many nodes are killed, one after the other.
     pub kills: usize,
     /// Partitions of the topic.
@@ -44,14 +44,14 @@ pub struct Plan {
 }
 
 /// A cluster in which all is well.
-struct Settled {
+struct SettledCluster {
     partitions: Vec<PartitionState>,
     controller: i32,
 }
 
 /// The demo as it is played.
 pub struct Story {
-    plan: Plan,
+    plan: DemoOptions,
     nodes: Vec<Node>,
     topic: Arc<str>,
     screen: Screen,
@@ -60,7 +60,7 @@ pub struct Story {
 
 impl Story {
     /// A story on nodes that are not started yet.
-    pub fn new(plan: Plan, nodes: Vec<Node>, screen: Screen) -> Story {
+    pub fn new(plan: DemoOptions, nodes: Vec<Node>, screen: Screen) -> Story {
         let progress = SharedProgress::new(Instant::now());
         Story { plan, nodes, topic: Arc::from(TOPIC), screen, progress }
     }
@@ -145,10 +145,10 @@ impl Story {
     }
 
     /// Kills one node, waits until all goes on without it, and brings it back.
-    async fn kill(&mut self, index: usize, settled: &Settled, victims: &[i32]) -> Result<KillReport, String> {
+    async fn kill(&mut self, index: usize, settled: &SettledCluster, victims: &[i32]) -> Result<KillReport, String> {
         let kind = KillKind::in_turn(index);
         let ids = self.ids();
-        let Settled { partitions, controller } = settled;
+        let SettledCluster { partitions, controller } = settled;
         let victim = choose(kind, &ids, partitions, *controller, victims)
             .ok_or_else(|| format!("the active controller, {controller}, is none of the nodes {ids:?}"))?;
         let led = leading(&ids, partitions).get(&victim).copied().unwrap_or(0);
@@ -220,7 +220,7 @@ impl Story {
     }
 
     /// Waits until every replica is in sync, leadership is spread and all nodes know it.
-    async fn wait_until_settled(&mut self) -> Result<Settled, String> {
+    async fn wait_until_settled(&mut self) -> Result<SettledCluster, String> {
         let deadline = Instant::now() + PATIENCE;
         loop {
             self.check_all()?;
@@ -239,7 +239,7 @@ impl Story {
     }
 
     /// The state of things, if all is well; else what is not.
-    async fn look(&self) -> Result<Settled, String> {
+    async fn look(&self) -> Result<SettledCluster, String> {
         let controller = judge(&ask_each(&self.addresses()).await)?;
         let mut views = Vec::with_capacity(self.nodes.len());
         for node in &self.nodes {
@@ -247,7 +247,7 @@ impl Story {
         }
         let partitions = usize::try_from(self.plan.partitions).unwrap_or_default();
         let partitions = judge_settled(&views, &self.ids(), partitions)?;
-        Ok(Settled { partitions, controller })
+        Ok(SettledCluster { partitions, controller })
     }
 
     /// The partitions as one node sees them.

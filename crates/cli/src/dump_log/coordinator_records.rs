@@ -8,13 +8,13 @@ use raftsman_protocol::{Reader, Value};
 use raftsman_records::Record;
 
 use super::json::Json;
-use super::record_types::{RecordType, Stored};
+use super::record_types::{MessageSchema, RecordType};
 
 /// The protocol of whose members the blobs are known, and what they are.
 const CONSUMER_PROTOCOL: &str = "consumer";
-static BLOBS: [(&str, Stored); 2] = [
-    ("subscription", Stored::of::<ConsumerProtocolSubscription>()),
-    ("assignment", Stored::of::<ConsumerProtocolAssignment>()),
+static BLOBS: [(&str, MessageSchema); 2] = [
+    ("subscription", MessageSchema::of::<ConsumerProtocolSubscription>()),
+    ("assignment", MessageSchema::of::<ConsumerProtocolAssignment>()),
 ];
 
 /// The records of one such topic.
@@ -114,7 +114,7 @@ fn version(what: &str, bytes: &Bytes) -> Result<(i16, Bytes), String> {
 }
 
 /// `said` is the version it has in the words of Kafka's tool.
-fn read(what: &str, message: &Stored, bytes: Bytes, version: i16, said: i16) -> Result<Value, String> {
+fn read(what: &str, message: &MessageSchema, bytes: Bytes, version: i16, said: i16) -> Result<Value, String> {
     let read = (message.read)(&mut Reader::new(bytes), version);
     read.map_err(|error| format!("Could not read record with version {said} from {what}'s buffer due to: {error}."))
 }

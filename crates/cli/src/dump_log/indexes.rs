@@ -7,7 +7,7 @@ use raftsman_log::raw::{OFFSET_ENTRY_BYTES, TIME_ENTRY_BYTES, offset_index_entri
 
 use super::arguments::DumpLogArguments;
 use super::findings::Findings;
-use super::segment_file::{SegmentFile, Stored};
+use super::segment_file::{LogEntry, SegmentFile};
 use super::{base_offset, read, say};
 use crate::failure::Failure;
 
@@ -119,7 +119,7 @@ pub fn dump_time_index(
 }
 
 /// The first batch from a position on that ends at an offset or past it.
-fn find(log: &SegmentFile, start: u64, offset: i64) -> Result<Option<(u64, Stored)>, Failure> {
+fn find(log: &SegmentFile, start: u64, offset: i64) -> Result<Option<(u64, LogEntry)>, Failure> {
     let mut position = start;
     while let Some(batch) = log.batch_at(position, u64::MAX)? {
         if batch.last_offset() >= offset {

@@ -6,7 +6,7 @@ use raftsman_protocol::Reader;
 use raftsman_records::{ControlRecordType, Record};
 
 use super::json::Json;
-use super::record_types::{CLUSTER_METADATA, QUORUM_CONTROL, Stored};
+use super::record_types::{CLUSTER_METADATA, MessageSchema, QUORUM_CONTROL};
 
 const FRAME_VERSION: u32 = 1;
 
@@ -42,7 +42,7 @@ fn json(bytes: &Bytes) -> Result<String, String> {
     Ok(format!(r#"{{"type":"{}","version":{version},"data":{}}}"#, screaming(message.name), Json(&data)))
 }
 
-fn find(records: &'static [(i16, Stored)], kind: i16) -> Option<&'static Stored> {
+fn find(records: &'static [(i16, MessageSchema)], kind: i16) -> Option<&'static MessageSchema> {
     records.iter().find(|(id, _)| *id == kind).map(|(_, message)| message)
 }
 

@@ -45,16 +45,16 @@ use raftsman_protocol::{Data, DecodeError, Reader, Value};
 
 /// A stored message, with its type taken away.
 #[derive(Debug)]
-pub struct Stored {
+pub struct MessageSchema {
     /// Kafka's name.
     pub name: &'static str,
     pub versions: RangeInclusive<i16>,
     pub read: fn(&mut Reader, i16) -> Result<Value, DecodeError>,
 }
 
-impl Stored {
-    pub const fn of<M: Data>() -> Stored {
-        Stored { name: M::NAME, versions: M::VERSIONS, read: read::<M> }
+impl MessageSchema {
+    pub const fn of<M: Data>() -> MessageSchema {
+        MessageSchema { name: M::NAME, versions: M::VERSIONS, read: read::<M> }
     }
 }
 
@@ -67,12 +67,12 @@ fn read<M: Data>(r: &mut Reader, version: i16) -> Result<Value, DecodeError> {
 pub struct RecordType {
     /// What its key begins with.
     pub id: i16,
-    pub key: Stored,
-    pub value: Stored,
+    pub key: MessageSchema,
+    pub value: MessageSchema,
 }
 
 const fn record<K: Data, V: Data>(id: i16) -> RecordType {
-    RecordType { id, key: Stored::of::<K>(), value: Stored::of::<V>() }
+    RecordType { id, key: MessageSchema::of::<K>(), value: MessageSchema::of::<V>() }
 }
 
 /// `__consumer_offsets`.
@@ -109,42 +109,42 @@ pub static SHARE_GROUP_STATE: &[RecordType] =
     &[record::<ShareSnapshotKey, ShareSnapshotValue>(0), record::<ShareUpdateKey, ShareUpdateValue>(1)];
 
 /// Kafka's `__cluster_metadata`, whose records have no keys.
-pub static CLUSTER_METADATA: &[(i16, Stored)] = &[
-    (0, Stored::of::<RegisterBrokerRecord>()),
-    (1, Stored::of::<UnregisterBrokerRecord>()),
-    (2, Stored::of::<TopicRecord>()),
-    (3, Stored::of::<PartitionRecord>()),
-    (4, Stored::of::<ConfigRecord>()),
-    (5, Stored::of::<PartitionChangeRecord>()),
-    (7, Stored::of::<FenceBrokerRecord>()),
-    (8, Stored::of::<UnfenceBrokerRecord>()),
-    (9, Stored::of::<RemoveTopicRecord>()),
-    (10, Stored::of::<DelegationTokenRecord>()),
-    (11, Stored::of::<UserScramCredentialRecord>()),
-    (12, Stored::of::<FeatureLevelRecord>()),
-    (14, Stored::of::<ClientQuotaRecord>()),
-    (15, Stored::of::<ProducerIdsRecord>()),
-    (17, Stored::of::<BrokerRegistrationChangeRecord>()),
-    (18, Stored::of::<AccessControlEntryRecord>()),
-    (19, Stored::of::<RemoveAccessControlEntryRecord>()),
-    (20, Stored::of::<NoOpRecord>()),
-    (21, Stored::of::<ZkMigrationStateRecord>()),
-    (22, Stored::of::<RemoveUserScramCredentialRecord>()),
-    (23, Stored::of::<BeginTransactionRecord>()),
-    (24, Stored::of::<EndTransactionRecord>()),
-    (25, Stored::of::<AbortTransactionRecord>()),
-    (26, Stored::of::<RemoveDelegationTokenRecord>()),
-    (27, Stored::of::<RegisterControllerRecord>()),
-    (28, Stored::of::<ClearElrRecord>()),
+pub static CLUSTER_METADATA: &[(i16, MessageSchema)] = &[
+    (0, MessageSchema::of::<RegisterBrokerRecord>()),
+    (1, MessageSchema::of::<UnregisterBrokerRecord>()),
+    (2, MessageSchema::of::<TopicRecord>()),
+    (3, MessageSchema::of::<PartitionRecord>()),
+    (4, MessageSchema::of::<ConfigRecord>()),
+    (5, MessageSchema::of::<PartitionChangeRecord>()),
+    (7, MessageSchema::of::<FenceBrokerRecord>()),
+    (8, MessageSchema::of::<UnfenceBrokerRecord>()),
+    (9, MessageSchema::of::<RemoveTopicRecord>()),
+    (10, MessageSchema::of::<DelegationTokenRecord>()),
+    (11, MessageSchema::of::<UserScramCredentialRecord>()),
+    (12, MessageSchema::of::<FeatureLevelRecord>()),
+    (14, MessageSchema::of::<ClientQuotaRecord>()),
+    (15, MessageSchema::of::<ProducerIdsRecord>()),
+    (17, MessageSchema::of::<BrokerRegistrationChangeRecord>()),
+    (18, MessageSchema::of::<AccessControlEntryRecord>()),
+    (19, MessageSchema::of::<RemoveAccessControlEntryRecord>()),
+    (20, MessageSchema::of::<NoOpRecord>()),
+    (21, MessageSchema::of::<ZkMigrationStateRecord>()),
+    (22, MessageSchema::of::<RemoveUserScramCredentialRecord>()),
+    (23, MessageSchema::of::<BeginTransactionRecord>()),
+    (24, MessageSchema::of::<EndTransactionRecord>()),
+    (25, MessageSchema::of::<AbortTransactionRecord>()),
+    (26, MessageSchema::of::<RemoveDelegationTokenRecord>()),
+    (27, MessageSchema::of::<RegisterControllerRecord>()),
+    (28, MessageSchema::of::<ClearElrRecord>()),
 ];
 
 /// Control records of `__cluster_metadata`, by control type.
-pub static QUORUM_CONTROL: &[(i16, Stored)] = &[
-    (2, Stored::of::<LeaderChangeMessage>()),
-    (3, Stored::of::<SnapshotHeaderRecord>()),
-    (4, Stored::of::<SnapshotFooterRecord>()),
-    (5, Stored::of::<KRaftVersionRecord>()),
-    (6, Stored::of::<VotersRecord>()),
+pub static QUORUM_CONTROL: &[(i16, MessageSchema)] = &[
+    (2, MessageSchema::of::<LeaderChangeMessage>()),
+    (3, MessageSchema::of::<SnapshotHeaderRecord>()),
+    (4, MessageSchema::of::<SnapshotFooterRecord>()),
+    (5, MessageSchema::of::<KRaftVersionRecord>()),
+    (6, MessageSchema::of::<VotersRecord>()),
 ];
 
 #[cfg(test)]

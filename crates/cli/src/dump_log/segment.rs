@@ -10,7 +10,7 @@ use super::decoder::{Decoder, java_text};
 use super::findings::Findings;
 use super::line::{Line, Lines, RECORD_INDENT, contents, size};
 use super::metadata_records::control_words;
-use super::segment_file::{SegmentFile, Stored};
+use super::segment_file::{LogEntry, SegmentFile};
 use super::{legacy, say};
 use crate::failure::Failure;
 
@@ -44,8 +44,8 @@ pub fn dump(
     while let Some(stored) = file.batch_at(position, end)? {
         let size = stored.size_in_bytes() as u64;
         let lines = match &stored {
-            Stored::Batch(batch) => batch_lines(batch, position, arguments, decoder),
-            Stored::Message(message) => legacy::lines(message, position, arguments, decoder),
+            LogEntry::Batch(batch) => batch_lines(batch, position, arguments, decoder),
+            LogEntry::Message(message) => legacy::lines(message, position, arguments, decoder),
         };
         for line in lines.map_err(|error| file.damaged(position, error))? {
             let line = line.map_err(|error| file.damaged(position, error))?;

@@ -13,27 +13,27 @@ const MAGIC_AT: usize = 16;
 const LENGTH_MIN: i32 = 14;
 
 /// What stands at a position of a log.
-pub enum Stored {
+pub enum LogEntry {
     /// A batch.
     Batch(RecordBatch),
     /// A message of a format from before Kafka 0.11, which is a batch of its own for Kafka.
     Message(StoredMessage),
 }
 
-impl Stored {
+impl LogEntry {
     /// The offset of its last record.
     pub fn last_offset(&self) -> i64 {
         match self {
-            Stored::Batch(batch) => batch.last_offset(),
-            Stored::Message(message) => message.offset,
+            LogEntry::Batch(batch) => batch.last_offset(),
+            LogEntry::Message(message) => message.offset,
         }
     }
 
     /// Its bytes in the file.
     pub fn size_in_bytes(&self) -> usize {
         match self {
-            Stored::Batch(batch) => batch.size_in_bytes(),
-            Stored::Message(message) => message.size_in_bytes,
+            LogEntry::Batch(batch) => batch.size_in_bytes(),
+            LogEntry::Message(message) => message.size_in_bytes,
         }
     }
 
@@ -43,8 +43,10 @@ impl Stored {
     /// They cannot be read.
     pub fn largest_timestamp(&self) -> Result<i64, BatchError> {
         match self {
-            Stored::Batch(batch) => batch.records().try_fold(-1, |largest, record| Ok(largest.max(record?.timestamp))),
-            Stored::Message(message) => {
+            LogEntry::Batch(batch) => {
+                batch.records().try_fold(-1, |largest, record| Ok(largest.max(record?.timestamp)))
+            }
+            LogEntry::Message(message) => {
                 let records = message.records(DEFAULT_MAX_DECOMPRESSED_BYTES)?;
                 Ok(records.iter().fold(-1, |largest, record| largest.max(record.timestamp)))
             }
@@ -76,7 +78,7 @@ impl SegmentFile {
     ///
     /// # Errors
     /// What stands there cannot be the beginning of a batch.
-    pub fn batch_at(&self, position: u64, end: u64) -> Result<Option<Stored>, Failure> {
+    pub fn batch_at(&self, position: u64, end: u64) -> Result<Option<LogEntry>, Failure> {
         let end = end.min(self.length);
         if position + MAGIC_AT as u64 + 1 >= end {
             return Ok(None);
@@ -100,8 +102,8 @@ impl SegmentFile {
         self.read_exact(&mut bytes, position)?;
         let bytes = Bytes::from(bytes);
         let stored = match RecordBatch::parse(bytes.clone()) {
-            Err(BatchError::LegacyMagic(_)) => StoredMessage::parse(&bytes).map(Stored::Message),
-            parsed => parsed.map(Stored::Batch),
+            Err(BatchError::LegacyMagic(_)) => StoredMessage::parse(&bytes).map(LogEntry::Message),
+            parsed => parsed.map(LogEntry::Batch),
         };
         stored.map(Some).map_err(|error| self.damaged(position, error))
     }

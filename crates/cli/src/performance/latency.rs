@@ -54,7 +54,7 @@ pub struct LatencyArguments {
 }
 
 /// Server, topic, number of records, acks, bytes, and a file with properties.
-type Values = (String, String, u64, String, usize, Option<PathBuf>);
+type LatencyParameters = (String, String, u64, String, usize, Option<PathBuf>);
 
 impl LatencyArguments {
     /// A record with letters by chance.
@@ -74,7 +74,7 @@ impl LatencyArguments {
     }
 
     /// The older form's values as flags.
-    fn named(&self) -> Result<Values, Failure> {
+    fn named(&self) -> Result<LatencyParameters, Failure> {
         let value = |index: usize| self.values.get(index).cloned();
         let missing = |flag: &'static str| move || Failure::Usage(format!("Missing required argument \"[{flag}]\""));
         let number = |text: String| text.parse().map_err(|_| Failure::Usage(format!("{text} is no whole number")));

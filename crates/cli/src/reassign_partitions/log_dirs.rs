@@ -15,7 +15,7 @@ const AGAIN: Duration = Duration::from_millis(100);
 
 /// Where a replica is, and where it is moving, if it is.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-struct Place {
+struct ReplicaDirectories {
     current: Option<String>,
     future: Option<String>,
 }
@@ -79,7 +79,7 @@ pub async fn verify(client: &Client, directories: &Directories) -> Result<bool, 
     Ok(is_any_active)
 }
 
-fn status(replica: &(TopicPartition, i32), wanted: &str, place: &Place) -> String {
+fn status(replica: &(TopicPartition, i32), wanted: &str, place: &ReplicaDirectories) -> String {
     let (at, broker) = replica;
     match (&place.current, &place.future) {
         (_, Some(future)) if future == wanted => {
@@ -115,8 +115,11 @@ pub async fn cancel(client: &Client, directories: &Directories) -> Result<(), Fa
     Ok(())
 }
 
-async fn places(client: &Client, directories: &Directories) -> Result<BTreeMap<(TopicPartition, i32), Place>, Failure> {
-    let mut places: BTreeMap<(TopicPartition, i32), Place> = BTreeMap::new();
+async fn places(
+    client: &Client,
+    directories: &Directories,
+) -> Result<BTreeMap<(TopicPartition, i32), ReplicaDirectories>, Failure> {
+    let mut places: BTreeMap<(TopicPartition, i32), ReplicaDirectories> = BTreeMap::new();
     for broker in directories.keys().map(|(_, broker)| *broker).collect::<BTreeSet<i32>>() {
         for directory in client.describe_log_dirs(broker).await? {
             for (at, replica) in directory.replicas {
@@ -144,7 +147,7 @@ mod tests {
         let replica = (TopicPartition { topic: "t".into(), partition: 2 }, 1);
         let place = |current: &str, future: &str| {
             let some = |path: &str| Some(path.to_owned()).filter(|path| !path.is_empty());
-            Place { current: some(current), future: some(future) }
+            ReplicaDirectories { current: some(current), future: some(future) }
         };
         for (place, words) in [
             (place("/a", "/b"), "Reassignment of replica t-2-1 is still in progress."),
@@ -154,6 +157,9 @@ mod tests {
         ] {
             assert_eq!(status(&replica, "/b", &place), words);
         }
-        assert!(status(&replica, "/b", &Place::default()).contains("not found in any live log dir on broker 1"));
+        assert!(
+            status(&replica, "/b", &ReplicaDirectories::default())
+                .contains("not found in any live log dir on broker 1")
+        );
     }
 }

@@ -34,10 +34,10 @@ struct Fetched {
     generation: u64,
     seen: u64,
     asked: Vec<(TopicPartition, Position)>,
-    answer: Result<Answer, ClientError>,
+    answer: Result<LeaderResponse, ClientError>,
 }
 
-enum Answer {
+enum LeaderResponse {
     Records(FetchResponse),
     Offsets(Vec<(TopicPartition, ErrorCode, i64)>),
 }
@@ -170,8 +170,8 @@ impl Fetcher {
             return Ok(Vec::new());
         }
         match answer {
-            Ok(Answer::Records(response)) => self.take_records(response, &asked, seen).await,
-            Ok(Answer::Offsets(offsets)) => {
+            Ok(LeaderResponse::Records(response)) => self.take_records(response, &asked, seen).await,
+            Ok(LeaderResponse::Offsets(offsets)) => {
                 let mut failed = None;
                 for (at, code, offset) in offsets {
                     let Some(partition) = self.assigned.get_mut(&at) else { continue };
@@ -299,8 +299,8 @@ async fn ask(
     let seen = client.metadata().version;
     let asked = partitions.iter().map(|p| (p.at.clone(), p.position)).collect();
     let answer = match partitions.iter().any(|p| matches!(p.position, Position::Ask(_))) {
-        true => ask_offsets(&client, &options, leader, &partitions).await.map(Answer::Offsets),
-        false => fetch(&client, &options, leader, &partitions).await.map(Answer::Records),
+        true => ask_offsets(&client, &options, leader, &partitions).await.map(LeaderResponse::Offsets),
+        false => fetch(&client, &options, leader, &partitions).await.map(LeaderResponse::Records),
     };
     Fetched { leader, generation, seen, asked, answer }
 }

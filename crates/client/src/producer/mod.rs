@@ -33,11 +33,11 @@ pub struct Producer {
     options: ProducerOptions,
     identities: Arc<IdentitySource>,
     transactions: Option<TransactionalIdentity>,
-    state: Mutex<State>,
+    state: Mutex<Senders>,
 }
 
 #[derive(Debug, Default)]
-struct State {
+struct Senders {
     queues: HashMap<(Arc<str>, i32), mpsc::Sender<Queued>>,
     sticky: HashMap<Arc<str>, StickyPartitioner>,
     senders: JoinSet<()>,
@@ -107,7 +107,7 @@ impl Producer {
         Ok(Delivery::new(delivery))
     }
 
-    fn queue(&self, state: &mut State, topic: Arc<str>, partition: i32) -> mpsc::Sender<Queued> {
+    fn queue(&self, state: &mut Senders, topic: Arc<str>, partition: i32) -> mpsc::Sender<Queued> {
         let at = (topic, partition);
         if let Some(queue) = state.queues.get(&at) {
             return queue.clone();
@@ -130,7 +130,7 @@ impl Producer {
 
     /// Waits until every record handed over is acknowledged or given up, and ends the producer.
     pub async fn close(self) {
-        let State { queues, mut senders, .. } = self.state.into_inner();
+        let Senders { queues, mut senders, .. } = self.state.into_inner();
         drop(queues);
         // A sender ends when its queue is closed and empty.
         while senders.join_next().await.is_some() {}

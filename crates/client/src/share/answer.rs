@@ -9,7 +9,7 @@ use raftsman_types::{ErrorCode, TopicId, TopicIdPartition, TopicPartition};
 use tokio::time::Instant;
 
 use super::acknowledgements::Acknowledgements;
-use super::{Answer, Holder, ShareConsumer, ShareRecord, name_of};
+use super::{AcquiringSession, FinishedRequest, ShareConsumer, ShareRecord, name_of};
 use crate::ClientError;
 use crate::connection::check;
 use crate::consumer::records_of;
@@ -22,16 +22,16 @@ impl ShareConsumer {
     ///
     /// # Errors
     /// An error that another attempt does not solve.
-    pub(super) fn take(&mut self, answer: Answer) -> Result<Vec<ShareRecord>, ClientError> {
+    pub(super) fn take(&mut self, answer: FinishedRequest) -> Result<Vec<ShareRecord>, ClientError> {
         let now = Instant::now();
         match answer {
-            Answer::Metadata(answer) => {
+            FinishedRequest::Metadata(answer) => {
                 self.metadata.is_asking = false;
                 self.metadata.rests_until = now + self.pause();
                 self.metadata.is_needed = answer.is_err();
             }
-            Answer::Heartbeat(answer) => self.membership.answered(now, answer, self.pause())?,
-            Answer::Fetch(broker, answer) => {
+            FinishedRequest::Heartbeat(answer) => self.membership.answered(now, answer, self.pause())?,
+            FinishedRequest::Fetch(broker, answer) => {
                 let answer = answer.and_then(|answer| {
                     check(answer.error_code, answer.error_message.as_deref(), || {
                         "fetching as a share group".to_owned()
@@ -43,7 +43,7 @@ impl ShareConsumer {
                     Err(error) => self.lose_session(broker, &error),
                 }
             }
-            Answer::Acknowledge(broker, answer) => {
+            FinishedRequest::Acknowledge(broker, answer) => {
                 let answer = answer.and_then(|answer| {
                     check(answer.error_code, answer.error_message.as_deref(), || "acknowledging records".to_owned())?;
                     Ok(answer)
@@ -138,7 +138,7 @@ impl ShareConsumer {
         let topic = name_of(&self.client.metadata(), &self.topics, at.topic_id);
         let topic = topic.unwrap_or_else(|| Arc::from(at.topic_id.to_string()));
         let Some(session) = self.sessions.get_mut(&broker) else { return Ok(Vec::new()) };
-        let holder = Holder { broker, session: session.id(), at };
+        let holder = AcquiringSession { broker, session: session.id(), at };
         let from = data.acquired_records.iter().map(|acquired| acquired.first_offset).min().unwrap_or_default();
         let bytes = data.records.map(|records| records.into_contiguous()).unwrap_or_default();
         let partition = TopicPartition { topic, partition: at.partition };

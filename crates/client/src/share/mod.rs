@@ -62,12 +62,12 @@ pub struct ShareRecord {
     pub record: ConsumerRecord,
     /// How often it was delivered, with this time.
     pub deliveries: i16,
-    holder: Holder,
+    holder: AcquiringSession,
 }
 
 /// The session in which a record was acquired.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-struct Holder {
+struct AcquiringSession {
     broker: i32,
     session: u64,
     at: TopicIdPartition,
@@ -94,7 +94,7 @@ pub struct ShareConsumer {
     topics: Vec<Arc<str>>,
     membership: Membership,
     sessions: BTreeMap<i32, Session>,
-    requests: JoinSet<Answer>,
+    requests: JoinSet<FinishedRequest>,
     metadata: Refresh,
     settled: Vec<Settled>,
 }
@@ -108,7 +108,7 @@ struct Refresh {
 }
 
 #[derive(Debug)]
-enum Answer {
+enum FinishedRequest {
     Metadata(Result<Arc<Metadata>, ClientError>),
     Heartbeat(Result<ShareGroupHeartbeatResponse, ClientError>),
     Fetch(i32, Result<ShareFetchResponse, ClientError>),
@@ -189,7 +189,7 @@ impl ShareConsumer {
                 let answer = async {
                     client.connection(broker, Lane::Fetch).await?.request(&request, ACKNOWLEDGE_VERSION).await
                 };
-                Answer::Acknowledge(broker, answer.await)
+                FinishedRequest::Acknowledge(broker, answer.await)
             });
         }
         let mut next = Instant::now();
@@ -258,7 +258,7 @@ impl ShareConsumer {
                     let connection = client.connection(broker, Lane::Fetch).await?;
                     connection.request_slow(&request, FETCH_VERSION, patience).await
                 };
-                Answer::Fetch(broker, answer.await)
+                FinishedRequest::Fetch(broker, answer.await)
             });
         }
         next
@@ -283,7 +283,7 @@ impl ShareConsumer {
         let (client, topics) = (self.client.clone(), self.topics.clone());
         self.requests.spawn(async move {
             let names: Vec<&str> = topics.iter().map(|topic| &**topic).collect();
-            Answer::Metadata(client.refresh(client.metadata().version, &names).await)
+            FinishedRequest::Metadata(client.refresh(client.metadata().version, &names).await)
         });
     }
 
@@ -292,7 +292,7 @@ impl ShareConsumer {
         let mut coordinator = Coordinator::new(self.client.clone(), group, Lane::Group);
         self.requests.spawn(async move {
             let answer = async { coordinator.connection().await?.request(&request, membership::VERSION).await };
-            Answer::Heartbeat(answer.await)
+            FinishedRequest::Heartbeat(answer.await)
         });
     }
 

@@ -13,12 +13,12 @@ use crate::{Acks, Client, ClientError, Delivery, Producer, ProducerOptions, Prod
 pub struct TransactionalProducer {
     session: Session,
     producer: Producer,
-    state: State,
+    state: LastTransaction,
 }
 
 /// What the coordinator may think of the last transaction.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum State {
+enum LastTransaction {
     /// It is over.
     Ended,
     /// It may be open, and batches of it may be on their way.
@@ -35,7 +35,7 @@ impl TransactionalProducer {
         let session = Session::begin(client.clone(), &options.transactional_id, timeout_ms).await?;
         let always = ProducerOptions { acks: Acks::All, is_idempotent: true, ..options.producer };
         let producer = Producer::in_transactions(client, always, session.identity.clone());
-        Ok(TransactionalProducer { session, producer, state: State::Ended })
+        Ok(TransactionalProducer { session, producer, state: LastTransaction::Ended })
     }
 
     /// Begins a transaction. One that was dropped before its end is aborted first.
@@ -54,7 +54,7 @@ impl TransactionalProducer {
     /// # Errors
     /// As for [`begin`](Self::begin).
     pub async fn settle(&mut self) -> Result<(), ClientError> {
-        if self.state == State::Open { self.abort(false).await } else { Ok(()) }
+        if self.state == LastTransaction::Open { self.abort(false).await } else { Ok(()) }
     }
 
     /// Aborts the last transaction. If not all of its records are acknowledged, some may arrive later: only a new epoch keeps
@@ -72,7 +72,7 @@ impl TransactionalProducer {
         if needs_epoch {
             self.session.renew().await?;
         }
-        self.state = State::Ended;
+        self.state = LastTransaction::Ended;
         Ok(())
     }
 }
@@ -123,7 +123,7 @@ impl Transaction<'_> {
 
     fn start(&mut self) {
         self.is_started = true;
-        self.of.state = State::Open;
+        self.of.state = LastTransaction::Open;
     }
 
     /// Waits until all records are acknowledged, and commits.
@@ -142,7 +142,7 @@ impl Transaction<'_> {
         }
         if is_started {
             of.session.end(true).await?;
-            of.state = State::Ended;
+            of.state = LastTransaction::Ended;
         }
         Ok(())
     }

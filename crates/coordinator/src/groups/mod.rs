@@ -45,7 +45,7 @@ pub use record::{Record, RecordKey, Subject};
 pub use request::{Reply, Request, ShareGroupTopics, ShareTopicsChange};
 pub use share::{NewSharePartitions, ShareChange, ShareGroup, ShareGroupConfig, ShareMember};
 pub use state::{State, StoredGroup};
-use streams::Soft;
+use streams::SoftState;
 pub use streams::{
     Change as StreamsChange, Creator, Role, StreamsGroup, StreamsGroupConfig, Task, Tasks, TopicsToCreate,
 };
@@ -64,7 +64,7 @@ pub struct Groups {
     deleted_topics: DeletedTopics,
     /// Consumer groups of which a member has left partitions behind that nobody got yet.
     orphaned: HashSet<Str>,
-    streams: HashMap<Str, Soft>,
+    streams: HashMap<Str, SoftState>,
     /// Until when share groups wait for the answer to the initialization of their new partitions.
     share_initializations: HashMap<Str, MonotonicTime>,
 }
@@ -104,7 +104,7 @@ pub enum Call {
 
 /// The answers.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Answer {
+pub enum CallResult {
     /// The topics of a streams group exist, or the reason why some do not.
     TopicsCreated { group_id: Str, failure: Option<String> },
     /// The partitions that have a start offset now. Those that failed are missing.
@@ -120,7 +120,7 @@ impl Machine for Groups {
     type Request = Request;
     type Reply = Reply;
     type Call = Call;
-    type Answer = Answer;
+    type CallResult = CallResult;
     type Timer = Timer;
 
     fn replay(state: &mut State, record: &Record) {
@@ -147,8 +147,12 @@ impl Machine for Groups {
             Input::Timer(group_id, timer) => self.timer_due(turn, &group_id, &timer),
             Input::TopicsDeleted(topics) => self.deleted_topics.note(turn, topics),
             Input::TopicsChanged(image) => self.topics_changed(turn, image),
-            Input::Answer(Answer::TopicsCreated { group_id, failure }) => self.topics_created(turn, &group_id, failure),
-            Input::Answer(Answer::SharePartitionsInitialized(done)) => self.share_partitions_initialized(turn, done),
+            Input::CallResult(CallResult::TopicsCreated { group_id, failure }) => {
+                self.topics_created(turn, &group_id, failure)
+            }
+            Input::CallResult(CallResult::SharePartitionsInitialized(done)) => {
+                self.share_partitions_initialized(turn, done)
+            }
         }
     }
 

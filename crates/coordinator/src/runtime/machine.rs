@@ -28,12 +28,12 @@ pub trait Machine: Debug + Sized + Send + 'static {
     type Request: Debug;
     /// Answers to them.
     type Reply: Debug + Send;
-    /// A request to another broker. The driver answers each with one [`Input::Answer`], also if it
+    /// A request to another broker. The driver answers each with one [`Input::CallResult`], also if it
     /// failed. Calls of a dropped shard are lost: after loading, the machine makes them again from
     /// its state.
     type Call: Debug + Send;
     /// The answer to a call. It contains enough to tell which call it belongs to.
-    type Answer: Debug + Send;
+    type CallResult: Debug + Send;
     /// The reasons for which the machine sets timers.
     type Timer: Debug + Ord + Send;
 
@@ -144,7 +144,7 @@ pub enum Input<'a, M: Machine> {
     /// The timer of this name is due.
     Timer(Str, M::Timer),
     /// Another broker has answered a call, or could not be asked.
-    Answer(M::Answer),
+    CallResult(M::CallResult),
     /// These topics were deleted.
     TopicsDeleted(&'a [DeletedTopic]),
     /// Topics were created, deleted or have grown, or settings of groups or brokers have changed.

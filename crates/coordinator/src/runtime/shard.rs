@@ -39,7 +39,7 @@ pub enum Event<'a, M: Machine> {
     /// Topics were created, deleted or have grown, or groups or brokers have other settings.
     TopicsChanged(&'a Arc<MetadataImage>),
     /// The answer to an [`Effect::Call`] of this shard.
-    Answer(M::Answer),
+    CallResult(M::CallResult),
     /// The log has a marker that ends a producer's transaction, after all earlier records. It
     /// counts as a write, and [`Shard::last_write`] gives its number.
     TransactionEnded(ProducerId, TransactionEnd),
@@ -151,7 +151,7 @@ impl<M: Machine> Shard<M> {
             Event::Request(caller, request) => Input::Request(caller, request),
             Event::TopicsDeleted(topics) => Input::TopicsDeleted(topics),
             Event::TopicsChanged(image) => Input::TopicsChanged(image),
-            Event::Answer(answer) => Input::Answer(answer),
+            Event::CallResult(answer) => Input::CallResult(answer),
             Event::Tick => return self.tick(now, rng, effects),
             Event::TransactionEnded(producer, end) => return self.end_transaction(producer, end),
             Event::Appended => return self.appended(effects),

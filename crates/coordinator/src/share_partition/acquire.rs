@@ -9,7 +9,7 @@ const PASSED_OVER_MAX: i64 = 16;
 
 /// A batch that was read from the log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Found {
+pub struct BatchRange {
     pub first: Offset,
     pub last: Offset,
     /// Whether members may see it. Records of aborted transactions are none for groups that read committed ones.
@@ -18,7 +18,7 @@ pub struct Found {
 
 /// What a member wants to acquire.
 #[derive(Debug, Clone, Copy)]
-pub struct Wish<'a> {
+pub struct AcquireRequest<'a> {
     pub member: &'a Str,
     pub records_max: i64,
     /// Whether `records_max` is exact. Otherwise the last batch is acquired as a whole.
@@ -36,7 +36,7 @@ pub struct Acquired {
 }
 
 /// What a member has got so far.
-struct Taken {
+struct Acquisition {
     records: Vec<Acquired>,
     count: i64,
     /// How many more it may get, once one of them was delivered too often.
@@ -72,11 +72,11 @@ impl SharePartition {
         &mut self,
         now: MonotonicTime,
         limits: &Limits,
-        wish: Wish<'_>,
+        wish: AcquireRequest<'_>,
         from: Offset,
-        found: &[Found],
+        found: &[BatchRange],
     ) -> Vec<Acquired> {
-        let mut taken = Taken { records: Vec::new(), count: 0, left: None };
+        let mut taken = Acquisition { records: Vec::new(), count: 0, left: None };
         let status = Status::Acquired { member: wish.member.clone(), until: now + limits.lock };
         let mut next = from.max(self.start);
         for batch in found.iter().filter(|batch| batch.last >= from) {
@@ -109,9 +109,9 @@ impl SharePartition {
         first: Offset,
         last: Offset,
         limits: &Limits,
-        wish: Wish<'_>,
+        wish: AcquireRequest<'_>,
         status: &Status,
-        taken: &mut Taken,
+        taken: &mut Acquisition,
     ) {
         let available: Vec<(Offset, Offset, i16, i64)> = self
             .spans
@@ -145,9 +145,9 @@ impl SharePartition {
         first: Offset,
         last: Offset,
         limits: &Limits,
-        wish: Wish<'_>,
+        wish: AcquireRequest<'_>,
         status: &Status,
-        taken: &mut Taken,
+        taken: &mut Acquisition,
     ) {
         let first = first.max(self.end);
         let room = if wish.is_strict { wish.records_max - taken.count } else { i64::MAX };
@@ -193,7 +193,7 @@ fn suspects(limit: i16, deliveries: i16, together: i64) -> Option<i64> {
     }
 }
 
-impl Taken {
+impl Acquisition {
     /// Adds records to the last ones, unless those are enough for a batch.
     fn add(&mut self, new: Acquired, batch_size: i64) {
         self.count += new.last - new.first + 1;

@@ -23,7 +23,7 @@ use raftsman_protocol::Str;
 use raftsman_types::{ErrorCode, MonotonicTime, Offset};
 
 pub use acknowledge::{AcknowledgedBatch, Acknowledgement};
-pub use acquire::{Acquired, Found, Wish};
+pub use acquire::{AcquireRequest, Acquired, BatchRange};
 pub use dead_letters::DeadLetters;
 use dead_letters::given_up;
 pub use kept::KeptPartition;

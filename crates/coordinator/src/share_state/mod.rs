@@ -145,7 +145,7 @@ impl Machine for ShareState {
     type Request = Request;
     type Reply = Reply;
     type Call = NoCall;
-    type Answer = NoCall;
+    type CallResult = NoCall;
     type Timer = Sweep;
 
     fn replay(state: &mut State, record: &Record) {
@@ -177,7 +177,7 @@ impl Machine for ShareState {
                 let all = turn.state.keys();
                 forget(turn, all.filter(|key| self.image.topic(TopicId(key.topic)).is_none()));
             }
-            Input::Answer(answer) => match answer {},
+            Input::CallResult(answer) => match answer {},
         }
     }
 

@@ -24,7 +24,7 @@ const TICK: Duration = Duration::from_millis(1);
 #[derive(Debug, Default)]
 pub(super) struct Activity {
     /// Requests that are decided later, in the order in which they came.
-    pub held: Vec<Held>,
+    pub held: Vec<HeldRequest>,
     /// Whether an unused producer id was asked for.
     pub awaits_producer_id: bool,
     /// When the open transaction is aborted.
@@ -41,7 +41,7 @@ pub(super) struct Activity {
 
 /// A request that is decided later.
 #[derive(Debug)]
-pub(super) struct Held {
+pub(super) struct HeldRequest {
     pub caller: Caller,
     pub request: Request,
     pub came_at: MonotonicTime,
@@ -49,7 +49,7 @@ pub(super) struct Held {
     pub awaits_producer_id: bool,
 }
 
-impl Held {
+impl HeldRequest {
     /// When its client is told to ask again.
     fn until(&self) -> Option<MonotonicTime> {
         let is_of_broker = matches!(self.request, Request::AddPartitions(_)) && self.caller.version >= OF_BROKERS_FROM;
@@ -83,7 +83,7 @@ impl MarkerProgress {
 impl Activity {
     /// The earliest time at which there is something to do.
     fn next_time(&self) -> Option<MonotonicTime> {
-        let held = self.held.iter().filter_map(Held::until).min();
+        let held = self.held.iter().filter_map(HeldRequest::until).min();
         let again_at = self.markers.as_ref().and_then(|markers| markers.again_at);
         let early_commit = self.early_commit.map(|(_, first)| first + EARLY_COMMIT);
         let next = [held, self.times_out_at, again_at, early_commit].into_iter().flatten().min();
@@ -105,7 +105,7 @@ impl Activity {
     }
 
     /// Takes the requests whose time is over.
-    pub fn take_late(&mut self, now: MonotonicTime) -> Vec<Held> {
+    pub fn take_late(&mut self, now: MonotonicTime) -> Vec<HeldRequest> {
         self.held.extract_if(.., |held| held.until().is_some_and(|until| until <= now)).collect()
     }
 }

@@ -33,7 +33,7 @@ use activity::Activity;
 pub use config::TransactionsConfig;
 use decision::UnusedIds;
 pub use record::Record;
-pub use request::{AddPartitions, Answer, Call, Filter, ListedTransaction, Markers, Partition, Reply, Request};
+pub use request::{AddPartitions, Call, CallResult, Filter, ListedTransaction, Markers, Partition, Reply, Request};
 pub use transaction::{State, Status, Transaction};
 
 /// The transactions of one partition, as far as they are only in memory.
@@ -64,7 +64,7 @@ impl Machine for Transactions {
     type Request = Request;
     type Reply = Reply;
     type Call = Call;
-    type Answer = Answer;
+    type CallResult = CallResult;
     type Timer = Timer;
 
     fn replay(state: &mut State, record: &Record) {
@@ -83,8 +83,8 @@ impl Machine for Transactions {
             Input::Request(caller, request) => self.serve(turn, caller, request),
             Input::Timer(id, Timer::Wake) => self.wake(turn, &id),
             Input::Timer(first, Timer::Expiry) => self.expire(turn, &first),
-            Input::Answer(Answer::ProducerId(id, outcome)) => self.producer_id_answered(turn, &id, outcome),
-            Input::Answer(Answer::Markers(asked, outcomes)) => self.markers_answered(turn, asked, &outcomes),
+            Input::CallResult(CallResult::ProducerId(id, outcome)) => self.producer_id_answered(turn, &id, outcome),
+            Input::CallResult(CallResult::Markers(asked, outcomes)) => self.markers_answered(turn, asked, &outcomes),
             // Where a topic is gone, its markers count as written.
             Input::TopicsDeleted(_) | Input::TopicsChanged(_) => {}
         }

@@ -104,7 +104,7 @@ pub struct Markers {
 
 /// The answers, in the order of [`Call`].
 #[derive(Debug, Clone, PartialEq)]
-pub enum Answer {
+pub enum CallResult {
     /// For the transactional id.
     ProducerId(Str, Result<ProducerId, ErrorCode>),
     /// The result of each partition. It is NETWORK_EXCEPTION if the broker could not be reached.

@@ -4,7 +4,7 @@ use std::time::Duration;
 use raftsman_protocol::Str;
 use raftsman_types::{ErrorCode, MonotonicTime, ProducerId};
 
-use super::activity::Held;
+use super::activity::HeldRequest;
 use super::add_partitions::decide_add_partitions;
 use super::decision::{Decided, Decision};
 use super::end_transaction::decide_end_transaction;
@@ -20,7 +20,7 @@ pub(super) type Current = Option<Arc<Transaction>>;
 
 /// A request that is being decided.
 #[derive(Clone, Copy)]
-struct Asked<'a> {
+struct OpenRequest<'a> {
     caller: &'a Caller,
     request: &'a Request,
     came_at: MonotonicTime,
@@ -48,7 +48,7 @@ impl Transactions {
                 turn.reply(caller.request, request.refusal(ErrorCode::TransactionalIdNotFound));
             }
             _ => {
-                let asked = Asked { caller, request, came_at: turn.now.monotonic };
+                let asked = OpenRequest { caller, request, came_at: turn.now.monotonic };
                 self.decide(turn, &id, &mut current, asked);
                 self.decided(turn, &id);
             }
@@ -82,13 +82,13 @@ impl Transactions {
     /// Decides what was held up, in the order in which it came.
     pub(super) fn resume(&mut self, turn: &mut Turn<'_>, id: &Str, current: &mut Current) {
         for held in std::mem::take(&mut self.activity(id).held) {
-            let asked = Asked { caller: &held.caller, request: &held.request, came_at: held.came_at };
+            let asked = OpenRequest { caller: &held.caller, request: &held.request, came_at: held.came_at };
             self.decide(turn, id, current, asked);
         }
     }
 
-    fn decide(&mut self, turn: &mut Turn<'_>, id: &Str, current: &mut Current, asked: Asked<'_>) {
-        let Asked { caller, request, .. } = asked;
+    fn decide(&mut self, turn: &mut Turn<'_>, id: &Str, current: &mut Current, asked: OpenRequest<'_>) {
+        let OpenRequest { caller, request, .. } = asked;
         loop {
             match self.judge(turn, current.as_deref(), caller, request) {
                 Err(error) => turn.reply(caller.request, request.refusal(error)),
@@ -134,9 +134,9 @@ impl Transactions {
         }
     }
 
-    fn hold(&mut self, id: &Str, asked: Asked<'_>, awaits_producer_id: bool) {
-        let Asked { caller, request, came_at } = asked;
-        let held = Held { caller: caller.clone(), request: request.clone(), came_at, awaits_producer_id };
+    fn hold(&mut self, id: &Str, asked: OpenRequest<'_>, awaits_producer_id: bool) {
+        let OpenRequest { caller, request, came_at } = asked;
+        let held = HeldRequest { caller: caller.clone(), request: request.clone(), came_at, awaits_producer_id };
         self.activity(id).held.push(held);
     }
 

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use crate::harness::script::{Line, show};
-use crate::harness::{Answer, Bench, Seen};
+use crate::harness::{Bench, RequestOutcome, Seen};
 use raftsman_coordinator::groups::CoordinatorConfig;
 use raftsman_coordinator::runtime::RequestId;
 use raftsman_types::ErrorCode;
@@ -131,7 +131,7 @@ fn a_coordinator_that_cannot_answer_yet_sends_no_client_away_for_good() {
     ];
     for (line, error, expected) in cases {
         let request = Line::parse(line).request().expect("a request");
-        let refusal = Answer::Reply(Box::new(request.refusal(3, error)));
+        let refusal = RequestOutcome::Reply(Box::new(request.refusal(3, error)));
         assert_eq!(show(&Seen::Answered(RequestId(1), refusal)), format!("#1 {expected}"), "{line}, {error}");
     }
 }

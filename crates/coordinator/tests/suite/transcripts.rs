@@ -5,10 +5,10 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use crate::harness::script::{Line, show};
-use crate::harness::story::{Told, play};
+use crate::harness::story::{Scripted, play};
 use crate::harness::{Bench, Seen, consumer, share, streams};
 use raftsman_coordinator::groups::{
-    Answer, Bounded, Call, ConsumerGroupConfig, CoordinatorConfig, Groups, Request, ShareGroupConfig,
+    Bounded, Call, CallResult, ConsumerGroupConfig, CoordinatorConfig, Groups, Request, ShareGroupConfig,
     StreamsGroupConfig,
 };
 use raftsman_coordinator::transactions::Transactions;
@@ -23,7 +23,7 @@ fn transactions_still_go_as_they_went() {
     check::<Transactions>("transactions");
 }
 
-fn check<M: Told>(folder: &str) {
+fn check<M: Scripted>(folder: &str) {
     let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/transcripts").join(folder);
     let entries = std::fs::read_dir(directory).expect("the folder of transcripts");
     let mut files: Vec<PathBuf> = entries.map(|entry| entry.expect("an entry").path()).collect();
@@ -45,7 +45,7 @@ fn check<M: Told>(folder: &str) {
     assert!(updates || changed.is_empty(), "transcripts differ; now:\n{}", changed.join("\n"));
 }
 
-impl Told for Groups {
+impl Scripted for Groups {
     fn config(line: Option<&Line>) -> CoordinatorConfig {
         let plain = CoordinatorConfig::default();
         let nothing = Line::default();
@@ -98,12 +98,13 @@ impl Told for Groups {
     fn run(bench: &mut Bench, line: &Line) -> Vec<Seen> {
         if line.verb == "created" || line.verb == "initialized" {
             let answer = match bench.calls.remove(0) {
-                Call::CreateTopics(asked) => {
-                    Answer::TopicsCreated { group_id: asked.group_id, failure: line.text("failure").map(String::from) }
-                }
+                Call::CreateTopics(asked) => CallResult::TopicsCreated {
+                    group_id: asked.group_id,
+                    failure: line.text("failure").map(String::from),
+                },
                 Call::InitializeSharePartitions(mut asked) => {
                     asked.partitions.truncate(line.number("only", usize::MAX));
-                    Answer::SharePartitionsInitialized(asked)
+                    CallResult::SharePartitionsInitialized(asked)
                 }
             };
             return bench.answer_call(answer);

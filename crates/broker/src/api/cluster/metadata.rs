@@ -45,7 +45,8 @@ pub async fn handle(ctx: &Context, request: MetadataRequest, version: i16) -> Re
         image = await_fresh_leaders(ctx, &named).await;
     }
     let view = ClusterView::new(ctx, &image);
-    let answer = Answer { ctx, view: &view, version, creates, operations: request.include_topic_authorized_operations };
+    let answer =
+        TopicDescriber { ctx, view: &view, version, creates, operations: request.include_topic_authorized_operations };
     let topics = match wanted {
         None => image.topic_ids.values().filter_map(|id| image.topic(*id)).filter_map(|t| answer.listed(t)).collect(),
         Some(wanted) => {
@@ -108,7 +109,7 @@ fn brokers(ctx: &Context, view: &ClusterView<'_>) -> Vec<MetadataResponseBroker>
 const LISTED_AFTER_LOSS: Duration = Duration::from_secs(5);
 
 /// Describes topics to one client.
-struct Answer<'a> {
+struct TopicDescriber<'a> {
     ctx: &'a Context,
     view: &'a ClusterView<'a>,
     version: i16,
@@ -117,7 +118,7 @@ struct Answer<'a> {
     operations: bool,
 }
 
-impl Answer<'_> {
+impl TopicDescriber<'_> {
     /// Describes a topic in the list of all topics. `None` if the client may not see it.
     fn listed(&self, topic: &TopicImage) -> Option<MetadataResponseTopic> {
         self.ctx.is_authorized(Operation::Describe, Resource::Topic(&topic.name)).then(|| self.describe(topic))

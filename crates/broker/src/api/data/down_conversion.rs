@@ -10,7 +10,7 @@ use raftsman_replica::{FetchRead, Fetched, Isolation};
 
 /// How one partition is converted.
 #[derive(Clone, Copy)]
-pub(crate) struct Terms {
+pub(crate) struct Conversion {
     pub format: LegacyFormat,
     pub first_offset: Offset,
     pub max_bytes: usize,
@@ -41,7 +41,7 @@ pub(crate) async fn convert(
     ctx: &Context,
     at: TopicIdPartition,
     mut fetched: Fetched,
-    terms: Terms,
+    terms: Conversion,
 ) -> Result<Fetched, ErrorCode> {
     let mut converter = DownConverter::new(terms.format, terms.first_offset, terms.max_bytes);
     loop {

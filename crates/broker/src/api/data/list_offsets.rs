@@ -47,14 +47,14 @@ fn lowest_version(timestamp: i64) -> i16 {
 
 /// What holds for all partitions of a request.
 #[derive(Clone, Copy)]
-struct Terms {
+struct ListParameters {
     reader: OffsetReader,
     version: i16,
     /// How long to wait for commits.
     deadline: Instant,
 }
 
-impl Terms {
+impl ListParameters {
     /// A client that has written with acks=1 and asks for the end of the log should get an offset
     /// after its own record.
     async fn await_commits(&self, ctx: &Context, at: TopicIdPartition, asked: &ListOffsetsPartition) {
@@ -74,7 +74,7 @@ pub async fn handle(ctx: &Context, request: ListOffsetsRequest, version: i16) ->
         (_, 1) => OffsetReader::Consumer(Isolation::ReadCommitted),
         _ => OffsetReader::Consumer(Isolation::ReadUncommitted),
     };
-    let terms = Terms { reader, version, deadline: Instant::now() + COMMIT_PATIENCE };
+    let terms = ListParameters { reader, version, deadline: Instant::now() + COMMIT_PATIENCE };
     let mut topics = Vec::with_capacity(request.topics.len());
     for topic in request.topics {
         let mut partitions = Vec::with_capacity(topic.partitions.len());
@@ -92,7 +92,7 @@ async fn answer(
     ctx: &Context,
     topic: &str,
     asked: &ListOffsetsPartition,
-    terms: Terms,
+    terms: ListParameters,
 ) -> ListOffsetsPartitionResponse {
     let partition_index = asked.partition_index;
     if terms.version < TIMESTAMPS_FROM {
@@ -125,7 +125,7 @@ async fn list(
     ctx: &Context,
     topic: &str,
     asked: &ListOffsetsPartition,
-    terms: Terms,
+    terms: ListParameters,
 ) -> Result<ListedOffset, ErrorCode> {
     if terms.version < lowest_version(asked.timestamp) || asked.timestamp < -6 {
         return Err(ErrorCode::UnsupportedVersion);
@@ -142,7 +142,7 @@ async fn list_segments(
     ctx: &Context,
     topic: &str,
     asked: &ListOffsetsPartition,
-    terms: Terms,
+    terms: ListParameters,
 ) -> Result<Vec<Offset>, ErrorCode> {
     if asked.timestamp < -2 {
         return Err(ErrorCode::UnsupportedVersion);

@@ -17,8 +17,8 @@ use crate::api::metadata_lag::await_metadata;
 use crate::api::{Answered, Close, Context, Usage};
 use raftsman_replica::{Acks, AppendError, AppendOrigin, Appended, RefusedBatches};
 
-use super::produce_queue::Turn;
-use super::produce_refusal::{Refusal, target};
+use super::produce_queue::AppendTurn;
+use super::produce_refusal::{AppendRefusal, target};
 use super::produce_transactions::Transactions;
 
 /// Below this version records may be of the formats before v2.
@@ -35,7 +35,7 @@ const APPEND_BUDGET: Duration = Duration::from_millis(1);
 
 /// What holds for all partitions of a request.
 #[derive(Clone, Copy)]
-struct Terms {
+struct ProduceParameters {
     acks: Option<Acks>,
     version: i16,
 }
@@ -54,7 +54,7 @@ struct Append {
     at: TopicIdPartition,
     /// The header as it came; `None` for messages of the formats before v2.
     batch: Option<BatchHeader>,
-    outcome: Result<Appended, Refusal>,
+    outcome: Result<Appended, AppendRefusal>,
 }
 
 impl Topic {
@@ -76,7 +76,7 @@ pub async fn handle(ctx: &Context, request: ProduceRequest, version: i16) -> Res
         _ => None,
     };
     let deadline = Instant::now() + Duration::from_millis(request.timeout_ms.max(0) as u64);
-    let terms = Terms { acks, version };
+    let terms = ProduceParameters { acks, version };
     let throttle = ctx.state.quotas.throttle(ctx, Usage::Produced(record_bytes(&request.topic_data)));
     let transactions = Transactions::of(ctx, &request, version);
     let mut topics = match ctx.produced.queue.is_empty() && !transactions.are_unsure() {
@@ -124,7 +124,7 @@ fn record_bytes(topics: &[TopicProduceData]) -> usize {
 }
 
 /// Appends when the connection's earlier requests have, and when it is known whether the batches belong to a transaction.
-async fn append_in_turn(ctx: &Context, request: ProduceRequest, terms: Terms) -> Vec<Topic> {
+async fn append_in_turn(ctx: &Context, request: ProduceRequest, terms: ProduceParameters) -> Vec<Topic> {
     let turn = ctx.produced.queue.turn().await;
     // The requests before may have begun the transaction.
     let mut transactions = Transactions::of(ctx, &request, terms.version);
@@ -137,9 +137,9 @@ async fn append_in_turn(ctx: &Context, request: ProduceRequest, terms: Terms) ->
 async fn append_all<'a>(
     ctx: &'a Context,
     topics: Vec<TopicProduceData>,
-    terms: Terms,
+    terms: ProduceParameters,
     transactions: &Transactions,
-    mut turn: Option<Turn<'a>>,
+    mut turn: Option<AppendTurn<'a>>,
 ) -> Vec<Topic> {
     let image = ctx.state.metadata.load();
     let mut yield_at = None;
@@ -176,7 +176,7 @@ fn append_in_order(
     refused: &mut RefusedBatches,
     topic: &Topic,
     data: PartitionProduceData,
-    terms: Terms,
+    terms: ProduceParameters,
     transactions: &Transactions,
 ) -> Append {
     let at = TopicIdPartition { topic_id: topic.target.unwrap_or(TopicId(topic.topic_id)), partition: data.index };
@@ -196,7 +196,7 @@ fn append_in_order(
     };
     let outcome = match (outcome, before) {
         (Err(refusal), Some(code)) if refusal.code == ErrorCode::OutOfOrderSequenceNumber => {
-            Err(Refusal::because(code, "an earlier batch of the producer was refused: retry that one first"))
+            Err(AppendRefusal::because(code, "an earlier batch of the producer was refused: retry that one first"))
         }
         (outcome, _) => outcome,
     };
@@ -212,9 +212,9 @@ fn append(
     records: Bytes,
     batch: Option<&BatchHeader>,
     (acks, origin): (Acks, AppendOrigin),
-    terms: Terms,
+    terms: ProduceParameters,
     transactions: &Transactions,
-) -> Result<Appended, Refusal> {
+) -> Result<Appended, AppendRefusal> {
     if let Some(code) = transactions.refusal() {
         return Err(code.into());
     }
@@ -243,7 +243,7 @@ async fn await_commits(ctx: &Context, topic: &mut Topic, is_leader_stopping: boo
             if is_leader_stopping && error == AppendError::NotEnoughReplicasAfterAppend {
                 continue;
             }
-            let refusal = Refusal::from(error);
+            let refusal = AppendRefusal::from(error);
             if let Some(batch) = batch {
                 let mut refused = ctx.produced.refused_batches.lock();
                 refused.answered(&topic.partition(at.partition), &batch, Some(refusal.code));

@@ -21,13 +21,13 @@ pub struct ProduceQueue {
 }
 
 /// A request's turn to append, until it is dropped.
-pub struct Turn<'a> {
+pub struct AppendTurn<'a> {
     _turn: tokio::sync::MutexGuard<'a, ()>,
-    _place: Place<'a>,
+    _place: QueueSlot<'a>,
 }
 
 /// A place in the queue. A request that is dropped with its connection gives it up.
-struct Place<'a>(&'a AtomicUsize);
+struct QueueSlot<'a>(&'a AtomicUsize);
 
 impl ProduceQueue {
     /// Whether no request waits or has its turn.
@@ -36,14 +36,14 @@ impl ProduceQueue {
     }
 
     /// Completes when all requests that called this before have appended.
-    pub async fn turn(&self) -> Turn<'_> {
+    pub async fn turn(&self) -> AppendTurn<'_> {
         self.length.fetch_add(1, Ordering::AcqRel);
-        let place = Place(&self.length);
-        Turn { _turn: self.turn.lock().await, _place: place }
+        let place = QueueSlot(&self.length);
+        AppendTurn { _turn: self.turn.lock().await, _place: place }
     }
 }
 
-impl Drop for Place<'_> {
+impl Drop for QueueSlot<'_> {
     fn drop(&mut self) {
         self.0.fetch_sub(1, Ordering::AcqRel);
     }

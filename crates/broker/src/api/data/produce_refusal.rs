@@ -13,30 +13,30 @@ const TOPIC_IDS_FROM: i16 = 13;
 
 /// Why a partition's records were not taken.
 #[derive(Debug)]
-pub(super) struct Refusal {
+pub(super) struct AppendRefusal {
     pub code: ErrorCode,
     pub message: Option<String>,
     /// The single records at fault, if it is them.
     pub records: Vec<RecordError>,
 }
 
-impl From<AppendError> for Refusal {
-    fn from(error: AppendError) -> Refusal {
+impl From<AppendError> for AppendRefusal {
+    fn from(error: AppendError) -> AppendRefusal {
         let (code, message) = (error.error_code(), Some(error.to_string()));
         let records = if let AppendError::Invalid { records, .. } = error { records } else { Vec::new() };
-        Refusal { code, message, records }
+        AppendRefusal { code, message, records }
     }
 }
 
-impl From<ErrorCode> for Refusal {
-    fn from(code: ErrorCode) -> Refusal {
-        Refusal { code, message: None, records: Vec::new() }
+impl From<ErrorCode> for AppendRefusal {
+    fn from(code: ErrorCode) -> AppendRefusal {
+        AppendRefusal { code, message: None, records: Vec::new() }
     }
 }
 
-impl Refusal {
-    pub fn because(code: ErrorCode, message: &str) -> Refusal {
-        Refusal { message: Some(message.to_owned()), ..code.into() }
+impl AppendRefusal {
+    pub fn because(code: ErrorCode, message: &str) -> AppendRefusal {
+        AppendRefusal { message: Some(message.to_owned()), ..code.into() }
     }
 }
 

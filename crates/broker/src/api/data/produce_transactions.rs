@@ -12,7 +12,7 @@ use raftsman_records::{BATCH_HEADER_BYTES, BatchHeader};
 use raftsman_replica::{TransactionStatus, TransactionalBatch};
 use raftsman_types::{ErrorCode, TopicId, TopicIdPartition};
 
-use super::produce_refusal::{Refusal, target};
+use super::produce_refusal::{AppendRefusal, target};
 use crate::api::Context;
 use crate::api::authorize::{Operation, Resource};
 
@@ -34,7 +34,7 @@ pub(super) struct Transactions {
 }
 
 /// A transactional batch of the request.
-struct Found {
+struct BatchInTransaction {
     at: TopicIdPartition,
     topic: Str,
     producer: TransactionalProducer,
@@ -59,10 +59,10 @@ impl Transactions {
         transactions
     }
 
-    fn look_up(&mut self, ctx: &Context, id: &Str, producer: TransactionalProducer, found: Vec<Found>) {
+    fn look_up(&mut self, ctx: &Context, id: &Str, producer: TransactionalProducer, found: Vec<BatchInTransaction>) {
         let is_checked = self.bumps_epoch || ctx.state.config.transactions.verifies_partitions;
         let mut partitions = BTreeSet::new();
-        for Found { at, topic, .. } in found {
+        for BatchInTransaction { at, topic, .. } in found {
             let status = match is_checked {
                 true => ctx.state.replicas.transaction_status(at, producer.id, producer.epoch),
                 false => Ok(TransactionStatus::Unchecked),
@@ -106,24 +106,24 @@ impl Transactions {
     }
 
     /// What an append of a transactional batch has to know.
-    pub fn batch(&self, at: TopicIdPartition, follows_refusal: bool) -> Result<TransactionalBatch, Refusal> {
+    pub fn batch(&self, at: TopicIdPartition, follows_refusal: bool) -> Result<TransactionalBatch, AppendRefusal> {
         match self.by_partition.get(&at) {
             Some(Ok(status)) => {
                 Ok(TransactionalBatch { status: *status, bumps_epoch: self.bumps_epoch, follows_refusal })
             }
             Some(Err(ErrorCode::NotEnoughReplicas)) => {
                 let message = "the transaction's coordinator cannot say yet whether the partition belongs to it: retry";
-                Err(Refusal::because(ErrorCode::NotEnoughReplicas, message))
+                Err(AppendRefusal::because(ErrorCode::NotEnoughReplicas, message))
             }
-            Some(Err(code @ (ErrorCode::InvalidTxnState | ErrorCode::TransactionAbortable))) => {
-                Err(Refusal::because(*code, "the partition does not belong to an open transaction of the producer"))
-            }
+            Some(Err(code @ (ErrorCode::InvalidTxnState | ErrorCode::TransactionAbortable))) => Err(
+                AppendRefusal::because(*code, "the partition does not belong to an open transaction of the producer"),
+            ),
             Some(Err(code)) => Err((*code).into()),
             // The topic has just been created.
             None if self.has_id => Err(ErrorCode::NotEnoughReplicas.into()),
             None => {
                 let message = "the batch is part of a transaction, and the request has no transactional.id";
-                Err(Refusal::because(ErrorCode::TransactionalIdAuthorizationFailed, message))
+                Err(AppendRefusal::because(ErrorCode::TransactionalIdAuthorizationFailed, message))
             }
         }
     }
@@ -131,7 +131,7 @@ impl Transactions {
 
 /// The transactional batches for partitions that exist and may be written to. The batch's own bit counts, whatever the
 /// request says.
-fn transactional_batches(ctx: &Context, request: &ProduceRequest, version: i16) -> Vec<Found> {
+fn transactional_batches(ctx: &Context, request: &ProduceRequest, version: i16) -> Vec<BatchInTransaction> {
     let image = ctx.state.metadata.load();
     let mut found = Vec::new();
     for data in &request.topic_data {
@@ -142,7 +142,7 @@ fn transactional_batches(ctx: &Context, request: &ProduceRequest, version: i16) 
             if topic.partition(partition.index).is_some() {
                 let at = TopicIdPartition { topic_id: topic.id, partition: partition.index };
                 let producer = TransactionalProducer { id: header.producer_id, epoch: header.producer_epoch };
-                found.push(Found { at, topic: Str::copy_from(&topic.name), producer });
+                found.push(BatchInTransaction { at, topic: Str::copy_from(&topic.name), producer });
             }
         }
     }

@@ -19,13 +19,13 @@ const GROUP: i8 = 0;
 const TRANSACTION: i8 = 1;
 
 /// Why there is no coordinator to name.
-struct Refusal {
+struct LookupError {
     error: ErrorCode,
     message: Str,
 }
 
 /// A coordinator's place, for one client.
-struct Place {
+struct CoordinatorAddress {
     node: BrokerId,
     host: Str,
     port: i32,
@@ -52,7 +52,7 @@ pub async fn handle(
     Ok(FindCoordinatorResponse { coordinators, error_message: None, ..Default::default() })
 }
 
-fn find(ctx: &Context, image: &MetadataImage, key_type: i8, key: &Str) -> Result<Place, Refusal> {
+fn find(ctx: &Context, image: &MetadataImage, key_type: i8, key: &Str) -> Result<CoordinatorAddress, LookupError> {
     let not_available = || refuse(ErrorCode::CoordinatorNotAvailable, "The coordinator is not available.");
     let topic = match key_type {
         GROUP if !ctx.is_authorized(Operation::Describe, Resource::Group(key)) => {
@@ -77,14 +77,14 @@ fn find(ctx: &Context, image: &MetadataImage, key_type: i8, key: &Str) -> Result
     let leader = topic.partition(index).map(|partition| view.leader(at, partition)).ok_or_else(not_available)?;
     let broker = view.brokers().find(|(broker, _)| broker.id == leader.id);
     let (broker, endpoint) = broker.ok_or_else(not_available)?;
-    Ok(Place { node: broker.id, host: Str::copy_from(&endpoint.host), port: i32::from(endpoint.port) })
+    Ok(CoordinatorAddress { node: broker.id, host: Str::copy_from(&endpoint.host), port: i32::from(endpoint.port) })
 }
 
-fn refuse(error: ErrorCode, message: &'static str) -> Refusal {
-    Refusal { error, message: message.into() }
+fn refuse(error: ErrorCode, message: &'static str) -> LookupError {
+    LookupError { error, message: message.into() }
 }
 
-fn coordinator(key: Str, found: Result<Place, Refusal>) -> Coordinator {
+fn coordinator(key: Str, found: Result<CoordinatorAddress, LookupError>) -> Coordinator {
     match found {
         Ok(place) => Coordinator {
             key,
@@ -105,7 +105,7 @@ fn coordinator(key: Str, found: Result<Place, Refusal>) -> Coordinator {
     }
 }
 
-fn respond_one(found: Result<Place, Refusal>, version: i16) -> FindCoordinatorResponse {
+fn respond_one(found: Result<CoordinatorAddress, LookupError>, version: i16) -> FindCoordinatorResponse {
     let Coordinator { node_id, host, port, error_code, error_message, .. } = coordinator(Str::default(), found);
     // Version 0 has no message at all.
     let error_message = error_message.filter(|_| version > 0);

@@ -7,17 +7,17 @@ use raftsman_types::{ErrorCode, TopicIdPartition, Uuid};
 
 use super::resolve;
 use crate::api::Context;
-use crate::share::{Driver, Terms};
+use crate::share::{Driver, ShareGroupSettings};
 
 /// What a member says about records of one partition.
-pub(super) struct Said {
+pub(super) struct PartitionAcknowledgements {
     pub topic: Uuid,
     pub partition: i32,
     pub batches: Vec<AcknowledgedBatch>,
 }
 
 /// What became of it. It counts already, but may not be stored yet.
-pub(super) struct Noted {
+pub(super) struct AppliedAcknowledgements {
     pub topic: Uuid,
     pub partition: i32,
     outcome: Result<(Arc<Driver>, u64), ErrorCode>,
@@ -30,7 +30,7 @@ pub(super) fn batch(first: i64, last: i64, kinds: &[i8]) -> Result<AcknowledgedB
 }
 
 /// Renewals are only allowed in requests that say so.
-pub(super) fn check_renewals(said: &[Said], is_renewal: bool) -> Result<(), ErrorCode> {
+pub(super) fn check_renewals(said: &[PartitionAcknowledgements], is_renewal: bool) -> Result<(), ErrorCode> {
     if !is_renewal && said.iter().any(|said| renews(&said.batches)) { Err(ErrorCode::InvalidRequest) } else { Ok(()) }
 }
 
@@ -39,13 +39,19 @@ fn renews(batches: &[AcknowledgedBatch]) -> bool {
 }
 
 /// Notes what a member says. Each partition has its own outcome.
-pub(super) async fn note(ctx: &Context, group: &Str, member: &Str, terms: &Terms, said: Vec<Said>) -> Vec<Noted> {
-    let noted = said.into_iter().map(async |Said { topic, partition, batches }| {
+pub(super) async fn note(
+    ctx: &Context,
+    group: &Str,
+    member: &Str,
+    terms: &ShareGroupSettings,
+    said: Vec<PartitionAcknowledgements>,
+) -> Vec<AppliedAcknowledgements> {
+    let noted = said.into_iter().map(async |PartitionAcknowledgements { topic, partition, batches }| {
         let outcome = match resolve(ctx, topic, partition) {
             Ok(at) => note_one(ctx, group, member, terms, at, &batches).await,
             Err(error) => Err(error),
         };
-        Noted { topic, partition, outcome }
+        AppliedAcknowledgements { topic, partition, outcome }
     });
     join_all(noted).await
 }
@@ -54,7 +60,7 @@ async fn note_one(
     ctx: &Context,
     group: &Str,
     member: &Str,
-    terms: &Terms,
+    terms: &ShareGroupSettings,
     at: TopicIdPartition,
     batches: &[AcknowledgedBatch],
 ) -> Result<(Arc<Driver>, u64), ErrorCode> {
@@ -71,7 +77,7 @@ async fn note_one(
     Ok((driver, change))
 }
 
-impl Noted {
+impl AppliedAcknowledgements {
     /// Waits until the share coordinator has it.
     pub async fn stored(&self) -> ErrorCode {
         let stored = match &self.outcome {

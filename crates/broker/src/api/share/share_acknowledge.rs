@@ -8,11 +8,11 @@ use raftsman_protocol::messages::share_acknowledge::{
 };
 use raftsman_types::{ErrorCode, TopicId, TopicIdPartition};
 
-use super::acknowledging::{Said, batch, check_renewals, note};
+use super::acknowledging::{PartitionAcknowledgements, batch, check_renewals, note};
 use super::check_member;
 use crate::api::cluster::leader_hints::LeaderHints;
 use crate::api::{Close, Context};
-use crate::share::{FINAL, FIRST, Terms};
+use crate::share::{FINAL, FIRST, ShareGroupSettings};
 
 /// Answers once everything is stored.
 ///
@@ -39,7 +39,7 @@ async fn acknowledge(
     (group, member): (&Str, &Str),
     request: ShareAcknowledgeRequest,
 ) -> Result<ShareAcknowledgeResponse, ErrorCode> {
-    let terms = Terms::of(&ctx.state.metadata.load(), &ctx.state.config.share, group);
+    let terms = ShareGroupSettings::of(&ctx.state.metadata.load(), &ctx.state.config.share, group);
     let said = read(request.topics)?;
     check_renewals(&said, request.is_renew_ack)?;
     let epoch = request.share_session_epoch;
@@ -83,7 +83,7 @@ async fn acknowledge(
     })
 }
 
-fn read(topics: Vec<AcknowledgeTopic>) -> Result<Vec<Said>, ErrorCode> {
+fn read(topics: Vec<AcknowledgeTopic>) -> Result<Vec<PartitionAcknowledgements>, ErrorCode> {
     let partitions = topics.into_iter().flat_map(|topic| {
         let id = topic.topic_id;
         topic.partitions.into_iter().map(move |partition| (id, partition))
@@ -91,7 +91,11 @@ fn read(topics: Vec<AcknowledgeTopic>) -> Result<Vec<Said>, ErrorCode> {
     let said = partitions.map(|(topic, asked)| {
         let batches = asked.acknowledgement_batches.iter();
         let batches = batches.map(|said| batch(said.first_offset, said.last_offset, &said.acknowledge_types));
-        Ok(Said { topic, partition: asked.partition_index, batches: batches.collect::<Result<_, ErrorCode>>()? })
+        Ok(PartitionAcknowledgements {
+            topic,
+            partition: asked.partition_index,
+            batches: batches.collect::<Result<_, ErrorCode>>()?,
+        })
     });
     said.collect()
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use futures::{StreamExt, stream};
-use raftsman_coordinator::share_partition::{Acquired, Wish};
+use raftsman_coordinator::share_partition::{AcquireRequest, Acquired};
 use raftsman_protocol::messages::share_fetch::{
     AcquiredRecords, LeaderIdAndEpoch, NodeEndpoint, PartitionData, ShareFetchRequest, ShareFetchResponse,
     ShareFetchableTopicResponse,
@@ -14,12 +14,12 @@ use raftsman_protocol::{Records, Str};
 use raftsman_types::{ErrorCode, TopicId, TopicIdPartition};
 use tokio::time::Instant;
 
-use super::acknowledging::{Said, batch, check_renewals, note};
+use super::acknowledging::{PartitionAcknowledgements, batch, check_renewals, note};
 use super::{check_member, resolve};
 use crate::api::cluster::leader_hints::LeaderHints;
 use crate::api::internal_topics;
 use crate::api::{Close, Context};
-use crate::share::{FINAL, FIRST, Portion, SessionPartitions, Terms};
+use crate::share::{FINAL, FIRST, Portion, SessionPartitions, ShareGroupSettings};
 
 /// The mode in which a member gets at most as many records as it asks for (KIP-1206).
 const RECORD_LIMIT: i8 = 1;
@@ -52,7 +52,7 @@ async fn fetch(
     (group, member): (&Str, &Str),
     request: &ShareFetchRequest,
 ) -> Result<ShareFetchResponse, ErrorCode> {
-    let terms = Terms::of(&ctx.state.metadata.load(), &ctx.state.config.share, group);
+    let terms = ShareGroupSettings::of(&ctx.state.metadata.load(), &ctx.state.config.share, group);
     let said = said(request)?;
     check_renewals(&said, request.is_renew_ack)?;
     let epoch = request.share_session_epoch;
@@ -96,14 +96,18 @@ async fn fetch(
     Ok(respond(ctx, &terms, portions, &acknowledged))
 }
 
-fn said(request: &ShareFetchRequest) -> Result<Vec<Said>, ErrorCode> {
+fn said(request: &ShareFetchRequest) -> Result<Vec<PartitionAcknowledgements>, ErrorCode> {
     let partitions =
         request.topics.iter().flat_map(|topic| topic.partitions.iter().map(|asked| (topic.topic_id, asked)));
     let with_any = partitions.filter(|(_, asked)| !asked.acknowledgement_batches.is_empty());
     let said = with_any.map(|(topic, asked)| {
         let batches = asked.acknowledgement_batches.iter();
         let batches = batches.map(|said| batch(said.first_offset, said.last_offset, &said.acknowledge_types));
-        Ok(Said { topic, partition: asked.partition_index, batches: batches.collect::<Result<_, ErrorCode>>()? })
+        Ok(PartitionAcknowledgements {
+            topic,
+            partition: asked.partition_index,
+            batches: batches.collect::<Result<_, ErrorCode>>()?,
+        })
     });
     said.collect()
 }
@@ -137,7 +141,7 @@ fn forgotten_partitions(request: &ShareFetchRequest) -> Vec<TopicIdPartition> {
 async fn load(
     ctx: &Context,
     group: &Str,
-    terms: &Terms,
+    terms: &ShareGroupSettings,
     partitions: &[TopicIdPartition],
 ) -> BTreeMap<TopicIdPartition, ErrorCode> {
     let each = stream::iter(partitions.to_vec())
@@ -152,7 +156,7 @@ struct Fetch<'a> {
     group: &'a Str,
     member: &'a Str,
     request: &'a ShareFetchRequest,
-    terms: &'a Terms,
+    terms: &'a ShareGroupSettings,
     partitions: &'a mut SessionPartitions,
     portions: Portions,
     /// Errors of [`load`] that were not handled yet.
@@ -216,7 +220,7 @@ impl Fetch<'_> {
             return Err(error);
         }
         let news = self.partitions.watch(&self.ctx.state.replicas, at).ok_or(ErrorCode::UnknownTopicOrPartition)?;
-        let wish = Wish {
+        let wish = AcquireRequest {
             member: self.member,
             records_max,
             is_strict: self.request.share_acquire_mode == RECORD_LIMIT,
@@ -254,7 +258,7 @@ fn known_error(error: ErrorCode) -> Option<ErrorCode> {
 
 fn respond(
     ctx: &Context,
-    terms: &Terms,
+    terms: &ShareGroupSettings,
     mut portions: Portions,
     acknowledged: &BTreeMap<TopicIdPartition, ErrorCode>,
 ) -> ShareFetchResponse {

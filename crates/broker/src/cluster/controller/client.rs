@@ -19,7 +19,7 @@ use tonic::transport::Channel;
 use tonic::{Code, Response, Status};
 
 use super::ControllerError;
-use super::directories::UnknownPlaces;
+use super::directories::UnreportedDirectories;
 use super::search::{AttemptError, Controllers, Purpose, classify, max_reply_bytes};
 use crate::cluster::Standing;
 
@@ -43,7 +43,7 @@ struct Inner {
     controllers: Arc<Controllers>,
     /// Brokers that could not be reached, and when that was last reported.
     unreachable: Mutex<HashMap<BrokerId, Instant>>,
-    unknown_places: UnknownPlaces,
+    unreported_directories: UnreportedDirectories,
 }
 
 /// Whether a request whose outcome is unknown may be sent again.
@@ -69,8 +69,10 @@ impl ControllerClient {
     /// A client that connects from `runtime` and first tries these controllers (host, port).
     pub fn new(runtime: Handle, standing: Arc<Standing>, endpoints: Vec<(String, u16)>) -> ControllerClient {
         let controllers = Arc::new(Controllers::new(endpoints));
-        let (unreachable, unknown_places) = (Mutex::default(), UnknownPlaces::default());
-        ControllerClient { inner: Arc::new(Inner { runtime, standing, controllers, unreachable, unknown_places }) }
+        let (unreachable, unreported_directories) = (Mutex::default(), UnreportedDirectories::default());
+        ControllerClient {
+            inner: Arc::new(Inner { runtime, standing, controllers, unreachable, unreported_directories }),
+        }
     }
 
     pub(crate) fn controllers(&self) -> &Arc<Controllers> {
@@ -81,8 +83,8 @@ impl ControllerClient {
         &self.inner.standing
     }
 
-    pub(super) fn unknown_places(&self) -> &UnknownPlaces {
-        &self.inner.unknown_places
+    pub(super) fn unreported_directories(&self) -> &UnreportedDirectories {
+        &self.inner.unreported_directories
     }
 
     /// Identifies this broker. It is the first field of every request.

@@ -18,12 +18,12 @@ const TIMEOUT: Duration = Duration::from_secs(4);
 
 /// Replicas whose directory is missing or wrong in the metadata.
 #[derive(Default)]
-pub(super) struct UnknownPlaces {
+pub(super) struct UnreportedDirectories {
     waiting: Mutex<BTreeMap<TopicIdPartition, DirectoryId>>,
     wake: Notify,
 }
 
-impl UnknownPlaces {
+impl UnreportedDirectories {
     /// Records a replica's actual directory and the one in the metadata. Nothing is reported if
     /// they are equal.
     pub fn note(&self, at: TopicIdPartition, actual: DirectoryId, recorded: DirectoryId) {
@@ -49,8 +49,8 @@ impl UnknownPlaces {
 
 impl ControllerClient {
     /// Reports the directories of replicas whenever there is something to report. Never returns.
-    pub(crate) async fn say_places(&self) {
-        let unknown = self.unknown_places();
+    pub(crate) async fn report_directories(&self) {
+        let unknown = self.unreported_directories();
         loop {
             let batch = unknown.batch();
             if batch.is_empty() {
@@ -105,7 +105,7 @@ mod tests {
 
     #[test]
     fn what_the_metadata_has_wrong_is_said_once() {
-        let unknown = UnknownPlaces::default();
+        let unknown = UnreportedDirectories::default();
         unknown.note(at(0), directory(1), directory(1));
         unknown.note(at(1), directory(1), DirectoryId::ZERO);
         unknown.note(at(2), directory(2), directory(1));

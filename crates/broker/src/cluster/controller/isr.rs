@@ -36,7 +36,7 @@ impl ControllerLink for ControllerClient {
     }
 
     fn replica_is_in(&self, at: TopicIdPartition, actual: DirectoryId, recorded: DirectoryId) {
-        self.unknown_places().note(at, actual, recorded);
+        self.unreported_directories().note(at, actual, recorded);
     }
 }
 

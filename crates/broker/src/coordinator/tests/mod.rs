@@ -46,7 +46,7 @@ struct Bench {
 }
 
 /// Says that no topic can be created.
-fn no_answers() -> Arc<super::runtime::Dial<Groups>> {
+fn no_answers() -> Arc<super::runtime::CallSender<Groups>> {
     Arc::new(|_, _| std::future::pending().boxed())
 }
 

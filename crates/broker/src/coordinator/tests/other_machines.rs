@@ -12,7 +12,7 @@ use crate::coordinator::runtime::Runtime;
 use crate::coordinator::shell::Shell;
 
 /// Leads the one partition of the errands' topic. Other brokers answer every errand with 7.
-fn lead<M: Machine<Config = (), Call = Str, Answer = (Str, i32)>>(log: Arc<FakeLog>) -> Arc<Runtime<M>> {
+fn lead<M: Machine<Config = (), Call = Str, CallResult = (Str, i32)>>(log: Arc<FakeLog>) -> Arc<Runtime<M>> {
     let dial = |_: LeaderEpoch, name: Str| async move { (name, 7) }.boxed();
     let shell = Shell::Running(Handle::current(), Arc::new(dial));
     let config = RuntimeConfig { broker_id: ME, answer_timeout: Duration::from_secs(5), message_max_bytes: 1_000 };
@@ -105,7 +105,7 @@ impl Machine for Probe {
     type Request = Probing;
     type Reply = bool;
     type Call = Str;
-    type Answer = (Str, i32);
+    type CallResult = (Str, i32);
     type Timer = ();
 
     fn replay(_state: &mut (), _record: &errands::Errand) {}

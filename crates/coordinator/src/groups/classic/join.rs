@@ -14,7 +14,7 @@ use crate::runtime::Caller;
 const MEMBER_ID_REQUIRED_FROM: i16 = 4;
 
 /// A JoinGroup that is refused, and the member id to name in the answer.
-pub(super) struct Refusal {
+pub(super) struct JoinRefusal {
     error: ErrorCode,
     member_id: Str,
 }
@@ -36,11 +36,11 @@ impl Group {
         caller: &Caller,
         request: &JoinGroupRequest,
         random: u128,
-    ) -> Result<(), Refusal> {
-        let refuse = |error| Refusal { error, member_id: request.member_id.clone() };
+    ) -> Result<(), JoinRefusal> {
+        let refuse = |error| JoinRefusal { error, member_id: request.member_id.clone() };
         if !self.has_room(request, turn.config.max_size) {
             self.forget_pending(turn, &request.member_id);
-            return Err(Refusal { error: ErrorCode::GroupMaxSizeReached, member_id: Str::default() });
+            return Err(JoinRefusal { error: ErrorCode::GroupMaxSizeReached, member_id: Str::default() });
         }
         if !self.supports(request) {
             return Err(refuse(ErrorCode::InconsistentGroupProtocol));
@@ -89,7 +89,7 @@ impl Group {
         caller: &Caller,
         request: &JoinGroupRequest,
         random: u128,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), JoinRefusal> {
         if let Some(instance) = &request.group_instance_id {
             let member_id = new_member_id(instance, random);
             match self.static_members.get(instance).cloned() {
@@ -106,7 +106,7 @@ impl Group {
         let until = turn.now.monotonic + super::member::millis(request.session_timeout_ms);
         turn.deadlines.set(until, &self.id, Timer::Pending(member_id.clone()));
         self.pending.insert(member_id.clone(), until);
-        Err(Refusal { error: ErrorCode::MemberIdRequired, member_id })
+        Err(JoinRefusal { error: ErrorCode::MemberIdRequired, member_id })
     }
 
     fn join_again(

@@ -34,7 +34,7 @@ pub struct NewSharePartitions {
 
 /// Where the group begins in a topic that it does not know yet.
 #[derive(Clone, Copy, PartialEq)]
-enum Start {
+enum StartPosition {
     AsConfigured,
     FirstOffset,
 }
@@ -45,25 +45,25 @@ impl Draft<'_> {
     pub fn note_created_partitions(&mut self) {
         let (names, image) = (self.group.subscribed_topics(), self.image);
         let existing = names.iter().filter_map(|name| image.topic_by_name(name)).map(|topic| &**topic);
-        self.note(existing, Start::FirstOffset, &[]);
+        self.note(existing, StartPosition::FirstOffset, &[]);
     }
 
     /// Notes the topics that a member has just subscribed to.
     pub fn note_subscribed_topics(&mut self, names: &[Str]) {
         let image = self.image;
         let existing = names.iter().filter_map(|name| image.topic_by_name(name)).map(|topic| &**topic);
-        self.note(existing, Start::AsConfigured, &[]);
+        self.note(existing, StartPosition::AsConfigured, &[]);
     }
 
     /// Notes an administrator's change.
     pub fn change_topics(&mut self, change: &ShareTopicsChange) {
         let image = self.image;
         let existing = change.added.iter().filter_map(|id| image.topic(TopicId(*id))).map(|topic| &**topic);
-        self.note(existing, Start::AsConfigured, &change.removed);
+        self.note(existing, StartPosition::AsConfigured, &change.removed);
     }
 
     /// Changes the topics of which something is stored for the group. Deleted topics are dropped.
-    fn note<'t>(&mut self, added: impl Iterator<Item = &'t TopicImage>, start: Start, removed: &[Uuid]) {
+    fn note<'t>(&mut self, added: impl Iterator<Item = &'t TopicImage>, start: StartPosition, removed: &[Uuid]) {
         let nothing = ShareGroupStatePartitionMetadataValue::default();
         let known = self.group.topics.as_deref().unwrap_or(&nothing);
         let stays = |topic: &TopicPartitionsInfo| {
@@ -78,7 +78,7 @@ impl Draft<'_> {
                 continue;
             }
             grown.push(partitions_from(topic, 0));
-            if before.is_some() || start == Start::FirstOffset {
+            if before.is_some() || start == StartPosition::FirstOffset {
                 initializing.push(partitions_from(topic, before.unwrap_or(0)));
             }
         }

@@ -14,7 +14,7 @@ use raftsman_protocol::Str;
 use raftsman_protocol::messages::streams_group_heartbeat::TaskOffset;
 use raftsman_protocol::messages::streams_group_records::KeyValue;
 
-use super::topology::Plan;
+use super::topology::TaskPlan;
 use super::{Role, Task, Tasks};
 
 /// A member, as the assignor sees it.
@@ -28,7 +28,7 @@ pub(super) struct Candidate<'a> {
     /// The tasks whose state it has on its disk, and how far that state goes.
     pub states: &'a [TaskOffset],
     /// The tasks whose state is nearly up to date there.
-    pub caught_up: Vec<Place<'a>>,
+    pub caught_up: Vec<TaskId<'a>>,
     /// Whether it tells when a warm-up task has caught up. Other members get their tasks at once.
     pub reports_lag: bool,
     /// What its process says of itself, such as its zone.
@@ -51,14 +51,14 @@ pub(super) struct Standbys {
 
 /// Gives every task to a member, and copies of each task with state to members of other processes, if there are enough. The result
 /// has the order of the members, and at most `warmups` warm-up tasks.
-pub(super) fn assign(members: &[Candidate<'_>], plan: &Plan, standbys: &Standbys, warmups: usize) -> Vec<Tasks> {
+pub(super) fn assign(members: &[Candidate<'_>], plan: &TaskPlan, standbys: &Standbys, warmups: usize) -> Vec<Tasks> {
     if members.is_empty() {
         return Vec::new();
     }
     let mut assignment = Assignment::new(members, &standbys.spread_over);
     let tasks = plan.iter().flat_map(|(id, work)| (0..work.tasks).map(move |partition| (id, partition)));
-    let tasks: Vec<Place<'_>> = tasks.collect();
-    let (with_state, without): (Vec<Place<'_>>, Vec<Place<'_>>) =
+    let tasks: Vec<TaskId<'_>> = tasks.collect();
+    let (with_state, without): (Vec<TaskId<'_>>, Vec<TaskId<'_>>) =
         tasks.into_iter().partition(|(id, _)| plan[*id].is_stateful);
     assignment.assign_active(&with_state);
     assignment.assign_active(&without);
@@ -72,15 +72,15 @@ pub(super) fn assign(members: &[Candidate<'_>], plan: &Plan, standbys: &Standbys
 }
 
 /// A task, in whatever role.
-type Place<'a> = (&'a Str, i32);
+type TaskId<'a> = (&'a Str, i32);
 
 struct Assignment<'a> {
     members: &'a [Candidate<'a>],
     /// Members that had a task or have its state, the best to take it over first.
-    before: HashMap<Place<'a>, Vec<Holder>>,
+    before: HashMap<TaskId<'a>, Vec<PreviousHolder>>,
     given: Vec<Tasks>,
     /// The members that have a task now.
-    holders: HashMap<Place<'a>, Vec<usize>>,
+    holders: HashMap<TaskId<'a>, Vec<usize>>,
     spread_over: &'a [String],
     /// One member of each process, grouped by equal values of the tags in `spread_over`.
     alike: Vec<Vec<usize>>,
@@ -88,15 +88,15 @@ struct Assignment<'a> {
 
 /// A member that had a task or has its state. Those that can take it over sooner come first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-struct Holder {
-    has: Has,
+struct PreviousHolder {
+    has: Holding,
     /// How far its state goes; 0 until it has told.
     offset: Reverse<i64>,
     member: usize,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Has {
+enum Holding {
     /// It processes the task.
     Task,
     /// It keeps the state up to date.
@@ -109,24 +109,28 @@ enum Has {
 
 impl<'a> Assignment<'a> {
     fn new(members: &'a [Candidate<'a>], spread_over: &'a [String]) -> Assignment<'a> {
-        let mut before: HashMap<Place<'a>, Vec<Holder>> = HashMap::new();
+        let mut before: HashMap<TaskId<'a>, Vec<PreviousHolder>> = HashMap::new();
         for (position, member) in members.iter().enumerate() {
             let states = member.states.iter();
-            let mut states: HashMap<Place<'_>, i64> =
+            let mut states: HashMap<TaskId<'_>, i64> =
                 states.map(|state| ((&state.subtopology_id, state.partition), state.offset)).collect();
             let mut note = |place, has, offset| {
-                before.entry(place).or_default().push(Holder { has, offset: Reverse(offset), member: position });
+                before.entry(place).or_default().push(PreviousHolder {
+                    has,
+                    offset: Reverse(offset),
+                    member: position,
+                });
             };
             for task in member.target.into_iter().flatten() {
                 let place = (&task.subtopology, task.partition);
                 let has = match task.role {
-                    Role::Active => Has::Task,
-                    Role::Standby => Has::Copy,
-                    Role::Warmup => Has::Warmup,
+                    Role::Active => Holding::Task,
+                    Role::Standby => Holding::Copy,
+                    Role::Warmup => Holding::Warmup,
                 };
                 note(place, has, states.remove(&place).unwrap_or(0));
             }
-            states.into_iter().for_each(|(place, offset)| note(place, Has::OldState, offset));
+            states.into_iter().for_each(|(place, offset)| note(place, Holding::OldState, offset));
         }
         before.values_mut().for_each(|holders| holders.sort_unstable());
         let mut alike: BTreeMap<Vec<Option<&str>>, BTreeMap<&str, usize>> = BTreeMap::new();
@@ -139,28 +143,28 @@ impl<'a> Assignment<'a> {
         Assignment { members, before, given, holders: HashMap::new(), spread_over, alike }
     }
 
-    fn give(&mut self, (subtopology, partition): Place<'a>, role: Role, member: usize) {
+    fn give(&mut self, (subtopology, partition): TaskId<'a>, role: Role, member: usize) {
         self.holders.entry((subtopology, partition)).or_default().push(member);
         self.given[member].insert(Task { role, subtopology: subtopology.clone(), partition });
     }
 
     /// Nobody gets more than the shares allow, and these add up to all tasks: so there is a place for each.
-    fn assign_active(&mut self, tasks: &[Place<'a>]) {
+    fn assign_active(&mut self, tasks: &[TaskId<'a>]) {
         let given: Vec<usize> = self.given.iter().map(Tasks::len).collect();
         let mut shares = Shares::new(tasks.len(), given);
         let mut open = Vec::new();
         // Moves that are under way go on.
         let mut rest = Vec::new();
         for place in tasks {
-            match self.holder(place, Has::Warmup) {
+            match self.holder(place, Holding::Warmup) {
                 Some(member) if shares.take(member) => self.give(*place, Role::Active, member),
                 _ => rest.push(*place),
             }
         }
         // Members with too many tasks give up those whose state another process has.
-        let (shared, own): (Vec<Place<'_>>, Vec<Place<'_>>) = rest.iter().partition(|place| self.is_elsewhere(place));
+        let (shared, own): (Vec<TaskId<'_>>, Vec<TaskId<'_>>) = rest.iter().partition(|place| self.is_elsewhere(place));
         for place in own.into_iter().chain(shared) {
-            match self.holder(&place, Has::Task) {
+            match self.holder(&place, Holding::Task) {
                 Some(member) if shares.take(member) => self.give(place, Role::Active, member),
                 _ => open.push(place),
             }
@@ -192,20 +196,20 @@ impl<'a> Assignment<'a> {
 
     /// Takes tasks back from members that lack their state, if another one has it. The first
     /// `warmups` of them become warm-up tasks; the others get their turn in later assignments.
-    fn defer_cold_moves(&mut self, tasks: &[Place<'a>], warmups: usize) {
+    fn defer_cold_moves(&mut self, tasks: &[TaskId<'a>], warmups: usize) {
         let members = self.members;
         let caught_up =
             members.iter().flat_map(|member| member.caught_up.iter().map(|place| (member.process_id, *place)));
-        let caught_up: HashSet<(&str, Place<'_>)> = caught_up.collect();
-        let cold_move = |place: &Place<'a>| {
-            let from = self.holder(place, Has::Task).or_else(|| self.holder(place, Has::Copy))?;
+        let caught_up: HashSet<(&str, TaskId<'_>)> = caught_up.collect();
+        let cold_move = |place: &TaskId<'a>| {
+            let from = self.holder(place, Holding::Task).or_else(|| self.holder(place, Holding::Copy))?;
             let to = *self.holders.get(place)?.first()?;
             let process = members[to].process_id;
             let has_state = process == members[from].process_id || caught_up.contains(&(process, *place));
             (members[to].reports_lag && !has_state).then_some((*place, from, to))
         };
-        let mut moves: Vec<(Place<'a>, usize, usize)> = tasks.iter().filter_map(cold_move).collect();
-        moves.sort_by_key(|(place, _, to)| self.holder(place, Has::Warmup) != Some(*to));
+        let mut moves: Vec<(TaskId<'a>, usize, usize)> = tasks.iter().filter_map(cold_move).collect();
+        moves.sort_by_key(|(place, _, to)| self.holder(place, Holding::Warmup) != Some(*to));
         for (rank, (place, from, to)) in moves.into_iter().enumerate() {
             self.holders.remove(&place);
             self.given[to].remove(&Task { role: Role::Active, subtopology: place.0.clone(), partition: place.1 });
@@ -217,14 +221,14 @@ impl<'a> Assignment<'a> {
     }
 
     /// The best member that had this of a task until now.
-    fn holder(&self, place: &Place<'a>, has: Has) -> Option<usize> {
+    fn holder(&self, place: &TaskId<'a>, has: Holding) -> Option<usize> {
         self.before.get(place)?.iter().find(|holder| holder.has == has).map(|holder| holder.member)
     }
 
     /// Whether another process than the one with the task has its state.
-    fn is_elsewhere(&self, place: &Place<'a>) -> bool {
+    fn is_elsewhere(&self, place: &TaskId<'a>) -> bool {
         let holders = self.before.get(place).map(Vec::as_slice).unwrap_or_default();
-        let process = |holder: &Holder| self.members[holder.member].process_id;
+        let process = |holder: &PreviousHolder| self.members[holder.member].process_id;
         holders.iter().any(|holder| process(holder) != process(&holders[0]))
     }
 
@@ -238,7 +242,7 @@ impl<'a> Assignment<'a> {
     }
 
     /// Gives one more copy of each task. A member that had one keeps it if it has no more copies than its share.
-    fn assign_standbys(&mut self, tasks: &[Place<'a>]) {
+    fn assign_standbys(&mut self, tasks: &[TaskId<'a>]) {
         let mut shares = Shares::new(tasks.len(), vec![0; self.members.len()]);
         let mut open = Vec::new();
         for place in tasks {
@@ -266,13 +270,13 @@ impl<'a> Assignment<'a> {
     }
 
     /// Whether the member's process has nothing of this task yet.
-    fn is_free(&self, place: &Place<'a>, member: usize) -> bool {
+    fn is_free(&self, place: &TaskId<'a>, member: usize) -> bool {
         let mut holders = self.holders.get(place).into_iter().flatten();
         holders.all(|holder| self.members[*holder].process_id != self.members[member].process_id)
     }
 
     /// In how many tags the member's process is like those that have the task.
-    fn likeness(&self, place: &Place<'a>, member: usize) -> usize {
+    fn likeness(&self, place: &TaskId<'a>, member: usize) -> usize {
         let tag = |member: usize, name: &str| self.members[member].tag(name);
         let is_like =
             |holder: usize, name: &&String| tag(holder, name).is_some_and(|value| tag(member, name) == Some(value));
@@ -281,7 +285,7 @@ impl<'a> Assignment<'a> {
     }
 
     /// The likeness of those that are least like the processes with the task.
-    fn least_likeness(&self, place: &Place<'a>) -> usize {
+    fn least_likeness(&self, place: &TaskId<'a>) -> usize {
         if self.spread_over.is_empty() {
             return 0;
         }

@@ -11,7 +11,7 @@ use super::assignor::{Candidate, assign};
 use super::progress::Progress;
 use super::reconcile::{self, Goal};
 use super::survey::Survey;
-use super::topology::Plan;
+use super::topology::TaskPlan;
 use super::{Change, Current, StreamsGroup, Task, Tasks};
 use crate::groups::Record;
 use crate::groups::consumer::View;
@@ -94,10 +94,10 @@ impl<'a> Draft<'a> {
     pub(super) fn assign<'s>(
         &mut self,
         view: View<'_>,
-        plan: Option<&Plan>,
+        plan: Option<&TaskPlan>,
         progress_of: &dyn Fn(&Str) -> Option<&'s Progress>,
     ) {
-        let (nothing, standbys) = (Plan::new(), view.config.streams.standbys(view.image, &self.id));
+        let (nothing, standbys) = (TaskPlan::new(), view.config.streams.standbys(view.image, &self.id));
         let acceptable_lag = view.config.streams.acceptable_recovery_lag(view.image, &self.id);
         let members = self.group.members().map(|(id, member)| Candidate {
             id,

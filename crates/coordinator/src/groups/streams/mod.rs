@@ -7,7 +7,7 @@
 //! another member gets it. Besides its active tasks, a member may keep copies of the state of
 //! others (standby tasks), and build up the state of tasks that will move to it (warm-up tasks).
 //!
-//! Everything but [`Soft`] is durable. Reading order: [`StreamsGroup`], `topology`, `assignor`, `heartbeat`, `reconcile`, `serve`.
+//! Everything but [`SoftState`] is durable. Reading order: [`StreamsGroup`], `topology`, `assignor`, `heartbeat`, `reconcile`, `serve`.
 
 mod assignor;
 mod change;
@@ -33,6 +33,6 @@ pub(super) use describe::refused_description;
 pub(super) use draft::Draft;
 pub(super) use outdated::decide_outdated_tasks;
 pub(super) use serve::{refused_heartbeat, streams_group};
-pub(super) use soft::Soft;
+pub(super) use soft::SoftState;
 pub use soft::{Creator, TopicsToCreate};
 pub use state::{Current, Held, Member, Role, StreamsGroup, Task, Tasks};

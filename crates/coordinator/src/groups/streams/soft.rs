@@ -16,7 +16,7 @@ const PAUSE: Duration = Duration::from_secs(1);
 
 /// What a streams group has only in memory. The next coordinator starts without it.
 #[derive(Debug, Default)]
-pub(in crate::groups) struct Soft {
+pub(in crate::groups) struct SoftState {
     /// Until then, the first members wait for more (`streams.initial.rebalance.delay.ms`).
     pub(super) first_assignment: MonotonicTime,
     /// The member that wants the whole application to end.
@@ -47,7 +47,7 @@ pub struct Creator {
     pub address: Arc<str>,
 }
 
-impl Soft {
+impl SoftState {
     /// The first member that has asked for the end of the application. `asking` does so now.
     pub(super) fn shutdown_asked_by(&mut self, asking: Option<&Str>) -> Option<&Str> {
         if self.shutdown.is_none() {

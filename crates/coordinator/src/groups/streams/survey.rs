@@ -6,7 +6,7 @@ use raftsman_protocol::Str;
 use raftsman_protocol::messages::streams_group_records::StreamsGroupTopologyValue;
 
 use super::StreamsGroup;
-use super::topology::{self, Obstacle, Plan};
+use super::topology::{self, Obstacle, TaskPlan};
 use crate::groups::consumer::hash_topics;
 
 /// What follows from a topology and the cluster's topics. It is kept until one of them changes, so
@@ -16,7 +16,7 @@ pub(super) struct Survey {
     topology: Arc<StreamsGroupTopologyValue>,
     needed: BTreeSet<Str>,
     pub metadata_hash: i64,
-    pub plan: Result<Plan, Obstacle>,
+    pub plan: Result<TaskPlan, Obstacle>,
 }
 
 impl Survey {

@@ -15,11 +15,11 @@ use super::state::inputs;
 const TOPICS_IN_MESSAGES: usize = 10;
 
 /// The tasks of each subtopology.
-pub(super) type Plan = BTreeMap<Str, Work>;
+pub(super) type TaskPlan = BTreeMap<Str, SubtopologyTasks>;
 
 /// What there is to do in a subtopology.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Work {
+pub(super) struct SubtopologyTasks {
     pub tasks: i32,
     /// Whether its tasks keep state, of which there can be copies.
     pub is_stateful: bool,
@@ -39,7 +39,7 @@ pub(super) enum Obstacle {
 }
 
 /// Finds the number of tasks of each subtopology: the partitions of its widest input.
-pub(super) fn plan(topology: &StreamsGroupTopologyValue, image: &MetadataImage) -> Result<Plan, Obstacle> {
+pub(super) fn plan(topology: &StreamsGroupTopologyValue, image: &MetadataImage) -> Result<TaskPlan, Obstacle> {
     let mut counts = Counts::new(topology, image);
     let sources = topology.subtopologies.iter().flat_map(|subtopology| &subtopology.source_topics);
     let missing: BTreeSet<&Str> =
@@ -49,12 +49,15 @@ pub(super) fn plan(topology: &StreamsGroupTopologyValue, image: &MetadataImage) 
     }
     counts.follow_sources()?;
     counts.align_copartitions()?;
-    let (mut plan, mut internal) = (Plan::new(), BTreeMap::new());
+    let (mut plan, mut internal) = (TaskPlan::new(), BTreeMap::new());
     for subtopology in &topology.subtopologies {
         let widest = inputs(subtopology).filter_map(|name| counts.of(name)).max();
         let id = &subtopology.subtopology_id;
         let tasks = widest.ok_or_else(|| Obstacle::Invalid(format!("Subtopology {id} reads no topic.")))?;
-        plan.insert(id.clone(), Work { tasks, is_stateful: !subtopology.state_changelog_topics.is_empty() });
+        plan.insert(
+            id.clone(),
+            SubtopologyTasks { tasks, is_stateful: !subtopology.state_changelog_topics.is_empty() },
+        );
         let repartitioned = subtopology.repartition_source_topics.iter();
         internal.extend(repartitioned.map(|topic| (&topic.name, (topic, counts.of(&topic.name).unwrap_or(tasks)))));
         // State that can be read again from an input needs no topic of its own.

@@ -42,7 +42,7 @@ impl TryRng for CountingRng {
 
 /// What a request got.
 #[derive(Debug)]
-pub enum Answer<M: Machine> {
+pub enum RequestOutcome<M: Machine> {
     Reply(Box<M::Reply>),
     Refused(ErrorCode),
 }
@@ -52,7 +52,7 @@ pub enum Answer<M: Machine> {
 pub enum Seen<M: Machine> {
     Wrote(M::Record),
     NotWritten(M::Record),
-    Answered(RequestId, Answer<M>),
+    Answered(RequestId, RequestOutcome<M>),
     /// Another broker is asked: the call with this index.
     Called(usize),
     Reloaded,
@@ -116,15 +116,15 @@ impl<M: Machine> Bench<M> {
     pub fn answer(&mut self, version: i16, client_id: &'static str, request: &M::Request) -> M::Reply {
         let (id, seen) = self.ask(version, client_id, request);
         let answer = seen.into_iter().find_map(|seen| match seen {
-            Seen::Answered(answered, Answer::Reply(reply)) if answered == id => Some(*reply),
+            Seen::Answered(answered, RequestOutcome::Reply(reply)) if answered == id => Some(*reply),
             _ => None,
         });
         answer.unwrap_or_else(|| panic!("{request:?} was not answered at once"))
     }
 
     /// Another broker answers.
-    pub fn answer_call(&mut self, answer: M::Answer) -> Vec<Seen<M>> {
-        self.step(Event::Answer(answer))
+    pub fn answer_call(&mut self, answer: M::CallResult) -> Vec<Seen<M>> {
+        self.step(Event::CallResult(answer))
     }
 
     /// Lets time pass, stopping at each deadline.
@@ -255,8 +255,10 @@ impl<M: Machine> Bench<M> {
                     seen.push(Seen::Called(self.calls.len()));
                     self.calls.push(call);
                 }
-                Effect::Reply { request, reply } => seen.push(Seen::Answered(request, Answer::Reply(Box::new(reply)))),
-                Effect::Refuse { request, error } => seen.push(Seen::Answered(request, Answer::Refused(error))),
+                Effect::Reply { request, reply } => {
+                    seen.push(Seen::Answered(request, RequestOutcome::Reply(Box::new(reply))))
+                }
+                Effect::Refuse { request, error } => seen.push(Seen::Answered(request, RequestOutcome::Refused(error))),
                 Effect::Report(incident) => self.incidents.push(incident),
             }
         }

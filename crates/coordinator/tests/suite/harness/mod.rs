@@ -10,9 +10,9 @@ pub mod transactions;
 
 use raftsman_coordinator::groups::Groups;
 
-pub use bench::{Answer as AnswerOf, Bench as BenchOf, Seen as SeenOf};
+pub use bench::{Bench as BenchOf, RequestOutcome as RequestOutcomeOf, Seen as SeenOf};
 
 /// For the tests of groups.
 pub type Bench = BenchOf<Groups>;
 pub type Seen = SeenOf<Groups>;
-pub type Answer = AnswerOf<Groups>;
+pub type RequestOutcome = RequestOutcomeOf<Groups>;

@@ -19,7 +19,7 @@ use raftsman_protocol::messages::offset_fetch::{OffsetFetchRequestGroup, OffsetF
 use raftsman_protocol::messages::sync_group::{SyncGroupRequest, SyncGroupRequestAssignment};
 use raftsman_types::{ErrorCode, ProducerEpoch, ProducerId};
 
-use super::{Answer, Seen, consumer, share, streams};
+use super::{RequestOutcome, Seen, consumer, share, streams};
 
 /// The middle of every id that the counting generator makes.
 const UUID: &str = "-00000000-0000-4000-8000-00000000000";
@@ -213,8 +213,8 @@ pub fn show(seen: &Seen) -> String {
     let text = match seen {
         Seen::Wrote(record) => format!("write {}", show_record(record)),
         Seen::NotWritten(record) => format!("refused write {}", show_record(record)),
-        Seen::Answered(request, Answer::Refused(error)) => format!("#{} refused {error}", request.0),
-        Seen::Answered(request, Answer::Reply(reply)) => format!("#{} {}", request.0, show_reply(reply)),
+        Seen::Answered(request, RequestOutcome::Refused(error)) => format!("#{} refused {error}", request.0),
+        Seen::Answered(request, RequestOutcome::Reply(reply)) => format!("#{} {}", request.0, show_reply(reply)),
         Seen::Called(_) => "call".to_owned(),
         Seen::Reloaded => "reloaded".to_owned(),
     };

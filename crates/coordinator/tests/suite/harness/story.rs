@@ -7,7 +7,7 @@ use super::script::{Line, producer, topic_id};
 use super::{BenchOf, SeenOf};
 
 /// What a machine adds to the language of transcripts.
-pub trait Told: Machine {
+pub trait Scripted: Machine {
     /// The settings that a `config` line names, or the defaults.
     fn config(line: Option<&Line>) -> Self::Config;
     /// The request that a line is, with its version.
@@ -20,7 +20,7 @@ pub trait Told: Machine {
 }
 
 /// Plays the commands of a transcript, and returns it with what happens now.
-pub fn play<M: Told>(script: &str) -> String {
+pub fn play<M: Scripted>(script: &str) -> String {
     let mut out = String::new();
     let mut bench = BenchOf::<M>::new(M::config(None));
     let mut requests = 0;
@@ -50,7 +50,7 @@ pub fn play<M: Told>(script: &str) -> String {
     out
 }
 
-fn run<M: Told>(bench: &mut BenchOf<M>, line: &Line, out: &mut String) -> Vec<SeenOf<M>> {
+fn run<M: Scripted>(bench: &mut BenchOf<M>, line: &Line, out: &mut String) -> Vec<SeenOf<M>> {
     match line.verb.as_str() {
         "config" => {
             *bench = BenchOf::new(M::config(Some(line)));
@@ -102,7 +102,7 @@ pub fn code(name: &str) -> ErrorCode {
     *ErrorCode::ALL.iter().find(|error| error.name() == name).unwrap_or_else(|| panic!("{name} is no error code"))
 }
 
-fn tell<M: Told>(bench: &BenchOf<M>, seen: &[SeenOf<M>], out: &mut String) {
+fn tell<M: Scripted>(bench: &BenchOf<M>, seen: &[SeenOf<M>], out: &mut String) {
     for seen in seen {
         let text = M::show(bench, seen);
         println!("> {text}");

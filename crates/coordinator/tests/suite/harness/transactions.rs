@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 
 use raftsman_coordinator::runtime::{TransactionEnd, TransactionalProducer};
 use raftsman_coordinator::transactions::{
-    AddPartitions, Answer, Call, Filter, Markers, Partition, Record, Reply, Request, Status, Transaction, Transactions,
-    TransactionsConfig,
+    AddPartitions, Call, CallResult, Filter, Markers, Partition, Record, Reply, Request, Status, Transaction,
+    Transactions, TransactionsConfig,
 };
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::end_txn::EndTxnRequest;
@@ -15,10 +15,10 @@ use raftsman_types::{ErrorCode, ProducerEpoch, ProducerId};
 
 use super::bench::{EPOCH_MS, Entry};
 use super::script::Line;
-use super::story::{Told, code};
-use super::{AnswerOf, BenchOf, SeenOf};
+use super::story::{Scripted, code};
+use super::{BenchOf, RequestOutcomeOf, SeenOf};
 
-impl Told for Transactions {
+impl Scripted for Transactions {
     fn config(line: Option<&Line>) -> TransactionsConfig {
         let plain = TransactionsConfig::default();
         let Some(line) = line else { return plain };
@@ -46,7 +46,7 @@ impl Told for Transactions {
         let oldest = bench.calls.iter().position(is_asked).unwrap_or_else(|| panic!("nothing waits for {}", line.verb));
         let answer = match (line.verb.as_str(), bench.calls.remove(oldest)) {
             ("id", Call::ProducerId(id)) => {
-                Answer::ProducerId(id, line.subject.parse().map(ProducerId).map_err(|_| code(&line.subject)))
+                CallResult::ProducerId(id, line.subject.parse().map(ProducerId).map_err(|_| code(&line.subject)))
             }
             ("marked", Call::Markers(markers)) => marked(markers, &failures(line)),
             (unknown, _) => panic!("{unknown} is no command"),
@@ -58,8 +58,10 @@ impl Told for Transactions {
         match seen {
             SeenOf::Wrote(record) => format!("write {}", show_record(record)),
             SeenOf::NotWritten(record) => format!("refused write {}", show_record(record)),
-            SeenOf::Answered(request, AnswerOf::Refused(error)) => format!("#{} refused {error}", request.0),
-            SeenOf::Answered(request, AnswerOf::Reply(reply)) => format!("#{} {}", request.0, show_reply(reply)),
+            SeenOf::Answered(request, RequestOutcomeOf::Refused(error)) => format!("#{} refused {error}", request.0),
+            SeenOf::Answered(request, RequestOutcomeOf::Reply(reply)) => {
+                format!("#{} {}", request.0, show_reply(reply))
+            }
             SeenOf::Called(index) => bench.calls.get(*index).map_or("call".to_owned(), show_call),
             SeenOf::Reloaded => "reloaded".to_owned(),
         }
@@ -83,13 +85,13 @@ pub fn stored(id: &Str, producer: TransactionalProducer) -> Record {
 }
 
 /// All partitions got their markers, except these.
-pub fn marked(markers: Markers, failures: &[(Partition, ErrorCode)]) -> Answer {
+pub fn marked(markers: Markers, failures: &[(Partition, ErrorCode)]) -> CallResult {
     let outcome = |partition: &Partition| {
         let failure = failures.iter().find(|(failed, _)| failed == partition);
         (partition.clone(), failure.map_or(ErrorCode::None, |(_, error)| *error))
     };
     let outcomes = markers.partitions.iter().map(outcome).collect();
-    Answer::Markers(markers, outcomes)
+    CallResult::Markers(markers, outcomes)
 }
 
 pub fn request(line: &Line) -> Option<Request> {

@@ -49,7 +49,7 @@ impl Machine for Errands {
     type Request = Request;
     type Reply = Option<i32>;
     type Call = Str;
-    type Answer = (Str, i32);
+    type CallResult = (Str, i32);
     type Timer = SendAgain;
 
     fn replay(state: &mut Self::State, record: &Errand) {
@@ -79,7 +79,7 @@ impl Machine for Errands {
                 turn.reply(caller.request, None);
             }
             Input::Timer(name, SendAgain) => turn.call(name),
-            Input::Answer((name, result)) => match turn.state.get(&name) {
+            Input::CallResult((name, result)) => match turn.state.get(&name) {
                 Some(Progress::Sent) => self.finish(turn, &name, Some(result)),
                 // A transaction was faster.
                 Some(Progress::Done(earlier)) => {

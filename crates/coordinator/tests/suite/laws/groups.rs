@@ -8,12 +8,12 @@ use raftsman_coordinator::groups::{
 use raftsman_coordinator::runtime::RequestId;
 use raftsman_metadata::MetadataImage;
 
-use super::{Specimen, Witness};
+use super::{TestedMachine, Witness};
 use crate::harness::consumer;
 use crate::harness::script::Line;
-use crate::harness::{Answer, Seen};
+use crate::harness::{RequestOutcome, Seen};
 
-impl Specimen for Groups {
+impl TestedMachine for Groups {
     type Witness = Leaders;
 
     fn config() -> CoordinatorConfig {
@@ -40,15 +40,15 @@ impl Specimen for Groups {
         lines.into_iter().fold(MetadataImage::default(), change)
     }
 
-    fn answer(call: Call, fails: bool) -> groups::Answer {
+    fn answer(call: Call, fails: bool) -> groups::CallResult {
         match call {
             Call::CreateTopics(asked) => {
                 let failure = fails.then(|| "no broker has room".to_owned());
-                groups::Answer::TopicsCreated { group_id: asked.group_id, failure }
+                groups::CallResult::TopicsCreated { group_id: asked.group_id, failure }
             }
             Call::InitializeSharePartitions(mut asked) => {
                 asked.partitions.retain(|_| !fails);
-                groups::Answer::SharePartitionsInitialized(asked)
+                groups::CallResult::SharePartitionsInitialized(asked)
             }
         }
     }
@@ -150,7 +150,7 @@ impl Witness<Groups> for Leaders {
 
     fn saw(&mut self, seen: &Seen) {
         match seen {
-            Seen::Answered(id, Answer::Reply(reply)) => self.check_leader(*id, reply),
+            Seen::Answered(id, RequestOutcome::Reply(reply)) => self.check_leader(*id, reply),
             Seen::Wrote(Record::Group { group, value: None }) => {
                 *self.deaths.entry(group.to_string()).or_default() += 1;
             }

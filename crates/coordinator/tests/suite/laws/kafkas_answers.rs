@@ -4,10 +4,10 @@ use raftsman_coordinator::runtime::{RequestId, TransactionalProducer};
 use raftsman_coordinator::transactions::{Reply, Request, Transactions};
 use raftsman_types::ErrorCode;
 
-use super::Specimen;
+use super::TestedMachine;
 use crate::harness::script::Line;
 use crate::harness::transactions::{producer, request};
-use crate::harness::{AnswerOf, BenchOf, SeenOf};
+use crate::harness::{BenchOf, RequestOutcomeOf, SeenOf};
 
 /// Where we answer differently on purpose.
 const DIFFERENCES: [(&str, &str, &str); 5] = [
@@ -101,7 +101,7 @@ impl Coordinator {
                 seen.extend(self.pass(50));
             }
             let reply = seen.into_iter().find(|seen| is_answer(seen, id));
-            let Some(SeenOf::Answered(_, AnswerOf::Reply(reply))) = reply else { panic!("{reply:?}") };
+            let Some(SeenOf::Answered(_, RequestOutcomeOf::Reply(reply))) = reply else { panic!("{reply:?}") };
             let (error, given) = outcome(&reply);
             if error != ErrorCode::ConcurrentTransactions {
                 return (error.name(), given);

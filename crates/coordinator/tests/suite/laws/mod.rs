@@ -6,7 +6,7 @@
 //!
 //! 4. Once nothing fails any more, what is under way ends.
 //!
-//! A new machine joins them with a [`Specimen`].
+//! A new machine joins them with a [`TestedMachine`].
 
 mod errands;
 mod groups;
@@ -27,7 +27,7 @@ use raftsman_protocol::Str;
 use raftsman_types::{ErrorCode, ProducerEpoch, ProducerId, Uuid};
 
 /// What it takes to try a machine.
-trait Specimen: Machine {
+trait TestedMachine: Machine {
     /// Checks laws of its own.
     type Witness: Witness<Self>;
 
@@ -35,7 +35,7 @@ trait Specimen: Machine {
     /// Requests with their versions. They name few things, so that they meet.
     fn requests() -> BoxedStrategy<(i16, Self::Request)>;
     /// What another broker answers. If `fails`, it cannot do all that it was asked.
-    fn answer(call: Self::Call, fails: bool) -> Self::Answer;
+    fn answer(call: Self::Call, fails: bool) -> Self::CallResult;
     /// The metadata that the machine is told first.
     fn image() -> MetadataImage {
         MetadataImage::default()
@@ -66,7 +66,7 @@ enum Step<R> {
     Reload,
 }
 
-fn step<M: Specimen>() -> impl Strategy<Value = Step<M::Request>>
+fn step<M: TestedMachine>() -> impl Strategy<Value = Step<M::Request>>
 where
     M::Request: Clone + 'static,
 {
@@ -89,7 +89,7 @@ fn producer() -> impl Strategy<Value = TransactionalProducer> {
 }
 
 /// A machine on its bench, with those who wait for an answer.
-struct Trial<M: Specimen> {
+struct Trial<M: TestedMachine> {
     bench: BenchOf<M>,
     open: BTreeSet<RequestId>,
     witness: M::Witness,
@@ -97,7 +97,7 @@ struct Trial<M: Specimen> {
     replayed: (Stored<M>, usize),
 }
 
-impl<M: Specimen> Trial<M> {
+impl<M: TestedMachine> Trial<M> {
     fn run(&mut self, step: &Step<M::Request>) {
         let bench = &mut self.bench;
         let seen = match step {
@@ -158,7 +158,7 @@ impl<M: Specimen> Trial<M> {
     }
 }
 
-fn check<M: Specimen>(steps: &[Step<M::Request>]) {
+fn check<M: TestedMachine>(steps: &[Step<M::Request>]) {
     let mut trial = Trial::<M> {
         bench: BenchOf::new(M::config()),
         open: BTreeSet::new(),
@@ -170,7 +170,7 @@ fn check<M: Specimen>(steps: &[Step<M::Request>]) {
     trial.finish();
 }
 
-impl Specimen for Errands {
+impl TestedMachine for Errands {
     type Witness = ();
 
     fn config() {}

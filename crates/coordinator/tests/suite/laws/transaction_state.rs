@@ -4,17 +4,17 @@ use std::sync::Arc;
 use proptest::prelude::*;
 use raftsman_coordinator::runtime::{RequestId, TransactionEnd, TransactionalProducer};
 use raftsman_coordinator::transactions::{
-    Answer, Call, Record, Reply, Request, Status, Transaction, Transactions, TransactionsConfig,
+    Call, CallResult, Record, Reply, Request, Status, Transaction, Transactions, TransactionsConfig,
 };
 use raftsman_protocol::Str;
 use raftsman_types::{ErrorCode, ProducerId};
 
-use super::{Specimen, Witness};
+use super::{TestedMachine, Witness};
 use crate::harness::script::Line;
 use crate::harness::transactions::{marked, producer, request};
-use crate::harness::{AnswerOf, BenchOf, SeenOf};
+use crate::harness::{BenchOf, RequestOutcomeOf, SeenOf};
 
-impl Specimen for Transactions {
+impl TestedMachine for Transactions {
     type Witness = Rules;
 
     fn config() -> TransactionsConfig {
@@ -29,13 +29,13 @@ impl Specimen for Transactions {
         request.boxed()
     }
 
-    fn answer(call: Call, fails: bool) -> Answer {
+    fn answer(call: Call, fails: bool) -> CallResult {
         match call {
-            Call::ProducerId(id) if fails => Answer::ProducerId(id, Err(ErrorCode::CoordinatorNotAvailable)),
+            Call::ProducerId(id) if fails => CallResult::ProducerId(id, Err(ErrorCode::CoordinatorNotAvailable)),
             // Each transactional id has its own, also after it was forgotten.
             Call::ProducerId(id) => {
                 let number = i64::from(id.as_bytes()[0] - b's');
-                Answer::ProducerId(id, Ok(ProducerId(number)))
+                CallResult::ProducerId(id, Ok(ProducerId(number)))
             }
             Call::Markers(markers) => {
                 let failed = markers.partitions.first().cloned().filter(|_| fails);
@@ -107,7 +107,7 @@ impl Witness<Transactions> for Rules {
     fn saw(&mut self, seen: &SeenOf<Transactions>) {
         match seen {
             SeenOf::Wrote(record) => self.check_change(record),
-            SeenOf::Answered(id, AnswerOf::Reply(reply)) => match &**reply {
+            SeenOf::Answered(id, RequestOutcomeOf::Reply(reply)) => match &**reply {
                 Reply::InitProducerId(init) if init.error_code == 0 => {
                     self.check_owner(*id, producer(init.producer_id, init.producer_epoch));
                 }

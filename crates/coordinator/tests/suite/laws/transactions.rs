@@ -4,7 +4,7 @@ use raftsman_coordinator::runtime::{TransactionEnd, TransactionalProducer};
 use raftsman_types::{ErrorCode, ProducerEpoch, ProducerId};
 
 use super::errands::{Errands, Progress, Request};
-use crate::harness::{AnswerOf, BenchOf, SeenOf};
+use crate::harness::{BenchOf, RequestOutcomeOf, SeenOf};
 
 const FIRST: TransactionalProducer = TransactionalProducer { id: ProducerId(1), epoch: ProducerEpoch(0) };
 const SECOND: TransactionalProducer = TransactionalProducer { id: ProducerId(2), epoch: ProducerEpoch(0) };
@@ -31,7 +31,7 @@ fn another_broker_is_asked_once_the_reason_is_committed() {
     assert_eq!(bench.calls.pop().as_deref(), Some("a"));
     bench.commits = true;
     let seen = bench.answer_call(("a".into(), 7));
-    let is_answer = |seen: &SeenOf<Errands>| matches!(seen, SeenOf::Answered(to, AnswerOf::Reply(reply)) if *to == id && **reply == Some(7));
+    let is_answer = |seen: &SeenOf<Errands>| matches!(seen, SeenOf::Answered(to, RequestOutcomeOf::Reply(reply)) if *to == id && **reply == Some(7));
     assert!(seen.iter().any(is_answer), "{seen:?}");
 }
 

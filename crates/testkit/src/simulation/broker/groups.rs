@@ -1,7 +1,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftsman_broker::coordinator::stepped::{Question, SteppedGroups};
+use raftsman_broker::coordinator::stepped::{PendingRequest, SteppedGroups};
 use raftsman_broker::coordinator::{Asker, Verification};
 use raftsman_coordinator::groups::{Bounded, ConsumerGroupConfig, CoordinatorConfig, Groups as GroupMachine, Request};
 use raftsman_coordinator::runtime::partition_for;
@@ -27,7 +27,7 @@ const COMMIT_VERSION: i16 = 9;
 /// A broker's group coordinator, and what tasks do around it in a process.
 pub(super) struct Groups {
     pub coordinator: SteppedGroups,
-    questions: Vec<(ConnectionId, u64, Question<GroupMachine>)>,
+    questions: Vec<(ConnectionId, u64, PendingRequest<GroupMachine>)>,
     /// Requests that wait until it is known that this broker was not replaced.
     unproven: Vec<Unproven>,
     /// The metadata as the coordinator knows it: it hears of it after the replicas.

@@ -3,7 +3,7 @@ use std::time::Duration;
 
 use raftsman_broker::coordinator::stepped::PendingCall;
 use raftsman_coordinator::runtime::TransactionEnd;
-use raftsman_coordinator::transactions::{Answer, Markers, Partition, Transactions};
+use raftsman_coordinator::transactions::{CallResult, Markers, Partition, Transactions};
 use raftsman_replica::TransactionMarker;
 use raftsman_replica::stepped::{CommitState, CommitWait};
 use raftsman_types::{BrokerId, ErrorCode, LeaderEpoch, MonotonicTime, TopicIdPartition};
@@ -186,7 +186,7 @@ impl BrokerProcess {
         if self.markers.calls.get(&id).is_some_and(|call| call.open.is_empty())
             && let Some(MarkerCall { call, asked, outcomes, .. }) = self.markers.calls.remove(&id)
         {
-            self.transactions.coordinator.answered(call, Answer::Markers(asked, outcomes));
+            self.transactions.coordinator.answered(call, CallResult::Markers(asked, outcomes));
         }
     }
 }

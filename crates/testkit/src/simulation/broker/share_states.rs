@@ -3,7 +3,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use raftsman_broker::coordinator::Asker;
-use raftsman_broker::coordinator::stepped::{Question, SteppedShareStates, is_temporary};
+use raftsman_broker::coordinator::stepped::{PendingRequest, SteppedShareStates, is_temporary};
 use raftsman_coordinator::runtime::{Machine, partition_for};
 use raftsman_coordinator::share_state::{Reply, Request, ShareState};
 use raftsman_protocol::Str;
@@ -27,7 +27,7 @@ const MAX_BATCH_BYTES: usize = 1_000_000;
 /// A broker's share coordinator, and what leaders here ask of those on all brokers.
 pub(super) struct ShareStates {
     pub coordinator: SteppedShareStates,
-    questions: Vec<(AskedBy, Question<ShareState>)>,
+    questions: Vec<(AskedBy, PendingRequest<ShareState>)>,
     /// Requests that wait until it is known that this broker was not replaced.
     unproven: Vec<(AskedBy, Request, ProofOfLeadership)>,
     asks: BTreeMap<u64, Ask>,

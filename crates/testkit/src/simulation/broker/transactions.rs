@@ -3,10 +3,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use raftsman_broker::coordinator::Asker;
-use raftsman_broker::coordinator::stepped::{PendingCall, Question, SteppedTransactions};
+use raftsman_broker::coordinator::stepped::{PendingCall, PendingRequest, SteppedTransactions};
 use raftsman_controller::decide::{Reply as ControllerReply, Request as ControllerRequest};
 use raftsman_coordinator::runtime::{Machine, partition_for};
-use raftsman_coordinator::transactions::{Answer, Call, Partition, Reply, Request, Transactions, TransactionsConfig};
+use raftsman_coordinator::transactions::{
+    Call, CallResult, Partition, Reply, Request, Transactions, TransactionsConfig,
+};
 use raftsman_metadata::MetadataImage;
 use raftsman_protocol::Str;
 use raftsman_replica::stepped::SteppedReplicas;
@@ -26,7 +28,7 @@ const MAX_BATCH_BYTES: usize = 1_000_000;
 /// A broker's transaction coordinator, and what tasks do around it in a process.
 pub(super) struct TransactionCoordinator {
     pub coordinator: SteppedTransactions,
-    questions: Vec<(AskedBy, Question<Transactions>)>,
+    questions: Vec<(AskedBy, PendingRequest<Transactions>)>,
     /// Requests that wait until it is known that this broker was not replaced.
     unproven: Vec<(AskedBy, Asker, Request, ProofOfLeadership)>,
     /// Answers that are sent next.
@@ -161,7 +163,7 @@ impl BrokerProcess {
             Ok(ControllerReply::AllocateProducerIds(Ok(block))) => Ok(ProducerId(block.first_producer_id)),
             Ok(_) | Err(_) => Err(ErrorCode::CoordinatorNotAvailable),
         };
-        self.transactions.coordinator.answered(call, Answer::ProducerId(transactional_id, given));
+        self.transactions.coordinator.answered(call, CallResult::ProducerId(transactional_id, given));
     }
 
     pub(super) fn load_transactions(&mut self) {

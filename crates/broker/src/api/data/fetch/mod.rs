@@ -14,7 +14,7 @@ use raftsman_replica::Fetched;
 use raftsman_types::ErrorCode;
 
 use self::partitions::Partitions;
-use self::reading::{Answer, Answers, Terms};
+use self::reading::{FetchParameters, PartitionRead, PartitionReads};
 pub use self::sessions::FetchSessions;
 use crate::api::data::down_conversion;
 use crate::api::metadata_lag::await_metadata;
@@ -30,7 +30,7 @@ pub async fn handle(ctx: &Context, mut request: FetchRequest, version: i16) -> R
         return Ok(FetchResponse { error_code: ErrorCode::InvalidRequest.code(), ..Default::default() }.into());
     }
     let rack = std::mem::take(&mut request.rack_id);
-    let terms = Terms::new(ctx, &request, &rack, version);
+    let terms = FetchParameters::new(ctx, &request, &rack, version);
     let mut fetch = match ctx.state.fetch_sessions.begin(&mut request, version) {
         Ok(fetch) => fetch,
         Err(error) => return Ok(FetchResponse { error_code: error.code(), ..Default::default() }.into()),
@@ -64,14 +64,14 @@ pub async fn handle(ctx: &Context, mut request: FetchRequest, version: i16) -> R
 async fn convert(
     ctx: &Context,
     partitions: &Partitions,
-    answers: &mut Answers,
-    terms: Terms<'_>,
+    answers: &mut PartitionReads,
+    terms: FetchParameters<'_>,
     format: LegacyFormat,
 ) {
     let mut room = terms.bytes_max;
-    for (number, Answer { at, result, .. }) in answers {
+    for (number, PartitionRead { at, result, .. }) in answers {
         let (Some(at), Some(wanted), Ok(fetched)) = (*at, partitions.get(*number), &mut *result) else { continue };
-        let terms = down_conversion::Terms {
+        let terms = down_conversion::Conversion {
             format,
             first_offset: wanted.partition.fetch_offset,
             max_bytes: room.min(wanted.partition.partition_max_bytes.max(0) as usize),

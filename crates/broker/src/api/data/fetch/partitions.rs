@@ -9,7 +9,7 @@ use raftsman_types::{ErrorCode, Offset, TopicId};
 pub(super) const TOPIC_IDS_FROM: i16 = 13;
 
 /// A partition's number in its session.
-pub(super) type Number = u32;
+pub(super) type PartitionNumber = u32;
 
 /// How a client names a topic.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
@@ -20,7 +20,7 @@ pub(super) enum TopicKey {
 
 /// A partition that a client reads, and from where.
 #[derive(Debug)]
-pub(super) struct Wanted {
+pub(super) struct SessionPartition {
     pub topic: TopicKey,
     pub partition: FetchPartition,
     /// High watermark and start of the log as the client knows them. `None` before its first answer
@@ -33,12 +33,12 @@ pub(super) struct Wanted {
 /// the client does not know. Only these are read.
 #[derive(Debug, Default)]
 pub(super) struct Partitions {
-    wanted: Vec<Option<Wanted>>,
-    free: Vec<Number>,
+    wanted: Vec<Option<SessionPartition>>,
+    free: Vec<PartitionNumber>,
     /// In the order in which they are read.
-    due: VecDeque<Number>,
+    due: VecDeque<PartitionNumber>,
     /// Filled when a later request can change the partitions.
-    numbers: HashMap<(TopicKey, i32), Number>,
+    numbers: HashMap<(TopicKey, i32), PartitionNumber>,
 }
 
 impl Partitions {
@@ -53,7 +53,7 @@ impl Partitions {
 
     /// Prepares for [`update`](Self::update). A partition that was named twice counts once.
     pub fn index(&mut self) {
-        for number in 0..self.wanted.len() as Number {
+        for number in 0..self.wanted.len() as PartitionNumber {
             let Some(wanted) = self.get(number) else { continue };
             let key = (wanted.topic.clone(), wanted.partition.partition);
             if *self.numbers.entry(key).or_insert(number) != number {
@@ -65,7 +65,12 @@ impl Partitions {
 
     /// Applies the changes of a session's next request, and returns the numbers of partitions that are
     /// no longer read. Added and changed ones are due.
-    pub fn update(&mut self, topics: Vec<FetchTopic>, forgotten: Vec<ForgottenTopic>, version: i16) -> Vec<Number> {
+    pub fn update(
+        &mut self,
+        topics: Vec<FetchTopic>,
+        forgotten: Vec<ForgottenTopic>,
+        version: i16,
+    ) -> Vec<PartitionNumber> {
         let mut removed = Vec::new();
         for ForgottenTopic { topic, topic_id, partitions } in forgotten {
             let key = key(topic, TopicId(topic_id), version);
@@ -98,8 +103,8 @@ impl Partitions {
         removed
     }
 
-    fn add(&mut self, topic: TopicKey, partition: FetchPartition) -> Number {
-        let wanted = Some(Wanted { topic, partition, told: None, is_due: false });
+    fn add(&mut self, topic: TopicKey, partition: FetchPartition) -> PartitionNumber {
+        let wanted = Some(SessionPartition { topic, partition, told: None, is_due: false });
         let number = match self.free.pop() {
             Some(number) => {
                 self.wanted[number as usize] = wanted;
@@ -107,14 +112,14 @@ impl Partitions {
             }
             None => {
                 self.wanted.push(wanted);
-                self.wanted.len() as Number - 1
+                self.wanted.len() as PartitionNumber - 1
             }
         };
         self.make_due(number);
         number
     }
 
-    fn remove(&mut self, number: Number) {
+    fn remove(&mut self, number: PartitionNumber) {
         self.wanted[number as usize] = None;
         self.free.push(number);
     }
@@ -123,12 +128,12 @@ impl Partitions {
         self.wanted.len() - self.free.len()
     }
 
-    pub fn get(&self, number: Number) -> Option<&Wanted> {
+    pub fn get(&self, number: PartitionNumber) -> Option<&SessionPartition> {
         self.wanted.get(number as usize)?.as_ref()
     }
 
     /// Has a partition read next time. Nothing happens if it is not among them any more.
-    pub fn make_due(&mut self, number: Number) {
+    pub fn make_due(&mut self, number: PartitionNumber) {
         if let Some(Some(wanted)) = self.wanted.get_mut(number as usize)
             && !std::mem::replace(&mut wanted.is_due, true)
         {
@@ -137,7 +142,7 @@ impl Partitions {
     }
 
     /// Takes the partition to read next. If it has more to read, it must be put back.
-    pub fn next_due(&mut self) -> Option<Number> {
+    pub fn next_due(&mut self) -> Option<PartitionNumber> {
         let number = self.due.pop_front()?;
         if let Some(wanted) = &mut self.wanted[number as usize] {
             wanted.is_due = false;
@@ -146,7 +151,7 @@ impl Partitions {
     }
 
     /// Makes partitions that were taken due again, in this order and before all others.
-    pub fn put_back(&mut self, numbers: &[Number]) {
+    pub fn put_back(&mut self, numbers: &[PartitionNumber]) {
         let others = self.due.len();
         numbers.iter().for_each(|number| self.make_due(*number));
         self.due.rotate_right(self.due.len() - others);
@@ -154,15 +159,15 @@ impl Partitions {
 
     /// Puts the partitions whose records were sent behind the others, so that each gets its turn.
     /// They are among the first `read` ones.
-    pub fn rotate(&mut self, read: usize, was_sent: impl Fn(Number) -> bool) {
+    pub fn rotate(&mut self, read: usize, was_sent: impl Fn(PartitionNumber) -> bool) {
         let first = self.due.drain(..read.min(self.due.len()));
-        let (sent, rest): (Vec<Number>, Vec<Number>) = first.partition(|number| was_sent(*number));
+        let (sent, rest): (Vec<PartitionNumber>, Vec<PartitionNumber>) = first.partition(|number| was_sent(*number));
         rest.into_iter().rev().for_each(|number| self.due.push_front(number));
         self.due.extend(sent);
     }
 
     /// Notes what the client is told about a partition. Returns whether that is new to it.
-    pub fn tell(&mut self, number: Number, result: &Result<Fetched, ErrorCode>) -> bool {
+    pub fn tell(&mut self, number: PartitionNumber, result: &Result<Fetched, ErrorCode>) -> bool {
         let Some(Some(wanted)) = self.wanted.get_mut(number as usize) else { return false };
         let told = result.as_ref().ok().map(|fetched| (fetched.high_watermark, fetched.log_start_offset));
         let is_known = told.is_some() && wanted.told == told;
@@ -202,7 +207,7 @@ mod tests {
     }
 
     fn due(partitions: &mut Partitions) -> Vec<(i32, i64)> {
-        let numbers: Vec<Number> = std::iter::from_fn(|| partitions.next_due()).collect();
+        let numbers: Vec<PartitionNumber> = std::iter::from_fn(|| partitions.next_due()).collect();
         let wanted = numbers.iter().map(|number| &partitions.get(*number).unwrap().partition);
         wanted.map(|partition| (partition.partition, partition.fetch_offset)).collect()
     }

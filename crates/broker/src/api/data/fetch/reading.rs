@@ -8,7 +8,7 @@ use tokio::time::Instant;
 
 use super::empty_batches::fetch_records;
 use super::nearest::{is_in_sync, nearest};
-use super::partitions::{Number, TopicKey};
+use super::partitions::{PartitionNumber, TopicKey};
 use super::sessions::Session;
 use crate::api::Context;
 use crate::api::authorize::{Operation, Resource};
@@ -24,7 +24,7 @@ const FOLLOWERS_FROM: i16 = 11;
 
 /// What holds for all partitions of a request.
 #[derive(Clone, Copy)]
-pub(super) struct Terms<'a> {
+pub(super) struct FetchParameters<'a> {
     pub version: i16,
     /// The client's rack, if it has one.
     rack: &'a str,
@@ -37,10 +37,10 @@ pub(super) struct Terms<'a> {
     is_incremental: bool,
 }
 
-impl<'a> Terms<'a> {
-    pub fn new(ctx: &Context, request: &FetchRequest, rack: &'a str, version: i16) -> Terms<'a> {
+impl<'a> FetchParameters<'a> {
+    pub fn new(ctx: &Context, request: &FetchRequest, rack: &'a str, version: i16) -> FetchParameters<'a> {
         let bytes_max = (request.max_bytes.max(0) as usize).min(ctx.state.config.fetch_max_bytes);
-        Terms {
+        FetchParameters {
             version,
             rack,
             isolation: if request.isolation_level == 1 { Isolation::ReadCommitted } else { Isolation::ReadUncommitted },
@@ -53,7 +53,7 @@ impl<'a> Terms<'a> {
 }
 
 /// What a partition has for the client.
-pub(super) struct Answer {
+pub(super) struct PartitionRead {
     /// The partition, if the broker knows it.
     pub at: Option<TopicIdPartition>,
     pub result: Result<Fetched, ErrorCode>,
@@ -61,7 +61,7 @@ pub(super) struct Answer {
     pub nearest: Option<BrokerId>,
 }
 
-pub(super) type Answers = BTreeMap<Number, Answer>;
+pub(super) type PartitionReads = BTreeMap<PartitionNumber, PartitionRead>;
 
 /// The result of reading all due partitions once.
 struct Pass {
@@ -72,8 +72,13 @@ struct Pass {
 
 /// Reads the partitions that are due until there is enough for an answer or its time has come. With
 /// `is_kept` partitions without news are not due in the session's next request.
-pub(super) async fn read(ctx: &Context, session: &mut Session, terms: Terms<'_>, is_kept: bool) -> Answers {
-    let mut answers = Answers::new();
+pub(super) async fn read(
+    ctx: &Context,
+    session: &mut Session,
+    terms: FetchParameters<'_>,
+    is_kept: bool,
+) -> PartitionReads {
+    let mut answers = PartitionReads::new();
     // Most requests are answered at once, and waiting has a price for each partition.
     let mut watches = is_kept;
     loop {
@@ -100,9 +105,9 @@ pub(super) async fn read(ctx: &Context, session: &mut Session, terms: Terms<'_>,
 async fn read_due(
     ctx: &Context,
     session: &mut Session,
-    terms: Terms<'_>,
+    terms: FetchParameters<'_>,
     watches: bool,
-    answers: &mut Answers,
+    answers: &mut PartitionReads,
 ) -> Pass {
     let mut pass = Pass { bytes: 0, is_urgent: false };
     // A later pass has to replace all answers of the one before.
@@ -142,7 +147,7 @@ async fn read_due(
             }
             Err(_) => pass.is_urgent = true,
         }
-        answers.insert(number, Answer { at: at.ok(), result, nearest });
+        answers.insert(number, PartitionRead { at: at.ok(), result, nearest });
     }
     session.partitions.put_back(&unfinished);
     pass
@@ -176,7 +181,7 @@ async fn read_one(
     ctx: &Context,
     at: TopicIdPartition,
     partition: &FetchPartition,
-    terms: Terms<'_>,
+    terms: FetchParameters<'_>,
     room: usize,
     at_least_one: bool,
 ) -> Result<Fetched, ErrorCode> {

@@ -6,7 +6,7 @@ use raftsman_protocol::messages::fetch::{
 use raftsman_types::ErrorCode;
 
 use super::partitions::TopicKey;
-use super::reading::{Answer, Answers};
+use super::reading::{PartitionRead, PartitionReads};
 use super::sessions::Fetch;
 use crate::api::Context;
 use crate::api::cluster::leader_hints::LeaderHints;
@@ -17,7 +17,7 @@ const LEADER_HINTS_FROM: i16 = 12;
 const ENDPOINTS_FROM: i16 = 16;
 
 /// Builds the response and keeps the session for the client's next request.
-pub(super) fn respond(ctx: &Context, mut fetch: Fetch<'_>, answers: Answers, version: i16) -> FetchResponse {
+pub(super) fn respond(ctx: &Context, mut fetch: Fetch<'_>, answers: PartitionReads, version: i16) -> FetchResponse {
     let image = ctx.state.metadata.load();
     let mut hints = LeaderHints::new(ctx, &image, version >= LEADER_HINTS_FROM);
     let is_incremental = fetch.is_incremental();
@@ -64,7 +64,7 @@ fn aborted_transaction(aborted: raftsman_log::AbortedTransaction) -> AbortedTran
     AbortedTransaction { producer_id: aborted.producer_id.0, first_offset: aborted.first_offset }
 }
 
-fn partition_data(partition_index: i32, answer: Answer, hints: &mut LeaderHints<'_>) -> PartitionData {
+fn partition_data(partition_index: i32, answer: PartitionRead, hints: &mut LeaderHints<'_>) -> PartitionData {
     match answer.result {
         Ok(fetched) => PartitionData {
             partition_index,

@@ -34,7 +34,7 @@ pub struct FetchSessions {
 
 #[derive(Default)]
 struct AllSessions {
-    by_id: HashMap<i32, Kept>,
+    by_id: HashMap<i32, CachedSession>,
     /// The number of partitions and the id of each session.
     by_size: BTreeSet<(usize, i32)>,
     swept: Option<Instant>,
@@ -42,7 +42,7 @@ struct AllSessions {
     partitions: usize,
 }
 
-struct Kept {
+struct CachedSession {
     /// That of the client's next request.
     epoch: i32,
     used: Instant,
@@ -145,7 +145,8 @@ impl FetchSessions {
                 break id;
             }
         };
-        let kept = Kept { epoch: FIRST + 1, used: Instant::now(), has_topic_ids, partitions, session: Some(session) };
+        let kept =
+            CachedSession { epoch: FIRST + 1, used: Instant::now(), has_topic_ids, partitions, session: Some(session) };
         all.insert(id, kept);
         id
     }
@@ -159,7 +160,7 @@ impl FetchSessions {
         if kept.partitions != partitions
             && let Some(kept) = all.remove(id)
         {
-            all.insert(id, Kept { partitions, ..kept });
+            all.insert(id, CachedSession { partitions, ..kept });
         }
         if all.partitions > PARTITIONS_MAX {
             all.remove(id);
@@ -168,13 +169,13 @@ impl FetchSessions {
 }
 
 impl AllSessions {
-    fn insert(&mut self, id: i32, kept: Kept) {
+    fn insert(&mut self, id: i32, kept: CachedSession) {
         self.partitions += kept.partitions;
         self.by_size.insert((kept.partitions, id));
         self.by_id.insert(id, kept);
     }
 
-    fn remove(&mut self, id: i32) -> Option<Kept> {
+    fn remove(&mut self, id: i32) -> Option<CachedSession> {
         let kept = self.by_id.remove(&id)?;
         self.partitions -= kept.partitions;
         self.by_size.remove(&(kept.partitions, id));
@@ -252,7 +253,13 @@ mod tests {
             for (id, partitions) in [(1, 5), (2, 3)] {
                 all.insert(
                     id,
-                    Kept { epoch: 1, used, has_topic_ids: true, partitions, session: Some(Session::default()) },
+                    CachedSession {
+                        epoch: 1,
+                        used,
+                        has_topic_ids: true,
+                        partitions,
+                        session: Some(Session::default()),
+                    },
                 );
             }
             let fits = all.make_room(2, partitions, used + after);

@@ -15,7 +15,7 @@ pub(super) use self::racks::ReplicaRacks;
 use super::Partitions;
 
 /// A partition, by its topic's id and its index.
-type Place = (Uuid, i32);
+type PartitionId = (Uuid, i32);
 
 /// A way to divide partitions.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -6,16 +6,16 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use raftsman_types::Uuid;
 
-use super::{Candidate, Place};
+use super::{Candidate, PartitionId};
 
 /// The racks with a replica of each partition. Empty if no member names its rack.
-pub(in crate::groups::consumer) type ReplicaRacks<'a> = BTreeMap<Place, BTreeSet<&'a str>>;
+pub(in crate::groups::consumer) type ReplicaRacks<'a> = BTreeMap<PartitionId, BTreeSet<&'a str>>;
 
 /// A partition that a member could trade. Those that change their member anyway come first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Offer {
     is_kept: bool,
-    place: Place,
+    place: PartitionId,
     member: usize,
 }
 
@@ -24,7 +24,7 @@ type Offers<'a> = BTreeMap<&'a str, BTreeMap<&'a BTreeSet<&'a str>, BTreeSet<Off
 
 /// Changes what members are `given`. Each step brings more partitions near their members, so the
 /// steps end.
-pub(super) fn localize(members: &[Candidate<'_>], racks: &ReplicaRacks<'_>, given: &mut [BTreeSet<Place>]) {
+pub(super) fn localize(members: &[Candidate<'_>], racks: &ReplicaRacks<'_>, given: &mut [BTreeSet<PartitionId>]) {
     if racks.is_empty() {
         return;
     }
@@ -43,7 +43,7 @@ struct Trade<'a> {
     /// The positions of the members that take part.
     peers: &'a [usize],
     racks: &'a ReplicaRacks<'a>,
-    given: &'a mut [BTreeSet<Place>],
+    given: &'a mut [BTreeSet<PartitionId>],
 }
 
 impl<'a> Trade<'a> {

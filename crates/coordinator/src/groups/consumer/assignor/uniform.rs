@@ -6,7 +6,7 @@ use std::time::Duration;
 use raftsman_types::Uuid;
 
 use super::racks::localize;
-use super::{Candidate, Partitions, Place, ReplicaRacks, subscribers};
+use super::{Candidate, PartitionId, Partitions, ReplicaRacks, subscribers};
 
 /// Balance comes first, then racks, then that partitions stay where they are.
 pub(super) fn assign(
@@ -15,7 +15,7 @@ pub(super) fn assign(
     racks: &ReplicaRacks<'_>,
 ) -> Vec<Partitions> {
     let Some(first) = members.first() else { return Vec::new() };
-    let mut plan = Plan::keep(members, counts);
+    let mut plan = Distribution::keep(members, counts);
     // Sets are mostly shared, and equal without being compared.
     let are_alike =
         members.iter().all(|member| std::ptr::eq(&*member.topics, &*first.topics) || member.topics == first.topics);
@@ -28,21 +28,21 @@ pub(super) fn assign(
     plan.given.into_iter().map(by_topic).collect()
 }
 
-struct Plan<'a> {
+struct Distribution<'a> {
     members: &'a [Candidate<'a>],
-    given: Vec<BTreeSet<Place>>,
+    given: Vec<BTreeSet<PartitionId>>,
     /// Partitions that are in nobody's share.
-    free: BTreeSet<Place>,
+    free: BTreeSet<PartitionId>,
 }
 
-impl<'a> Plan<'a> {
+impl<'a> Distribution<'a> {
     /// Everyone keeps what it has, as far as it subscribes to it and it exists.
-    fn keep(members: &'a [Candidate<'a>], counts: &BTreeMap<Uuid, i32>) -> Plan<'a> {
+    fn keep(members: &'a [Candidate<'a>], counts: &BTreeMap<Uuid, i32>) -> Distribution<'a> {
         let mut seen = HashSet::new();
         let distinct = members.iter().filter(|member| seen.insert(Rc::as_ptr(&member.topics)));
         let wanted: BTreeSet<Uuid> = distinct.flat_map(|member| member.topics.iter().copied()).collect();
         let all = wanted.into_iter().filter_map(|topic| Some((topic, *counts.get(&topic)?)));
-        let mut free: BTreeSet<Place> =
+        let mut free: BTreeSet<PartitionId> =
             all.flat_map(|(topic, count)| (0..count).map(move |index| (topic, index))).collect();
         let mut given = Vec::with_capacity(members.len());
         for member in members {
@@ -50,7 +50,7 @@ impl<'a> Plan<'a> {
             let places = targets.flat_map(|(topic, partitions)| partitions.iter().map(|index| (*topic, *index)));
             given.push(places.filter(|place| free.remove(place)).collect());
         }
-        Plan { members, given, free }
+        Distribution { members, given, free }
     }
 
     /// All members subscribe to the same topics: each gets its share, and those that have most get what is left over. Where there is
@@ -87,8 +87,8 @@ impl<'a> Plan<'a> {
     /// give to them, until nobody can be helped. This ends, because each gift makes the shares more equal.
     fn share_by_subscription(&mut self) {
         let subscribers = subscribers(self.members);
-        let few_first = |(topic, _): &Place| subscribers.get(topic).map_or(0, Vec::len);
-        let mut free: Vec<Place> = std::mem::take(&mut self.free).into_iter().collect();
+        let few_first = |(topic, _): &PartitionId| subscribers.get(topic).map_or(0, Vec::len);
+        let mut free: Vec<PartitionId> = std::mem::take(&mut self.free).into_iter().collect();
         free.sort_by_key(few_first);
         for of_topic in free.chunk_by(|one, next| one.0 == next.0) {
             let mut loads = self.loads(subscribers.get(&of_topic[0].0).map(Vec::as_slice).unwrap_or_default());
@@ -110,7 +110,7 @@ impl<'a> Plan<'a> {
         let mut has_given = false;
         for (topic, subscribers) in subscribers {
             let mut loads = self.loads(subscribers);
-            let mut owners: BTreeMap<Place, usize> = BTreeMap::new();
+            let mut owners: BTreeMap<PartitionId, usize> = BTreeMap::new();
             for owner in subscribers {
                 owners.extend(self.given[*owner].range((*topic, 0)..=(*topic, i32::MAX)).map(|place| (*place, *owner)));
             }
@@ -131,7 +131,7 @@ impl<'a> Plan<'a> {
     }
 }
 
-fn by_topic(places: BTreeSet<Place>) -> Partitions {
+fn by_topic(places: BTreeSet<PartitionId>) -> Partitions {
     let mut partitions = Partitions::new();
     for (topic, index) in places {
         partitions.entry(topic).or_default().insert(index);

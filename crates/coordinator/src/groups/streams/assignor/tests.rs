@@ -1,14 +1,14 @@
-use super::super::topology::Work;
+use super::super::topology::SubtopologyTasks;
 use super::*;
 
 const ROLES: [(&str, Role); 3] = [("s", Role::Standby), ("w", Role::Warmup), ("", Role::Active)];
 
 /// The plan `a=3 b=2!`, where `!` marks a subtopology with state.
-fn plan(text: &str) -> Plan {
+fn plan(text: &str) -> TaskPlan {
     let work = |word: &str| {
         let (id, tasks) = word.split_once('=').unwrap();
         let is_stateful = tasks.ends_with('!');
-        (Str::copy_from(id), Work { tasks: tasks.trim_end_matches('!').parse().unwrap(), is_stateful })
+        (Str::copy_from(id), SubtopologyTasks { tasks: tasks.trim_end_matches('!').parse().unwrap(), is_stateful })
     };
     text.split_whitespace().map(work).collect()
 }

@@ -1,6 +1,6 @@
 use raftsman_broker::coordinator::stepped::is_temporary;
 use raftsman_broker::share::stepped::{batches, found, with_any};
-use raftsman_coordinator::share_partition::{AcknowledgedBatch, Found, KeptPartition, Limits, Wish};
+use raftsman_coordinator::share_partition::{AcknowledgedBatch, AcquireRequest, BatchRange, KeptPartition, Limits};
 use raftsman_coordinator::share_state::{Action, Key, Reply, Request, Stored};
 use raftsman_protocol::Str;
 use raftsman_replica::{FetchError, FetchRead, Isolation, ReplicaRole};
@@ -233,9 +233,13 @@ impl BrokerProcess {
             if batches.is_empty() {
                 return Ok(SharePortion::default());
             }
-            let found: Vec<Found> = batches.iter().map(|batch| found(batch, &fetched)).collect();
-            let wish =
-                Wish { member: &request.member, records_max: request.records_max, is_strict: true, batch_size: 3 };
+            let found: Vec<BatchRange> = batches.iter().map(|batch| found(batch, &fetched)).collect();
+            let wish = AcquireRequest {
+                member: &request.member,
+                records_max: request.records_max,
+                is_strict: true,
+                batch_size: 3,
+            };
             machine.trim(fetched.log_start_offset);
             let acquired = machine.acquire(now, limits, wish, from, &found);
             if !acquired.is_empty() {
