@@ -17,7 +17,7 @@ pub enum Incident {
         group: Str,
         cause: RebalanceCause,
     },
-    /// A member was removed against its will. The group rebalances.
+    /// A member was removed because it missed a deadline. The group rebalances.
     Expelled {
         group: Str,
         client: Client,
@@ -63,7 +63,7 @@ pub enum Incident {
     },
 }
 
-/// A member of a group, and the client that speaks for it.
+/// A member of a group, and its client.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Client {
     /// Empty for a new member that has no id yet.
@@ -80,11 +80,12 @@ pub enum RebalanceCause {
     /// reason (KIP-800).
     Changed(Client, Option<Str>),
     TopicsChanged,
-    /// The same for streams groups, whose tasks also move when they are warmed up.
+    /// The topics, settings or tasks of a streams group have changed. Tasks also move when they are
+    /// warmed up.
     TasksChanged,
 }
 
-/// What a member has not done in time.
+/// The deadline that a member has missed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Missed {
     Heartbeat,

@@ -28,7 +28,8 @@ impl ClientPattern {
     /// # Errors
     /// As for [`ClientPattern::of_topics`].
     pub fn of_ids(pattern: &str) -> Result<ClientPattern, String> {
-        // By itself first: a bracket too many would go with those around it.
+        // The pattern is compiled alone first: an unbalanced bracket could pair with the ones that
+        // `whole` adds.
         let rust = || Regex::new(pattern).ok().and_then(|_| whole(pattern, true));
         NamePattern::new(pattern).map(Syntax::Re2).or_else(|reason| rust().ok_or(reason)).map(ClientPattern)
     }

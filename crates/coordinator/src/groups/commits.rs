@@ -52,9 +52,9 @@ impl Groups {
         turn.reply(caller.request, Reply::OffsetCommit(reply));
     }
 
-    /// A zombie is kept out by member and generation, if the client sends them (KIP-447). Unlike
-    /// other commits, these may come while the members wait for a new assignment, and do not renew a
-    /// session.
+    /// Decides a TxnOffsetCommit. Member id and generation fence zombies, if the client sends them
+    /// (KIP-447). Unlike other commits, these may come while the members wait for a new assignment,
+    /// and do not renew a session.
     pub(super) fn commit_in_transaction(
         &mut self,
         turn: &mut Turn<'_>,
@@ -81,7 +81,7 @@ impl Groups {
         turn.reply(caller.request, Reply::OffsetCommit(reply));
     }
 
-    /// Decides a commit, for groups with epochs after a check of the sender. Classic groups have
+    /// Decides a commit. The sender is checked here for groups with epochs; classic groups have
     /// checked it before.
     fn decide_checked_commit(
         &self,
@@ -129,7 +129,8 @@ impl Groups {
             let sender = group.member(member_id);
             let inputs = sender.map(|member| group.outdated_inputs(member, &self.deleted_topics)).unwrap_or_default();
             let is_outdated = |topic: &OffsetCommitRequestTopic, partition: i32| {
-                // Offsets of a deleted topic go when the tasks are marked, so a later one than 0 is of another topic.
+                // A deleted topic's offsets are removed when its tasks are marked, so a stored
+                // offset above 0 belongs to another topic.
                 inputs.contains(&(topic.name.clone(), partition)) && stored(topic, partition).unwrap_or(0) == 0
                     || sender.is_some() && self.deleted_topics.is_unwritten(&request.group_id, &topic.name)
             };

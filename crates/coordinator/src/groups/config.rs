@@ -21,11 +21,8 @@ pub struct CoordinatorConfig {
     pub offsets_retention_ms: i64,
     /// `offsets.retention.check.interval.ms`: how often expired offsets are deleted.
     pub offsets_retention_check_interval: Duration,
-    /// Settings of consumer groups.
     pub consumer: ConsumerGroupConfig,
-    /// Settings of share groups.
     pub share: ShareGroupConfig,
-    /// Settings of streams groups.
     pub streams: StreamsGroupConfig,
 }
 

@@ -24,7 +24,7 @@ pub(super) fn subscription(bytes: Bytes) -> Option<ConsumerProtocolSubscription>
     read(bytes)
 }
 
-/// Reads an assignment. No bytes at all are an empty one.
+/// Reads an assignment. Zero bytes are an empty assignment.
 pub(super) fn assignment(bytes: Bytes) -> Option<ConsumerProtocolAssignment> {
     if bytes.is_empty() { Some(ConsumerProtocolAssignment::default()) } else { read(bytes) }
 }
@@ -35,7 +35,8 @@ fn read<M: Message>(bytes: Bytes) -> Option<M> {
     M::decode(&mut r, version).ok()
 }
 
-/// A newer version only appends to what the newest known one holds.
+/// Reads the version, capped at the newest known one. That is safe because versions only append
+/// fields.
 fn known_version<M: Message>(r: &mut Reader) -> Option<i16> {
     let version = r.i16().ok().filter(|version| *version >= 0)?;
     Some(min(version, *M::VERSIONS.end()))

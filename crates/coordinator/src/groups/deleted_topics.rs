@@ -22,7 +22,7 @@ pub(super) struct DeletedTopics {
     recent: VecDeque<DeletedTopic>,
     /// The topics that the records of the current turn are about.
     writing: Vec<DeletedTopic>,
-    /// For each group that waits for a retry, the topics that it is about.
+    /// The topics still to be written for each group that waits for a retry.
     unwritten: HashMap<Str, Vec<DeletedTopic>>,
 }
 
@@ -49,7 +49,8 @@ impl DeletedTopics {
         self.writing = topics;
     }
 
-    /// The log has refused the turn's records. Returns whether these were about deleted topics.
+    /// Schedules a retry if the records that the log has refused were about deleted topics. Returns
+    /// whether they were.
     pub fn retry_later(&mut self, turn: &mut Turn<'_>, subject: &Subject) -> bool {
         if self.writing.is_empty() {
             return false;

@@ -11,10 +11,11 @@ use crate::Incident;
 
 /// About how many tombstones one pass writes. The next pass writes the rest.
 const RECORDS_PER_PASS: usize = 1_000;
-/// How long other requests get between two passes.
+/// The pause between two passes, in which other requests are served.
 const PAUSE: Duration = Duration::from_millis(50);
 
-/// The next pass goes on at the group `unfinished` soon, or starts from the first after the interval.
+/// Schedules the next pass: soon and from the group `unfinished`, or after the interval and from
+/// the first group.
 pub(super) fn schedule(turn: &mut Turn<'_>, unfinished: Option<Str>) {
     let after = if unfinished.is_some() { PAUSE } else { turn.config.offsets_retention_check_interval.max(PAUSE) };
     turn.deadlines.set(turn.now.monotonic + after, &unfinished.unwrap_or_default(), Timer::Expiry);

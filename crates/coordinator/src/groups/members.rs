@@ -11,7 +11,7 @@ pub trait StoredMember: Debug + Clone + Default + PartialEq {
     /// Sums over all members, so that a heartbeat need not look at each of them.
     type Totals: Debug + Clone + Default + PartialEq;
 
-    /// Whether the records make a member, and not only the rest of one.
+    /// Whether the records form a member, and are not just leftovers of a removed one.
     fn exists(&self) -> bool;
 
     /// Its `group.instance.id`.
@@ -34,7 +34,7 @@ pub(super) struct Members<M: StoredMember> {
 }
 
 impl<M: StoredMember> Members<M> {
-    /// Changes what is stored of a member. Nothing is left of one without records.
+    /// Changes what is stored of a member. A member without any record is removed.
     pub fn change(&mut self, id: &Str, change: impl FnOnce(&mut M)) {
         let (before, nobody) = (self.by_id.get(id).cloned().unwrap_or_default(), M::default());
         let mut after = M::clone(&before);
@@ -74,7 +74,7 @@ impl<M: StoredMember> Members<M> {
         &self.totals
     }
 
-    /// The ids of all of which something is stored.
+    /// The ids of all members with any record, leftovers included.
     pub fn stored(&self) -> impl Iterator<Item = &Str> {
         self.by_id.keys()
     }

@@ -1,8 +1,9 @@
 //! Groups and the offsets committed for them: the machine behind `__consumer_offsets`.
 //!
-//! There are two protocols. Classic groups divide their partitions themselves: durable is the generation that comes out, while
-//! sessions and the rebalance under way are only in memory ([`classic`]). Of consumer groups (KIP-848) everything but timers is
-//! durable ([`consumer`]), and of share groups (KIP-932, [`share`]) and streams groups (KIP-1071, [`streams`]). Functions in `offsets` read the state and decide records; none changes it.
+//! Members of a [`classic`] group divide the partitions themselves. Only the resulting generation
+//! is stored; sessions and the current rebalance are in memory. Of [`consumer`] groups (KIP-848),
+//! [`share`] groups (KIP-932) and [`streams`] groups (KIP-1071) everything but timers is stored.
+//! Functions in `offsets` read the state and decide records; none changes it.
 //!
 //! Reading order: [`Request`], [`State`], `serve`, `classic`, `consumer`, `offsets`.
 
@@ -51,7 +52,7 @@ pub use streams::{
 };
 use topic_changes::TopicChanges;
 
-/// What the groups of one partition have only in memory.
+/// The in-memory state of one partition's groups.
 #[derive(Debug, Default)]
 pub struct Groups {
     classic: HashMap<Str, Group>,
@@ -62,16 +63,15 @@ pub struct Groups {
     has_image: bool,
     topic_changes: TopicChanges,
     deleted_topics: DeletedTopics,
-    /// Consumer groups of which a member has left partitions behind that nobody got yet.
+    /// Consumer groups in which a departed member's partitions are still unassigned.
     orphaned: HashSet<Str>,
     streams: HashMap<Str, SoftState>,
     /// Until when share groups wait for the answer to the initialization of their new partitions.
     share_initializations: HashMap<Str, MonotonicTime>,
 }
 
-/// One turn of this machine.
 type Turn<'a> = runtime::Turn<'a, Groups>;
-/// What its log adds up to.
+/// The result of replaying the partition's log.
 type Stored = runtime::Stored<Groups>;
 
 /// What groups wait for.
@@ -81,19 +81,19 @@ pub enum Timer {
     Join,
     /// Members that were told their assignment is ready must have fetched it.
     Sync,
-    /// A member must have been heard of.
+    /// A classic member's session ends.
     Session(Str),
-    /// A member that was given its id must have joined with it.
+    /// A member id that was handed out expires unless a member has joined with it.
     Pending(Str),
-    /// A member of a consumer group must have done something.
+    /// A deadline of a member of a consumer, share or streams group.
     Member(Str, Wait),
-    /// Expired offsets are looked for, in all groups from the timer's name on.
+    /// Starts a search for expired offsets, from the group that the timer names.
     Expiry,
-    /// What the log has refused about deleted topics is written again.
+    /// Retries a write about deleted topics that the log has refused.
     DeletedTopics,
 }
 
-/// What groups ask of others.
+/// Requests that groups send to other nodes.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Call {
     /// Create the internal topics of a streams group.
@@ -102,10 +102,10 @@ pub enum Call {
     InitializeSharePartitions(NewSharePartitions),
 }
 
-/// The answers.
+/// The results of [`Call`]s.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum CallResult {
-    /// The topics of a streams group exist, or the reason why some do not.
+    /// The topics of a streams group were created, unless `failure` says why not.
     TopicsCreated { group_id: Str, failure: Option<String> },
     /// The partitions that have a start offset now. Those that failed are missing.
     SharePartitionsInitialized(NewSharePartitions),
@@ -127,7 +127,7 @@ impl Machine for Groups {
         state.replay(record);
     }
 
-    /// Members get a whole session to show up.
+    /// Members of loaded groups start with a full session.
     fn load(turn: &mut Turn<'_>) -> Groups {
         let mut groups = Groups::default();
         for (id, stored) in turn.state.groups() {
@@ -197,7 +197,8 @@ impl Machine for Groups {
         }
     }
 
-    /// Only classic groups are ahead of the log, groups that become or cease to be one, and the deletion of topics.
+    /// Memory is ahead of the log only for classic groups, groups that change their protocol, and
+    /// deleted topics.
     fn refused(&mut self, turn: &mut Turn<'_>, subject: &Subject) -> Vec<RequestId> {
         if self.deleted_topics.retry_later(turn, subject) {
             return Vec::new();
@@ -242,7 +243,7 @@ impl Machine for Groups {
 }
 
 impl Groups {
-    /// Makes the memory of a group from what is stored. Members get a whole session to show up.
+    /// Builds a group's in-memory state from what is stored. Members start with a full session.
     fn load_group(&mut self, turn: &mut Turn<'_>, id: &Str, stored: &StoredGroup) {
         if let Some(group) = stored.consumer.as_ref().filter(|group| group.exists()) {
             self.expect_members(turn, id, group);
@@ -255,8 +256,8 @@ impl Groups {
         }
     }
 
-    /// Members learn of it with their next heartbeats. After loading, it is the first that the
-    /// machine hears of topics and settings, so members get the session that their group has.
+    /// Takes new metadata; members learn of it with their next heartbeats. The first image after
+    /// loading brings the groups' own settings, so sessions are restarted with those.
     fn topics_changed(&mut self, turn: &mut Turn<'_>, image: &Arc<MetadataImage>) {
         self.topic_changes.note(&self.image, image);
         self.image = Arc::clone(image);

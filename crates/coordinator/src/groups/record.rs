@@ -11,11 +11,11 @@ use crate::runtime::{self, RecordError, read_versioned, versioned};
 
 const OFFSET_COMMIT_KEY: i16 = 1;
 const GROUP_METADATA_KEY: i16 = 2;
-/// The newest value without tagged fields. Kafka writes it for both kinds.
+/// The newest value version without tagged fields. Kafka writes it for offsets and for groups.
 const PLAIN_VALUE: i16 = 3;
-/// The only value with an expiry time.
+/// The only value version with an expiry time.
 const EXPIRING_OFFSET_VALUE: i16 = 1;
-/// The first value that can name the topic's id.
+/// The first value version with a topic id.
 const TOPIC_ID_OFFSET_VALUE: i16 = 4;
 
 /// One record of `__consumer_offsets`. A `None` value is a tombstone.
@@ -23,39 +23,32 @@ const TOPIC_ID_OFFSET_VALUE: i16 = 4;
 pub enum Record {
     /// A committed offset.
     Offset {
-        /// The group it was committed for.
         group: Str,
-        /// The topic's name.
         topic: Str,
-        /// The partition's index.
         partition: i32,
         /// The offset and what was committed with it.
         value: Option<OffsetCommitValue>,
     },
     /// A classic group as of its last assignment, or of becoming empty.
     Group {
-        /// The group.
         group: Str,
         /// Its generation and members.
         value: Option<GroupMetadataValue>,
     },
     /// A part of a consumer group (KIP-848).
     Consumer {
-        /// The group.
         group: Str,
         /// The part, with its value.
         change: Change,
     },
     /// A part of a share group (KIP-932).
     Share {
-        /// The group.
         group: Str,
         /// The part, with its value.
         change: ShareChange,
     },
     /// A part of a streams group (KIP-1071).
     Streams {
-        /// The group.
         group: Str,
         /// The part, with its value.
         change: streams::Change,
@@ -77,7 +70,7 @@ pub enum RecordKey {
     Streams(Str, streams::ChangeKey),
 }
 
-/// What an answer about a group may be judged by.
+/// The part of a group that an answer can depend on.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub enum Subject {
     /// The group's generation or epoch, members and assignments.

@@ -48,7 +48,8 @@ pub enum Request {
     TxnOffsetCommit(TransactionalProducer, OffsetCommitRequest),
     /// Reads offsets. Every topic has its name, and its id if known.
     OffsetFetch(OffsetFetchRequestGroup),
-    /// The same, but an offset that an open transaction may change is refused with UNSTABLE_OFFSET_COMMIT (KIP-447).
+    /// Like `OffsetFetch`, but an offset that an open transaction may change is refused with
+    /// UNSTABLE_OFFSET_COMMIT (KIP-447).
     StableOffsetFetch(OffsetFetchRequestGroup),
     /// Deletes single offsets.
     OffsetDelete(OffsetDeleteRequest),
@@ -62,9 +63,11 @@ pub enum Request {
     ShareGroupHeartbeat(ShareGroupHeartbeatRequest),
     /// Describes a share group and its members.
     DescribeShareGroup(Str),
-    /// Lists the topics that a share group has read, perhaps after a change. The group must be empty for that.
+    /// Applies a change to the topics that a share group has read, and lists them. A change needs
+    /// an empty group.
     ShareGroupTopics(Str, ShareTopicsChange),
-    /// A heartbeat of a streams group's member, also to join and to leave (KIP-1071), with who it is.
+    /// A heartbeat of a streams group's member, also to join and to leave (KIP-1071), with the
+    /// client's identity.
     StreamsGroupHeartbeat(StreamsGroupHeartbeatRequest, Creator),
     /// Describes a streams group and its members.
     DescribeStreamsGroup(Str),
@@ -222,7 +225,7 @@ impl Request {
     /// The error as consumers expect it from this API. They only retry after errors they expect, and stop at others.
     fn expected_error(&self, error: ErrorCode) -> ErrorCode {
         match (self, error) {
-            // Its session begins when the group is loaded.
+            // The member's session starts only when the group is loaded, so it has nothing to do.
             (Request::Heartbeat(_), ErrorCode::CoordinatorLoadInProgress) => ErrorCode::None,
             // The current rebalance is lost: the member has to join again.
             (Request::SyncGroup(_), ErrorCode::CoordinatorLoadInProgress) => ErrorCode::RebalanceInProgress,

@@ -112,7 +112,7 @@ impl Groups {
             }
         }
         if request.member_id.is_empty() && streams_group(turn.state, &request.group_id).is_some() {
-            // It is empty, and its name becomes that of a classic group.
+            // The streams group is empty, so a classic group takes over its name.
             let stored = turn.state.group(&request.group_id).and_then(|stored| stored.streams.as_deref());
             let mut draft = streams::Draft::of(&request.group_id, stored);
             draft.dissolve();
@@ -168,7 +168,8 @@ impl Groups {
         let unknown = ErrorCode::UnknownMemberId;
         match self.classic.get_mut(&request.group_id) {
             Some(group) => group.leave(turn, caller, request),
-            // The error stands with each member, or for versions without a list of them on top.
+            // The error is reported for each member, or at the top level in versions without a
+            // member list.
             None if request.members.is_empty() => {
                 turn.reply(caller.request, Reply::LeaveGroup(classic::left(unknown, Vec::new())));
             }
@@ -260,8 +261,8 @@ impl Groups {
             }
             group => {
                 turn.write(decide_delete_group(turn.stored, group_id));
-                // A group with a record goes when its tombstone is in the log; one without goes at once, and with it the
-                // member ids that were handed out and not used yet.
+                // A group with a record is removed when its tombstone is in the log. One without is
+                // removed at once, together with its unused member ids.
                 if stored.is_none_or(|stored| stored.metadata.is_none())
                     && let Some(group) = group
                 {

@@ -11,7 +11,7 @@ use super::streams::StreamsGroup;
 use super::tally::{Delta, Tally};
 use super::{Record, StreamsChange};
 
-/// What the records of one `__consumer_offsets` partition add up to. Only [`State::replay`] changes it.
+/// The result of replaying one `__consumer_offsets` partition. Only [`State::replay`] changes it.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct State {
     groups: BTreeMap<Str, StoredGroup>,
@@ -112,7 +112,6 @@ impl State {
         }
     }
 
-    /// What is stored of one group.
     pub fn group(&self, group: &str) -> Option<&StoredGroup> {
         self.groups.get(group)
     }
@@ -122,7 +121,7 @@ impl State {
         self.groups.iter()
     }
 
-    /// The same, from this name on.
+    /// Like `groups`, from this name on.
     pub(super) fn groups_from(&self, first: Str) -> impl Iterator<Item = (&Str, &StoredGroup)> {
         self.groups.range(first..)
     }

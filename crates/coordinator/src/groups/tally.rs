@@ -23,7 +23,8 @@ impl Delta {
         };
     }
 
-    /// What stops and what starts to count when a record is replaced; nothing if it is the same.
+    /// The old value to remove from totals and the new one to add when a record is replaced;
+    /// nothing if they are the same.
     pub fn between<'a, T>(
         before: Option<&'a Arc<T>>,
         after: Option<&'a Arc<T>>,
@@ -69,7 +70,7 @@ impl<K: Ord + Clone> Tally<K> {
         self.0.keys()
     }
 
-    /// The same, from `first` on.
+    /// The keys that occur, from `first` on.
     pub fn keys_from(&self, first: K) -> impl Iterator<Item = &K> {
         self.0.range::<_, K>(first..).map(|(key, _)| key)
     }

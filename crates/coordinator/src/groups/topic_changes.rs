@@ -13,7 +13,7 @@ const NAMES_MAX: usize = 10_000;
 pub(super) struct TopicChanges {
     /// Topics that were created or deleted, have grown or have other replicas, oldest first.
     names: Vec<Arc<str>>,
-    /// For each group that has checked its topics, how many of the names that covers.
+    /// For each group that has checked its topics, how many of `names` the check covered.
     checked: HashMap<Str, usize>,
 }
 
@@ -43,7 +43,7 @@ impl TopicChanges {
         is_concerned
     }
 
-    /// The group agrees with the newest metadata.
+    /// Notes that the group has checked its topics against the newest metadata.
     pub fn mark_checked(&mut self, group_id: &Str) {
         self.checked.insert(group_id.clone(), self.names.len());
     }

@@ -23,7 +23,6 @@ impl<T: Ord> Deadlines<T> {
         self.entries.insert((at, name.clone(), timer));
     }
 
-    /// Cancels a timer.
     pub fn cancel(&mut self, at: MonotonicTime, name: &Str, timer: T) {
         self.entries.remove(&(at, name.clone(), timer));
     }

@@ -32,7 +32,7 @@ pub trait Machine: Debug + Sized + Send + 'static {
     /// failed. Calls of a dropped shard are lost: after loading, the machine makes them again from
     /// its state.
     type Call: Debug + Send;
-    /// The answer to a call. It contains enough to tell which call it belongs to.
+    /// The result of a call. It contains enough to tell which call it belongs to.
     type CallResult: Debug + Send;
     /// The reasons for which the machine sets timers.
     type Timer: Debug + Ord + Send;
@@ -77,7 +77,7 @@ pub trait Machine: Debug + Sized + Send + 'static {
         ErrorCode::UnknownServerError
     }
 
-    /// Counts what records mean that were appended.
+    /// Updates the metrics for records that were appended.
     fn count(_records: &[Self::Record], _metrics: &CoordinatorMetrics) {}
 
     /// Forgets everything in memory. Returns the requests that have no answer yet.
@@ -91,10 +91,8 @@ pub trait Record: Debug + Clone + PartialEq + Send + Sync + Sized + 'static {
     /// What a record is about, and an answer can depend on: for example one group's members.
     type Subject: Debug + Eq + Hash + Send;
 
-    /// The record's key.
     fn key(&self) -> Self::Key;
 
-    /// What the record is about.
     fn subject(&self) -> Self::Subject;
 
     /// Encodes key and value as in a record batch.
@@ -159,9 +157,7 @@ pub struct RequestId(pub u64);
 /// The sender of a request, and the request's version.
 #[derive(Debug, Clone)]
 pub struct Caller {
-    /// Names the request.
     pub request: RequestId,
-    /// The request's version.
     pub version: i16,
     /// The header's client id; empty if there was none.
     pub client_id: Str,
@@ -172,7 +168,6 @@ pub struct Caller {
 /// A topic that no longer exists.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DeletedTopic {
-    /// Its name.
     pub name: Str,
     /// Its id. A later topic may have the same name.
     pub id: Uuid,

@@ -64,25 +64,14 @@ pub enum Effect<M: Machine> {
         write: WriteId,
         /// The producer whose transaction the records belong to, if any.
         transaction: Option<TransactionalProducer>,
-        /// The records.
         records: Arc<[M::Record]>,
     },
     /// Send a request to another broker.
     Call(M::Call),
     /// Answer a request.
-    Reply {
-        /// The request.
-        request: RequestId,
-        /// The answer.
-        reply: M::Reply,
-    },
+    Reply { request: RequestId, reply: M::Reply },
     /// Refuse a request with an error of the coordinator.
-    Refuse {
-        /// The request.
-        request: RequestId,
-        /// The error.
-        error: ErrorCode,
-    },
+    Refuse { request: RequestId, error: ErrorCode },
     /// Log an incident.
     Report(Incident),
 }
@@ -213,7 +202,7 @@ impl<M: Machine> Shard<M> {
         }
     }
 
-    /// The state has changed by a record.
+    /// Tells the parking and the machine that a record was applied to the state.
     fn follow(&mut self, record: &M::Record, write: WriteId) {
         self.parking.touch(record, write);
         self.machine.replayed(record, &mut self.deadlines);

@@ -8,9 +8,7 @@ use super::{Machine, Record};
 /// A producer, as transactional batches and markers name it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct TransactionalProducer {
-    /// Its id.
     pub id: ProducerId,
-    /// Its epoch.
     pub epoch: ProducerEpoch,
 }
 
@@ -62,7 +60,7 @@ impl<M: Machine> Stored<M> {
         self.pending.producers().flat_map(|producer| self.pending_of(producer))
     }
 
-    /// The same, about one subject.
+    /// Like `pending`, for one subject.
     pub fn pending_about(&self, subject: &<M::Record as Record>::Subject) -> Vec<&M::Record> {
         let records = self.pending.producers_of(subject).into_iter().flat_map(|producer| self.pending_of(producer));
         records.filter(|record| record.subject() == *subject).collect()

@@ -11,7 +11,7 @@ pub struct Turn<'a, M: Machine> {
     pub config: &'a M::Config,
     /// The state that results from the records in the log.
     pub state: &'a M::State,
-    /// The same, together with the records of open transactions.
+    /// That state together with the records of open transactions.
     pub stored: &'a Stored<M>,
     /// The machine's timers.
     pub deadlines: &'a mut Deadlines<M::Timer>,

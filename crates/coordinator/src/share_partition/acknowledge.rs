@@ -2,16 +2,16 @@ use raftsman_types::{ErrorCode, MonotonicTime, Offset};
 
 use super::{Limits, SharePartition, Status, given_up, released};
 
-/// What has become of a record.
+/// A member's verdict on a record.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Acknowledgement {
-    /// There is none at this offset.
+    /// There is no record at this offset.
     Gap,
-    /// It was processed.
+    /// The record was processed.
     Accept,
-    /// Someone else should have it.
+    /// The record should be delivered again.
     Release,
-    /// Nobody can process it.
+    /// The record cannot be processed.
     Reject,
     /// The member needs more time.
     Renew,
@@ -56,11 +56,11 @@ impl AcknowledgedBatch {
 }
 
 impl SharePartition {
-    /// Notes what a member says about records that it has. All of it holds, or nothing.
+    /// Applies a member's acknowledgements: all of them, or none.
     ///
     /// # Errors
-    /// INVALID_RECORD_STATE if the member does not have one of the records, perhaps not any more. INVALID_REQUEST, also if the
-    /// batches are not in order or overlap.
+    /// INVALID_RECORD_STATE if the member does not have one of the records, perhaps not any more.
+    /// INVALID_REQUEST, also if the batches are not in order or overlap.
     pub fn acknowledge(
         &mut self,
         now: MonotonicTime,
@@ -71,11 +71,12 @@ impl SharePartition {
         let mut previous = -1;
         for batch in batches {
             batch.check()?;
-            // Of two statements about a record only the first would count.
+            // If batches overlapped, only the first acknowledgement of a record would count.
             if std::mem::replace(&mut previous, batch.last) >= batch.first {
                 return Err(ErrorCode::InvalidRequest);
             }
-            // Records that are gone from the log are no concern. Others before the start are finished.
+            // Records that were deleted from the log are ignored. Others before the start are
+            // finished.
             let first = batch.first.max(self.log_start);
             let is_held = first >= self.start
                 && batch.last < self.end

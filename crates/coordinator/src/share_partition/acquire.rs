@@ -12,7 +12,8 @@ const PASSED_OVER_MAX: i64 = 16;
 pub struct BatchRange {
     pub first: Offset,
     pub last: Offset,
-    /// Whether members may see it. Records of aborted transactions are none for groups that read committed ones.
+    /// Whether members may see the batch. Groups that read committed records do not see aborted
+    /// ones.
     pub is_visible: bool,
 }
 
@@ -35,11 +36,11 @@ pub struct Acquired {
     pub deliveries: i16,
 }
 
-/// What a member has got so far.
+/// The records that a member has acquired so far in one fetch.
 struct Acquisition {
     records: Vec<Acquired>,
     count: i64,
-    /// How many more it may get, once one of them was delivered too often.
+    /// How many more it may acquire, once one of them has been delivered suspiciously often.
     left: Option<i64>,
 }
 
@@ -103,7 +104,7 @@ impl SharePartition {
         taken.records
     }
 
-    /// Acquires records of one batch that members had before.
+    /// Acquires records of one batch that were delivered before.
     fn take_again(
         &mut self,
         first: Offset,
@@ -139,7 +140,7 @@ impl SharePartition {
         }
     }
 
-    /// Acquires records of one batch that nobody had before.
+    /// Acquires records of one batch that were never delivered.
     fn take_new(
         &mut self,
         first: Offset,
@@ -159,7 +160,7 @@ impl SharePartition {
         }
     }
 
-    /// There is nothing for members at these offsets.
+    /// Finishes offsets that have no record for members.
     fn finish_unseen(&mut self, first: Offset, last: Offset) {
         let first = first.max(self.start);
         if first > last {
@@ -180,8 +181,9 @@ impl SharePartition {
     }
 }
 
-/// How many records a member gets at a time that were delivered too often: one of them may make members fail, and is found by
-/// delivering fewer and fewer together. The last delivery is for a single record. `None` if there is no suspicion yet.
+/// Limits how many records a member gets at once after repeated deliveries. One of them may make
+/// members fail, and is isolated by delivering fewer and fewer together; the last delivery is of a
+/// single record. `None` if there have not been that many deliveries yet.
 fn suspects(limit: i16, deliveries: i16, together: i64) -> Option<i64> {
     let suspicious = 2.max((limit + 1) / 2);
     if limit > 2 && deliveries == limit - 1 {
@@ -194,7 +196,7 @@ fn suspects(limit: i16, deliveries: i16, together: i64) -> Option<i64> {
 }
 
 impl Acquisition {
-    /// Adds records to the last ones, unless those are enough for a batch.
+    /// Extends the last range by these records, unless it is a full batch already.
     fn add(&mut self, new: Acquired, batch_size: i64) {
         self.count += new.last - new.first + 1;
         match self.records.last_mut() {

@@ -36,7 +36,7 @@ impl SharePartition {
     }
 }
 
-/// What becomes of a record that nobody gets any more.
+/// The status of a record that is not delivered again.
 pub(super) fn given_up(limits: &Limits, is_rejected: bool) -> Status {
     if limits.keeps_dead_letters { Status::Archiving { is_rejected } } else { Status::Archived }
 }

@@ -3,22 +3,23 @@ use raftsman_types::{ErrorCode, Offset};
 use super::{Limits, SharePartition, StateBatch};
 use crate::share_state::{Change, NOT_BEGUN, Stored};
 
-/// What a share group does with a partition in one leader epoch, and how much of that the share coordinator has. One write is under
-/// way at a time, and each has everything.
+/// A share partition in one leader epoch, and how much of it the share coordinator has stored. One
+/// write is under way at a time, and each contains the whole state.
 #[derive(Debug)]
 pub struct KeptPartition {
     machine: SharePartition,
     state_epoch: i32,
     leader_epoch: i32,
-    /// The machine's changes that the share coordinator has.
+    /// How many of the machine's changes the share coordinator has stored.
     stored: u64,
     is_writing: bool,
 }
 
 impl KeptPartition {
-    /// Goes on with what the last leader has stored, in a log that has committed records up to `latest`. A group that has not read
-    /// the partition starts at `first`. Also returns what has to be stored before members get records, if anything has: otherwise
-    /// the next leader would start somewhere else.
+    /// Loads what the last leader has stored, for a log with committed records up to `latest`. A
+    /// group that has not read the partition starts at `first`. Also returns any change that must
+    /// be stored before members get records, because the next leader would otherwise start
+    /// elsewhere.
     ///
     /// # Errors
     /// As [`SharePartition::load`].
@@ -29,7 +30,8 @@ impl KeptPartition {
         limits: &Limits,
     ) -> Result<(KeptPartition, Option<Change>), ErrorCode> {
         let start = if stored.start == NOT_BEGUN { first } else { stored.start.min(latest) };
-        // After an unclean election the log may lack records that the group knew. Others will get their offsets.
+        // After an unclean election the log may lack records that the group knew. New records will
+        // reuse their offsets.
         let there = stored.batches.iter().filter(|batch| batch.first < latest);
         let there: Vec<StateBatch> =
             there.map(|batch| StateBatch { last: batch.last.min(latest - 1), ..*batch }).collect();
@@ -46,7 +48,7 @@ impl KeptPartition {
         &self.machine
     }
 
-    /// Changes have to be stored: see [`begin_writing`](Self::begin_writing).
+    /// Call [`begin_writing`](Self::begin_writing) after a change, so that it gets stored.
     pub fn machine_mut(&mut self) -> &mut SharePartition {
         &mut self.machine
     }
@@ -60,7 +62,8 @@ impl KeptPartition {
         self.is_writing
     }
 
-    /// Everything that has to be stored, with the number of the last change in it. `None` if there is no news: writing ends.
+    /// Everything that has to be stored, with the number of the last change in it. `None` if
+    /// nothing has changed, which ends the writing.
     pub fn next_write(&mut self) -> Option<(u64, Change)> {
         let changes = self.machine.changes();
         self.is_writing = changes != self.stored;
@@ -74,7 +77,7 @@ impl KeptPartition {
         self.is_writing.then_some((changes, change))
     }
 
-    /// The share coordinator has everything up to this change.
+    /// Notes that the share coordinator has stored everything up to this change.
     pub fn written(&mut self, changes: u64) {
         self.stored = changes;
     }

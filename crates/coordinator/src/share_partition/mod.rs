@@ -1,11 +1,14 @@
-//! What a share group has done with the records of one partition (KIP-932). The partition's leader keeps it.
+//! What a share group has done with the records of one partition (KIP-932). The partition's leader
+//! keeps it.
 //!
-//! From [`start`](SharePartition::start) on, each record is available, acquired by a member, or finished. Records that are in the
-//! same state form a *span*. Members acquire available records for a limited time, and say then what has become of them. Nothing
-//! is taken back: what members said holds at once, and they are answered when the share coordinator has stored it. A leader that
-//! cannot store it drops the whole machine and loads it again.
+//! From [`start`](SharePartition::start) on, each record is available, acquired by a member, or
+//! finished. Records that are in the same state form a *span*. Members acquire available records
+//! for a limited time, and then acknowledge them. Nothing is rolled back: an acknowledgement takes
+//! effect at once, and is answered when the share coordinator has stored it. A leader that cannot
+//! store it drops the whole machine and loads it again.
 //!
-//! A [`KeptPartition`] says what the share coordinator has to store of it, and goes on with what the last leader has stored.
+//! A [`KeptPartition`] says what the share coordinator has to store of it, and goes on with what
+//! the last leader has stored.
 //!
 //! Time comes in as `now`. Call [`SharePartition::expire`] before anything else that depends on it.
 
@@ -31,14 +34,14 @@ use spans::{Span, Spans};
 
 use crate::share_state::{ACKNOWLEDGED, ARCHIVED, ARCHIVING, AVAILABLE, StateBatch};
 
-/// What holds for all members of the group.
+/// The limits for all members of the group.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Limits {
     /// How long a member holds a record, unless it renews it.
     pub lock: Duration,
     /// How often a record is delivered before it is given up.
     pub deliveries: i16,
-    /// Most records from the first unfinished one to the last that was acquired.
+    /// The maximum number of records from the first unfinished one to the last acquired one.
     pub records: i64,
     /// Whether records that are given up are written to a dead-letter topic before they are finished.
     pub keeps_dead_letters: bool,
@@ -58,7 +61,7 @@ pub struct SharePartition {
     changes: u64,
 }
 
-/// Where a record is.
+/// The delivery state of a record.
 #[derive(Debug, Clone, PartialEq)]
 enum Status {
     Available,
@@ -75,7 +78,7 @@ enum Status {
 }
 
 impl SharePartition {
-    /// Goes on with what was stored. Offsets without a batch were never delivered.
+    /// Loads what was stored. Offsets without a batch were never delivered.
     ///
     /// # Errors
     /// UNKNOWN_SERVER_ERROR if the batches overlap or have a state that nothing stores.
@@ -149,7 +152,7 @@ impl SharePartition {
         available.or_else(|| (self.end - self.start < limits.records).then_some(self.end))
     }
 
-    /// When the next member loses records that it holds.
+    /// When the next lock on a record expires.
     pub fn next_deadline(&self) -> Option<MonotonicTime> {
         let until = |span: &Span| match span.status {
             Status::Acquired { until, .. } => Some(until),
@@ -172,7 +175,7 @@ impl SharePartition {
         self.changes += 1;
     }
 
-    /// A member has left or was lost: others get what it still held.
+    /// Releases the records of a member that has left or was lost.
     pub fn release(&mut self, member: &str, limits: &Limits) {
         let mut has_changed = false;
         self.spans.change_all(|span| {
@@ -194,7 +197,7 @@ impl SharePartition {
         self.next_deadline().is_some()
     }
 
-    /// The log starts here now: earlier records are gone.
+    /// Drops the records before the log's new start.
     pub fn trim(&mut self, log_start: Offset) {
         if log_start > self.start {
             self.spans.remove_before(log_start);
@@ -224,7 +227,7 @@ impl Status {
     }
 }
 
-/// What becomes of a record that a member gives back.
+/// The status of a record that a member has released.
 fn released(deliveries: i16, limits: &Limits) -> Status {
     if deliveries >= limits.deliveries { given_up(limits, false) } else { Status::Available }
 }

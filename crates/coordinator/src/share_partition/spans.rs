@@ -11,7 +11,7 @@ pub(super) struct Span {
     pub last: Offset,
     pub status: Status,
     pub deliveries: i16,
-    /// Records that were acquired together with these at first.
+    /// How many records were acquired together with these in their first delivery.
     pub together: i64,
 }
 
@@ -77,7 +77,7 @@ impl Spans {
         }
     }
 
-    /// Makes one span of neighbours that are alike, from the one before `from` to the one at `to`.
+    /// Merges equal neighbours, from the span before `from` to the one at `to`.
     fn join(&mut self, from: Offset, to: Offset) {
         let begin = self.0.range(..from).next_back().map_or(from, |(first, _)| *first);
         let firsts: Vec<Offset> = self.0.range(begin..=to).map(|(first, _)| *first).collect();

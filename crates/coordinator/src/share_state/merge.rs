@@ -28,13 +28,13 @@ pub(super) fn merge(known: &[StateBatch], written: &[StateBatch], start: Offset)
     merged
 }
 
-/// The batch with a record, of batches in order.
+/// The batch that contains the offset. `batches` must be sorted.
 fn at(batches: &[StateBatch], offset: Offset) -> Option<&StateBatch> {
     let next = batches.partition_point(|batch| batch.last < offset);
     batches.get(next).filter(|batch| batch.first <= offset)
 }
 
-/// What only grows while a group reads a record.
+/// An ordering key that only grows while a group reads a record.
 fn progress(batch: &StateBatch) -> (i8, i16) {
     match batch.state {
         ACKNOWLEDGED | ARCHIVED => (2, 0),

@@ -1,9 +1,11 @@
-//! What share groups have done with the records of partitions: the machine behind `__share_group_state` (KIP-932).
+//! What share groups have done with the records of partitions: the machine behind
+//! `__share_group_state` (KIP-932).
 //!
-//! The leader of a partition keeps a [`SharePartition`](crate::share_partition::SharePartition) for each group that reads it, and
-//! stores here what the next leader has to know. There is one [`Stored`] value for each group and partition. Two epochs keep out
-//! those who do not know the newest one: that of the partition's leader, and that of the state, which grows when an administrator
-//! sets another offset.
+//! The leader of a partition keeps a [`SharePartition`](crate::share_partition::SharePartition) for
+//! each group that reads it, and stores here what the next leader has to know. There is one
+//! [`Stored`] value for each group and partition. Two epochs fence outdated writers: that of the
+//! partition's leader, and that of the state, which grows when an administrator sets another
+//! offset.
 //!
 //! Each write is a whole snapshot in Kafka's format, so that compaction keeps the log short.
 
@@ -28,7 +30,8 @@ pub use batch::StateBatch;
 pub(crate) use batch::{ACKNOWLEDGED, ARCHIVED, ARCHIVING, AVAILABLE};
 pub use record::Record;
 
-/// Deleted topics are looked for so long after loading. By then this broker's metadata has all topics that the state had.
+/// The delay after loading before the search for deleted topics. By then this broker's metadata
+/// knows all topics that the state refers to.
 const SWEEP_AFTER: Duration = Duration::from_secs(600);
 /// The offset of a partition that the group has not begun to read.
 pub const NOT_BEGUN: Offset = -1;
@@ -44,7 +47,7 @@ pub struct Key {
 /// What is stored of a partition.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Stored {
-    /// Counts what was written.
+    /// Counts the writes of this state.
     pub snapshot_epoch: i32,
     pub state_epoch: i32,
     pub leader_epoch: i32,
@@ -57,7 +60,7 @@ pub struct Stored {
     pub batches: Vec<StateBatch>,
 }
 
-/// A state of which nobody has written anything.
+/// The state before the first write.
 impl Default for Stored {
     fn default() -> Stored {
         Stored {
@@ -102,7 +105,7 @@ pub enum Action {
 pub struct Change {
     pub state_epoch: i32,
     pub leader_epoch: i32,
-    /// -1 leaves it as it is.
+    /// The new start offset, or -1 to keep the old one.
     pub start: Offset,
     /// -1 if the leader's log lacks records that the group knew: this replaces all that was stored.
     pub finished_count: i32,
@@ -119,20 +122,19 @@ impl Change {
 /// The state after the request; `None` after it was deleted, or if there is none to summarize.
 pub type Reply = Result<Option<Arc<Stored>>, ErrorCode>;
 
-/// What share groups of one partition have only in memory: nothing.
+/// The machine for share state. It keeps nothing in memory but the cluster's metadata.
 #[derive(Debug, Default)]
 pub struct ShareState {
     image: Arc<MetadataImage>,
 }
 
-/// One turn of this machine.
 type Turn<'a> = runtime::Turn<'a, ShareState>;
 
-/// States of deleted topics are looked for.
+/// The timer that starts a search for states of deleted topics.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Sweep;
 
-/// The machine asks nobody.
+/// This machine makes no calls.
 #[derive(Debug)]
 pub enum NoCall {}
 

@@ -8,19 +8,20 @@ use crate::runtime::{Caller, Deadlines, RequestId, TransactionalProducer};
 
 /// How long a request waits for a transaction to end. Then its client asks again.
 const PATIENCE: Duration = Duration::from_secs(1);
-/// The same for brokers. They ask for many transactions in one request, which the slowest one holds up.
+/// How long a broker's request waits. It covers many transactions, and the slowest one delays all.
 const PATIENCE_OF_BROKERS: Duration = Duration::from_millis(100);
 /// The first version of AddPartitionsToTxn that brokers send.
 const OF_BROKERS_FROM: i16 = 4;
 
 /// How long early commits are remembered.
 const EARLY_COMMIT: Duration = Duration::from_secs(10);
-/// The least time between two looks at the same transactional id, because a turn decides about each only once.
+/// The minimum time between two turns for one transactional id, because a turn decides about each
+/// id only once.
 const TICK: Duration = Duration::from_millis(1);
 
-/// What goes on around one transactional id, as far as it is only in memory. All of it can be forgotten: a timer looks at
-/// the stored transaction and does what is missing. What is remembered of a record before it is written has a time at
-/// which it is looked at again, in case the log refuses the record.
+/// The in-memory state of one transactional id. All of it may be lost: a timer reads the stored
+/// transaction and does what is missing. Whatever is noted here before its record is written has a
+/// time at which it is checked again, in case the log refuses the record.
 #[derive(Debug, Default)]
 pub(super) struct Activity {
     /// Requests that are decided later, in the order in which they came.
@@ -31,9 +32,9 @@ pub(super) struct Activity {
     pub times_out_at: Option<MonotonicTime>,
     /// The markers of the transaction that is ending.
     pub markers: Option<MarkerProgress>,
-    /// The first of a series of commits without records, and who sent it.
+    /// The sender and time of the first in a series of commits without records.
     early_commit: Option<(TransactionalProducer, MonotonicTime)>,
-    /// When the timer of this transactional id comes up.
+    /// When the timer of this transactional id fires.
     wakes_at: Option<MonotonicTime>,
     /// The time of the last turn.
     looked_at: MonotonicTime,
@@ -45,7 +46,7 @@ pub(super) struct HeldRequest {
     pub caller: Caller,
     pub request: Request,
     pub came_at: MonotonicTime,
-    /// It waits for an unused producer id, and the answer to that is sure to come.
+    /// Whether the request waits for an unused producer id. That call always gets a result.
     pub awaits_producer_id: bool,
 }
 
@@ -58,10 +59,10 @@ impl HeldRequest {
     }
 }
 
-/// How far the markers of a transaction are.
+/// The progress of writing a transaction's markers.
 #[derive(Debug)]
 pub(super) struct MarkerProgress {
-    /// Where they are missing; `None` while the first call is under way.
+    /// The partitions that still lack a marker; `None` while the first call is under way.
     pub left: Option<Vec<Partition>>,
     /// When they are asked for again; `None` while a call is surely under way.
     pub again_at: Option<MonotonicTime>,
@@ -70,7 +71,7 @@ pub(super) struct MarkerProgress {
 }
 
 impl MarkerProgress {
-    /// Nobody knows how far they are: all are asked for again.
+    /// The progress when it is unknown: all markers are requested again.
     pub fn lost(now: MonotonicTime) -> MarkerProgress {
         MarkerProgress { left: None, again_at: Some(now), pause: Duration::ZERO }
     }
@@ -94,7 +95,8 @@ impl Activity {
         self.held.is_empty() && !self.awaits_producer_id && self.markers.is_none() && self.wakes_at.is_none()
     }
 
-    /// What a client is told that commits without records. Only for a while, they may still come.
+    /// The error for a commit without records. It is retriable for a short time, in which the
+    /// records may still arrive.
     pub fn refuse_early_commit(&mut self, sender: TransactionalProducer, now: MonotonicTime) -> ErrorCode {
         let first = match self.early_commit {
             Some((known, first)) if known == sender => first,
@@ -111,12 +113,12 @@ impl Activity {
 }
 
 impl Transactions {
-    /// What goes on around a transactional id.
+    /// The in-memory state of a transactional id, created if there is none.
     pub(super) fn activity(&mut self, id: &Str) -> &mut Activity {
         self.activities.entry(id.clone()).or_default()
     }
 
-    /// A turn has decided about a transactional id: its timer is set to the next thing to do.
+    /// Sets the id's timer to the next thing to do, after a turn has decided about it.
     pub(super) fn decided(&mut self, turn: &mut Turn<'_>, id: &Str) {
         if let Some(activity) = self.activities.get_mut(id) {
             activity.looked_at = turn.now.monotonic;
@@ -141,7 +143,7 @@ impl Transactions {
         }
     }
 
-    /// What was written is in the log: what was remembered in case it is not can be forgotten.
+    /// Forgets the fallbacks that were kept in case the log refused this record.
     pub(super) fn written(&mut self, record: &Record, deadlines: &mut Deadlines<Timer>) {
         let Some(activity) = self.activities.get_mut(&record.id) else { return };
         match record.value.as_ref().map(|transaction| transaction.status) {
@@ -157,7 +159,7 @@ impl Transactions {
         self.set_timer(&record.id, deadlines);
     }
 
-    /// The timer of a transactional id has come up.
+    /// Notes that the id's timer has fired, and forgets an expired early commit.
     pub(super) fn timer_came_up(&mut self, id: &Str, now: MonotonicTime) -> &mut Activity {
         let activity = self.activity(id);
         activity.wakes_at = None;
@@ -165,8 +167,8 @@ impl Transactions {
         activity
     }
 
-    /// The calls of a turn whose records were refused have not been made. Returns the requests that
-    /// may have waited for them. The timer takes care of markers.
+    /// Forgets the calls of a turn whose records were refused, because they were never made.
+    /// Returns the requests that may have waited for them. The timer repeats calls for markers.
     pub(super) fn forget_calls(&mut self, turn: &mut Turn<'_>, id: &Str) -> Vec<RequestId> {
         let activity = self.activity(id);
         activity.awaits_producer_id = false;

@@ -3,7 +3,7 @@ use raftsman_types::{ErrorCode, ProducerId};
 use super::{Reply, Transaction};
 use crate::runtime::TransactionalProducer;
 
-/// What a request leads to, or the error it is answered with.
+/// A decision, or the error that the request is answered with.
 pub(super) type Decided = Result<Decision, ErrorCode>;
 
 /// What a request leads to.
@@ -11,14 +11,14 @@ pub(super) type Decided = Result<Decision, ErrorCode>;
 pub(super) enum Decision {
     /// Nothing changes.
     Reply(Reply),
-    /// This is written first.
+    /// The transaction is written, and then the reply is sent.
     Write(Transaction, Reply),
-    /// This ends the open transaction. Once it has ended, the request is decided again.
+    /// The write ends the open transaction. Once it has ended, the request is decided again.
     EndFirst(Transaction),
     /// The request is decided again once the transaction has ended.
     AwaitEnd,
-    /// There is nothing to commit, but it may be on its way: Kafka's client (4.x) can send a commit before the records that
-    /// it is for. It sends the records when it is told to try again, and gives up at any other error.
+    /// There is nothing to commit yet. Kafka's client (4.x) can send a commit before its records.
+    /// It sends the records when it is told to try again, and gives up at any other error.
     IsEarly(TransactionalProducer),
     /// The request is decided again with an unused producer id.
     AwaitProducerId,

@@ -28,8 +28,8 @@ pub(super) fn decide_end_transaction(
     }
 }
 
-/// All transactions of a client have one epoch, so a late request cannot be told from one for the next transaction
-/// (KAFKA-17754). Only the newer protocol can.
+/// Ends a transaction in the older protocol. There all transactions of a client have one epoch, so
+/// a late request cannot be told from one for the next transaction (KAFKA-17754).
 fn end_with_same_epoch(
     stored: &Transaction,
     sender: TransactionalProducer,
@@ -81,8 +81,8 @@ fn end_with_new_epoch(
     }
 }
 
-/// The coordinator has aborted the transaction in the last epoch of the producer id. The client can
-/// only go on with a new id.
+/// Gives the client a new producer id, after the coordinator has aborted its transaction in the
+/// last epoch of the old id.
 fn renew_producer(stored: &Transaction, unused: &mut UnusedIds, now: WallTime) -> Decision {
     if stored.status.is_open() {
         return Decision::AwaitEnd;

@@ -14,14 +14,14 @@ const FIRST_PAUSE: Duration = Duration::from_millis(20);
 const LONGEST_PAUSE: Duration = Duration::from_secs(1);
 
 impl Transactions {
-    /// Has markers written, once it is in the log how the transaction ends.
+    /// Requests the markers, once the log has the transaction's outcome.
     pub(super) fn ask_for_markers(&mut self, turn: &mut Turn<'_>, id: &Str, ending: &Transaction, end: TransactionEnd) {
         let again_at = Some(turn.now.monotonic + LONGEST_PAUSE);
         self.activity(id).markers = Some(MarkerProgress { left: None, again_at, pause: FIRST_PAUSE });
         turn.call_if_written(markers(id, ending, end, None));
     }
 
-    /// Asks for the markers that are left, or for all if nobody knows.
+    /// Requests the missing markers, or all of them if the progress is unknown.
     pub(super) fn ask_again(
         &mut self,
         turn: &mut Turn<'_>,
@@ -36,7 +36,7 @@ impl Transactions {
         self.activity(id).markers = Some(MarkerProgress { left, again_at: None, pause });
     }
 
-    /// The leaders of partitions have answered, or could not be asked.
+    /// Handles the results of a call for markers, including failures to reach a leader.
     pub(super) fn markers_answered(
         &mut self,
         turn: &mut Turn<'_>,
@@ -66,7 +66,7 @@ impl Transactions {
         self.decided(turn, &id);
     }
 
-    /// All markers are written, which is written down. If the log refuses that, the timer tries again.
+    /// Records that all markers are written. If the log refuses that, the timer tries again.
     pub(super) fn end(&mut self, turn: &mut Turn<'_>, id: &Str, current: &mut Current, end: TransactionEnd) {
         if let Some(markers) = &mut self.activity(id).markers {
             markers.again_at = Some(turn.now.monotonic + LONGEST_PAUSE);

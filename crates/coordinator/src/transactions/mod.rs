@@ -1,10 +1,12 @@
 //! Transactions: the machine behind `__transaction_state`.
 //!
-//! Durable is one [`Transaction`] for each transactional id: its producer, and where its last transaction is. Functions
-//! named `decide_…` read it and say what it becomes; none changes it. Requests that wait for a transaction to end, and how
-//! far its markers are, are only in memory (`activity`); timers make sure that nothing is left lying.
+//! One [`Transaction`] is stored for each transactional id: its producer and the status of its last
+//! transaction. Functions named `decide_…` read it and return its next value; none changes it.
+//! Waiting requests and the progress of markers are only in memory (`activity`); timers finish
+//! whatever is left undone.
 //!
-//! Reading order: [`Request`], [`Call`], [`Transaction`], `serve`, the decisions, `markers`, `timers`.
+//! Reading order: [`Request`], [`Call`], [`Transaction`], `serve`, the decisions, `markers`,
+//! `timers`.
 
 mod activity;
 mod add_partitions;
@@ -36,14 +38,13 @@ pub use record::Record;
 pub use request::{AddPartitions, Call, CallResult, Filter, ListedTransaction, Markers, Partition, Reply, Request};
 pub use transaction::{State, Status, Transaction};
 
-/// The transactions of one partition, as far as they are only in memory.
+/// The in-memory state of one partition's transactions.
 #[derive(Debug, Default)]
 pub struct Transactions {
     activities: HashMap<Str, Activity>,
     unused_ids: UnusedIds,
 }
 
-/// One turn of this machine.
 type Turn<'a> = runtime::Turn<'a, Transactions>;
 
 /// What transactions wait for.
@@ -51,7 +52,7 @@ type Turn<'a> = runtime::Turn<'a, Transactions>;
 pub enum Timer {
     /// Something is due for a transactional id.
     Wake,
-    /// Unused transactional ids are looked for, from the timer's name on.
+    /// Starts a search for unused transactional ids, from the id that the timer names.
     Expiry,
 }
 

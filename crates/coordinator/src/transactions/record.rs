@@ -10,16 +10,16 @@ use super::{Partition, Status, Transaction};
 use crate::runtime::{self, RecordError, TransactionEnd, TransactionalProducer, read_versioned, versioned};
 
 const KEY: i16 = 0;
-/// The newest value without tagged fields.
+/// The newest value version without tagged fields.
 const PLAIN_VALUE: i16 = 0;
 const TAGGED_VALUE: i16 = 1;
 /// Kafka's number for clients that get a new epoch for each transaction.
 const EPOCH_BUMPING_CLIENT: i16 = 2;
 
-/// One record of `__transaction_state`: a transactional id, and where its transaction is. `None` is a tombstone.
+/// One record of `__transaction_state`: a transactional id, and the state of its transaction.
+/// `None` is a tombstone.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Record {
-    /// The transactional id.
     pub id: Str,
     /// What is stored of it from now on.
     pub value: Option<Arc<Transaction>>,
@@ -65,7 +65,7 @@ impl runtime::Record for Record {
     }
 }
 
-/// The most bytes of a transaction's record, whatever its status.
+/// An upper bound for the size of a transaction's record in bytes, whatever its status.
 pub(super) fn record_bytes(id: &Str, transaction: &Transaction) -> usize {
     const FIXED: usize = 96;
     const PER_TOPIC: usize = 8;
@@ -123,8 +123,8 @@ fn partitions(topic: &PartitionsSchema) -> impl Iterator<Item = Partition> {
     topic.partition_ids.iter().map(move |partition| (name.clone(), *partition))
 }
 
-/// Who was given the producer in exchange. Kafka before 4.4 does not write the epoch, but it follows from a transaction
-/// that was ended with a new one.
+/// The producer that the client had before this one. Kafka before 4.4 does not write its epoch, but
+/// the epoch can be derived if the transaction was ended with a new one.
 fn previous(
     value: &TransactionLogValue,
     producer: TransactionalProducer,

@@ -59,9 +59,7 @@ pub struct Filter {
 /// A transaction in a list.
 #[derive(Debug, Clone, PartialEq)]
 pub struct ListedTransaction {
-    /// Its transactional id.
     pub transactional_id: Str,
-    /// The id of its producer.
     pub producer_id: ProducerId,
     /// Kafka's name of its state.
     pub state: Str,
@@ -78,7 +76,7 @@ pub enum Reply {
     List(Result<Vec<ListedTransaction>, ErrorCode>),
 }
 
-/// Requests to others.
+/// Requests that transactions send to other nodes.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Call {
     /// Asks for a new producer id for this transactional id.
@@ -102,10 +100,10 @@ pub struct Markers {
     pub bumps_epoch: bool,
 }
 
-/// The answers, in the order of [`Call`].
+/// The results, in the order of [`Call`].
 #[derive(Debug, Clone, PartialEq)]
 pub enum CallResult {
-    /// For the transactional id.
+    /// The new producer id for this transactional id.
     ProducerId(Str, Result<ProducerId, ErrorCode>),
     /// The result of each partition. It is NETWORK_EXCEPTION if the broker could not be reached.
     Markers(Markers, Vec<(Partition, ErrorCode)>),

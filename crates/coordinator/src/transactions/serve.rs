@@ -55,7 +55,7 @@ impl Transactions {
         }
     }
 
-    /// An unused producer id has come, or there is none.
+    /// Handles the result of a call for an unused producer id.
     pub(super) fn producer_id_answered(
         &mut self,
         turn: &mut Turn<'_>,
@@ -79,7 +79,7 @@ impl Transactions {
         self.decided(turn, id);
     }
 
-    /// Decides what was held up, in the order in which it came.
+    /// Decides the held requests, in the order in which they came.
     pub(super) fn resume(&mut self, turn: &mut Turn<'_>, id: &Str, current: &mut Current) {
         for held in std::mem::take(&mut self.activity(id).held) {
             let asked = OpenRequest { caller: &held.caller, request: &held.request, came_at: held.came_at };
@@ -140,7 +140,7 @@ impl Transactions {
         self.activity(id).held.push(held);
     }
 
-    /// Writes where a transaction is from now on, and starts what follows from that.
+    /// Writes a transaction's next state, and starts what follows from it.
     pub(super) fn write(&mut self, turn: &mut Turn<'_>, id: &Str, current: &mut Current, next: Transaction) {
         let next = match next.status {
             // There is nothing to write markers for.

@@ -7,13 +7,14 @@ use super::activity::MarkerProgress;
 use super::{Record, Status, Timer, Transaction, Transactions, Turn};
 use crate::Incident;
 
-/// The least time that clients get to find this coordinator, before transactions are aborted that timed out meanwhile.
+/// The minimum time that clients get to find this coordinator before it aborts transactions that
+/// timed out meanwhile.
 const GRACE: Duration = Duration::from_secs(10);
-/// When an abort is tried again that the log refused.
+/// The pause before an abort that the log refused is tried again.
 const RETRY: Duration = Duration::from_secs(1);
 /// About how many tombstones one pass writes. The next pass writes the rest.
 const RECORDS_PER_PASS: usize = 1_000;
-/// How long other requests get between two passes.
+/// The pause between two passes, in which other requests are served.
 const PAUSE: Duration = Duration::from_millis(50);
 
 impl Transactions {
@@ -46,7 +47,8 @@ impl Transactions {
         for held in activity.take_late(now) {
             turn.reply(held.caller.request, held.request.refusal(ErrorCode::ConcurrentTransactions));
         }
-        // What belongs to another state was remembered of a record that the log refused.
+        // Entries that do not fit the stored status are left over from a record that the log
+        // refused.
         activity.times_out_at.take_if(|_| status != Some(Status::Ongoing));
         activity.markers.take_if(|_| !matches!(status, Some(Status::Ending(_))));
         let has_timed_out = activity.times_out_at.is_some_and(|at| at <= now);
@@ -94,7 +96,8 @@ impl Transactions {
     }
 }
 
-/// The next pass goes on at `unfinished` soon, or starts from the first id after the interval.
+/// Schedules the next pass: soon and from the id `unfinished`, or after the interval and from the
+/// first id.
 fn schedule_expiry(turn: &mut Turn<'_>, unfinished: Option<Str>) {
     let after = if unfinished.is_some() { PAUSE } else { turn.config.id_expiration_check_interval.max(PAUSE) };
     turn.deadlines.set(turn.now.monotonic + after, &unfinished.unwrap_or_default(), Timer::Expiry);

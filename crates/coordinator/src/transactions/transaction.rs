@@ -6,21 +6,22 @@ use raftsman_types::{ProducerEpoch, ProducerId, WallTime};
 use super::Partition;
 use crate::runtime::{TransactionEnd, TransactionalProducer};
 
-/// The highest epoch that a client is given. The one above only fences, so that the last client can be fenced, too.
+/// The highest epoch that a client is given. The one above is reserved for fencing that client.
 const LAST_CLIENT_EPOCH: ProducerEpoch = ProducerEpoch(i16::MAX - 1);
 
-/// What is stored of a transactional id: its producer, and where its last transaction is.
+/// What is stored of a transactional id: its producer and the state of its last transaction.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Transaction {
-    /// Where it is.
     pub status: Status,
-    /// Who may use the transactional id. While a transaction is ending, this is the producer of its markers.
+    /// The producer that may use the transactional id. While a transaction is ending, this is the
+    /// producer of its markers.
     pub producer: TransactionalProducer,
-    /// Who was given `producer` in exchange for this one: the same client, which may not have got the answer and ask again.
+    /// The producer that the same client had before `producer`. The client may have lost the answer
+    /// and ask again with it.
     pub previous: Option<TransactionalProducer>,
     /// While a transaction is ending: the client's next producer id, if the epochs of this one are used up.
     pub next_producer_id: Option<ProducerId>,
-    /// Where the transaction has records, or may have.
+    /// The partitions in which the transaction has or may have records.
     pub partitions: BTreeSet<Partition>,
     /// The longest that a transaction of this client may be open, in milliseconds.
     pub timeout_ms: i32,
@@ -33,14 +34,14 @@ pub struct Transaction {
     pub bumps_epoch: bool,
 }
 
-/// Where a transaction is.
+/// The status of an id's last transaction.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Status {
-    /// The producer has had none.
+    /// The producer has not had a transaction.
     Empty,
     /// Open.
     Ongoing,
-    /// It has been decided how it ends, and markers are being written.
+    /// The outcome is decided, and markers are being written.
     Ending(TransactionEnd),
     /// All markers are written.
     Ended(TransactionEnd),
@@ -86,7 +87,7 @@ impl Transaction {
         }
     }
 
-    /// Who may use the transactional id after the transaction that is ending.
+    /// The producer that may use the transactional id after the transaction that is ending.
     pub(super) fn successor(&self) -> TransactionalProducer {
         match self.next_producer_id {
             Some(id) => TransactionalProducer { id, epoch: ProducerEpoch(0) },
@@ -99,14 +100,14 @@ impl Transaction {
         self.producer.epoch >= LAST_CLIENT_EPOCH
     }
 
-    /// Whether no client has the successor's epoch.
+    /// Whether the successor's epoch is the one reserved for fencing, which no client has.
     pub(super) fn is_only_fencing(&self) -> bool {
         self.successor().epoch > LAST_CLIENT_EPOCH
     }
 
-    /// The transaction with more partitions; one that is over is followed by the next.
+    /// The transaction with more partitions. If it is over, a new one starts.
     pub(super) fn with_partitions(&self, added: &BTreeSet<Partition>, bumps_epoch: bool, now: WallTime) -> Transaction {
-        // A client that uses its producer has got the answer with it.
+        // A client that uses its new producer has evidently received it.
         let previous = None;
         let mut next =
             Transaction { status: Status::Ongoing, previous, updated_ms: now.0, bumps_epoch, ..self.clone() };
@@ -122,13 +123,14 @@ impl Transaction {
         next
     }
 
-    /// The client ends it, and goes on with the same epoch.
+    /// The transaction after its client has ended it and keeps its epoch.
     pub(super) fn ending(&self, end: TransactionEnd, now: WallTime) -> Transaction {
         let started_ms = if self.started_ms < 0 { now.0 } else { self.started_ms };
         Transaction { status: Status::Ending(end), updated_ms: now.0, started_ms, bumps_epoch: false, ..self.clone() }
     }
 
-    /// The client ends it, and goes on with a new epoch, or with `next_producer_id` if there is no further epoch.
+    /// The transaction after its client has ended it and gets a new epoch, or `next_producer_id` if
+    /// the epochs are used up.
     pub(super) fn ending_with_epoch(
         &self,
         end: TransactionEnd,
@@ -147,7 +149,7 @@ impl Transaction {
         Transaction { previous, bumps_epoch: self.bumps_epoch && next.bumps_epoch, ..next }
     }
 
-    /// All markers are written.
+    /// The transaction after all its markers are written.
     pub(super) fn ended(&self, end: TransactionEnd, now: WallTime) -> Transaction {
         Transaction {
             status: Status::Ended(end),
@@ -161,7 +163,6 @@ impl Transaction {
 }
 
 impl TransactionalProducer {
-    /// Nobody.
     pub(super) const NONE: TransactionalProducer =
         TransactionalProducer { id: ProducerId::NONE, epoch: ProducerEpoch::NONE };
 
@@ -171,5 +172,5 @@ impl TransactionalProducer {
     }
 }
 
-/// What the records of one `__transaction_state` partition add up to.
+/// The result of replaying one `__transaction_state` partition.
 pub type State = std::collections::BTreeMap<Str, std::sync::Arc<Transaction>>;

@@ -28,7 +28,7 @@ fn bench() -> Bench {
     bench
 }
 
-/// What the line leads to at once, in one line.
+/// Runs a line and returns its immediate result as one line.
 fn run(bench: &mut Bench, line: &str) -> String {
     let parsed = Line::parse(line);
     let request = parsed.request().unwrap_or_else(|| panic!("{line} is no request"));

@@ -8,7 +8,7 @@ use crate::harness::script::Line;
 use crate::harness::{Bench, consumer};
 use crate::memory::measured;
 
-/// The least that the last five of this many lines cost. `{}` stands for a line's number.
+/// The lowest cost among the last five of these lines. `{}` stands for a line's number.
 fn cost(bench: &mut Bench, line: &str, numbers: std::ops::Range<usize>) -> usize {
     let costs = numbers.map(|number| {
         let request = Line::parse(&line.replace("{}", &number.to_string())).request().expect("a request");

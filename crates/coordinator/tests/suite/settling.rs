@@ -14,9 +14,10 @@ use raftsman_types::Uuid;
 
 const MEMBERS: usize = 100;
 const PARTITIONS: i32 = 200;
-/// What a consumer needs to commit its offsets and to tell its application that partitions are gone.
+/// The time that a consumer needs to commit its offsets and to tell its application that partitions
+/// are revoked.
 const GIVES_UP_MS: u64 = 20;
-/// What a consumer needs to ask where to read on, and to read.
+/// The time that a consumer needs to fetch its offsets and start reading.
 const STARTS_MS: u64 = 20;
 /// Longer than any wait of a group that has something left to do.
 const QUIET_MS: u64 = 60_000;

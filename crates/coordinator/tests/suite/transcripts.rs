@@ -1,5 +1,5 @@
-//! Each file under `transcripts/` is a story: commands, and after each what it led to (lines that start with `>`).
-//! `UPDATE_TRANSCRIPTS=1` writes down what happens now; the difference is for review.
+//! Each file under `transcripts/` has commands, each followed by its effects (lines that start with
+//! `>`). `UPDATE_TRANSCRIPTS=1` rewrites the files with the actual effects; review the diff.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -90,7 +90,7 @@ impl Scripted for Groups {
         }
     }
 
-    /// The newest version of each API that needs nothing more said.
+    /// Uses the newest version of each API that needs no further fields.
     fn request(line: &Line) -> Option<(i16, Request)> {
         Some((if line.verb == "sync" { 4 } else { 5 }, line.request()?))
     }

@@ -22,8 +22,9 @@ impl Group {
         if generation_id == self.generation { Ok(()) } else { Err(ErrorCode::IllegalGeneration) }
     }
 
-    /// Checks that the sender of an OffsetCommit may commit. A consumer that assigns itself partitions (negative generation)
-    /// may while the group is empty; a member may in its own generation, except between joining and having its assignment.
+    /// Checks that the sender of an OffsetCommit may commit. A consumer that assigns partitions
+    /// itself (negative generation) may commit while the group is empty. A member may commit in its
+    /// own generation, except between joining and receiving its assignment.
     pub(crate) fn check_commit(
         &self,
         generation_id: i32,
@@ -38,7 +39,8 @@ impl Group {
         if self.state == GroupState::CompletingRebalance { Err(ErrorCode::RebalanceInProgress) } else { Ok(()) }
     }
 
-    /// Checks that the sender of a TxnOffsetCommit may commit. Clients before Kafka 2.5 say neither member nor generation.
+    /// Checks that the sender of a TxnOffsetCommit may commit. Clients before Kafka 2.5 send
+    /// neither member nor generation.
     pub(crate) fn check_commit_in_transaction(
         &self,
         generation_id: i32,
@@ -53,7 +55,8 @@ impl Group {
         self.check_generation(generation_id)
     }
 
-    /// Checks that single offsets may be deleted. While a group has members, only consumers say which topics they need.
+    /// Checks that single offsets may be deleted. A group with members must consist of consumers,
+    /// because only their subscriptions show which topics are needed.
     pub(crate) fn check_delete_offsets(&self) -> Result<(), ErrorCode> {
         if self.is_in_use() && !self.has_consumers() { Err(ErrorCode::NonEmptyGroup) } else { Ok(()) }
     }

@@ -66,7 +66,8 @@ impl Group {
         Ok((value, consumer_protocol::by_id(&assignment.assigned_partitions, image)))
     }
 
-    /// Has all members that wait for an answer join again.
+    /// Answers all waiting JoinGroup and SyncGroup requests with an error that makes members join
+    /// again.
     pub(crate) fn send_to_join(&mut self, turn: &mut Turn<'_>) {
         for member in self.members.values_mut() {
             if let Some(awaiting) = member.awaiting_join.take() {

@@ -6,7 +6,8 @@ use crate::runtime::Deadlines;
 use crate::{Client, Incident, Missed};
 
 impl Group {
-    /// A session's timer came up. The member is removed, unless it sent something since or waits for an answer.
+    /// Handles a session's timer: removes the member, unless it has sent something since or waits
+    /// for an answer.
     pub(crate) fn session_timer_due(&mut self, turn: &mut Turn<'_>, member_id: &Str) {
         let now = turn.now.monotonic;
         let Some(member) = self.members.get_mut(member_id) else { return };
@@ -23,7 +24,7 @@ impl Group {
         self.set_session(turn, member_id, ends);
     }
 
-    /// Removes a member that has not done in time what it has to.
+    /// Removes a member that has missed a deadline.
     pub(super) fn expel(&mut self, turn: &mut Turn<'_>, member_id: &Str, missed: Missed) {
         let Some(member) = self.members.get(member_id) else { return };
         let timeout = if missed == Missed::Heartbeat { member.session_timeout } else { member.rebalance_timeout };
@@ -33,7 +34,7 @@ impl Group {
         self.remove_member(turn, member_id);
     }
 
-    /// A member id was handed out and nobody joined with it in time.
+    /// Forgets a member id that was handed out but not used in time.
     pub(crate) fn pending_timer_due(&mut self, turn: &mut Turn<'_>, member_id: &Str) {
         self.pending.remove(member_id);
         self.complete_join_if_all_joined(turn);

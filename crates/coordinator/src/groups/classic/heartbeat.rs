@@ -44,7 +44,7 @@ impl Group {
         self.set_session(turn, &id, ends);
     }
 
-    /// Sets the end of a session. The timer is only moved if it would come up too late.
+    /// Sets the end of a session. The timer is only moved if it would otherwise fire too late.
     pub(super) fn set_session(&mut self, turn: &mut Turn<'_>, member_id: &Str, ends: MonotonicTime) {
         let Some(member) = self.members.get_mut(member_id) else { return };
         member.session_ends = ends;

@@ -229,7 +229,7 @@ pub(crate) fn refused_join(version: i16, error: ErrorCode, member_id: Str) -> Jo
     }
 }
 
-/// "No protocol": null since version 7, empty before.
+/// The value for "no protocol": null since version 7, empty before.
 fn absent_name(version: i16) -> Option<Str> {
     if version >= 7 { None } else { Some(Str::default()) }
 }

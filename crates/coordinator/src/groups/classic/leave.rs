@@ -32,7 +32,7 @@ impl Group {
 
     fn remove_one(&mut self, turn: &mut Turn<'_>, member_id: &Str, instance_id: Option<&Str>) -> ErrorCode {
         if member_id.is_empty() {
-            // An administrator knows static members by their instance only.
+            // An administrator names static members only by their instance id.
             return match instance_id.and_then(|instance| self.static_members.get(instance)).cloned() {
                 Some(member_id) => self.let_go(turn, &member_id),
                 None => ErrorCode::UnknownMemberId,
@@ -73,7 +73,7 @@ impl Group {
         }
     }
 
-    /// Members were removed: the others need a new assignment. A join phase ends if it waited for nobody else.
+    /// Rebalances after members were removed. A join phase that waited only for them ends.
     pub(super) fn rebalance_without_member(&mut self, turn: &mut Turn<'_>) {
         match self.state {
             GroupState::Empty => {}

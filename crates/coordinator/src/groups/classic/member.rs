@@ -20,13 +20,14 @@ pub(super) struct Member {
     pub assignment: Bytes,
     pub awaiting_join: Option<AwaitingJoin>,
     pub awaiting_sync: Option<RequestId>,
-    /// It has joined the generation and not asked for its assignment yet.
+    /// Whether the member has joined the generation but not asked for its assignment yet.
     pub owes_sync: bool,
-    /// Its first join is not complete. Its session ends even while it waits for an answer.
+    /// Whether its first join is still incomplete. Then its session can end while it waits for an
+    /// answer.
     pub is_new: bool,
     pub session_ends: MonotonicTime,
-    /// When the session's timer comes up. It may be earlier than `session_ends`: a heartbeat only moves the latter, and the
-    /// timer is renewed when it comes up.
+    /// When the session's timer fires. This may be before `session_ends`: a heartbeat moves only
+    /// that, and the timer is set again when it fires.
     pub session_timer: Option<MonotonicTime>,
 }
 

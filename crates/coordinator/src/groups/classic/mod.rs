@@ -38,13 +38,12 @@ const SHORTEST_WAIT: Duration = Duration::from_millis(1);
 /// Kafka's states of a classic group. `Dead` is a group that does not exist.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum GroupState {
-    /// No members.
     Empty,
     /// Members are joining.
     PreparingRebalance,
     /// Everyone joined; the leader computes the assignment.
     CompletingRebalance,
-    /// The assignment is there.
+    /// The leader has sent the assignment.
     Stable,
 }
 
@@ -59,7 +58,6 @@ impl GroupState {
     }
 }
 
-/// One classic group in memory.
 #[derive(Debug)]
 pub(crate) struct Group {
     id: Str,
@@ -85,7 +83,6 @@ pub(crate) struct Group {
 }
 
 impl Group {
-    /// A group that nobody has joined yet.
     pub(crate) fn new(id: Str, now: WallTime) -> Group {
         Group {
             id,

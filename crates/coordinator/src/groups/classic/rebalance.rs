@@ -25,12 +25,14 @@ struct InitialDelay {
     newest_join: MonotonicTime,
 }
 
-/// Without an initial delay, how long the first members of a group wait for others that have just been given their ids. They come back
-/// at once, and later they would have to wait until everyone has noticed a rebalance.
+/// How long, without an initial delay, the first members of a group wait for others that have just
+/// been given their ids. Those come back at once; if they missed this join phase, they would have
+/// to wait until all members have noticed another rebalance.
 const IDS_COME_BACK: Duration = Duration::from_secs(1);
 
 impl Group {
-    /// Members or subscriptions changed: starts a rebalance, or completes the current one if everyone has joined.
+    /// Starts a rebalance after members or subscriptions have changed, or completes the current one
+    /// if all members have joined.
     pub(crate) fn rebalance(&mut self, turn: &mut Turn<'_>) {
         if self.state == GroupState::PreparingRebalance {
             self.complete_join_if_all_joined(turn);
@@ -71,7 +73,7 @@ impl Group {
         Some(phase)
     }
 
-    /// A member joins: if the initial delay has begun, it begins again.
+    /// Restarts the initial delay, if one is running, because a member has joined.
     pub(super) fn extend_initial_delay(&mut self, now: MonotonicTime) {
         if let Some(initial) = self.join_phase.as_mut().and_then(|phase| phase.initial.as_mut()) {
             initial.newest_join = now;

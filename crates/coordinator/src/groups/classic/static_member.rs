@@ -13,8 +13,9 @@ use crate::runtime::Caller;
 const SKIP_ASSIGNMENT_FROM: i16 = 9;
 
 impl Group {
-    /// A static member came back as another process (KIP-345). It gets a new member id and its predecessor's place; in a
-    /// stable group also the assignment, without a rebalance.
+    /// Replaces a static member that came back as another process (KIP-345). It gets a new member
+    /// id and its predecessor's place. In a stable group it also gets the assignment, without a
+    /// rebalance.
     pub(super) fn replace_static_member(
         &mut self,
         turn: &mut Turn<'_>,

@@ -16,7 +16,7 @@ pub(crate) struct RecordTooLarge;
 
 /// Bytes of a member's record besides its texts and blobs, rounded up.
 const MEMBER_OVERHEAD: usize = 64;
-/// The same for the group, with the usual names of its protocol and its leader.
+/// Bytes of the group's own part of the record, with the usual names of its protocol and leader.
 const GROUP_OVERHEAD: usize = 160;
 
 impl Group {

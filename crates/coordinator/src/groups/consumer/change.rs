@@ -30,9 +30,9 @@ const VALUE: i16 = 0;
 pub enum Change {
     /// The group's epoch.
     Epoch(Option<ConsumerGroupMetadataValue>),
-    /// Kafka 4.0 kept the group's topics here. Their place is now the hash that comes with the epoch.
+    /// Kafka 4.0 stored the group's topics here. The hash in the epoch's record has replaced it.
     PartitionMetadata {
-        /// False for a tombstone, the only such record that is written.
+        /// False for a tombstone. This program writes only tombstones of this kind.
         is_there: bool,
     },
     /// A member, and what it subscribes to.
@@ -41,7 +41,7 @@ pub enum Change {
     AssignmentEpoch(Option<ConsumerGroupTargetAssignmentMetadataValue>),
     /// A member's part of the target assignment.
     Target(Str, Option<Arc<Partitions>>),
-    /// What a member has now.
+    /// A member's current assignment.
     Current(Str, Option<Arc<Current>>),
     /// The topics that match a regular expression.
     Pattern(Str, Option<Arc<ConsumerGroupRegularExpressionValue>>),
@@ -155,7 +155,7 @@ fn subscription(bytes: Bytes) -> Result<ConsumerGroupMemberMetadataValue, Record
     value.client_id = value.client_id.detached();
     value.client_host = value.client_host.detached();
     value.subscribed_topic_names.iter_mut().for_each(|name| *name = name.detached());
-    // Kafka writes an empty one, too, if there is none.
+    // Kafka also writes an empty pattern for "none".
     detached(&mut value.subscribed_topic_regex);
     value.subscribed_topic_regex = value.subscribed_topic_regex.filter(|pattern| !pattern.is_empty());
     detached(&mut value.server_assignor);
@@ -208,7 +208,8 @@ fn current_value(current: &Current) -> ConsumerGroupCurrentMemberAssignmentValue
     }
 }
 
-/// Records of earlier versions have no epochs with the partitions. Then it is the member's.
+/// Partitions with their epochs. Records of earlier versions have none, so the member's epoch is
+/// used.
 fn held(topics: &[TopicPartitions], member_epoch: i32) -> Held {
     let topic = |topic: &TopicPartitions| {
         let epochs = topic.assignment_epochs.as_ref().filter(|epochs| epochs.len() == topic.partitions.len());

@@ -9,7 +9,7 @@ use crate::groups::CoordinatorConfig;
 
 /// The epoch with which a member joins.
 pub(in crate::groups) const JOINS: i32 = 0;
-/// The epoch with which a static member leaves that will be back.
+/// The epoch with which a static member leaves temporarily.
 pub(in crate::groups) const LEAVES_FOR_NOW: i32 = -2;
 /// From this version on members choose their ids themselves.
 const MEMBER_IDS_FROM: i16 = 1;
@@ -84,8 +84,9 @@ pub fn check_known_epoch(kind: &str, epoch: i32, known: i32, lost_answer: bool) 
 }
 
 impl Member {
-    /// Checks the epoch of a member's heartbeat. The epoch before is accepted from a member that lost the answer with the new
-    /// one, unless it names partitions that it may not have. librdkafka then sends a heartbeat that names none.
+    /// Checks the epoch of a member's heartbeat. The previous epoch is accepted from a member that
+    /// lost the answer with the new one, unless it lists partitions that are not assigned to it.
+    /// librdkafka lists none in that case.
     pub(super) fn check_epoch(&self, epoch: i32, owned: Option<&[TopicPartitions]>) -> Result<(), Refusal> {
         let known = self.epoch();
         let lost_answer = self.current.as_ref().is_some_and(|current| {
@@ -100,7 +101,7 @@ impl Member {
     }
 }
 
-/// Who commits offsets to a consumer group.
+/// The sender of a commit to a consumer group.
 #[derive(Debug, Clone, Copy)]
 pub(in crate::groups) struct Committer<'a> {
     pub member_id: &'a str,
@@ -140,8 +141,8 @@ impl ConsumerGroup {
 }
 
 impl Member {
-    /// Checks a commit from an earlier epoch: the member has to have had the partition since then, so that nobody else has
-    /// committed for it.
+    /// Checks a commit from an earlier epoch: the member must have owned the partition since then,
+    /// so that no other member has committed for it.
     pub(in crate::groups) fn check_commit_of(&self, epoch: i32, topic: &Uuid, partition: i32) -> Result<(), ErrorCode> {
         let since = self.current.as_ref().and_then(|current| current.held_since(topic, partition));
         if since.is_some_and(|since| epoch >= since) { Ok(()) } else { Err(self.wrong_epoch()) }

@@ -1,5 +1,6 @@
-//! Members of the classic protocol in a consumer group: they are there while a group's clients change over. They join, learn of
-//! rebalances from heartbeats, and fetch their partitions with SyncGroup, but nobody leads.
+//! Members of the classic protocol in a consumer group, which has them while its clients migrate.
+//! They join, learn of rebalances from heartbeats, and fetch their partitions with SyncGroup, but
+//! none of them is a leader.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -167,8 +168,8 @@ impl Groups {
         })
     }
 
-    /// Renews a member's session. It has to join again if there is a new assignment, or would be if it did, or if it can go on to
-    /// its target.
+    /// Renews a member's session. The member is told to join again if there is a new assignment, if
+    /// its join would cause one, or if it can advance towards its target.
     pub(in crate::groups) fn heartbeat_in_consumer_group(
         &mut self,
         turn: &mut Turn<'_>,
@@ -251,7 +252,7 @@ fn subscription_of(caller: &Caller, request: &JoinGroupRequest) -> ConsumerGroup
     }
 }
 
-/// Whether it is a consumer that shares a protocol with all others of the classic protocol.
+/// Whether the joining client is a consumer that shares a protocol with all classic members.
 pub(super) fn supports(group: &ConsumerGroup, request: &JoinGroupRequest) -> bool {
     let is_common = |name: &Str| group.totals().classic_protocols.count::<Str>(name) == group.totals().classic;
     request.protocol_type == *CONSUMER_PROTOCOL_TYPE
@@ -277,7 +278,8 @@ fn check_member<'a>(
     if member.epoch() == generation_id { Ok(member) } else { Err(ErrorCode::IllegalGeneration) }
 }
 
-/// Whether joining again takes the member further: it has to say what it has given up, or what it waits for is free.
+/// Whether a new join would advance the member: it has to report what it has revoked, or the
+/// partitions it waits for are free.
 fn can_go_on(group: &ConsumerGroup, member: &Member) -> bool {
     let Some(current) = &member.current else { return true };
     if current.state != MemberState::Unreleased {

@@ -8,7 +8,7 @@ use super::Assignor;
 /// Settings of consumer groups. Each field names its key in `server.properties`; the defaults are Kafka's.
 #[derive(Debug, Clone, PartialEq)]
 pub struct ConsumerGroupConfig {
-    /// The broker, which may have a value of its own for what can change while it runs.
+    /// This broker, whose dynamic settings override the defaults.
     pub broker: BrokerId,
     /// `group.consumer.session.timeout.ms`, with the bounds for a group's own value.
     pub session_timeout: Bounded,
@@ -26,7 +26,7 @@ pub struct ConsumerGroupConfig {
     pub allows_downgrade: bool,
 }
 
-/// A duration that a group may have an own value of, within bounds.
+/// A duration that a group may override, within bounds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Bounded {
     pub default_ms: u64,
@@ -68,14 +68,16 @@ impl ConsumerGroupConfig {
 }
 
 impl Bounded {
-    /// The same with the value that was set for this broker, or for all, since the start, brought within the bounds.
+    /// Replaces the default with the dynamic setting of this broker or the cluster, clamped to the
+    /// bounds.
     pub fn changed(self, image: &MetadataImage, broker: BrokerId, key: &str) -> Bounded {
         let resources = [ConfigResource::broker(broker), ConfigResource::cluster()];
         let set = resources.iter().find_map(|resource| image.config(resource, key)?.trim().parse().ok());
         Bounded { default_ms: set.map_or(self.default_ms, |set: u64| set.max(self.min_ms).min(self.max_ms)), ..self }
     }
 
-    /// The group's own value, brought within the bounds, which may have changed since it was set.
+    /// The group's own value or the default. The former is clamped, because the bounds may have
+    /// changed since it was set.
     pub fn of_group(self, image: &MetadataImage, group_id: &str, key: &str) -> Duration {
         let own =
             image.config(&ConfigResource::group(group_id), key).and_then(|value| value.trim().parse::<u64>().ok());

@@ -28,8 +28,8 @@ impl Draft<'_> {
         self.write(Change::Epoch(None));
     }
 
-    /// The record of a classic group with the same members and partitions. `None` if they share no protocol. If there is no
-    /// member of the classic protocol yet, it is that of the joining one.
+    /// The record of a classic group with the same members and partitions. `None` if they share no
+    /// protocol. Without any classic member, the protocol is that of the `joining` one.
     pub fn to_classic_group(&self, view: View<'_>, joining: Option<&JoinGroupRequest>) -> Option<GroupMetadataValue> {
         let of_joining = || joining?.protocols.first().map(|protocol| protocol.name.detached());
         let protocol = self.common_protocol().or_else(of_joining)?;

@@ -20,7 +20,7 @@ use crate::ClientPattern;
 use crate::groups::{CoordinatorConfig, Record};
 use crate::runtime::Now;
 
-/// What decisions about consumer groups may know besides the group.
+/// The inputs of a decision about a group, besides the group itself.
 #[derive(Debug, Clone, Copy)]
 pub(in crate::groups) struct View<'a> {
     pub now: Now,
@@ -54,7 +54,7 @@ pub(in crate::groups) struct Draft<'a> {
 }
 
 impl<'a> Draft<'a> {
-    /// A change of a group, which may not exist yet.
+    /// Starts a draft of a group, which may not exist yet.
     pub fn of(id: &Str, group: Option<&'a ConsumerGroup>) -> Draft<'a> {
         let group = group.map_or_else(|| Cow::Owned(ConsumerGroup::default()), Cow::Borrowed);
         Draft { id: id.detached(), group, records: Vec::new(), has_orphans: false, has_checked_topics: false }

@@ -20,22 +20,22 @@ use crate::groups::pace::{calming_interval, settling_interval};
 /// A member that has not listed its new partitions after this time is sent them again.
 const NAMED_WITHIN: Duration = Duration::from_secs(5);
 
-/// A member that joins or goes on.
+/// The heartbeat of a member that joins or stays.
 #[derive(Debug, Clone, Copy)]
 pub(in crate::groups) struct Beat<'a> {
     pub request: &'a ConsumerGroupHeartbeatRequest,
-    /// The request's member id, or the new one of a member without.
+    /// The request's member id, or a generated one if the request has none.
     pub member_id: &'a Str,
     pub client_id: &'a Str,
     pub client_host: &'a Str,
     pub principal: &'a str,
-    /// Whether topics may have changed since the group last looked.
+    /// Whether topics may have changed since the group last checked them.
     pub topics_changed: bool,
     pub hints: AssignmentHints<'a>,
 }
 
-/// Takes a member's heartbeat: notes what is new, assigns partitions if anything is, and leads the member on.
-/// The answer has no heartbeat interval yet.
+/// Handles a heartbeat: stores what has changed, makes a new assignment if needed, and moves the
+/// member towards its target. The answer has no heartbeat interval yet.
 pub(in crate::groups) fn beat(
     draft: &mut Draft<'_>,
     view: View<'_>,
@@ -83,10 +83,10 @@ pub(super) fn is_other(given: &Assignment, named: Option<&[TopicPartitions]>) ->
     set(&given.topic_partitions) != set(named.unwrap_or_default())
 }
 
-/// Starts a new epoch if subscriptions or their topics have changed, and makes its target assignment.
-/// Regular expressions are matched again for a principal: it decides which topics the group may know
-/// of. A group that waits for its assignment looks at its topics only when that is due, so that a
-/// join does not cost as much as all subscriptions.
+/// Starts a new epoch if subscriptions or their topics have changed, and makes its target
+/// assignment. Regular expressions are matched again for `principal`, whose rights decide which
+/// topics the group may see. A group that waits for its assignment checks its topics only when the
+/// assignment is due, so that the cost of a join does not grow with all subscriptions.
 pub(super) fn follow(
     draft: &mut Draft<'_>,
     view: View<'_>,
@@ -124,9 +124,9 @@ pub(super) fn is_assignment_due(group: &ConsumerGroup, group_id: &str, view: Vie
     group.epoch() != group.assignment_epoch() && next_assignment_in(group, group_id, view, has_orphans).is_zero()
 }
 
-/// Changes that come soon after an assignment share the next one. It comes earlier if nobody reads
-/// some of the partitions, or if one member reads them all, which is how a group that starts looks
-/// after its first member has joined.
+/// The time until the next assignment may be made. Changes soon after an assignment are batched
+/// into the next one. The wait is shorter if some partitions have no reader, or if one member reads
+/// them all, as in a new group after its first join.
 fn next_assignment_in(group: &ConsumerGroup, group_id: &str, view: View<'_>, has_orphans: bool) -> Duration {
     let interval = view.config.consumer.assignment_interval(view.image, group_id);
     let interval = match has_orphans {
@@ -137,19 +137,20 @@ fn next_assignment_in(group: &ConsumerGroup, group_id: &str, view: View<'_>, has
     interval.saturating_sub(since_assignment(group, view))
 }
 
-/// If the clock was set back, the last assignment is taken for old.
+/// The time since the last assignment. If the clock was set back, the assignment counts as old.
 fn since_assignment(group: &ConsumerGroup, view: View<'_>) -> Duration {
     u64::try_from(view.now.wall.0.saturating_sub(group.assigned_at_ms())).map_or(Duration::MAX, Duration::from_millis)
 }
 
-/// The heartbeat interval that a group wants: a short one while it settles, which then grows. Where
-/// there is nothing to share, it is of no use to hear of changes soon.
+/// The heartbeat interval that a group wants: short while it settles, growing afterwards. A group
+/// without partitions gains nothing from a short one.
 pub(super) fn wanted_interval(group: &ConsumerGroup, view: View<'_>) -> Duration {
     let (members, oldest_classic) = (group.size(), group.totals().classic_epochs.keys().next());
     match group.is_settled() {
         true if group.has_partitions() => calming_interval(members, since_assignment(group, view)),
         true => Duration::MAX,
-        // Classic members hear of a new assignment at their own next heartbeat. Nobody gets their partitions before.
+        // Classic members hear of a new assignment at their own next heartbeat. Their partitions
+        // cannot move before that.
         false if oldest_classic.is_some_and(|epoch| *epoch < group.assignment_epoch()) => Duration::MAX,
         false => settling_interval(members),
     }
@@ -237,8 +238,8 @@ fn start_over(draft: &mut Draft<'_>, id: &Str, current: Option<&Current>) {
     draft.set_current(id, Current { epoch: 0, previous_epoch: 0, ..current });
 }
 
-/// Notes what the request says about the member. What it leaves out stays as it is. Returns whether it subscribes to something
-/// else than before.
+/// Stores what the request says about the member; fields that it leaves out stay. Returns whether
+/// the subscription has changed.
 fn update(draft: &mut Draft<'_>, beat: Beat<'_>) -> bool {
     let request = beat.request;
     let before = draft.group.member(beat.member_id).and_then(|member| member.subscription.clone());
@@ -278,7 +279,8 @@ pub(super) fn nothing_known() -> ConsumerGroupMemberMetadataValue {
     }
 }
 
-/// Whether it is a plain heartbeat. Most are, and long subscriptions are not copied for them.
+/// Whether the heartbeat changes nothing about the member. That is the common case, and saves
+/// copying long subscriptions.
 fn says_nothing_new(before: &ConsumerGroupMemberMetadataValue, beat: Beat<'_>) -> bool {
     let request = beat.request;
     let texts = [&request.instance_id, &request.rack_id, &request.server_assignor, &request.subscribed_topic_regex];
@@ -289,8 +291,7 @@ fn says_nothing_new(before: &ConsumerGroupMemberMetadataValue, beat: Beat<'_>) -
         && (&before.client_id, &before.client_host) == (beat.client_id, beat.client_host)
 }
 
-/// Writes a member's subscription if it is another than before. Returns whether its topics or its
-/// rack are.
+/// Writes a member's subscription if it has changed. Returns whether its topics or its rack have.
 pub(super) fn note(
     draft: &mut Draft<'_>,
     id: &Str,

@@ -14,13 +14,13 @@ pub(in crate::groups) struct AssignmentHints<'a> {
     /// The member that sends this request. It gets free partitions at once.
     pub sender: &'a Str,
     pub timers: &'a MemberTimers,
-    /// Whether a member has left partitions behind that nobody got yet.
+    /// Whether a departed member's partitions are still unassigned.
     pub has_orphans: bool,
 }
 
 impl AssignmentHints<'_> {
-    /// How long it takes until a member learns of an assignment that is made now. `None` if that cannot be told: it is late, and may
-    /// be dead, or has not been heard of yet.
+    /// How long it takes until a member learns of an assignment that is made now. `None` if that is
+    /// unknown: the member is late and may be dead, or has not sent a heartbeat yet.
     pub fn reached_in(self, group_id: &Str, member_id: &Str, now: MonotonicTime) -> Option<Duration> {
         if member_id == self.sender {
             return Some(Duration::ZERO);

@@ -1,12 +1,14 @@
-//! Groups of the new protocol (KIP-848). Unlike classic ones they are durable as a whole: members, the target assignment that the
-//! coordinator makes, and what each member has of it. Only the time that members get for things is in memory.
+//! Groups of the new protocol (KIP-848). Unlike classic groups they are stored as a whole: members,
+//! the target assignment that the coordinator makes, and each member's current assignment. Only the
+//! members' deadlines are in memory.
 //!
-//! Each change of members, subscriptions or topics starts an *epoch* with a target assignment. With its heartbeats, every member
-//! is then led from what it has to its target, one step at a time and without waiting for others: it gives up partitions first,
-//! and gets those that nobody else has any more.
+//! Each change of members, subscriptions or topics starts an *epoch* with a target assignment.
+//! Heartbeats then move each member towards its target, one step at a time and without waiting for
+//! others: it first revokes partitions, then gets those that no other member owns any more.
 //!
-//! Decisions are made on a [`Draft`], which is the group with the records decided so far. Reading order: [`ConsumerGroup`],
-//! `heartbeat`, `reconcile`, `draft`, `serve`; `classic_members` and `downgrade` are for groups that change their protocol.
+//! Decisions are made on a [`Draft`], which is the group with the records decided so far. Reading
+//! order: [`ConsumerGroup`], `heartbeat`, `reconcile`, `draft`, `serve`; `classic_members`,
+//! `upgrade` and `downgrade` are for groups that change their protocol.
 
 mod assignor;
 mod change;

@@ -5,7 +5,7 @@ use raftsman_types::Uuid;
 
 use super::{Current, Held, MemberState, Partitions};
 
-/// What a member is led to.
+/// A member's target, and what limits its next step.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Goal<'a> {
     /// Its part of the target assignment.
@@ -14,7 +14,7 @@ pub(super) struct Goal<'a> {
     pub epoch: i32,
     /// What other members have or are still giving up.
     pub taken: &'a BTreeSet<(Uuid, i32)>,
-    /// What the member says that it has. `None` if its heartbeat does not say it.
+    /// The partitions that the member reports as its own. `None` if its heartbeat lists none.
     pub owned: Option<&'a [TopicPartitions]>,
 }
 
@@ -24,7 +24,7 @@ pub(super) fn next(member: &Current, goal: Goal<'_>) -> Current {
     match member.state {
         MemberState::Stable if member.epoch == goal.epoch => member.clone(),
         MemberState::Unrevoked if owns_any(goal.owned, &member.revoking) => member.clone(),
-        // It may now know one epoch more, also if it has to give up something else next.
+        // The member advances by one epoch, even if it has to revoke more next.
         MemberState::Unrevoked => advance(member, member.epoch + 1, goal),
         MemberState::Stable | MemberState::Unreleased | MemberState::Unknown => advance(member, member.epoch, goal),
     }
@@ -73,7 +73,7 @@ fn owns_any(owned: Option<&[TopicPartitions]>, held: &Held) -> bool {
     owned.iter().any(is_held)
 }
 
-/// Whether the member has nothing but these partitions, and says so.
+/// Whether the member lists its partitions, and all of them are among these.
 pub(super) fn owns_only(owned: Option<&[TopicPartitions]>, held: &Held) -> bool {
     let is_held = |topic: &TopicPartitions| {
         let held = held.get(&topic.topic_id);
@@ -92,7 +92,7 @@ mod tests {
         if partitions.is_empty() { Held::new() } else { Held::from([(TOPIC, partitions.iter().copied().collect())]) }
     }
 
-    /// Where a member in epoch 5 that has the partitions 0 and 1 gets to, on the way to epoch 7.
+    /// The next state of a member in epoch 5 that has partitions 0 and 1, with a target of epoch 7.
     fn led(state: MemberState, revoking: &[i32], target: &[i32], taken: &[i32], owned: Option<&[i32]>) -> Current {
         let revoking: Vec<(i32, i32)> = revoking.iter().map(|index| (*index, 4)).collect();
         let member = Current {

@@ -23,8 +23,8 @@ use crate::groups::{Groups, Record, Reply, State, Turn};
 use crate::runtime::Caller;
 use crate::{Client, Incident};
 
-/// How long until it is looked whether a late member is gone. If the log did not take that, the member is removed again: otherwise it
-/// would keep its partitions for ever.
+/// The delay before checking that a late member is gone. If the log refused the removal, it is
+/// repeated; otherwise the member would keep its partitions forever.
 const CHECKED_AFTER: Duration = Duration::from_secs(1);
 
 /// A group, if it is a consumer group.
@@ -109,7 +109,7 @@ impl Groups {
         Ok(reply)
     }
 
-    /// Since when a member has partitions that it has not named.
+    /// Since when a member has been assigned partitions that its heartbeats do not list.
     fn unnamed_since(
         &self,
         draft: &Draft<'_>,
@@ -125,7 +125,7 @@ impl Groups {
         if reply.assignment.is_some() {
             return Some(now);
         }
-        // What it names may be from before an answer that it missed.
+        // Its list may predate an answer that it missed.
         match self.member_timers.last_answer(MemberOf(&draft.id, member_id)) {
             Some(answer) => answer.unnamed_since,
             None => named.map(|_| now),
@@ -137,19 +137,19 @@ impl Groups {
         AssignmentHints { sender, timers: &self.member_timers, has_orphans: self.orphaned.contains(group_id) }
     }
 
-    /// Once the newest epoch has its assignment, all partitions have new owners.
+    /// Clears the group's orphan mark once the newest epoch has its assignment.
     pub(super) fn forget_orphans(&mut self, draft: &Draft<'_>) {
         if draft.group.epoch() == draft.group.assignment_epoch() {
             self.orphaned.remove(&draft.id);
         }
     }
 
-    /// Whether topics of the group may have changed since it last looked at them.
+    /// Whether topics of the group may have changed since it last checked them.
     pub(super) fn topics_may_differ(&mut self, group_id: &str, group: &ConsumerGroup) -> bool {
         self.topic_changes.concern(group_id, |names| group.reads_any(names))
     }
 
-    /// A member that has to give up partitions gets its rebalance timeout for it.
+    /// Starts the rebalance timeout for a member that has to revoke partitions, or cancels it.
     fn time_revocation(&mut self, turn: &mut Turn<'_>, draft: &Draft<'_>, member_id: &Str, before: Option<&Member>) {
         let of = MemberOf(&draft.id, member_id);
         let member = draft.group.member(member_id).filter(|member| member.is_revoking());
@@ -164,7 +164,7 @@ impl Groups {
         }
     }
 
-    /// Starts to wait for all members of a consumer group. They get whole timeouts.
+    /// Starts the timers of all members of a consumer group, with their full timeouts.
     pub(in crate::groups) fn expect_members(&mut self, turn: &mut Turn<'_>, group_id: &Str, group: &ConsumerGroup) {
         let default = turn.config.consumer.session_timeout(&self.image, group_id);
         for (member_id, member) in group.members() {
@@ -202,7 +202,7 @@ impl Groups {
         self.check_again(turn, MemberOf(group_id, member_id), wait);
     }
 
-    /// Lets the timer of a member that was just removed look again.
+    /// Restarts the timer of a member that was just removed, in case the log refuses the removal.
     pub(in crate::groups) fn check_again(&mut self, turn: &mut Turn<'_>, of: MemberOf<'_>, wait: Wait) {
         self.member_timers.restart(turn.deadlines, of, wait, turn.now.monotonic, CHECKED_AFTER);
     }
@@ -228,7 +228,8 @@ impl Groups {
         Ok(draft)
     }
 
-    /// Writes a consumer group's records. If the group was a classic one until now, that ends.
+    /// Writes a consumer group's records, and removes the classic group of that name if there is
+    /// one.
     fn write_group(&mut self, turn: &mut Turn<'_>, draft: Draft<'_>) {
         let Some(mut classic) = self.classic.remove(&draft.id) else { return turn.write(draft.records) };
         if classic.is_in_use() {
@@ -256,8 +257,8 @@ impl Groups {
         self.become_classic_group(turn, draft, None);
     }
 
-    /// The last member of the new protocol may be a static one that comes back with the classic one. Then the whole group becomes
-    /// a classic group before the member joins it. Returns whether it has.
+    /// Downgrades the group if its last member of the new protocol is a static one that now joins
+    /// with the classic protocol. This happens before the join is handled. Returns whether it did.
     pub(in crate::groups) fn becomes_classic_group(
         &mut self,
         turn: &mut Turn<'_>,
@@ -273,9 +274,9 @@ impl Groups {
         self.classic.contains_key(&request.group_id)
     }
 
-    /// Makes a classic group of a consumer group, unless the settings are against it. Its members
-    /// divide the partitions again, except if one of them takes the place of its predecessor
-    /// (`joining`): that one is answered first.
+    /// Converts a consumer group to a classic one, unless the settings forbid it. The group then
+    /// rebalances, except when a static member replaces its predecessor (`joining`): that member is
+    /// answered first.
     fn become_classic_group(&mut self, turn: &mut Turn<'_>, mut draft: Draft<'_>, joining: Option<&JoinGroupRequest>) {
         let image = Arc::clone(&self.image);
         let view = View { now: turn.now, config: turn.config, image: &image };

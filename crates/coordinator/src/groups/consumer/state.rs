@@ -17,7 +17,7 @@ use crate::ClientPattern;
 use crate::groups::deleted_topics::DeletedTopics;
 use crate::groups::members::Members;
 
-/// The same, each partition with the epoch in which the member got it.
+/// Partitions by topic id, each with the epoch in which the member got it.
 pub type Held = BTreeMap<Uuid, BTreeMap<i32, i32>>;
 
 /// What is stored of a consumer group. Each field is one record, or a map of them by their keys, so that the state does not
@@ -38,11 +38,11 @@ pub struct ConsumerGroup {
 /// What is stored of a member.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Member {
-    /// What it subscribes to, and who it is. Without it, there is no member.
+    /// The member's subscription and client. The member exists only if this is set.
     pub(super) subscription: Option<Arc<ConsumerGroupMemberMetadataValue>>,
-    /// What it will have once all members have caught up.
+    /// Its part of the target assignment.
     pub(super) target: Option<Arc<Partitions>>,
-    /// What it has.
+    /// Its current assignment.
     pub(super) current: Option<Arc<Current>>,
 }
 
@@ -91,7 +91,7 @@ impl ConsumerGroup {
         }
     }
 
-    /// Whether the records make a group, and not only the rest of one.
+    /// Whether the records form a group, and are not just leftovers of a deleted one.
     pub fn exists(&self) -> bool {
         self.epoch.is_some()
     }
@@ -101,7 +101,6 @@ impl ConsumerGroup {
         self.epoch.as_ref().map_or(1, |value| value.epoch)
     }
 
-    /// The epoch of the target assignment.
     pub fn assignment_epoch(&self) -> i32 {
         self.assignment.as_ref().map_or(0, |value| value.assignment_epoch)
     }
@@ -128,7 +127,6 @@ impl ConsumerGroup {
         self.size() == 0
     }
 
-    /// The number of members.
     pub(super) fn size(&self) -> usize {
         self.members.count()
     }
@@ -233,8 +231,8 @@ impl Member {
         self.current.as_ref().is_some_and(|current| current.held_since(topic, partition).is_some())
     }
 
-    /// The partitions that it still has of topics that no longer exist, by the names of these. If a
-    /// name is not known, it may be any that the member subscribes to.
+    /// The partitions of deleted topics that the member still holds, by topic name. If a topic's
+    /// name is unknown, all names that the member subscribes to are used.
     pub(in crate::groups) fn held_of_deleted_topics(
         &self,
         image: &MetadataImage,
@@ -284,7 +282,7 @@ impl Current {
     }
 }
 
-/// Forgets the epochs.
+/// The partitions without their epochs.
 pub(super) fn partitions_of(held: &Held) -> Partitions {
     held.iter().map(|(topic, partitions)| (*topic, partitions.keys().copied().collect())).collect()
 }

@@ -9,16 +9,16 @@ use crate::groups::Timer;
 use crate::groups::pace::Pace;
 use crate::runtime::Deadlines;
 
-/// What has to happen in time, or the member is removed.
+/// What a member must do in time to stay in its group.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Wait {
-    /// It must be heard of.
+    /// Send a heartbeat.
     Session,
-    /// It must give up partitions.
+    /// Revoke partitions.
     Revocation,
-    /// It speaks the classic protocol, was told to join again, and must do that.
+    /// Join again when told to. Only for members of the classic protocol.
     Join,
-    /// It speaks the classic protocol, has joined, and must fetch its assignment.
+    /// Fetch its assignment after joining. Only for members of the classic protocol.
     Sync,
 }
 
@@ -33,7 +33,8 @@ impl From<Wait> for Missed {
     }
 }
 
-/// When each wait for a member of a consumer group ends. They are only in memory: the next coordinator starts them again.
+/// The deadlines of members of groups with epochs. They are only in memory: the next coordinator
+/// starts them again.
 #[derive(Debug, Default)]
 pub(in crate::groups) struct MemberTimers {
     groups: HashMap<Str, BTreeMap<(Str, Wait), MonotonicTime>>,
@@ -49,12 +50,12 @@ pub(in crate::groups) struct LastAnswer {
     pub unnamed_since: Option<MonotonicTime>,
 }
 
-/// A member of a group.
+/// A group's id and a member's id.
 #[derive(Debug, Clone, Copy)]
 pub(in crate::groups) struct MemberOf<'a>(pub &'a Str, pub &'a Str);
 
 impl MemberTimers {
-    /// Starts a wait, again if it has started before.
+    /// Starts a wait, or restarts it if it is running.
     pub fn restart(
         &mut self,
         deadlines: &mut Deadlines<Timer>,
@@ -109,7 +110,7 @@ impl MemberTimers {
         }
     }
 
-    /// The member is gone.
+    /// Cancels all waits of a member that is gone, and forgets its last answer.
     pub fn forget(&mut self, deadlines: &mut Deadlines<Timer>, of: MemberOf<'_>) {
         for wait in [Wait::Session, Wait::Revocation, Wait::Join, Wait::Sync] {
             self.cancel(deadlines, of, wait);

@@ -8,7 +8,7 @@ use super::{Member, MemberState};
 use crate::groups::members::StoredMember;
 use crate::groups::tally::{Delta, Tally};
 
-/// Sums over the members of a consumer group.
+/// Totals over the members of a consumer group.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Totals {
     /// The subscribers of each topic name, and of each regular expression.

@@ -9,7 +9,7 @@ use raftsman_types::{ErrorCode, Uuid, WallTime};
 use super::Outcome;
 use crate::groups::{CoordinatorConfig, Record};
 
-/// The retention or commit time is not given.
+/// The value of a retention or commit time that is not given.
 const UNSET: i64 = -1;
 
 /// What is stored for an accepted offset.

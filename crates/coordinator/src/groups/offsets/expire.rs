@@ -7,17 +7,18 @@ use raftsman_types::WallTime;
 use super::delete::{group_tombstones, offset_tombstone};
 use crate::groups::{CoordinatorConfig, Record, StoredGroup};
 
-/// From when a group's offsets are no longer needed (KIP-211, KIP-496).
+/// When the retention of a group's offsets starts (KIP-211, KIP-496).
 #[derive(Debug)]
 pub(crate) enum Retention<'a> {
-    /// The group is empty: since it became so, or since the commit if that is later.
+    /// The group is empty: retention starts when it became empty, or at the commit if that is
+    /// later.
     Empty {
         /// When the last member left, in milliseconds of wall time; negative if not known.
         since_ms: i64,
     },
-    /// The group has consumers: offsets of topics that they do not subscribe to, since their commit.
+    /// The group has consumers of these topics. For other topics, retention starts at the commit.
     Subscribed(&'a BTreeSet<Str>),
-    /// The group only stores offsets: since each one's commit.
+    /// The group only stores offsets: retention starts at each commit.
     Unmanaged,
     /// It is not known which offsets are needed: none expires.
     Kept,

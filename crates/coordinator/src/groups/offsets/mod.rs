@@ -30,7 +30,7 @@ pub(crate) fn pending_offsets(stored: &Stored) -> impl Iterator<Item = PendingOf
     stored.pending().filter_map(as_offset)
 }
 
-/// The same, of one group.
+/// Like [`pending_offsets`], for one group.
 pub(crate) fn pending_offsets_of<'a>(
     stored: &'a Stored,
     group: &Str,

@@ -8,7 +8,7 @@ use crate::groups::consumer::Partitions;
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Reader<'a> {
     pub topics: &'a BTreeSet<Uuid>,
-    /// What it has now.
+    /// Its part of the last target assignment.
     pub target: Option<&'a Partitions>,
 }
 
@@ -62,7 +62,7 @@ fn share_with_the_rest(readers: &[Reader<'_>], counts: &BTreeMap<Uuid, i32>, ass
 }
 
 impl Reader<'_> {
-    /// What it has now and still subscribes to.
+    /// The partitions that the member has and still subscribes to.
     fn kept(&self) -> impl Iterator<Item = (Uuid, i32)> {
         let topics = self.target.into_iter().flatten().filter(|(topic, _)| self.topics.contains(*topic));
         topics.flat_map(|(topic, partitions)| partitions.iter().map(move |partition| (*topic, *partition)))

@@ -34,9 +34,9 @@ pub enum ShareChange {
     AssignmentEpoch(Option<ShareGroupTargetAssignmentMetadataValue>),
     /// A member's part of the target assignment.
     Target(Str, Option<Arc<Partitions>>),
-    /// What a member knows to have.
+    /// The assignment that a member was last sent.
     Current(Str, Option<Arc<Assigned>>),
-    /// The topics of which something may be stored in `__share_group_state`.
+    /// The topics for which `__share_group_state` may have state.
     Topics(Option<Arc<ShareGroupStatePartitionMetadataValue>>),
 }
 

@@ -8,7 +8,7 @@ use crate::groups::consumer::Bounded;
 /// Settings of share groups. Each field names its key in `server.properties`; the defaults are Kafka's.
 #[derive(Debug, Clone, PartialEq)]
 pub struct ShareGroupConfig {
-    /// The broker, which may have a value of its own for what can change while it runs.
+    /// This broker, whose dynamic settings override the defaults.
     pub broker: BrokerId,
     /// `group.share.session.timeout.ms`, with the bounds for a group's own value.
     pub session_timeout: Bounded,

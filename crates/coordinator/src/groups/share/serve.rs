@@ -99,7 +99,7 @@ impl Groups {
         })
     }
 
-    /// Has a new draft check its topics if one of them may have changed. Returns whether one has.
+    /// Makes a new draft check its topics if one of them may have changed. Returns whether one has.
     fn share_topics_differ(&mut self, draft: &mut Draft<'_>) -> bool {
         if !draft.group.exists() || !self.topic_changes.concern(&draft.id, |names| draft.group.reads_any(names)) {
             return false;
@@ -111,7 +111,7 @@ impl Groups {
         differ
     }
 
-    /// Starts to wait for all members of a share group. They get whole sessions.
+    /// Starts the timers of all members of a share group, with their full timeouts.
     pub(in crate::groups) fn expect_share_members(&mut self, turn: &mut Turn<'_>, group_id: &Str, group: &ShareGroup) {
         let session = turn.config.share.session_timeout(&self.image, group_id);
         for (member_id, _) in group.members() {
@@ -120,7 +120,7 @@ impl Groups {
         }
     }
 
-    /// A member was not heard of for too long: it is removed.
+    /// Removes a member whose session has ended.
     pub(in crate::groups) fn share_session_ended(&mut self, turn: &mut Turn<'_>, group_id: &Str, member_id: &Str) {
         let Some(group) = share_group(turn.state, group_id) else { return };
         let Some(known) = group.member(member_id).and_then(|member| member.subscription.as_ref()) else { return };
@@ -151,9 +151,9 @@ impl Groups {
         turn.reply(caller.request, Reply::DescribeShareGroup(Box::new(described)));
     }
 
-    /// The topics of which partitions' leaders may have stored something for a group. `change` is
-    /// made before. Adding a topic creates the group, so that its offsets can be set before its
-    /// first member starts.
+    /// Applies `change`, then answers with the topics for which partition leaders may have stored
+    /// state for the group. Adding a topic creates the group, so that its offsets can be set before
+    /// its first member starts.
     pub(in crate::groups) fn share_group_topics(
         &self,
         turn: &mut Turn<'_>,

@@ -21,18 +21,18 @@ pub struct ShareGroup {
     /// The epoch of the target assignment, and when it was made.
     pub(super) assignment: Option<ShareGroupTargetAssignmentMetadataValue>,
     members: Members<ShareMember>,
-    /// The topics of which partitions' leaders may have stored something for the group.
+    /// The topics for which partition leaders may have stored state for the group.
     pub(super) topics: Option<Arc<ShareGroupStatePartitionMetadataValue>>,
 }
 
 /// What is stored of a member.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct ShareMember {
-    /// What it subscribes to, and who it is. Without it, there is no member.
+    /// The member's subscription and client. The member exists only if this is set.
     pub(super) subscription: Option<Arc<ShareGroupMemberMetadataValue>>,
-    /// What the newest epoch gives it.
+    /// Its part of the target assignment.
     pub(super) target: Option<Arc<Partitions>>,
-    /// What it knows to have.
+    /// The assignment that it was last sent.
     pub(super) current: Option<Arc<Assigned>>,
 }
 
@@ -60,7 +60,7 @@ impl ShareGroup {
         }
     }
 
-    /// Whether the records make a group, and not only the rest of one.
+    /// Whether the records form a group, and are not just leftovers of a deleted one.
     pub fn exists(&self) -> bool {
         self.epoch.is_some()
     }
@@ -70,7 +70,6 @@ impl ShareGroup {
         self.epoch.as_ref().map_or(1, |value| value.epoch)
     }
 
-    /// The epoch of the target assignment.
     pub fn assignment_epoch(&self) -> i32 {
         self.assignment.as_ref().map_or(0, |value| value.assignment_epoch)
     }
@@ -92,7 +91,6 @@ impl ShareGroup {
         self.size() == 0
     }
 
-    /// The number of members.
     pub(super) fn size(&self) -> usize {
         self.members.count()
     }
@@ -112,7 +110,7 @@ impl ShareGroup {
         names.iter().any(|name| self.members.totals().count::<str>(name) > 0)
     }
 
-    /// The partitions of which leaders may have stored something for the group, by topic.
+    /// The partitions for which leaders may have stored state for the group, by topic.
     pub fn stored_topics(&self) -> impl Iterator<Item = (Uuid, &Str, &[i32])> {
         let topics = self.topics.iter().flat_map(|value| &value.initialized_topics);
         topics.map(|topic| (topic.topic_id, &topic.topic_name, topic.partitions.as_slice()))

@@ -117,7 +117,8 @@ impl ShareGroup {
 }
 
 impl Groups {
-    /// Has the start offsets of a group's new partitions stored, unless that is under way.
+    /// Asks the share coordinator to store the start offsets of a group's new partitions, unless
+    /// such a call is under way.
     pub(super) fn initialize_share_partitions(&mut self, turn: &mut Turn<'_>, group_id: &Str, group: &ShareGroup) {
         let now = turn.now.monotonic;
         let is_under_way = self.share_initializations.get(group_id).is_some_and(|until| now < *until);

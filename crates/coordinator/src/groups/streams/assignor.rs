@@ -1,11 +1,11 @@
-//! Divides tasks among members, so that everyone has as many as the others, give or take one, and as few as possible move. That
-//! holds for all active tasks, and for those with state alone, which cost more.
+//! Divides tasks among members evenly, give or take one, and moves as few as possible. Both all
+//! active tasks and the stateful ones alone, which cost more, are balanced.
 //!
-//! An application that was restarted is a new member without tasks. It says which tasks it has the state of, and gets those back
-//! where there is a choice: to read a large state again takes hours.
+//! A restarted application is a new member without tasks. It reports which tasks it has state for,
+//! and gets those back where there is a choice, because restoring a large state takes hours.
 //!
-//! For the same reason a task stays where its state is until its next member has a copy. That
-//! member gets it as a warm-up task meanwhile, and a later assignment completes the move.
+//! For the same reason a task stays with its state until its next member has a copy. That member
+//! gets it as a warm-up task meanwhile, and a later assignment completes the move.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
@@ -25,13 +25,14 @@ pub(super) struct Candidate<'a> {
     pub process_id: &'a str,
     /// Its part of the last target assignment.
     pub target: Option<&'a Tasks>,
-    /// The tasks whose state it has on its disk, and how far that state goes.
+    /// The tasks whose state is on the member's disk, with the offsets that it has reached.
     pub states: &'a [TaskOffset],
-    /// The tasks whose state is nearly up to date there.
+    /// The tasks whose state on that disk is nearly up to date.
     pub caught_up: Vec<TaskId<'a>>,
-    /// Whether it tells when a warm-up task has caught up. Other members get their tasks at once.
+    /// Whether the member reports when a warm-up task has caught up. Other members get their tasks
+    /// at once.
     pub reports_lag: bool,
-    /// What its process says of itself, such as its zone.
+    /// The client tags of its process, such as its zone.
     pub tags: &'a [KeyValue],
 }
 
@@ -90,7 +91,7 @@ struct Assignment<'a> {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct PreviousHolder {
     has: Holding,
-    /// How far its state goes; 0 until it has told.
+    /// The offset that its state has reached; 0 until it is reported.
     offset: Reverse<i64>,
     member: usize,
 }
@@ -103,7 +104,7 @@ enum Holding {
     Copy,
     /// It builds up the state, to take over.
     Warmup,
-    /// It has the state of an earlier time on its disk.
+    /// It has an older state on its disk.
     OldState,
 }
 
@@ -148,7 +149,8 @@ impl<'a> Assignment<'a> {
         self.given[member].insert(Task { role, subtopology: subtopology.clone(), partition });
     }
 
-    /// Nobody gets more than the shares allow, and these add up to all tasks: so there is a place for each.
+    /// Assigns active tasks. No member exceeds its share, and the shares add up to all tasks, so
+    /// each task finds a member.
     fn assign_active(&mut self, tasks: &[TaskId<'a>]) {
         let given: Vec<usize> = self.given.iter().map(Tasks::len).collect();
         let mut shares = Shares::new(tasks.len(), given);
@@ -170,7 +172,7 @@ impl<'a> Assignment<'a> {
             }
         }
         open.sort_unstable();
-        // Then processes that have the state, and last the one with the least to do.
+        // Then come processes that have the state, and last the member with the fewest tasks.
         let mut homeless = Vec::new();
         let threads = self.threads();
         for place in open {
@@ -181,7 +183,7 @@ impl<'a> Assignment<'a> {
                 None => homeless.push(place),
             }
         }
-        // First threads of all processes come before second ones.
+        // The first threads of all processes come before the second ones.
         let mut queue: BTreeSet<(usize, usize, usize)> = BTreeSet::new();
         for members in threads.values() {
             queue.extend(members.iter().enumerate().map(|(rank, member)| (shares.taken[*member], rank, *member)));
@@ -220,12 +222,12 @@ impl<'a> Assignment<'a> {
         }
     }
 
-    /// The best member that had this of a task until now.
+    /// The best of the members that had the task in this way until now.
     fn holder(&self, place: &TaskId<'a>, has: Holding) -> Option<usize> {
         self.before.get(place)?.iter().find(|holder| holder.has == has).map(|holder| holder.member)
     }
 
-    /// Whether another process than the one with the task has its state.
+    /// Whether a process other than the task's owner has its state.
     fn is_elsewhere(&self, place: &TaskId<'a>) -> bool {
         let holders = self.before.get(place).map(Vec::as_slice).unwrap_or_default();
         let process = |holder: &PreviousHolder| self.members[holder.member].process_id;
@@ -275,7 +277,7 @@ impl<'a> Assignment<'a> {
         holders.all(|holder| self.members[*holder].process_id != self.members[member].process_id)
     }
 
-    /// In how many tags the member's process is like those that have the task.
+    /// How many tag values the member's process shares with the processes that have the task.
     fn likeness(&self, place: &TaskId<'a>, member: usize) -> usize {
         let tag = |member: usize, name: &str| self.members[member].tag(name);
         let is_like =
@@ -284,7 +286,7 @@ impl<'a> Assignment<'a> {
         holders.map(|holder| self.spread_over.iter().filter(|name| is_like(*holder, name)).count()).sum()
     }
 
-    /// The likeness of those that are least like the processes with the task.
+    /// The lowest `likeness` among the processes that do not have the task yet.
     fn least_likeness(&self, place: &TaskId<'a>) -> usize {
         if self.spread_over.is_empty() {
             return 0;
@@ -295,7 +297,7 @@ impl<'a> Assignment<'a> {
     }
 }
 
-/// How many tasks each member has, and may have: all as many, and some one more.
+/// Counts each member's tasks against its share. Shares are equal, except that some have one more.
 struct Shares {
     taken: Vec<usize>,
     each: usize,
@@ -303,7 +305,7 @@ struct Shares {
 }
 
 impl Shares {
-    /// Shares `tasks` more among members that have some already.
+    /// Computes the shares for `tasks` more tasks, among members that have `taken` some already.
     fn new(tasks: usize, taken: Vec<usize>) -> Shares {
         let all = tasks + taken.iter().sum::<usize>();
         let each = all / taken.len();

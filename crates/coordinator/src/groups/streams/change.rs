@@ -38,7 +38,7 @@ pub enum Change {
     AssignmentEpoch(Option<StreamsGroupTargetAssignmentMetadataValue>),
     /// A member's part of the target assignment.
     Target(Str, Option<Arc<Tasks>>),
-    /// What a member has now.
+    /// A member's current assignment.
     Current(Str, Option<Arc<Current>>),
 }
 
@@ -91,7 +91,7 @@ impl Change {
         key: &mut Reader,
         value: Option<Bytes>,
     ) -> Result<Option<(Str, Change)>, RecordError> {
-        // Texts of a value share its bytes, so these are copied as a whole.
+        // The strings of a decoded value share its bytes, so the bytes are copied as a whole.
         let value = value.map(|value| Bytes::copy_from_slice(&value));
         Ok(Some(match kind {
             EPOCH => {
@@ -178,7 +178,7 @@ fn current(bytes: Bytes) -> Result<Current, RecordError> {
     })
 }
 
-/// Records of earlier versions have no epochs with the tasks. Then it is the member's.
+/// Tasks with their epochs. Records of earlier versions have none, so the member's epoch is used.
 fn held(role: Role, list: &[AssignedTaskIds], member_epoch: i32) -> Vec<(Task, i32)> {
     let mut held = Vec::new();
     for ids in list {

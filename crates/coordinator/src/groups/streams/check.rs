@@ -11,7 +11,7 @@ use crate::groups::consumer::{Committer, JOINS, LEAVES_FOR_NOW, Refusal, check_k
 
 /// The first version of OffsetCommit that tells an epoch from a generation.
 const COMMITS_EPOCHS_FROM: i16 = 9;
-/// Most names of topics in a topology. It bounds the work for one heartbeat.
+/// The maximum number of topic names in a topology. It bounds the work for one heartbeat.
 const MAX_TOPICS: usize = 5_000;
 
 /// Checks what does not depend on the group.
@@ -84,7 +84,7 @@ fn check_topology(topology: &Topology) -> Result<(), Refusal> {
     Ok(())
 }
 
-/// The tasks that a member says it has. `None` if its heartbeat does not say it.
+/// The tasks that a member reports as its own. `None` if its heartbeat lists none.
 pub(super) fn owned(request: &StreamsGroupHeartbeatRequest) -> Option<Tasks> {
     let lists = [
         (Role::Active, request.active_tasks.as_ref()?),
@@ -102,8 +102,8 @@ pub(super) fn owned(request: &StreamsGroupHeartbeatRequest) -> Option<Tasks> {
 }
 
 impl Member {
-    /// Checks the epoch of a member's heartbeat. The epoch before is accepted from a member that lost the answer with the new
-    /// one: it has nothing that it may not have.
+    /// Checks the epoch of a member's heartbeat. The previous epoch is accepted from a member that
+    /// lost the answer with the new one, if it lists only tasks that are assigned to it.
     pub(super) fn check_epoch(&self, epoch: i32, owned: Option<&Tasks>) -> Result<(), Refusal> {
         let known = self.epoch();
         let lost_answer = self
@@ -134,8 +134,8 @@ impl StreamsGroup {
         }
     }
 
-    /// Checks a commit from an earlier epoch: the member has to have had the task since then, so that nobody else has committed
-    /// for it.
+    /// Checks a commit from an earlier epoch: the member must have owned the task since then, so
+    /// that no other member has committed for it.
     pub(in crate::groups) fn check_commit_of(
         &self,
         member: &Member,

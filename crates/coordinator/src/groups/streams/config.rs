@@ -10,7 +10,7 @@ use crate::groups::consumer::Bounded;
 /// Settings of streams groups. Each field names its key in `server.properties`; the defaults are Kafka's.
 #[derive(Debug, Clone, PartialEq)]
 pub struct StreamsGroupConfig {
-    /// The broker, which may have a value of its own for what can change while it runs.
+    /// This broker, whose dynamic settings override the defaults.
     pub broker: BrokerId,
     /// `group.streams.session.timeout.ms`, with the bounds for a group's own value.
     pub session_timeout: Bounded,
@@ -80,7 +80,7 @@ impl StreamsGroupConfig {
         self.initial_rebalance_delay.of_group(image, group_id, "streams.initial.rebalance.delay.ms")
     }
 
-    /// How often members of this group say how far their tasks have come.
+    /// How often members of this group report the offsets of their tasks.
     pub(super) fn task_offset_interval(&self, image: &MetadataImage, group_id: &str) -> Duration {
         self.task_offset_interval.of_group(image, group_id, "streams.task.offset.interval.ms")
     }

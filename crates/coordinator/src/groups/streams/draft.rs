@@ -29,7 +29,7 @@ pub(in crate::groups) struct Draft<'a> {
 }
 
 impl<'a> Draft<'a> {
-    /// A change of a group, which may not exist yet.
+    /// Starts a draft of a group, which may not exist yet.
     pub fn of(id: &Str, group: Option<&'a StreamsGroup>) -> Draft<'a> {
         let group = group.map_or_else(|| Cow::Owned(StreamsGroup::default()), Cow::Borrowed);
         Draft { id: id.detached(), group, records: Vec::new() }

@@ -1,4 +1,5 @@
-//! Where the state of an application can be asked for: Kafka Streams tells its users which instance has which partitions.
+//! The endpoints for interactive queries: Kafka Streams tells its users which instance has which
+//! partitions.
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -38,7 +39,7 @@ fn of_member(
     })
 }
 
-/// The partitions that tasks read. A narrow topic has none for the last tasks.
+/// The partitions that tasks read. A topic with fewer partitions has none for the last tasks.
 fn topics(
     subtopologies: &Subtopologies<'_>,
     tasks: &BTreeMap<Str, Vec<i32>>,
@@ -58,8 +59,8 @@ fn topics(
     topics
 }
 
-/// A number that changes with what [`find`] returns; 0 if that is nothing. Members tell which number
-/// they know. It is made from the content, so the next coordinator finds the same.
+/// A hash of what [`find`] returns; 0 if that is empty. Members send the hash that they know. It
+/// depends only on the content, so the next coordinator computes the same.
 pub(super) fn number(group: &StreamsGroup) -> i32 {
     if group.totals().endpoints == 0 {
         return 0;

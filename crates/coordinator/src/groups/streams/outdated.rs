@@ -12,7 +12,7 @@ use crate::groups::deleted_topics::DeletedTopics;
 use crate::groups::{Record, State};
 use crate::runtime::DeletedTopic;
 
-/// Marks an outdated task, in the place of the epoch in which its member got it.
+/// Stored instead of the task's assignment epoch to mark it as outdated.
 pub(super) const OUTDATED: i32 = i32::MAX;
 
 /// Marks the active tasks that read one of these topics, and starts an epoch in their groups.

@@ -21,7 +21,7 @@ pub(in crate::groups) struct Progress {
     pub reached: Vec<TaskOffset>,
     /// `None` if the member reports no ends, like Kafka Streams before 4.4.
     pub ends: Option<Vec<TaskOffset>>,
-    /// The offset of each warm-up task, and since when it is there.
+    /// The offset of each warm-up task, and since when it has been at that offset.
     warming: BTreeMap<Task, (Option<i64>, MonotonicTime)>,
     heard_at: MonotonicTime,
 }

@@ -88,7 +88,7 @@ impl Groups {
         let taken = beat(&mut draft, view, heard)?;
         let mut response = taken.response;
         if caller.version == 0 {
-            // Clients of that version get none from Kafka either.
+            // Kafka does not send an interval to clients of that version either.
             response.task_offset_interval_ms = 0;
         }
         let soft = self.streams.entry(draft.id.clone()).or_default();
@@ -145,7 +145,7 @@ impl Groups {
         Ok(response)
     }
 
-    /// Forgets what was known of a member only in memory. An empty group starts again from nothing.
+    /// Forgets the in-memory state of a member, or of the whole group if it is empty now.
     fn member_gone(&mut self, draft: &Draft<'_>, member_id: &Str) {
         if draft.group.is_empty() {
             self.streams.remove(&draft.id);
@@ -154,7 +154,7 @@ impl Groups {
         }
     }
 
-    /// A member that has to give up tasks gets its rebalance timeout for it.
+    /// Starts the rebalance timeout for a member that has to revoke tasks, or cancels it.
     fn time_task_revocation(
         &mut self,
         turn: &mut Turn<'_>,
@@ -174,7 +174,7 @@ impl Groups {
         }
     }
 
-    /// Starts to wait for all members of a streams group. They get whole timeouts.
+    /// Starts the timers of all members of a streams group, with their full timeouts.
     pub(in crate::groups) fn expect_streams_members(
         &mut self,
         turn: &mut Turn<'_>,
@@ -191,7 +191,7 @@ impl Groups {
         }
     }
 
-    /// A member has not done in time what it has to: it is removed.
+    /// Removes a member that has missed a deadline.
     pub(in crate::groups) fn streams_member_late(
         &mut self,
         turn: &mut Turn<'_>,
@@ -214,7 +214,8 @@ impl Groups {
         self.check_again(turn, MemberOf(group_id, member_id), wait);
     }
 
-    /// Writes a streams group's records. If there was an empty classic group until now, that ends.
+    /// Writes a streams group's records, and removes the empty classic group of that name if there
+    /// is one.
     fn write_streams_group(&mut self, turn: &mut Turn<'_>, draft: Draft<'_>) {
         let Some(mut classic) = self.classic.remove(&draft.id) else { return turn.write(draft.records) };
         classic.cancel_timers(turn.deadlines);
@@ -238,7 +239,8 @@ impl Groups {
         turn.reply(caller.request, Reply::DescribeStreamsGroup(Box::new(described)));
     }
 
-    /// Internal topics were created, or not. Members learn of it with their next heartbeats.
+    /// Records whether internal topics were created. Members learn of it with their next
+    /// heartbeats.
     pub(in crate::groups) fn topics_created(&mut self, turn: &Turn<'_>, group_id: &Str, failure: Option<String>) {
         if let Some(soft) = self.streams.get_mut(group_id) {
             soft.created(turn.now.monotonic, failure);

@@ -9,19 +9,19 @@ use raftsman_types::MonotonicTime;
 use super::progress::Progress;
 use super::survey::Survey;
 
-/// How long an answer about internal topics is waited for before they are asked for again.
+/// How long the group waits for the result of creating internal topics before it asks again.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(10);
 /// The pause before internal topics are asked for again.
 const PAUSE: Duration = Duration::from_secs(1);
 
-/// What a streams group has only in memory. The next coordinator starts without it.
+/// The in-memory state of a streams group. The next coordinator starts without it.
 #[derive(Debug, Default)]
 pub(in crate::groups) struct SoftState {
     /// Until then, the first members wait for more (`streams.initial.rebalance.delay.ms`).
     pub(super) first_assignment: MonotonicTime,
-    /// The member that wants the whole application to end.
+    /// The member that has asked to shut down the whole application.
     shutdown: Option<Str>,
-    /// What members have told about the state of their tasks.
+    /// What members have reported about the state of their tasks.
     pub(super) progress: HashMap<Str, Progress>,
     pub(super) survey: Option<Arc<Survey>>,
     /// Internal topics are not asked for before this time.
@@ -35,7 +35,7 @@ pub(in crate::groups) struct SoftState {
 pub struct TopicsToCreate {
     pub group_id: Str,
     pub topics: Vec<CreatableTopic>,
-    /// Who has to be allowed to create them.
+    /// The client whose rights are checked for creating them.
     pub creator: Creator,
 }
 
@@ -48,7 +48,8 @@ pub struct Creator {
 }
 
 impl SoftState {
-    /// The first member that has asked for the end of the application. `asking` does so now.
+    /// The first member that has asked to shut down the application. `asking` is a member that asks
+    /// now.
     pub(super) fn shutdown_asked_by(&mut self, asking: Option<&Str>) -> Option<&Str> {
         if self.shutdown.is_none() {
             self.shutdown = asking.map(Str::detached);
@@ -56,7 +57,7 @@ impl SoftState {
         self.shutdown.as_ref()
     }
 
-    /// Whether to ask for internal topics now. Then they count as asked for.
+    /// Whether to ask for internal topics now. If so, the wait for the answer starts.
     pub(super) fn may_create(&mut self, now: MonotonicTime) -> bool {
         let may_create = now >= self.next_creation;
         if may_create {

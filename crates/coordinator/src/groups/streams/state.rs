@@ -32,16 +32,15 @@ pub struct Task {
 }
 
 impl Task {
-    /// What is the same in all roles.
+    /// The task without its role.
     pub(super) fn id(&self) -> (&Str, i32) {
         (&self.subtopology, self.partition)
     }
 }
 
-/// Tasks of a member.
 pub type Tasks = BTreeSet<Task>;
 
-/// The same, each with the epoch in which the member got it.
+/// Tasks, each with the epoch in which the member got it.
 pub type Held = BTreeMap<Task, i32>;
 
 /// What is stored of a streams group. As in consumer groups, each field is one record, or a map of them by their keys.
@@ -58,11 +57,11 @@ pub struct StreamsGroup {
 /// What is stored of a member.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Member {
-    /// Who it is. Without it, there is no member.
+    /// The member's client and process. The member exists only if this is set.
     pub(super) metadata: Option<Arc<StreamsGroupMemberMetadataValue>>,
-    /// What it will have once all members have caught up.
+    /// Its part of the target assignment.
     pub(super) target: Option<Arc<Tasks>>,
-    /// What it has.
+    /// Its current assignment.
     pub(super) current: Option<Arc<Current>>,
 }
 
@@ -91,7 +90,7 @@ impl StreamsGroup {
         }
     }
 
-    /// Whether the records make a group, and not only the rest of one.
+    /// Whether the records form a group, and are not just leftovers of a deleted one.
     pub fn exists(&self) -> bool {
         self.epoch.is_some()
     }
@@ -101,7 +100,6 @@ impl StreamsGroup {
         self.epoch.as_ref().map_or(1, |value| value.epoch)
     }
 
-    /// The epoch of the target assignment.
     pub fn assignment_epoch(&self) -> i32 {
         self.assignment.as_ref().map_or(0, |value| value.assignment_epoch)
     }
@@ -124,7 +122,6 @@ impl StreamsGroup {
         self.size() == 0
     }
 
-    /// The number of members.
     pub(super) fn size(&self) -> usize {
         self.members.count()
     }

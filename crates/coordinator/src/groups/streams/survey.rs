@@ -9,8 +9,8 @@ use super::StreamsGroup;
 use super::topology::{self, Obstacle, TaskPlan};
 use crate::groups::consumer::hash_topics;
 
-/// What follows from a topology and the cluster's topics. It is kept until one of them changes, so
-/// that a heartbeat does not cost as much as the topology.
+/// The result of checking a topology against the cluster's topics. It is cached until either
+/// changes, so that the cost of a heartbeat does not grow with the topology.
 #[derive(Debug)]
 pub(super) struct Survey {
     topology: Arc<StreamsGroupTopologyValue>,

@@ -1,4 +1,4 @@
-//! What a topology needs of the cluster's topics, and how many tasks come out.
+//! Which topics a topology needs, and how many tasks it has.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,13 +11,13 @@ use raftsman_protocol::messages::streams_group_records::{
 
 use super::state::inputs;
 
-/// Topics that a message names; the others are counted.
+/// How many topics a message names; the others are only counted.
 const TOPICS_IN_MESSAGES: usize = 10;
 
 /// The tasks of each subtopology.
 pub(super) type TaskPlan = BTreeMap<Str, SubtopologyTasks>;
 
-/// What there is to do in a subtopology.
+/// The tasks of one subtopology.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct SubtopologyTasks {
     pub tasks: i32,
@@ -32,7 +32,7 @@ pub(super) enum Obstacle {
     MissingSources(String),
     /// Topics that have to have the same number of partitions and do not.
     WronglyPartitioned(String),
-    /// Topics that the coordinator has created.
+    /// Internal topics that the coordinator has to ask for.
     MissingInternal(Vec<CreatableTopic>),
     /// The topology contradicts itself.
     Invalid(String),
@@ -106,7 +106,8 @@ pub(super) fn listed<'a>(names: impl IntoIterator<Item = &'a Str>) -> String {
 struct Counts<'a> {
     topology: &'a StreamsGroupTopologyValue,
     image: &'a MetadataImage,
-    /// Topics between subtopologies. Those without a number get it from the subtopologies that write to them.
+    /// Repartition topics. Those without a partition count get it from the subtopologies that write
+    /// to them.
     between: BTreeMap<&'a Str, Option<i32>>,
 }
 
@@ -129,7 +130,8 @@ impl<'a> Counts<'a> {
         self.between.get(name).copied().unwrap_or_else(|| self.existing(name))
     }
 
-    /// Gives a topic between subtopologies as many partitions as the widest input of those that write to it.
+    /// Gives each repartition topic as many partitions as the widest input of the subtopologies
+    /// that write to it.
     fn follow_sources(&mut self) -> Result<(), Obstacle> {
         let mut writers: BTreeMap<&Str, Vec<&'a Subtopology>> = BTreeMap::new();
         for subtopology in &self.topology.subtopologies {
@@ -152,7 +154,7 @@ impl<'a> Counts<'a> {
             };
             let mut found: Vec<(&'a Str, i32)> = open.iter().filter_map(|name| widest(name, true)).collect();
             if found.is_empty() {
-                // Where subtopologies feed each other in a circle, what is known of their inputs has to do.
+                // Where subtopologies feed each other in a cycle, the inputs known so far decide.
                 found = open.iter().filter_map(|name| widest(name, false)).collect();
             }
             if found.is_empty() {
@@ -194,7 +196,7 @@ impl<'a> Counts<'a> {
         if let Some(count) = source.filter(|_| sources.values().all(|count| *count == source)) {
             let mut asked = between.iter().filter_map(|topic| Some((&topic.name, fixed(topic)?)));
             if let Some((name, asked)) = asked.find(|(_, asked)| *asked != count) {
-                // Kafka's words, which applications look for.
+                // Kafka's wording, which applications match on.
                 return Err(Obstacle::WronglyPartitioned(format!(
                     "Number of partitions [{asked}] of repartition topic [{name}] doesn't match number of partitions [{count}] of \
                      the source topic."

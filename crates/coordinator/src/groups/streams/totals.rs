@@ -7,7 +7,7 @@ use crate::groups::consumer::LEAVES_FOR_NOW;
 use crate::groups::members::StoredMember;
 use crate::groups::tally::{Delta, Tally};
 
-/// Sums over the members of a streams group.
+/// Totals over the members of a streams group.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Totals {
     /// Members whose target has tasks, and the warm-up tasks in all targets.
@@ -20,13 +20,13 @@ pub struct Totals {
     pub endpoint_digests: usize,
     /// The active tasks that members have, or are giving up.
     active: Tally<(Str, i32)>,
-    /// The same for all roles, each task with its process.
+    /// The tasks of all roles that members have or are giving up, each with its process.
     in_process: Tally<(Str, i32, Str)>,
 }
 
 impl Totals {
-    /// Whether others keep a member from getting a task. A task is active in one place only, and a
-    /// process has it in one role only.
+    /// Whether another member blocks this one from getting a task. A task is active on one member
+    /// only, and a process has it in one role only.
     pub(super) fn is_taken(&self, task: &Task, member: &Member) -> bool {
         let own = |role| {
             let task = Task { role, ..task.clone() };

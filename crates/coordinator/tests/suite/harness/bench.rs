@@ -13,7 +13,7 @@ use rand::TryRng;
 /// Wall time at monotonic zero.
 pub const EPOCH_MS: i64 = 1_000_000;
 
-/// Counts instead of drawing, so that ids can be foretold.
+/// A counter in place of random numbers, so that ids are predictable.
 #[derive(Debug, Default)]
 pub struct CountingRng(u64);
 
@@ -40,14 +40,14 @@ impl TryRng for CountingRng {
     }
 }
 
-/// What a request got.
+/// The outcome of a request.
 #[derive(Debug)]
 pub enum RequestOutcome<M: Machine> {
     Reply(Box<M::Reply>),
     Refused(ErrorCode),
 }
 
-/// Something to see from outside.
+/// An effect that is visible outside the shard.
 #[derive(Debug)]
 pub enum Seen<M: Machine> {
     Wrote(M::Record),
@@ -104,7 +104,7 @@ impl<M: Machine> Bench<M> {
         }
     }
 
-    /// Asks, and sees what happens at once.
+    /// Sends a request and returns its immediate effects.
     pub fn ask(&mut self, version: i16, client_id: &'static str, request: &M::Request) -> (RequestId, Vec<Seen<M>>) {
         let id = RequestId(self.next_request);
         self.next_request += 1;
@@ -112,7 +112,7 @@ impl<M: Machine> Bench<M> {
         (id, self.step(Event::Request(&caller, request)))
     }
 
-    /// Asks what is answered at once.
+    /// Sends a request that must be answered at once.
     pub fn answer(&mut self, version: i16, client_id: &'static str, request: &M::Request) -> M::Reply {
         let (id, seen) = self.ask(version, client_id, request);
         let answer = seen.into_iter().find_map(|seen| match seen {
@@ -122,7 +122,7 @@ impl<M: Machine> Bench<M> {
         answer.unwrap_or_else(|| panic!("{request:?} was not answered at once"))
     }
 
-    /// Another broker answers.
+    /// Delivers the result of a call.
     pub fn answer_call(&mut self, answer: M::CallResult) -> Vec<Seen<M>> {
         self.step(Event::CallResult(answer))
     }
@@ -142,7 +142,6 @@ impl<M: Machine> Bench<M> {
         all
     }
 
-    /// The id that the next request gets.
     pub fn next_request(&self) -> RequestId {
         RequestId(self.next_request)
     }
@@ -165,13 +164,13 @@ impl<M: Machine> Bench<M> {
         self.step(Event::TopicsChanged(&image))
     }
 
-    /// Everything appended so far is committed.
+    /// Commits everything appended so far.
     pub fn commit(&mut self) -> Vec<Seen<M>> {
         self.committed = self.shard.last_write();
         self.step(Event::Committed(self.committed))
     }
 
-    /// A marker is written that ends a producer's transaction.
+    /// Writes a marker that ends a producer's transaction.
     pub fn end_transaction(&mut self, producer: ProducerId, end: TransactionEnd) -> Vec<Seen<M>> {
         self.log.push(Entry::Marker(producer, end));
         let mut seen = self.step(Event::TransactionEnded(producer, end));
@@ -181,13 +180,13 @@ impl<M: Machine> Bench<M> {
         seen
     }
 
-    /// The partition has moved away.
+    /// Drops the shard, as when its partition moves to another broker.
     pub fn abandon(&mut self, error: ErrorCode) -> Vec<Seen<M>> {
         self.calls.clear();
         self.step(Event::Abandoned(error))
     }
 
-    /// What another broker would know: the log, from bytes.
+    /// The state that another broker would load from the encoded log.
     pub fn replayed(&self) -> Stored<M> {
         let mut stored = Stored::default();
         self.replay_from(0, &mut stored);
@@ -206,7 +205,8 @@ impl<M: Machine> Bench<M> {
         }
     }
 
-    /// What another broker would know after the log was compacted. All transactions have to be over.
+    /// The state that another broker would load from the compacted log. All transactions must be
+    /// over.
     pub fn compacted(&self) -> M::State {
         let mut ends: HashMap<ProducerId, TransactionEnd> = HashMap::new();
         let mut newest = HashMap::new();
@@ -228,7 +228,7 @@ impl<M: Machine> Bench<M> {
         state
     }
 
-    /// The shard is loaded again from its log.
+    /// Loads the shard again from its log.
     pub fn reload(&mut self) {
         self.shard = Shard::load(Arc::clone(&self.config), self.replayed(), now(self.now_ms));
         self.committed = WriteId(0);

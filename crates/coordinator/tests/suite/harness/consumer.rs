@@ -90,7 +90,7 @@ fn broker(id: BrokerId, rack: &str) -> BrokerRegistration {
     }
 }
 
-/// The heartbeat that a `beat` line is. Joining members say everything, others only what the line has.
+/// Parses a `beat` line. Joining members send all fields, others only those in the line.
 pub fn heartbeat(line: &Line) -> Request {
     let epoch = line.number("epoch", 0);
     let list = |key: &str| {

@@ -69,7 +69,7 @@ impl Line {
         list.split(',').filter(|item| !item.is_empty()).map(pair).collect()
     }
 
-    /// The request, if the line is one.
+    /// Parses the line as a request, if it is one.
     pub fn request(&self) -> Option<Request> {
         let group_id = self.subject.clone();
         let member_id = self.text("member").unwrap_or_default();

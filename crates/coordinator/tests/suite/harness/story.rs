@@ -1,4 +1,4 @@
-//! Plays transcripts: commands, and after each what it led to (lines that start with `>`).
+//! Plays transcripts: commands, each followed by its effects (lines that start with `>`).
 
 use raftsman_coordinator::runtime::{DeletedTopic, Machine, TransactionEnd};
 use raftsman_types::{ErrorCode, ProducerId};
@@ -10,7 +10,7 @@ use super::{BenchOf, SeenOf};
 pub trait Scripted: Machine {
     /// The settings that a `config` line names, or the defaults.
     fn config(line: Option<&Line>) -> Self::Config;
-    /// The request that a line is, with its version.
+    /// Parses a line as a request, with its version.
     fn request(line: &Line) -> Option<(i16, Self::Request)>;
     /// Commands that only this machine has.
     fn run(_bench: &mut BenchOf<Self>, line: &Line) -> Vec<SeenOf<Self>> {
@@ -19,7 +19,7 @@ pub trait Scripted: Machine {
     fn show(bench: &BenchOf<Self>, seen: &SeenOf<Self>) -> String;
 }
 
-/// Plays the commands of a transcript, and returns it with what happens now.
+/// Plays the commands of a transcript, and returns the transcript with their actual effects.
 pub fn play<M: Scripted>(script: &str) -> String {
     let mut out = String::new();
     let mut bench = BenchOf::<M>::new(M::config(None));

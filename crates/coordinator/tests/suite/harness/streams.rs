@@ -26,7 +26,7 @@ pub fn request(line: &Line) -> Option<Request> {
     }
 }
 
-/// The heartbeat that a line is. Joining members say everything, others only what the line has.
+/// Parses a line as a heartbeat. Joining members send all fields, others only those in the line.
 fn heartbeat(line: &Line) -> StreamsGroupHeartbeatRequest {
     let epoch = line.number("epoch", 0);
     let joins = epoch == 0;

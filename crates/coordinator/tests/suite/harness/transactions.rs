@@ -33,8 +33,9 @@ impl Scripted for Transactions {
         Some((5, request(line)?))
     }
 
-    /// Answers to the oldest calls: `id 7` or `id NETWORK_EXCEPTION`; `marked`, but for `failed=a-0:NOT_LEADER_OR_FOLLOWER`.
-    /// `stored t producer=7.32766` has been in the log before.
+    /// Runs the commands that answer the oldest call: `id 7` or `id NETWORK_EXCEPTION`, and
+    /// `marked`, optionally with `failed=a-0:NOT_LEADER_OR_FOLLOWER`. `stored t producer=7.32766`
+    /// puts a record into the log.
     fn run(bench: &mut BenchOf<Transactions>, line: &Line) -> Vec<SeenOf<Transactions>> {
         if line.verb == "stored" {
             let producer = parse_producer(&line.text("producer").expect("a producer"));

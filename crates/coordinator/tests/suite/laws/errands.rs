@@ -1,4 +1,5 @@
-//! A small coordinator: it has other brokers run errands and remembers what they bring. Transactions may set results, too.
+//! A toy coordinator: it has other brokers run errands and stores the results. Transactions may set
+//! results, too.
 
 use std::collections::BTreeMap;
 

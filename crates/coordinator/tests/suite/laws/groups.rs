@@ -117,8 +117,8 @@ pub struct Leaders {
     deaths: BTreeMap<String, usize>,
 }
 
-/// A group, and how often it has died. Generations are counted again after it was deleted, and by a coordinator that
-/// loaded no record of it.
+/// A group, and how often it has been deleted. Generations start again after a deletion, and on a
+/// coordinator that loaded no record of the group.
 type Life = (String, usize);
 
 impl Witness<Groups> for Leaders {

@@ -37,7 +37,7 @@ fn the_answers_are_those_of_kafka() {
     }
 }
 
-/// One whose markers are written at once.
+/// A coordinator whose markers are written at once.
 struct Coordinator(BenchOf<Transactions>);
 
 impl Coordinator {

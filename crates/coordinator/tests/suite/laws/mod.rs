@@ -26,13 +26,13 @@ use raftsman_metadata::MetadataImage;
 use raftsman_protocol::Str;
 use raftsman_types::{ErrorCode, ProducerEpoch, ProducerId, Uuid};
 
-/// What it takes to try a machine.
+/// What the property test needs to know about a machine.
 trait TestedMachine: Machine {
-    /// Checks laws of its own.
+    /// Checks the laws that only this machine has.
     type Witness: Witness<Self>;
 
     fn config() -> Self::Config;
-    /// Requests with their versions. They name few things, so that they meet.
+    /// Requests with their versions. They use few names, so that they interact.
     fn requests() -> BoxedStrategy<(i16, Self::Request)>;
     /// What another broker answers. If `fails`, it cannot do all that it was asked.
     fn answer(call: Self::Call, fails: bool) -> Self::CallResult;
@@ -88,12 +88,12 @@ fn producer() -> impl Strategy<Value = TransactionalProducer> {
     (1..4_i64).prop_map(|id| TransactionalProducer { id: ProducerId(id), epoch: ProducerEpoch(0) })
 }
 
-/// A machine on its bench, with those who wait for an answer.
+/// A machine under test, with its unanswered requests.
 struct Trial<M: TestedMachine> {
     bench: BenchOf<M>,
     open: BTreeSet<RequestId>,
     witness: M::Witness,
-    /// What another broker makes of the log, and how many entries it has read.
+    /// The state that another broker replays from the log, and how many entries it has read.
     replayed: (Stored<M>, usize),
 }
 

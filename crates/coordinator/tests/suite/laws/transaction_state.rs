@@ -32,7 +32,7 @@ impl TestedMachine for Transactions {
     fn answer(call: Call, fails: bool) -> CallResult {
         match call {
             Call::ProducerId(id) if fails => CallResult::ProducerId(id, Err(ErrorCode::CoordinatorNotAvailable)),
-            // Each transactional id has its own, also after it was forgotten.
+            // Each transactional id always gets the same producer id, even after it was forgotten.
             Call::ProducerId(id) => {
                 let number = i64::from(id.as_bytes()[0] - b's');
                 CallResult::ProducerId(id, Ok(ProducerId(number)))
@@ -82,7 +82,7 @@ fn line() -> impl Strategy<Value = String> {
 #[derive(Default)]
 pub struct Rules {
     stored: HashMap<Str, Arc<Transaction>>,
-    /// Who got each producer, by the producer that it sent.
+    /// For each producer that was handed out, the producer that its client had sent.
     given: HashMap<(Life, ProducerId, i16), Option<TransactionalProducer>>,
     asked: HashMap<RequestId, (Life, Option<TransactionalProducer>)>,
     deaths: HashMap<Str, usize>,
@@ -122,7 +122,7 @@ impl Witness<Transactions> for Rules {
 }
 
 impl Rules {
-    /// Nobody gets a producer that somebody else has.
+    /// Checks that no two clients get the same producer.
     fn check_owner(&mut self, request: RequestId, given: TransactionalProducer) {
         let (life, sender) = self.asked[&request].clone();
         if sender == Some(given) {
@@ -137,7 +137,7 @@ impl Rules {
         }
     }
 
-    /// Transactions go forward, and no epoch comes back.
+    /// Checks that a transaction's status only advances, and that no epoch is reused.
     fn check_change(&mut self, record: &Record) {
         let Some(next) = &record.value else {
             *self.deaths.entry(record.id.clone()).or_default() += 1;
@@ -161,7 +161,7 @@ impl Rules {
     }
 }
 
-/// Asks, as a transcript does.
+/// Sends the request in a line of a transcript.
 fn ask(bench: &mut BenchOf<Transactions>, line: &str) {
     bench.ask(5, "c", &request(&Line::parse(line)).expect("a request"));
 }

@@ -1,4 +1,4 @@
-//! What the laws do not say of calls and transactions.
+//! Cases of calls and transactions that the laws do not cover.
 
 use raftsman_coordinator::runtime::{TransactionEnd, TransactionalProducer};
 use raftsman_types::{ErrorCode, ProducerEpoch, ProducerId};

@@ -20,10 +20,11 @@ type PartitionId = (Uuid, i32);
 /// A way to divide partitions.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Assignor {
-    /// Everyone gets as many partitions as the others, give or take one, if possible with a replica
-    /// in its rack, and keeps what it has.
+    /// Members get equal numbers of partitions, give or take one. Where possible, they get
+    /// partitions with a replica in their rack and keep those they have.
     Uniform,
-    /// Everyone gets a range of each topic, so that equal numbers of different topics meet in one member.
+    /// Each member gets a range of each topic, so that partitions with the same index go to one
+    /// member.
     Range,
 }
 
@@ -38,7 +39,7 @@ pub(super) struct Candidate<'a> {
     pub topics: Rc<BTreeSet<Uuid>>,
     /// Its part of the last target assignment.
     pub target: Option<&'a Partitions>,
-    /// How long it takes until it learns of its new target.
+    /// How long it takes until the member learns of its new target.
     pub reached_in: Duration,
 }
 

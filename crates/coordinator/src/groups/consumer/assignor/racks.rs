@@ -11,7 +11,7 @@ use super::{Candidate, PartitionId};
 /// The racks with a replica of each partition. Empty if no member names its rack.
 pub(in crate::groups::consumer) type ReplicaRacks<'a> = BTreeMap<PartitionId, BTreeSet<&'a str>>;
 
-/// A partition that a member could trade. Those that change their member anyway come first.
+/// A partition that a member could trade. Partitions that move anyway sort first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Offer {
     is_kept: bool,
@@ -22,8 +22,8 @@ struct Offer {
 /// Offers by their member's rack and by the racks of their replicas.
 type Offers<'a> = BTreeMap<&'a str, BTreeMap<&'a BTreeSet<&'a str>, BTreeSet<Offer>>>;
 
-/// Changes what members are `given`. Each step brings more partitions near their members, so the
-/// steps end.
+/// Trades partitions in `given` so that more are in their members' racks. Each step increases that
+/// number, so the loop ends.
 pub(super) fn localize(members: &[Candidate<'_>], racks: &ReplicaRacks<'_>, given: &mut [BTreeSet<PartitionId>]) {
     if racks.is_empty() {
         return;
@@ -57,7 +57,7 @@ impl<'a> Trade<'a> {
         })
     }
 
-    /// Those without a replica in their member's rack.
+    /// The partitions without a replica in their member's rack.
     fn remote(&self) -> Vec<(Offer, &'a BTreeSet<&'a str>)> {
         let mut remote: Vec<_> =
             self.offers().filter(|(offer, racks)| !racks.contains(self.members[offer.member].rack)).collect();
@@ -70,7 +70,8 @@ impl<'a> Trade<'a> {
         self.given[to].insert(offer.place);
     }
 
-    /// Gives remote partitions to near members that have fewer. Returns whether there was any.
+    /// Gives remote partitions to members in a replica's rack that have fewer. Returns whether any
+    /// moved.
     fn hand_over(&mut self) -> bool {
         // The number of partitions and the position of each peer, by rack.
         let mut loads: BTreeMap<&str, BTreeSet<(usize, usize)>> = BTreeMap::new();
@@ -93,8 +94,8 @@ impl<'a> Trade<'a> {
         has_changed
     }
 
-    /// Exchanges remote partitions for others that are no worse off afterwards. Returns whether
-    /// there was any.
+    /// Swaps remote partitions for others that are no worse off afterwards. Returns whether any
+    /// moved.
     fn swap(&mut self) -> bool {
         let mut open = Offers::new();
         for (offer, racks) in self.offers() {

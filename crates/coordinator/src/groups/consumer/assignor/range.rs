@@ -5,7 +5,8 @@ use raftsman_types::Uuid;
 
 use super::{Candidate, Partitions};
 
-/// Static members come first, by their instance ids: they keep their ranges when they restart under new member ids.
+/// Orders static members first, by instance id, so that they keep their ranges when they restart
+/// under new member ids.
 pub(super) fn assign(members: &[Candidate<'_>], counts: &BTreeMap<Uuid, i32>) -> Vec<Partitions> {
     let count_of = |topic: &Uuid| counts.get(topic).map_or(0, |count| usize::try_from(*count).unwrap_or(0));
     let mut order: Vec<usize> = (0..members.len()).collect();

@@ -8,7 +8,7 @@ use raftsman_types::Uuid;
 use super::racks::localize;
 use super::{Candidate, PartitionId, Partitions, ReplicaRacks, subscribers};
 
-/// Balance comes first, then racks, then that partitions stay where they are.
+/// Assigns with these priorities: balance, then racks, then as few moves as possible.
 pub(super) fn assign(
     members: &[Candidate<'_>],
     counts: &BTreeMap<Uuid, i32>,
@@ -16,7 +16,7 @@ pub(super) fn assign(
 ) -> Vec<Partitions> {
     let Some(first) = members.first() else { return Vec::new() };
     let mut plan = Distribution::keep(members, counts);
-    // Sets are mostly shared, and equal without being compared.
+    // Members mostly share one set, so comparing pointers is usually enough.
     let are_alike =
         members.iter().all(|member| std::ptr::eq(&*member.topics, &*first.topics) || member.topics == first.topics);
     if are_alike {
@@ -31,12 +31,13 @@ pub(super) fn assign(
 struct Distribution<'a> {
     members: &'a [Candidate<'a>],
     given: Vec<BTreeSet<PartitionId>>,
-    /// Partitions that are in nobody's share.
+    /// Partitions that no member has yet.
     free: BTreeSet<PartitionId>,
 }
 
 impl<'a> Distribution<'a> {
-    /// Everyone keeps what it has, as far as it subscribes to it and it exists.
+    /// Starts with each member keeping those of its partitions that exist and that it subscribes
+    /// to.
     fn keep(members: &'a [Candidate<'a>], counts: &BTreeMap<Uuid, i32>) -> Distribution<'a> {
         let mut seen = HashSet::new();
         let distinct = members.iter().filter(|member| seen.insert(Rc::as_ptr(&member.topics)));
@@ -53,8 +54,9 @@ impl<'a> Distribution<'a> {
         Distribution { members, given, free }
     }
 
-    /// All members subscribe to the same topics: each gets its share, and those that have most get what is left over. Where there is
-    /// a choice, the members that give and get partitions are those that will hear of it first.
+    /// Assigns when all members subscribe to the same topics: each gets an equal share, and those
+    /// that have most keep the remainder. Where there is a choice, partitions move between the
+    /// members whose next heartbeats come first.
     fn share_alike(&mut self) {
         let total = self.free.len() + self.given.iter().map(BTreeSet::len).sum::<usize>();
         let (least, extra) = (total / self.members.len(), total % self.members.len());
@@ -83,8 +85,9 @@ impl<'a> Distribution<'a> {
         }
     }
 
-    /// Partitions go to the subscriber that has least, those with few subscribers first. Then members with more than others
-    /// give to them, until nobody can be helped. This ends, because each gift makes the shares more equal.
+    /// Gives each free partition to the subscriber with the fewest, starting with topics that have
+    /// few subscribers. Then moves partitions from members with more to members with fewer while
+    /// that helps. The loop ends because each move makes the shares more equal.
     fn share_by_subscription(&mut self) {
         let subscribers = subscribers(self.members);
         let few_first = |(topic, _): &PartitionId| subscribers.get(topic).map_or(0, Vec::len);
@@ -101,7 +104,7 @@ impl<'a> Distribution<'a> {
         while self.gives_to_the_poor(&subscribers) {}
     }
 
-    /// The number of partitions and the position of each of these members, the poorest first.
+    /// The number of partitions and the position of each of these members, the least loaded first.
     fn loads(&self, positions: &[usize]) -> BTreeSet<(usize, usize)> {
         positions.iter().map(|position| (self.given[*position].len(), *position)).collect()
     }
