@@ -7,7 +7,8 @@ impl<S: Node> Context<S> {
         self.state.metadata().load().is_authorized(&self.principal, operation, resource)
     }
 
-    /// The bit field for the cluster. It is empty for a client that may not describe the cluster.
+    /// The bit field of authorized operations on the cluster. It is 0 for a client that may not
+    /// describe the cluster.
     pub fn cluster_operations(&self) -> i32 {
         match self.is_authorized(Operation::Describe, Resource::Cluster) {
             true => self.authorized_operations(Resource::Cluster),

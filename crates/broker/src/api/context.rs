@@ -21,7 +21,7 @@ pub struct Context<S = BrokerState> {
     pub listener: Arc<str>,
     /// The client's identity. `User:ANONYMOUS` without authentication.
     pub principal: Arc<str>,
-    /// The client's own name for itself.
+    /// The client id of the request's header.
     pub client_id: Option<Str>,
     pub client_address: SocketAddr,
     pub connected_at: Instant,
@@ -48,7 +48,7 @@ impl Context {
 /// The parts of a broker that handlers use.
 pub struct BrokerState {
     pub config: Arc<BrokerConfig>,
-    /// How this broker stands in the cluster: its id, its epoch, whether it is fenced.
+    /// This broker's id and epoch, and whether it is fenced.
     pub standing: Arc<Standing>,
     pub metadata: MetadataCache,
     /// Sends requests to the active controller.
@@ -56,16 +56,16 @@ pub struct BrokerState {
     pub producer_ids: Arc<ProducerIds>,
     pub replicas: ReplicaManager,
     pub fetch_sessions: FetchSessions,
-    /// What clients have measured.
+    /// The metrics that clients report.
     pub client_metrics: ClientMetrics,
     pub coordinator: CoordinatorService,
     /// Coordinates transactions, and asks other brokers about those that they coordinate.
     pub transactions: TransactionService,
     /// Writes markers that end transactions.
     pub markers: MarkerWriter,
-    /// Keeps what share groups have done with records, and asks other brokers that do.
+    /// Stores the state of share groups, and asks other brokers for the state that they store.
     pub share_states: ShareStateService,
-    /// What share groups do with the partitions that this broker leads.
+    /// The share groups' state of the partitions that this broker leads.
     pub share: ShareService,
     pub quotas: Arc<dyn ClientQuotas>,
     pub requests: RequestMetrics,

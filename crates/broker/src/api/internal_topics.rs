@@ -10,7 +10,7 @@ use crate::api::Context;
 use crate::api::admin::auto_topics;
 use crate::coordinator::{OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC};
 
-/// How often at most it is said that a topic cannot be created.
+/// The minimum time between two log lines about a topic that cannot be created.
 const COMPLAINT_INTERVAL: Duration = Duration::from_secs(10);
 
 /// How long a request waits for the brokers of a new cluster, and for the topic. Some clients do not
@@ -25,7 +25,7 @@ struct InternalTopic {
     replication_factor: i16,
     /// The setting of the replication factor.
     setting: &'static str,
-    /// What is not available without it.
+    /// What is unavailable without the topic, for the log.
     keeps: &'static str,
 }
 
@@ -62,7 +62,7 @@ pub(crate) async fn create_share_state_topic(ctx: &Context) {
     create(ctx, &topic, ctx.state.share_states.creation()).await;
 }
 
-/// Says which brokers keep transactions from being served.
+/// Logs which brokers are too old for transactions.
 pub(crate) async fn complain_of_old_brokers(ctx: &Context) {
     let mut last_complaint = ctx.state.transactions.creation().lock().await;
     if last_complaint.is_none_or(|last| last.elapsed() > COMPLAINT_INTERVAL) {
@@ -77,8 +77,8 @@ pub(crate) async fn complain_of_old_brokers(ctx: &Context) {
     }
 }
 
-/// Creates a topic if it is missing, and waits for it. Once the wait was in vain, later requests make
-/// one attempt only: they would hold up their connections again and again.
+/// Creates a topic if it is missing, and waits for it. After one wait has timed out, later requests
+/// make a single attempt, so that they do not block their connections again and again.
 async fn create(ctx: &Context, topic: &InternalTopic, creation: &Mutex<Option<Instant>>) {
     let InternalTopic { name, setting, keeps, replication_factor: wanted } = topic;
     let exists = |image: &Arc<MetadataImage>| image.topic_by_name(name).is_some();
@@ -89,7 +89,7 @@ async fn create(ctx: &Context, topic: &InternalTopic, creation: &Mutex<Option<In
     // Clients ask all at once when a cluster starts: one creates, the others find the topic there.
     let mut last_complaint = creation.lock().await;
     while !exists(&ctx.state.metadata.load()) {
-        // As in KRaft, a broker that is down just now is given its replicas all the same.
+        // As in KRaft, a broker that is down right now still gets replicas.
         let registered = ctx.state.metadata.load().brokers.len();
         let has_brokers = !usize::try_from(*wanted).is_ok_and(|wanted| registered < wanted);
         if has_brokers && asked_at.elapsed() < PATIENCE {
@@ -108,7 +108,7 @@ async fn create(ctx: &Context, topic: &InternalTopic, creation: &Mutex<Option<In
             }
             return;
         }
-        // Another broker may have had it created.
+        // Another broker may have created it.
         let _ = tokio::time::timeout(RETRY, images.wait_for(exists)).await;
     }
 }

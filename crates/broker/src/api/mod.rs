@@ -1,6 +1,7 @@
 //! Serves Kafka's requests: one file per API, and one line for each in [`registry`].
 //!
-//! A handler has no rules of its own. It authorizes, validates, delegates and responds.
+//! A handler has no rules of its own. It authorizes, validates, delegates and responds. Kafka's
+//! errors go into the response; a handler returns `Err` only to end the connection.
 
 mod admin;
 mod answered;

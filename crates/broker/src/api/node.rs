@@ -8,8 +8,8 @@ use crate::cluster::{ControllerClient, MetadataCache};
 use crate::config::BrokerConfig;
 use crate::metrics::RequestMetrics;
 
-/// What a node's broker and its controller have in common. Handlers that need no more serve both
-/// listeners.
+/// What a node's broker and its controller have in common. Handlers that need only this can serve
+/// both.
 pub trait Node {
     /// Whether clients have connected to a controller.
     fn is_controller(&self) -> bool {

@@ -1,10 +1,10 @@
 //! Answers clients while this broker is not in its cluster yet. It may wait for a majority of
 //! controllers for hours, and a client that waits with it would not try other brokers. Answers from
-//! what this broker knows would be wrong: a cluster without topics.
+//! its own metadata would be wrong: they would show a cluster without topics.
 //!
-//! Topics that are asked for by name get "no leader at the moment", after which every client tries
-//! again. For everything else some client would take any answer for final. So the connection ends,
-//! and clients try other brokers and come back.
+//! Topics that are asked for by name get LEADER_NOT_AVAILABLE, after which every client retries.
+//! For all other requests, some client would treat any answer as final. So the connection is
+//! closed, and clients try other brokers and come back.
 
 use raftsman_net::Dispatched;
 use raftsman_protocol::ApiKey;

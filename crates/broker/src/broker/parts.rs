@@ -7,10 +7,10 @@ use tokio::runtime::Runtime;
 
 use crate::api::BrokerState;
 
-/// How long to wait for tasks that ignore the end of their runtime.
+/// How long to wait for tasks that keep running when their runtime shuts down.
 const LAST_TASKS: Duration = Duration::from_secs(1);
 
-/// Everything of a broker that is running.
+/// All running parts of a broker.
 pub(super) struct Parts {
     pub(super) state: Arc<BrokerState>,
     pub(super) threads: Arc<NetworkThreads>,

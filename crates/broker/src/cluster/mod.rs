@@ -1,10 +1,11 @@
-//! Being part of the cluster. Here, and nowhere else, is known how this broker stands in it.
+//! This broker's membership in the cluster. No other module tracks it.
 //!
-//! [`Standing`] has the broker's id, epoch and state; `session` registers it with the active controller and sends
-//! heartbeats; `watch` follows the metadata, and [`Publisher`] hands each image down: first to the replicas, then to
-//! the coordinators, and last to [`MetadataCache`], which requests read. Those below keep what they are given and never
-//! name this module. Whether controllers can be heard is a rule of the replicas ([`ReplicaManager::is_in_contact`]),
-//! because leaders depend on it.
+//! [`Standing`] has the broker's id, epoch and state; `session` registers it with the active
+//! controller and sends heartbeats; `watch` follows the metadata, and [`Publisher`] passes each
+//! image on: first to the replicas, then to the coordinators, and last to [`MetadataCache`], which
+//! requests read. Replicas and coordinators keep what they are given and never import this module.
+//! The replicas decide whether the broker is in contact with the controllers
+//! ([`ReplicaManager::is_in_contact`]), because leaders depend on that.
 //!
 //! [`ReplicaManager::is_in_contact`]: raftsman_replica::ReplicaManager::is_in_contact
 

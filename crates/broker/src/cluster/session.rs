@@ -37,11 +37,12 @@ pub(crate) trait SessionObserver: Send + Sync {
     /// Whether the metadata relies on replicas that this broker does not have. It then registers again before it may be
     /// unfenced.
     fn has_missing(&self) -> bool;
-    /// Those replicas.
+    /// The replicas that the metadata relies on and this broker does not have.
     fn missing(&self) -> MissingReplicas;
 }
 
-/// A session that lasts this many timeouts belongs to a live process.
+/// If another registration with this broker's id outlasts this many session timeouts, it belongs to
+/// a live process.
 const SESSIONS_OF_A_DUPLICATE: u32 = 5;
 
 /// Registers this broker with the active controller and sends heartbeats, and registers again when it has to.

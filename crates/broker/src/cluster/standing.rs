@@ -4,11 +4,12 @@ use std::sync::{Arc, OnceLock};
 use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId, IncarnationId};
 use tokio::sync::watch;
 
-/// How this broker stands in the cluster. The session with the controller changes it, all other parts read it.
+/// This broker's identity and status in the cluster. The session with the controller changes it;
+/// all other parts read it.
 pub struct Standing {
     /// Its `node.id`.
     pub node_id: BrokerId,
-    /// This start of the process.
+    /// Identifies this start of the process.
     pub incarnation: IncarnationId,
     cluster_id: OnceLock<Arc<str>>,
     status: watch::Sender<Status>,
@@ -22,9 +23,9 @@ pub struct Status {
     pub epoch: BrokerEpoch,
     /// Whether it may lead and follow.
     pub unfenced: bool,
-    /// Whether it has been unfenced since its start. Before that it knows nothing to tell clients.
+    /// Whether it has been unfenced since its start. Before that it has no metadata to answer
+    /// clients with.
     pub admitted: bool,
-    /// Whether it is stopping.
     pub stopping: bool,
     /// Whether the controller has moved its leaderships away, so that it may stop.
     pub may_shut_down: bool,
@@ -33,7 +34,8 @@ pub struct Status {
 }
 
 impl Standing {
-    /// A broker that has not registered yet. `cluster_id` is what its `meta.properties` says, if it says.
+    /// A broker that has not registered yet. `cluster_id` comes from its `meta.properties`, if it
+    /// is there.
     pub fn new(node_id: BrokerId, incarnation: IncarnationId, cluster_id: Option<Arc<str>>) -> Standing {
         let status = Status {
             epoch: BrokerEpoch::NONE,
@@ -67,7 +69,6 @@ impl Standing {
         self.status.borrow().admitted
     }
 
-    /// The status now.
     pub fn status(&self) -> Status {
         self.status.borrow().clone()
     }
@@ -83,7 +84,7 @@ impl Standing {
         self.change(|status| status.epoch = epoch);
     }
 
-    /// The controller says whether this broker is fenced.
+    /// Records whether the controller has unfenced this broker.
     pub(crate) fn set_unfenced(&self, unfenced: bool) {
         self.change(|status| {
             status.unfenced = unfenced;
@@ -103,12 +104,12 @@ impl Standing {
         self.change(|status| status.stopping = true);
     }
 
-    /// This broker can never be part of the cluster.
+    /// Records why this broker can never be part of the cluster.
     pub(crate) fn fail(&self, why: String) {
         self.change(|status| status.failure = Some(why));
     }
 
-    /// Wakes those who watch only if something has changed.
+    /// Changes the status, and wakes watchers only if it differs.
     fn change(&self, change: impl FnOnce(&mut Status)) {
         self.status.send_if_modified(|status| {
             let before = status.clone();

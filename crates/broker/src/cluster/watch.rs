@@ -19,8 +19,9 @@ const MAX_UPDATE_BYTES: usize = 16 << 20;
 
 /// Follows the cluster's metadata: replays the stream of a controller and offers each new image.
 ///
-/// Any controller will do, active or not. If a stream ends, the next controller continues from the
-/// version reached. If it falls behind what heartbeats report, the active controller continues.
+/// Any controller can serve the stream, active or not. If a stream ends, the next controller
+/// continues from the version reached. If it falls behind what heartbeats report, the active
+/// controller continues.
 pub(crate) struct MetadataWatch {
     controllers: Arc<Controllers>,
     standing: Arc<Standing>,

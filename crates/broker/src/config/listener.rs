@@ -27,7 +27,7 @@ impl SecurityProtocol {
 /// One listener: its name, what it tells clients to connect to, and its security protocol.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ListenerConfig {
-    /// Its name, `PLAINTEXT` for one.
+    /// Its name, for example `PLAINTEXT`.
     pub name: Arc<str>,
     /// The advertised host.
     pub advertised_host: Arc<str>,

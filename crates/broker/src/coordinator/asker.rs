@@ -1,9 +1,8 @@
 use raftsman_protocol::Str;
 
-/// Who asks a coordinator.
+/// The sender of a request to a coordinator.
 #[derive(Debug, Clone)]
 pub struct Asker {
-    /// The request's version.
     pub version: i16,
     /// The client id of its header, empty if there was none.
     pub client_id: Str,
@@ -12,7 +11,7 @@ pub struct Asker {
 }
 
 impl Asker {
-    /// This broker itself, in the newest version.
+    /// This broker as the sender, with the newest version of each request.
     pub(crate) fn this_broker() -> Asker {
         Asker { version: i16::MAX, client_id: Str::default(), client_host: Str::default() }
     }

@@ -46,8 +46,9 @@ pub(crate) trait CoordinatorLog: Send + Sync + 'static {
     /// The partition as it is now.
     fn state(&self, at: TopicIdPartition) -> Option<PartitionState>;
 
-    /// Without controllers a leader may have been replaced within the last session. Completes when its followers have
-    /// confirmed that it was not. `None` if there is nothing to wait for.
+    /// Completes when the followers have confirmed that this broker still leads. Without contact to
+    /// controllers, it may have been replaced within the last session. `None` if there is nothing
+    /// to wait for.
     fn proof_of_leadership(&self, at: TopicIdPartition) -> Option<BoxFuture<'static, ()>> {
         let _ = at;
         None
@@ -111,7 +112,7 @@ impl CoordinatorLog for ReplicaManager {
     }
 
     fn is_serving(&self, at: TopicIdPartition, leader_epoch: LeaderEpoch) -> bool {
-        // Only a leader that may serve answers; what it answers does not matter.
+        // The call succeeds only on a leader that may serve; its result does not matter.
         self.offset_for_leader_epoch(at, Some(leader_epoch), leader_epoch).is_ok()
     }
 }

@@ -46,7 +46,7 @@ impl From<Incident> for Line {
     }
 }
 
-/// Keeps thousands of like incidents from flooding the log.
+/// Keeps thousands of similar incidents from flooding the log.
 #[derive(Debug, Default)]
 pub(super) struct IncidentLog {
     windows: BTreeMap<&'static str, Window>,

@@ -86,7 +86,8 @@ pub(super) struct LoadRange {
 }
 
 impl LoadRange {
-    /// Everything in the log of a leader in this epoch. Only its shard appends, which does not exist yet.
+    /// The whole log of a leader in this epoch. It cannot grow meanwhile: only its shard appends,
+    /// and that does not exist yet.
     pub fn make(
         log: &dyn CoordinatorLog,
         at: TopicIdPartition,
@@ -132,7 +133,7 @@ pub(super) fn read_all<M: Machine>(
     Ok(replayer.finish())
 }
 
-/// Adds up a log.
+/// Replays a log into a machine's state.
 struct Replayer<M: Machine> {
     stored: Stored<M>,
     unknown: u64,
@@ -163,7 +164,7 @@ impl<M: Machine> Replayer<M> {
                     continue;
                 }
                 Err(error) => {
-                    // Without it, everything else in the partition can still be served.
+                    // Skipping the record lets the rest of the partition be served.
                     tracing::error!(topic = M::TOPIC, offset = record.offset, "a record is left out: {error}");
                     continue;
                 }

@@ -28,7 +28,7 @@ pub struct MarkerWriter {
 }
 
 impl MarkerWriter {
-    /// Other brokers are asked by tasks on `tokio`.
+    /// Creates a writer whose requests to other brokers run on `tokio`.
     pub fn new(
         own_id: BrokerId,
         replicas: ReplicaManager,
@@ -39,7 +39,8 @@ impl MarkerWriter {
         MarkerWriter { own_id, replicas, groups, elsewhere: Batches::new(peers.clone(), tokio), peers }
     }
 
-    /// Has the leaders of the marker's partitions write it, and answers for each once it is committed there.
+    /// Sends the marker to the leaders of its partitions. Returns each partition's outcome once the
+    /// marker is committed there.
     pub(crate) async fn write(&self, marker: Marker) -> Vec<(Partition, ErrorCode)> {
         let mut unled = Vec::new();
         let mut by_leader: BTreeMap<BrokerId, Vec<Partition>> = BTreeMap::new();
@@ -87,7 +88,7 @@ impl MarkerWriter {
             bumps_epoch: marker.bumps_epoch,
         };
         if &*topic.name == OFFSETS_TOPIC {
-            // The groups hear of the end, because their offsets depend on it.
+            // The group coordinator writes this marker, because its offsets depend on it.
             return self.groups.end_transaction(at, &marker).boxed();
         }
         let committed = self.replicas.end_transaction(at, marker, Instant::now() + COMMIT_TIMEOUT);

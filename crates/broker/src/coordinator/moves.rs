@@ -6,8 +6,8 @@ use raftsman_types::BrokerId;
 
 use super::incident_log::Line;
 
-/// One line for all partitions of a coordinator's topic that come to this broker with a change of
-/// the metadata, and one for all that leave it.
+/// Log lines for a change of the metadata: one for all partitions of a coordinator's topic that
+/// move to this broker, and one for all that move away.
 pub(super) fn describe(topic: &str, delta: &MetadataDelta, this_broker: BrokerId) -> Vec<Line> {
     let leader = |partition: Option<&Arc<PartitionImage>>| partition.and_then(|partition| partition.leader);
     let changed = delta.partitions.iter().filter(|changed| &*changed.topic == topic);

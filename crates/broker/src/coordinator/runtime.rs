@@ -21,11 +21,12 @@ use super::shell::Shell;
 use super::timer::Timer;
 use super::{Asker, CoordinatorLog, moves};
 
-/// Partitions that are read at a time.
+/// How many partitions are loaded at a time.
 const LOADS_AT_A_TIME: usize = 2;
 /// How long requests wait for a partition that is being created, or has no leader.
 const CREATION: Duration = Duration::from_secs(2);
-/// How long requests wait whose clients may know sooner than this broker that it was elected.
+/// How long a request waits in case its client has learned of this broker's election before the
+/// broker itself.
 const ELECTION: Duration = Duration::from_millis(50);
 
 /// The error for requests whose driver was dropped without an answer, which only happens when the process stops.
@@ -33,8 +34,8 @@ pub(super) const UNANSWERED: ErrorCode = ErrorCode::NotCoordinator;
 /// The error for requests that waited too long. What they wrote may still be committed; all of them may be repeated.
 pub(super) const LATE: ErrorCode = ErrorCode::CoordinatorNotAvailable;
 
-/// Asks another broker what a machine wants to know. A broker that cannot be reached is an answer, too. The epoch is that in
-/// which this broker leads the machine's partition.
+/// Carries out a machine's call. It returns a result even if the other broker cannot be reached.
+/// The epoch is the one in which this broker leads the machine's partition.
 pub(super) type CallSender<M> =
     dyn Fn(LeaderEpoch, <M as Machine>::Call) -> BoxFuture<'static, <M as Machine>::CallResult> + Send + Sync;
 
@@ -62,7 +63,7 @@ pub(super) struct Runtime<M: Machine> {
 /// What a runtime needs to know besides its machine's settings.
 pub(super) struct RuntimeConfig {
     pub broker_id: BrokerId,
-    /// How long an answer is waited for that depends on commits alone.
+    /// The timeout for answers that wait only for commits.
     pub answer_timeout: Duration,
     /// `message.max.bytes` in the broker's file. The topic may have another limit.
     pub message_max_bytes: usize,
@@ -124,7 +125,7 @@ impl<M: Machine> Runtime<M> {
         }
     }
 
-    /// The shard that holds what has this name, if this broker leads it.
+    /// The shard of this group or transactional id, if this broker leads it.
     pub fn driver_of(&self, name: &str) -> Result<Arc<ShardDriver<M>>, ErrorCode> {
         let image = self.image();
         let topic = image.topic_by_name(M::TOPIC).ok_or(ErrorCode::NotCoordinator)?;
@@ -136,8 +137,8 @@ impl<M: Machine> Runtime<M> {
         self.drivers.read().get(&at).cloned().ok_or(ErrorCode::NotCoordinator)
     }
 
-    /// Waits, within bounds, while the shard for this name is about to serve here. Clients pause for
-    /// longer after a refusal, and some do not ask again.
+    /// Waits a limited time if the shard for this name is about to serve here. After a refusal
+    /// clients would pause for longer, and some would not ask again.
     pub async fn wait_for_shard(&self, name: &str) {
         self.wait_while(|| match self.driver_of(name) {
             Ok(driver) if driver.is_loading() => Some(self.answer_timeout),
@@ -148,13 +149,14 @@ impl<M: Machine> Runtime<M> {
         .await;
     }
 
-    /// Waits, within bounds, while shards are being loaded.
+    /// Waits a limited time while shards are being loaded.
     pub async fn wait_for_all_shards(&self) {
         self.wait_while(|| self.drivers().iter().any(|driver| driver.is_loading()).then_some(self.answer_timeout))
             .await;
     }
 
-    /// Waits as long as `patience` says, counted from now. It is asked again whenever shards change.
+    /// Waits until `patience` returns `None`, or the time that it returns has passed since the
+    /// call. It is evaluated again whenever shards change.
     async fn wait_while(&self, patience: impl Fn() -> Option<Duration>) {
         if patience().is_none() {
             return;
@@ -188,8 +190,9 @@ impl<M: Machine> Runtime<M> {
         incidents.next_deadline()
     }
 
-    /// Asks a shard and waits for its answer, for ever if `timeout` is none. A leader that may have been replaced first makes
-    /// sure that it was not: it would answer from an old state.
+    /// Asks a shard and waits for its answer, without limit if `timeout` is `None`. A leader that
+    /// may have been replaced first confirms its leadership, so that it does not answer from an old
+    /// state.
     pub async fn ask(
         &self,
         driver: &Arc<ShardDriver<M>>,
@@ -206,7 +209,7 @@ impl<M: Machine> Runtime<M> {
         }
     }
 
-    /// Waits for an answer, for ever if `timeout` is none.
+    /// Waits for an answer, without limit if `timeout` is `None`.
     pub async fn received(
         &self,
         timeout: Option<Duration>,
@@ -223,7 +226,7 @@ impl<M: Machine> Runtime<M> {
         }
     }
 
-    /// How long an answer is waited for that depends on commits alone.
+    /// The timeout for answers that wait only for commits.
     pub fn answer_timeout(&self) -> Duration {
         self.answer_timeout
     }
@@ -242,7 +245,7 @@ impl<M: Machine> Runtime<M> {
         async move { written?.await.map_err(|_| LATE) }
     }
 
-    /// Refuses everyone who waits and stops the tasks.
+    /// Refuses all waiting requests and stops the tasks.
     pub fn shutdown(&self) {
         for (_, driver) in std::mem::take(&mut *self.drivers.write()) {
             driver.retire();
@@ -264,7 +267,7 @@ impl<M: Machine> Runtime<M> {
         self.drivers.read().values().cloned().collect()
     }
 
-    /// One partition of the machine's topic has changed.
+    /// Loads or retires the shard of a partition that has changed.
     fn follow(self: &Arc<Self>, changed: &PartitionDelta) {
         let leads = changed.after.as_ref().filter(|after| after.leader == Some(self.broker_id));
         let epoch = leads.map(|after| after.leader_epoch);

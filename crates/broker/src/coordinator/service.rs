@@ -94,15 +94,16 @@ impl CoordinatorService {
         self.runtime.publish(delta, image);
     }
 
-    /// Asks the coordinator of the request's group. A leader that may have been replaced first makes sure that it was not:
-    /// it would answer with old offsets and members.
+    /// Asks the coordinator of the request's group. A leader that may have been replaced first
+    /// confirms its leadership, so that it does not answer with old offsets and members.
     pub async fn ask(&self, asker: &Asker, request: &Request) -> Reply {
         self.wait_until_loaded(request).await;
         self.prove_leadership(request).await;
         self.answered(asker, request, self.put(asker, request, None)).await
     }
 
-    /// The coordinator of a producer's transaction is about to be asked whether the request's group belongs to it.
+    /// Starts a [`Verification`]. Call it before asking the transaction's coordinator whether the
+    /// request's group belongs to the transaction.
     ///
     /// # Errors
     /// The request will be refused with this error.
@@ -118,8 +119,8 @@ impl CoordinatorService {
         self.answered(asker, request, self.put(asker, request, Some(verification))).await
     }
 
-    /// Waits, within bounds, while the request's group is about to be served here. A classic
-    /// heartbeat does not wait: it succeeds while its group is being loaded.
+    /// Waits a limited time if the request's group is about to be served here. A classic heartbeat
+    /// does not wait: it succeeds while its group is being loaded.
     pub async fn wait_until_loaded(&self, request: &Request) {
         let waits = !matches!(request, Request::Heartbeat(_)) && request.check(&self.runtime.config).is_ok();
         if let Some(group_id) = request.group_id().filter(|_| waits) {
@@ -147,7 +148,7 @@ impl CoordinatorService {
         answer.unwrap_or_else(|error| request.refusal(asker.version, error))
     }
 
-    /// Puts a request to its shard. The answer is there at once or comes over the receiver.
+    /// Passes a request to its shard. Returns the answer, or a receiver if the answer comes later.
     pub(super) fn put(
         &self,
         asker: &Asker,
@@ -201,7 +202,7 @@ impl CoordinatorService {
         &self.creation
     }
 
-    /// Refuses everyone who waits and stops the tasks.
+    /// Refuses all waiting requests and stops the tasks.
     pub fn shutdown(&self) {
         self.runtime.shutdown();
     }
@@ -215,7 +216,7 @@ impl CoordinatorService {
         self.runtime.driver_of(request.group_id().ok_or(ErrorCode::InvalidGroupId)?)
     }
 
-    /// How long an answer is waited for. None if it may take as long as other members do.
+    /// The timeout for an answer. `None` for requests that wait for other members.
     pub(super) fn timeout(&self, request: &Request) -> Option<Duration> {
         let waits_for_members = matches!(request, Request::JoinGroup(_) | Request::SyncGroup(_));
         (!waits_for_members).then(|| self.runtime.answer_timeout())

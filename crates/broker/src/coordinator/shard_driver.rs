@@ -26,7 +26,7 @@ const COMMIT_WAIT: Duration = Duration::from_secs(10);
 /// The pause between two waits for a commit that is not possible now.
 const COMMIT_RETRY: Duration = Duration::from_millis(100);
 
-/// The answer to a request, or an error of the coordinator as such.
+/// The machine's reply, or an error of the coordinator itself.
 pub(super) type ShardReply<M> = Result<<M as Machine>::Reply, ErrorCode>;
 
 /// One partition that this broker leads, in one leader epoch.
@@ -65,11 +65,11 @@ enum Phase<M: Machine> {
     Retired,
 }
 
-/// How an append went.
+/// The outcome of an append.
 enum Written {
     All(Offset),
     Nothing(ErrorCode),
-    /// Some of it, or nobody knows.
+    /// A part was written, or the outcome is unknown.
     Unknown,
 }
 
@@ -87,14 +87,15 @@ impl<M: Machine> ShardDriver<M> {
         Arc::new(ShardDriver { at, leader_epoch, runtime, inner: Mutex::new(inner) })
     }
 
-    /// The coordinator of a producer's transaction is about to be asked whether this partition belongs to it.
+    /// Starts a [`Verification`]. Call it before asking the transaction's coordinator whether this
+    /// partition belongs to the transaction.
     pub fn begin_verification(&self, producer: ProducerId) -> Result<Verification, ErrorCode> {
         let mut inner = self.inner.lock();
         inner.check_active()?;
         Ok(inner.verifications.begin(producer))
     }
 
-    /// Asks the shard. The answer is there at once or comes over the receiver.
+    /// Passes a request to the shard. Returns the answer, or a receiver if the answer comes later.
     pub fn ask(
         self: &Arc<Self>,
         asker: &Asker,
@@ -144,7 +145,8 @@ impl<M: Machine> ShardDriver<M> {
         }
     }
 
-    /// Does what is due. Requests can have the lock between two timers.
+    /// Handles the timers that are due. The lock is released between them, so that requests can
+    /// run.
     pub fn tick(self: &Arc<Self>, now: MonotonicTime) {
         loop {
             let mut inner = self.inner.lock();
@@ -155,7 +157,7 @@ impl<M: Machine> ShardDriver<M> {
         }
     }
 
-    /// When there is something to do.
+    /// When the next timer is due.
     pub fn next_deadline(&self) -> Option<MonotonicTime> {
         self.inner.lock().next_deadline()
     }
@@ -177,7 +179,8 @@ impl<M: Machine> ShardDriver<M> {
         }
     }
 
-    /// Another broker answered a call. The answer is dropped with the shard that made the call.
+    /// Passes the result of a call to the shard. It is dropped if the shard was loaded again since
+    /// the call.
     pub fn answered(self: &Arc<Self>, incarnation: u64, answer: M::CallResult) {
         let mut inner = self.inner.lock();
         if inner.incarnation == incarnation {
@@ -215,12 +218,12 @@ impl<M: Machine> ShardDriver<M> {
         }
     }
 
-    /// This broker no longer leads the partition, or leads it in another epoch.
+    /// Drops the shard, because this broker no longer leads the partition in this epoch.
     pub fn retire(self: &Arc<Self>) {
         self.drop_shard(&mut self.inner.lock(), Phase::Retired, ErrorCode::NotCoordinator);
     }
 
-    /// Shows how often the shard was loaded again, and its state if it is loaded now.
+    /// Calls `look` with the shard's incarnation, and with its state if it is loaded.
     pub fn inspect<T>(&self, look: impl FnOnce(u64, Option<&M::State>) -> T) -> T {
         let inner = self.inner.lock();
         match &inner.phase {
@@ -237,7 +240,7 @@ impl<M: Machine> ShardDriver<M> {
         matches!(self.inner.lock().phase, Phase::Retired)
     }
 
-    /// The log was read: the shard serves from now on.
+    /// Starts serving from the state that was read from the log.
     pub fn activate(self: &Arc<Self>, stored: Stored<M>) {
         let mut inner = self.inner.lock();
         if !matches!(inner.phase, Phase::Loading) {
@@ -333,7 +336,7 @@ impl<M: Machine> ShardDriver<M> {
         }
     }
 
-    /// Memory may differ from the log: refuses everyone who waits and reads the log again.
+    /// Refuses all waiting requests and reads the log again, because memory may differ from it.
     fn reload(self: &Arc<Self>, inner: &mut MutexGuard<'_, Inner<M>>, error: ErrorCode) {
         self.drop_shard(inner, Phase::Loading, error);
         self.runtime.shell.load(&self.runtime, Arc::clone(self));
@@ -349,7 +352,7 @@ impl<M: Machine> ShardDriver<M> {
                 inner.answer(request, Err(error));
             }
         }
-        // Everyone is answered, even by a machine that forgot a request.
+        // All requests are answered, even those that the machine has forgotten.
         for (_, waiting) in inner.waiting.drain() {
             let _ = waiting.send(Err(error));
         }
@@ -373,7 +376,8 @@ impl<M: Machine> ShardDriver<M> {
         }
     }
 
-    /// The newest write, to wait for its commit; `None` if there is nothing to wait for until the shard says so.
+    /// Takes the newest write, to wait for its commit. After `None`, the next write starts a new
+    /// wait.
     pub fn next_uncommitted(&self) -> Option<Uncommitted> {
         let mut inner = self.inner.lock();
         let next = inner.uncommitted.take();

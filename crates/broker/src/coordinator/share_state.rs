@@ -21,7 +21,7 @@ const PAUSE: Duration = Duration::from_millis(20);
 /// How many partitions of a group are initialized at a time.
 const INITIALIZING_MAX: usize = 256;
 
-/// What share groups have done with records: the part that this broker keeps, and the way to that of others. Cheap to clone.
+/// The share coordinator of this broker, and its client for those of other brokers. Cheap to clone.
 #[derive(Clone)]
 pub struct ShareStateService {
     runtime: Arc<Runtime<ShareState>>,
@@ -59,8 +59,8 @@ impl ShareStateService {
         self.runtime.ask(&driver, asker, request, Some(self.runtime.answer_timeout())).await?
     }
 
-    /// Asks the coordinator of a state, wherever it is. One that moves or is being loaded is waited for, for as long as `patience`
-    /// lasts.
+    /// Asks the coordinator of a state, on whichever broker. Waits up to `patience` for one that is
+    /// moving or loading.
     pub async fn ask(&self, request: &Request, patience: Duration) -> Reply {
         let asked_at = Instant::now();
         loop {
@@ -115,7 +115,7 @@ impl ShareStateService {
         &self.creation
     }
 
-    /// Refuses everyone who waits and stops the tasks.
+    /// Refuses all waiting requests and stops the tasks.
     pub fn shutdown(&self) {
         self.runtime.shutdown();
     }

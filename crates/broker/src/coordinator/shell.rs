@@ -10,7 +10,7 @@ use super::loader;
 use super::runtime::{CallSender, Runtime};
 use super::shard_driver::ShardDriver;
 
-/// What runs around the shards: tasks, or a simulation that takes each step by hand.
+/// Runs the background work of shards: as tasks, or step by step in a simulation.
 pub(super) enum Shell<M: Machine> {
     /// Tasks on this runtime read logs, wait for commits, keep time and ask other brokers.
     Running(Handle, Arc<CallSender<M>>),
@@ -26,7 +26,7 @@ pub(super) struct PendingWork<M: Machine> {
     pub calls: Vec<OpenCall<M>>,
 }
 
-/// What a shard asks of others, and who takes the answer.
+/// A shard's call, and the shard that gets the result.
 pub(super) struct OpenCall<M: Machine> {
     pub driver: Arc<ShardDriver<M>>,
     pub incarnation: u64,
@@ -34,7 +34,7 @@ pub(super) struct OpenCall<M: Machine> {
 }
 
 impl<M: Machine> Shell<M> {
-    /// A simulation's; `rng` makes the ids of new members.
+    /// The shell of a simulation. `rng` makes the ids of new members.
     pub fn stepped(rng: StdRng) -> Shell<M> {
         Shell::Stepped(Box::new(Mutex::new(PendingWork {
             rng,
@@ -44,7 +44,7 @@ impl<M: Machine> Shell<M> {
         })))
     }
 
-    /// Has a shard's log read.
+    /// Starts loading a shard's log.
     pub fn load(&self, runtime: &Arc<Runtime<M>>, driver: Arc<ShardDriver<M>>) {
         match self {
             Shell::Running(tokio, _) => drop(tokio.spawn(loader::run(Arc::clone(runtime), driver))),
@@ -52,7 +52,7 @@ impl<M: Machine> Shell<M> {
         }
     }
 
-    /// Has a shard told when its writes are committed.
+    /// Starts waiting for the commits of a shard's writes.
     pub fn follow_commits(&self, driver: Arc<ShardDriver<M>>) {
         match self {
             Shell::Running(tokio, _) => drop(tokio.spawn(driver.follow_commits())),
@@ -60,7 +60,7 @@ impl<M: Machine> Shell<M> {
         }
     }
 
-    /// Has another broker asked. The driver takes the answer for the shard of this incarnation.
+    /// Starts a call. The result goes to the shard of this incarnation.
     pub fn call(&self, driver: Arc<ShardDriver<M>>, incarnation: u64, call: M::Call) {
         match self {
             Shell::Running(tokio, dial) => {

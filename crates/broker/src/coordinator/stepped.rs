@@ -52,7 +52,7 @@ struct Load<M: Machine> {
 }
 
 enum LoadStage {
-    /// Nothing is done yet, or not before this time.
+    /// The load has not started, and does not before this time if one is given.
     Waits(Option<MonotonicTime>),
     Commits(LoadRange, CommitWait),
     Reads(LoadRange),
@@ -72,11 +72,10 @@ enum CommitStage {
     Ended,
 }
 
-/// What a shard asks of others, until it is answered.
+/// A shard's call that has no result yet.
 pub struct PendingCall<M: Machine>(OpenCall<M>);
 
 impl<M: Machine> PendingCall<M> {
-    /// What is asked.
     pub fn call(&self) -> &M::Call {
         &self.0.call
     }
@@ -87,7 +86,7 @@ impl<M: Machine> PendingCall<M> {
     }
 }
 
-/// A request that was put to a coordinator.
+/// A request to a coordinator, whose answer can be polled.
 pub struct PendingRequest<M: Machine> {
     request: M::Request,
     version: i16,
@@ -233,7 +232,7 @@ impl<M: Machine> SteppedCoordinator<M> {
         PendingRequest { request, version: asker.version, refusal, answer: answer.map(Some), gives_up_at }
     }
 
-    /// Takes what shards ask of others.
+    /// Takes the calls that shards have made.
     pub fn take_calls(&mut self) -> Vec<PendingCall<M>> {
         std::mem::take(&mut self.calls)
     }
@@ -267,7 +266,7 @@ impl<M: Machine> SteppedCoordinator<M> {
         self.collect();
     }
 
-    /// Does what is due.
+    /// Handles the timers that are due.
     pub fn tick(&mut self) {
         let now = self.runtime.now().monotonic;
         for driver in self.runtime.drivers() {

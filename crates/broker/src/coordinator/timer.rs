@@ -23,16 +23,16 @@ impl Timer {
         Timer { wakes_at_ms: AtomicU64::new(u64::MAX), earlier: Notify::new() }
     }
 
-    /// A shard has something to do at this time.
+    /// Makes sure that the task wakes by this time.
     pub fn expect(&self, at: Option<MonotonicTime>) {
         if self.lower_to(at) {
             self.earlier.notify_one();
         }
     }
 
-    /// Whether the task has to wake earlier than it meant to.
+    /// Moves the next wake-up forward to `at`. Returns whether that is earlier than planned.
     fn lower_to(&self, at: Option<MonotonicTime>) -> bool {
-        // Rounded up: a deadline is never looked at before it has come.
+        // Rounded up, so that the task never wakes before the deadline.
         let Some(at_ms) = at.map(|at| at.as_millis().saturating_add(1)) else { return false };
         self.wakes_at_ms.fetch_min(at_ms, Ordering::AcqRel) > at_ms
     }

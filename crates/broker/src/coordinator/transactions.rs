@@ -28,7 +28,8 @@ const ENDING: Duration = Duration::from_secs(1);
 /// The pause before a coordinator is asked again, unless the metadata changes before.
 const PAUSE: Duration = Duration::from_millis(10);
 
-/// The transactions that this broker coordinates, and the way to those of others. Cheap to clone.
+/// The transaction coordinator of this broker, and its client for those of other brokers. Cheap to
+/// clone.
 #[derive(Clone)]
 pub struct TransactionService {
     runtime: Arc<Runtime<Transactions>>,
@@ -40,14 +41,14 @@ pub struct TransactionService {
     creation: Arc<Mutex<Option<Instant>>>,
 }
 
-/// What goes on in the transactions that a broker coordinates.
+/// Totals over the transactions that a broker coordinates.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct TransactionOverview {
     /// Transactions that their producers have neither committed nor aborted.
     pub open: u64,
     /// Transactions that wait for markers.
     pub ending: u64,
-    /// The age of the oldest of both.
+    /// The age of the oldest open or ending transaction.
     pub oldest: Duration,
 }
 
@@ -80,12 +81,10 @@ impl TransactionService {
         TransactionService { runtime, own_id, peers, markers, elsewhere, creation: Arc::default() }
     }
 
-    /// What writes markers on this broker.
     pub fn markers(&self) -> &MarkerWriter {
         &self.markers
     }
 
-    /// The way to the other brokers.
     pub fn peers(&self) -> &Peers {
         &self.peers
     }
@@ -114,9 +113,9 @@ impl TransactionService {
         answer.unwrap_or_else(|error| request.refusal(error))
     }
 
-    /// Asks the coordinator of a producer's transaction, wherever it is, whether partitions belong to it, or has it add
-    /// them. A coordinator that moves is waited for, for some seconds. Each partition has its outcome; NONE means that the transaction is open
-    /// and has it.
+    /// Asks the coordinator of a producer's transaction, on whichever broker, to verify or add
+    /// partitions. Waits some seconds for a coordinator that is moving. Each partition has its own
+    /// outcome; NONE means that it is part of the open transaction.
     pub async fn join(&self, asked: AddPartitions) -> Vec<(Partition, ErrorCode)> {
         let asked_at = Instant::now();
         loop {
@@ -195,13 +194,13 @@ impl TransactionService {
         &self.creation
     }
 
-    /// Refuses everyone who waits and stops the tasks.
+    /// Refuses all waiting requests and stops the tasks.
     pub fn shutdown(&self) {
         self.runtime.shutdown();
     }
 }
 
-/// How long an error is worth asking again, if it passes by itself.
+/// How long a request is retried after this error. `None` if the error is not temporary.
 fn passes_after(image: &MetadataImage, partition: &Partition, error: ErrorCode) -> Option<Duration> {
     match error {
         ErrorCode::NotCoordinator
@@ -215,8 +214,8 @@ fn passes_after(image: &MetadataImage, partition: &Partition, error: ErrorCode) 
     }
 }
 
-/// Whether the metadata has a partition. Only such partitions may become part of a transaction: one that has gone since was
-/// deleted, and needs no marker.
+/// Whether the metadata has a partition. Only such partitions may join a transaction, so one that
+/// is missing later was deleted and needs no marker.
 pub(crate) fn has_partition(image: &MetadataImage, (topic, index): &Partition) -> bool {
     image.topic_by_name(topic).is_some_and(|topic| topic.partition(*index).is_some())
 }
@@ -225,7 +224,7 @@ fn refused(asked: &AddPartitions, error: ErrorCode) -> Vec<(Partition, ErrorCode
     asked.partitions.iter().map(|partition| (partition.clone(), error)).collect()
 }
 
-/// Carries out what the coordinator asks of others.
+/// Carries out the calls of the transaction coordinator.
 fn dial(producer_ids: Arc<NewProducerId>, markers: MarkerWriter) -> Arc<CallSender<Transactions>> {
     Arc::new(move |coordinator_epoch: LeaderEpoch, call| match call {
         Call::ProducerId(transactional_id) => {

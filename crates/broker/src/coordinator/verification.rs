@@ -4,8 +4,9 @@ use std::sync::{Arc, Weak};
 
 use raftsman_types::ProducerId;
 
-/// A question to a transaction's coordinator, whether a partition belongs to the transaction. Its answer is void if a marker
-/// ends the transaction in the partition meanwhile: what is written after that would stay open for ever (KIP-890).
+/// A pending check with a transaction's coordinator that a partition belongs to the transaction.
+/// Its result is void if a marker ends the transaction in the partition meanwhile, because anything
+/// written after that would stay open forever (KIP-890).
 #[derive(Debug, Clone)]
 pub struct Verification {
     is_void: Arc<AtomicBool>,
@@ -17,7 +18,7 @@ impl Verification {
     }
 }
 
-/// The questions about one partition that are not answered yet, by producer.
+/// The pending verifications of one partition, by producer.
 #[derive(Debug, Default)]
 pub(super) struct Verifications {
     open: HashMap<ProducerId, Weak<AtomicBool>>,
@@ -25,7 +26,8 @@ pub(super) struct Verifications {
 
 impl Verifications {
     pub fn begin(&mut self, producer: ProducerId) -> Verification {
-        // Only before the map would grow, so that a question does not cost as much as all others.
+        // Dead entries are removed only when the map would grow, which keeps the amortized cost
+        // constant.
         if self.open.len() == self.open.capacity() {
             self.open.retain(|_, asked| asked.strong_count() > 0);
             self.open.reserve(self.open.len());
@@ -35,7 +37,7 @@ impl Verifications {
         Verification { is_void }
     }
 
-    /// A marker ends the producer's transaction.
+    /// Voids the producer's verifications, because a marker has ended its transaction.
     pub fn transaction_ended(&mut self, producer: ProducerId) {
         if let Some(asked) = self.open.remove(&producer).and_then(|asked| asked.upgrade()) {
             asked.store(true, Ordering::Relaxed);

@@ -5,7 +5,7 @@ use parking_lot::Mutex;
 use super::ShareService;
 use super::sessions::Member;
 
-/// The sessions of share groups' members that use a connection. They end with it.
+/// The share sessions that use a connection. They end when it closes.
 #[derive(Default)]
 pub struct ShareConnection {
     sessions: Mutex<HashMap<Member, (ShareService, u64)>>,

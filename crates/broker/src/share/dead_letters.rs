@@ -1,7 +1,8 @@
 //! Writes the records that share groups give up to other topics (KIP-1191).
 //!
-//! First the share coordinator stores that they were given up, then they are written, then they are finished. So the next leader
-//! goes on where this one has died. It may write some twice, but leaves none out.
+//! First the share coordinator stores that they were given up, then they are written, then they are
+//! finished. So the next leader can continue if this one dies. It may write some twice, but leaves
+//! none out.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -32,7 +33,7 @@ const LONGEST_PAUSE: Duration = Duration::from_secs(5);
 /// About how much is read and written at a time.
 const PORTION_BYTES: usize = 1 << 20;
 
-/// The way to the dead-letter topics of share groups.
+/// Finds, creates and writes to the dead-letter topics of share groups.
 pub struct DeadLetterTopics {
     prefix: String,
     creates: bool,
@@ -43,9 +44,9 @@ pub struct DeadLetterTopics {
 
 /// Why dead letters were not written.
 enum DeadLetterError {
-    /// Another attempt has the same result, until settings are changed.
+    /// Retrying does not help until settings are changed.
     ForGood(String),
-    /// It may work soon.
+    /// A retry may succeed soon.
     ForNow(String),
 }
 
@@ -92,7 +93,7 @@ impl DeadLetterTopics {
         let partition = partition % count;
         let leader = leader_of(topic, partition)
             .ok_or_else(|| DeadLetterError::ForNow(format!("partition {partition} of {name} has no leader")))?;
-        // What is in force at the leader: it may have been changed for one broker or for all.
+        // The leader's limit applies; it may have been changed for that broker or for all.
         let file = StaticSettings::from([("message.max.bytes".to_owned(), self.max_message_bytes.to_string())]);
         let in_force = image.topic_config(name, Some(leader), &file).ok();
         let max_message_bytes = in_force.and_then(|config| usize::try_from(config.max_message_bytes).ok());
@@ -194,7 +195,7 @@ impl Driver {
             if self.is_lost() || !self.is_leader() {
                 return;
             }
-            // The next leader would deliver records again that it takes for available.
+            // The state is stored first, or the next leader would deliver these records again.
             if self.stored(change).await.is_err() {
                 continue;
             }
@@ -246,7 +247,7 @@ impl Driver {
             let original = originals.binary_search_by_key(&offset, |record| record.offset).ok();
             let mut letter = compose(offset, original.and_then(|position| originals.get(position)));
             if size_of(&letter) > to.max_message_bytes {
-                // It says at least where the record is.
+                // The letter without the original still names the record's position.
                 letter = compose(offset, None);
             }
             if !batch.is_empty() && batch.uncompressed_size() + size_of(&letter) > limit {
@@ -277,7 +278,7 @@ impl Driver {
                 return Ok((Vec::new(), letters.last.min(start - 1)));
             }
             Err(FetchError::OffsetOutOfRange { .. }) => return Ok((Vec::new(), letters.last)),
-            // It stays damaged. The letter says at least where the record was.
+            // A retry would not help. The letter still names the record's position.
             Err(FetchError::Damaged) => return Ok((Vec::new(), letters.first)),
             Err(error) => return Err(DeadLetterError::ForNow(format!("reading records: {}", error.error_code()))),
         };
@@ -300,7 +301,7 @@ fn size_of(record: &Record) -> usize {
     BatchBuilder::new(Compression::None).append_record(record).uncompressed_size()
 }
 
-/// A dead letter: Kafka's headers, behind those of the original.
+/// A dead letter, with Kafka's headers after those of the original.
 fn letter(
     topic: &str,
     partition: i32,

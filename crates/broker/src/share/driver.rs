@@ -17,13 +17,14 @@ use crate::coordinator::{ShareStateService, is_temporary};
 
 /// How long a member that fetches waits for the share coordinator.
 const LOADING: Duration = Duration::from_secs(5);
-/// How long producers' last records are waited for, before a group begins behind them.
+/// How long a group that starts at the end of the log waits for the commit of records that are
+/// already acknowledged.
 const COMMITTING: Duration = Duration::from_secs(1);
 /// Special timestamps of ListOffsets.
 const LATEST: i64 = -1;
 const EARLIEST: i64 = -2;
 
-/// What all partitions have in common.
+/// What the drivers of all partitions share.
 pub(super) struct Shared {
     pub replicas: ReplicaManager,
     pub states: ShareStateService,
@@ -33,7 +34,7 @@ pub(super) struct Shared {
     pub tokio: Handle,
 }
 
-/// What a share group does with a partition, in one leader epoch.
+/// Drives one group's state machine for one partition, in one leader epoch.
 pub(crate) struct Driver {
     pub(super) shared: Arc<Shared>,
     pub(super) at: TopicIdPartition,
@@ -49,7 +50,7 @@ struct Inner {
     kept: KeptPartition,
     /// Whether a task writes dead letters.
     is_archiving: bool,
-    /// Whether another driver goes on with what was stored.
+    /// Whether this driver has ended. The next one loads the stored state.
     has_ended: bool,
     /// The members that have fetched since members were last woken.
     waiting: HashMap<Str, NewsSender>,
@@ -65,9 +66,10 @@ impl Inner {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Progress {
-    /// The share coordinator has so many changes.
+    /// The share coordinator has stored this many changes.
     Stored(u64),
-    /// It refuses changes: another leader, or an administrator, has made others.
+    /// The share coordinator refuses changes, because another leader or an administrator has
+    /// changed the state.
     Lost(ErrorCode),
 }
 
@@ -116,7 +118,8 @@ impl Driver {
         Ok(driver)
     }
 
-    /// Changes the machine, and has the change stored. Returns the number to wait for with [`stored`](Self::stored).
+    /// Changes the machine and starts storing the change. Returns the number to wait for with
+    /// [`stored`](Self::stored).
     pub fn change<T>(self: &Arc<Self>, change: impl FnOnce(&mut SharePartition, MonotonicTime) -> T) -> (T, u64) {
         let mut inner = self.inner.lock();
         let limits = inner.limits;
@@ -140,7 +143,8 @@ impl Driver {
         (result, after)
     }
 
-    /// Has a member woken once, when records are given back or there is room for new ones again.
+    /// Registers a member to be woken once, when records are released or there is room for new ones
+    /// again.
     pub(super) fn watch(&self, member: &Str, news: NewsSender, limits: Limits) {
         let mut inner = self.inner.lock();
         inner.waiting.insert(member.detached(), news);
@@ -151,16 +155,17 @@ impl Driver {
         self.inner.lock().wake_members();
     }
 
-    /// A member's session has ended: others get the records that it holds.
+    /// Releases the records of a member whose session has ended.
     pub(super) fn release(self: &Arc<Self>, member: &Str, limits: &Limits) {
         self.inner.lock().waiting.remove(member);
         self.change(|machine, _| machine.release(member, limits));
     }
 
-    /// Completes when the share coordinator has a change.
+    /// Completes when the share coordinator has stored a change.
     ///
     /// # Errors
-    /// It refuses it, or takes too long. Then it may be stored later.
+    /// The coordinator refuses the change, or takes too long. In the second case it may still be
+    /// stored later.
     pub async fn stored(&self, change: u64) -> Result<(), ErrorCode> {
         let mut progress = self.progress.subscribe();
         let is_decided = |progress: &Progress| match progress {
@@ -176,7 +181,8 @@ impl Driver {
         }
     }
 
-    /// Whether the machine is of no use any more.
+    /// Whether the share coordinator has refused a change, so that the machine must be loaded
+    /// again.
     pub fn is_lost(&self) -> bool {
         matches!(*self.progress.borrow(), Progress::Lost(_))
     }
@@ -211,7 +217,7 @@ impl Driver {
                     self.inner.lock().kept.written(changes);
                     self.progress.send_replace(Progress::Stored(changes));
                 }
-                // All is written again: it may have been stored, or not.
+                // The outcome is unknown, so the whole state is written again.
                 Err(error) if is_temporary(error) && self.is_leader() => {
                     tracing::warn!(group = %self.key.group, partition = %self.at, %error, "a share group's state is not stored yet");
                 }
@@ -226,7 +232,7 @@ impl Driver {
         }
     }
 
-    /// Everything that has to be stored, if that is news.
+    /// The request that stores the whole state, if it has changed.
     fn next_write(&self) -> Option<(u64, Request)> {
         let write = self.inner.lock().kept.next_write();
         write.map(|(changes, change)| (changes, Request { key: self.key.clone(), action: Action::Write(change) }))

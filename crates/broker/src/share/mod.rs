@@ -53,7 +53,7 @@ const SWEEP_INTERVAL: Duration = Duration::from_secs(60);
 /// A session's partitions. A fetch holds the lock until it is answered.
 pub(crate) type SharedPartitions = Arc<tokio::sync::Mutex<SessionPartitions>>;
 
-/// What share groups do with the partitions that this broker leads. Cheap to clone.
+/// The share groups' state of the partitions that this broker leads. Cheap to clone.
 #[derive(Clone)]
 pub struct ShareService(Arc<Inner>);
 
@@ -69,7 +69,7 @@ struct Slots {
     swept: Instant,
 }
 
-/// A machine in a leader epoch, loaded by the first who asks for it.
+/// The driver for one leader epoch, loaded by the first request that needs it.
 #[derive(Clone)]
 struct Slot {
     leader_epoch: LeaderEpoch,
@@ -106,7 +106,7 @@ impl ShareService {
         &self.0.acknowledged
     }
 
-    /// What a group does with a partition that this broker leads. It is loaded if nobody has asked for it before.
+    /// The driver for a group and a partition that this broker leads, loaded on first use.
     ///
     /// # Errors
     /// Another broker leads the partition, or the share coordinator cannot be asked.
@@ -142,7 +142,8 @@ impl ShareService {
         slot
     }
 
-    /// Goes on with a member's session, or starts one. Returns the partitions that the member fetches from.
+    /// Continues a member's session, or starts one. Returns the partitions that the member fetches
+    /// from.
     ///
     /// # Errors
     /// The session is not known, another request was expected, or there are too many.
@@ -155,7 +156,7 @@ impl ShareService {
     ) -> Result<SharedPartitions, ErrorCode> {
         let member = Member { group: group.detached(), member: member.detached() };
         if epoch == FIRST {
-            // What it held in its last session is for others.
+            // The records that the member held in its last session are released.
             self.close(&member, None);
             self.forget_rested(&member.group);
         }
@@ -183,7 +184,8 @@ impl ShareService {
         own.filter_map(|slot| slot.driver.get().cloned()).collect()
     }
 
-    /// When a group begins to read again, an administrator may have set other offsets.
+    /// Drops the idle drivers of a group without sessions, because an administrator may have set
+    /// other offsets meanwhile.
     fn forget_rested(&self, group: &Str) {
         if self.0.sessions.has(group) {
             return;

@@ -9,8 +9,8 @@ use raftsman_types::{ErrorCode, MonotonicTime, Offset};
 
 use super::{Driver, ShareGroupSettings};
 
-/// How often a fetch goes on behind records that are deleted or aborted, before other partitions
-/// get their turn.
+/// How often a fetch skips deleted or aborted records and reads again, before other partitions get
+/// their turn.
 const TRIES: usize = 10;
 /// The bytes of a fetch's first read, which shows how large the records are.
 const FIRST_READ: usize = 16 * 1024;
@@ -211,7 +211,8 @@ pub fn batches(fetched: &Fetched) -> Result<Vec<RecordBatch>, ErrorCode> {
     batches.collect::<Result<_, _>>().map_err(|_| ErrorCode::CorruptMessage)
 }
 
-/// Records of aborted transactions are for members that read uncommitted ones. Of markers, clients say that there is no record.
+/// Describes a batch for acquisition. Records of aborted transactions are visible only to groups
+/// that read uncommitted ones. Markers stay visible; clients acknowledge them as gaps.
 pub fn found(batch: &RecordBatch, fetched: &Fetched) -> BatchRange {
     let (first, last) = (batch.base_offset(), batch.last_offset());
     let producer = batch.header().producer_id;

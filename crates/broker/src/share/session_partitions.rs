@@ -89,7 +89,7 @@ impl SessionPartitions {
         Some(entry.at)
     }
 
-    /// Gives a partition that was taken its turn back: it is the next one.
+    /// Puts a partition that was taken back at the front of the queue.
     pub fn put_back(&mut self, at: TopicIdPartition) {
         let Some(&number) = self.numbers.get(&at) else { return };
         if self.entries.get_mut(&number).is_some_and(|entry| !std::mem::replace(&mut entry.is_due, true)) {
@@ -114,7 +114,7 @@ impl SessionPartitions {
     /// Completes when a partition may have become due, or at the deadline.
     pub async fn wait(&self, deadline: Instant) {
         let until = self.timers.first().map_or(deadline, |(when, _)| deadline.min(*when));
-        // Both ways of ending mean the same to the caller.
+        // The caller treats a wake-up and the deadline alike.
         let _ = tokio::time::timeout_at(until, self.waiter.woken()).await;
     }
 

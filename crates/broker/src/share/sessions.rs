@@ -45,7 +45,7 @@ impl<P: Default> Sessions<P> {
         Sessions { capacity, all: Mutex::default() }
     }
 
-    /// Goes on with a session, or starts one. Returns its id, and what `with` makes of its partitions.
+    /// Continues a session, or starts one. Returns its id, and what `with` makes of its partitions.
     ///
     /// # Errors
     /// The session is not known, another request was expected, or there are too many.

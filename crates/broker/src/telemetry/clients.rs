@@ -14,9 +14,9 @@ use super::otlp::{Point, decode};
 
 /// Kafka's `telemetry.max.bytes`.
 pub const REPORT_BYTES_MAX: usize = 1 << 20;
-/// Time between two questions of a client that nobody wants metrics of.
+/// How often a client asks for its subscription while no metrics are wanted of it.
 const UNWANTED_INTERVAL: Duration = Duration::from_secs(300);
-/// Clients whose reports are kept. Those that were silent for longest go first.
+/// The maximum number of clients whose reports are kept. The longest silent ones are dropped first.
 const CLIENTS_MAX: usize = 1_000;
 /// Values that are kept of one client.
 const POINTS_MAX: usize = 1_000;
@@ -50,7 +50,8 @@ pub struct Subscription {
     /// Changes with what is wanted.
     pub id: i32,
     pub interval: Duration,
-    /// How the names begin. Empty if nothing is wanted; one empty beginning stands for all metrics.
+    /// Prefixes of the wanted names. The list is empty if nothing is wanted; one empty prefix
+    /// matches all metrics.
     pub metrics: Vec<Arc<str>>,
 }
 
@@ -75,7 +76,7 @@ impl Subscription {
         metrics.sort();
         metrics.dedup();
         if metrics.iter().any(|name| &**name == "*") {
-            // Clients of before Kafka 4 do not know the asterisk.
+            // Clients before Kafka 4 do not know the asterisk.
             metrics = vec!["".into()];
         }
         let mut hasher = DefaultHasher::new();

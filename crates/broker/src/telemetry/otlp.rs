@@ -45,7 +45,7 @@ struct Metric {
 struct Numbers {
     #[prost(message, repeated, tag = "1")]
     data_points: Vec<NumberDataPoint>,
-    /// Of sums: whether they only grow.
+    /// For sums: whether they only grow.
     #[prost(bool, tag = "3")]
     is_monotonic: bool,
 }

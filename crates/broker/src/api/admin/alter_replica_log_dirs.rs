@@ -13,9 +13,6 @@ use crate::api::authorize::{Operation, Resource};
 use crate::api::{Close, Context};
 
 /// Begins or ends the moves. They go on after the answer.
-///
-/// # Errors
-/// None that end the connection.
 pub async fn handle(
     ctx: &Context,
     request: AlterReplicaLogDirsRequest,
@@ -37,7 +34,8 @@ pub async fn handle(
             };
             asked.iter().map(one).collect()
         };
-        // Files are created. If the task does not run, the broker is stopping.
+        // Moving creates files, so it runs on a blocking thread. That fails only if the broker is
+        // stopping.
         tokio::task::spawn_blocking(moving).await.unwrap_or_else(|_| vec![ErrorCode::KafkaStorageError; wanted.len()])
     } else {
         vec![ErrorCode::ClusterAuthorizationFailed; wanted.len()]

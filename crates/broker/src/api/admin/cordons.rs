@@ -18,8 +18,8 @@ pub(super) struct NewValue<'a> {
     pub value: &'a str,
 }
 
-/// The first refusal. Only a broker itself knows its log directories, so it checks them. Controllers
-/// let directories only be taken off the list.
+/// The first refusal among these values, if any. Only a broker knows its own log directories, so it
+/// checks them. Controllers only allow taking directories off the list.
 pub(super) fn refused<'a>(node: &impl Node, mut values: impl Iterator<Item = NewValue<'a>>) -> Option<Outcome> {
     values.find_map(|new| {
         if new.resource_type != ConfigResourceType::Broker.code() || new.key != KEY {

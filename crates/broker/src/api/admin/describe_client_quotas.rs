@@ -21,9 +21,6 @@ const CLIENT_ID: &str = "client-id";
 const IP: &str = "ip";
 
 /// Checks the filter and returns what it matches.
-///
-/// # Errors
-/// None that end the connection.
 pub async fn handle(
     ctx: &Context,
     request: DescribeClientQuotasRequest,

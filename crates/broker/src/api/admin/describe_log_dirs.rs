@@ -16,9 +16,6 @@ use crate::api::{Close, Context};
 use raftsman_replica::DirectoryDescription;
 
 /// Describes every directory, even those without any of the replicas.
-///
-/// # Errors
-/// None that end the connection.
 pub async fn handle(ctx: &Context, request: DescribeLogDirsRequest, _: i16) -> Result<DescribeLogDirsResponse, Close> {
     if !ctx.is_authorized(Operation::Describe, Resource::Cluster) {
         let error_code = ErrorCode::ClusterAuthorizationFailed.code();

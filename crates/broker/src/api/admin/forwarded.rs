@@ -84,7 +84,7 @@ impl Forwarded for DeleteTopicsRequest {
         DeleteTopicsResponse { responses: responses.collect(), ..Default::default() }
     }
 
-    /// The setting in a broker's file counts as well as that in the controllers' files.
+    /// Deletion can be disabled in this broker's file, as well as in the controllers' files.
     fn forbidden(&self, node: &impl Node, version: i16) -> Option<Outcome> {
         let is_known = version >= DELETION_DISABLED_FROM;
         let code = if is_known { ErrorCode::TopicDeletionDisabled } else { ErrorCode::InvalidRequest };

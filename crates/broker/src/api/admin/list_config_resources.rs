@@ -20,9 +20,6 @@ const ALL_TYPES: &[ConfigResourceType] = &[
 ];
 
 /// Answers from the cached image. Lists all types unless the client names some.
-///
-/// # Errors
-/// None that end the connection.
 pub async fn handle(
     ctx: &Context,
     request: ListConfigResourcesRequest,

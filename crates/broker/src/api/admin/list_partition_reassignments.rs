@@ -16,9 +16,6 @@ use crate::api::cluster_view::node_ids;
 use crate::api::{Close, Context, Node};
 
 /// Answers from the cached image. As in Kafka, unknown partitions are left out.
-///
-/// # Errors
-/// None that end the connection.
 pub async fn handle(
     ctx: &Context<impl Node>,
     request: ListPartitionReassignmentsRequest,

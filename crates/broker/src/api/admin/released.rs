@@ -52,7 +52,7 @@ pub(super) fn create_partitions(request: &CreatePartitionsRequest) -> Operation 
     let topics = request.topics.iter().map(|topic| pb::MorePartitions {
         name: topic.name.to_string(),
         partition_count: topic.count,
-        // Controllers go by the order, not by the indexes.
+        // Controllers use the order of the assignments and ignore the indexes.
         assignments: (0..)
             .zip(topic.assignments.iter().flatten())
             .map(|(partition, given)| pb::ReplicaAssignment { partition, broker_ids: given.broker_ids.clone() })

@@ -30,7 +30,7 @@ pub async fn handle(
     }
     if version >= 3 {
         let software = [&request.client_software_name, &request.client_software_version].map(|text| Arc::from(&**text));
-        // A client that asks again is still the same.
+        // A repeated request does not change the name.
         let _ = ctx.software.set(software.into());
     }
     let cluster_id = ctx.state.cluster_id();

@@ -1,5 +1,5 @@
 //! DescribeQuorum (key 55, KIP-595, KIP-836): the leader and members of the metadata quorum, and
-//! how far each member is.
+//! how far each member has replicated.
 
 use std::time::SystemTime;
 
@@ -19,10 +19,7 @@ const METADATA_TOPIC: &str = "__cluster_metadata";
 /// The first version with directory ids and the controllers' addresses.
 const DIRECTORIES_AND_NODES_FROM: i16 = 2;
 
-/// Asks the active controller, because the others do not know how far the members are.
-///
-/// # Errors
-/// None that end the connection.
+/// Asks the active controller, because the others do not know the members' progress.
 pub async fn handle(
     ctx: &Context<impl Node>,
     request: DescribeQuorumRequest,
@@ -46,7 +43,7 @@ pub async fn handle(
         observers: observers(&image, &quorum),
         ..describe(&quorum, now_ms())
     };
-    // As in Kafka, voters have no directory ids if a list says who they are.
+    // As in Kafka, voters have no directory ids if they are configured as a static list.
     if version < DIRECTORIES_AND_NODES_FROM || has_list_of_voters(ctx) {
         partition.current_voters.iter_mut().for_each(|state| state.replica_directory_id = Uuid::ZERO);
     }
@@ -101,7 +98,7 @@ fn describe(quorum: &DescribeQuorumReply, now_ms: i64) -> DescribedQuorumPartiti
     }
 }
 
-/// How far a controller is. Offsets are versions of the metadata. Those of Raft's log would also
+/// The progress of a controller. Offsets are versions of the metadata, because Raft's indexes also
 /// count entries without metadata.
 fn controller(member: &QuorumMember, quorum: &DescribeQuorumReply, now_ms: i64) -> ReplicaState {
     let is_active = |member: &QuorumMember| Some(member.node_id) == quorum.active_controller;
@@ -158,7 +155,7 @@ fn observers(image: &MetadataImage, quorum: &DescribeQuorumReply) -> Vec<Replica
 }
 
 /// Whether a controller without a vote has been silent for so long that it is probably gone for
-/// good. Kafka's time for it.
+/// good. The limit is Kafka's.
 fn is_forgotten(member: &QuorumMember) -> bool {
     const FORGOTTEN_AFTER_MS: u64 = 300_000;
     member.ms_since_answer.is_none_or(|ms| ms > FORGOTTEN_AFTER_MS)

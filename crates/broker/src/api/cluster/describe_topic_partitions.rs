@@ -51,7 +51,7 @@ pub async fn handle(
     Ok(DescribeTopicPartitionsResponse { topics: page.topics, next_cursor: page.next, ..Default::default() })
 }
 
-/// The answer while it is filled.
+/// A page of the response while it is filled.
 struct Page<'a> {
     ctx: &'a Context,
     view: ClusterView<'a>,

@@ -8,10 +8,10 @@ use tokio::time::Instant;
 
 use crate::api::Context;
 
-/// If a connection is at least this old, a request for metadata is a refresh.
+/// A metadata request counts as a refresh if its connection is at least this old.
 const AGE_OF_A_REFRESH: Duration = Duration::from_secs(1);
-/// How long a refresh may wait until this broker notices what the client has noticed. A killed
-/// process needs some tens of milliseconds to close its connections.
+/// How long a refresh waits for this broker to notice the loss of a leader that the client has
+/// already noticed. A killed process needs some tens of milliseconds to close its connections.
 const GLANCE: Duration = Duration::from_millis(40);
 /// How long a refresh may wait for the next leader if this broker has lost the last one as well.
 const PATIENCE: Duration = Duration::from_millis(600);

@@ -34,8 +34,8 @@ impl<'a> LeaderHints<'a> {
         LeaderHints { image, listener: &ctx.listener, this_broker, wanted, leaders: BTreeMap::new() }
     }
 
-    /// The leader of the partition, if the client can be sent to it. This broker has just refused
-    /// the client, so it is never a hint, whatever the metadata says.
+    /// The partition's leader, if the client can be sent to it. This broker is never returned,
+    /// whatever the metadata says, because it has just refused the client.
     pub fn leader_of(&mut self, at: TopicIdPartition) -> Option<(BrokerId, LeaderEpoch)> {
         let partition = self.image.partition(at).filter(|_| self.wanted)?;
         let leader = partition.leader.filter(|leader| *leader != self.this_broker)?;

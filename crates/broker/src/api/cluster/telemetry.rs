@@ -18,9 +18,6 @@ use crate::telemetry::{REPORT_BYTES_MAX, ReportingClient, Subscription};
 const CODECS: [Compression; 4] = [Compression::Zstd, Compression::Lz4, Compression::Gzip, Compression::Snappy];
 
 /// Tells a client what is wanted of it, and gives it an id if it has none.
-///
-/// # Errors
-/// None that end the connection.
 pub async fn subscriptions(
     ctx: &Context,
     request: GetTelemetrySubscriptionsRequest,
@@ -43,9 +40,6 @@ pub async fn subscriptions(
 }
 
 /// Takes a client's report.
-///
-/// # Errors
-/// None that end the connection.
 pub async fn push(ctx: &Context, request: PushTelemetryRequest, _version: i16) -> Result<PushTelemetryResponse, Close> {
     let client = client(ctx, request.client_instance_id);
     let wanted = Subscription::of(&ctx.state.metadata.load(), &client);

@@ -15,9 +15,6 @@ use crate::api::{Close, Context, Node};
 
 /// Lists the controllers as this one knows them, also while none is active. As in Kafka, this needs
 /// the right to alter the cluster.
-///
-/// # Errors
-/// None that end the connection.
 pub(super) async fn handle(
     ctx: &Context<ControllerNode>,
     request: DescribeClusterRequest,

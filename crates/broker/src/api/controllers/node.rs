@@ -44,8 +44,8 @@ impl Node for ControllerNode {
         &self.metadata
     }
 
-    /// Connects on the runtime of the first request, which is that of all: a controller has one
-    /// network thread.
+    /// Connects on the runtime of the first request. All requests use that runtime, because a
+    /// controller has one network thread.
     fn controller(&self) -> &ControllerClient {
         self.controller.get_or_init(|| {
             // These requests come from no broker, so there is no registration to check.

@@ -25,9 +25,6 @@ struct Deletion {
 }
 
 /// Deletes in every partition first, then waits until the followers have deleted too.
-///
-/// # Errors
-/// None that end the connection.
 pub async fn handle(ctx: &Context, request: DeleteRecordsRequest, _: i16) -> Result<DeleteRecordsResponse, Close> {
     let image = ctx.state.metadata.load();
     let (begins, timeout) = (Instant::now(), Duration::from_millis(request.timeout_ms.max(0) as u64));

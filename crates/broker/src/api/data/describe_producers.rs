@@ -17,9 +17,6 @@ use crate::api::{Close, Context};
 
 /// Answers for each partition separately. As in Kafka, followers answer too: clients ask the leader
 /// unless they are told to ask another replica.
-///
-/// # Errors
-/// None that end the connection.
 pub async fn handle(
     ctx: &Context,
     request: DescribeProducersRequest,

@@ -26,8 +26,8 @@ pub(crate) fn format_of(version: i16) -> Option<LegacyFormat> {
     }
 }
 
-/// Checks whether the topic serves consumers of this version. If `message.downconversion.enable` is
-/// off, those are refused that need a conversion.
+/// Checks whether the topic serves consumers of this version. With `message.downconversion.enable`
+/// off, consumers that need a conversion are refused.
 pub(crate) fn check(ctx: &Context, at: TopicIdPartition, version: i16) -> Result<(), ErrorCode> {
     let is_refused =
         format_of(version).is_some() && ctx.state.replicas.fetch_terms(at).is_some_and(|terms| !terms.down_conversion);

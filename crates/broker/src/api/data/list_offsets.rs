@@ -45,7 +45,7 @@ fn lowest_version(timestamp: i64) -> i16 {
     }
 }
 
-/// What holds for all partitions of a request.
+/// The parameters that apply to all partitions of a request.
 #[derive(Clone, Copy)]
 struct ListParameters {
     reader: OffsetReader,
@@ -65,9 +65,6 @@ impl ListParameters {
 }
 
 /// Answers for every partition on its own.
-///
-/// # Errors
-/// None that end the connection.
 pub async fn handle(ctx: &Context, request: ListOffsetsRequest, version: i16) -> Result<ListOffsetsResponse, Close> {
     let reader = match (request.replica_id, request.isolation_level) {
         (DEBUGGER, _) => OffsetReader::Debugger,

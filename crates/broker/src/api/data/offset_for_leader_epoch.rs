@@ -12,9 +12,6 @@ use crate::api::metadata_lag::await_metadata;
 use crate::api::{Close, Context};
 
 /// Answers for every partition on its own.
-///
-/// # Errors
-/// None that end the connection.
 pub async fn handle(
     ctx: &Context,
     request: OffsetForLeaderEpochRequest,

@@ -33,7 +33,7 @@ const LEADER_HINTS_FROM: i16 = 10;
 /// measure: a few kilobytes may unpack to 64 MiB, for each partition.
 const APPEND_BUDGET: Duration = Duration::from_millis(1);
 
-/// What holds for all partitions of a request.
+/// The parameters that apply to all partitions of a request.
 #[derive(Clone, Copy)]
 struct ProduceParameters {
     acks: Option<Acks>,
@@ -44,12 +44,12 @@ struct ProduceParameters {
 struct Topic {
     name: Str,
     topic_id: Uuid,
-    /// Which topic is meant, or why none is.
+    /// The topic's id, or the error for all its partitions.
     target: Result<TopicId, ErrorCode>,
     appends: Vec<Append>,
 }
 
-/// One partition of the request on its way to its answer.
+/// The outcome for one partition of the request.
 struct Append {
     at: TopicIdPartition,
     /// The header as it came; `None` for messages of the formats before v2.
@@ -58,7 +58,7 @@ struct Append {
 }
 
 impl Topic {
-    /// What a connection remembers a partition's refused batches by.
+    /// The key under which a connection remembers a partition's refused batches.
     fn partition(&self, index: i32) -> (&str, Uuid, i32) {
         (&self.name, self.topic_id, index)
     }
@@ -123,7 +123,8 @@ fn record_bytes(topics: &[TopicProduceData]) -> usize {
         .sum()
 }
 
-/// Appends when the connection's earlier requests have, and when it is known whether the batches belong to a transaction.
+/// Appends after the connection's earlier requests, and after checking whether the batches belong
+/// to a transaction.
 async fn append_in_turn(ctx: &Context, request: ProduceRequest, terms: ProduceParameters) -> Vec<Topic> {
     let turn = ctx.produced.queue.turn().await;
     // The requests before may have begun the transaction.
@@ -146,7 +147,8 @@ async fn append_all<'a>(
     let mut appended = Vec::with_capacity(topics.len());
     for data in topics {
         let target = target(ctx, &image, &data.name, TopicId(data.topic_id), terms.version);
-        // The names let go of the frame: records that own it alone are written from where they lie.
+        // Detaching the names releases the frame, so that records that are its only owner are
+        // written in place.
         let name = data.name.detached();
         drop(data.name);
         let appends = Vec::with_capacity(data.partition_data.len());
@@ -170,7 +172,7 @@ async fn append_all<'a>(
     appended
 }
 
-/// Appends a partition's records. What was in flight behind a batch that was refused is refused like it.
+/// Appends a partition's records. Batches in flight behind a refused one get the same error.
 fn append_in_order(
     ctx: &Context,
     refused: &mut RefusedBatches,
@@ -269,7 +271,8 @@ fn respond(append: Append, hints: &mut LeaderHints<'_>, version: i16) -> Partiti
                 _ => None,
             };
             let code = match refusal.code {
-                // The next best an older client knows: it looks for the leader again, and retries.
+                // The closest error that an older client knows: it looks for the leader again, and
+                // retries.
                 ErrorCode::KafkaStorageError if version < STORAGE_ERROR_FROM => ErrorCode::NotLeaderOrFollower,
                 code => code,
             };

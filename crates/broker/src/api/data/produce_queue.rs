@@ -6,7 +6,7 @@ use raftsman_replica::RefusedBatches;
 /// What a connection remembers of its produce requests.
 #[derive(Default)]
 pub struct ProduceHistory {
-    /// What idempotent producers were refused, and will send again.
+    /// The refused batches of idempotent producers, which they will send again.
     pub refused_batches: Mutex<RefusedBatches>,
     /// Requests that have not appended yet.
     pub queue: ProduceQueue,

@@ -16,7 +16,7 @@ const TOPIC_IDS_FROM: i16 = 13;
 pub(super) struct AppendRefusal {
     pub code: ErrorCode,
     pub message: Option<String>,
-    /// The single records at fault, if it is them.
+    /// The individual records that are invalid, if any.
     pub records: Vec<RecordError>,
 }
 
@@ -40,7 +40,7 @@ impl AppendRefusal {
     }
 }
 
-/// Which topic is meant, or why none is.
+/// Resolves a topic of the request and checks that the client may write to it.
 pub(super) fn target(
     ctx: &Context,
     image: &MetadataImage,

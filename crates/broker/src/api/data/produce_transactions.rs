@@ -1,6 +1,6 @@
-//! The transactional batches of a produce request: each may be appended only if the coordinator knows that its partition
-//! belongs to the transaction (KIP-890). Otherwise nobody would end the transaction there, and `read_committed` consumers
-//! would wait for ever.
+//! The transactional batches of a produce request: each may be appended only if the coordinator
+//! knows that its partition belongs to the transaction (KIP-890). Otherwise nobody would end the
+//! transaction there, and `read_committed` consumers would wait forever.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -29,7 +29,7 @@ pub(super) struct Transactions {
     /// Why the whole request is refused.
     refused: Option<ErrorCode>,
     by_partition: BTreeMap<TopicIdPartition, Result<TransactionStatus, ErrorCode>>,
-    /// What to ask the coordinator.
+    /// The request to the coordinator, if one is needed.
     question: Option<AddPartitions>,
 }
 
@@ -41,7 +41,7 @@ struct BatchInTransaction {
 }
 
 impl Transactions {
-    /// What this broker knows by itself.
+    /// Collects what this broker knows without asking the coordinator.
     pub fn of(ctx: &Context, request: &ProduceRequest, version: i16) -> Transactions {
         let mut transactions = Transactions { bumps_epoch: version >= ADDS_FROM, ..Transactions::default() };
         // Without an id there is no transaction, and transactional batches are refused.
@@ -160,7 +160,7 @@ fn known_error(error: ErrorCode, version: i16) -> ErrorCode {
     match error {
         ErrorCode::ProducerFenced => ErrorCode::InvalidProducerEpoch,
         ErrorCode::TransactionAbortable if version < ABORTABLE_FROM => ErrorCode::InvalidTxnState,
-        // Brokers without the right to ask are no fault of the client.
+        // It is not the client's fault if this broker may not ask the coordinator.
         ErrorCode::ClusterAuthorizationFailed => ErrorCode::InvalidTxnState,
         // Clients of all versions retry after this one, without asking for metadata first.
         ErrorCode::ConcurrentTransactions

@@ -16,9 +16,6 @@ use crate::api::{Close, Context};
 use super::serves_consumer_groups;
 
 /// Answers with what is committed.
-///
-/// # Errors
-/// None that end the connection.
 pub async fn handle(
     ctx: &Context,
     request: ConsumerGroupDescribeRequest,
@@ -60,7 +57,7 @@ async fn describe(ctx: &Context, group_id: Str, with_operations: bool, version: 
     Ok(*described)
 }
 
-/// Whether the client may know of all topics that the members subscribe to or have.
+/// Whether the client may describe all topics that the members subscribe to or have.
 fn may_see_topics(ctx: &Context, group: &DescribedGroup) -> bool {
     let mut topics: HashSet<&Str> = HashSet::new();
     for member in &group.members {

@@ -12,9 +12,6 @@ use crate::api::{Close, Context};
 use super::serves_consumer_groups;
 
 /// Answers once what the heartbeat has changed is committed.
-///
-/// # Errors
-/// None that end the connection.
 pub async fn handle(
     ctx: &Context,
     request: ConsumerGroupHeartbeatRequest,

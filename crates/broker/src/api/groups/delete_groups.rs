@@ -11,9 +11,6 @@ use crate::api::share::delete_states;
 use crate::api::{Close, Context};
 
 /// Answers once the deletions are committed.
-///
-/// # Errors
-/// None that end the connection.
 pub async fn handle(ctx: &Context, request: DeleteGroupsRequest, version: i16) -> Result<DeleteGroupsResponse, Close> {
     let deleted = request.groups_names.into_iter().map(|group_id| delete(ctx, group_id, version));
     let results = join_all(deleted).await.into_iter().collect::<Result<_, Close>>()?;

@@ -1,5 +1,6 @@
-//! FindCoordinator (key 10): which broker coordinates a group, or the transactions of a `transactional.id`. The first one
-//! asked for creates the topic that its coordinator keeps its records in.
+//! FindCoordinator (key 10): which broker coordinates a group, or the transactions of a
+//! `transactional.id`. The first request creates the topic in which that kind of coordinator keeps
+//! its records.
 
 use raftsman_coordinator::runtime::partition_for;
 use raftsman_metadata::MetadataImage;
@@ -24,7 +25,7 @@ struct LookupError {
     message: Str,
 }
 
-/// A coordinator's place, for one client.
+/// A coordinator's address on the client's listener.
 struct CoordinatorAddress {
     node: BrokerId,
     host: Str,

@@ -8,9 +8,6 @@ use crate::api::authorize::{Operation, Resource};
 use crate::api::{Close, Context};
 
 /// Answers from the group's state.
-///
-/// # Errors
-/// None that end the connection.
 pub async fn handle(ctx: &Context, request: HeartbeatRequest, version: i16) -> Result<HeartbeatResponse, Close> {
     let is_allowed = ctx.is_authorized(Operation::Read, Resource::Group(&request.group_id));
     let request = Request::Heartbeat(request);

@@ -8,9 +8,6 @@ use crate::api::authorize::{Operation, Resource};
 use crate::api::{Close, Context};
 
 /// Answers when the join phase ends, which may take as long as the slowest member.
-///
-/// # Errors
-/// None that end the connection.
 pub async fn handle(ctx: &Context, request: JoinGroupRequest, version: i16) -> Result<JoinGroupResponse, Close> {
     let is_allowed = ctx.is_authorized(Operation::Read, Resource::Group(&request.group_id));
     let request = Request::JoinGroup(request);

@@ -8,9 +8,6 @@ use crate::api::authorize::{Operation, Resource};
 use crate::api::{Close, Context};
 
 /// Answers once the members have certainly left.
-///
-/// # Errors
-/// None that end the connection.
 pub async fn handle(ctx: &Context, request: LeaveGroupRequest, version: i16) -> Result<LeaveGroupResponse, Close> {
     let is_allowed = ctx.is_authorized(Operation::Read, Resource::Group(&request.group_id));
     let request = Request::LeaveGroup(request);

@@ -7,9 +7,6 @@ use crate::api::authorize::{Operation, Resource};
 use crate::api::{Close, Context};
 
 /// Answers with the groups in the given states and of the given types. Without any, lists all.
-///
-/// # Errors
-/// None that end the connection.
 pub async fn handle(ctx: &Context, request: ListGroupsRequest, version: i16) -> Result<ListGroupsResponse, Close> {
     let (mut groups, error) = ctx.state.coordinator.list_groups(&ctx.asker(version)).await;
     groups.retain(|group| is_wanted(&request, group));

@@ -19,7 +19,8 @@ pub(super) mod streams_group_heartbeat;
 pub(super) mod sync_group;
 pub(super) mod txn_offset_commit;
 
-/// Whether consumer groups are served: by the settings of this broker, and because all others can take them over.
+/// Whether consumer groups are served: this broker's settings enable them, and all other brokers
+/// can take them over.
 pub(super) fn serves_consumer_groups(state: &BrokerState) -> bool {
     state.config.groups.serves_consumer_groups && features::serves_consumer_groups(&state.metadata.load())
 }

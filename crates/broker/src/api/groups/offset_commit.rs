@@ -16,9 +16,6 @@ use crate::api::{Close, Context};
 const TOPIC_IDS_FROM: i16 = 10;
 
 /// Answers once the offsets are committed on the in-sync replicas.
-///
-/// # Errors
-/// None that end the connection.
 pub async fn handle(ctx: &Context, request: OffsetCommitRequest, version: i16) -> Result<OffsetCommitResponse, Close> {
     if !ctx.is_authorized(Operation::Read, Resource::Group(&request.group_id)) {
         let refusal = Request::OffsetCommit(request).refusal(version, ErrorCode::GroupAuthorizationFailed);
@@ -30,7 +27,7 @@ pub async fn handle(ctx: &Context, request: OffsetCommitRequest, version: i16) -
     commit(ctx, request, names_ids, store).await
 }
 
-/// Refuses partitions that do not exist or may not be read, and has the rest stored.
+/// Refuses partitions that do not exist or may not be read, and passes the rest to `store`.
 pub(super) async fn commit(
     ctx: &Context,
     request: OffsetCommitRequest,
@@ -59,7 +56,8 @@ pub(super) fn response(reply: Reply) -> Result<OffsetCommitResponse, Close> {
     }
 }
 
-/// The answer so far, every partition that does not exist refused in it, and what is left to ask the coordinator.
+/// Checks one topic. Returns its answer so far, with the refused partitions, and the rest to ask
+/// the coordinator.
 fn check(
     ctx: &Context,
     image: &MetadataImage,
@@ -106,7 +104,8 @@ fn check(
     (answer, accepted)
 }
 
-/// Puts the coordinator's results, which come in the order asked, into the places not refused before.
+/// Fills in the coordinator's results, which are in request order, for the partitions that were not
+/// refused.
 fn merge(
     mut answer: Vec<OffsetCommitResponseTopic>,
     stored: Vec<OffsetCommitResponseTopic>,
@@ -114,7 +113,7 @@ fn merge(
     let mut results = stored.into_iter().flat_map(|topic| topic.partitions);
     let open = answer.iter_mut().flat_map(|topic| &mut topic.partitions).filter(|partition| partition.error_code == 0);
     for partition in open {
-        // One result for each partition asked for; were one missing, nothing could be said of it.
+        // There is one result for each partition; a missing one would be an unknown outcome.
         partition.error_code = results.next().map_or(ErrorCode::UnknownServerError.code(), |result| result.error_code);
     }
     answer

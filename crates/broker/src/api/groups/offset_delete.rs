@@ -13,10 +13,8 @@ use raftsman_types::ErrorCode;
 use crate::api::authorize::{Operation, Resource};
 use crate::api::{Close, Context};
 
-/// Answers once the deletions are committed. Partitions that may not be read or do not exist are refused here.
-///
-/// # Errors
-/// None that end the connection.
+/// Answers once the deletions are committed. Partitions that may not be read or do not exist are
+/// refused here.
 pub async fn handle(ctx: &Context, request: OffsetDeleteRequest, version: i16) -> Result<OffsetDeleteResponse, Close> {
     if !ctx.is_authorized(Operation::Delete, Resource::Group(&request.group_id)) {
         return response(Request::OffsetDelete(request).refusal(version, ErrorCode::GroupAuthorizationFailed));
@@ -30,7 +28,7 @@ pub async fn handle(ctx: &Context, request: OffsetDeleteRequest, version: i16) -
         (!is_known).then_some(ErrorCode::UnknownTopicOrPartition)
     };
     let (accepted, refused) = split(request.topics, refusal);
-    // Asked even without topics: an error of the group comes first.
+    // The coordinator is asked even without topics, because an error of the group takes precedence.
     let asked = Request::OffsetDelete(OffsetDeleteRequest { group_id: request.group_id, topics: accepted });
     let mut deleted = response(ctx.state.coordinator.ask(&ctx.asker(version), &asked).await)?;
     if deleted.error_code == ErrorCode::None.code() {

@@ -17,23 +17,20 @@ use crate::api::authorize::{Operation, Resource};
 use crate::api::{Close, Context};
 use crate::coordinator::OFFSETS_TOPIC;
 
-/// From this version on an error of the whole group stands beside the topics.
+/// From this version on, the response has a top-level error for the whole group.
 const ERROR_ON_TOP_FROM: i16 = 2;
 /// From this version on a request has several groups (KIP-709).
 const SEVERAL_GROUPS_FROM: i16 = 8;
 /// From this version on topics are named by id.
 const TOPIC_IDS_FROM: i16 = 10;
-/// "No offset."
+/// The offset of a partition for which none is committed.
 const NONE: i64 = -1;
 
 /// Answers with what is committed.
-///
-/// # Errors
-/// None that end the connection.
 pub async fn handle(ctx: &Context, request: OffsetFetchRequest, version: i16) -> Result<OffsetFetchResponse, Close> {
     let ask = if request.require_stable { Request::StableOffsetFetch } else { Request::OffsetFetch };
     if version >= SEVERAL_GROUPS_FROM {
-        // Each group once: all offsets of a group are asked for in a few bytes.
+        // A repeated group is answered once, because a few bytes can ask for all its offsets.
         let mut seen = HashSet::new();
         let once = request.groups.into_iter().filter(|group| seen.insert(group.group_id.clone()));
         let groups = join_all(once.map(|group| fetch(ctx, group, ask, version))).await;
@@ -45,7 +42,7 @@ pub async fn handle(ctx: &Context, request: OffsetFetchRequest, version: i16) ->
     let group = OffsetFetchRequestGroup { group_id: request.group_id, topics, ..Default::default() };
     let fetched = fetch(ctx, group, ask, version).await?;
     let asked = asked.unwrap_or_default();
-    // Without the topic nothing is committed, so that "no offset" is true.
+    // Without the offsets topic nothing was ever committed, so "no offset" is correct.
     let may_have_offsets = ctx.state.metadata.load().topic_by_name(OFFSETS_TOPIC).is_some();
     let refused: &[_] = if may_have_offsets || version < ERROR_ON_TOP_FROM { &asked } else { &[] };
     Ok(respond_one(refused, fetched, version))
@@ -116,7 +113,7 @@ fn identify(
     }
 }
 
-/// Of "all topics": whether the client may see this one and the version can name it.
+/// For a request for all topics: whether the client may see this one and the version can name it.
 fn is_visible(ctx: &Context, image: &MetadataImage, topic: &mut OffsetFetchResponseTopics, version: i16) -> bool {
     if let Some(found) = image.topic_by_name(&topic.name) {
         let is_same = topic.topic_id.is_zero() || topic.topic_id == found.id.0;

@@ -19,9 +19,6 @@ use super::serves_streams_groups;
 const NOT_STORED: i8 = 1;
 
 /// Answers with what is committed.
-///
-/// # Errors
-/// None that end the connection.
 pub async fn handle(
     ctx: &Context,
     request: StreamsGroupDescribeRequest,
@@ -65,7 +62,7 @@ async fn describe(ctx: &Context, group_id: Str, with_operations: bool, version: 
     Ok(*described)
 }
 
-/// Whether the client may know of all topics of the application.
+/// Whether the client may describe all topics of the application.
 fn may_see_topics(ctx: &Context, group: &DescribedGroup) -> bool {
     let subtopologies = group.topology.iter().flat_map(|topology| topology.subtopologies.iter().flatten());
     let mut topics = subtopologies.flat_map(|subtopology| {

@@ -14,9 +14,6 @@ use crate::api::{Close, Context};
 use super::serves_streams_groups;
 
 /// Answers once what the heartbeat has changed is committed.
-///
-/// # Errors
-/// None that end the connection.
 pub async fn handle(
     ctx: &Context,
     request: StreamsGroupHeartbeatRequest,

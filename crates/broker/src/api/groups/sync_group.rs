@@ -8,9 +8,6 @@ use crate::api::authorize::{Operation, Resource};
 use crate::api::{Close, Context};
 
 /// Answers when the leader's assignment is stored.
-///
-/// # Errors
-/// None that end the connection.
 pub async fn handle(ctx: &Context, request: SyncGroupRequest, version: i16) -> Result<SyncGroupResponse, Close> {
     let is_allowed = ctx.is_authorized(Operation::Read, Resource::Group(&request.group_id));
     let request = Request::SyncGroup(request);

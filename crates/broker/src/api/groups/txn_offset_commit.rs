@@ -29,9 +29,6 @@ const ABORTABLE_FROM: i16 = 4;
 const LOADING_FROM: i16 = 2;
 
 /// Answers once the offsets are stored. They count when the transaction is committed.
-///
-/// # Errors
-/// None that end the connection.
 pub async fn handle(
     ctx: &Context,
     request: TxnOffsetCommitRequest,
@@ -90,8 +87,8 @@ async fn store(
             let asker = ctx.asker(version);
             let coordinator = &ctx.state.coordinator;
             let reply = match version >= ADDS_FROM {
-                // The transaction has an epoch of its own: once it has ended, the log refuses the offsets. A marker that came
-                // meanwhile may belong to the transaction before.
+                // The transaction has its own epoch, so the log refuses the offsets once it has
+                // ended. A marker that arrived meanwhile may belong to the previous transaction.
                 true => coordinator.ask(&asker, &request).await,
                 false => coordinator.ask_verified(&asker, &request, &verification).await,
             };
@@ -106,8 +103,8 @@ fn refusal_by_transaction(error: ErrorCode, version: i16) -> ErrorCode {
     match error {
         ErrorCode::ProducerFenced => ErrorCode::InvalidProducerEpoch,
         ErrorCode::TransactionAbortable if version < ABORTABLE_FROM => ErrorCode::InvalidTxnState,
-        // These would send the client to look for the group's coordinator, which is here. After "loading" it just asks
-        // again.
+        // These errors would make the client look for the group's coordinator, which is this
+        // broker. After COORDINATOR_LOAD_IN_PROGRESS it just asks again.
         ErrorCode::NotCoordinator
         | ErrorCode::CoordinatorNotAvailable
         | ErrorCode::NetworkException
@@ -142,8 +139,8 @@ fn offset_commit(request: TxnOffsetCommitRequest) -> OffsetCommitRequest {
     }
 }
 
-/// What a client of this version is told of an error. With one that it does not know, it ends for good instead of aborting the
-/// transaction.
+/// Maps an error to one that a client of this version knows. After an unknown one, the client fails
+/// for good instead of aborting the transaction.
 fn known_error(error: ErrorCode, version: i16) -> ErrorCode {
     match error {
         ErrorCode::CoordinatorLoadInProgress if version < LOADING_FROM => ErrorCode::CoordinatorNotAvailable,

@@ -12,9 +12,6 @@ use crate::api::authorize::{Operation, Resource};
 use crate::api::{Close, Context};
 
 /// Answers for each user that is named; without names, for all that have credentials.
-///
-/// # Errors
-/// None that end the connection.
 pub async fn handle(
     ctx: &Context,
     request: DescribeUserScramCredentialsRequest,

@@ -9,14 +9,14 @@ use super::resolve;
 use crate::api::Context;
 use crate::share::{Driver, ShareGroupSettings};
 
-/// What a member says about records of one partition.
+/// A member's acknowledgements for one partition.
 pub(super) struct PartitionAcknowledgements {
     pub topic: Uuid,
     pub partition: i32,
     pub batches: Vec<AcknowledgedBatch>,
 }
 
-/// What became of it. It counts already, but may not be stored yet.
+/// The outcome of applying them. It is in effect already, but may not be stored yet.
 pub(super) struct AppliedAcknowledgements {
     pub topic: Uuid,
     pub partition: i32,
@@ -38,7 +38,7 @@ fn renews(batches: &[AcknowledgedBatch]) -> bool {
     batches.iter().any(|batch| batch.kinds.contains(&Acknowledgement::Renew))
 }
 
-/// Notes what a member says. Each partition has its own outcome.
+/// Applies a member's acknowledgements. Each partition has its own outcome.
 pub(super) async fn note(
     ctx: &Context,
     group: &Str,
@@ -78,7 +78,7 @@ async fn note_one(
 }
 
 impl AppliedAcknowledgements {
-    /// Waits until the share coordinator has it.
+    /// Waits until the share coordinator has stored the change.
     pub async fn stored(&self) -> ErrorCode {
         let stored = match &self.outcome {
             Ok((driver, change)) => driver.stored(*change).await,

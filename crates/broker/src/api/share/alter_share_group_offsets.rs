@@ -1,4 +1,4 @@
-//! AlterShareGroupOffsets (key 91): a share group without members will go on elsewhere (KIP-932).
+//! AlterShareGroupOffsets (key 91): sets the offsets of a share group without members (KIP-932).
 
 use raftsman_coordinator::groups::ShareTopicsChange;
 use raftsman_coordinator::share_state::Action;
@@ -13,9 +13,6 @@ use crate::api::authorize::{Operation, Resource};
 use crate::api::{Close, Context};
 
 /// Answers once the offsets are stored.
-///
-/// # Errors
-/// None that end the connection.
 pub async fn handle(
     ctx: &Context,
     request: AlterShareGroupOffsetsRequest,
@@ -32,7 +29,7 @@ pub async fn handle(
         .map(|topic| (find(ctx, &topic.topic_name), topic))
         .map(|(id, topic)| (topic, id))
         .collect();
-    // Noted first, so that the offsets are deleted with the group.
+    // The topics are added to the group first, so that the offsets are deleted with it.
     let added = topics.iter().filter_map(|(_, id)| id.ok()).collect();
     let epoch = match topics_of(ctx, &group, ShareTopicsChange { added, removed: Vec::new() }).await {
         Ok((true, epoch, _)) => epoch,

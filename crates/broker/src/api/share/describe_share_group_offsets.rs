@@ -1,4 +1,4 @@
-//! DescribeShareGroupOffsets (key 90): how far share groups are (KIP-932), and how many records they have before them
+//! DescribeShareGroupOffsets (key 90): the offsets of share groups (KIP-932), and their lag
 //! (KIP-1226).
 
 use std::time::Duration;
@@ -27,9 +27,6 @@ const LIST_OFFSETS_VERSION: i16 = 7;
 const TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Answers with what is stored.
-///
-/// # Errors
-/// None that end the connection.
 pub async fn handle(
     ctx: &Context,
     request: DescribeShareGroupOffsetsRequest,

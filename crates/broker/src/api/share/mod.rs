@@ -25,7 +25,7 @@ pub(super) fn serves_share_groups(state: &BrokerState) -> bool {
     features::serves_share_groups(&state.metadata.load())
 }
 
-/// Checks who fetches or acknowledges.
+/// Checks the group and member of a fetch or an acknowledgement.
 fn check_member<'a>(
     ctx: &Context,
     group_id: Option<&'a Str>,

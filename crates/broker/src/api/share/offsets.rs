@@ -12,7 +12,7 @@ use crate::api::Context;
 /// How long administrators wait for a share coordinator.
 const PATIENCE: Duration = Duration::from_secs(5);
 
-/// The topics that a group has read, perhaps after a change.
+/// Applies `change` and returns the topics that the group has read.
 pub(super) async fn topics_of(
     ctx: &Context,
     group: &Str,
@@ -42,11 +42,13 @@ pub(super) async fn delete_partitions(ctx: &Context, group: &Str, topic: Uuid, p
     deleted.into_iter().find_map(Result::err).unwrap_or(ErrorCode::None)
 }
 
-/// Deletes what a share group without members has done with records, before the group itself. Others have nothing.
+/// Deletes the share state of an empty share group, before the group itself is deleted. Does
+/// nothing for other groups.
 pub(crate) async fn delete_states(ctx: &Context, group: &Str) -> ErrorCode {
     let topics = match topics_of(ctx, group, ShareTopicsChange::default()).await {
         Ok((true, _, topics)) => topics,
-        // The group has members, is none of this kind, or cannot be asked: its deletion has the same result.
+        // The group has members, is of another kind, or cannot be asked. The deletion that follows
+        // will report that.
         Ok(_) | Err(_) => return ErrorCode::None,
     };
     for (topic, _, partitions) in topics {

@@ -1,4 +1,4 @@
-//! ShareAcknowledge (key 79): a member of a share group says what has become of records (KIP-932).
+//! ShareAcknowledge (key 79): a member of a share group acknowledges records (KIP-932).
 
 use futures::future::join_all;
 use raftsman_protocol::Str;
@@ -15,9 +15,6 @@ use crate::api::{Close, Context};
 use crate::share::{FINAL, FIRST, ShareGroupSettings};
 
 /// Answers once everything is stored.
-///
-/// # Errors
-/// None that end the connection.
 pub async fn handle(
     ctx: &Context,
     request: ShareAcknowledgeRequest,

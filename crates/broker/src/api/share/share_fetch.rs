@@ -1,4 +1,5 @@
-//! ShareFetch (key 78): a member of a share group gets records, and says what has become of earlier ones (KIP-932).
+//! ShareFetch (key 78): a member of a share group gets records, and acknowledges earlier ones
+//! (KIP-932).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -32,9 +33,6 @@ const LOADING_MAX: usize = 256;
 type Portions = BTreeMap<TopicIdPartition, Result<Portion, ErrorCode>>;
 
 /// Answers as soon as there are records, or when the member's time is over.
-///
-/// # Errors
-/// None that end the connection.
 pub async fn handle(ctx: &Context, request: ShareFetchRequest, _version: i16) -> Result<ShareFetchResponse, Close> {
     let (group, member) = (request.group_id.clone(), request.member_id.clone());
     Ok(match check_member(ctx, group.as_ref(), member.as_ref()) {
@@ -62,7 +60,7 @@ async fn fetch(
         return Err(ErrorCode::InvalidRequest);
     }
     if epoch == FIRST {
-        // What members do is stored there.
+        // Acknowledgements are stored in that topic.
         internal_topics::create_share_state_topic(ctx).await;
     }
     let session = ctx.state.share.advance(&ctx.share, (group, member), epoch, terms.limits)?;
@@ -230,8 +228,9 @@ impl Fetch<'_> {
     }
 }
 
-/// What a share consumer is told of an error. With one that it does not know, its `poll` throws, and the application ends. `None` if
-/// there is nothing to tell: the coordinator of the group's state moves, and the member will ask again.
+/// Maps an error to one that share consumers know; after an unknown one their `poll` throws and the
+/// application ends. `None` if nothing is reported: the share coordinator is moving, and the member
+/// will ask again.
 fn known_error(error: ErrorCode) -> Option<ErrorCode> {
     match error {
         ErrorCode::NotCoordinator

@@ -10,9 +10,6 @@ use crate::api::internal_topics;
 use crate::api::{Close, Context};
 
 /// Answers once what the heartbeat has changed is committed.
-///
-/// # Errors
-/// None that end the connection.
 pub async fn handle(
     ctx: &Context,
     request: ShareGroupHeartbeatRequest,

@@ -1,4 +1,5 @@
-//! The requests with which partitions' leaders ask the share coordinator (keys 83 to 87, KIP-932). Only other brokers may.
+//! The requests that partition leaders send to the share coordinator (keys 83 to 87, KIP-932). Only
+//! brokers may send them.
 
 use futures::future::join_all;
 use raftsman_coordinator::share_state::{Action, Change, Key, NOT_BEGUN, Reply, Request, StateBatch};
@@ -24,8 +25,6 @@ fn code(reply: &Reply) -> i16 {
     reply.as_ref().err().copied().unwrap_or(ErrorCode::None).code()
 }
 
-/// # Errors
-/// None that end the connection.
 pub async fn initialize(
     ctx: &Context,
     request: initialize::InitializeShareGroupStateRequest,
@@ -43,8 +42,6 @@ pub async fn initialize(
     Ok(initialize::InitializeShareGroupStateResponse { results: join_all(results).await })
 }
 
-/// # Errors
-/// None that end the connection.
 pub async fn read(
     ctx: &Context,
     request: read::ReadShareGroupStateRequest,
@@ -77,8 +74,6 @@ pub async fn read(
     Ok(read::ReadShareGroupStateResponse { results: join_all(results).await })
 }
 
-/// # Errors
-/// None that end the connection.
 pub async fn write(
     ctx: &Context,
     request: write::WriteShareGroupStateRequest,
@@ -106,14 +101,12 @@ fn change(asked: &write::PartitionData, version: i16) -> Change {
         state_epoch: asked.state_epoch,
         leader_epoch: asked.leader_epoch,
         start: asked.start_offset,
-        // Version 0 does not tell it.
+        // Version 0 has no such field.
         finished_count: if version == 0 { 0 } else { asked.delivery_complete_count },
         batches: asked.state_batches.iter().map(batch).collect(),
     }
 }
 
-/// # Errors
-/// None that end the connection.
 pub async fn delete(
     ctx: &Context,
     request: delete::DeleteShareGroupStateRequest,
@@ -130,8 +123,6 @@ pub async fn delete(
     Ok(delete::DeleteShareGroupStateResponse { results: join_all(results).await })
 }
 
-/// # Errors
-/// None that end the connection.
 pub async fn summarize(
     ctx: &Context,
     request: summary::ReadShareGroupStateSummaryRequest,

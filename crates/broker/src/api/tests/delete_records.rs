@@ -38,7 +38,8 @@ async fn records_go_and_the_low_watermark_is_told() {
     assert_eq!(codes, [(ErrorCode::OffsetOutOfRange.code(), -1), (unknown, -1), (unknown, -1)]);
 }
 
-/// The time that a client allows is for followers, of which there are none; and what was just written can go, too.
+/// The client's timeout is for followers, and there are none. Records that were just written can be
+/// deleted, too.
 #[tokio::test]
 async fn a_lone_replica_deletes_without_any_time() {
     let sole = SoleBroker::new(&[]);

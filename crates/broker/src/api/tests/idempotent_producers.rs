@@ -1,4 +1,4 @@
-//! What idempotent producers are told that keep several batches in flight.
+//! The answers to idempotent producers that keep several batches in flight.
 
 use bytes::Bytes;
 use raftsman_records::{BatchBuilder, Compression};
@@ -36,7 +36,8 @@ async fn a_batch_in_flight_behind_a_refused_one_is_refused_like_it_by_the_new_le
     assert_eq!(produce(&sole, 5).await, ErrorCode::OutOfOrderSequenceNumber.code(), "4 was never refused");
 }
 
-/// A log takes any sequence of a producer that it does not know, for retention may have removed what was before.
+/// A log accepts any sequence number of an unknown producer, because retention may have removed its
+/// earlier batches.
 #[tokio::test]
 async fn a_producers_second_batch_does_not_overtake_its_first() {
     let mut sole = SoleBroker::new(&[]);
@@ -48,7 +49,7 @@ async fn a_producers_second_batch_does_not_overtake_its_first() {
     assert_eq!(sequences(&sole).await, ["0", "1"]);
 }
 
-/// Leadership went elsewhere and came back, with all that the other leader took.
+/// Leadership moved away and came back, with the batches that the other leader accepted.
 #[tokio::test]
 async fn a_batch_that_goes_on_where_the_log_ends_is_taken_whatever_was_refused_before() {
     let mut sole = SoleBroker::new(&[]);

@@ -1,4 +1,4 @@
-//! What a client is told that asks for metadata because it has just lost a leader.
+//! The answer to a client that asks for metadata because it has just lost a leader.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -14,7 +14,7 @@ use raftsman_replica::ControllerLink;
 
 const OLD_CONNECTION: Duration = Duration::from_secs(60);
 
-/// A broker whose client connected so long ago.
+/// A broker whose client connected `age` ago.
 fn broker_with_client_of_age(age: Duration) -> TestBroker {
     let mut broker = TestBroker::of_cluster();
     broker.reconnect(Instant::now() - age);

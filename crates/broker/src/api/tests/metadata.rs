@@ -61,7 +61,8 @@ async fn every_version_describes_brokers_topics_and_leaders() {
     }
 }
 
-/// Else one topic with many partitions, asked for under a hundred thousand names, is an answer of gigabytes.
+/// Otherwise one topic with many partitions, asked for under a hundred thousand names, makes an
+/// answer of gigabytes.
 #[tokio::test]
 async fn a_topic_asked_for_by_id_is_described_once_whatever_names_stand_beside_it() {
     let broker = TestBroker::of_cluster();

@@ -74,13 +74,13 @@ impl TestBroker {
         broker
     }
 
-    /// One that has started but is not in its cluster yet.
+    /// A broker that has started but is not in its cluster yet.
     pub(super) fn not_admitted(image: MetadataImage, config: BrokerConfig) -> TestBroker {
         let replicas = replica_config(config.node_id);
         TestBroker::with_replicas(image, config, replicas)
     }
 
-    /// One whose replicas have settings of their own.
+    /// A broker with these settings for its replicas.
     pub(super) fn with_replicas(image: MetadataImage, config: BrokerConfig, replicas: ReplicaConfig) -> TestBroker {
         let temporary = tempfile::tempdir().unwrap();
         let directory = LogDirectory::open(Arc::new(RealFs::new()), temporary.path()).unwrap();
@@ -131,7 +131,7 @@ impl TestBroker {
         self.client = Mutex::new(client(&self.state, connected_at));
     }
 
-    /// The broker of [`cluster`] with settings as they come.
+    /// The broker of [`cluster`] with default settings.
     pub(super) fn of_cluster() -> TestBroker {
         TestBroker::new(cluster(), BrokerConfig { node_id: BrokerId(1), ..BrokerConfig::default() })
     }
@@ -171,7 +171,7 @@ impl TestBroker {
         Ok(response)
     }
 
-    /// Sends raw bytes behind no length and gives the answer's bytes.
+    /// Sends a frame without its length prefix, and returns the answer's bytes.
     pub(super) async fn send(&self, frame: Vec<u8>) -> Result<Vec<u8>, Close> {
         Ok(self.dispatch(frame.into()).await?.frame.expect("an answer").into_contiguous().to_vec())
     }
@@ -189,7 +189,8 @@ fn client(state: &Arc<BrokerState>, connected_at: Instant) -> Box<dyn Connection
     Registry::new(state.clone()).connected(&Arc::new(peer))
 }
 
-/// Retention is looked at all the time, checkpoints (which flush) are not written at all, and no controller is missed.
+/// Retention is checked constantly, checkpoints (which flush) are never written, and a missing
+/// controller is tolerated.
 pub(super) fn replica_config(node_id: BrokerId) -> ReplicaConfig {
     let never = Duration::from_secs(3600);
     ReplicaConfig {
@@ -237,7 +238,8 @@ fn partition(leader: Option<i32>, isr: &[i32], elr: &[i32]) -> Arc<PartitionImag
     })
 }
 
-/// Brokers 1 to 4: 3 is fenced, 4 has no listener PLAINTEXT. `orders` has a partition for each way to be led.
+/// Brokers 1 to 4: 3 is fenced, 4 has no listener PLAINTEXT. `orders` has a partition for each
+/// state of a leader.
 pub(super) fn cluster() -> MetadataImage {
     let mut image = MetadataImage { version: 40, cluster_id: Some("test-cluster".into()), ..MetadataImage::default() };
     for registration in [

@@ -54,7 +54,7 @@ async fn read_committed_is_told_what_was_aborted_and_given_what_is_decided() {
     for version in [4, 11, 12, 18] {
         let read = async |offset, max_bytes| told(sole.fetch_isolated(offset, max_bytes, version, 1).await);
         assert_eq!(read(0, all).await, (vec![0, 1, 2, 3, 4, 5], Some(vec![(1, 0)])), "Fetch {version}");
-        // Only of what is in the answer.
+        // Only aborted transactions with records in the answer are listed.
         assert_eq!(read(1, 1).await, (vec![1], Some(vec![(1, 0)])), "Fetch {version}: its marker is still ahead");
         assert_eq!(read(3, all).await, (vec![3, 4, 5], Some(vec![(1, 0)])), "Fetch {version}");
         assert_eq!(read(4, all).await, (vec![4, 5], Some(vec![])), "Fetch {version}");

@@ -20,7 +20,7 @@ use crate::config::BrokerConfig;
 pub const AT: TopicIdPartition = TopicIdPartition { topic_id: TopicId(Uuid([7; 16])), partition: 0 };
 const TOPIC: &str = "orders";
 
-/// A broker alone, which leads the one partition of `orders`: what its settings do can be seen through requests.
+/// A single broker that leads the one partition of `orders`, for testing settings through requests.
 pub struct SoleBroker {
     pub broker: TestBroker,
     image: MetadataImage,
@@ -42,7 +42,8 @@ impl SoleBroker {
         let mut sole = SoleBroker { broker, image };
         sole.publish();
         sole.broker.state.replicas.registered(BrokerEpoch(1));
-        // What was there before the broker was registered would have to be on its disk.
+        // The topic is added after the registration: an earlier one would have to be on the
+        // broker's disk.
         sole.image.topic_ids.insert(topic.name.clone(), topic.id);
         sole.image.topics.insert(topic.id, Arc::new(topic));
         sole.set(settings);
@@ -69,7 +70,7 @@ impl SoleBroker {
         self.publish();
     }
 
-    /// From now on it supports these features.
+    /// Registers the broker with these features.
     pub fn support(&mut self, features: &[(&str, i16, i16)]) {
         let mut registration = (**self.image.broker(BrokerId(1)).unwrap()).clone();
         registration.features = features.iter().map(|(name, low, high)| ((*name).into(), *low, *high)).collect();
@@ -83,12 +84,12 @@ impl SoleBroker {
         self.publish();
     }
 
-    /// From now on a second replica is in sync and says nothing, so that nothing is committed any more.
+    /// Adds a second in-sync replica that never answers, so that nothing is committed any more.
     pub fn add_silent_follower(&mut self) {
         self.add_follower(&[1, 2]);
     }
 
-    /// From now on there is a second replica, and only these are in sync.
+    /// Adds a second replica and sets the ISR.
     pub fn add_follower(&mut self, isr: &[i32]) {
         self.image.brokers.insert(BrokerId(2), broker(2, raftsman_metadata::BrokerState::Unfenced, &["PLAINTEXT"]));
         let mut topic = (**self.image.topic(AT.topic_id).unwrap()).clone();

@@ -18,7 +18,7 @@ fn stamped(timestamps: &[i64]) -> Bytes {
     builder.build(0, LeaderEpoch::NONE)
 }
 
-/// Waits for what the broker does by itself, for a while.
+/// Waits for a condition, for up to a minute.
 async fn until(what: &str, condition: impl Fn() -> bool) {
     let wait = async {
         while !condition() {

@@ -1,4 +1,4 @@
-//! What the requests of transactions are answered before the coordinator's rules matter.
+//! The answers to transactional requests that the handlers give before the coordinator decides.
 
 use raftsman_metadata::features;
 use raftsman_protocol::Str;

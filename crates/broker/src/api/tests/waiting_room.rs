@@ -26,7 +26,7 @@ async fn before_it_is_in_its_cluster_a_broker_says_nothing_final() {
         }
         assert!(answer.brokers.is_empty());
     }
-    // The list of all topics, or who coordinates a group, cannot be said at all.
+    // Without metadata there is no valid list of all topics, and no coordinator to name.
     let all = MetadataRequest { topics: None, ..Default::default() };
     assert!(broker.ask(&all, 9).await.is_err());
     assert!(broker.ask(&FindCoordinatorRequest::default(), 3).await.is_err());

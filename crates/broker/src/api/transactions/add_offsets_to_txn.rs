@@ -1,4 +1,4 @@
-//! AddOffsetsToTxn (key 25): a producer's transaction will have offsets of a group.
+//! AddOffsetsToTxn (key 25): adds a group's offsets to a producer's transaction.
 
 use raftsman_coordinator::runtime::{TransactionalProducer, partition_for};
 use raftsman_coordinator::transactions::{AddPartitions, Reply, Request};
@@ -16,11 +16,8 @@ const FENCED_FROM: i16 = 2;
 /// From this version on clients know TRANSACTION_ABORTABLE.
 const ABORTABLE_FROM: i16 = 4;
 
-/// Adds the partition of `__consumer_offsets` that keeps the group. Clients ask this before they look for the group's
-/// coordinator, so the topic may still have to be created.
-///
-/// # Errors
-/// None that end the connection.
+/// Adds the partition of `__consumer_offsets` that keeps the group. Clients ask this before they
+/// look for the group's coordinator, so the topic may still have to be created.
 pub async fn handle(
     ctx: &Context,
     request: AddOffsetsToTxnRequest,

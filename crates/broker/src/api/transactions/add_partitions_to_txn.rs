@@ -1,7 +1,8 @@
-//! AddPartitionsToTxn (key 24): a producer's transaction will have records in these partitions.
+//! AddPartitionsToTxn (key 24): adds partitions to a producer's transaction.
 //!
-//! Clients ask it in versions up to 3. From version 4 on, leaders of partitions do, for several transactions at once: to
-//! verify that a partition belongs to a transaction, or to add it because the producer has written to it (KIP-890).
+//! Clients ask it in versions up to 3. From version 4 on, leaders of partitions do, for several
+//! transactions at once: to verify that a partition belongs to a transaction, or to add it because
+//! the producer has written to it (KIP-890).
 
 use futures::future::join_all;
 use raftsman_coordinator::runtime::TransactionalProducer;
@@ -25,9 +26,6 @@ const FENCED_FROM: i16 = 2;
 const ABORTABLE_FROM: i16 = 5;
 
 /// Answers once the partitions are part of the transaction: all of them, or none if one is refused.
-///
-/// # Errors
-/// None that end the connection.
 pub async fn handle(
     ctx: &Context,
     request: AddPartitionsToTxnRequest,

@@ -14,9 +14,6 @@ const FENCED_FROM: i16 = 2;
 const ABORTABLE_FROM: i16 = 4;
 
 /// Answers once the decision is committed. The markers are written after that.
-///
-/// # Errors
-/// None that end the connection.
 pub async fn handle(ctx: &Context, request: EndTxnRequest, version: i16) -> Result<EndTxnResponse, Close> {
     let is_allowed = ctx.is_authorized(Operation::Write, Resource::TransactionalId(&request.transactional_id));
     let request = Request::EndTransaction(request);

@@ -23,9 +23,6 @@ const STATES: &[&str] = &[
 ];
 
 /// Answers with those that pass all filters of the request.
-///
-/// # Errors
-/// None that end the connection.
 pub async fn handle(
     ctx: &Context,
     request: ListTransactionsRequest,

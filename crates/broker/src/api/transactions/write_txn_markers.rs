@@ -18,9 +18,6 @@ use crate::peers::Marker;
 const BUMPS_EPOCH_FROM: i8 = 2;
 
 /// Answers once the markers of all partitions are committed.
-///
-/// # Errors
-/// None that end the connection.
 pub async fn handle(
     ctx: &Context,
     request: WriteTxnMarkersRequest,

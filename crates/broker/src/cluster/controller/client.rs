@@ -27,7 +27,7 @@ use crate::cluster::Standing;
 const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(2);
 /// The timeout of this broker's own requests.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
-/// A later report would be outdated.
+/// The timeout for reporting an unreachable broker. A later report would be outdated.
 const REPORT_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Sends requests to the active controller. Cheap to clone. May be used from any thread, because
@@ -160,7 +160,7 @@ impl ControllerClient {
     pub async fn describe_quorum(&self) -> Result<DescribeQuorumReply, ControllerError> {
         self.call(REQUEST_TIMEOUT, Repeat::Harmless, move |mut rpc| async move {
             let reply = rpc.describe_quorum(DescribeQuorumRequest {}).await?;
-            // Every controller answers, but the others do not know how far the members are.
+            // Every controller answers, but the others do not know the members' progress.
             let quorum = reply.get_ref();
             if quorum.active_controller == Some(quorum.node_id) { Ok(reply) } else { Err(not_active(quorum)) }
         })
@@ -168,7 +168,7 @@ impl ControllerClient {
     }
 
     /// The quorum as the first controller that answers knows it, active or not. That one may not
-    /// know how far the members are.
+    /// know the members' progress.
     ///
     /// # Errors
     /// [`ControllerError`] if no controller answered within five seconds.
@@ -303,7 +303,7 @@ where
     }
 }
 
-/// The status with which other requests are answered by a controller that is not active.
+/// The status that an inactive controller returns for other requests.
 fn not_active(quorum: &DescribeQuorumReply) -> Status {
     let mut status = Status::unavailable("this controller is not active");
     let active = quorum.members.iter().find(|member| Some(member.node_id) == quorum.active_controller);

@@ -111,7 +111,7 @@ mod tests {
         unknown.note(at(2), directory(2), directory(1));
         let batch = unknown.batch();
         assert_eq!(batch, BTreeMap::from([(at(1), directory(1)), (at(2), directory(2))]));
-        // While it is being said one moves, and the other one's directory fails.
+        // While the report is under way, one replica moves and the other one's directory fails.
         unknown.note(at(1), directory(3), DirectoryId::ZERO);
         unknown.said(&batch, &BTreeSet::from([directory(2)]));
         assert_eq!(unknown.batch(), BTreeMap::from([(at(1), directory(3)), (at(2), directory(2))]));

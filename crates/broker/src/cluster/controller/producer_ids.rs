@@ -39,7 +39,7 @@ impl ProducerIds {
         Ok(ProducerId(id))
     }
 
-    /// As [`ProducerIds::next`], for coordinators, which keep what they are given.
+    /// Wraps [`ProducerIds::next`] as a callback for the transaction coordinator.
     pub fn source(self: &Arc<Self>) -> Arc<NewProducerId> {
         let ids = Arc::clone(self);
         Arc::new(move || {

@@ -165,7 +165,8 @@ impl Controllers {
         }
     }
 
-    /// Records a failure and what it disproves. The search then follows the hint, if there is one.
+    /// Records a failed attempt and forgets the controller as the active one. The search then
+    /// follows the hint, if there is one.
     pub(crate) fn failed(&self, purpose: Purpose, address: &str, error: &AttemptError, search: &mut Search) {
         let mut active = self.active.lock();
         if active.as_deref() == Some(address) {

@@ -100,7 +100,7 @@ impl FakeController {
         }
     }
 
-    /// Goes away in the middle of whatever it does.
+    /// Stops the controller abruptly.
     pub(super) fn kill(&self) {
         if let Some(runtime) = self.runtime.lock().take() {
             runtime.shutdown_background();

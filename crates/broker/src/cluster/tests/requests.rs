@@ -45,7 +45,7 @@ async fn the_hint_of_a_passive_controller_is_followed() {
 async fn the_search_goes_on_until_somebody_is_active() {
     let first = FakeController::start(Script { active: false, ..answering() });
     let second = FakeController::start(Script { active: false, ..answering() });
-    // Each calls the other active: no busy loop, and no end before one of them is.
+    // Each calls the other active. The client must neither spin nor give up before one of them is.
     first.script(|script| script.hint = Some(second.address.to_string()));
     second.script(|script| script.hint = Some(first.address.to_string()));
     let client = client(vec![first.endpoint(), second.endpoint()]);

@@ -178,7 +178,7 @@ async fn a_failed_directory_is_told_at_once_and_left_out_of_the_next_registratio
         script.heartbeat = Some(BrokerHeartbeatReply { error_code, ..Default::default() });
     });
     controller.until(|script| script.registrations.len() >= 2).await;
-    // With it one more is missing than at the start: neither is lost.
+    // One more directory is offline than at the start, and both are reported.
     let directories =
         |registration: &RegisterBrokerRequest| (registration.directories.len(), registration.offline_directories);
     let told: Vec<_> = controller.script(|s| s.registrations.iter().take(2).map(directories).collect());

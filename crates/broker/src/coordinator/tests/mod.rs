@@ -45,7 +45,7 @@ struct Bench {
     image: Arc<MetadataImage>,
 }
 
-/// Says that no topic can be created.
+/// Calls never get a result, so no topic is created.
 fn no_answers() -> Arc<super::runtime::CallSender<Groups>> {
     Arc::new(|_, _| std::future::pending().boxed())
 }

@@ -21,9 +21,6 @@ use crate::api::metadata_lag::await_metadata;
 use crate::api::{Answered, Close, Context, Usage};
 
 /// Answers a consumer's fetch.
-///
-/// # Errors
-/// None that end the connection.
 pub async fn handle(ctx: &Context, mut request: FetchRequest, version: i16) -> Result<Answered<FetchResponse>, Close> {
     if request.replica_id >= 0 || request.replica_state.replica_id >= 0 {
         // Followers replicate over gRPC. Nobody may read past the high watermark here.
@@ -43,8 +40,8 @@ pub async fn handle(ctx: &Context, mut request: FetchRequest, version: i16) -> R
     let bytes = answers.values().flat_map(|answer| &answer.result).map(Fetched::bytes).sum();
     let throttle = ctx.state.quotas.throttle(ctx, Usage::Fetched(bytes));
     if !throttle.is_zero() {
-        // An answer without partitions tells clients that the fetch was throttled (KIP-219).
-        // What it leaves out is still news.
+        // An answer without partitions tells clients that the fetch was throttled (KIP-219). The
+        // partitions that it leaves out stay due.
         answers.keys().for_each(|number| fetch.session.partitions.make_due(*number));
         let session_id = if fetch.is_incremental() { fetch.close() } else { 0 };
         return Ok(Answered { response: Some(FetchResponse { session_id, ..Default::default() }), throttle });

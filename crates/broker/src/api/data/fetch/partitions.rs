@@ -18,7 +18,7 @@ pub(super) enum TopicKey {
     Name(Str),
 }
 
-/// A partition that a client reads, and from where.
+/// A partition that a client reads, with its fetch position.
 #[derive(Debug)]
 pub(super) struct SessionPartition {
     pub topic: TopicKey,
@@ -29,13 +29,13 @@ pub(super) struct SessionPartition {
     is_due: bool,
 }
 
-/// The partitions of a fetch request or session, and which of them are due: may have something that
-/// the client does not know. Only these are read.
+/// The partitions of a fetch request or session. A partition is *due* if it may have something that
+/// the client does not know; only due partitions are read.
 #[derive(Debug, Default)]
 pub(super) struct Partitions {
     wanted: Vec<Option<SessionPartition>>,
     free: Vec<PartitionNumber>,
-    /// In the order in which they are read.
+    /// The due partitions, in the order in which they are read.
     due: VecDeque<PartitionNumber>,
     /// Filled when a later request can change the partitions.
     numbers: HashMap<(TopicKey, i32), PartitionNumber>,
@@ -82,7 +82,7 @@ impl Partitions {
             }
         }
         if !removed.is_empty() {
-            // Before their numbers are given to others.
+            // Removed partitions leave the queue before their numbers are reused.
             self.due.retain(|number| self.wanted[*number as usize].is_some());
         }
         for (topic, partition) in each(topics, version) {
@@ -132,7 +132,7 @@ impl Partitions {
         self.wanted.get(number as usize)?.as_ref()
     }
 
-    /// Has a partition read next time. Nothing happens if it is not among them any more.
+    /// Marks a partition as due. Does nothing if it was removed.
     pub fn make_due(&mut self, number: PartitionNumber) {
         if let Some(Some(wanted)) = self.wanted.get_mut(number as usize)
             && !std::mem::replace(&mut wanted.is_due, true)

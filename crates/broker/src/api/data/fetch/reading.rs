@@ -22,7 +22,7 @@ const STORAGE_ERROR_FROM: i16 = 6;
 /// From this version on clients read from followers (KIP-392).
 const FOLLOWERS_FROM: i16 = 11;
 
-/// What holds for all partitions of a request.
+/// The parameters that apply to all partitions of a request.
 #[derive(Clone, Copy)]
 pub(super) struct FetchParameters<'a> {
     pub version: i16,
@@ -52,7 +52,7 @@ impl<'a> FetchParameters<'a> {
     }
 }
 
-/// What a partition has for the client.
+/// The result of reading one partition.
 pub(super) struct PartitionRead {
     /// The partition, if the broker knows it.
     pub at: Option<TopicIdPartition>,
@@ -66,12 +66,12 @@ pub(super) type PartitionReads = BTreeMap<PartitionNumber, PartitionRead>;
 /// The result of reading all due partitions once.
 struct Pass {
     bytes: usize,
-    /// Whether a partition has something else than records that the client should get at once.
+    /// Whether a partition has something other than records that the client should get at once.
     is_urgent: bool,
 }
 
-/// Reads the partitions that are due until there is enough for an answer or its time has come. With
-/// `is_kept` partitions without news are not due in the session's next request.
+/// Reads the due partitions until there is enough for an answer or the deadline has passed. With
+/// `is_kept`, partitions without news are not due in the session's next request.
 pub(super) async fn read(
     ctx: &Context,
     session: &mut Session,
@@ -79,7 +79,7 @@ pub(super) async fn read(
     is_kept: bool,
 ) -> PartitionReads {
     let mut answers = PartitionReads::new();
-    // Most requests are answered at once, and waiting has a price for each partition.
+    // Most requests are answered at once, and watching costs something for each partition.
     let mut watches = is_kept;
     loop {
         for number in session.waiter.take_news() {
@@ -91,7 +91,7 @@ pub(super) async fn read(
             return answers;
         }
         if !watches {
-            // Commits since the first pass are seen by another one.
+            // Another pass sees what was committed since the first.
             watches = true;
             continue;
         }

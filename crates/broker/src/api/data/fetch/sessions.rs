@@ -11,8 +11,7 @@ use raftsman_types::ErrorCode;
 
 use super::partitions::{Partitions, TOPIC_IDS_FROM};
 
-/// Epochs of requests that name all partitions: of one that begins a session, and of one that does
-/// without.
+/// The epochs of full requests: one that begins a session, and one without a session.
 const FIRST: i32 = 0;
 const NONE: i32 = -1;
 /// A session that was not used for so long is forgotten when a new one needs room.
@@ -20,7 +19,8 @@ const IDLE: Duration = Duration::from_secs(120);
 /// The least time between two searches for such sessions. Each client without a session asks for
 /// one with every request.
 const BETWEEN_SWEEPS: Duration = Duration::from_secs(1);
-/// A session gives way to one with more than this many times its partitions, which saves more.
+/// A session is evicted for one with more than this many times its partitions, because that saves
+/// more.
 const LARGER: usize = 2;
 /// The most partitions in all sessions together.
 const PARTITIONS_MAX: usize = 500_000;
@@ -43,7 +43,7 @@ struct AllSessions {
 }
 
 struct CachedSession {
-    /// That of the client's next request.
+    /// The epoch of the client's next request.
     epoch: i32,
     used: Instant,
     has_topic_ids: bool,
@@ -153,7 +153,7 @@ impl FetchSessions {
 
     fn put_back(&self, id: i32, session: Session) {
         let mut all = self.all.lock();
-        // It is gone if its client has begun another one meanwhile.
+        // The session is gone if its client has begun another one meanwhile.
         let Some(kept) = all.by_id.get_mut(&id) else { return };
         let partitions = session.partitions.len();
         kept.session = Some(session);
@@ -215,8 +215,7 @@ impl Fetch<'_> {
         self.kind != Kind::Sole
     }
 
-    /// Has the partitions wait for the client's next request. Returns the id of the session for the
-    /// answer.
+    /// Keeps the partitions for the client's next request. Returns the session id for the answer.
     pub fn close(mut self) -> i32 {
         let session = std::mem::take(&mut self.session);
         match self.kind {
