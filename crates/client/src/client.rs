@@ -53,7 +53,7 @@ struct Inner {
     asking: Mutex<()>,
     /// When the metadata was last renewed because of its age.
     renewed_at: std::sync::Mutex<Instant>,
-    /// Which server is asked next. So one that does not work cannot get every request.
+    /// Which server is asked next. It rotates, so that a broken one does not get every request.
     turn: AtomicUsize,
 }
 
@@ -97,7 +97,6 @@ impl Client {
         Ok(Client { inner: Arc::new(inner) })
     }
 
-    /// The client's options.
     pub fn options(&self) -> &ClientOptions {
         &self.inner.options
     }
@@ -177,7 +176,7 @@ impl Client {
         Err(ClientError::Unreachable { servers: servers.join(","), cause })
     }
 
-    /// Requests metadata of topics, unless the version is no longer `seen`.
+    /// Requests metadata of topics, unless a newer version than `seen` already has them.
     ///
     /// # Errors
     /// No server answered.

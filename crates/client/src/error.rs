@@ -13,7 +13,7 @@ pub enum ClientError {
     Unreachable {
         /// The addresses tried.
         servers: String,
-        /// What the last of them said.
+        /// The error of the last of them.
         cause: String,
     },
     /// A connection could not be made or broke.
@@ -45,7 +45,7 @@ pub enum ClientError {
     Server {
         /// Kafka's code.
         code: ErrorCode,
-        /// The server's words, or what was asked for and the code where it gave none.
+        /// The server's message. If it sent none, what was requested and the code.
         message: String,
     },
     /// An answer that does not follow the protocol.
@@ -59,7 +59,7 @@ pub enum ClientError {
     Batch {
         /// The partition, as `topic-partition`.
         partition: String,
-        /// Where reading stood.
+        /// The offset at which reading failed.
         offset: i64,
         /// What is wrong with it.
         error: BatchError,
@@ -69,10 +69,7 @@ pub enum ClientError {
         "the producer {transactional_id} was fenced: another one with this transactional id has taken over, or its \
          transaction was open for too long"
     )]
-    Fenced {
-        /// The transactional id.
-        transactional_id: String,
-    },
+    Fenced { transactional_id: String },
     /// A transaction was aborted instead of committed: none of its records count.
     #[error("the transaction was aborted: {cause}")]
     Aborted {
@@ -85,7 +82,7 @@ pub enum ClientError {
 }
 
 impl ClientError {
-    /// The error of an answer, with the server's words or `what` was asked for.
+    /// The error of an answer. Its text is the server's message, or else `what` and the code.
     pub(crate) fn server(code: i16, message: Option<&str>, what: impl FnOnce() -> String) -> ClientError {
         let code = ErrorCode::from_code(code);
         let message = message.filter(|text| !text.is_empty());

@@ -13,7 +13,6 @@ pub struct BrokerAddress {
     pub host: String,
     /// Its advertised port.
     pub port: u16,
-    /// Its rack.
     pub rack: Option<String>,
 }
 
@@ -26,22 +25,22 @@ pub struct PartitionMetadata {
     pub error: ErrorCode,
     /// Its leader, if it has one.
     pub leader: Option<i32>,
-    /// The leader's epoch; -1 where the server does not say.
+    /// The leader's epoch; -1 if the server does not report it.
     pub leader_epoch: i32,
     /// All its replicas, the preferred leader first.
     pub replicas: Vec<i32>,
     /// The replicas in sync.
     pub isr: Vec<i32>,
-    /// The replicas that are not there.
+    /// The replicas that are offline.
     pub offline: Vec<i32>,
 }
 
 /// One topic as a broker described it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TopicMetadata {
-    /// `None`, or why there is nothing more.
+    /// `None`, or why the topic is not described.
     pub error: ErrorCode,
-    /// Its id; zero where the server does not say.
+    /// Its id; zero if the server does not report it.
     pub id: TopicId,
     /// Whether the brokers keep their own state in it.
     pub is_internal: bool,
@@ -58,11 +57,10 @@ impl TopicMetadata {
 /// What is known of a cluster.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Metadata {
-    /// Rises with each answer taken in.
+    /// Increases with each merged answer.
     pub version: u64,
-    /// The cluster's id.
     pub cluster_id: Option<String>,
-    /// The node that clients may take for the controller.
+    /// The node to which clients send changes of the metadata.
     pub controller_id: Option<i32>,
     /// The live brokers.
     pub brokers: BTreeMap<i32, BrokerAddress>,
@@ -86,7 +84,8 @@ impl Metadata {
         self.partition(topic, partition)?.leader
     }
 
-    /// Takes an answer in. A broker that lags may name an older leader than the one known: the higher epoch stays.
+    /// Merges an answer. A broker that lags may name an older leader than the known one, so the
+    /// higher epoch wins.
     pub(crate) fn merge(&self, answer: &MetadataResponse) -> Metadata {
         let brokers: BTreeMap<i32, BrokerAddress> = answer
             .brokers
@@ -108,14 +107,15 @@ impl Metadata {
             version: self.version + 1,
             cluster_id: answer.cluster_id.as_ref().map(ToString::to_string).or_else(|| self.cluster_id.clone()),
             controller_id: (answer.controller_id >= 0).then_some(answer.controller_id),
-            // A broker that has just started may know of nobody yet: better the old addresses than none.
+            // A broker that has just started may know no brokers yet; the old addresses are kept
+            // then.
             brokers: if brokers.is_empty() { self.brokers.clone() } else { brokers },
             topics,
         }
     }
 
-    /// Takes in what a broker said of a partition's new leader (KIP-951), and returns whether that
-    /// was news. Copies the metadata only if it is shared, because thousands of leaders move at once.
+    /// Applies a hint about a partition's new leader (KIP-951), and returns whether it was new.
+    /// Copies the metadata only if it is shared, because thousands of leaders move at once.
     pub(crate) fn learn_leader(
         self: &mut Arc<Metadata>,
         topic: &str,
@@ -142,7 +142,8 @@ impl Metadata {
 
 fn merge_topic(known: Option<&TopicMetadata>, answer: &MetadataResponseTopic) -> TopicMetadata {
     let error = ErrorCode::from_code(answer.error_code);
-    // A broker that knows nothing yet says so of every topic: what was known of it may still be right.
+    // A broker without metadata returns this error for every topic, so the known partitions are
+    // kept.
     if let Some(known) = known
         && error == ErrorCode::LeaderNotAvailable
         && answer.partitions.is_empty()

@@ -12,11 +12,11 @@ pub struct ClientOptions {
     pub at_controllers: bool,
     /// How it authenticates, with SASL/PLAIN (`sasl.jaas.config`); `None` for listeners that want no authentication.
     pub login: Option<Login>,
-    /// How long one connection may take to stand (`socket.connection.setup.timeout.ms`).
+    /// How long it may take to establish a connection (`socket.connection.setup.timeout.ms`).
     pub connect_timeout: Duration,
     /// How long one request may take before its connection is given up (`request.timeout.ms`).
     pub request_timeout: Duration,
-    /// How long a call that tries again goes on doing so (`default.api.timeout.ms`).
+    /// How long a call is retried (`default.api.timeout.ms`).
     pub api_timeout: Duration,
     /// The first pause between two tries (`retry.backoff.ms`).
     pub retry_backoff: Duration,

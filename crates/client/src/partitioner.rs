@@ -1,5 +1,5 @@
-//! Which partition a record goes to when nobody says: the same as Kafka's Java producer, so that one key stays in one
-//! partition whoever writes it.
+//! Chooses the partition of a record that names none. Keys are hashed as by Kafka's Java producer,
+//! so that both put a key into the same partition.
 
 /// How a producer chooses partitions (`partitioner.class`, `partitioner.ignore.keys`).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]

@@ -1,5 +1,5 @@
-//! The producer against a server that breaks connections, moves leaders and forgets producers: every record stands in
-//! the log once and in order all the same.
+//! The producer against a server that breaks connections, moves leaders and forgets producers:
+//! every record must still be in the log once and in order.
 #![allow(clippy::unwrap_used, reason = "a test that cannot go on shall panic")]
 
 mod fake_broker;

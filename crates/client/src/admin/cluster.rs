@@ -1,4 +1,4 @@
-//! The cluster: its brokers, and what they speak.
+//! The cluster: its brokers, and the APIs that they serve.
 
 use std::time::Duration;
 
@@ -29,18 +29,17 @@ pub struct NodeDescription {
     pub host: String,
     /// Its advertised port.
     pub port: i32,
-    /// Whether the controller keeps it from serving.
+    /// Whether the controller has fenced it, so that it does not serve.
     pub is_fenced: bool,
 }
 
 /// A cluster as a broker describes it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ClusterDescription {
-    /// Its id.
     pub cluster_id: String,
-    /// The controller clients may turn to.
+    /// The node to which clients send changes of the metadata.
     pub controller_id: Option<i32>,
-    /// Its brokers, fenced ones too where the server tells of them.
+    /// Its brokers, including fenced ones if the server reports them.
     pub brokers: Vec<NodeDescription>,
 }
 
@@ -55,7 +54,7 @@ pub struct ApiVersionRange {
     pub max: i16,
 }
 
-/// What a broker speaks.
+/// The APIs and versions that a broker serves.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NodeVersions {
     /// Its APIs, by number.
@@ -66,7 +65,7 @@ impl Client {
     /// The cluster's id, controller and brokers.
     ///
     /// # Errors
-    /// Nobody answered within the API timeout.
+    /// No server answered within the API timeout.
     pub async fn describe_cluster(&self) -> Result<ClusterDescription, ClientError> {
         let answer = self.retried("describing the cluster", async || self.ask_for_cluster().await).await?;
         check(answer.error_code, answer.error_message.as_deref(), || "describing the cluster".to_owned())?;
@@ -126,7 +125,7 @@ impl Client {
     /// Forgets a broker that is stopped for good.
     ///
     /// # Errors
-    /// The broker's refusal, or nobody answered.
+    /// The broker's refusal, or no server answered.
     pub async fn unregister_broker(&self, broker_id: i32) -> Result<(), ClientError> {
         let request = UnregisterBrokerRequest { broker_id };
         let answer = self.any_connection().await?.request(&request, UNREGISTER_BROKER_VERSION).await?;

@@ -22,7 +22,6 @@ const LIST_CONFIG_RESOURCES_VERSION: i16 = 1;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 #[repr(i8)]
 pub enum ResourceKind {
-    /// A topic.
     Topic = 2,
     /// A broker, or all of them if it has no name.
     Broker = 4,
@@ -30,21 +29,19 @@ pub enum ResourceKind {
     BrokerLogger = 8,
     /// A subscription to clients' metrics (KIP-714).
     ClientMetrics = 16,
-    /// A group.
     Group = 32,
 }
 
 /// One thing that has settings.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ConfigResource {
-    /// Its kind.
     pub kind: ResourceKind,
     /// Its name; empty for the default of all brokers.
     pub name: String,
 }
 
 impl ConfigResource {
-    /// The broker that alone can answer for it.
+    /// The only broker that can answer for this resource, if there is one.
     fn node_id(&self) -> Option<i32> {
         match self.kind {
             ResourceKind::Broker | ResourceKind::BrokerLogger => self.name.parse().ok(),
@@ -64,7 +61,7 @@ impl ConfigSource {
     pub const BROKER: ConfigSource = ConfigSource(2);
     /// Set for all brokers while they ran.
     pub const ALL_BROKERS: ConfigSource = ConfigSource(3);
-    /// What holds if nobody sets anything.
+    /// The default value.
     pub const DEFAULT: ConfigSource = ConfigSource(5);
     /// Set for a subscription to clients' metrics.
     pub const CLIENT_METRICS: ConfigSource = ConfigSource(7);
@@ -90,7 +87,6 @@ impl ConfigSource {
 /// One setting as a broker describes it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ConfigEntry {
-    /// The key.
     pub name: String,
     /// The value; `None` if it is unset or secret.
     pub value: Option<String>,
@@ -98,18 +94,17 @@ pub struct ConfigEntry {
     pub source: ConfigSource,
     /// Whether the value is secret.
     pub is_sensitive: bool,
-    /// All places that give a value, the one that counts first. Only there if it was asked for.
+    /// All sources of a value, in order of precedence. Empty unless it was requested.
     pub synonyms: Vec<ConfigSynonym>,
 }
 
-/// A place that gives a setting a value.
+/// One source of a setting's value.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ConfigSynonym {
-    /// The key there.
+    /// The key in that source.
     pub name: String,
-    /// The value there; `None` if it is unset or secret.
+    /// The value in that source; `None` if it is unset or secret.
     pub value: Option<String>,
-    /// The place.
     pub source: ConfigSource,
 }
 
@@ -118,7 +113,7 @@ pub struct ConfigSynonym {
 pub enum ConfigChange {
     /// A new value.
     Set(String, String),
-    /// Back to what holds without it.
+    /// Removes the value, so that the default applies.
     Delete(String),
 }
 
@@ -126,7 +121,7 @@ impl Client {
     /// The settings of one resource, with the synonyms of each.
     ///
     /// # Errors
-    /// The broker's refusal, or nobody answered.
+    /// The broker's refusal, or no server answered.
     pub async fn describe_configs(&self, resource: &ConfigResource) -> Result<Vec<ConfigEntry>, ClientError> {
         let request = DescribeConfigsRequest {
             resources: vec![described(resource.kind, &resource.name)],
@@ -144,7 +139,7 @@ impl Client {
     /// The settings of topics, in the order asked for.
     ///
     /// # Errors
-    /// The broker's refusal, or nobody answered.
+    /// The broker's refusal, or no server answered.
     pub async fn describe_topic_configs(&self, topics: &[&str]) -> Result<Vec<Vec<ConfigEntry>>, ClientError> {
         let resources = topics.iter().map(|name| described(ResourceKind::Topic, name)).collect();
         let request = DescribeConfigsRequest { resources, ..DescribeConfigsRequest::default() };
@@ -156,7 +151,7 @@ impl Client {
     /// One setting of topics, by topic. Topics that are refused or have no value are left out.
     ///
     /// # Errors
-    /// Nobody answered.
+    /// No server answered.
     pub async fn topic_config(&self, topics: &[&str], key: &str) -> Result<BTreeMap<String, String>, ClientError> {
         let resource = |name: &&str| DescribeConfigsResource {
             configuration_keys: Some(vec![Str::copy_from(key)]),
@@ -187,7 +182,7 @@ impl Client {
     /// Changes settings of one resource, all or none.
     ///
     /// # Errors
-    /// The broker's refusal, or nobody answered.
+    /// The broker's refusal, or no server answered.
     pub async fn alter_configs(&self, resource: &ConfigResource, changes: &[ConfigChange]) -> Result<(), ClientError> {
         let configs = changes.iter().map(|change| {
             let (name, config_operation, value) = match change {
@@ -215,7 +210,7 @@ impl Client {
     /// The names of all resources of a kind that have settings.
     ///
     /// # Errors
-    /// The broker's refusal, or nobody answered.
+    /// The broker's refusal, or no server answered.
     pub async fn list_config_resources(&self, kind: ResourceKind) -> Result<Vec<String>, ClientError> {
         let request = ListConfigResourcesRequest { resource_types: vec![kind as i8] };
         let answer = self.ask_any(&request, LIST_CONFIG_RESOURCES_VERSION, "listing settings").await?;

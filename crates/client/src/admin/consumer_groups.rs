@@ -24,7 +24,7 @@ pub struct ConsumerGroupDescription {
     pub epoch: i32,
     /// The epoch that the target assignment is for.
     pub assignment_epoch: i32,
-    /// What the members will have, in their order in `group`.
+    /// The members' targets, in their order in `group`.
     pub targets: Vec<MemberTarget>,
 }
 
@@ -33,17 +33,18 @@ pub struct ConsumerGroupDescription {
 pub struct MemberTarget {
     /// The epoch that it has reached.
     pub epoch: i32,
-    /// What it will have.
+    /// Its part of the target assignment.
     pub assignment: Vec<TopicPartition>,
     /// Whether it speaks the classic protocol.
     pub is_classic: bool,
 }
 
 impl Client {
-    /// A group of the new protocol; `None` if there is no such group, or if the server does not know the protocol.
+    /// A group of the new protocol; `None` if there is no such group, or if the server does not
+    /// know the protocol.
     ///
     /// # Errors
-    /// The broker's refusal, or nobody answered.
+    /// The broker's refusal, or no server answered.
     pub async fn describe_consumer_group(
         &self,
         group_id: &str,

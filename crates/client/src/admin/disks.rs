@@ -1,4 +1,4 @@
-//! What has to be known of brokers before replicas are placed on them.
+//! The racks and disks of brokers, for placing replicas.
 
 use raftsman_protocol::messages::describe_log_dirs::{DescribeLogDirsRequest, DescribeLogDirsResult};
 use raftsman_types::{ErrorCode, TopicPartition};
@@ -16,7 +16,7 @@ pub struct RegisteredBroker {
     pub node_id: i32,
     /// Its `broker.rack`.
     pub rack: Option<String>,
-    /// Whether the controller keeps it from serving.
+    /// Whether the controller has fenced it, so that it does not serve.
     pub is_fenced: bool,
 }
 
@@ -25,9 +25,9 @@ pub struct RegisteredBroker {
 pub struct Disk {
     /// The bytes of each replica in it.
     pub replicas: Vec<(TopicPartition, u64)>,
-    /// The size of its volume in bytes, where the server tells (KIP-827).
+    /// The size of its volume in bytes, if the server reports it (KIP-827).
     pub total_bytes: Option<u64>,
-    /// What of that may still be written, in bytes.
+    /// The free space of the volume in bytes.
     pub usable_bytes: Option<u64>,
     /// Whether it gets no new replicas (KIP-1066).
     pub is_cordoned: bool,
@@ -37,7 +37,7 @@ impl Client {
     /// The registered brokers, by id. Servers before Kafka 4 leave out fenced ones.
     ///
     /// # Errors
-    /// The broker's refusal, or nobody answered.
+    /// The broker's refusal, or no server answered.
     pub async fn registered_brokers(&self) -> Result<Vec<RegisteredBroker>, ClientError> {
         let answer = self.retried("describing the cluster", async || self.ask_for_cluster().await).await?;
         check(answer.error_code, answer.error_message.as_deref(), || "describing the cluster".to_owned())?;
@@ -67,7 +67,7 @@ impl Client {
 
 fn disk(found: &DescribeLogDirsResult) -> Disk {
     let topics = found.topics.iter().flat_map(|topic| topic.partitions.iter().map(move |p| (&topic.name, p)));
-    // A replica that is about to take another one's place on the same broker is no other replica.
+    // A future replica is the copy of one that moves between directories, so it does not count.
     let replicas = topics.filter(|(_, p)| !p.is_future_key);
     Disk {
         replicas: replicas

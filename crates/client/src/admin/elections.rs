@@ -1,4 +1,4 @@
-//! Elections of leaders by hand.
+//! Leader elections that an administrator starts.
 
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::elect_leaders::{ElectLeadersRequest, TopicPartitions};
@@ -10,7 +10,7 @@ use crate::{Client, ClientError};
 
 const ELECT_LEADERS_VERSION: i16 = 2;
 
-/// Who may be elected, with Kafka's numbers.
+/// Which replica may be elected, with Kafka's numbers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[repr(i8)]
 pub enum ElectionType {
@@ -21,11 +21,13 @@ pub enum ElectionType {
 }
 
 impl Client {
-    /// Elects leaders of partitions, of all with `None`. `ELECTION_NOT_NEEDED` means that the right
-    /// one leads already; for all partitions only those come back that had an election.
+    /// Elects leaders of these partitions, or of all with `None`. `ELECTION_NOT_NEEDED` means that
+    /// the right replica leads already. With `None`, only partitions that had an election are
+    /// returned.
     ///
     /// # Errors
-    /// The broker's refusal of the whole, or nobody answered. Each partition has its own result.
+    /// The broker refused the whole request, or no server answered. Each partition has its own
+    /// result.
     pub async fn elect_leaders(
         &self,
         election: ElectionType,

@@ -25,7 +25,7 @@ pub struct FeatureDescription {
 /// The features of a cluster.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct FeaturesDescription {
-    /// Rises with each change; `None` if the server does not tell.
+    /// Rises with each change; `None` if the server does not report it.
     pub epoch: Option<i64>,
     /// The features by name.
     pub features: BTreeMap<String, FeatureDescription>,
@@ -46,7 +46,6 @@ pub enum FeatureUpgrade {
 /// A new level of a feature.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FeatureUpdate {
-    /// The feature.
     pub name: String,
     /// The level; 0 switches it off.
     pub level: i16,
@@ -58,7 +57,7 @@ impl Client {
     /// The features of the cluster.
     ///
     /// # Errors
-    /// Nobody answered.
+    /// No server answered.
     pub async fn describe_features(&self) -> Result<FeaturesDescription, ClientError> {
         let ask = async || ask_versions(&*self.any_connection().await?).await;
         let answer = self.retried("describing features", ask).await?;
@@ -77,7 +76,7 @@ impl Client {
     /// Changes levels of features, all or none. With `validate_only` they are only checked.
     ///
     /// # Errors
-    /// The broker's refusal, or nobody answered.
+    /// The broker's refusal, or no server answered.
     pub async fn update_features(&self, updates: &[FeatureUpdate], validate_only: bool) -> Result<(), ClientError> {
         let feature_updates = updates.iter().map(|update| FeatureUpdateKey {
             feature: Str::copy_from(&update.name),
@@ -92,7 +91,7 @@ impl Client {
             feature_updates: feature_updates.collect(),
             validate_only,
         };
-        // Version 0 has another way to allow a lower level than the later ones.
+        // Version 0 allows a downgrade with another field than later versions.
         for update in &mut request.feature_updates {
             match version {
                 0 => update.upgrade_type = FeatureUpgrade::Upgrade as i8,

@@ -20,30 +20,27 @@ const LEAVE_GROUP_VERSION: i16 = 5;
 /// One group in a list.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct GroupListing {
-    /// Its name.
     pub group_id: String,
-    /// What it is for: `consumer`, `connect`, or nothing if it only has offsets.
+    /// Its protocol: `consumer`, `connect`, or empty if it only has offsets.
     pub protocol_type: String,
-    /// Kafka's name for its state; empty where the server does not tell.
+    /// Kafka's name for its state; empty if the server does not report it.
     pub state: String,
-    /// Kafka's name for its type; empty where the server does not tell.
+    /// Kafka's name for its type; empty if the server does not report it.
     pub group_type: String,
 }
 
 /// A group.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct GroupDescription {
-    /// Its name.
     pub group_id: String,
     /// The broker that coordinates it.
     pub coordinator: i32,
     /// Kafka's name for its state; `Dead` for a group that does not exist.
     pub state: String,
-    /// What it is for.
+    /// Its protocol, such as `consumer`.
     pub protocol_type: String,
     /// How its partitions are assigned.
     pub assignor: String,
-    /// Its members.
     pub members: Vec<GroupMember>,
 }
 
@@ -52,13 +49,13 @@ pub struct GroupDescription {
 pub struct GroupMember {
     /// The id that the coordinator gave it.
     pub member_id: String,
-    /// The name it has itself (KIP-345).
+    /// Its `group.instance.id` (KIP-345).
     pub instance_id: Option<String>,
     /// The client's name.
     pub client_id: String,
     /// Where it is connected from.
     pub host: String,
-    /// What it reads.
+    /// Its assigned partitions.
     pub assignment: Vec<TopicPartition>,
 }
 
@@ -93,7 +90,7 @@ impl Client {
     /// A group of consumers, of either protocol, with its members.
     ///
     /// # Errors
-    /// `GROUP_ID_NOT_FOUND` from servers that say so, another refusal, or nobody answered.
+    /// `GROUP_ID_NOT_FOUND` from servers that say so, another refusal, or no server answered.
     pub async fn describe_group(&self, group_id: &str) -> Result<GroupDescription, ClientError> {
         let request =
             DescribeGroupsRequest { groups: vec![Str::copy_from(group_id)], include_authorized_operations: false };
@@ -105,7 +102,7 @@ impl Client {
             description(coordinator, group)
         };
         let described = self.retried("describing a group", ask).await;
-        // This request is only for classic groups. Of others it says that they are not there.
+        // DescribeGroups only knows classic groups, and reports others as missing.
         let is_absent = match &described {
             Ok(group) => group.state == "Dead",
             Err(error) => error.code() == Some(ErrorCode::GroupIdNotFound),
@@ -119,7 +116,7 @@ impl Client {
     /// Deletes a group with its offsets.
     ///
     /// # Errors
-    /// `NON_EMPTY_GROUP` while it has members, `GROUP_ID_NOT_FOUND`, another refusal, or nobody
+    /// `NON_EMPTY_GROUP` while it has members, `GROUP_ID_NOT_FOUND`, another refusal, or no server
     /// answered.
     pub async fn delete_group(&self, group_id: &str) -> Result<(), ClientError> {
         let request = DeleteGroupsRequest { groups_names: vec![Str::copy_from(group_id)] };
@@ -135,10 +132,10 @@ impl Client {
     /// Removes members from a group, as if they had left.
     ///
     /// # Errors
-    /// The broker's refusal, for one member at least, or nobody answered.
+    /// The broker's refusal, for one member at least, or no server answered.
     pub async fn remove_members(&self, group_id: &str, members: &[GroupMember]) -> Result<(), ClientError> {
         let identity = |member: &GroupMember| MemberIdentity {
-            // A named member is removed by its name.
+            // A static member is removed by its instance id.
             member_id: if member.instance_id.is_some() { Str::default() } else { Str::copy_from(&member.member_id) },
             group_instance_id: member.instance_id.as_deref().map(Str::copy_from),
             reason: None,
@@ -170,7 +167,7 @@ fn description(coordinator: i32, group: &DescribedGroup) -> Result<GroupDescript
             host: member.client_host.to_string(),
             assignment: match group.protocol_type.as_str() {
                 "consumer" => decode_assignment(member.member_assignment.clone())?,
-                // Others, Kafka Connect for one, assign no partitions.
+                // Other protocols, such as Kafka Connect's, assign no partitions.
                 _ => Vec::new(),
             },
         })

@@ -30,9 +30,9 @@ pub struct LogDirDescription {
     pub error: ErrorCode,
     /// The replicas in it.
     pub replicas: BTreeMap<TopicPartition, ReplicaSize>,
-    /// The size of its volume in bytes, where the server tells (KIP-827).
+    /// The size of its volume in bytes, if the server reports it (KIP-827).
     pub total_bytes: Option<i64>,
-    /// What of that may still be written, in bytes.
+    /// The free space of the volume in bytes.
     pub usable_bytes: Option<i64>,
 }
 
@@ -48,10 +48,11 @@ pub struct ReplicaSize {
 }
 
 impl Client {
-    /// Deletes the records of partitions below offsets, below the high watermark for -1. Each comes
-    /// back with its low watermark when no live replica has them any more.
+    /// Deletes the records below these offsets; -1 means the high watermark. Returns each
+    /// partition's low watermark once no live replica has the records.
     pub async fn delete_records(&self, offsets: &BTreeMap<TopicPartition, i64>) -> ByPartition<i64> {
-        // It waits for the followers: the answer comes a little after the time it was given.
+        // The leader waits for its followers, so the answer may come a little after the request's
+        // timeout.
         let patience = self.options().request_timeout + self.options().request_timeout / 2;
         self.ask_leaders(
             offsets.keys().cloned(),

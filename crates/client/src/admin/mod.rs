@@ -94,7 +94,7 @@ impl Client {
     /// The broker that coordinates a consumer group.
     ///
     /// # Errors
-    /// No broker does at the moment, or nobody answered.
+    /// No broker does at the moment, or no server answered.
     pub async fn group_coordinator(&self, group_id: &str) -> Result<i32, ClientError> {
         self.find_coordinator(CoordinatorKey::Group(group_id)).await
     }
@@ -102,7 +102,7 @@ impl Client {
     /// The broker that coordinates a transactional id.
     ///
     /// # Errors
-    /// No broker does at the moment, or nobody answered.
+    /// No broker does at the moment, or no server answered.
     pub async fn transaction_coordinator(&self, transactional_id: &str) -> Result<i32, ClientError> {
         self.find_coordinator(CoordinatorKey::Transaction(transactional_id)).await
     }
@@ -125,8 +125,8 @@ impl Client {
         Ok((node_id, self.broker(node_id).await?))
     }
 
-    /// The connection to a broker. One that is not known is looked for once. Controllers answer for
-    /// brokers as far as they can.
+    /// The connection to a broker. The metadata is refreshed once if the broker is unknown. A
+    /// client of controllers falls back to any controller.
     async fn broker(&self, node_id: i32) -> Result<Arc<Connection>, ClientError> {
         let metadata = self.metadata();
         if !metadata.brokers.contains_key(&node_id) {
@@ -183,7 +183,7 @@ impl Client {
                 }
             }
             if !left.is_empty() {
-                // The time may be up now: then one more try, and what fails stays failed.
+                // If the time is up now, one last attempt follows and its failures are final.
                 let _ = retry.pause(String::new).await;
             }
         }

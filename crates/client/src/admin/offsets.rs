@@ -15,10 +15,10 @@ use crate::{Client, ClientError, Connection};
 
 const LIST_OFFSETS_VERSION: i16 = 11;
 
-/// Which offset of a partition is wanted, with Kafka's numbers for what is no time.
+/// Which offset of a partition is wanted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum OffsetAt {
-    /// Behind the last record.
+    /// The offset after the last record.
     Latest,
     /// The first record.
     Earliest,
@@ -26,7 +26,7 @@ pub enum OffsetAt {
     MaxTimestamp,
     /// The first record on the broker's own disk.
     EarliestLocal,
-    /// Behind the last record in tiered storage.
+    /// The offset after the last record in tiered storage.
     LatestTiered,
     /// The first record that is not in tiered storage yet.
     EarliestPendingUpload,
@@ -65,7 +65,6 @@ impl OffsetAt {
 /// An offset that was found.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ListedOffset {
-    /// The offset.
     pub offset: i64,
     /// The timestamp of its record, where one was looked for.
     pub timestamp_ms: Option<i64>,

@@ -18,9 +18,7 @@ const DESCRIBE_PRODUCERS_VERSION: i16 = 0;
 /// A producer as a partition's log knows it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ProducerDescription {
-    /// Its id.
     pub producer_id: i64,
-    /// Its epoch.
     pub producer_epoch: i32,
     /// The sequence number of its last record; -1 if it wrote none yet.
     pub last_sequence: i32,

@@ -14,7 +14,7 @@ use crate::connection::check;
 use crate::{Client, ClientError};
 
 const DESCRIBE_QUORUM_VERSION: i16 = 2;
-/// Answers once the change is committed.
+/// In this version the answer comes once the change is committed.
 const ADD_RAFT_VOTER_VERSION: i16 = 0;
 const REMOVE_RAFT_VOTER_VERSION: i16 = 0;
 /// The topic that stands for the metadata in the request.
@@ -33,22 +33,21 @@ pub struct QuorumDescription {
     pub voters: Vec<QuorumReplica>,
     /// The brokers, and controllers without a vote.
     pub observers: Vec<QuorumReplica>,
-    /// Where the controllers listen, where the server tells.
+    /// Where the controllers listen, if the server reports it.
     pub endpoints: BTreeMap<i32, Vec<QuorumEndpoint>>,
 }
 
 /// One node's copy of the metadata.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct QuorumReplica {
-    /// The node.
     pub node_id: i32,
-    /// The id of its directory; zero where the server does not tell.
+    /// The id of its directory; zero if the server does not report it.
     pub directory_id: Uuid,
-    /// How far its copy goes.
+    /// The end offset of its copy.
     pub log_end_offset: i64,
-    /// When it asked for more last, in milliseconds since 1970.
+    /// When it last fetched, in milliseconds since 1970.
     pub last_fetch_ms: Option<i64>,
-    /// When it was level with the leader last, in milliseconds since 1970.
+    /// When it was last caught up with the leader, in milliseconds since 1970.
     pub last_caught_up_ms: Option<i64>,
 }
 
@@ -57,9 +56,7 @@ pub struct QuorumReplica {
 pub struct QuorumEndpoint {
     /// The listener's name.
     pub name: String,
-    /// The host.
     pub host: String,
-    /// The port.
     pub port: u16,
 }
 
@@ -67,7 +64,7 @@ impl Client {
     /// The state of the metadata quorum.
     ///
     /// # Errors
-    /// The broker's refusal, or nobody answered.
+    /// The broker's refusal, or no server answered.
     pub async fn describe_quorum(&self) -> Result<QuorumDescription, ClientError> {
         let partitions = vec![DescribeQuorumPartition { partition_index: 0 }];
         let topic = DescribeQuorumTopic { topic_name: Str::from(METADATA_TOPIC), partitions };
@@ -98,10 +95,10 @@ impl Client {
 }
 
 impl Client {
-    /// Lets a controller vote that follows the metadata (KIP-853).
+    /// Makes a controller that follows the metadata a voter (KIP-853).
     ///
     /// # Errors
-    /// The refusal, or nobody answered. Then the change may still be made.
+    /// The refusal, or no server answered. Then the change may still be made.
     pub async fn add_voter(
         &self,
         node_id: i32,
@@ -125,10 +122,10 @@ impl Client {
         check(answer.error_code, answer.error_message.as_deref(), || format!("adding controller {node_id}"))
     }
 
-    /// Takes the vote of a controller (KIP-853).
+    /// Removes a controller from the voters (KIP-853).
     ///
     /// # Errors
-    /// The refusal, or nobody answered. Then the change may still be made.
+    /// The refusal, or no server answered. Then the change may still be made.
     pub async fn remove_voter(&self, node_id: i32, directory_id: Uuid) -> Result<(), ClientError> {
         let request = RemoveRaftVoterRequest { cluster_id: None, voter_id: node_id, voter_directory_id: directory_id };
         let answer = self.any_connection().await?.request(&request, REMOVE_RAFT_VOTER_VERSION).await?;

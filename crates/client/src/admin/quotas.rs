@@ -35,7 +35,7 @@ pub struct ScramDescription {
     pub iterations: i32,
 }
 
-/// A user with their credentials, or why they cannot be told.
+/// A user with their credentials, or the error for that user.
 pub type UserScram = (String, Result<Vec<ScramDescription>, ClientError>);
 
 impl Client {
@@ -43,7 +43,7 @@ impl Client {
     /// by key.
     ///
     /// # Errors
-    /// The broker's refusal, or nobody answered.
+    /// The broker's refusal, or no server answered.
     pub async fn describe_quotas(
         &self,
         filters: &[(&str, QuotaFilter)],
@@ -71,7 +71,7 @@ impl Client {
     /// The SCRAM credentials of users, of all if none is named.
     ///
     /// # Errors
-    /// The broker's refusal, or nobody answered. Each user has their own result.
+    /// The broker's refusal, or no server answered. Each user has their own result.
     pub async fn describe_scram(&self, users: &[String]) -> Result<Vec<UserScram>, ClientError> {
         let names = users.iter().map(|name| UserName { name: Str::copy_from(name) });
         let request = DescribeUserScramCredentialsRequest { users: (!users.is_empty()).then(|| names.collect()) };

@@ -18,13 +18,12 @@ const LIST_PARTITION_REASSIGNMENTS_VERSION: i16 = 0;
 /// A partition whose replicas are being moved.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Reassignment {
-    /// The partition.
     pub at: TopicPartition,
     /// All its replicas now.
     pub replicas: Vec<i32>,
-    /// Those that come.
+    /// The replicas that are being added.
     pub adding: Vec<i32>,
-    /// Those that go.
+    /// The replicas that are being removed.
     pub removing: Vec<i32>,
 }
 
@@ -32,7 +31,7 @@ impl Client {
     /// All partitions whose replicas are being moved.
     ///
     /// # Errors
-    /// The broker's refusal, or nobody answered.
+    /// The broker's refusal, or no server answered.
     pub async fn list_reassignments(&self) -> Result<Vec<Reassignment>, ClientError> {
         let request = ListPartitionReassignmentsRequest { timeout_ms: self.timeout_ms(), topics: None };
         let answer = self.ask_any(&request, LIST_PARTITION_REASSIGNMENTS_VERSION, "listing reassignments").await?;
@@ -51,7 +50,8 @@ impl Client {
     /// a move and leaves them where they are.
     ///
     /// # Errors
-    /// The broker's refusal of the whole, or nobody answered. Each partition has its own result.
+    /// The broker's refusal of the whole request, or no server answered. Each partition has its own
+    /// result.
     pub async fn alter_reassignments(
         &self,
         wanted: &[(TopicPartition, Option<Vec<i32>>)],

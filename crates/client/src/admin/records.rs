@@ -1,5 +1,5 @@
-//! Reading a part of a partition with single requests, for tools that look around in it. A
-//! [`Consumer`](crate::Consumer) reads on and on instead.
+//! Reads a part of a partition with single requests, for tools that browse it. A
+//! [`Consumer`](crate::Consumer) reads continuously instead.
 
 use std::time::Duration;
 
@@ -32,9 +32,9 @@ pub struct ReadRequest {
 pub struct ReadRecords {
     /// The records from the first offset on. Markers of transactions are left out.
     pub records: Vec<ConsumerRecord>,
-    /// Where to read on.
+    /// The offset of the next read.
     pub next: i64,
-    /// Behind the last record that can be read.
+    /// The offset after the last record that can be read.
     pub end: i64,
 }
 
@@ -42,8 +42,8 @@ impl Client {
     /// Reads a part of a partition with one request to its leader.
     ///
     /// # Errors
-    /// `OFFSET_OUT_OF_RANGE` if the partition does not have the first offset, another refusal, a batch that cannot be
-    /// read, or nobody answered.
+    /// `OFFSET_OUT_OF_RANGE` if the partition does not have the first offset, another refusal, a
+    /// batch that cannot be read, or no server answered.
     pub async fn read_records(&self, at: &TopicPartition, read: ReadRequest) -> Result<ReadRecords, ClientError> {
         self.retried("reading records", async || {
             let seen = self.metadata();

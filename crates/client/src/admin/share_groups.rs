@@ -1,4 +1,4 @@
-//! Share groups (KIP-932): their members, how far they are, and where they go on.
+//! Share groups (KIP-932): their members and offsets.
 
 use std::collections::BTreeMap;
 
@@ -25,7 +25,7 @@ const DESCRIBE_OFFSETS_VERSION: i16 = 1;
 const ALTER_OFFSETS_VERSION: i16 = 0;
 const DELETE_OFFSETS_VERSION: i16 = 0;
 
-/// How far a share group is in a partition.
+/// The position of a share group in a partition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ShareOffset {
     /// The first record that is not finished; `None` before the group has begun to read.
@@ -39,7 +39,6 @@ pub struct ShareOffset {
 /// A share group with its epochs.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ShareGroupDescription {
-    /// The group.
     pub group: GroupDescription,
     /// Rises with each change of the group.
     pub epoch: i32,
@@ -53,7 +52,7 @@ impl Client {
     /// A share group with its members.
     ///
     /// # Errors
-    /// `GROUP_ID_NOT_FOUND`, another refusal, or nobody answered.
+    /// `GROUP_ID_NOT_FOUND`, another refusal, or no server answered.
     pub async fn describe_share_group(&self, group_id: &str) -> Result<ShareGroupDescription, ClientError> {
         let group_ids = vec![Str::copy_from(group_id)];
         let request = ShareGroupDescribeRequest { group_ids, include_authorized_operations: false };
@@ -67,10 +66,10 @@ impl Client {
         self.retried("describing a group", ask).await
     }
 
-    /// How far a share group is in the partitions that it reads.
+    /// The positions of a share group in the partitions that it reads.
     ///
     /// # Errors
-    /// `GROUP_ID_NOT_FOUND`, another refusal, or nobody answered.
+    /// `GROUP_ID_NOT_FOUND`, another refusal, or no server answered.
     pub async fn share_offsets(&self, group_id: &str) -> Result<BTreeMap<TopicPartition, ShareOffset>, ClientError> {
         let group = DescribeShareGroupOffsetsRequestGroup { group_id: Str::copy_from(group_id), topics: None };
         let request = DescribeShareGroupOffsetsRequest { groups: vec![group] };
@@ -99,10 +98,10 @@ impl Client {
         self.retried("reading offsets", ask).await
     }
 
-    /// Has a share group without members go on from other offsets.
+    /// Sets the offsets of a share group without members.
     ///
     /// # Errors
-    /// `NON_EMPTY_GROUP`, another refusal, for one partition at least, or nobody answered.
+    /// `NON_EMPTY_GROUP`, another refusal, for one partition at least, or no server answered.
     pub async fn alter_share_offsets(
         &self,
         group_id: &str,
@@ -139,7 +138,8 @@ impl Client {
     /// Makes a share group without members forget topics.
     ///
     /// # Errors
-    /// `NON_EMPTY_GROUP`, another refusal of the whole, or nobody answered. Each topic has its own result.
+    /// `NON_EMPTY_GROUP`, another refusal of the whole request, or no server answered. Each topic
+    /// has its own result.
     pub async fn delete_share_offsets(
         &self,
         group_id: &str,

@@ -11,7 +11,6 @@ use crate::{Client, ClientError};
 
 const DESCRIBE_VERSION: i16 = 1;
 
-/// A streams group.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct StreamsGroupDescription {
     /// Its name, the application's id.
@@ -24,20 +23,18 @@ pub struct StreamsGroupDescription {
     pub epoch: i32,
     /// The group's epoch for which tasks were assigned.
     pub assignment_epoch: i32,
-    /// How tasks are assigned; `None` where the broker does not tell.
+    /// How tasks are assigned; `None` if the broker does not report it.
     pub assignor: Option<String>,
     /// The topology's epoch.
     pub topology_epoch: i32,
     /// The parts of the topology.
     pub subtopologies: Vec<StreamsSubtopology>,
-    /// Its members.
     pub members: Vec<StreamsMember>,
 }
 
 /// A part of a topology that shares no data with others but through topics.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct StreamsSubtopology {
-    /// Its name.
     pub id: String,
     /// The topics that the application reads.
     pub source_topics: Vec<String>,
@@ -50,7 +47,6 @@ pub struct StreamsSubtopology {
 /// A member of a streams group.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct StreamsMember {
-    /// Its id.
     pub member_id: String,
     /// The epoch that it has reached.
     pub epoch: i32,
@@ -60,9 +56,9 @@ pub struct StreamsMember {
     pub process_id: String,
     /// Whether it uses the classic protocol.
     pub is_classic: bool,
-    /// What it does.
+    /// Its current tasks.
     pub tasks: StreamsTasks,
-    /// What it should do.
+    /// Its part of the target assignment.
     pub target: StreamsTasks,
 }
 
@@ -81,7 +77,7 @@ impl Client {
     /// A streams group with its members.
     ///
     /// # Errors
-    /// `GROUP_ID_NOT_FOUND`, another refusal, or nobody answered.
+    /// `GROUP_ID_NOT_FOUND`, another refusal, or no server answered.
     pub async fn describe_streams_group(&self, group_id: &str) -> Result<StreamsGroupDescription, ClientError> {
         let group_ids = vec![Str::copy_from(group_id)];
         let request = StreamsGroupDescribeRequest { group_ids, ..Default::default() };

@@ -28,14 +28,13 @@ const PARTITIONS_PER_ANSWER: i32 = 2_000;
 /// A topic to create.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct NewTopic {
-    /// Its name.
     pub name: String,
     /// How many partitions; `None` takes the cluster's default.
     pub partitions: Option<i32>,
     /// How many replicas of each; `None` takes the cluster's default.
     pub replication_factor: Option<i16>,
-    /// Brokers by hand for each partition, the preferred leader first; then the two above stay
-    /// `None`.
+    /// The brokers of each partition, the preferred leader first. If set, the two fields above must
+    /// be `None`.
     pub assignments: Vec<Vec<i32>>,
     /// Settings of the topic.
     pub configs: BTreeMap<String, String>,
@@ -51,10 +50,10 @@ pub struct EligibleLeaders {
 }
 
 impl Client {
-    /// Creates a topic. With `validate_only` it is only looked whether it could be.
+    /// Creates a topic. With `validate_only` it is only checked.
     ///
     /// # Errors
-    /// The broker's refusal, `TOPIC_ALREADY_EXISTS` for one, or nobody answered.
+    /// The broker's refusal, such as `TOPIC_ALREADY_EXISTS`, or no server answered.
     pub async fn create_topic(&self, topic: &NewTopic, validate_only: bool) -> Result<(), ClientError> {
         let by_hand = !topic.assignments.is_empty();
         let assignments = topic.assignments.iter().zip(0..);
@@ -79,10 +78,10 @@ impl Client {
     /// Deletes a topic.
     ///
     /// # Errors
-    /// The broker's refusal, `UNKNOWN_TOPIC_OR_PARTITION` for one, or nobody answered.
+    /// The broker's refusal, such as `UNKNOWN_TOPIC_OR_PARTITION`, or no server answered.
     pub async fn delete_topic(&self, name: &str) -> Result<(), ClientError> {
         let topic = DeleteTopicState { name: Some(Str::copy_from(name)), topic_id: Uuid::ZERO };
-        // Both shapes are filled: the version that is agreed on picks one.
+        // The form of the request depends on the negotiated version.
         let connection = self.any_connection().await?;
         let version = connection.version_of::<DeleteTopicsRequest>(DELETE_TOPICS_VERSION)?;
         let request = match version {
@@ -101,16 +100,16 @@ impl Client {
     /// Raises the number of a topic's partitions to `count`.
     ///
     /// # Errors
-    /// The broker's refusal, or nobody answered.
+    /// The broker's refusal, or no server answered.
     pub async fn create_partitions(&self, name: &str, count: i32) -> Result<(), ClientError> {
         self.create_partitions_on(name, count, &[]).await
     }
 
-    /// Raises the number of a topic's partitions to `count`. The new ones go to `assignments`,
-    /// brokers by hand for each of them, or where the cluster puts them if that is empty.
+    /// Raises the number of a topic's partitions to `count`. `assignments` has the brokers of each
+    /// new partition; if it is empty, the cluster chooses.
     ///
     /// # Errors
-    /// The broker's refusal, or nobody answered.
+    /// The broker's refusal, or no server answered.
     pub async fn create_partitions_on(
         &self,
         name: &str,
@@ -130,16 +129,16 @@ impl Client {
     /// Every topic there is, or the named ones, with their partitions.
     ///
     /// # Errors
-    /// Nobody answered.
+    /// No server answered.
     pub async fn describe_topics(&self, topics: Option<&[&str]>) -> Result<Metadata, ClientError> {
         let answer = self.retried("describing topics", async || self.metadata_of(topics).await).await?;
         Ok(Metadata::default().merge(&answer))
     }
 
-    /// The eligible leaders of each partition of topics; `None` if the server does not tell.
+    /// The eligible leaders of each partition of topics; `None` if the server does not report it.
     ///
     /// # Errors
-    /// Nobody answered.
+    /// No server answered.
     pub async fn describe_eligible_leaders(
         &self,
         topics: &[&str],
@@ -166,7 +165,7 @@ impl Client {
                     all.insert((name.clone(), partition.partition_index), leaders);
                 }
             }
-            // A cursor that does not move would be asked for ever.
+            // A cursor that does not advance would make this loop forever.
             match answer.next_cursor {
                 Some(next) if request.cursor.as_ref() != Some(&next) => request.cursor = Some(next),
                 _ => return Ok(Some(all)),

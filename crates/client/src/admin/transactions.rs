@@ -35,7 +35,6 @@ pub struct TransactionFilter {
 /// One transactional id in a list.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct TransactionListing {
-    /// The transactional id.
     pub transactional_id: String,
     /// The broker that coordinates it.
     pub coordinator: i32,
@@ -52,7 +51,6 @@ pub struct TransactionDescription {
     pub coordinator: i32,
     /// Its producer.
     pub producer_id: i64,
-    /// The producer's epoch.
     pub producer_epoch: i16,
     /// Kafka's name for its state.
     pub state: String,
@@ -67,13 +65,9 @@ pub struct TransactionDescription {
 /// A transaction to abort in one partition.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct AbortedTransaction {
-    /// The partition.
     pub at: TopicPartition,
-    /// The producer.
     pub producer_id: i64,
-    /// The producer's epoch.
     pub producer_epoch: i16,
-    /// The coordinator's epoch.
     pub coordinator_epoch: i32,
 }
 
@@ -111,7 +105,7 @@ impl Client {
     /// What the coordinator of a transactional id knows of it.
     ///
     /// # Errors
-    /// `TRANSACTIONAL_ID_NOT_FOUND`, another refusal, or nobody answered.
+    /// `TRANSACTIONAL_ID_NOT_FOUND`, another refusal, or no server answered.
     pub async fn describe_transaction(&self, transactional_id: &str) -> Result<TransactionDescription, ClientError> {
         let request = DescribeTransactionsRequest { transactional_ids: vec![Str::copy_from(transactional_id)] };
         let ask = async || {
@@ -128,7 +122,7 @@ impl Client {
     /// Aborts a transaction in one partition whose coordinator has forgotten it.
     ///
     /// # Errors
-    /// The broker's refusal, or nobody answered.
+    /// The broker's refusal, or no server answered.
     pub async fn abort_transaction(&self, aborted: &AbortedTransaction) -> Result<(), ClientError> {
         let results = self
             .ask_leaders([aborted.at.clone()], async |connection: Arc<Connection>, _: Vec<TopicPartition>| {
@@ -159,11 +153,11 @@ impl Client {
         results.into_values().next().unwrap_or_else(|| Err(self.silent("WriteTxnMarkers")))
     }
 
-    /// Ends the open transaction of a transactional id and shuts its producer out, by taking its
-    /// place.
+    /// Ends the open transaction of a transactional id and fences its producer, by starting a new
+    /// epoch.
     ///
     /// # Errors
-    /// The broker's refusal, or nobody answered.
+    /// The broker's refusal, or no server answered.
     pub async fn fence_producer(&self, transactional_id: &str) -> Result<(), ClientError> {
         let request = InitProducerIdRequest {
             transactional_id: Some(Str::copy_from(transactional_id)),

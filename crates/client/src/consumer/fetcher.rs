@@ -176,7 +176,7 @@ impl Fetcher {
                 for (at, code, offset) in offsets {
                     let Some(partition) = self.assigned.get_mut(&at) else { continue };
                     match code {
-                        // No record is as young as was asked for.
+                        // No record is as recent as the requested time.
                         ErrorCode::None if offset < 0 => partition.reset(StartAt::Latest),
                         ErrorCode::None => {
                             partition.position = Position::Offset(offset);

@@ -3,9 +3,9 @@ use std::time::Duration;
 /// Where to start reading a partition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum StartAt {
-    /// The first record there is.
+    /// The first record in the log.
     Earliest,
-    /// What comes from now on.
+    /// The end of the log.
     Latest,
     /// The first record that is at most this old, or the end if there is none.
     Within(Duration),
@@ -16,19 +16,19 @@ pub enum StartAt {
 /// What to do when the wanted offset does not exist any more or not yet (`auto.offset.reset`).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum OffsetReset {
-    /// Go on with the first record there is.
+    /// Continue at the first record in the log.
     Earliest,
-    /// Go on with what comes from now on.
+    /// Continue at the end of the log.
     #[default]
     Latest,
-    /// Go on with the first record that is at most this old (KIP-1106).
+    /// Continue at the first record that is at most this old (KIP-1106).
     Within(Duration),
     /// End with an error.
     Fail,
 }
 
 impl OffsetReset {
-    /// Where reading goes on; `None` for `Fail`.
+    /// Where reading continues; `None` for `Fail`.
     pub fn start(self) -> Option<StartAt> {
         match self {
             OffsetReset::Earliest => Some(StartAt::Earliest),

@@ -8,7 +8,7 @@ use crate::record::now_ms;
 const EARLIEST_TIMESTAMP: i64 = -2;
 const LATEST_TIMESTAMP: i64 = -1;
 
-/// An assigned partition: where reading stands.
+/// An assigned partition and its read position.
 #[derive(Debug, Clone)]
 pub(super) struct AssignedPartition {
     pub at: TopicPartition,

@@ -81,13 +81,13 @@ impl GroupConsumer {
         }
     }
 
-    /// The member id and generation that the last records belong to. Another pair means another
+    /// The member id and generation that the last records belong to. They change with each new
     /// assignment.
     pub fn place(&self) -> (&str, i32) {
         (&self.membership.member_id, self.membership.generation_id)
     }
 
-    /// The same, to commit offsets in a transaction.
+    /// The member's identity, for committing offsets in a transaction.
     pub fn group_metadata(&self) -> GroupMetadata {
         GroupMetadata {
             group_id: self.options.group_id.clone(),
@@ -206,7 +206,8 @@ impl GroupConsumer {
     /// An error that another attempt does not solve.
     pub async fn commit(&mut self) -> Result<(), ClientError> {
         self.commit_at = Instant::now() + self.options.auto_commit_interval;
-        // The log's end moves. Without its start, a partition's next owner would skip what came since.
+        // Start offsets are committed too. The log's end moves, so without them a partition's next
+        // owner would skip the records written since.
         if self.options.auto_commit && self.consumer_options.offset_reset != OffsetReset::Earliest {
             for (at, start) in self.consumer.iter().flat_map(Consumer::starts) {
                 self.positions.entry(at).or_insert(start);

@@ -19,15 +19,15 @@ pub struct GroupOptions {
     pub protocol: GroupProtocol,
     /// A name that outlives restarts (`group.instance.id`, KIP-345).
     pub instance_id: Option<String>,
-    /// Silence after which the group goes on without this member (`session.timeout.ms`).
+    /// How long the member may be silent before the group removes it (`session.timeout.ms`).
     pub session_timeout: Duration,
-    /// How often it says that it is there (`heartbeat.interval.ms`).
+    /// How often the member sends heartbeats (`heartbeat.interval.ms`).
     pub heartbeat_interval: Duration,
     /// How long the others wait for it when the group changes (`max.poll.interval.ms`).
     pub rebalance_timeout: Duration,
     /// Whether what was read is committed without asking (`enable.auto.commit`).
     pub auto_commit: bool,
-    /// How often (`auto.commit.interval.ms`).
+    /// How often offsets are committed automatically (`auto.commit.interval.ms`).
     pub auto_commit_interval: Duration,
 }
 

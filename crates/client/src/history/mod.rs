@@ -27,9 +27,7 @@ pub enum Outcome {
 /// A record that a reader got.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Found {
-    /// Its partition.
     pub partition: i32,
-    /// Its offset.
     pub offset: i64,
     /// The text that its sender made unique.
     pub name: String,

@@ -29,20 +29,21 @@ impl Reads {
         self.committed.clone()
     }
 
-    /// A member got an assignment. `floor` was taken before. Returns the number of this reading.
+    /// Notes that a member got an assignment. `floor` must be taken before it joined. Returns the
+    /// number of this reading.
     pub fn begin(&mut self, floor: CommitFloor) -> usize {
         self.readings.push(Reading { floor, given: Vec::new() });
         self.readings.len() - 1
     }
 
-    /// A member got a record in this reading.
+    /// Notes a record that a member got in this reading.
     pub fn give(&mut self, reading: usize, record: Found) {
         if let Some(reading) = self.readings.get_mut(reading) {
             reading.given.push(record);
         }
     }
 
-    /// A commit was acknowledged.
+    /// Notes an acknowledged commit.
     pub fn commit(&mut self, partition: i32, offset: i64) {
         let committed = self.committed.entry(partition).or_insert(offset);
         *committed = (*committed).max(offset);

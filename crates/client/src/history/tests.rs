@@ -73,7 +73,7 @@ fn unknown_outcomes_are_counted_apart_and_refused_ones_must_not_be_there() {
     assert!(history.judge(&there).is_clean());
     assert_eq!(history.indeterminate(&there), Indeterminate { present: 1, absent: 1 });
     assert_eq!(history.judge(&found(&["a", "d"])).phantoms, owned(&["d"]));
-    // An unknown outcome may turn out well, but only once.
+    // A record with an unknown outcome may be in the log, but only once.
     assert_eq!(history.judge(&found(&["a", "b", "b"])).duplicated, owned(&["b"]));
 }
 
@@ -110,7 +110,7 @@ fn polls_neither_go_back_nor_skip() {
     assert_eq!(back, Verdict { nonmonotonic_polls: owned(&["b"]), ..Verdict::default() });
     let skip = history_of_readers(&[log[0].clone(), log[2].clone()]).judge(&log);
     assert_eq!((skip.skipped_polls, skip.unread), (owned(&["c"]), owned(&["b"])));
-    // A hole in the log itself is nobody's skip.
+    // A gap in the log itself is not a skipped poll.
     let holed = [at(0, 0, "a"), at(0, 5, "b"), at(0, 6, "c")];
     assert!(history_of_readers(&holed).judge(&holed).is_clean());
 }

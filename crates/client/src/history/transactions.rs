@@ -41,7 +41,7 @@ impl TransactionHistory {
         TransactionNumber(self.transactions.len() - 1)
     }
 
-    /// A record is about to be sent.
+    /// Notes a record that is about to be sent.
     pub fn send(&mut self, transaction: TransactionNumber, partition: i32, name: impl Into<String>) {
         self.transactions[transaction.0].records.push((partition, name.into()));
     }
@@ -51,7 +51,7 @@ impl TransactionHistory {
         self.transactions[transaction.0].outcome = outcome;
     }
 
-    /// A `read_committed` reader got a record.
+    /// Notes a record that a `read_committed` reader got.
     pub fn give(&mut self, record: Found) {
         self.given.push(record);
     }

@@ -6,16 +6,15 @@ use tokio::sync::oneshot;
 
 use crate::ClientError;
 
-/// Where an acknowledged record stands.
+/// The position of an acknowledged record.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Acked {
-    /// The partition.
     pub partition: i32,
     /// The record's offset; `None` with acks=0, or where the broker only said that it has the batch already.
     pub offset: Option<i64>,
 }
 
-/// The fate of one record: resolves when it is acknowledged or given up.
+/// The outcome of one record: resolves when it is acknowledged or given up.
 #[derive(Debug)]
 pub struct Delivery {
     settled: oneshot::Receiver<Result<Acked, ClientError>>,

@@ -27,7 +27,7 @@ pub(crate) struct TransactionalIdentity {
 }
 
 impl TransactionalIdentity {
-    /// Nothing was given out yet.
+    /// An identity without a producer id yet.
     pub fn new(transactional_id: &str) -> TransactionalIdentity {
         let none = Identity { id: ProducerId::NONE, epoch: ProducerEpoch::NONE };
         let current = Arc::new(std::sync::Mutex::new((none, false)));
@@ -53,8 +53,8 @@ impl TransactionalIdentity {
     }
 }
 
-/// Where the partitions of one producer get their producer id: all the same one, until a partition needs a new one
-/// because the fate of a batch under the old one will never be known.
+/// Provides the producer ids of one producer's partitions. All share one id, until a partition
+/// needs a new one because the outcome of a batch under the old one is unknown.
 #[derive(Debug)]
 pub(super) struct IdentitySource {
     client: Client,

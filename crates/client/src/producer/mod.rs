@@ -1,6 +1,7 @@
-//! An idempotent producer (KIP-98). Each partition has a task of its own that keeps one batch on the way at a time and
-//! repeats it, under the same producer id and sequence, until the leader of the day has acknowledged it: so records of
-//! a partition stay in order and stand there once, whichever broker dies.
+//! An idempotent producer (KIP-98). Each partition has its own task, which keeps one batch in
+//! flight and repeats it with the same producer id and sequence until the current leader
+//! acknowledges it. So a partition's records stay in order and are written once, whichever broker
+//! dies.
 
 mod delivery;
 mod identity;
@@ -50,7 +51,7 @@ impl Producer {
         Producer { client, options, identities, transactions: None, state: Mutex::default() }
     }
 
-    /// One whose records belong to the transactions of this identity.
+    /// A producer whose records belong to the transactions of this identity.
     pub(crate) fn in_transactions(
         client: Client,
         options: ProducerOptions,
@@ -121,7 +122,7 @@ impl Producer {
         queue
     }
 
-    /// Gives up what is not acknowledged. It may be written all the same.
+    /// Gives up all unacknowledged records. They may still be written.
     pub(crate) async fn stop_sending(&self) {
         let mut state = self.state.lock().await;
         state.queues.clear();

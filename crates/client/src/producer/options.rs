@@ -4,14 +4,14 @@ use raftsman_records::Compression;
 
 use crate::Partitioner;
 
-/// Whose word counts for an acknowledgement (`acks`).
+/// Which replicas must have a record before it is acknowledged (`acks`).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Acks {
-    /// Nobody's: sent is acknowledged.
+    /// None: a record counts as acknowledged once it is sent.
     None,
-    /// The leader's alone.
+    /// Only the leader.
     Leader,
-    /// All in-sync replicas'.
+    /// All in-sync replicas.
     #[default]
     All,
 }
@@ -30,7 +30,7 @@ impl Acks {
 /// How a producer sends. The names in brackets are those of Kafka's own producer.
 #[derive(Debug, Clone)]
 pub struct ProducerOptions {
-    /// Whose word counts (`acks`).
+    /// Which replicas must have a record (`acks`).
     pub acks: Acks,
     /// Whether brokers drop repeated batches (`enable.idempotence`); only with [`Acks::All`].
     pub is_idempotent: bool,

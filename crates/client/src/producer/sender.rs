@@ -28,7 +28,7 @@ pub(super) struct Queued {
     pub record: ProducerRecord,
     pub timestamp_ms: i64,
     pub settle: oneshot::Sender<Result<Acked, ClientError>>,
-    /// Told once the record is given up.
+    /// Gets the error if the record is given up.
     pub failures: Option<mpsc::Sender<ClientError>>,
 }
 
@@ -43,19 +43,21 @@ pub(super) struct PartitionSender {
     /// A record that did not fit in the batch before.
     held: Option<Queued>,
     identity: Option<Identity>,
-    /// A batch of unknown fate went out under the shared identity: its sequences are spent.
+    /// Whether a batch with an unknown outcome was sent under the shared identity, so that its
+    /// sequence numbers cannot be used again.
     needs_fresh_identity: bool,
     /// The sequence of the next record.
     sequence: i32,
     transactions: Option<TransactionalIdentity>,
-    /// An epoch in which a batch was given up: the sequences behind it cannot be used.
+    /// An epoch in which a batch was given up. Later sequence numbers of it cannot be used.
     spent: Option<Identity>,
 }
 
 /// What an attempt to send a batch means for the next one.
 enum Attempt {
     Acked(Option<i64>),
-    /// Not appended, or unknown whether: the same batch again, at once if the new leader is known.
+    /// The batch was not appended, or that is unknown. It is sent again, at once if the new leader
+    /// is known.
     Again {
         error: ClientError,
         at_once: bool,
@@ -147,7 +149,7 @@ impl PartitionSender {
         Some(batch)
     }
 
-    /// Sends one batch until it is acknowledged; answers the offset of its first record.
+    /// Sends one batch until it is acknowledged. Returns the offset of its first record.
     async fn deliver(&mut self, batch: &[Queued]) -> Result<Option<i64>, ClientError> {
         let (size, most) = (batch[0].record.size_in_bytes(), self.options.max_request_bytes);
         if size > most {
@@ -276,7 +278,7 @@ impl PartitionSender {
         let error = || self.error(&partition);
         match code {
             ErrorCode::None => Attempt::Acked((partition.base_offset >= 0).then_some(partition.base_offset)),
-            // It stands there from an earlier try whose answer was lost.
+            // An earlier attempt appended the batch, and its answer was lost.
             ErrorCode::DuplicateSequenceNumber => Attempt::Acked(None),
             ErrorCode::UnknownProducerId if attempts == 0 && self.transactions.is_none() => Attempt::Forgotten(error()),
             ErrorCode::NotLeaderOrFollower | ErrorCode::FencedLeaderEpoch => {
@@ -304,7 +306,7 @@ impl PartitionSender {
     async fn look_again(&self, seen: u64, code: ErrorCode) -> Attempt {
         let what = || format!("records for {}-{}", self.topic, self.partition);
         let error = ClientError::server(code.code(), None, what);
-        // A failed refresh is one more reason to pause; the next attempt meets it again.
+        // After a failed refresh the sender pauses too; the next attempt refreshes again.
         match self.client.refresh(seen, &[&self.topic]).await {
             Ok(_) => Attempt::Again { error, at_once: false },
             Err(error) => Attempt::Again { error, at_once: false },

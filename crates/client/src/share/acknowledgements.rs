@@ -5,14 +5,14 @@ use raftsman_types::TopicIdPartition;
 /// Kafka's number for an offset without a record.
 const GAP: i8 = 0;
 
-/// What has become of a record.
+/// A member's verdict on a record.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Acknowledgement {
-    /// It was processed.
+    /// The record was processed.
     Accept,
-    /// Someone else should have it.
+    /// The record should be delivered again.
     Release,
-    /// Nobody can process it.
+    /// The record cannot be processed.
     Reject,
 }
 
@@ -52,7 +52,7 @@ impl Acknowledgements {
         self.0.keys()
     }
 
-    /// What is said of a partition's records, as requests have it.
+    /// A partition's acknowledgements as ranges, the form that requests have.
     pub fn runs(&self, at: &TopicIdPartition) -> Vec<Run> {
         let mut runs: Vec<Run> = Vec::new();
         for (offset, acknowledgement) in self.0.get(at).into_iter().flatten() {
@@ -65,7 +65,7 @@ impl Acknowledgements {
         runs
     }
 
-    /// All that concerns records, in order.
+    /// The acknowledgements of records in order, without the gaps.
     pub fn into_records(self) -> impl Iterator<Item = (TopicIdPartition, i64, Acknowledgement)> {
         self.0.into_iter().flat_map(|(at, offsets)| {
             offsets.into_iter().filter_map(move |(offset, said)| said.map(|said| (at, offset, said)))

@@ -1,4 +1,4 @@
-//! What a member makes of answers.
+//! How a member handles the answers of brokers.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -18,7 +18,7 @@ use crate::consumer::records_of;
 type Refusals = BTreeMap<TopicIdPartition, ClientError>;
 
 impl ShareConsumer {
-    /// Takes an answer in. Returns the records in it.
+    /// Handles an answer. Returns the records in it.
     ///
     /// # Errors
     /// An error that another attempt does not solve.
@@ -68,7 +68,8 @@ impl ShareConsumer {
         Ok(Vec::new())
     }
 
-    /// The session with a broker is over: nobody knows whether its last acknowledgements count.
+    /// Drops the session with a broker. It is unknown whether its last acknowledgements were
+    /// applied.
     pub(super) fn lose_session(&mut self, broker: i32, error: &ClientError) {
         // The broker may be gone, and others lead its partitions.
         self.metadata.is_needed = true;
@@ -117,7 +118,7 @@ impl ShareConsumer {
         Ok(records)
     }
 
-    /// Another broker leads a partition, or it is gone.
+    /// Requests new metadata and pauses the session, because a partition has moved or is gone.
     fn look_again(&mut self, broker: i32, error: ClientError) -> Result<(), ClientError> {
         self.metadata.is_needed = true;
         let rests_until = Instant::now() + self.pause();

@@ -17,13 +17,13 @@ const JOINING: i32 = 0;
 /// The epoch with which it leaves.
 const LEAVING: i32 = -1;
 
-/// What the group's coordinator knows of a member, and the member of the group.
+/// A member's side of its membership in the group.
 #[derive(Debug)]
 pub(super) struct Membership {
     id: String,
     epoch: i32,
     assignment: BTreeSet<TopicIdPartition>,
-    /// Whether the group may have the member.
+    /// Whether the coordinator may know this member.
     may_be_known: bool,
     /// When the next heartbeat is sent.
     pub due: Instant,
@@ -64,7 +64,7 @@ impl Membership {
         self.may_be_known.then(|| self.heartbeat(group, &[]))
     }
 
-    /// Takes an answer in.
+    /// Handles the answer to a heartbeat.
     ///
     /// # Errors
     /// The coordinator refuses the member for good.

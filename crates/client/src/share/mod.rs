@@ -1,7 +1,9 @@
-//! A member of a share group (KIP-932): it gets records that no other member has, and says what has become of each.
+//! A member of a share group (KIP-932): it gets records that no other member has, and acknowledges
+//! each.
 //!
-//! [`ShareConsumer::poll`] does all the work; nothing runs between its calls but requests that were sent. Reading order:
-//! [`ShareConsumer`], `membership` (heartbeats), `session` (one for each broker), `acknowledgements`.
+//! [`ShareConsumer::poll`] does all the work; nothing runs between its calls but requests that were
+//! sent. Reading order: [`ShareConsumer`], `membership` (heartbeats), `session` (one for each
+//! broker), `acknowledgements`.
 
 mod acknowledgements;
 mod answer;
@@ -58,9 +60,8 @@ impl Default for ShareOptions {
 /// A record that this member holds.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ShareRecord {
-    /// The record.
     pub record: ConsumerRecord,
-    /// How often it was delivered, with this time.
+    /// How often it was delivered, including this delivery.
     pub deliveries: i16,
     holder: AcquiringSession,
 }
@@ -73,16 +74,15 @@ struct AcquiringSession {
     at: TopicIdPartition,
 }
 
-/// What has become of an acknowledgement.
+/// The outcome of an acknowledgement.
 #[derive(Debug, Clone)]
 pub struct Settled {
-    /// Where the record is.
+    /// The record's partition.
     pub partition: TopicPartition,
-    /// Its offset.
     pub offset: i64,
-    /// What was said of it.
+    /// The acknowledgement that was sent.
     pub acknowledgement: Acknowledgement,
-    /// Why it may not count. `None` if it is stored.
+    /// Why it may not have been applied. `None` if it is stored.
     pub error: Option<ClientError>,
 }
 
@@ -154,7 +154,8 @@ impl ShareConsumer {
         }
     }
 
-    /// Says what has become of a record. The next call of [`poll`](Self::poll) or [`close`](Self::close) sends it.
+    /// Acknowledges a record. The next call of [`poll`](Self::poll) or [`close`](Self::close) sends
+    /// it.
     pub fn acknowledge(&mut self, record: &ShareRecord, acknowledgement: Acknowledgement) {
         let (holder, offset) = (record.holder, record.record.offset);
         let session = self.sessions.get_mut(&holder.broker).filter(|session| session.id() == holder.session);
@@ -170,16 +171,17 @@ impl ShareConsumer {
         }
     }
 
-    /// What has become of acknowledgements since the last call.
+    /// The outcomes of acknowledgements since the last call.
     pub fn settled(&mut self) -> Vec<Settled> {
         std::mem::take(&mut self.settled)
     }
 
-    /// Sends the last acknowledgements and leaves the group. Other members get records that were not acknowledged. Returns what
-    /// has become of acknowledgements since the last call of [`settled`](Self::settled).
+    /// Sends the last acknowledgements and leaves the group. Other members get records that were
+    /// not acknowledged. Returns the outcomes of acknowledgements since the last call of
+    /// [`settled`](Self::settled).
     pub async fn close(mut self) -> Vec<Settled> {
         let deadline = Instant::now() + CLOSING;
-        // A request that is still under way would acquire records for nobody.
+        // A request that is still under way would acquire records that are never processed.
         self.finish_requests(deadline).await;
         let member = self.membership.id();
         for (broker, session) in &mut self.sessions {

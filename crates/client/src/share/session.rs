@@ -23,7 +23,7 @@ const RECORD_LIMIT: i8 = 1;
 #[derive(Debug)]
 pub(super) struct Session {
     id: u64,
-    /// The next request's.
+    /// The epoch of the next request.
     epoch: i32,
     partitions: BTreeSet<TopicIdPartition>,
     waiting: Acknowledgements,
@@ -48,7 +48,7 @@ impl Session {
         }
     }
 
-    /// Tells this session from earlier ones with the same broker.
+    /// Distinguishes this session from earlier ones with the same broker.
     pub fn id(&self) -> u64 {
         self.id
     }
@@ -153,7 +153,8 @@ impl Session {
         std::mem::take(&mut self.sent)
     }
 
-    /// The session is over, and what was acquired in it belongs to others. Returns the acknowledgements that nobody has answered.
+    /// Drops the session; other members will get its records. Returns the acknowledgements without
+    /// an answer: those sent and those still waiting.
     pub fn lose(&mut self, rests_until: Instant) -> [Acknowledgements; 2] {
         let (sent, waiting) = (std::mem::take(&mut self.sent), std::mem::take(&mut self.waiting));
         *self = Session { id: self.id + 1, rests_until, ..Session::new(rests_until) };

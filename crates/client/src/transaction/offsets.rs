@@ -21,7 +21,6 @@ const COMMIT_PLAIN_VERSION: i16 = 4;
 /// A group, and the member that read its records. Offsets of a member that was replaced meanwhile are refused.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct GroupMetadata {
-    /// The group.
     pub group_id: String,
     /// Its generation; -1 for a consumer that assigned itself partitions.
     pub generation_id: i32,

@@ -5,7 +5,7 @@ use crate::ProducerOptions;
 /// Settings of a transactional producer. The names in brackets are those of Kafka's own producer.
 #[derive(Debug, Clone)]
 pub struct TransactionOptions {
-    /// Of all producers with this name only the newest can write (`transactional.id`).
+    /// The name under which only the newest producer can write (`transactional.id`).
     pub transactional_id: String,
     /// How long a transaction may be open before its coordinator aborts it (`transaction.timeout.ms`).
     pub timeout: Duration,

@@ -16,7 +16,7 @@ pub struct TransactionalProducer {
     state: LastTransaction,
 }
 
-/// What the coordinator may think of the last transaction.
+/// The state that the last transaction may have at the coordinator.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum LastTransaction {
     /// It is over.
@@ -26,10 +26,11 @@ enum LastTransaction {
 }
 
 impl TransactionalProducer {
-    /// Takes over a transactional id. Its earlier producers can no longer write, and what they left open is aborted.
+    /// Takes over a transactional id. Its earlier producers can no longer write, and what they left
+    /// open is aborted.
     ///
     /// # Errors
-    /// The brokers refuse the transactional id or the timeout, or nobody answered in time.
+    /// The brokers refuse the transactional id or the timeout, or no server answered in time.
     pub async fn start(client: Client, options: TransactionOptions) -> Result<TransactionalProducer, ClientError> {
         let timeout_ms = i32::try_from(options.timeout.as_millis()).unwrap_or(i32::MAX);
         let session = Session::begin(client.clone(), &options.transactional_id, timeout_ms).await?;
@@ -65,7 +66,8 @@ impl TransactionalProducer {
         }
         let needs_epoch = match self.session.end(false).await {
             Ok(()) => !is_settled && !self.session.identity.has_epochs(),
-            // The coordinator knows of no open one: it was ended before, or nothing of it arrived.
+            // The coordinator knows no open transaction: it was ended before, or nothing of it
+            // arrived.
             Err(error) if error.code() == Some(ErrorCode::InvalidTxnState) => true,
             Err(error) => return Err(error),
         };
@@ -84,7 +86,7 @@ pub struct Transaction<'a> {
     /// The partitions that the coordinator was told of.
     partitions: BTreeSet<TopicPartition>,
     is_started: bool,
-    /// Every record on its way has a clone.
+    /// Each record in flight holds a clone.
     failures: mpsc::Sender<ClientError>,
     failed: mpsc::Receiver<ClientError>,
 }

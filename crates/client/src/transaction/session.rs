@@ -24,7 +24,7 @@ const TRANSACTION_VERSION: &str = "transaction.version";
 /// From this level of `transaction.version` on each transaction has an epoch of its own.
 const EPOCHS_FROM: i16 = 2;
 
-/// A producer's dealings with the coordinator of its transactional id.
+/// A producer's requests to the coordinator of its transactional id.
 #[derive(Debug)]
 pub(super) struct Session {
     pub client: Client,
@@ -50,7 +50,7 @@ impl Session {
         Ok(session)
     }
 
-    /// Gets an epoch that nothing was sent in.
+    /// Gets a new epoch.
     pub async fn renew(&mut self) -> Result<(), ClientError> {
         let Identity { id, epoch } = self.identity.current();
         let request = InitProducerIdRequest {
@@ -115,7 +115,8 @@ impl Session {
         Ok(())
     }
 
-    /// Asks the coordinator until it answers without an error that passes. `code` finds the error in the answer.
+    /// Asks the coordinator until it answers without a retriable error. `code` finds the error in
+    /// the answer.
     pub async fn ask<R: Request>(
         &mut self,
         request: &R,
