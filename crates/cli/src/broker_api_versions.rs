@@ -22,7 +22,6 @@ pub struct BrokerApiVersionsArguments {
     pub connection: ConnectionArguments,
 }
 
-/// Runs the command.
 pub fn run(arguments: &BrokerApiVersionsArguments) -> Result<ExitCode, Failure> {
     arguments.connection.run("admin", async |client| {
         for broker in client.describe_topics(Some(&[])).await?.brokers.values() {

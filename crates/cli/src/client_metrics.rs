@@ -47,7 +47,6 @@ pub struct ClientMetricsArguments {
     pub r#match: Option<String>,
 }
 
-/// Runs the command.
 pub fn run(arguments: &ClientMetricsArguments) -> Result<ExitCode, Failure> {
     let name = match (&arguments.name, arguments.generate_name) {
         (Some(name), _) => Some(name.clone()),

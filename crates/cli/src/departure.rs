@@ -1,4 +1,5 @@
-//! What it means that a broker leaves, for `raftsman balance --drain` and `kafka-cluster unregister`.
+//! Warnings about a broker that leaves, for `raftsman balance --drain` and
+//! `kafka-cluster unregister`.
 
 use raftsman_client::{Client, Metadata};
 

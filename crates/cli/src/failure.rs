@@ -28,7 +28,7 @@ pub enum Failure {
     /// The program that reads the output has closed it, as `head` does. This is no error.
     #[error("standard output is closed")]
     OutputClosed,
-    /// What a command found out, in its own words.
+    /// Any other failure, with the command's own message.
     #[error("{0}")]
     Said(String),
 }

@@ -40,7 +40,6 @@ pub struct GetOffsetsArguments {
     pub offsets: Option<String>,
 }
 
-/// Runs the command.
 pub fn run(arguments: &GetOffsetsArguments) -> Result<ExitCode, Failure> {
     let wanted = point(&arguments.time)?;
     let rules = arguments.rules()?;

@@ -34,7 +34,6 @@ pub struct GroupsArguments {
     pub streams: bool,
 }
 
-/// Runs the command.
 pub fn run(arguments: &GroupsArguments) -> Result<ExitCode, Failure> {
     arguments.connection.run("admin", async |client| {
         let mut groups = client.list_groups(&[], &[]).await?;

@@ -94,7 +94,7 @@ pub fn words(called: impl Iterator<Item = OsString>) -> Vec<OsString> {
     let program = words.first().map(|path| tool_name(path)).unwrap_or_default();
     if is_tool(&root, &program) && program != root.get_name() {
         words.insert(1, program.into());
-        // Help and errors name the program so.
+        // Help and error texts show this name.
         words[0] = root.get_name().into();
     } else if let Some(name) = words.get(1).map(|word| tool_name(word)).filter(|name| is_tool(&root, name)) {
         words[1] = name.into();
@@ -119,7 +119,7 @@ pub fn words(called: impl Iterator<Item = OsString>) -> Vec<OsString> {
             *word = format!("{other}{value}").into();
             continue;
         }
-        // Word processors and web pages make a longer dash of two.
+        // Word processors and web pages turn two hyphens into a dash.
         let name = flag.trim_start_matches(['-', '–', '—']);
         if name.len() < flag.len()
             && name.len() > 1
@@ -173,7 +173,7 @@ pub fn refuse(error: &clap::Error, words: &[OsString]) -> ExitCode {
     match error.get(ContextKind::InvalidSubcommand) {
         Some(ContextValue::String(unknown)) => complain!("{}", unknown_command(unknown)),
         _ => {
-            // Nobody may be there to read it any more.
+            // The output may be closed already.
             let _ = error.print();
         }
     }

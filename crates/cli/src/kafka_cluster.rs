@@ -40,7 +40,6 @@ pub enum ClusterCommand {
     },
 }
 
-/// Runs the command.
 pub fn run(arguments: &KafkaClusterArguments) -> Result<ExitCode, Failure> {
     arguments.connection.run("admin", async |client| {
         match arguments.command {

@@ -1,4 +1,4 @@
-//! `raftsman kafka-leader-election`: elections by hand, with Kafka's flags.
+//! `raftsman kafka-leader-election`: starts leader elections, with Kafka's flags.
 
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -70,7 +70,6 @@ impl LeaderElectionArguments {
     }
 }
 
-/// Runs the command.
 pub fn run(arguments: &LeaderElectionArguments) -> Result<ExitCode, Failure> {
     arguments.connection.servers()?;
     let election = arguments.election()?;

@@ -1,15 +1,15 @@
 use std::fmt;
 use std::io::{self, ErrorKind, Write, stderr, stdout};
 
-/// Prints a line, as `println!` does; but a reader that went away (a closed pipe, `head` for one)
-/// ends nothing: what the command does, and its exit code, still count.
+/// Prints a line like `println!`, but does not panic if the pipe is closed, for example by `head`:
+/// the command's work and exit code still count.
 macro_rules! say {
     ($($text:tt)*) => {
         $crate::output::say_line(format_args!($($text)*))
     };
 }
 
-/// Prints a line to standard error, as `eprintln!` does, but without an end where nobody reads it.
+/// Prints a line to standard error like `eprintln!`, but does not panic if it is closed.
 macro_rules! complain {
     ($($text:tt)*) => {
         $crate::output::complain_line(format_args!($($text)*))
@@ -18,14 +18,14 @@ macro_rules! complain {
 
 pub(crate) use {complain, say};
 
-/// What [`say`] stands for. What cannot be written for another reason is said on standard error.
+/// The function behind [`say`]. Errors other than a closed pipe are reported on standard error.
 pub(crate) fn say_line(text: fmt::Arguments<'_>) {
     if let Err(error) = unless_closed(writeln!(stdout().lock(), "{text}")) {
         complain!("cannot write to standard output: {error}");
     }
 }
 
-/// What [`complain`] stands for. There is nobody left to tell that it cannot be written.
+/// The function behind [`complain`]. Errors are ignored, because there is nowhere to report them.
 pub(crate) fn complain_line(text: fmt::Arguments<'_>) {
     let _ = writeln!(stderr().lock(), "{text}");
 }

@@ -55,7 +55,7 @@ pub fn start(arguments: ServerStartArguments, log_level: Option<&str>) -> Result
     let mut node = Command::new(program);
     node.args(log_level.map(|level| format!("--log-level={level}"))).arg("server").arg(properties);
     node.args(overrides.iter().flat_map(|(key, value)| ["--override".to_owned(), format!("{key}={value}")]));
-    // A group of its own: Ctrl-C and the end of the terminal are not for it.
+    // The node gets its own process group, so that Ctrl-C and a closed terminal do not reach it.
     node.stdin(Stdio::null()).stdout(log).stderr(errors).process_group(0);
     node.spawn().map_err(Failure::system("cannot start a node"))?;
     Ok(ExitCode::SUCCESS)
@@ -69,7 +69,8 @@ pub fn stop(arguments: &ServerStopArguments) -> Result<ExitCode, Failure> {
     for id in ids.filter(|id| is_wanted(*id, arguments)) {
         let Some(pid) = Pid::from_raw(id) else { continue };
         kill_process(pid, Signal::TERM).map_err(|error| Failure::Said(format!("cannot stop process {id}: {error}")))?;
-        // All nodes on this machine are meant unless flags say more, which can be others than one thinks of.
+        // Without flags all nodes on this machine are stopped, which may be more than the user
+        // expects.
         say!("Stopping process {id}");
         stopped += 1;
     }
@@ -113,7 +114,7 @@ fn settings(words: &[String], folder: &Path) -> Option<Vec<(String, String)>> {
             None => {
                 let read = read_text(&folder.join(word)).ok().and_then(|text| properties::parse(&text).ok());
                 let read = read.into_iter().flatten().map(|property| (property.key, property.value));
-                // Overrides stand over the file wherever they are.
+                // Overrides take precedence over the file, wherever they are on the command line.
                 settings.splice(0..0, read);
             }
         }

@@ -80,7 +80,7 @@ pub fn run(arguments: &StorageArguments) -> Result<ExitCode, Failure> {
     Ok(ExitCode::SUCCESS)
 }
 
-/// The flags of `format` that would make Kafka's cluster another one than ours becomes.
+/// The flags of `format` that have an effect in Kafka but none here.
 fn flags_without_effect(words: &[String]) -> Vec<&str> {
     const FLAGS: [&str; 8] =
         ["--add-scram", "-S", "--feature", "-f", "--release-version", "-r", "--initial-controllers", "-I"];

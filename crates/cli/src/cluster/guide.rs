@@ -1,4 +1,4 @@
-//! What a started cluster tells its user.
+//! The text that a started cluster prints for its user.
 
 use std::fmt::Write;
 use std::path::Path;

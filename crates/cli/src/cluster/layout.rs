@@ -1,7 +1,7 @@
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
-/// Where one node of a cluster on this machine is to live.
+/// The addresses and the folder of one node of a local cluster.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NodeLocation {
     /// Where clients and other brokers reach it.
@@ -14,12 +14,11 @@ pub struct NodeLocation {
     pub directory: PathBuf,
 }
 
-/// One node: its place and everything it is told by `--override`.
+/// One node: its location and all its `--override` settings.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NodeLayout {
     /// Its `node.id`.
     pub id: i32,
-    /// Where it lives.
     pub place: NodeLocation,
     /// Kafka's keys and values.
     pub settings: Vec<(String, String)>,
@@ -46,8 +45,9 @@ impl NodeLayout {
 
 /// Lays out a cluster whose nodes are all broker and controller, with ids from 1.
 ///
-/// From three nodes on everything has three replicas, of which two must be in sync; with fewer nodes a killed one
-/// could not be done without anyway, and there is one replica. `overrides` come last, so that they win.
+/// From three nodes on everything has three replicas, of which two must be in sync; with fewer
+/// nodes the cluster could not survive a killed one anyway, so there is one replica. `overrides`
+/// come last, so that they win.
 pub fn lay_out(places: Vec<NodeLocation>, overrides: &[(String, String)]) -> Vec<NodeLayout> {
     let voters: Vec<String> = places.iter().zip(1..).map(|(place, id)| format!("{id}@{}", place.controller)).collect();
     let voters = voters.join(",");

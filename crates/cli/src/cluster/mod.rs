@@ -1,7 +1,9 @@
-//! `raftsman cluster`: a whole cluster on this machine, one process per node, for trying things out.
+//! `raftsman cluster`: a whole cluster on this machine, one process per node, for trying things
+//! out.
 //!
-//! [`layout`] decides who lives where and is told what, [`Node`] is one process, [`readiness`] says when the cluster
-//! serves, [`supervisor`] starts nodes again and stops them all. `raftsman demo` stands on the same pieces.
+//! [`layout`] chooses each node's addresses and settings, [`Node`] is one process, [`readiness`]
+//! says when the cluster serves, and [`supervisor`] restarts nodes and stops them all.
+//! `raftsman demo` uses the same parts.
 
 mod guide;
 mod layout;
@@ -27,16 +29,16 @@ pub use parent::die_with_parent;
 pub use readiness::{ask_each, client_of, judge};
 pub use supervisor::EndSignals;
 
-/// A cluster that does not serve by then has a trouble that waiting does not mend.
+/// How long to wait for the cluster to serve. Waiting longer would not help.
 const READY_WITHIN: Duration = Duration::from_secs(60);
-/// Pause between two looks at a cluster that starts.
+/// The pause between two checks of a cluster that is starting.
 const LOOK_EVERY: Duration = Duration::from_millis(30);
-/// From a node's port for clients to its port for controllers.
+/// The distance from a node's port for clients to its port for controllers.
 const TO_CONTROLLER_PORTS: u16 = 1_000;
-/// From a node's port for its console to its port for clients. With the usual ports the first node's console is where
-/// that of a single node is.
+/// The distance from a node's console port to its port for clients. With the default ports, the
+/// first node's console has the same port as that of a single node.
 const FROM_CONSOLE_PORTS: u16 = 2_000;
-/// Lower ports need rights.
+/// Lower ports need privileges.
 const FIRST_FREE_PORT: u16 = 1_024;
 
 /// Run a cluster on this machine: one process per node, restarted when killed.
@@ -86,7 +88,7 @@ async fn run_cluster(arguments: &Arguments) -> Result<(), String> {
     let layouts = lay_out(places(arguments), &arguments.overrides);
     check_settings(&layouts, &arguments.overrides)?;
     ports::check(&layouts)?;
-    // All at once: the next start counts them.
+    // All folders are created first, because the next start counts them.
     for layout in &layouts {
         let directory = &layout.place.directory;
         std::fs::create_dir_all(directory).map_err(|error| {
@@ -126,10 +128,10 @@ async fn run_nodes(arguments: &Arguments, nodes: &mut [Node], end: &mut EndSigna
     Ok(())
 }
 
-/// Waits until all nodes serve, and answers which is the active controller.
+/// Waits until all nodes serve, and returns the active controller.
 ///
 /// # Errors
-/// A node ended, with its last words; or what is still missing after `at_most`.
+/// The last log line of a node that ended, or what is still missing after `at_most`.
 pub async fn wait_until_ready(nodes: &mut [Node], at_most: Duration) -> Result<i32, String> {
     let addresses: Vec<SocketAddr> = nodes.iter().map(|node| node.layout().place.clients).collect();
     let deadline = Instant::now() + at_most;
@@ -146,10 +148,10 @@ pub async fn wait_until_ready(nodes: &mut [Node], at_most: Duration) -> Result<i
     }
 }
 
-/// Looks whether every node that was started still runs.
+/// Checks that every node that was started still runs.
 ///
 /// # Errors
-/// The last words of one that ended.
+/// The last log line of a node that ended.
 pub fn check_alive(nodes: &mut [Node]) -> Result<(), String> {
     for node in nodes {
         if let Some(status) = node.take_exit().map_err(|error| format!("watching node {}: {error}", node.id()))? {
@@ -194,7 +196,7 @@ fn check_directory(directory: &Path, nodes: usize) -> Result<(), String> {
     Ok(())
 }
 
-/// Says here what is wrong with the settings, instead of only in the nodes' logs.
+/// Checks the settings here, so that errors do not appear only in the nodes' logs.
 fn check_settings(layouts: &[NodeLayout], overrides: &[(String, String)]) -> Result<(), String> {
     let Some(first) = layouts.first() else { return Ok(()) };
     let (_, warnings) =

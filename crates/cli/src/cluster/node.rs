@@ -9,12 +9,13 @@ use tokio::process::{Child, Command};
 use super::layout::NodeLayout;
 use super::parent::PARENT_VARIABLE;
 
-/// A log beyond this is put aside when its node starts.
+/// A log larger than this is rotated when its node starts.
 const LOG_BYTES: u64 = 16 << 20;
-/// Where the last words of a process are looked for.
+/// How much of the end of a log is searched for its last line.
 const LAST_BYTES: u64 = 8 << 10;
 
-/// A node of a cluster on this machine: a child process of this executable, which dies with us.
+/// A node of a cluster on this machine: a child process of this executable, which ends with its
+/// parent.
 #[derive(Debug)]
 pub struct Node {
     layout: NodeLayout,
@@ -43,7 +44,6 @@ impl Node {
         self.layout.id
     }
 
-    /// Where it lives and what it is told.
     pub fn layout(&self) -> &NodeLayout {
         &self.layout
     }
@@ -66,7 +66,8 @@ impl Node {
         for (key, value) in &self.layout.settings {
             command.arg("--override").arg(format!("{key}={value}"));
         }
-        // A group of its own: Ctrl-C is for us, and we stop the nodes in order.
+        // The node gets its own process group, so that Ctrl-C reaches only this process, which
+        // stops the nodes in order.
         command.process_group(0).env(PARENT_VARIABLE, std::process::id().to_string()).kill_on_drop(true);
         command.stdin(Stdio::null()).stdout(log).stderr(second);
         let child = command.spawn().map_err(failed(executable.display().to_string()))?;
@@ -84,10 +85,10 @@ impl Node {
         self.child.as_ref().and_then(Child::id)
     }
 
-    /// How the process ended, told once; `None` while it runs or is not started.
+    /// How the process ended. Returned once; `None` while it runs or is not started.
     ///
     /// # Errors
-    /// The kernel cannot say.
+    /// A system call failed.
     pub fn take_exit(&mut self) -> io::Result<Option<ExitStatus>> {
         let Some(child) = self.child.as_mut() else { return Ok(None) };
         let status = child.try_wait()?;
@@ -119,7 +120,7 @@ impl Node {
     /// Waits until the process has ended.
     ///
     /// # Errors
-    /// The kernel cannot say.
+    /// A system call failed.
     pub async fn ended(&mut self) -> io::Result<()> {
         if let Some(child) = self.child.as_mut() {
             child.wait().await?;

@@ -3,7 +3,7 @@ use std::process::id;
 
 use rustix::process::{Signal, getppid, set_parent_process_death_signal};
 
-/// Tells a node who started it: a process id.
+/// The variable that gives a node the process id of its parent.
 pub const PARENT_VARIABLE: &str = "RAFTSMAN_PARENT_PROCESS";
 
 /// Makes this process end when the `cluster` or `demo` that started it ends in whatever way; does nothing in a
@@ -16,7 +16,7 @@ pub const PARENT_VARIABLE: &str = "RAFTSMAN_PARENT_PROCESS";
 pub fn die_with_parent() -> io::Result<()> {
     let Ok(parent) = std::env::var(PARENT_VARIABLE) else { return Ok(()) };
     set_parent_process_death_signal(Some(Signal::KILL))?;
-    // It may have ended before it was asked for the signal.
+    // The parent may have ended before the signal was requested.
     let now = getppid().map(|pid| pid.as_raw_nonzero().get().to_string());
     if now.as_deref() == Some(parent.as_str()) {
         return Ok(());

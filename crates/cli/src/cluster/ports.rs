@@ -3,7 +3,7 @@ use std::net::{SocketAddr, TcpListener};
 
 use super::layout::NodeLayout;
 
-/// Looks whether every address of a cluster can be listened on, before anything is started.
+/// Checks that every address of a cluster can be listened on, before anything is started.
 ///
 /// # Errors
 /// One line that names all that cannot, and the remedy.

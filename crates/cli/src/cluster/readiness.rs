@@ -3,7 +3,7 @@ use std::time::Duration;
 
 use raftsman_client::{Client, ClientError, ClientOptions, ClusterDescription};
 
-/// What one node answers when asked how the cluster is, or why it does not.
+/// One node's description of the cluster, or why it gave none.
 pub type DescribeResult = Result<ClusterDescription, ClientError>;
 
 /// Asks each node, by itself, how it sees the cluster.

@@ -8,9 +8,9 @@ use super::node::Node;
 
 use crate::output::say;
 
-/// How long a node that ended stays away: long enough to watch the others go on.
+/// The delay before a node is restarted: long enough to watch the others continue.
 pub const RESTART_AFTER: Duration = Duration::from_secs(3);
-/// The longest a node stays away that ends again and again.
+/// The longest delay for a node that keeps ending.
 const RESTART_AFTER_AT_MOST: Duration = Duration::from_secs(30);
 /// A node that ran for this long had no trouble starting.
 const RAN_WELL: Duration = Duration::from_secs(30);
@@ -44,7 +44,7 @@ impl EndSignals {
     }
 }
 
-/// When a node is started again, after it ended so and so often soon after its start.
+/// The delay before restarting a node that has ended this many times soon after its start.
 fn restart_delay(short_runs: u32) -> Duration {
     RESTART_AFTER.saturating_mul(2_u32.saturating_pow(short_runs)).min(RESTART_AFTER_AT_MOST)
 }
@@ -58,7 +58,7 @@ struct Supervised<'a> {
 }
 
 impl Supervised<'_> {
-    /// Looks whether the node ended, and starts it when its time has come.
+    /// Notices if the node has ended, and restarts it when its delay is over.
     fn tend(&mut self, now: Instant) -> std::io::Result<()> {
         let process_id = self.node.process_id();
         if let Some(status) = self.node.take_exit()? {
@@ -89,15 +89,15 @@ impl Supervised<'_> {
 
 fn farewell(node: &Node, process_id: Option<u32>, status: ExitStatus, delay: Duration) -> String {
     let process_id = process_id.map_or_else(String::new, |id| format!(" (pid {id})"));
-    // A killed process had no time for last words.
+    // A killed process has not logged why it ended.
     let words = if status.code().is_some_and(|code| code != 0) { node.last_words() + "; " } else { String::new() };
     format!("node {}{process_id} ended: {status}; {words}it is started again in {} s", node.id(), delay.as_secs())
 }
 
-/// Starts every node that ends again, until a signal to end comes.
+/// Restarts every node that ends, until a signal ends this command.
 ///
 /// # Errors
-/// The kernel does not tell of ended processes.
+/// A system call failed.
 pub async fn supervise(nodes: &mut [Node], end: &mut EndSignals) -> std::io::Result<()> {
     let mut child_ended = signal(SignalKind::child())?;
     let started = Instant::now();
@@ -118,10 +118,11 @@ pub async fn supervise(nodes: &mut [Node], end: &mut EndSignals) -> std::io::Res
     }
 }
 
-/// Ends all nodes: asks them, waits, and kills the ones that take too long. Answers who had to be killed.
+/// Ends all nodes: asks them, waits, and kills the ones that take too long. Returns the ids of the
+/// killed ones.
 ///
 /// # Errors
-/// The kernel does not tell of ended processes.
+/// A system call failed.
 pub async fn stop(nodes: &mut [Node]) -> std::io::Result<Vec<i32>> {
     for node in nodes.iter() {
         node.terminate();

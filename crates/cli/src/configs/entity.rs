@@ -40,7 +40,7 @@ impl EntityType {
         }
     }
 
-    /// One of them. Kafka's tool leaves out the last letter, whatever it is.
+    /// The name in the singular. Kafka's tool drops the last letter, whatever it is.
     pub fn singular(self) -> &'static str {
         let name = self.name();
         &name[..name.len() - 1]

@@ -12,7 +12,6 @@ pub use arguments::ConfigsArguments;
 
 use crate::failure::Failure;
 
-/// Runs the command.
 pub fn run(arguments: &ConfigsArguments) -> Result<ExitCode, Failure> {
     let entities = arguments.entities()?;
     let changes = if arguments.alter { Some(arguments.changes(&entities)?) } else { None };

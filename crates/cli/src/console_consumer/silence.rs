@@ -10,7 +10,7 @@ use crate::failure::Failure;
 use crate::kafka::{ClientProperties, log_offsets};
 use crate::output::complain;
 
-/// After this time without a first record people begin to wonder.
+/// How long a consumer waits for a first record before it explains why none comes.
 pub const PATIENCE: Duration = Duration::from_secs(2);
 /// How long a consumer that ends waits for the reason.
 const LONGEST: Duration = Duration::from_secs(5);
@@ -18,7 +18,7 @@ const LONGEST: Duration = Duration::from_secs(5);
 /// Tells once why a consumer prints nothing although every broker answers.
 pub struct Silence {
     question: Option<Diagnosis>,
-    /// Looks for the reason while the consumer goes on.
+    /// The task that looks for the reason while the consumer runs.
     search: Option<JoinHandle<()>>,
 }
 
@@ -44,7 +44,8 @@ impl Silence {
         Silence { question, search: None }
     }
 
-    /// Has the reason printed, if there is one, the first time that it is called.
+    /// Starts the search for the reason and prints it, if there is one. Only the first call has an
+    /// effect.
     pub fn explain(&mut self) {
         let Some(question) = self.question.take() else { return };
         self.search = Some(tokio::spawn(async move {

@@ -26,7 +26,7 @@ pub struct Topics {
 }
 
 impl Topics {
-    /// Takes over what was found last. If that is a change, returns what was read before.
+    /// Applies the latest partition counts. If they have changed, returns the previous ones.
     fn update(&mut self) -> Option<PartitionCounts> {
         let has_changed = self.found.has_changed().unwrap_or(false);
         has_changed.then(|| std::mem::replace(&mut self.read, self.found.borrow_and_update().clone()))

@@ -43,7 +43,8 @@ impl Subscription {
                 tokio::time::sleep(options.metadata_max_age.max(options.retry_backoff_max)).await;
                 // A cluster that does not answer is reported elsewhere.
                 let Ok(found) = self.look(&client).await else { continue };
-                // A broker that lags misses what is new. So the next one has to agree that it is gone.
+                // A broker that lags misses new partitions, so a second answer must confirm that
+                // one is gone.
                 let is_certain =
                     missing(&known, &found).is_empty() || self.look(&client).await.is_ok_and(|again| again == found);
                 if is_certain && found != known {

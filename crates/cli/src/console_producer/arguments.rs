@@ -114,7 +114,7 @@ impl ProducerArguments {
         properties.set("retries", self.message_send_max_retries);
         properties.set("retry.backoff.ms", self.retry_backoff_ms);
         properties.set("metadata.max.age.ms", self.metadata_expiry_ms);
-        // Nothing asks for these two, so the warning names them.
+        // No code reads these two, so the warning about unused properties names them.
         properties.set("--max-memory-bytes", self.max_memory_bytes);
         properties.set("--socket-buffer-size", self.socket_buffer_size);
         Ok(properties)
@@ -129,7 +129,8 @@ impl ProducerArguments {
             let why = "classes of Java cannot be loaded; there is only Kafka's LineMessageReader";
             return Err(Failure::Usage(format!("--line-reader {class} is not possible: {why}")));
         }
-        // As in Kafka's tool, the flag stands over the file, and a single property over the flag.
+        // As in Kafka's tool, the flag overrides the file, and a single property overrides the
+        // flag.
         let topic = [("topic".to_owned(), self.topic.to_string())];
         let flags: Vec<_> = topic.iter().chain(&self.property).chain(&self.reader_property).cloned().collect();
         Ok(Properties::new(read_values(self.reader_config.as_deref(), &flags)?))

@@ -16,7 +16,7 @@ pub fn read_standard_input() -> mpsc::Receiver<io::Result<Vec<u8>>> {
         let prompt = || {
             if has_prompt {
                 let mut output = io::stdout().lock();
-                // Nobody is there to see it, or to tell.
+                // A prompt that cannot be written is not worth an error.
                 let _ = output.write_all(b">").and_then(|()| output.flush());
             }
         };

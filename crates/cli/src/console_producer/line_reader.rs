@@ -93,7 +93,7 @@ impl LineReader {
         Ok(record)
     }
 
-    /// Cuts off what stands before a separator.
+    /// Splits off the part before a separator.
     fn cut<'a>(
         &self,
         rest: &mut &'a [u8],

@@ -17,7 +17,7 @@ use crate::kafka::{block_on, report_unreachable};
 use crate::output::complain;
 use line_reader::LineReader;
 
-/// Records on their way at a time.
+/// The maximum number of records in flight.
 const UNSETTLED: usize = 10_000;
 
 /// Runs the command until standard input ends.
@@ -68,7 +68,7 @@ async fn send_lines(
     for delivery in unsettled {
         failures.settle(delivery).await;
     }
-    // Kafka's tool ends with 0 here; a script that counts on its records wants to know.
+    // Kafka's tool exits with 0 here, but scripts need to know that records were not written.
     Ok(if failures.finish() == 0 { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
 

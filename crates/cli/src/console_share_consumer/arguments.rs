@@ -47,7 +47,7 @@ pub struct ShareConsumerArguments {
 }
 
 impl ShareConsumerArguments {
-    /// What is said of each record.
+    /// The acknowledgement for each record.
     pub fn acknowledgement(&self) -> Acknowledgement {
         if self.reject {
             Acknowledgement::Reject

@@ -51,7 +51,7 @@ fn share_options(arguments: &ShareConsumerArguments, properties: &ClientProperti
     let defaults = ShareOptions::default();
     let is_limit = |mode: &str| ["batch_optimized", "record_limit"].iter().position(|m| mode.eq_ignore_ascii_case(m));
     let mode = properties.parsed("share.acquire.mode", "batch_optimized or record_limit", is_limit)?;
-    // More would only be given back.
+    // Records beyond the limit would only be released again.
     let most = arguments.max_messages.and_then(|most| i32::try_from(most).ok());
     let max_records = properties.number("max.poll.records")?.unwrap_or(defaults.max_records);
     Ok(ShareOptions {
@@ -78,7 +78,7 @@ async fn print_records(
             _ = &mut interrupted => return Ok(()),
         };
         warn(&consumer.settled());
-        // What is not printed belongs to others again when this member leaves.
+        // Records that are not printed are released when this member leaves.
         for record in records.iter().take(usize::try_from(most - *count).unwrap_or(usize::MAX)) {
             let acknowledgement = match formatter.format(&record.record, Some(record.deliveries)) {
                 Ok(line) => write_out(&line).map(|()| arguments.acknowledgement())?,
@@ -105,7 +105,7 @@ async fn print_records(
     Ok(())
 }
 
-/// Says which acknowledgements may not count: those records may be delivered again.
+/// Warns of acknowledgements that may have failed: those records may be delivered again.
 fn warn(settled: &[Settled]) {
     let mut failed = settled.iter().filter(|settled| settled.error.is_some());
     let Some(Settled { partition, offset, error: Some(error), .. }) = failed.next() else { return };

@@ -6,9 +6,9 @@ use crate::failure::Failure;
 use crate::kafka::{log_offsets, partitions_of};
 use crate::output::complain;
 
-/// After this time without a first record people begin to wonder.
+/// How long a consumer waits for a first record before it explains why none comes.
 pub const PATIENCE: Duration = Duration::from_secs(2);
-/// The reason must not hold up records.
+/// The timeout for finding the reason, so that the search does not delay records.
 const LONGEST: Duration = Duration::from_secs(1);
 
 /// Tells why a share group gets no records although the topic has some.

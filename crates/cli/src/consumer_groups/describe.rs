@@ -11,7 +11,7 @@ use crate::failure::Failure;
 use crate::kafka::{Table, TableStyle};
 use crate::output::{complain, say};
 
-/// Stands for what is not there.
+/// The placeholder for a missing value.
 const NOTHING: &str = "-";
 
 /// Describes the groups, each in a table of its own with an empty line above.

@@ -8,7 +8,7 @@ use crate::failure::Failure;
 use crate::kafka::{Table, TableStyle};
 use crate::output::{complain, say};
 
-/// The names of groups that may be consumers': others, Kafka Connect's for one, have another
+/// The names of groups that may be consumer groups. Others, such as Kafka Connect's, have another
 /// protocol.
 pub async fn consumer_groups(client: &Client) -> Result<Vec<String>, Failure> {
     let groups = client.list_groups(&[], &[]).await?.into_iter();
@@ -19,7 +19,7 @@ fn is_consumers(protocol_type: &str) -> bool {
     matches!(protocol_type, "" | "consumer")
 }
 
-/// The names of all groups of a type, `share` for one.
+/// The names of all groups of a type, such as `share`.
 pub async fn groups_of_type(client: &Client, group_type: &str) -> Result<Vec<String>, Failure> {
     let groups = client.list_groups(&[], &[group_type.to_owned()]).await?;
     Ok(groups.into_iter().map(|group| group.group_id).collect())
@@ -58,7 +58,7 @@ pub async fn find_group(client: &Client, name: &str) -> Result<Option<GroupDescr
     if error.code() != Some(ErrorCode::GroupIdNotFound) {
         return Err(error.into());
     }
-    // The requests are for groups of consumers, and deny others.
+    // The describe requests only know consumer groups, and report others as missing.
     let listed = client.list_groups(&[], &[]).await?.into_iter().find(|group| group.group_id == name);
     let Some(listed) = listed else { return Ok(None) };
     complain!("Members of groups of type {} cannot be shown yet.", capitalized(&listed.group_type));

@@ -62,7 +62,7 @@ fn validate(expression: &str) -> ExitCode {
     ExitCode::SUCCESS
 }
 
-/// Why something failed, in the words that people of groups use.
+/// Why something failed, in terms of groups.
 fn reason(failure: &Failure) -> String {
     match failure {
         Failure::Client(error) if error.code() == Some(ErrorCode::NonEmptyGroup) => "the group is not empty".to_owned(),

@@ -21,7 +21,7 @@ pub async fn reset(client: &Client, arguments: &ConsumerGroupsArguments, target:
     };
     let mut moved: BTreeMap<&str, Offsets> = BTreeMap::new();
     for group in &groups {
-        // Offsets make a group that does not exist yet.
+        // Committing offsets creates a group that does not exist yet.
         let state = find_group(client, group).await?.map_or_else(|| "Empty".to_owned(), |group| group.state);
         if state != "Empty" {
             complain!(
@@ -121,7 +121,8 @@ pub async fn new_offsets(
     moved_offsets(client, group, partitions, target, &committed).await
 }
 
-/// Where the offsets of a group go that now has the offsets `current`. Of a file only these partitions count, unless there are none.
+/// The new offsets of a group that now has the offsets `current`. From a file, only these
+/// partitions are used, or all if none are given.
 pub async fn moved_offsets(
     client: &Client,
     group: &str,
@@ -147,7 +148,7 @@ pub async fn moved_offsets(
 fn planned(path: &Path, group: &str, partitions: &[TopicPartition]) -> Result<Offsets, Failure> {
     let shown = path.display();
     let mut plan = read_plan(path, &[group])?;
-    // A file without a column for groups is for any.
+    // A file without a group column applies to any group.
     let Some(mut planned) = plan.remove(group).or_else(|| plan.remove("")) else {
         let others = plan.into_keys().collect::<Vec<_>>().join(", ");
         return Err(Failure::Usage(format!("{shown}: No reset plan for group {group} found, only for {others}")));

@@ -51,18 +51,18 @@ pub struct ResetArguments {
 pub enum Target {
     /// One offset for all.
     Offset(i64),
-    /// What the logs say.
+    /// An offset that is looked up in each log.
     Log(OffsetAt),
-    /// Where they are.
+    /// The current offsets.
     Current,
-    /// So many records further.
+    /// The current offsets plus this number.
     Shift(i64),
-    /// What a file says.
+    /// The offsets in a file.
     File(PathBuf),
 }
 
 impl ResetArguments {
-    /// The one place that is named.
+    /// The one target that the flags name.
     ///
     /// # Errors
     /// There is none, or there are several.

@@ -9,7 +9,6 @@ pub enum KillKind {
     MostLeading,
     /// The one that leads least, and so follows most.
     Follower,
-    /// The active controller.
     ActiveController,
 }
 
@@ -30,8 +29,9 @@ impl fmt::Display for KillKind {
     }
 }
 
-/// Chooses the node to kill. Among equals it is one killed less often, and then not the active controller (whose turn
-/// comes), and then the lowest id; `killed` is every earlier victim.
+/// Chooses the node to kill. Ties go to the node killed least often, then to one that is not the
+/// active controller (which gets its own turn), then to the lowest id. `killed` has all earlier
+/// victims.
 pub fn choose(
     kind: KillKind,
     nodes: &[i32],

@@ -13,7 +13,7 @@ use super::progress::SharedProgress;
 
 /// A record's value has this many bytes.
 const VALUE_BYTES: usize = 100;
-/// Deliveries of one partition that may be waited for; the stream pauses beyond.
+/// The maximum number of unacknowledged records of one partition; the stream pauses beyond it.
 const OUTSTANDING: usize = 16_384;
 /// After a pause the stream catches up in bursts of at most this.
 const BURST: u64 = 500;
@@ -94,7 +94,7 @@ impl Stream {
         }
     }
 
-    /// Sends one record. Answers whether to go on.
+    /// Sends one record. Returns whether to continue.
     async fn send(&self, number: u64, deliveries: &mpsc::Sender<Sent>) -> bool {
         let name = format!("{}-{number}", self.partition);
         let value = value_of(&name);

@@ -1,9 +1,10 @@
-//! `raftsman demo`: the promise in one command. Three nodes on temporary data, a producer and a consumer that go on
-//! while nodes are killed, and in the end the proof that nothing is lost, doubled or out of order.
+//! `raftsman demo`: starts three nodes on temporary data, kills nodes while a producer and a
+//! consumer run, and finally checks that no record is lost, duplicated or out of order.
 //!
-//! [`story`] is what happens, one step after the other. What it decides is in small pieces without I/O: whom to kill
-//! ([`kill_choice`]), whether all is well again ([`topic_state`]), how long the gap was ([`recovery`]), and the table
-//! ([`report`]). The judge of what was read is [`raftsman_client::History`].
+//! [`story`] runs the steps in order. Its decisions are small functions without I/O: which node to
+//! kill ([`kill_choice`]), whether the cluster has recovered ([`topic_state`]), how long the gap
+//! was ([`recovery`]), and the table ([`report`]). [`raftsman_client::History`] checks what was
+//! read.
 
 mod kill_choice;
 mod load;
@@ -78,7 +79,7 @@ pub fn run(arguments: Arguments) -> ExitCode {
         }
     };
     let ending = runtime.block_on(play(arguments.plan()));
-    // Tasks still running belong to a story that has ended.
+    // Tasks that still run are no longer needed.
     runtime.shutdown_background();
     match ending {
         Ok(Ending::Good) => ExitCode::SUCCESS,
@@ -94,7 +95,7 @@ pub fn run(arguments: Arguments) -> ExitCode {
 /// How a demo ended.
 enum Ending {
     Good,
-    /// It was played to its end, and the table names the fault.
+    /// The demo ran to its end, and the table names the fault.
     Bad,
     Interrupted,
 }
@@ -132,7 +133,7 @@ async fn play(plan: DemoOptions) -> Result<Ending, String> {
             Ok(Ending::Bad)
         }
         Some(Err(error)) => {
-            // Below the line of the progress.
+            // Moves below the progress line.
             screen.say("");
             Err(format!("{error} [the data and logs of the nodes are left in {}]", scratch.keep().display()))
         }

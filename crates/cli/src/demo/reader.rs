@@ -83,7 +83,7 @@ impl ReadPositions {
         ReadPositions { next: (0..partitions).map(|partition| (partition, 0)).collect() }
     }
 
-    /// Takes a record in. Offsets never go back, or the reader itself is at fault.
+    /// Notes a record. An offset that goes back is an error of the reader itself.
     fn read(&mut self, record: &ConsumerRecord) -> Result<(), String> {
         let next = self.next.entry(record.partition).or_default();
         if record.offset < *next {

@@ -4,8 +4,8 @@ use std::time::{Duration, Instant};
 
 /// Waits, partition by partition, for the first new ack after a kill.
 ///
-/// New is the ack of a record that was handed to the producer after the kill: one that was on its way before may
-/// have been replicated already and would make the gap look shorter than it is.
+/// Only records that were handed to the producer after the kill count. An earlier one may have been
+/// replicated already, and would make the gap look shorter than it is.
 #[derive(Debug)]
 pub struct Recovery {
     killed_at: Instant,
@@ -19,7 +19,7 @@ impl Recovery {
         Recovery { killed_at, gaps: affected.iter().map(|partition| (*partition, None)).collect() }
     }
 
-    /// Takes in an ack of a record that was sent at `sent`.
+    /// Notes the ack of a record that was sent at `sent`.
     pub fn acked(&mut self, partition: i32, sent: Instant, now: Instant) {
         if sent < self.killed_at {
             return;

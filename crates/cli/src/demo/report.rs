@@ -11,7 +11,6 @@ use super::recovery::Gaps;
 pub struct KillReport {
     /// Why this node.
     pub kind: KillKind,
-    /// The node.
     pub node: i32,
     /// How many partitions it led.
     pub led: usize,
@@ -26,7 +25,7 @@ pub struct KillReport {
 pub struct Report {
     /// Records handed to the producer.
     pub sent: usize,
-    /// Records it said are safe.
+    /// Records that were acknowledged.
     pub acked: usize,
     /// What is wrong with what was read back.
     pub verdict: Verdict,

@@ -31,8 +31,8 @@ impl Scratch {
         &self.folder
     }
 
-    /// Places for nodes: each has a loopback address of its own, as on machines of their own, so that nobody takes the
-    /// port of a node that is dead and a redial is refused.
+    /// Locations for nodes. Each gets its own loopback address, so that no other process takes a
+    /// dead node's port and connections to it are refused.
     ///
     /// # Errors
     /// A loopback address cannot be listened on.
@@ -40,7 +40,7 @@ impl Scratch {
         let [_, _, a, b] = (std::process::id() ^ moment()).to_be_bytes();
         (1..=count)
             .map(|node| {
-                // 127.0.x.y is where everything else on a machine lives.
+                // Other programs use 127.0.x.y.
                 let host = Ipv4Addr::new(127, a.max(1), b, node);
                 // Both stay open until both are known, or they could be the same.
                 let (clients, controller) = (free_port(host)?, free_port(host)?);
@@ -69,7 +69,7 @@ fn free_port(host: Ipv4Addr) -> io::Result<TcpListener> {
     TcpListener::bind((host, 0)).map_err(|error| io::Error::new(error.kind(), format!("listening on {host}: {error}")))
 }
 
-/// Something that is unlike what it was a moment ago.
+/// The nanoseconds of the current time, to make names and addresses differ between runs.
 fn moment() -> u32 {
     SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.subsec_nanos())
 }

@@ -3,7 +3,8 @@ use std::time::{Duration, Instant};
 
 use super::progress::SharedProgress;
 
-/// Where the demo tells its story: on a terminal one line at the bottom is rewritten, elsewhere lines follow lines.
+/// The demo's output. On a terminal the progress line is rewritten in place; elsewhere each update
+/// is a new line.
 ///
 /// A reader that went away (a closed pipe) does not end the demo: its exit code still counts.
 #[derive(Debug, Clone, Copy)]
@@ -17,7 +18,7 @@ impl Screen {
         Screen { is_terminal: stdout().is_terminal() }
     }
 
-    /// Says something that stays.
+    /// Prints a line that is not overwritten.
     pub fn say(self, text: &str) {
         let clear = if self.is_terminal { "\r\x1b[K" } else { "" };
         let mut out = stdout().lock();

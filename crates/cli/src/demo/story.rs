@@ -23,7 +23,8 @@ const REPLICATION_FACTOR: i16 = 3;
 const PATIENCE: Duration = Duration::from_secs(60);
 /// Pause between two looks at a state that is waited for.
 const LOOK_EVERY: Duration = Duration::from_millis(50);
-/// Clients look for a new leader this often: the gap shown is to be the cluster's and not that of a client's patience.
+/// How often clients look for a new leader. It is short, so that the gap shown is the cluster's and
+/// not the client's backoff.
 const RETRY_BACKOFF: Duration = Duration::from_millis(10);
 /// How long a killed node stays away at least, so that the others are seen to go on.
 const AWAY: Duration = Duration::from_secs(1);
@@ -37,7 +38,7 @@ pub struct DemoOptions {
     pub partitions: i32,
     /// Records a second over all partitions.
     pub rate: u32,
-    /// How long all goes well before each kill and in the end.
+    /// How long the cluster runs undisturbed before each kill and at the end.
     pub calm: Duration,
     /// The fault to put into what is read back.
     pub tamper: Option<Tamper>,
@@ -49,7 +50,7 @@ struct SettledCluster {
     controller: i32,
 }
 
-/// The demo as it is played.
+/// A run of the demo.
 pub struct Story {
     plan: DemoOptions,
     nodes: Vec<Node>,
@@ -87,7 +88,7 @@ impl Story {
         self.check(kills).await
     }
 
-    /// Ends the nodes, without ado: their data is not needed any more.
+    /// Kills all nodes; their data is not needed any more.
     ///
     /// # Errors
     /// A process cannot be killed.
@@ -128,7 +129,7 @@ impl Story {
         Ok(())
     }
 
-    /// All kills, and a calm end.
+    /// Runs all kills, and an undisturbed phase after the last.
     async fn kill_in_turn(&mut self) -> Result<Vec<KillReport>, String> {
         let mut reports: Vec<KillReport> = Vec::new();
         for index in 0..self.plan.kills {
@@ -199,7 +200,7 @@ impl Story {
         }
     }
 
-    /// How each living node sees partitions that do not go on.
+    /// How each running node sees the partitions that have not recovered.
     async fn describe_waiting(&self, waiting: &[i32]) -> String {
         let mut seen = Vec::new();
         for node in self.nodes.iter().filter(|node| node.process_id().is_some()) {
@@ -238,7 +239,7 @@ impl Story {
         }
     }
 
-    /// The state of things, if all is well; else what is not.
+    /// The partitions and the controller if the cluster has settled, otherwise what is missing.
     async fn look(&self) -> Result<SettledCluster, String> {
         let controller = judge(&ask_each(&self.addresses()).await)?;
         let mut views = Vec::with_capacity(self.nodes.len());
@@ -309,7 +310,7 @@ impl Story {
         Ok(Report { sent: progress.history.sent(), acked: progress.history.len(), verdict, kills })
     }
 
-    /// Every node that should run does, and so does the consumer.
+    /// Checks that all started nodes and the consumer still run.
     fn check_all(&mut self) -> Result<(), String> {
         check_alive(&mut self.nodes)?;
         match &self.progress.lock().reader_failure {

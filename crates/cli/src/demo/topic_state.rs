@@ -8,9 +8,8 @@ use raftsman_client::Metadata;
 pub struct PartitionState {
     /// Its number.
     pub index: i32,
-    /// Who leads it.
     pub leader: Option<i32>,
-    /// Since when.
+    /// The epoch of its leader.
     pub leader_epoch: i32,
     /// Its replicas, the preferred leader first.
     pub replicas: Vec<i32>,
@@ -44,8 +43,8 @@ pub fn leading(nodes: &[i32], partitions: &[PartitionState]) -> BTreeMap<i32, us
     nodes.iter().map(|node| (*node, count(*node))).collect()
 }
 
-/// Whether the topic is as good as new: every replica in sync, leadership spread, and every node knows it. Answers
-/// the partitions, or the first thing that is missing.
+/// Checks that the topic has recovered: every replica is in sync, leadership is spread, and every
+/// node knows it. Returns the partitions, or the first thing that is missing.
 pub fn judge_settled(
     views: &[Vec<PartitionState>],
     nodes: &[i32],

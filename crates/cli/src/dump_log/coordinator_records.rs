@@ -10,7 +10,7 @@ use raftsman_records::Record;
 use super::json::Json;
 use super::record_types::{MessageSchema, RecordType};
 
-/// The protocol of whose members the blobs are known, and what they are.
+/// The protocol whose subscriptions and assignments can be decoded.
 const CONSUMER_PROTOCOL: &str = "consumer";
 static BLOBS: [(&str, MessageSchema); 2] = [
     ("subscription", MessageSchema::of::<ConsumerProtocolSubscription>()),
@@ -87,7 +87,8 @@ fn value_of(record: &RecordType, bytes: &Bytes) -> Result<String, String> {
     Ok(typed("version", version, &value))
 }
 
-/// Puts what members sent in place of its bytes. What is nothing of theirs after all stays as it is.
+/// Replaces the members' subscription and assignment bytes by their decoded form. Bytes that cannot
+/// be decoded stay.
 fn open_members(group: &mut Value) {
     let Some(Value::List(members)) = group.get_mut("members") else { return };
     for member in members {
@@ -95,7 +96,7 @@ fn open_members(group: &mut Value) {
             let Some(blob) = member.get_mut(name) else { continue };
             let Value::Bytes(bytes) = &*blob else { continue };
             let opened = version(name, bytes).and_then(|(version, rest)| {
-                // Of a later version at least what is known is there.
+                // Of a newer version, the known fields are decoded.
                 let known = version.min(*message.versions.end());
                 read(name, message, rest, known, version)
             });
@@ -113,7 +114,7 @@ fn version(what: &str, bytes: &Bytes) -> Result<(i16, Bytes), String> {
     }
 }
 
-/// `said` is the version it has in the words of Kafka's tool.
+/// Decodes a message. `said` is the version to name in an error, as Kafka's tool does.
 fn read(what: &str, message: &MessageSchema, bytes: Bytes, version: i16, said: i16) -> Result<Value, String> {
     let read = (message.read)(&mut Reader::new(bytes), version);
     read.map_err(|error| format!("Could not read record with version {said} from {what}'s buffer due to: {error}."))

@@ -15,12 +15,7 @@ pub enum Decoder {
     /// As records of Kafka's `__cluster_metadata`.
     ClusterMetadata,
     /// Key and value each in its own way.
-    Plain {
-        /// The key's.
-        key: Form,
-        /// The value's.
-        value: Form,
-    },
+    Plain { key: Form, value: Form },
 }
 
 /// How bytes are shown.

@@ -2,7 +2,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-/// What does not fit together, by file: told at the end, in Kafka's words.
+/// Inconsistencies by file. They are printed at the end, in Kafka's wording.
 #[derive(Debug, Default)]
 pub struct Findings {
     /// Offsets of an index and those of the batches it points to: the last one first.
@@ -11,7 +11,7 @@ pub struct Findings {
     timestamp_mismatches: BTreeMap<PathBuf, Vec<(i64, i64)>>,
     /// Timestamps of an index that do not rise, and those before them.
     timestamps_out_of_order: BTreeMap<PathBuf, Vec<(i64, i64)>>,
-    /// Offsets of a time index that no batch ends with, and what stands there instead.
+    /// Offsets of a time index that no batch ends with, and the offset found instead.
     offsets_not_found: BTreeMap<PathBuf, Vec<(i64, i64)>>,
     /// Offsets of records that are not followed by the next one.
     gaps: BTreeMap<PathBuf, BTreeMap<i64, i64>>,
@@ -38,7 +38,7 @@ impl Findings {
         self.gaps.entry(absolute(path)).or_default().insert(offset, next);
     }
 
-    /// All of it.
+    /// The lines for all findings.
     pub fn lines(&self) -> Vec<String> {
         let mut lines = Vec::new();
         for (path, pairs) in &self.index_mismatches {

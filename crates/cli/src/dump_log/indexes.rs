@@ -66,7 +66,8 @@ pub fn dump_time_index(
     let base = base_offset(path)?;
     let log = SegmentFile::open(&path.with_extension("log"))?;
     let mut offsets = offset_index_entries(&read(&path.with_extension("index"))?, base);
-    // The zeroes behind the last one say nothing; through them each entry would be looked for from the beginning of the log.
+    // The zeroes after the last entry are dropped. Otherwise each lookup would start at the
+    // beginning of the log.
     if let Some(written) = offsets.iter().skip(1).position(|(offset, _)| *offset == base) {
         offsets.truncate(written + 1);
     }
@@ -92,7 +93,7 @@ pub fn dump_time_index(
         if offset == base && i > 0 {
             return Ok(());
         }
-        // The index is read once more than needed if it is damaged: it need not rise.
+        // A linear search, because a damaged index need not be sorted.
         let before = offsets.iter().rev().find(|(indexed, _)| *indexed <= offset);
         let start = before.map_or(0, |(_, position)| u64::from(*position));
         match find(&log, start, offset)? {

@@ -38,7 +38,7 @@ impl fmt::Display for Json<'_> {
     }
 }
 
-/// With Jackson's escapes, whose hexadecimal digits are large.
+/// Writes a string with Jackson's escapes, whose hexadecimal digits are upper case.
 fn quoted(f: &mut fmt::Formatter<'_>, text: &str) -> fmt::Result {
     f.write_str("\"")?;
     for c in text.chars() {

@@ -13,15 +13,16 @@ pub struct Line {
     pub text: String,
 }
 
-/// The lines of a batch or message, made one by one: what can be read is shown in front of what cannot.
+/// The lines of a batch or message. They are made lazily, so that the readable ones are printed
+/// before an error.
 pub type Lines<'a> = Box<dyn Iterator<Item = Result<Line, String>> + 'a>;
 
-/// How many bytes there are, -1 of none at all.
+/// The number of bytes; -1 for null.
 pub fn size(bytes: &Option<Bytes>) -> i64 {
     bytes.as_ref().map_or(-1, |bytes| bytes.len() as i64)
 }
 
-/// What a record says, behind what is said of it.
+/// A record's key and value, printed after its metadata.
 pub fn contents(record: &Record, arguments: &DumpLogArguments, decoder: &Decoder) -> Result<String, String> {
     let mut line = String::new();
     let mut before = if arguments.skip_record_metadata { "| " } else { " " };

@@ -36,10 +36,12 @@ pub use record_types::{CONSUMER_OFFSETS, SHARE_GROUP_STATE, TRANSACTION_STATE};
 use crate::failure::Failure;
 use crate::output::complain;
 
-/// Dumps each file in turn, then says on standard error what does not fit together, which is no failure, as in Kafka.
+/// Dumps each file in turn, then says on standard error what does not fit together, which is no
+/// failure, as in Kafka.
 ///
 /// # Errors
-/// A file cannot be read, or is so damaged that reading on makes no sense. What stands before that is printed.
+/// A file cannot be read, or is so damaged that reading on makes no sense. Everything before the
+/// damage is printed.
 pub fn run(arguments: &DumpLogArguments) -> Result<ExitCode, Failure> {
     let decoder = Decoder::chosen(arguments)?;
     let mut out = BufWriter::new(std::io::stdout().lock());

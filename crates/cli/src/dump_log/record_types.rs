@@ -43,7 +43,7 @@ use raftsman_protocol::messages::streams_group_records::{
 use raftsman_protocol::messages::transaction_log_record::{TransactionLogKey, TransactionLogValue};
 use raftsman_protocol::{Data, DecodeError, Reader, Value};
 
-/// A stored message, with its type taken away.
+/// The schema of a stored message, with its Rust type erased.
 #[derive(Debug)]
 pub struct MessageSchema {
     /// Kafka's name.

@@ -149,7 +149,7 @@ fn record_line(
     Ok(line)
 }
 
-/// A record's own sequence number: they go around at the largest one.
+/// A record's own sequence number, which wraps around after the largest one.
 fn sequence(header: &BatchHeader, record: &Record) -> i64 {
     if header.base_sequence == NO_SEQUENCE {
         return i64::from(NO_SEQUENCE);
@@ -172,6 +172,6 @@ fn control(record: &Record) -> Result<String, String> {
         (ControlRecordType::Abort | ControlRecordType::Commit, _) => return Err(malformed("is too short")),
         _ => control_words(kind, &value).map_err(|error| malformed(&format!("cannot be read: {error}")))?,
     };
-    // Kafka calls types it does not know so, whatever they are.
+    // Kafka prints this for all types that it does not know.
     Ok(said.unwrap_or_else(|| format!(" controlType: UNKNOWN({})", kind.id())))
 }

@@ -7,14 +7,13 @@ use raftsman_records::{BATCH_PREFIX_BYTES, BatchError, DEFAULT_MAX_DECOMPRESSED_
 
 use crate::failure::Failure;
 
-/// Where a batch's magic number stands, and the least of a batch that is looked at.
+/// The position of a batch's magic number. At least this much of a batch is read.
 const MAGIC_AT: usize = 16;
-/// The least that Kafka takes for a length: what the oldest messages have besides key and value.
+/// The smallest length that Kafka accepts: that of the oldest messages without key and value.
 const LENGTH_MIN: i32 = 14;
 
-/// What stands at a position of a log.
+/// An entry of a log file.
 pub enum LogEntry {
-    /// A batch.
     Batch(RecordBatch),
     /// A message of a format from before Kafka 0.11, which is a batch of its own for Kafka.
     Message(StoredMessage),
@@ -63,10 +62,7 @@ pub struct SegmentFile {
 }
 
 impl SegmentFile {
-    /// Opens it.
-    ///
-    /// # Errors
-    /// The system's.
+    /// Opens a log file for reading.
     pub fn open(path: &Path) -> Result<SegmentFile, Failure> {
         let failed = || format!("cannot read {}", path.display());
         let file = File::open(path).map_err(Failure::system(failed()))?;
@@ -77,7 +73,7 @@ impl SegmentFile {
     /// The batch at a position, if a whole one is there before `end`. Its CRC is not looked at.
     ///
     /// # Errors
-    /// What stands there cannot be the beginning of a batch.
+    /// The bytes there cannot be the beginning of a batch.
     pub fn batch_at(&self, position: u64, end: u64) -> Result<Option<LogEntry>, Failure> {
         let end = end.min(self.length);
         if position + MAGIC_AT as u64 + 1 >= end {
@@ -97,7 +93,7 @@ impl SegmentFile {
         if position + size > end {
             return Ok(None);
         }
-        // No more than the file has.
+        // The size was checked against the file's length.
         let mut bytes = vec![0; size as usize];
         self.read_exact(&mut bytes, position)?;
         let bytes = Bytes::from(bytes);

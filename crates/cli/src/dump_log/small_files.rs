@@ -42,7 +42,7 @@ pub fn dump_transaction_index(path: &Path, out: &mut impl Write) -> Result<(), F
     }
 }
 
-/// Prints the producers of a snapshot. A damaged one is told of and is no failure, as in Kafka.
+/// Prints the producers of a snapshot. A damaged one is reported but is no failure, as in Kafka.
 ///
 /// # Errors
 /// The file cannot be read.
@@ -66,7 +66,7 @@ pub fn dump_producer_snapshot(path: &Path, out: &mut impl Write) -> Result<(), F
             entry.timestamp
         );
         if entry.last_offset >= 0 {
-            // Numbers go around at the largest one.
+            // Sequence numbers wrap around after the largest one.
             let first = (i64::from(entry.last_sequence) - i64::from(entry.offset_delta)) & i64::from(i32::MAX);
             line.push_str(&format!(
                 " firstSequence: {first} lastSequence: {} lastOffset: {} offsetDelta: {} timestamp: {}",
@@ -78,7 +78,7 @@ pub fn dump_producer_snapshot(path: &Path, out: &mut impl Write) -> Result<(), F
     Ok(())
 }
 
-/// Prints where each leader's records start, which Kafka's tool does not know how to.
+/// Prints where each leader's records start, which Kafka's tool cannot do.
 ///
 /// # Errors
 /// The file cannot be read, or makes no sense.

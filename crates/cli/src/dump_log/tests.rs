@@ -113,7 +113,7 @@ fn zeroes_behind_the_last_entry_of_an_index_are_none() {
         let path = directory.join("00000000000000000000").with_extension(kind);
         let (lines, ..) = dumped(&path, &limits());
         assert!(lines.len() > 1, "{lines:?}");
-        // As a killed broker leaves it, which had made room for more.
+        // A killed broker leaves the preallocated space behind.
         change(&path, |bytes| bytes.resize(bytes.len() + 240, 0));
         assert_eq!(dumped(&path, &limits()), (lines, Vec::new(), None), "{kind}");
     }

@@ -72,7 +72,6 @@ pub struct LevelArguments {
     dry_run: bool,
 }
 
-/// Runs the command.
 pub fn run(arguments: &FeaturesArguments) -> Result<ExitCode, Failure> {
     let (levels, words, upgrade) = match &arguments.command {
         FeaturesCommand::VersionMapping { release_version } => {

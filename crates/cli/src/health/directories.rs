@@ -3,11 +3,11 @@ use raftsman_client::{Client, ClusterDescription, LogDirDescription};
 use raftsman_types::ErrorCode;
 use tokio::time::{Instant, timeout_at};
 
-/// Log directories with which something is amiss.
+/// Log directories that have a problem.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Directories {
     pub failed: Vec<String>,
-    /// Up to what is kept free of clients' records: Produce is refused there.
+    /// Directories with no more free space than their reserve. Produce is refused there.
     pub full: Vec<String>,
 }
 

@@ -43,7 +43,7 @@ pub struct HealthArguments {
 pub fn run(arguments: &HealthArguments) -> Result<ExitCode, Failure> {
     let timeout = Duration::from_millis(arguments.timeout_ms);
     let properties = ClientProperties::read(arguments.command_config.as_deref(), &[])?;
-    // A node that stands still takes a third of the time: then another one is asked.
+    // A node that hangs costs a third of the time, and then another one is asked.
     let options = ClientOptions {
         connect_timeout: timeout / 3,
         request_timeout: timeout / 3,

@@ -80,8 +80,9 @@ fn is_refusal(error: &ClientError) -> bool {
     matches!(error, ClientError::Unsupported { .. }) || error.code() == Some(ErrorCode::ClusterAuthorizationFailed)
 }
 
-/// The leader, and the voters that it heard `within` this time and that have the `committed` metadata.
-/// The leader's own last fetch is its present, so no clocks are compared.
+/// The leader, and the voters that it heard `within` this time and that have the `committed`
+/// metadata. The leader's own last fetch time serves as "now", so no clocks of different machines
+/// are compared.
 fn heard(quorum: &QuorumDescription, within: Duration, committed: i64) -> Vec<i32> {
     let now = quorum.voters.iter().find(|voter| voter.node_id == quorum.leader_id).and_then(|own| own.last_fetch_ms);
     let is_recent = |at: i64| now.is_some_and(|now| i128::from(now) - i128::from(at) <= within.as_millis() as i128);

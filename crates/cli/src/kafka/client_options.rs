@@ -119,7 +119,7 @@ impl ClientProperties {
     }
 
     /// Interceptors may change records, so going on without them is not safe. Confluent's only
-    /// watch.
+    /// monitor, so they are ignored with a warning.
     ///
     /// # Errors
     /// There are some.

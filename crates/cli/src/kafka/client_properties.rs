@@ -77,7 +77,7 @@ impl ClientProperties {
     /// # Errors
     /// A timeout is not a whole number.
     pub fn client_options(&self, client_id: &str) -> Result<ClientOptions, Failure> {
-        // The flag stands over it, as in Kafka's tools, and most files have it.
+        // Marked as used: the flag overrides it, as in Kafka's tools, and most files have it.
         self.get("bootstrap.servers");
         let defaults = ClientOptions::default();
         let retry_backoff = self.millis("retry.backoff.ms")?.unwrap_or(defaults.retry_backoff);

@@ -32,7 +32,7 @@ impl ConnectionArguments {
     /// The address of the cluster.
     ///
     /// # Errors
-    /// There is none, or only one of something that is not there.
+    /// There is none, or only an address of controllers or of a ZooKeeper on another machine.
     pub fn bootstrap_server(&self) -> Result<&str, Failure> {
         let words = match (&self.bootstrap_server, &self.bootstrap_controller, &self.zookeeper) {
             (Some(servers), _, _) => return Ok(servers),

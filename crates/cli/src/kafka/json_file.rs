@@ -24,7 +24,7 @@ pub fn read_json(path: &Path) -> Result<Value, Failure> {
 /// # Errors
 /// It is no JSON.
 pub fn parse_json(text: &str) -> Result<Value, String> {
-    // Word processors make quotation marks round.
+    // Word processors insert curly quotation marks.
     let hint = if text.contains(['\u{201c}', '\u{201d}']) { "; write straight quotation marks (\")" } else { "" };
     serde_json::from_str(text).map_err(|error| format!("The input string is not a valid JSON: {error}{hint}"))
 }

@@ -8,7 +8,7 @@ pub fn key_value(text: &str) -> Result<(String, String), String> {
     }
 }
 
-/// As `key_value`, but a separator made of blanks keeps them.
+/// Like [`key_value`], but the value is not trimmed, because a separator may consist of blanks.
 pub fn raw_key_value(text: &str) -> Result<(String, String), String> {
     let (key, _) = key_value(text)?;
     let value = text.split_once('=').map_or("", |(_, value)| value);

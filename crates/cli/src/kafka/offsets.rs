@@ -11,7 +11,7 @@ use crate::output::complain;
 /// An offset for each partition.
 pub type Offsets = BTreeMap<TopicPartition, i64>;
 
-/// The offset of each partition at some point; its end where no record is that young.
+/// The offset of each partition at some point; its end if no record is that recent.
 ///
 /// # Errors
 /// A partition does not exist, or its leader does not answer.

@@ -45,7 +45,6 @@ impl Table {
         self.rows.push(row);
     }
 
-    /// Prints the table.
     pub fn print(&self) {
         let lines = if stdout().is_terminal() { self.fitting(terminal_width()) } else { self.lines() };
         lines.iter().for_each(|line| say!("{line}"));
@@ -68,8 +67,8 @@ impl Table {
         std::iter::once(&titles).chain(&self.rows).map(line).collect()
     }
 
-    /// The lines for people: what is the same in all rows stands above, and long texts are
-    /// shortened where they must be.
+    /// The lines for a terminal: values that are the same in all rows are printed above the table,
+    /// and long texts are shortened if necessary.
     fn fitting(&self, width: usize) -> Vec<String> {
         let mut widths = self.widths(false);
         let mut shown: Vec<usize> = (0..widths.len()).collect();

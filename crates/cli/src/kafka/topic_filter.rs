@@ -18,7 +18,7 @@ impl TopicFilter {
         let expression: String = text.trim().trim_matches(['"', '\'']).chars().filter(|c| !c.is_whitespace()).collect();
         let wrong = |error| Failure::Usage(format!("{text} is an invalid regular expression: {error}"));
         let expression = translated(&expression);
-        // Alone first: the group around it would accept `a)(b`.
+        // Compiled alone first, because the group around it would accept `a)(b`.
         Regex::new(&expression).map_err(wrong)?;
         Ok(TopicFilter { whole_name: Regex::new(&format!("^(?:{expression})$")).map_err(wrong)? })
     }

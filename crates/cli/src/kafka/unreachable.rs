@@ -1,4 +1,4 @@
-//! Tells people who wait why nothing comes.
+//! Tells the user why a tool gets no answers or records.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

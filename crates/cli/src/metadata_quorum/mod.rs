@@ -1,4 +1,4 @@
-//! `raftsman kafka-metadata-quorum`: the state of the controllers, and who of them votes.
+//! `raftsman kafka-metadata-quorum`: the state of the controllers, and which of them vote.
 
 mod voters;
 
@@ -58,7 +58,6 @@ pub enum QuorumCommand {
     },
 }
 
-/// Runs the command.
 pub fn run(arguments: &MetadataQuorumArguments) -> Result<ExitCode, Failure> {
     let (status, replication, human_readable) = match &arguments.command {
         QuorumCommand::Describe { status, replication, human_readable } => (*status, *replication, *human_readable),

@@ -86,7 +86,7 @@ impl ConsumerPerformanceArguments {
         properties.set("group.id", Some(self.group.clone().unwrap_or_else(own_group)));
         properties.set("auto.offset.reset", Some(if self.from_latest { "latest" } else { "earliest" }));
         properties.set("max.partition.fetch.bytes", self.fetch_size);
-        // Nothing asks for it, so the warning names it.
+        // No code reads it, so the warning about unused properties names it.
         properties.set("--socket-buffer-size", self.socket_buffer_size);
         Ok(properties)
     }

@@ -57,7 +57,7 @@ pub struct LatencyArguments {
 type LatencyParameters = (String, String, u64, String, usize, Option<PathBuf>);
 
 impl LatencyArguments {
-    /// A record with letters by chance.
+    /// A record of random letters.
     fn record(&self, topic: &str, size: usize) -> ProducerRecord {
         let random = |size: usize| Payload::Random(size).make(0);
         let header = |_| {

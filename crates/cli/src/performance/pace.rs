@@ -2,7 +2,7 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-/// Spreads work evenly: so much in a second.
+/// Spreads work evenly at a fixed rate per second.
 #[derive(Debug)]
 pub struct Pace {
     per_second: f64,
@@ -25,7 +25,8 @@ impl Pace {
             return std::future::pending().await;
         }
         let due = self.begun + Duration::from_secs_f64(self.done as f64 / self.per_second);
-        // Timers are no finer than a millisecond, and what is late is caught up with.
+        // Timers have a resolution of a millisecond, so shorter waits are skipped and late work
+        // catches up.
         if due > Instant::now() + Duration::from_millis(1) {
             tokio::time::sleep_until(due).await;
         }

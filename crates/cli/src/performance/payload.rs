@@ -9,9 +9,9 @@ use raftsman_server::config::read_text;
 /// What the records of a test contain.
 #[derive(Debug)]
 pub enum Payload {
-    /// Letters by chance.
+    /// Random letters.
     Random(usize),
-    /// One of these texts by chance.
+    /// A random one of these texts.
     Lines(Vec<Bytes>),
     /// The record's number.
     Number,

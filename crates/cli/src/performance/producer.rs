@@ -20,7 +20,7 @@ use crate::failure::Failure;
 use crate::kafka::{ClientProperties, block_on, raw_key_value, report_unreachable};
 use crate::output::{complain, say};
 
-/// Records on their way at a time.
+/// The maximum number of records in flight.
 const UNSETTLED: usize = 20_000;
 
 /// `raftsman kafka-producer-perf-test`.
@@ -159,7 +159,7 @@ impl Records<'_> {
         Some(ProducerRecord { topic, value: Some(value), ..ProducerRecord::default() })
     }
 
-    /// Has the last record reported when it is acknowledged.
+    /// Passes the last record on, to be reported when it is acknowledged.
     async fn follow(&self, began: Instant, size: usize, delivery: Delivery) {
         // The receiver takes records until this sender is dropped.
         let _ = self.sent.send((self.count - 1, began, size, delivery)).await;

@@ -2,7 +2,7 @@ use std::time::{Duration, Instant};
 
 use super::MEBIBYTE;
 
-/// What became of the records sent so far.
+/// Totals and latencies of the records sent so far.
 #[derive(Debug)]
 pub struct Statistics {
     begun: Instant,
@@ -11,7 +11,7 @@ pub struct Statistics {
     window: Window,
 }
 
-/// The same, since the last line was printed.
+/// The totals since the last line was printed.
 #[derive(Debug)]
 struct Window {
     begun: Instant,

@@ -28,7 +28,7 @@ fn listed(moving: &[Reassignment]) -> Vec<String> {
     std::iter::once("Current partition reassignments:".to_owned()).chain(moving.iter().map(line)).collect()
 }
 
-/// Starts to move replicas. What is printed first undoes it.
+/// Starts to move replicas, after printing the plan that undoes it.
 pub async fn execute(
     client: &Client,
     arguments: &ReassignPartitionsArguments,
@@ -78,7 +78,7 @@ pub async fn execute(
     }
 }
 
-/// Says how far a plan is.
+/// Prints the progress of a plan.
 pub async fn verify(
     client: &Client,
     arguments: &ReassignPartitionsArguments,

@@ -53,9 +53,9 @@ fn racks(metadata: &Metadata, brokers: &[i32], by_rack: bool) -> Result<Vec<(i32
     Ok(rows.filter_map(|(id, rack)| Some((*id?, rack.clone()))).collect())
 }
 
-/// Gives each partition as many replicas as it has now. Leaders go round; the others follow at a
-/// distance that grows with each round, so that no two brokers share all their partitions, and
-/// first to racks without a replica.
+/// Gives each partition as many replicas as it has now. Leaders are assigned round-robin; the other
+/// replicas follow at a distance that grows with each round, so that no two brokers share all their
+/// partitions, and first to racks without a replica.
 fn spread(partitions: &[(&TopicPartition, usize)], brokers: &[(i32, String)], start: usize) -> Result<Plan, Failure> {
     let mut plan = Plan::new();
     for (i, (at, replicas)) in partitions.iter().enumerate() {

@@ -67,7 +67,7 @@ async fn alter(client: &Client, directories: &Directories) -> Result<Directories
     Ok(started)
 }
 
-/// Says how far the moves are. Returns whether some go on.
+/// Prints the progress of the moves. Returns whether some are still running.
 pub async fn verify(client: &Client, directories: &Directories) -> Result<bool, Failure> {
     let places = places(client, directories).await?;
     let mut is_any_active = false;

@@ -1,9 +1,9 @@
 //! `raftsman kafka-reassign-partitions`: moves replicas to other brokers and log directories, with
 //! Kafka's flags and files.
 //!
-//! `plan` is the file that says who gets what, `generate` makes one, `execute` carries it out and
-//! shows how far it is, `log_dirs` does the same for log directories, and `throttle` limits what it
-//! may cost.
+//! `plan` reads the file with each partition's replicas, `generate` makes one, `execute` carries it
+//! out and shows its progress, `log_dirs` does the same for log directories, and `throttle` limits
+//! what it may cost.
 
 mod arguments;
 mod execute;
@@ -19,7 +19,6 @@ pub use arguments::ReassignPartitionsArguments;
 use crate::failure::Failure;
 use arguments::Action;
 
-/// Runs the command.
 pub fn run(arguments: &ReassignPartitionsArguments) -> Result<ExitCode, Failure> {
     let action = arguments.action()?;
     arguments.connection.run("reassign-partitions-tool", async |client| {

@@ -11,7 +11,7 @@ use crate::output::say;
 pub const RATES: [&str; 2] = ["leader.replication.throttled.rate", "follower.replication.throttled.rate"];
 pub const LEADERS: &str = "leader.replication.throttled.replicas";
 pub const FOLLOWERS: &str = "follower.replication.throttled.replicas";
-/// Of moves between log directories.
+/// The limit for moves between log directories.
 const DIRECTORIES: &str = "replica.alter.log.dirs.io.max.bytes.per.second";
 
 /// Limits the replication of the partitions that move. `current` has where their replicas are now.
@@ -61,7 +61,7 @@ pub fn throttled_replicas<'a>(plan: &'a Plan, current: &Plan) -> BTreeMap<&'a st
     topics
 }
 
-/// Takes all limits back.
+/// Removes all limits.
 pub async fn clear(client: &Client, plan: &Plan) -> Result<(), Failure> {
     let mut brokers: BTreeSet<i32> = client.describe_topics(Some(&[])).await?.brokers.into_keys().collect();
     let live = brokers.clone();

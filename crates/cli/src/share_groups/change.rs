@@ -11,7 +11,7 @@ use crate::failure::Failure;
 use crate::kafka::{Offsets, Table, TableStyle, partitions_of};
 use crate::output::{complain, say};
 
-/// Has each group go on elsewhere, or only shows where.
+/// Sets new offsets for each group, or only prints them.
 pub async fn reset(client: &Client, arguments: &ShareGroupsArguments, target: &Target) -> Result<ExitCode, Failure> {
     let mut groups = super::groups(client, arguments).await?;
     if arguments.groups.all_groups {
@@ -56,7 +56,7 @@ async fn new_offsets(
     Ok(offsets)
 }
 
-/// Has groups forget topics, and says of each what became of it.
+/// Deletes the groups' offsets of topics, and prints the result for each topic.
 pub async fn delete_offsets(client: &Client, arguments: &ShareGroupsArguments) -> Result<ExitCode, Failure> {
     for group in super::groups(client, arguments).await? {
         let results = client.delete_share_offsets(&group, &arguments.topic).await?;

@@ -14,7 +14,6 @@ pub use arguments::ShareGroupsArguments;
 use crate::consumer_groups::{GroupAction, groups_of_type, list_of_type};
 use crate::failure::Failure;
 
-/// Runs the command.
 pub fn run(arguments: &ShareGroupsArguments) -> Result<ExitCode, Failure> {
     let action = arguments.action()?;
     let limit = arguments.groups.timeout.map(Duration::from_millis);

@@ -16,7 +16,6 @@ pub use topics::is_internal;
 use crate::consumer_groups::{GroupAction, groups_of_type, list_of_type};
 use crate::failure::Failure;
 
-/// Runs the command.
 pub fn run(arguments: &StreamsGroupsArguments) -> Result<ExitCode, Failure> {
     let action = arguments.action()?;
     let limit = arguments.groups.timeout.map(Duration::from_millis);

@@ -39,7 +39,7 @@ pub async fn existing_partitions(
     for topic in topics {
         match partitions_of(client, &[topic.to_owned()]).await {
             Ok(found) => partitions.extend(found),
-            // The application waits for it.
+            // The topic does not exist yet.
             Err(Failure::Said(_)) => {}
             Err(other) => return Err(other),
         }

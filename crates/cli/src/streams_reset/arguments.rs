@@ -68,7 +68,7 @@ impl StreamsResetArguments {
     /// Where the offsets of input topics go.
     ///
     /// # Errors
-    /// Several places are named, or one is malformed.
+    /// Several targets are named, or one is malformed.
     pub fn target(&self) -> Result<Target, Failure> {
         let targets = [
             self.to_offset.map(Target::Offset),

@@ -46,7 +46,7 @@ async fn remove_members(client: &Client, arguments: &StreamsResetArguments) -> R
     Ok(client.remove_members(group, &members).await?)
 }
 
-/// Moves the offsets of input and intermediate topics. Answers whether all of these topics exist.
+/// Moves the offsets of input and intermediate topics. Returns whether all of these topics exist.
 async fn move_offsets(
     client: &Client,
     arguments: &StreamsResetArguments,

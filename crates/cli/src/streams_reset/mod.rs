@@ -9,7 +9,6 @@ pub use arguments::StreamsResetArguments;
 
 use crate::failure::Failure;
 
-/// Runs the command.
 pub fn run(arguments: &StreamsResetArguments) -> Result<ExitCode, Failure> {
     let target = arguments.target()?;
     arguments

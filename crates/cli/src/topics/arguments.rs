@@ -77,15 +77,10 @@ pub struct TopicsArguments {
 /// What is asked for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Action {
-    /// `--create`
     Create,
-    /// `--list`
     List,
-    /// `--describe`
     Describe,
-    /// `--alter`
     Alter,
-    /// `--delete`
     Delete,
 }
 

@@ -9,13 +9,13 @@ use super::arguments::TopicsArguments;
 
 /// A topic with what is shown of it.
 pub struct Described<'a> {
-    /// Its name.
     pub name: &'a str,
     /// Its partitions.
     pub topic: &'a TopicMetadata,
     /// Its settings.
     pub configs: &'a [ConfigEntry],
-    /// Who else may lead each partition, by topic and number; `None` if the server does not tell.
+    /// Who else may lead each partition, by topic and number; `None` if the server does not report
+    /// it.
     pub eligible: Option<&'a BTreeMap<(String, i32), EligibleLeaders>>,
 }
 

@@ -14,7 +14,6 @@ pub use arguments::TransactionsArguments;
 use crate::failure::Failure;
 use crate::kafka::{Table, TableStyle};
 
-/// Runs the command.
 pub fn run(arguments: &TransactionsArguments) -> Result<ExitCode, Failure> {
     arguments.connection.run("admin", async |client| {
         execute::execute(&client, &arguments.command).await?;

@@ -16,7 +16,7 @@ use crate::failure::Failure;
 use crate::kafka::{ClientProperties, block_on, report_unreachable};
 use crate::performance::Pace;
 
-/// Records on their way at a time.
+/// The maximum number of records in flight.
 const UNSETTLED: usize = 10_000;
 
 /// `raftsman kafka-verifiable-producer`.
