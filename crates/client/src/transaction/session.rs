@@ -3,7 +3,7 @@ use raftsman_protocol::messages::api_versions::{ApiVersionsRequest, ApiVersionsR
 use raftsman_protocol::messages::end_txn::EndTxnRequest;
 use raftsman_protocol::messages::init_producer_id::InitProducerIdRequest;
 use raftsman_protocol::{Request, Str};
-use raftsman_types::{ErrorCode, ProducerEpoch, ProducerId};
+use raftsman_types::{ProducerEpoch, ProducerId};
 
 use crate::connection::check;
 use crate::coordinator::{Coordinated, Coordinator};
