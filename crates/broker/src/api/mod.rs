@@ -1,15 +1,19 @@
 //! Serves Kafka's requests: one file per API, and one line for each in [`registry`].
 //!
-//! A handler has no rules of its own. It authorizes, validates, delegates and responds.
+//! A handler has no rules of its own. It authorizes, validates, delegates and responds. Kafka's
+//! errors go into the response; a handler returns `Err` only to end the connection.
 
 mod admin;
 mod answered;
 mod authorize;
 mod cluster;
+mod cluster_view;
 mod context;
 pub mod controllers;
 mod data;
 mod groups;
+mod internal_topics;
+mod metadata_lag;
 mod node;
 mod quotas;
 pub mod registry;
@@ -20,7 +24,7 @@ mod tests;
 mod transactions;
 mod waiting_room;
 
-pub(crate) use admin::streams_topics::{CreateTopics, creator as topic_creator};
+pub(crate) use admin::streams_topics::creator as topic_creator;
 pub use answered::Answered;
 pub use authorize::{Operation, Resource};
 pub use context::{BrokerState, Context};

@@ -2,6 +2,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use futures::FutureExt;
+use futures::future::BoxFuture;
 use raftsman_coordinator::groups::{
     self, Call, ConsumerGroupConfig, CoordinatorConfig, Groups, Reply, Request, ShareGroupConfig, StreamsGroupConfig,
 };
@@ -12,12 +13,14 @@ use raftsman_types::{ErrorCode, LeaderEpoch, ProducerId, TopicIdPartition};
 use tokio::runtime::Handle;
 use tokio::sync::{Mutex, oneshot};
 
-use super::runtime::{Dial, Runtime, RuntimeConfig};
-use super::shard_driver::{Answer, ShardDriver};
+use super::runtime::{CallSender, Runtime, RuntimeConfig};
+use super::shard_driver::{ShardDriver, ShardReply};
 use super::shell::Shell;
 use super::{Asker, CoordinatorLog, ShareStateService, Verification, timer};
-use crate::api::CreateTopics;
 use crate::config::BrokerConfig;
+
+/// Creates topics. Returns the reason if some of them do not exist then.
+pub type TopicCreator = dyn Fn(groups::TopicsToCreate) -> BoxFuture<'static, Option<String>> + Send + Sync;
 
 /// The groups of this broker. Cheap to clone.
 #[derive(Clone)]
@@ -33,7 +36,7 @@ impl CoordinatorService {
     pub fn new(
         config: &BrokerConfig,
         replicas: ReplicaManager,
-        create_topics: Arc<CreateTopics>,
+        create_topics: Arc<TopicCreator>,
         share_states: ShareStateService,
         runtime: Handle,
     ) -> CoordinatorService {
@@ -59,10 +62,10 @@ impl CoordinatorService {
         let dial = move |_: LeaderEpoch, call: Call| match call {
             Call::CreateTopics(asked) => {
                 let (group_id, created) = (asked.group_id.clone(), create_topics(asked));
-                async move { groups::Answer::TopicsCreated { group_id, failure: created.await } }.boxed()
+                async move { groups::CallResult::TopicsCreated { group_id, failure: created.await } }.boxed()
             }
             Call::InitializeSharePartitions(asked) => {
-                share_states.clone().initialize(asked).map(groups::Answer::SharePartitionsInitialized).boxed()
+                share_states.clone().initialize(asked).map(groups::CallResult::SharePartitionsInitialized).boxed()
             }
         };
         CoordinatorService::over(Arc::new(replicas), pure, shared, Arc::new(dial), runtime)
@@ -73,7 +76,7 @@ impl CoordinatorService {
         log: Arc<dyn CoordinatorLog>,
         machine: CoordinatorConfig,
         config: RuntimeConfig,
-        dial: Arc<Dial<Groups>>,
+        dial: Arc<CallSender<Groups>>,
         tokio: Handle,
     ) -> CoordinatorService {
         let shell = Shell::Running(tokio.clone(), dial);
@@ -91,15 +94,16 @@ impl CoordinatorService {
         self.runtime.publish(delta, image);
     }
 
-    /// Asks the coordinator of the request's group. A leader that may have been replaced first makes sure that it was not:
-    /// it would answer with old offsets and members.
+    /// Asks the coordinator of the request's group. A leader that may have been replaced first
+    /// confirms its leadership, so that it does not answer with old offsets and members.
     pub async fn ask(&self, asker: &Asker, request: &Request) -> Reply {
         self.wait_until_loaded(request).await;
         self.prove_leadership(request).await;
         self.answered(asker, request, self.put(asker, request, None)).await
     }
 
-    /// The coordinator of a producer's transaction is about to be asked whether the request's group belongs to it.
+    /// Starts a [`Verification`]. Call it before asking the transaction's coordinator whether the
+    /// request's group belongs to the transaction.
     ///
     /// # Errors
     /// The request will be refused with this error.
@@ -115,8 +119,8 @@ impl CoordinatorService {
         self.answered(asker, request, self.put(asker, request, Some(verification))).await
     }
 
-    /// Waits, within bounds, while the request's group is about to be served here. A classic
-    /// heartbeat does not wait: it succeeds while its group is being loaded.
+    /// Waits a limited time if the request's group is about to be served here. A classic heartbeat
+    /// does not wait: it succeeds while its group is being loaded.
     pub async fn wait_until_loaded(&self, request: &Request) {
         let waits = !matches!(request, Request::Heartbeat(_)) && request.check(&self.runtime.config).is_ok();
         if let Some(group_id) = request.group_id().filter(|_| waits) {
@@ -135,7 +139,7 @@ impl CoordinatorService {
         &self,
         asker: &Asker,
         request: &Request,
-        answer: Result<Answer<Groups>, oneshot::Receiver<Answer<Groups>>>,
+        answer: Result<ShardReply<Groups>, oneshot::Receiver<ShardReply<Groups>>>,
     ) -> Reply {
         let answer = match answer {
             Ok(answer) => answer,
@@ -144,13 +148,13 @@ impl CoordinatorService {
         answer.unwrap_or_else(|error| request.refusal(asker.version, error))
     }
 
-    /// Puts a request to its shard. The answer is there at once or comes over the receiver.
+    /// Passes a request to its shard. Returns the answer, or a receiver if the answer comes later.
     pub(super) fn put(
         &self,
         asker: &Asker,
         request: &Request,
         verification: Option<&Verification>,
-    ) -> Result<Answer<Groups>, oneshot::Receiver<Answer<Groups>>> {
+    ) -> Result<ShardReply<Groups>, oneshot::Receiver<ShardReply<Groups>>> {
         if let Err(error) = request.check(&self.runtime.config) {
             return Ok(Err(error));
         }
@@ -198,7 +202,7 @@ impl CoordinatorService {
         &self.creation
     }
 
-    /// Refuses everyone who waits and stops the tasks.
+    /// Refuses all waiting requests and stops the tasks.
     pub fn shutdown(&self) {
         self.runtime.shutdown();
     }
@@ -212,7 +216,7 @@ impl CoordinatorService {
         self.runtime.driver_of(request.group_id().ok_or(ErrorCode::InvalidGroupId)?)
     }
 
-    /// How long an answer is waited for. None if it may take as long as other members do.
+    /// The timeout for an answer. `None` for requests that wait for other members.
     pub(super) fn timeout(&self, request: &Request) -> Option<Duration> {
         let waits_for_members = matches!(request, Request::JoinGroup(_) | Request::SyncGroup(_));
         (!waits_for_members).then(|| self.runtime.answer_timeout())

@@ -1,7 +1,8 @@
 //! Writes the records that share groups give up to other topics (KIP-1191).
 //!
-//! First the share coordinator stores that they were given up, then they are written, then they are finished. So the next leader
-//! goes on where this one has died. It may write some twice, but leaves none out.
+//! First the share coordinator stores that they were given up, then they are written, then they are
+//! finished. So the next leader can continue if this one dies. It may write some twice, but leaves
+//! none out.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -18,8 +19,8 @@ use raftsman_replica::{Clock, FetchError, FetchRead, Isolation};
 use raftsman_types::{BrokerId, ErrorCode, LeaderEpoch, Offset};
 
 use super::Driver;
-use crate::api::CreateTopics;
 use crate::config::BrokerConfig;
+use crate::coordinator::TopicCreator;
 use crate::peers::Peers;
 
 /// The newest version that names topics.
@@ -32,20 +33,20 @@ const LONGEST_PAUSE: Duration = Duration::from_secs(5);
 /// About how much is read and written at a time.
 const PORTION_BYTES: usize = 1 << 20;
 
-/// The way to the dead-letter topics of share groups.
+/// Finds, creates and writes to the dead-letter topics of share groups.
 pub struct DeadLetterTopics {
     prefix: String,
     creates: bool,
     max_message_bytes: usize,
     peers: Peers,
-    create: Arc<CreateTopics>,
+    create: Arc<TopicCreator>,
 }
 
 /// Why dead letters were not written.
-enum Unwritten {
-    /// Another attempt has the same result, until settings are changed.
+enum DeadLetterError {
+    /// Retrying does not help until settings are changed.
     ForGood(String),
-    /// It may work soon.
+    /// A retry may succeed soon.
     ForNow(String),
 }
 
@@ -59,7 +60,7 @@ struct Destination {
 }
 
 impl DeadLetterTopics {
-    pub fn new(config: &BrokerConfig, peers: Peers, create: Arc<CreateTopics>) -> DeadLetterTopics {
+    pub fn new(config: &BrokerConfig, peers: Peers, create: Arc<TopicCreator>) -> DeadLetterTopics {
         DeadLetterTopics {
             prefix: config.share.dead_letter_prefix.clone(),
             creates: config.share.creates_dead_letter_topics,
@@ -70,29 +71,29 @@ impl DeadLetterTopics {
     }
 
     /// Finds where a group's dead letters of a partition go. A topic that is missing is created, if the settings allow it.
-    async fn destination(&self, group: &Str, partition: i32) -> Result<Destination, Unwritten> {
+    async fn destination(&self, group: &Str, partition: i32) -> Result<Destination, DeadLetterError> {
         let image = self.peers.image();
         let resource = ConfigResource::group(&**group);
         let own = |key: &str| image.config(&resource, key).map(|value| value.trim());
         let name = own("errors.deadletterqueue.topic.name").unwrap_or_default();
         let copies_records = own("errors.deadletterqueue.copy.record.enable").is_some_and(is_true);
-        self.check_name(name).map_err(Unwritten::ForGood)?;
+        self.check_name(name).map_err(DeadLetterError::ForGood)?;
         if image.topic_by_name(name).is_none() {
             self.create(group, name).await?;
         }
         let image = self.peers.image();
         let topic = image.topic_by_name(name);
-        let topic = topic.ok_or_else(|| Unwritten::ForNow(format!("{name} is not known yet")))?;
+        let topic = topic.ok_or_else(|| DeadLetterError::ForNow(format!("{name} is not known yet")))?;
         let of_topic = |key: &str| image.config(&ConfigResource::topic(name), key).map(|value| value.trim());
         if !of_topic("errors.deadletterqueue.group.enable").is_some_and(is_true) {
             let reason = format!("{name} is no dead-letter topic: set its errors.deadletterqueue.group.enable to true");
-            return Err(Unwritten::ForGood(reason));
+            return Err(DeadLetterError::ForGood(reason));
         }
         let count = i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX).max(1);
         let partition = partition % count;
         let leader = leader_of(topic, partition)
-            .ok_or_else(|| Unwritten::ForNow(format!("partition {partition} of {name} has no leader")))?;
-        // What is in force at the leader: it may have been changed for one broker or for all.
+            .ok_or_else(|| DeadLetterError::ForNow(format!("partition {partition} of {name} has no leader")))?;
+        // The leader's limit applies; it may have been changed for that broker or for all.
         let file = StaticSettings::from([("message.max.bytes".to_owned(), self.max_message_bytes.to_string())]);
         let in_force = image.topic_config(name, Some(leader), &file).ok();
         let max_message_bytes = in_force.and_then(|config| usize::try_from(config.max_message_bytes).ok());
@@ -119,11 +120,11 @@ impl DeadLetterTopics {
         Ok(())
     }
 
-    async fn create(&self, group: &Str, name: &str) -> Result<(), Unwritten> {
+    async fn create(&self, group: &Str, name: &str) -> Result<(), DeadLetterError> {
         if !self.creates {
             let reason =
                 format!("{name} does not exist, and errors.deadletterqueue.auto.create.topics.enable is not true");
-            return Err(Unwritten::ForGood(reason));
+            return Err(DeadLetterError::ForGood(reason));
         }
         let entry = |name: &'static str, value: &'static str| CreatableTopicConfig {
             name: name.into(),
@@ -144,7 +145,7 @@ impl DeadLetterTopics {
         let creator = Creator { principal: nobody(), listener: nobody(), address: nobody() };
         let asked = TopicsToCreate { group_id: group.detached(), topics: vec![topic], creator };
         match (self.create)(asked).await {
-            Some(why) => Err(Unwritten::ForNow(format!("{name} cannot be created: {why}"))),
+            Some(why) => Err(DeadLetterError::ForNow(format!("{name} cannot be created: {why}"))),
             None => {
                 let mut images = self.peers.images();
                 let is_known = images.wait_for(|image| image.topic_by_name(name).is_some());
@@ -154,19 +155,21 @@ impl DeadLetterTopics {
         }
     }
 
-    async fn produce(&self, to: &Destination, batch: Bytes) -> Result<(), Unwritten> {
+    async fn produce(&self, to: &Destination, batch: Bytes) -> Result<(), DeadLetterError> {
         let data = PartitionProduceData { index: to.partition, records: Some(Records::from(batch)) };
         let topic = TopicProduceData { name: to.name.clone(), partition_data: vec![data], ..Default::default() };
         let timeout_ms = i32::try_from(TIMEOUT.as_millis()).unwrap_or(i32::MAX);
         let request = ProduceRequest { transactional_id: None, acks: -1, timeout_ms, topic_data: vec![topic] };
         let answer = self.peers.ask(to.leader, &request, PRODUCE_VERSION, TIMEOUT * 2).await;
-        let answer = answer.map_err(|error| Unwritten::ForNow(error.to_string()))?;
+        let answer = answer.map_err(|error| DeadLetterError::ForNow(error.to_string()))?;
         let written = answer.responses.iter().flat_map(|topic| &topic.partition_responses).next();
         match written.map(|written| ErrorCode::from_code(written.error_code)) {
             Some(ErrorCode::None) => Ok(()),
-            Some(error) if error.is_retriable() => Err(Unwritten::ForNow(format!("writing to {}: {error}", to.name))),
-            Some(error) => Err(Unwritten::ForGood(format!("writing to {}: {error}", to.name))),
-            None => Err(Unwritten::ForNow(format!("writing to {}: no answer", to.name))),
+            Some(error) if error.is_retriable() => {
+                Err(DeadLetterError::ForNow(format!("writing to {}: {error}", to.name)))
+            }
+            Some(error) => Err(DeadLetterError::ForGood(format!("writing to {}: {error}", to.name))),
+            None => Err(DeadLetterError::ForNow(format!("writing to {}: no answer", to.name))),
         }
     }
 }
@@ -192,7 +195,7 @@ impl Driver {
             if self.is_lost() || !self.is_leader() {
                 return;
             }
-            // The next leader would deliver records again that it takes for available.
+            // The state is stored first, or the next leader would deliver these records again.
             if self.stored(change).await.is_err() {
                 continue;
             }
@@ -200,11 +203,11 @@ impl Driver {
             let (last, written) = self.write(&letters).await;
             match written {
                 Ok(()) => pause = FIRST_PAUSE,
-                Err(Unwritten::ForGood(reason)) => {
+                Err(DeadLetterError::ForGood(reason)) => {
                     let first = letters.first;
                     tracing::error!(%group, %partition, first, last, "records are given up without a dead letter: {reason}");
                 }
-                Err(Unwritten::ForNow(reason)) => {
+                Err(DeadLetterError::ForNow(reason)) => {
                     tracing::warn!(%group, %partition, "dead letters have to wait: {reason}");
                     tokio::time::sleep(pause).await;
                     pause = (pause * 2).min(LONGEST_PAUSE);
@@ -216,7 +219,7 @@ impl Driver {
     }
 
     /// Writes as many dead letters as fit into a batch. Returns the offset of the last one that the result is about.
-    async fn write(&self, letters: &DeadLetters) -> (Offset, Result<(), Unwritten>) {
+    async fn write(&self, letters: &DeadLetters) -> (Offset, Result<(), DeadLetterError>) {
         match self.next_batch(letters).await {
             Ok((to, batch, last)) => (last, self.shared.dead_letters.produce(&to, batch).await),
             Err(error) => (letters.last, Err(error)),
@@ -224,7 +227,7 @@ impl Driver {
     }
 
     /// A batch of dead letters, where it goes, and the offset of the last record in it.
-    async fn next_batch(&self, letters: &DeadLetters) -> Result<(Destination, Bytes, Offset), Unwritten> {
+    async fn next_batch(&self, letters: &DeadLetters) -> Result<(Destination, Bytes, Offset), DeadLetterError> {
         let topics = &self.shared.dead_letters;
         let to = topics.destination(&self.key.group, self.at.partition).await?;
         let (originals, end) = match to.copies_records {
@@ -244,7 +247,7 @@ impl Driver {
             let original = originals.binary_search_by_key(&offset, |record| record.offset).ok();
             let mut letter = compose(offset, original.and_then(|position| originals.get(position)));
             if size_of(&letter) > to.max_message_bytes {
-                // It says at least where the record is.
+                // The letter without the original still names the record's position.
                 letter = compose(offset, None);
             }
             if !batch.is_empty() && batch.uncompressed_size() + size_of(&letter) > limit {
@@ -258,7 +261,7 @@ impl Driver {
 
     /// The records as they are in the log, and the offset up to which one read has found them. Compaction and retention may have
     /// deleted some.
-    async fn originals(&self, letters: &DeadLetters) -> Result<(Vec<Record>, Offset), Unwritten> {
+    async fn originals(&self, letters: &DeadLetters) -> Result<(Vec<Record>, Offset), DeadLetterError> {
         let read = FetchRead {
             fetch_offset: letters.first,
             current_leader_epoch: Some(self.leader_epoch),
@@ -275,9 +278,9 @@ impl Driver {
                 return Ok((Vec::new(), letters.last.min(start - 1)));
             }
             Err(FetchError::OffsetOutOfRange { .. }) => return Ok((Vec::new(), letters.last)),
-            // It stays damaged. The letter says at least where the record was.
+            // A retry would not help. The letter still names the record's position.
             Err(FetchError::Damaged) => return Ok((Vec::new(), letters.first)),
-            Err(error) => return Err(Unwritten::ForNow(format!("reading records: {}", error.error_code()))),
+            Err(error) => return Err(DeadLetterError::ForNow(format!("reading records: {}", error.error_code()))),
         };
         let end = if fetched.next_offset > letters.first { fetched.next_offset - 1 } else { letters.last };
         let mut records = Vec::new();
@@ -298,7 +301,7 @@ fn size_of(record: &Record) -> usize {
     BatchBuilder::new(Compression::None).append_record(record).uncompressed_size()
 }
 
-/// A dead letter: Kafka's headers, behind those of the original.
+/// A dead letter, with Kafka's headers after those of the original.
 fn letter(
     topic: &str,
     partition: i32,

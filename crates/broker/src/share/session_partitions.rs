@@ -5,7 +5,7 @@ use raftsman_replica::{DataWaiter, DataWaker, ReplicaManager};
 use raftsman_types::TopicIdPartition;
 use tokio::time::Instant;
 
-use super::Terms;
+use super::ShareGroupSettings;
 
 /// The most partitions in one session.
 const PARTITIONS_MAX: usize = 100_000;
@@ -23,7 +23,7 @@ pub(crate) struct SessionPartitions {
     timers: BTreeSet<(Instant, u32)>,
     waiter: DataWaiter,
     /// The group's settings at the last fetch.
-    terms: Option<Terms>,
+    terms: Option<ShareGroupSettings>,
 }
 
 struct Entry {
@@ -66,7 +66,7 @@ impl SessionPartitions {
     }
 
     /// Makes all partitions due if the group's settings have changed.
-    pub fn use_terms(&mut self, terms: &Terms) {
+    pub fn use_terms(&mut self, terms: &ShareGroupSettings) {
         if self.terms.replace(terms.clone()).is_some_and(|before| before != *terms) {
             let all: Vec<u32> = self.entries.keys().copied().collect();
             all.into_iter().for_each(|number| self.make_due(number));
@@ -89,7 +89,7 @@ impl SessionPartitions {
         Some(entry.at)
     }
 
-    /// Gives a partition that was taken its turn back: it is the next one.
+    /// Puts a partition that was taken back at the front of the queue.
     pub fn put_back(&mut self, at: TopicIdPartition) {
         let Some(&number) = self.numbers.get(&at) else { return };
         if self.entries.get_mut(&number).is_some_and(|entry| !std::mem::replace(&mut entry.is_due, true)) {
@@ -114,7 +114,7 @@ impl SessionPartitions {
     /// Completes when a partition may have become due, or at the deadline.
     pub async fn wait(&self, deadline: Instant) {
         let until = self.timers.first().map_or(deadline, |(when, _)| deadline.min(*when));
-        // Both ways of ending mean the same to the caller.
+        // The caller treats a wake-up and the deadline alike.
         let _ = tokio::time::timeout_at(until, self.waiter.woken()).await;
     }
 

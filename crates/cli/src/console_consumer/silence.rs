@@ -10,19 +10,19 @@ use crate::failure::Failure;
 use crate::kafka::{ClientProperties, log_offsets};
 use crate::output::complain;
 
-/// After this time without a first record people begin to wonder.
+/// How long a consumer waits for a first record before it explains why none comes.
 pub const PATIENCE: Duration = Duration::from_secs(2);
 /// How long a consumer that ends waits for the reason.
 const LONGEST: Duration = Duration::from_secs(5);
 
 /// Tells once why a consumer prints nothing although every broker answers.
 pub struct Silence {
-    question: Option<Question>,
-    /// Looks for the reason while the consumer goes on.
+    question: Option<Diagnosis>,
+    /// The task that looks for the reason while the consumer runs.
     search: Option<JoinHandle<()>>,
 }
 
-struct Question {
+struct Diagnosis {
     client: Client,
     topic: String,
     group: Option<String>,
@@ -33,7 +33,7 @@ impl Silence {
     pub fn new(client: Client, arguments: &ConsumerArguments, properties: &ClientProperties) -> Silence {
         // A user who names a partition and an offset knows where they are.
         let topic = arguments.topic.clone().filter(|_| arguments.offset.is_none());
-        let question = topic.map(|topic| Question {
+        let question = topic.map(|topic| Diagnosis {
             client,
             topic,
             group: properties.get("group.id").map(str::to_owned),
@@ -44,7 +44,8 @@ impl Silence {
         Silence { question, search: None }
     }
 
-    /// Has the reason printed, if there is one, the first time that it is called.
+    /// Starts the search for the reason and prints it, if there is one. Only the first call has an
+    /// effect.
     pub fn explain(&mut self) {
         let Some(question) = self.question.take() else { return };
         self.search = Some(tokio::spawn(async move {
@@ -64,7 +65,7 @@ impl Silence {
     }
 }
 
-impl Question {
+impl Diagnosis {
     async fn reason(&self) -> Result<Option<String>, Failure> {
         if !self.client.unreachable_brokers().is_empty() {
             return Ok(None);

@@ -2,9 +2,10 @@ use std::path::PathBuf;
 
 use clap::Args;
 
-use crate::arguments::key_value;
 use crate::failure::Failure;
-use crate::kafka::{ClientProperties, ConnectionArguments, Properties, class_name, read_values, servers};
+use crate::kafka::{
+    ClientProperties, ConnectionArguments, Properties, class_name, key_value, raw_key_value, read_values, servers,
+};
 
 /// The flags of kafka-console-producer.sh, Kafka's deprecated spellings among them.
 #[derive(Debug, Clone, Args)]
@@ -81,13 +82,6 @@ pub struct ProducerArguments {
     pub socket_buffer_size: Option<u64>,
 }
 
-/// As `key_value`, but a separator made of blanks keeps them.
-pub fn raw_key_value(text: &str) -> Result<(String, String), String> {
-    let (key, _) = key_value(text)?;
-    let value = text.split_once('=').map_or("", |(_, value)| value);
-    Ok((key, value.to_owned()))
-}
-
 impl ProducerArguments {
     /// The cluster's address under either name.
     ///
@@ -120,7 +114,7 @@ impl ProducerArguments {
         properties.set("retries", self.message_send_max_retries);
         properties.set("retry.backoff.ms", self.retry_backoff_ms);
         properties.set("metadata.max.age.ms", self.metadata_expiry_ms);
-        // Nothing asks for these two, so the warning names them.
+        // No code reads these two, so the warning about unused properties names them.
         properties.set("--max-memory-bytes", self.max_memory_bytes);
         properties.set("--socket-buffer-size", self.socket_buffer_size);
         Ok(properties)
@@ -135,7 +129,8 @@ impl ProducerArguments {
             let why = "classes of Java cannot be loaded; there is only Kafka's LineMessageReader";
             return Err(Failure::Usage(format!("--line-reader {class} is not possible: {why}")));
         }
-        // As in Kafka's tool, the flag stands over the file, and a single property over the flag.
+        // As in Kafka's tool, the flag overrides the file, and a single property overrides the
+        // flag.
         let topic = [("topic".to_owned(), self.topic.to_string())];
         let flags: Vec<_> = topic.iter().chain(&self.property).chain(&self.reader_property).cloned().collect();
         Ok(Properties::new(read_values(self.reader_config.as_deref(), &flags)?))

@@ -1,7 +1,6 @@
-use std::collections::BTreeMap;
 use std::fmt;
 
-use super::topic_state::PartitionState;
+use super::topic_state::{PartitionState, leading};
 
 /// Which node is killed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -10,7 +9,6 @@ pub enum KillKind {
     MostLeading,
     /// The one that leads least, and so follows most.
     Follower,
-    /// The active controller.
     ActiveController,
 }
 
@@ -31,8 +29,9 @@ impl fmt::Display for KillKind {
     }
 }
 
-/// Chooses the node to kill. Among equals it is one killed less often, and then not the active controller (whose turn
-/// comes), and then the lowest id; `killed` is every earlier victim.
+/// Chooses the node to kill. Ties go to the node killed least often, then to one that is not the
+/// active controller (which gets its own turn), then to the lowest id. `killed` has all earlier
+/// victims.
 pub fn choose(
     kind: KillKind,
     nodes: &[i32],
@@ -51,12 +50,6 @@ pub fn choose(
         KillKind::Follower => nodes.min_by_key(|node| (led[node], rank(node))),
         KillKind::ActiveController => nodes.into_iter().find(|node| *node == controller),
     }
-}
-
-/// How many partitions each node leads.
-pub fn leading(nodes: &[i32], partitions: &[PartitionState]) -> BTreeMap<i32, usize> {
-    let count = |node: i32| partitions.iter().filter(|partition| partition.leader == Some(node)).count();
-    nodes.iter().map(|node| (*node, count(*node))).collect()
 }
 
 #[cfg(test)]

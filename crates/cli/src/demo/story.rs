@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use raftsman_client::{Client, ClientError, ClientOptions, NewTopic};
 use tokio::task::JoinSet;
 
-use super::kill_choice::{KillKind, choose, leading};
+use super::kill_choice::{KillKind, choose};
 use super::load::Load;
 use super::progress::SharedProgress;
 use super::reader::{follow, read_back};
@@ -13,7 +13,7 @@ use super::recovery::{Gaps, Recovery};
 use super::report::{KillReport, Report};
 use super::screen::Screen;
 use super::tamper::{Tamper, alter};
-use super::topic_state::{PartitionState, affected_by, judge_settled, states_of};
+use super::topic_state::{PartitionState, affected_by, judge_settled, leading, states_of};
 use crate::cluster::{Node, ask_each, bootstrap_servers, check_alive, client_of, judge, wait_until_ready};
 
 /// The topic that everything goes through.
@@ -23,35 +23,36 @@ const REPLICATION_FACTOR: i16 = 3;
 const PATIENCE: Duration = Duration::from_secs(60);
 /// Pause between two looks at a state that is waited for.
 const LOOK_EVERY: Duration = Duration::from_millis(50);
-/// Clients look for a new leader this often: the gap shown is to be the cluster's and not that of a client's patience.
+/// How often clients look for a new leader. It is short, so that the gap shown is the cluster's and
+/// not the client's backoff.
 const RETRY_BACKOFF: Duration = Duration::from_millis(10);
 /// How long a killed node stays away at least, so that the others are seen to go on.
 const AWAY: Duration = Duration::from_secs(1);
 
 /// What a demo does.
 #[derive(Debug, Clone)]
-pub struct Plan {
+pub struct DemoOptions {
     /// How many nodes are killed, one after the other.
     pub kills: usize,
     /// Partitions of the topic.
     pub partitions: i32,
     /// Records a second over all partitions.
     pub rate: u32,
-    /// How long all goes well before each kill and in the end.
+    /// How long the cluster runs undisturbed before each kill and at the end.
     pub calm: Duration,
     /// The fault to put into what is read back.
     pub tamper: Option<Tamper>,
 }
 
 /// A cluster in which all is well.
-struct Settled {
+struct SettledCluster {
     partitions: Vec<PartitionState>,
     controller: i32,
 }
 
-/// The demo as it is played.
+/// A run of the demo.
 pub struct Story {
-    plan: Plan,
+    plan: DemoOptions,
     nodes: Vec<Node>,
     topic: Arc<str>,
     screen: Screen,
@@ -60,7 +61,7 @@ pub struct Story {
 
 impl Story {
     /// A story on nodes that are not started yet.
-    pub fn new(plan: Plan, nodes: Vec<Node>, screen: Screen) -> Story {
+    pub fn new(plan: DemoOptions, nodes: Vec<Node>, screen: Screen) -> Story {
         let progress = SharedProgress::new(Instant::now());
         Story { plan, nodes, topic: Arc::from(TOPIC), screen, progress }
     }
@@ -87,7 +88,7 @@ impl Story {
         self.check(kills).await
     }
 
-    /// Ends the nodes, without ado: their data is not needed any more.
+    /// Kills all nodes; their data is not needed any more.
     ///
     /// # Errors
     /// A process cannot be killed.
@@ -128,7 +129,7 @@ impl Story {
         Ok(())
     }
 
-    /// All kills, and a calm end.
+    /// Runs all kills, and an undisturbed phase after the last.
     async fn kill_in_turn(&mut self) -> Result<Vec<KillReport>, String> {
         let mut reports: Vec<KillReport> = Vec::new();
         for index in 0..self.plan.kills {
@@ -145,10 +146,10 @@ impl Story {
     }
 
     /// Kills one node, waits until all goes on without it, and brings it back.
-    async fn kill(&mut self, index: usize, settled: &Settled, victims: &[i32]) -> Result<KillReport, String> {
+    async fn kill(&mut self, index: usize, settled: &SettledCluster, victims: &[i32]) -> Result<KillReport, String> {
         let kind = KillKind::in_turn(index);
         let ids = self.ids();
-        let Settled { partitions, controller } = settled;
+        let SettledCluster { partitions, controller } = settled;
         let victim = choose(kind, &ids, partitions, *controller, victims)
             .ok_or_else(|| format!("the active controller, {controller}, is none of the nodes {ids:?}"))?;
         let led = leading(&ids, partitions).get(&victim).copied().unwrap_or(0);
@@ -199,7 +200,7 @@ impl Story {
         }
     }
 
-    /// How each living node sees partitions that do not go on.
+    /// How each running node sees the partitions that have not recovered.
     async fn describe_waiting(&self, waiting: &[i32]) -> String {
         let mut seen = Vec::new();
         for node in self.nodes.iter().filter(|node| node.process_id().is_some()) {
@@ -220,7 +221,7 @@ impl Story {
     }
 
     /// Waits until every replica is in sync, leadership is spread and all nodes know it.
-    async fn wait_until_settled(&mut self) -> Result<Settled, String> {
+    async fn wait_until_settled(&mut self) -> Result<SettledCluster, String> {
         let deadline = Instant::now() + PATIENCE;
         loop {
             self.check_all()?;
@@ -238,8 +239,8 @@ impl Story {
         }
     }
 
-    /// The state of things, if all is well; else what is not.
-    async fn look(&self) -> Result<Settled, String> {
+    /// The partitions and the controller if the cluster has settled, otherwise what is missing.
+    async fn look(&self) -> Result<SettledCluster, String> {
         let controller = judge(&ask_each(&self.addresses()).await)?;
         let mut views = Vec::with_capacity(self.nodes.len());
         for node in &self.nodes {
@@ -247,7 +248,7 @@ impl Story {
         }
         let partitions = usize::try_from(self.plan.partitions).unwrap_or_default();
         let partitions = judge_settled(&views, &self.ids(), partitions)?;
-        Ok(Settled { partitions, controller })
+        Ok(SettledCluster { partitions, controller })
     }
 
     /// The partitions as one node sees them.
@@ -309,7 +310,7 @@ impl Story {
         Ok(Report { sent: progress.history.sent(), acked: progress.history.len(), verdict, kills })
     }
 
-    /// Every node that should run does, and so does the consumer.
+    /// Checks that all started nodes and the consumer still run.
     fn check_all(&mut self) -> Result<(), String> {
         check_alive(&mut self.nodes)?;
         match &self.progress.lock().reader_failure {

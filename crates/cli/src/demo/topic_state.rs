@@ -1,17 +1,15 @@
+use std::collections::BTreeMap;
 use std::fmt;
 
 use raftsman_client::Metadata;
-
-use super::kill_choice::leading;
 
 /// What the demo looks at of a partition.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PartitionState {
     /// Its number.
     pub index: i32,
-    /// Who leads it.
     pub leader: Option<i32>,
-    /// Since when.
+    /// The epoch of its leader.
     pub leader_epoch: i32,
     /// Its replicas, the preferred leader first.
     pub replicas: Vec<i32>,
@@ -39,8 +37,14 @@ pub fn states_of(metadata: &Metadata, topic: &str) -> Vec<PartitionState> {
     topic.partitions.iter().map(state).collect()
 }
 
-/// Whether the topic is as good as new: every replica in sync, leadership spread, and every node knows it. Answers
-/// the partitions, or the first thing that is missing.
+/// How many partitions each node leads.
+pub fn leading(nodes: &[i32], partitions: &[PartitionState]) -> BTreeMap<i32, usize> {
+    let count = |node: i32| partitions.iter().filter(|partition| partition.leader == Some(node)).count();
+    nodes.iter().map(|node| (*node, count(*node))).collect()
+}
+
+/// Checks that the topic has recovered: every replica is in sync, leadership is spread, and every
+/// node knows it. Returns the partitions, or the first thing that is missing.
 pub fn judge_settled(
     views: &[Vec<PartitionState>],
     nodes: &[i32],

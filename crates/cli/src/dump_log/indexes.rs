@@ -7,7 +7,7 @@ use raftsman_log::raw::{OFFSET_ENTRY_BYTES, TIME_ENTRY_BYTES, offset_index_entri
 
 use super::arguments::DumpLogArguments;
 use super::findings::Findings;
-use super::segment_file::{SegmentFile, Stored};
+use super::segment_file::{LogEntry, SegmentFile};
 use super::{base_offset, read, say};
 use crate::failure::Failure;
 
@@ -66,7 +66,8 @@ pub fn dump_time_index(
     let base = base_offset(path)?;
     let log = SegmentFile::open(&path.with_extension("log"))?;
     let mut offsets = offset_index_entries(&read(&path.with_extension("index"))?, base);
-    // The zeroes behind the last one say nothing; through them each entry would be looked for from the beginning of the log.
+    // The zeroes after the last entry are dropped. Otherwise each lookup would start at the
+    // beginning of the log.
     if let Some(written) = offsets.iter().skip(1).position(|(offset, _)| *offset == base) {
         offsets.truncate(written + 1);
     }
@@ -92,7 +93,7 @@ pub fn dump_time_index(
         if offset == base && i > 0 {
             return Ok(());
         }
-        // The index is read once more than needed if it is damaged: it need not rise.
+        // A linear search, because a damaged index need not be sorted.
         let before = offsets.iter().rev().find(|(indexed, _)| *indexed <= offset);
         let start = before.map_or(0, |(_, position)| u64::from(*position));
         match find(&log, start, offset)? {
@@ -119,7 +120,7 @@ pub fn dump_time_index(
 }
 
 /// The first batch from a position on that ends at an offset or past it.
-fn find(log: &SegmentFile, start: u64, offset: i64) -> Result<Option<(u64, Stored)>, Failure> {
+fn find(log: &SegmentFile, start: u64, offset: i64) -> Result<Option<(u64, LogEntry)>, Failure> {
     let mut position = start;
     while let Some(batch) = log.batch_at(position, u64::MAX)? {
         if batch.last_offset() >= offset {

@@ -3,18 +3,16 @@
 use std::io::Write;
 use std::path::Path;
 
-use bytes::Bytes;
 use raftsman_records::{BatchHeader, ControlRecordType, NO_SEQUENCE, Record, RecordBatch};
 
 use super::arguments::DumpLogArguments;
 use super::decoder::{Decoder, java_text};
 use super::findings::Findings;
+use super::line::{Line, Lines, RECORD_INDENT, contents, size};
 use super::metadata_records::control_words;
-use super::segment_file::{SegmentFile, Stored};
+use super::segment_file::{LogEntry, SegmentFile};
 use super::{legacy, say};
 use crate::failure::Failure;
-
-pub const RECORD_INDENT: &str = "|";
 
 /// Prints each batch, and each record if asked for.
 ///
@@ -46,8 +44,8 @@ pub fn dump(
     while let Some(stored) = file.batch_at(position, end)? {
         let size = stored.size_in_bytes() as u64;
         let lines = match &stored {
-            Stored::Batch(batch) => batch_lines(batch, position, arguments, decoder),
-            Stored::Message(message) => legacy::lines(message, position, arguments, decoder),
+            LogEntry::Batch(batch) => batch_lines(batch, position, arguments, decoder),
+            LogEntry::Message(message) => legacy::lines(message, position, arguments, decoder),
         };
         for line in lines.map_err(|error| file.damaged(position, error))? {
             let line = line.map_err(|error| file.damaged(position, error))?;
@@ -66,16 +64,6 @@ pub fn dump(
     }
     Ok(())
 }
-
-/// One line of the output.
-pub struct Line {
-    /// Of a record: its offset.
-    pub offset: Option<i64>,
-    pub text: String,
-}
-
-/// The lines of a batch or message, made one by one: what can be read is shown in front of what cannot.
-pub type Lines<'a> = Box<dyn Iterator<Item = Result<Line, String>> + 'a>;
 
 fn batch_lines<'a>(
     batch: &'a RecordBatch,
@@ -161,26 +149,7 @@ fn record_line(
     Ok(line)
 }
 
-/// How many bytes there are, -1 of none at all.
-pub fn size(bytes: &Option<Bytes>) -> i64 {
-    bytes.as_ref().map_or(-1, |bytes| bytes.len() as i64)
-}
-
-/// What a record says, behind what is said of it.
-pub fn contents(record: &Record, arguments: &DumpLogArguments, decoder: &Decoder) -> Result<String, String> {
-    let mut line = String::new();
-    let mut before = if arguments.skip_record_metadata { "| " } else { " " };
-    let (key, value) = decoder.decode(record)?;
-    for (word, text) in [("key", key), ("payload", value)] {
-        if let Some(text) = text {
-            line.push_str(&format!("{before}{word}: {text}"));
-            before = " ";
-        }
-    }
-    Ok(line)
-}
-
-/// A record's own sequence number: they go around at the largest one.
+/// A record's own sequence number, which wraps around after the largest one.
 fn sequence(header: &BatchHeader, record: &Record) -> i64 {
     if header.base_sequence == NO_SEQUENCE {
         return i64::from(NO_SEQUENCE);
@@ -203,6 +172,6 @@ fn control(record: &Record) -> Result<String, String> {
         (ControlRecordType::Abort | ControlRecordType::Commit, _) => return Err(malformed("is too short")),
         _ => control_words(kind, &value).map_err(|error| malformed(&format!("cannot be read: {error}")))?,
     };
-    // Kafka calls types it does not know so, whatever they are.
+    // Kafka prints this for all types that it does not know.
     Ok(said.unwrap_or_else(|| format!(" controlType: UNKNOWN({})", kind.id())))
 }

@@ -7,33 +7,32 @@ use raftsman_records::{BATCH_PREFIX_BYTES, BatchError, DEFAULT_MAX_DECOMPRESSED_
 
 use crate::failure::Failure;
 
-/// Where a batch's magic number stands, and the least of a batch that is looked at.
+/// The position of a batch's magic number. At least this much of a batch is read.
 const MAGIC_AT: usize = 16;
-/// The least that Kafka takes for a length: what the oldest messages have besides key and value.
+/// The smallest length that Kafka accepts: that of the oldest messages without key and value.
 const LENGTH_MIN: i32 = 14;
 
-/// What stands at a position of a log.
-pub enum Stored {
-    /// A batch.
+/// An entry of a log file.
+pub enum LogEntry {
     Batch(RecordBatch),
     /// A message of a format from before Kafka 0.11, which is a batch of its own for Kafka.
     Message(StoredMessage),
 }
 
-impl Stored {
+impl LogEntry {
     /// The offset of its last record.
     pub fn last_offset(&self) -> i64 {
         match self {
-            Stored::Batch(batch) => batch.last_offset(),
-            Stored::Message(message) => message.offset,
+            LogEntry::Batch(batch) => batch.last_offset(),
+            LogEntry::Message(message) => message.offset,
         }
     }
 
     /// Its bytes in the file.
     pub fn size_in_bytes(&self) -> usize {
         match self {
-            Stored::Batch(batch) => batch.size_in_bytes(),
-            Stored::Message(message) => message.size_in_bytes,
+            LogEntry::Batch(batch) => batch.size_in_bytes(),
+            LogEntry::Message(message) => message.size_in_bytes,
         }
     }
 
@@ -43,8 +42,10 @@ impl Stored {
     /// They cannot be read.
     pub fn largest_timestamp(&self) -> Result<i64, BatchError> {
         match self {
-            Stored::Batch(batch) => batch.records().try_fold(-1, |largest, record| Ok(largest.max(record?.timestamp))),
-            Stored::Message(message) => {
+            LogEntry::Batch(batch) => {
+                batch.records().try_fold(-1, |largest, record| Ok(largest.max(record?.timestamp)))
+            }
+            LogEntry::Message(message) => {
                 let records = message.records(DEFAULT_MAX_DECOMPRESSED_BYTES)?;
                 Ok(records.iter().fold(-1, |largest, record| largest.max(record.timestamp)))
             }
@@ -61,10 +62,7 @@ pub struct SegmentFile {
 }
 
 impl SegmentFile {
-    /// Opens it.
-    ///
-    /// # Errors
-    /// The system's.
+    /// Opens a log file for reading.
     pub fn open(path: &Path) -> Result<SegmentFile, Failure> {
         let failed = || format!("cannot read {}", path.display());
         let file = File::open(path).map_err(Failure::system(failed()))?;
@@ -75,8 +73,8 @@ impl SegmentFile {
     /// The batch at a position, if a whole one is there before `end`. Its CRC is not looked at.
     ///
     /// # Errors
-    /// What stands there cannot be the beginning of a batch.
-    pub fn batch_at(&self, position: u64, end: u64) -> Result<Option<Stored>, Failure> {
+    /// The bytes there cannot be the beginning of a batch.
+    pub fn batch_at(&self, position: u64, end: u64) -> Result<Option<LogEntry>, Failure> {
         let end = end.min(self.length);
         if position + MAGIC_AT as u64 + 1 >= end {
             return Ok(None);
@@ -95,13 +93,13 @@ impl SegmentFile {
         if position + size > end {
             return Ok(None);
         }
-        // No more than the file has.
+        // The size was checked against the file's length.
         let mut bytes = vec![0; size as usize];
         self.read_exact(&mut bytes, position)?;
         let bytes = Bytes::from(bytes);
         let stored = match RecordBatch::parse(bytes.clone()) {
-            Err(BatchError::LegacyMagic(_)) => StoredMessage::parse(&bytes).map(Stored::Message),
-            parsed => parsed.map(Stored::Batch),
+            Err(BatchError::LegacyMagic(_)) => StoredMessage::parse(&bytes).map(LogEntry::Message),
+            parsed => parsed.map(LogEntry::Batch),
         };
         stored.map(Some).map_err(|error| self.damaged(position, error))
     }

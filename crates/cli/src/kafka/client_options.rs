@@ -119,7 +119,7 @@ impl ClientProperties {
     }
 
     /// Interceptors may change records, so going on without them is not safe. Confluent's only
-    /// watch.
+    /// monitor, so they are ignored with a warning.
     ///
     /// # Errors
     /// There are some.
@@ -180,7 +180,7 @@ mod tests {
     use super::*;
 
     fn properties(line: &str) -> ClientProperties {
-        let flags: Vec<_> = line.split(' ').map(|pair| crate::arguments::key_value(pair).unwrap()).collect();
+        let flags: Vec<_> = line.split(' ').map(|pair| crate::kafka::key_value(pair).unwrap()).collect();
         ClientProperties::read(None, &flags).unwrap()
     }
 

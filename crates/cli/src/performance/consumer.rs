@@ -8,10 +8,10 @@ use raftsman_client::{Client, GroupConsumer};
 
 use super::MEBIBYTE;
 use super::metrics::print_metrics;
-use crate::console_producer::raw_key_value;
 use crate::failure::Failure;
 use crate::kafka::{
-    ClientProperties, TopicFilter, block_on, broker_for_zookeeper, check_served, chosen, report_unreachable,
+    ClientProperties, TopicFilter, block_on, broker_for_zookeeper, check_served, chosen, raw_key_value,
+    report_unreachable,
 };
 use crate::output::{complain, say};
 
@@ -86,7 +86,7 @@ impl ConsumerPerformanceArguments {
         properties.set("group.id", Some(self.group.clone().unwrap_or_else(own_group)));
         properties.set("auto.offset.reset", Some(if self.from_latest { "latest" } else { "earliest" }));
         properties.set("max.partition.fetch.bytes", self.fetch_size);
-        // Nothing asks for it, so the warning names it.
+        // No code reads it, so the warning about unused properties names it.
         properties.set("--socket-buffer-size", self.socket_buffer_size);
         Ok(properties)
     }

@@ -4,8 +4,7 @@ use raftsman_client::{Client, Metadata, Reassignment};
 use raftsman_types::TopicPartition;
 
 use super::arguments::ReassignPartitionsArguments;
-use super::generate::current;
-use super::plan::{Directories, Plan, to_json};
+use super::plan::{Directories, Plan, current, to_json};
 use super::{log_dirs, throttle};
 use crate::failure::Failure;
 use crate::output::{complain, say};
@@ -29,7 +28,7 @@ fn listed(moving: &[Reassignment]) -> Vec<String> {
     std::iter::once("Current partition reassignments:".to_owned()).chain(moving.iter().map(line)).collect()
 }
 
-/// Starts to move replicas. What is printed first undoes it.
+/// Starts to move replicas, after printing the plan that undoes it.
 pub async fn execute(
     client: &Client,
     arguments: &ReassignPartitionsArguments,
@@ -79,7 +78,7 @@ pub async fn execute(
     }
 }
 
-/// Says how far a plan is.
+/// Prints the progress of a plan.
 pub async fn verify(
     client: &Client,
     arguments: &ReassignPartitionsArguments,

@@ -6,7 +6,7 @@ use raftsman_client::{Client, Metadata};
 use raftsman_types::{ErrorCode, TopicPartition};
 
 use super::execute::directories;
-use super::plan::{Plan, to_json};
+use super::plan::{Plan, current, to_json};
 use crate::failure::Failure;
 use crate::output::say;
 
@@ -32,15 +32,6 @@ pub async fn generate(client: &Client, topics: &[String], brokers: &[i32], by_ra
     Ok(())
 }
 
-/// The replicas of all partitions in the metadata.
-pub fn current(metadata: &Metadata) -> Plan {
-    let topics = metadata.topics.iter();
-    let partitions = topics.flat_map(|(name, topic)| topic.partitions.iter().map(move |partition| (name, partition)));
-    partitions
-        .map(|(topic, p)| (TopicPartition { topic: topic.clone(), partition: p.index }, p.replicas.clone()))
-        .collect()
-}
-
 /// The brokers with their racks, in an order in which neighbours are in different racks, as far as
 /// that goes.
 fn racks(metadata: &Metadata, brokers: &[i32], by_rack: bool) -> Result<Vec<(i32, String)>, Failure> {
@@ -62,9 +53,9 @@ fn racks(metadata: &Metadata, brokers: &[i32], by_rack: bool) -> Result<Vec<(i32
     Ok(rows.filter_map(|(id, rack)| Some((*id?, rack.clone()))).collect())
 }
 
-/// Gives each partition as many replicas as it has now. Leaders go round; the others follow at a
-/// distance that grows with each round, so that no two brokers share all their partitions, and
-/// first to racks without a replica.
+/// Gives each partition as many replicas as it has now. Leaders are assigned round-robin; the other
+/// replicas follow at a distance that grows with each round, so that no two brokers share all their
+/// partitions, and first to racks without a replica.
 fn spread(partitions: &[(&TopicPartition, usize)], brokers: &[(i32, String)], start: usize) -> Result<Plan, Failure> {
     let mut plan = Plan::new();
     for (i, (at, replicas)) in partitions.iter().enumerate() {

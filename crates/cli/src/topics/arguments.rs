@@ -1,8 +1,7 @@
 use clap::Args;
 
-use crate::arguments::key_value;
 use crate::failure::Failure;
-use crate::kafka::ConnectionArguments;
+use crate::kafka::{ConnectionArguments, key_value};
 
 /// The flags of kafka-topics.sh.
 #[derive(Debug, Clone, Default, Args)]
@@ -78,15 +77,10 @@ pub struct TopicsArguments {
 /// What is asked for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Action {
-    /// `--create`
     Create,
-    /// `--list`
     List,
-    /// `--describe`
     Describe,
-    /// `--alter`
     Alter,
-    /// `--delete`
     Delete,
 }
 

@@ -1,6 +1,7 @@
-//! An idempotent producer (KIP-98). Each partition has a task of its own that keeps one batch on the way at a time and
-//! repeats it, under the same producer id and sequence, until the leader of the day has acknowledged it: so records of
-//! a partition stay in order and stand there once, whichever broker dies.
+//! An idempotent producer (KIP-98). Each partition has its own task, which keeps one batch in
+//! flight and repeats it with the same producer id and sequence until the current leader
+//! acknowledges it. So a partition's records stay in order and are written once, whichever broker
+//! dies.
 
 mod delivery;
 mod identity;
@@ -33,11 +34,11 @@ pub struct Producer {
     options: ProducerOptions,
     identities: Arc<IdentitySource>,
     transactions: Option<TransactionalIdentity>,
-    state: Mutex<State>,
+    state: Mutex<Senders>,
 }
 
 #[derive(Debug, Default)]
-struct State {
+struct Senders {
     queues: HashMap<(Arc<str>, i32), mpsc::Sender<Queued>>,
     sticky: HashMap<Arc<str>, StickyPartitioner>,
     senders: JoinSet<()>,
@@ -50,7 +51,7 @@ impl Producer {
         Producer { client, options, identities, transactions: None, state: Mutex::default() }
     }
 
-    /// One whose records belong to the transactions of this identity.
+    /// A producer whose records belong to the transactions of this identity.
     pub(crate) fn in_transactions(
         client: Client,
         options: ProducerOptions,
@@ -107,7 +108,7 @@ impl Producer {
         Ok(Delivery::new(delivery))
     }
 
-    fn queue(&self, state: &mut State, topic: Arc<str>, partition: i32) -> mpsc::Sender<Queued> {
+    fn queue(&self, state: &mut Senders, topic: Arc<str>, partition: i32) -> mpsc::Sender<Queued> {
         let at = (topic, partition);
         if let Some(queue) = state.queues.get(&at) {
             return queue.clone();
@@ -121,7 +122,7 @@ impl Producer {
         queue
     }
 
-    /// Gives up what is not acknowledged. It may be written all the same.
+    /// Gives up all unacknowledged records. They may still be written.
     pub(crate) async fn stop_sending(&self) {
         let mut state = self.state.lock().await;
         state.queues.clear();
@@ -130,7 +131,7 @@ impl Producer {
 
     /// Waits until every record handed over is acknowledged or given up, and ends the producer.
     pub async fn close(self) {
-        let State { queues, mut senders, .. } = self.state.into_inner();
+        let Senders { queues, mut senders, .. } = self.state.into_inner();
         drop(queues);
         // A sender ends when its queue is closed and empty.
         while senders.join_next().await.is_some() {}

@@ -13,12 +13,12 @@ use crate::{Acks, Client, ClientError, Delivery, Producer, ProducerOptions, Prod
 pub struct TransactionalProducer {
     session: Session,
     producer: Producer,
-    state: State,
+    state: LastTransaction,
 }
 
-/// What the coordinator may think of the last transaction.
+/// The state that the last transaction may have at the coordinator.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum State {
+enum LastTransaction {
     /// It is over.
     Ended,
     /// It may be open, and batches of it may be on their way.
@@ -26,16 +26,17 @@ enum State {
 }
 
 impl TransactionalProducer {
-    /// Takes over a transactional id. Its earlier producers can no longer write, and what they left open is aborted.
+    /// Takes over a transactional id. Its earlier producers can no longer write, and what they left
+    /// open is aborted.
     ///
     /// # Errors
-    /// The brokers refuse the transactional id or the timeout, or nobody answered in time.
+    /// The brokers refuse the transactional id or the timeout, or no server answered in time.
     pub async fn start(client: Client, options: TransactionOptions) -> Result<TransactionalProducer, ClientError> {
         let timeout_ms = i32::try_from(options.timeout.as_millis()).unwrap_or(i32::MAX);
         let session = Session::begin(client.clone(), &options.transactional_id, timeout_ms).await?;
         let always = ProducerOptions { acks: Acks::All, is_idempotent: true, ..options.producer };
         let producer = Producer::in_transactions(client, always, session.identity.clone());
-        Ok(TransactionalProducer { session, producer, state: State::Ended })
+        Ok(TransactionalProducer { session, producer, state: LastTransaction::Ended })
     }
 
     /// Begins a transaction. One that was dropped before its end is aborted first.
@@ -54,7 +55,7 @@ impl TransactionalProducer {
     /// # Errors
     /// As for [`begin`](Self::begin).
     pub async fn settle(&mut self) -> Result<(), ClientError> {
-        if self.state == State::Open { self.abort(false).await } else { Ok(()) }
+        if self.state == LastTransaction::Open { self.abort(false).await } else { Ok(()) }
     }
 
     /// Aborts the last transaction. If not all of its records are acknowledged, some may arrive later: only a new epoch keeps
@@ -65,14 +66,15 @@ impl TransactionalProducer {
         }
         let needs_epoch = match self.session.end(false).await {
             Ok(()) => !is_settled && !self.session.identity.has_epochs(),
-            // The coordinator knows of no open one: it was ended before, or nothing of it arrived.
+            // The coordinator knows no open transaction: it was ended before, or nothing of it
+            // arrived.
             Err(error) if error.code() == Some(ErrorCode::InvalidTxnState) => true,
             Err(error) => return Err(error),
         };
         if needs_epoch {
             self.session.renew().await?;
         }
-        self.state = State::Ended;
+        self.state = LastTransaction::Ended;
         Ok(())
     }
 }
@@ -84,7 +86,7 @@ pub struct Transaction<'a> {
     /// The partitions that the coordinator was told of.
     partitions: BTreeSet<TopicPartition>,
     is_started: bool,
-    /// Every record on its way has a clone.
+    /// Each record in flight holds a clone.
     failures: mpsc::Sender<ClientError>,
     failed: mpsc::Receiver<ClientError>,
 }
@@ -123,7 +125,7 @@ impl Transaction<'_> {
 
     fn start(&mut self) {
         self.is_started = true;
-        self.of.state = State::Open;
+        self.of.state = LastTransaction::Open;
     }
 
     /// Waits until all records are acknowledged, and commits.
@@ -142,7 +144,7 @@ impl Transaction<'_> {
         }
         if is_started {
             of.session.end(true).await?;
-            of.state = State::Ended;
+            of.state = LastTransaction::Ended;
         }
         Ok(())
     }

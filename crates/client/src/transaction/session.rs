@@ -3,7 +3,7 @@ use raftsman_protocol::messages::api_versions::{ApiVersionsRequest, ApiVersionsR
 use raftsman_protocol::messages::end_txn::EndTxnRequest;
 use raftsman_protocol::messages::init_producer_id::InitProducerIdRequest;
 use raftsman_protocol::{Request, Str};
-use raftsman_types::{ErrorCode, ProducerEpoch, ProducerId};
+use raftsman_types::{ProducerEpoch, ProducerId};
 
 use crate::connection::check;
 use crate::coordinator::{Coordinated, Coordinator};
@@ -24,7 +24,7 @@ const TRANSACTION_VERSION: &str = "transaction.version";
 /// From this level of `transaction.version` on each transaction has an epoch of its own.
 const EPOCHS_FROM: i16 = 2;
 
-/// A producer's dealings with the coordinator of its transactional id.
+/// A producer's requests to the coordinator of its transactional id.
 #[derive(Debug)]
 pub(super) struct Session {
     pub client: Client,
@@ -50,7 +50,7 @@ impl Session {
         Ok(session)
     }
 
-    /// Gets an epoch that nothing was sent in.
+    /// Gets a new epoch.
     pub async fn renew(&mut self) -> Result<(), ClientError> {
         let Identity { id, epoch } = self.identity.current();
         let request = InitProducerIdRequest {
@@ -115,7 +115,8 @@ impl Session {
         Ok(())
     }
 
-    /// Asks the coordinator until it answers without an error that passes. `code` finds the error in the answer.
+    /// Asks the coordinator until it answers without a retriable error. `code` finds the error in
+    /// the answer.
     pub async fn ask<R: Request>(
         &mut self,
         request: &R,
@@ -147,18 +148,8 @@ pub(super) async fn ask<R: Request>(
                 coordinator.failed(&error);
                 retry.pause(|| error.to_string()).await?;
             }
-            Err(error) => return Err(fenced(error, transactional_id)),
+            Err(error) => return Err(error.or_fenced(transactional_id)),
             done => return done,
         }
-    }
-}
-
-/// Says it plainly if an error means that this producer's epoch is over.
-pub(crate) fn fenced(error: ClientError, transactional_id: &str) -> ClientError {
-    match error.code() {
-        Some(ErrorCode::ProducerFenced | ErrorCode::InvalidProducerEpoch) => {
-            ClientError::Fenced { transactional_id: transactional_id.to_owned() }
-        }
-        _ => error,
     }
 }

@@ -1,6 +1,7 @@
 //! What Kafka's classic consumers put into the opaque bytes of a group: a version, then a subscription or an assignment.
 
 use std::cmp::min;
+use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use raftsman_metadata::MetadataImage;
@@ -8,10 +9,12 @@ use raftsman_protocol::messages::consumer_protocol::{
     ConsumerProtocolAssignment, ConsumerProtocolSubscription, TopicPartition,
 };
 use raftsman_protocol::{Message, Reader, Str};
-use raftsman_types::TopicId;
+use raftsman_types::{TopicId, Uuid};
 
-use super::consumer::Partitions;
 use crate::runtime::versioned;
+
+/// Partitions by topic id. No set is empty.
+pub type Partitions = BTreeMap<Uuid, BTreeSet<i32>>;
 
 /// The protocol type of Kafka's consumers.
 pub(super) const CONSUMER_PROTOCOL_TYPE: &str = "consumer";
@@ -21,7 +24,7 @@ pub(super) fn subscription(bytes: Bytes) -> Option<ConsumerProtocolSubscription>
     read(bytes)
 }
 
-/// Reads an assignment. No bytes at all are an empty one.
+/// Reads an assignment. Zero bytes are an empty assignment.
 pub(super) fn assignment(bytes: Bytes) -> Option<ConsumerProtocolAssignment> {
     if bytes.is_empty() { Some(ConsumerProtocolAssignment::default()) } else { read(bytes) }
 }
@@ -32,7 +35,8 @@ fn read<M: Message>(bytes: Bytes) -> Option<M> {
     M::decode(&mut r, version).ok()
 }
 
-/// A newer version only appends to what the newest known one holds.
+/// Reads the version, capped at the newest known one. That is safe because versions only append
+/// fields.
 fn known_version<M: Message>(r: &mut Reader) -> Option<i16> {
     let version = r.i16().ok().filter(|version| *version >= 0)?;
     Some(min(version, *M::VERSIONS.end()))

@@ -39,7 +39,7 @@ pub enum Event<'a, M: Machine> {
     /// Topics were created, deleted or have grown, or groups or brokers have other settings.
     TopicsChanged(&'a Arc<MetadataImage>),
     /// The answer to an [`Effect::Call`] of this shard.
-    Answer(M::Answer),
+    CallResult(M::CallResult),
     /// The log has a marker that ends a producer's transaction, after all earlier records. It
     /// counts as a write, and [`Shard::last_write`] gives its number.
     TransactionEnded(ProducerId, TransactionEnd),
@@ -64,25 +64,14 @@ pub enum Effect<M: Machine> {
         write: WriteId,
         /// The producer whose transaction the records belong to, if any.
         transaction: Option<TransactionalProducer>,
-        /// The records.
         records: Arc<[M::Record]>,
     },
     /// Send a request to another broker.
     Call(M::Call),
     /// Answer a request.
-    Reply {
-        /// The request.
-        request: RequestId,
-        /// The answer.
-        reply: M::Reply,
-    },
+    Reply { request: RequestId, reply: M::Reply },
     /// Refuse a request with an error of the coordinator.
-    Refuse {
-        /// The request.
-        request: RequestId,
-        /// The error.
-        error: ErrorCode,
-    },
+    Refuse { request: RequestId, error: ErrorCode },
     /// Log an incident.
     Report(Incident),
 }
@@ -151,7 +140,7 @@ impl<M: Machine> Shard<M> {
             Event::Request(caller, request) => Input::Request(caller, request),
             Event::TopicsDeleted(topics) => Input::TopicsDeleted(topics),
             Event::TopicsChanged(image) => Input::TopicsChanged(image),
-            Event::Answer(answer) => Input::Answer(answer),
+            Event::CallResult(answer) => Input::CallResult(answer),
             Event::Tick => return self.tick(now, rng, effects),
             Event::TransactionEnded(producer, end) => return self.end_transaction(producer, end),
             Event::Appended => return self.appended(effects),
@@ -213,7 +202,7 @@ impl<M: Machine> Shard<M> {
         }
     }
 
-    /// The state has changed by a record.
+    /// Tells the parking and the machine that a record was applied to the state.
     fn follow(&mut self, record: &M::Record, write: WriteId) {
         self.parking.touch(record, write);
         self.machine.replayed(record, &mut self.deadlines);

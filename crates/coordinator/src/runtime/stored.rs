@@ -2,15 +2,13 @@ use std::collections::HashMap;
 
 use raftsman_types::{ProducerEpoch, ProducerId};
 
-use super::pending::Pending;
+use super::pending::{Pending, Position};
 use super::{Machine, Record};
 
 /// A producer, as transactional batches and markers name it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct TransactionalProducer {
-    /// Its id.
     pub id: ProducerId,
-    /// Its epoch.
     pub epoch: ProducerEpoch,
 }
 
@@ -34,9 +32,6 @@ pub struct Stored<M: Machine> {
     latest: HashMap<<M::Record as Record>::Key, Position>,
     next: Position,
 }
-
-/// Position of a record in the log's order.
-pub(super) type Position = u64;
 
 impl<M: Machine> Default for Stored<M> {
     fn default() -> Stored<M> {
@@ -65,7 +60,7 @@ impl<M: Machine> Stored<M> {
         self.pending.producers().flat_map(|producer| self.pending_of(producer))
     }
 
-    /// The same, about one subject.
+    /// Like `pending`, for one subject.
     pub fn pending_about(&self, subject: &<M::Record as Record>::Subject) -> Vec<&M::Record> {
         let records = self.pending.producers_of(subject).into_iter().flat_map(|producer| self.pending_of(producer));
         records.filter(|record| record.subject() == *subject).collect()

@@ -9,16 +9,17 @@ const PASSED_OVER_MAX: i64 = 16;
 
 /// A batch that was read from the log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Found {
+pub struct BatchRange {
     pub first: Offset,
     pub last: Offset,
-    /// Whether members may see it. Records of aborted transactions are none for groups that read committed ones.
+    /// Whether members may see the batch. Groups that read committed records do not see aborted
+    /// ones.
     pub is_visible: bool,
 }
 
 /// What a member wants to acquire.
 #[derive(Debug, Clone, Copy)]
-pub struct Wish<'a> {
+pub struct AcquireRequest<'a> {
     pub member: &'a Str,
     pub records_max: i64,
     /// Whether `records_max` is exact. Otherwise the last batch is acquired as a whole.
@@ -35,11 +36,11 @@ pub struct Acquired {
     pub deliveries: i16,
 }
 
-/// What a member has got so far.
-struct Taken {
+/// The records that a member has acquired so far in one fetch.
+struct Acquisition {
     records: Vec<Acquired>,
     count: i64,
-    /// How many more it may get, once one of them was delivered too often.
+    /// How many more it may acquire, once one of them has been delivered suspiciously often.
     left: Option<i64>,
 }
 
@@ -72,11 +73,11 @@ impl SharePartition {
         &mut self,
         now: MonotonicTime,
         limits: &Limits,
-        wish: Wish<'_>,
+        wish: AcquireRequest<'_>,
         from: Offset,
-        found: &[Found],
+        found: &[BatchRange],
     ) -> Vec<Acquired> {
-        let mut taken = Taken { records: Vec::new(), count: 0, left: None };
+        let mut taken = Acquisition { records: Vec::new(), count: 0, left: None };
         let status = Status::Acquired { member: wish.member.clone(), until: now + limits.lock };
         let mut next = from.max(self.start);
         for batch in found.iter().filter(|batch| batch.last >= from) {
@@ -103,15 +104,15 @@ impl SharePartition {
         taken.records
     }
 
-    /// Acquires records of one batch that members had before.
+    /// Acquires records of one batch that were delivered before.
     fn take_again(
         &mut self,
         first: Offset,
         last: Offset,
         limits: &Limits,
-        wish: Wish<'_>,
+        wish: AcquireRequest<'_>,
         status: &Status,
-        taken: &mut Taken,
+        taken: &mut Acquisition,
     ) {
         let available: Vec<(Offset, Offset, i16, i64)> = self
             .spans
@@ -139,15 +140,15 @@ impl SharePartition {
         }
     }
 
-    /// Acquires records of one batch that nobody had before.
+    /// Acquires records of one batch that were never delivered.
     fn take_new(
         &mut self,
         first: Offset,
         last: Offset,
         limits: &Limits,
-        wish: Wish<'_>,
+        wish: AcquireRequest<'_>,
         status: &Status,
-        taken: &mut Taken,
+        taken: &mut Acquisition,
     ) {
         let first = first.max(self.end);
         let room = if wish.is_strict { wish.records_max - taken.count } else { i64::MAX };
@@ -159,7 +160,7 @@ impl SharePartition {
         }
     }
 
-    /// There is nothing for members at these offsets.
+    /// Finishes offsets that have no record for members.
     fn finish_unseen(&mut self, first: Offset, last: Offset) {
         let first = first.max(self.start);
         if first > last {
@@ -180,8 +181,9 @@ impl SharePartition {
     }
 }
 
-/// How many records a member gets at a time that were delivered too often: one of them may make members fail, and is found by
-/// delivering fewer and fewer together. The last delivery is for a single record. `None` if there is no suspicion yet.
+/// Limits how many records a member gets at once after repeated deliveries. One of them may make
+/// members fail, and is isolated by delivering fewer and fewer together; the last delivery is of a
+/// single record. `None` if there have not been that many deliveries yet.
 fn suspects(limit: i16, deliveries: i16, together: i64) -> Option<i64> {
     let suspicious = 2.max((limit + 1) / 2);
     if limit > 2 && deliveries == limit - 1 {
@@ -193,8 +195,8 @@ fn suspects(limit: i16, deliveries: i16, together: i64) -> Option<i64> {
     }
 }
 
-impl Taken {
-    /// Adds records to the last ones, unless those are enough for a batch.
+impl Acquisition {
+    /// Extends the last range by these records, unless it is a full batch already.
     fn add(&mut self, new: Acquired, batch_size: i64) {
         self.count += new.last - new.first + 1;
         match self.records.last_mut() {

@@ -1,6 +1,6 @@
 use raftsman_types::Offset;
 
-use crate::share_partition::{ACKNOWLEDGED, ARCHIVED, ARCHIVING, StateBatch};
+use super::{ACKNOWLEDGED, ARCHIVED, ARCHIVING, StateBatch};
 
 /// Adds what a leader has written to what was known, from the start on. A record keeps the furthest state that it had: the network
 /// may deliver a write after a newer one. The result is in order, and neighbours that are alike are one batch.
@@ -28,13 +28,13 @@ pub(super) fn merge(known: &[StateBatch], written: &[StateBatch], start: Offset)
     merged
 }
 
-/// The batch with a record, of batches in order.
+/// The batch that contains the offset. `batches` must be sorted.
 fn at(batches: &[StateBatch], offset: Offset) -> Option<&StateBatch> {
     let next = batches.partition_point(|batch| batch.last < offset);
     batches.get(next).filter(|batch| batch.first <= offset)
 }
 
-/// What only grows while a group reads a record.
+/// An ordering key that only grows while a group reads a record.
 fn progress(batch: &StateBatch) -> (i8, i16) {
     match batch.state {
         ACKNOWLEDGED | ARCHIVED => (2, 0),

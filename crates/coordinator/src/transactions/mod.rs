@@ -1,10 +1,12 @@
 //! Transactions: the machine behind `__transaction_state`.
 //!
-//! Durable is one [`Transaction`] for each transactional id: its producer, and where its last transaction is. Functions
-//! named `decide_…` read it and say what it becomes; none changes it. Requests that wait for a transaction to end, and how
-//! far its markers are, are only in memory (`activity`); timers make sure that nothing is left lying.
+//! One [`Transaction`] is stored for each transactional id: its producer and the status of its last
+//! transaction. Functions named `decide_…` read it and return its next value; none changes it.
+//! Waiting requests and the progress of markers are only in memory (`activity`); timers finish
+//! whatever is left undone.
 //!
-//! Reading order: [`Request`], [`Call`], [`Transaction`], `serve`, the decisions, `markers`, `timers`.
+//! Reading order: [`Request`], [`Call`], [`Transaction`], `serve`, the decisions, `markers`,
+//! `timers`.
 
 mod activity;
 mod add_partitions;
@@ -33,17 +35,16 @@ use activity::Activity;
 pub use config::TransactionsConfig;
 use decision::UnusedIds;
 pub use record::Record;
-pub use request::{AddPartitions, Answer, Call, Filter, ListedTransaction, Markers, Partition, Reply, Request};
+pub use request::{AddPartitions, Call, CallResult, Filter, ListedTransaction, Markers, Partition, Reply, Request};
 pub use transaction::{State, Status, Transaction};
 
-/// The transactions of one partition, as far as they are only in memory.
+/// The in-memory state of one partition's transactions.
 #[derive(Debug, Default)]
 pub struct Transactions {
     activities: HashMap<Str, Activity>,
     unused_ids: UnusedIds,
 }
 
-/// One turn of this machine.
 type Turn<'a> = runtime::Turn<'a, Transactions>;
 
 /// What transactions wait for.
@@ -51,7 +52,7 @@ type Turn<'a> = runtime::Turn<'a, Transactions>;
 pub enum Timer {
     /// Something is due for a transactional id.
     Wake,
-    /// Unused transactional ids are looked for, from the timer's name on.
+    /// Starts a search for unused transactional ids, from the id that the timer names.
     Expiry,
 }
 
@@ -64,7 +65,7 @@ impl Machine for Transactions {
     type Request = Request;
     type Reply = Reply;
     type Call = Call;
-    type Answer = Answer;
+    type CallResult = CallResult;
     type Timer = Timer;
 
     fn replay(state: &mut State, record: &Record) {
@@ -83,8 +84,8 @@ impl Machine for Transactions {
             Input::Request(caller, request) => self.serve(turn, caller, request),
             Input::Timer(id, Timer::Wake) => self.wake(turn, &id),
             Input::Timer(first, Timer::Expiry) => self.expire(turn, &first),
-            Input::Answer(Answer::ProducerId(id, outcome)) => self.producer_id_answered(turn, &id, outcome),
-            Input::Answer(Answer::Markers(asked, outcomes)) => self.markers_answered(turn, asked, &outcomes),
+            Input::CallResult(CallResult::ProducerId(id, outcome)) => self.producer_id_answered(turn, &id, outcome),
+            Input::CallResult(CallResult::Markers(asked, outcomes)) => self.markers_answered(turn, asked, &outcomes),
             // Where a topic is gone, its markers count as written.
             Input::TopicsDeleted(_) | Input::TopicsChanged(_) => {}
         }

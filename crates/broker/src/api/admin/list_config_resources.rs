@@ -8,7 +8,7 @@ use raftsman_protocol::messages::list_config_resources::{
 use raftsman_types::ErrorCode;
 
 use crate::api::authorize::{Operation, Resource};
-use crate::api::cluster::cluster_view::ClusterView;
+use crate::api::cluster_view::ClusterView;
 use crate::api::{Close, Context};
 
 const ALL_TYPES: &[ConfigResourceType] = &[
@@ -20,9 +20,6 @@ const ALL_TYPES: &[ConfigResourceType] = &[
 ];
 
 /// Answers from the cached image. Lists all types unless the client names some.
-///
-/// # Errors
-/// None that end the connection.
 pub async fn handle(
     ctx: &Context,
     request: ListConfigResourcesRequest,

@@ -10,8 +10,8 @@ use raftsman_types::{ErrorCode, Offset, TopicIdPartition, is_internal_topic};
 use tokio::time::Instant;
 
 use crate::api::authorize::{Operation, Resource};
-use crate::api::cluster::metadata_lag::await_metadata;
 use crate::api::data::list_offsets::COMMIT_PATIENCE;
+use crate::api::metadata_lag::await_metadata;
 use crate::api::{Close, Context};
 use raftsman_replica::RecordsDeleted;
 
@@ -25,9 +25,6 @@ struct Deletion {
 }
 
 /// Deletes in every partition first, then waits until the followers have deleted too.
-///
-/// # Errors
-/// None that end the connection.
 pub async fn handle(ctx: &Context, request: DeleteRecordsRequest, _: i16) -> Result<DeleteRecordsResponse, Close> {
     let image = ctx.state.metadata.load();
     let (begins, timeout) = (Instant::now(), Duration::from_millis(request.timeout_ms.max(0) as u64));

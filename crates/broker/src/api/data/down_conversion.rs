@@ -10,7 +10,7 @@ use raftsman_replica::{FetchRead, Fetched, Isolation};
 
 /// How one partition is converted.
 #[derive(Clone, Copy)]
-pub(crate) struct Terms {
+pub(crate) struct Conversion {
     pub format: LegacyFormat,
     pub first_offset: Offset,
     pub max_bytes: usize,
@@ -26,8 +26,8 @@ pub(crate) fn format_of(version: i16) -> Option<LegacyFormat> {
     }
 }
 
-/// Checks whether the topic serves consumers of this version. If `message.downconversion.enable` is
-/// off, those are refused that need a conversion.
+/// Checks whether the topic serves consumers of this version. With `message.downconversion.enable`
+/// off, consumers that need a conversion are refused.
 pub(crate) fn check(ctx: &Context, at: TopicIdPartition, version: i16) -> Result<(), ErrorCode> {
     let is_refused = format_of(version).is_some()
         && ctx.state.replicas.fetch_settings(at).is_some_and(|topic| !topic.down_conversion);
@@ -41,7 +41,7 @@ pub(crate) async fn convert(
     ctx: &Context,
     at: TopicIdPartition,
     mut fetched: Fetched,
-    terms: Terms,
+    terms: Conversion,
 ) -> Result<Fetched, ErrorCode> {
     let mut converter = DownConverter::new(terms.format, terms.first_offset, terms.max_bytes);
     loop {

@@ -10,7 +10,7 @@ use raftsman_types::{ErrorCode, LeaderEpoch, Offset, TopicIdPartition};
 use tokio::time::Instant;
 
 use crate::api::authorize::{Operation, Resource};
-use crate::api::cluster::metadata_lag::await_metadata;
+use crate::api::metadata_lag::await_metadata;
 use crate::api::{Close, Context};
 use raftsman_replica::{Isolation, ListedOffset, OffsetReader};
 
@@ -45,16 +45,16 @@ fn lowest_version(timestamp: i64) -> i16 {
     }
 }
 
-/// What holds for all partitions of a request.
+/// The parameters that apply to all partitions of a request.
 #[derive(Clone, Copy)]
-struct Terms {
+struct ListParameters {
     reader: OffsetReader,
     version: i16,
     /// How long to wait for commits.
     deadline: Instant,
 }
 
-impl Terms {
+impl ListParameters {
     /// A client that has written with acks=1 and asks for the end of the log should get an offset
     /// after its own record.
     async fn await_commits(&self, ctx: &Context, at: TopicIdPartition, asked: &ListOffsetsPartition) {
@@ -65,16 +65,13 @@ impl Terms {
 }
 
 /// Answers for every partition on its own.
-///
-/// # Errors
-/// None that end the connection.
 pub async fn handle(ctx: &Context, request: ListOffsetsRequest, version: i16) -> Result<ListOffsetsResponse, Close> {
     let reader = match (request.replica_id, request.isolation_level) {
         (DEBUGGER, _) => OffsetReader::Debugger,
         (_, 1) => OffsetReader::Consumer(Isolation::ReadCommitted),
         _ => OffsetReader::Consumer(Isolation::ReadUncommitted),
     };
-    let terms = Terms { reader, version, deadline: Instant::now() + COMMIT_PATIENCE };
+    let terms = ListParameters { reader, version, deadline: Instant::now() + COMMIT_PATIENCE };
     let mut topics = Vec::with_capacity(request.topics.len());
     for topic in request.topics {
         let mut partitions = Vec::with_capacity(topic.partitions.len());
@@ -92,7 +89,7 @@ async fn answer(
     ctx: &Context,
     topic: &str,
     asked: &ListOffsetsPartition,
-    terms: Terms,
+    terms: ListParameters,
 ) -> ListOffsetsPartitionResponse {
     let partition_index = asked.partition_index;
     if terms.version < TIMESTAMPS_FROM {
@@ -125,7 +122,7 @@ async fn list(
     ctx: &Context,
     topic: &str,
     asked: &ListOffsetsPartition,
-    terms: Terms,
+    terms: ListParameters,
 ) -> Result<ListedOffset, ErrorCode> {
     if terms.version < lowest_version(asked.timestamp) || asked.timestamp < -6 {
         return Err(ErrorCode::UnsupportedVersion);
@@ -142,7 +139,7 @@ async fn list_segments(
     ctx: &Context,
     topic: &str,
     asked: &ListOffsetsPartition,
-    terms: Terms,
+    terms: ListParameters,
 ) -> Result<Vec<Offset>, ErrorCode> {
     if asked.timestamp < -2 {
         return Err(ErrorCode::UnsupportedVersion);

@@ -3,27 +3,24 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use raftsman_metadata::MetadataImage;
 use raftsman_protocol::messages::produce::{
     BatchIndexAndErrorMessage, LeaderIdAndEpoch, NodeEndpoint, PartitionProduceData, PartitionProduceResponse,
     ProduceRequest, ProduceResponse, TopicProduceData, TopicProduceResponse,
 };
 use raftsman_protocol::{Records, Str};
 use raftsman_records::{BatchHeader, Compression, RecordError};
-use raftsman_types::{ErrorCode, TopicId, TopicIdPartition, Uuid, is_internal_topic};
+use raftsman_types::{ErrorCode, TopicId, TopicIdPartition, Uuid};
 use tokio::time::Instant;
 
-use crate::api::authorize::{Operation, Resource};
 use crate::api::cluster::leader_hints::LeaderHints;
-use crate::api::cluster::metadata_lag::await_metadata;
+use crate::api::metadata_lag::await_metadata;
 use crate::api::{Answered, Close, Context, Usage};
 use raftsman_replica::{Acks, AppendError, AppendOrigin, Appended, RefusedBatches};
 
-use super::produce_queue::Turn;
+use super::produce_queue::AppendTurn;
+use super::produce_refusal::{AppendRefusal, target};
 use super::produce_transactions::Transactions;
 
-/// From this version on topics are named by id (KIP-516).
-const TOPIC_IDS_FROM: i16 = 13;
 /// Below this version records may be of the formats before v2.
 const V2_ONLY_FROM: i16 = 3;
 /// From this version on clients know KAFKA_STORAGE_ERROR (KIP-112).
@@ -36,9 +33,9 @@ const LEADER_HINTS_FROM: i16 = 10;
 /// measure: a few kilobytes may unpack to 64 MiB, for each partition.
 const APPEND_BUDGET: Duration = Duration::from_millis(1);
 
-/// What holds for all partitions of a request.
+/// The parameters that apply to all partitions of a request.
 #[derive(Clone, Copy)]
-struct Terms {
+struct ProduceParameters {
     acks: Option<Acks>,
     version: i16,
 }
@@ -47,50 +44,21 @@ struct Terms {
 struct Topic {
     name: Str,
     topic_id: Uuid,
-    /// Which topic is meant, or why none is.
+    /// The topic's id, or the error for all its partitions.
     target: Result<TopicId, ErrorCode>,
     appends: Vec<Append>,
 }
 
-/// One partition of the request on its way to its answer.
+/// The outcome for one partition of the request.
 struct Append {
     at: TopicIdPartition,
     /// The header as it came; `None` for messages of the formats before v2.
     batch: Option<BatchHeader>,
-    outcome: Result<Appended, Refusal>,
-}
-
-/// Why a partition's records were not taken.
-#[derive(Debug)]
-pub(super) struct Refusal {
-    code: ErrorCode,
-    message: Option<String>,
-    /// The single records at fault, if it is them.
-    records: Vec<RecordError>,
-}
-
-impl From<AppendError> for Refusal {
-    fn from(error: AppendError) -> Refusal {
-        let (code, message) = (error.error_code(), Some(error.to_string()));
-        let records = if let AppendError::Invalid { records, .. } = error { records } else { Vec::new() };
-        Refusal { code, message, records }
-    }
-}
-
-impl From<ErrorCode> for Refusal {
-    fn from(code: ErrorCode) -> Refusal {
-        Refusal { code, message: None, records: Vec::new() }
-    }
-}
-
-impl Refusal {
-    pub fn because(code: ErrorCode, message: &str) -> Refusal {
-        Refusal { message: Some(message.to_owned()), ..code.into() }
-    }
+    outcome: Result<Appended, AppendRefusal>,
 }
 
 impl Topic {
-    /// What a connection remembers a partition's refused batches by.
+    /// The key under which a connection remembers a partition's refused batches.
     fn partition(&self, index: i32) -> (&str, Uuid, i32) {
         (&self.name, self.topic_id, index)
     }
@@ -108,7 +76,7 @@ pub async fn handle(ctx: &Context, request: ProduceRequest, version: i16) -> Res
         _ => None,
     };
     let deadline = Instant::now() + Duration::from_millis(request.timeout_ms.max(0) as u64);
-    let terms = Terms { acks, version };
+    let terms = ProduceParameters { acks, version };
     let throttle = ctx.state.quotas.throttle(ctx, Usage::Produced(record_bytes(&request.topic_data)));
     let transactions = Transactions::of(ctx, &request, version);
     let mut topics = match ctx.produced.queue.is_empty() && !transactions.are_unsure() {
@@ -155,8 +123,9 @@ fn record_bytes(topics: &[TopicProduceData]) -> usize {
         .sum()
 }
 
-/// Appends when the connection's earlier requests have, and when it is known whether the batches belong to a transaction.
-async fn append_in_turn(ctx: &Context, request: ProduceRequest, terms: Terms) -> Vec<Topic> {
+/// Appends after the connection's earlier requests, and after checking whether the batches belong
+/// to a transaction.
+async fn append_in_turn(ctx: &Context, request: ProduceRequest, terms: ProduceParameters) -> Vec<Topic> {
     let turn = ctx.produced.queue.turn().await;
     // The requests before may have begun the transaction.
     let mut transactions = Transactions::of(ctx, &request, terms.version);
@@ -169,16 +138,17 @@ async fn append_in_turn(ctx: &Context, request: ProduceRequest, terms: Terms) ->
 async fn append_all<'a>(
     ctx: &'a Context,
     topics: Vec<TopicProduceData>,
-    terms: Terms,
+    terms: ProduceParameters,
     transactions: &Transactions,
-    mut turn: Option<Turn<'a>>,
+    mut turn: Option<AppendTurn<'a>>,
 ) -> Vec<Topic> {
     let image = ctx.state.metadata.load();
     let mut yield_at = None;
     let mut appended = Vec::with_capacity(topics.len());
     for data in topics {
         let target = target(ctx, &image, &data.name, TopicId(data.topic_id), terms.version);
-        // The names let go of the frame: records that own it alone are written from where they lie.
+        // Detaching the names releases the frame, so that records that are its only owner are
+        // written in place.
         let name = data.name.detached();
         drop(data.name);
         let appends = Vec::with_capacity(data.partition_data.len());
@@ -202,34 +172,13 @@ async fn append_all<'a>(
     appended
 }
 
-/// Which topic is meant, or why none is.
-pub(super) fn target(
-    ctx: &Context,
-    image: &MetadataImage,
-    name: &str,
-    topic_id: TopicId,
-    version: i16,
-) -> Result<TopicId, ErrorCode> {
-    let found = if version >= TOPIC_IDS_FROM {
-        Some(image.topic(topic_id).ok_or(ErrorCode::UnknownTopicId)?)
-    } else {
-        image.topic_by_name(name)
-    };
-    // A refused client must not learn whether the name exists.
-    if !ctx.is_authorized(Operation::Write, Resource::Topic(found.map_or(name, |topic| &topic.name))) {
-        return Err(ErrorCode::TopicAuthorizationFailed);
-    }
-    let topic = found.ok_or(ErrorCode::UnknownTopicOrPartition)?;
-    if is_internal_topic(&topic.name) { Err(ErrorCode::InvalidTopicException) } else { Ok(topic.id) }
-}
-
-/// Appends a partition's records. What was in flight behind a batch that was refused is refused like it.
+/// Appends a partition's records. Batches in flight behind a refused one get the same error.
 fn append_in_order(
     ctx: &Context,
     refused: &mut RefusedBatches,
     topic: &Topic,
     data: PartitionProduceData,
-    terms: Terms,
+    terms: ProduceParameters,
     transactions: &Transactions,
 ) -> Append {
     let at = TopicIdPartition { topic_id: topic.target.unwrap_or(TopicId(topic.topic_id)), partition: data.index };
@@ -249,7 +198,7 @@ fn append_in_order(
     };
     let outcome = match (outcome, before) {
         (Err(refusal), Some(code)) if refusal.code == ErrorCode::OutOfOrderSequenceNumber => {
-            Err(Refusal::because(code, "an earlier batch of the producer was refused: retry that one first"))
+            Err(AppendRefusal::because(code, "an earlier batch of the producer was refused: retry that one first"))
         }
         (outcome, _) => outcome,
     };
@@ -265,9 +214,9 @@ fn append(
     records: Bytes,
     batch: Option<&BatchHeader>,
     (acks, origin): (Acks, AppendOrigin),
-    terms: Terms,
+    terms: ProduceParameters,
     transactions: &Transactions,
-) -> Result<Appended, Refusal> {
+) -> Result<Appended, AppendRefusal> {
     if let Some(code) = transactions.refusal() {
         return Err(code.into());
     }
@@ -296,7 +245,7 @@ async fn await_commits(ctx: &Context, topic: &mut Topic, is_leader_stopping: boo
             if is_leader_stopping && error == AppendError::NotEnoughReplicasAfterAppend {
                 continue;
             }
-            let refusal = Refusal::from(error);
+            let refusal = AppendRefusal::from(error);
             if let Some(batch) = batch {
                 let mut refused = ctx.produced.refused_batches.lock();
                 refused.answered(&topic.partition(at.partition), &batch, Some(refusal.code));
@@ -322,7 +271,8 @@ fn respond(append: Append, hints: &mut LeaderHints<'_>, version: i16) -> Partiti
                 _ => None,
             };
             let code = match refusal.code {
-                // The next best an older client knows: it looks for the leader again, and retries.
+                // The closest error that an older client knows: it looks for the leader again, and
+                // retries.
                 ErrorCode::KafkaStorageError if version < STORAGE_ERROR_FROM => ErrorCode::NotLeaderOrFollower,
                 code => code,
             };

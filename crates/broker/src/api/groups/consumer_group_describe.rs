@@ -12,14 +12,10 @@ use raftsman_types::ErrorCode;
 
 use crate::api::authorize::{Operation, Resource};
 use crate::api::{Close, Context};
-use crate::coordinator::Asker;
 
 use super::serves_consumer_groups;
 
 /// Answers with what is committed.
-///
-/// # Errors
-/// None that end the connection.
 pub async fn handle(
     ctx: &Context,
     request: ConsumerGroupDescribeRequest,
@@ -41,7 +37,7 @@ async fn describe(ctx: &Context, group_id: Str, with_operations: bool, version: 
     } else if !ctx.is_authorized(Operation::Describe, Resource::Group(&group_id)) {
         request.refusal(version, ErrorCode::GroupAuthorizationFailed)
     } else {
-        ctx.state.coordinator.ask(&Asker::of(ctx, version), &request).await
+        ctx.state.coordinator.ask(&ctx.asker(version), &request).await
     };
     let Reply::DescribeConsumerGroup(mut described) = reply else {
         return Err(Close::because(format!("the coordinator answered a ConsumerGroupDescribe with {reply:?}")));
@@ -61,7 +57,7 @@ async fn describe(ctx: &Context, group_id: Str, with_operations: bool, version: 
     Ok(*described)
 }
 
-/// Whether the client may know of all topics that the members subscribe to or have.
+/// Whether the client may describe all topics that the members subscribe to or have.
 fn may_see_topics(ctx: &Context, group: &DescribedGroup) -> bool {
     let mut topics: HashSet<&Str> = HashSet::new();
     for member in &group.members {

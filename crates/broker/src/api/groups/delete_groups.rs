@@ -9,12 +9,8 @@ use raftsman_types::ErrorCode;
 use crate::api::authorize::{Operation, Resource};
 use crate::api::share::delete_states;
 use crate::api::{Close, Context};
-use crate::coordinator::Asker;
 
 /// Answers once the deletions are committed.
-///
-/// # Errors
-/// None that end the connection.
 pub async fn handle(ctx: &Context, request: DeleteGroupsRequest, version: i16) -> Result<DeleteGroupsResponse, Close> {
     let deleted = request.groups_names.into_iter().map(|group_id| delete(ctx, group_id, version));
     let results = join_all(deleted).await.into_iter().collect::<Result<_, Close>>()?;
@@ -28,7 +24,7 @@ async fn delete(ctx: &Context, group_id: Str, version: i16) -> Result<DeletableG
     let reply = if states != ErrorCode::None {
         request.refusal(version, states)
     } else if is_allowed {
-        ctx.state.coordinator.ask(&Asker::of(ctx, version), &request).await
+        ctx.state.coordinator.ask(&ctx.asker(version), &request).await
     } else {
         request.refusal(version, ErrorCode::GroupAuthorizationFailed)
     };

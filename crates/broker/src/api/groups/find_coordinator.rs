@@ -1,5 +1,6 @@
-//! FindCoordinator (key 10): which broker coordinates a group, or the transactions of a `transactional.id`. The first one
-//! asked for creates the topic that its coordinator keeps its records in.
+//! FindCoordinator (key 10): which broker coordinates a group, or the transactions of a
+//! `transactional.id`. The first request creates the topic in which that kind of coordinator keeps
+//! its records.
 
 use raftsman_coordinator::runtime::partition_for;
 use raftsman_metadata::MetadataImage;
@@ -8,11 +9,10 @@ use raftsman_protocol::messages::find_coordinator::{Coordinator, FindCoordinator
 use raftsman_types::{BrokerId, ErrorCode, TopicIdPartition};
 
 use crate::api::authorize::{Operation, Resource};
-use crate::api::cluster::cluster_view::ClusterView;
+use crate::api::cluster_view::ClusterView;
+use crate::api::internal_topics;
 use crate::api::{Close, Context};
 use crate::coordinator::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
-
-use super::internal_topics;
 
 /// From this version on a request has several keys (KIP-699).
 const SEVERAL_KEYS_FROM: i16 = 4;
@@ -20,13 +20,13 @@ const GROUP: i8 = 0;
 const TRANSACTION: i8 = 1;
 
 /// Why there is no coordinator to name.
-struct Refusal {
+struct LookupError {
     error: ErrorCode,
     message: Str,
 }
 
-/// A coordinator's place, for one client.
-struct Place {
+/// A coordinator's address on the client's listener.
+struct CoordinatorAddress {
     node: BrokerId,
     host: Str,
     port: i32,
@@ -53,7 +53,7 @@ pub async fn handle(
     Ok(FindCoordinatorResponse { coordinators, error_message: None, ..Default::default() })
 }
 
-fn find(ctx: &Context, image: &MetadataImage, key_type: i8, key: &Str) -> Result<Place, Refusal> {
+fn find(ctx: &Context, image: &MetadataImage, key_type: i8, key: &Str) -> Result<CoordinatorAddress, LookupError> {
     let not_available = || refuse(ErrorCode::CoordinatorNotAvailable, "The coordinator is not available.");
     let topic = match key_type {
         GROUP if !ctx.is_authorized(Operation::Describe, Resource::Group(key)) => {
@@ -78,14 +78,14 @@ fn find(ctx: &Context, image: &MetadataImage, key_type: i8, key: &Str) -> Result
     let leader = topic.partition(index).map(|partition| view.leader(at, partition)).ok_or_else(not_available)?;
     let broker = view.brokers().find(|(broker, _)| broker.id == leader.id);
     let (broker, endpoint) = broker.ok_or_else(not_available)?;
-    Ok(Place { node: broker.id, host: Str::copy_from(&endpoint.host), port: i32::from(endpoint.port) })
+    Ok(CoordinatorAddress { node: broker.id, host: Str::copy_from(&endpoint.host), port: i32::from(endpoint.port) })
 }
 
-fn refuse(error: ErrorCode, message: &'static str) -> Refusal {
-    Refusal { error, message: message.into() }
+fn refuse(error: ErrorCode, message: &'static str) -> LookupError {
+    LookupError { error, message: message.into() }
 }
 
-fn coordinator(key: Str, found: Result<Place, Refusal>) -> Coordinator {
+fn coordinator(key: Str, found: Result<CoordinatorAddress, LookupError>) -> Coordinator {
     match found {
         Ok(place) => Coordinator {
             key,
@@ -106,7 +106,7 @@ fn coordinator(key: Str, found: Result<Place, Refusal>) -> Coordinator {
     }
 }
 
-fn respond_one(found: Result<Place, Refusal>, version: i16) -> FindCoordinatorResponse {
+fn respond_one(found: Result<CoordinatorAddress, LookupError>, version: i16) -> FindCoordinatorResponse {
     let Coordinator { node_id, host, port, error_code, error_message, .. } = coordinator(Str::default(), found);
     // Version 0 has no message at all.
     let error_message = error_message.filter(|_| version > 0);

@@ -8,7 +8,6 @@ pub(super) mod delete_groups;
 pub(super) mod describe_groups;
 pub(super) mod find_coordinator;
 pub(super) mod heartbeat;
-pub(super) mod internal_topics;
 pub(super) mod join_group;
 pub(super) mod leave_group;
 pub(super) mod list_groups;
@@ -20,7 +19,8 @@ pub(super) mod streams_group_heartbeat;
 pub(super) mod sync_group;
 pub(super) mod txn_offset_commit;
 
-/// Whether consumer groups are served: by the settings of this broker, and because all others can take them over.
+/// Whether consumer groups are served: this broker's settings enable them, and all other brokers
+/// can take them over.
 pub(super) fn serves_consumer_groups(state: &BrokerState) -> bool {
     state.config.groups.serves_consumer_groups && features::serves_consumer_groups(&state.metadata.load())
 }

@@ -12,7 +12,6 @@ use raftsman_types::ErrorCode;
 
 use crate::api::authorize::{Operation, Resource};
 use crate::api::{Close, Context};
-use crate::coordinator::Asker;
 
 use super::serves_streams_groups;
 
@@ -20,9 +19,6 @@ use super::serves_streams_groups;
 const NOT_STORED: i8 = 1;
 
 /// Answers with what is committed.
-///
-/// # Errors
-/// None that end the connection.
 pub async fn handle(
     ctx: &Context,
     request: StreamsGroupDescribeRequest,
@@ -46,7 +42,7 @@ async fn describe(ctx: &Context, group_id: Str, with_operations: bool, version: 
     } else if !ctx.is_authorized(Operation::Describe, Resource::Group(&group_id)) {
         request.refusal(version, ErrorCode::GroupAuthorizationFailed)
     } else {
-        ctx.state.coordinator.ask(&Asker::of(ctx, version), &request).await
+        ctx.state.coordinator.ask(&ctx.asker(version), &request).await
     };
     let Reply::DescribeStreamsGroup(mut described) = reply else {
         return Err(Close::because(format!("the coordinator answered a StreamsGroupDescribe with {reply:?}")));
@@ -66,7 +62,7 @@ async fn describe(ctx: &Context, group_id: Str, with_operations: bool, version: 
     Ok(*described)
 }
 
-/// Whether the client may know of all topics of the application.
+/// Whether the client may describe all topics of the application.
 fn may_see_topics(ctx: &Context, group: &DescribedGroup) -> bool {
     let subtopologies = group.topology.iter().flat_map(|topology| topology.subtopologies.iter().flatten());
     let mut topics = subtopologies.flat_map(|subtopology| {

@@ -8,12 +8,11 @@ use std::time::Duration;
 
 use super::serves_share_groups;
 use crate::api::Context;
-use crate::coordinator::Asker;
 
 /// How long administrators wait for a share coordinator.
 const PATIENCE: Duration = Duration::from_secs(5);
 
-/// The topics that a group has read, perhaps after a change.
+/// Applies `change` and returns the topics that the group has read.
 pub(super) async fn topics_of(
     ctx: &Context,
     group: &Str,
@@ -22,7 +21,7 @@ pub(super) async fn topics_of(
     if !serves_share_groups(&ctx.state) {
         return Err(ErrorCode::UnsupportedVersion);
     }
-    match ctx.state.coordinator.ask(&Asker::of(ctx, 0), &Request::ShareGroupTopics(group.clone(), change)).await {
+    match ctx.state.coordinator.ask(&ctx.asker(0), &Request::ShareGroupTopics(group.clone(), change)).await {
         Reply::ShareGroupTopics(topics) => topics,
         other => {
             tracing::error!("the coordinator answered with {other:?} when it was asked for a share group's topics");
@@ -43,11 +42,13 @@ pub(super) async fn delete_partitions(ctx: &Context, group: &Str, topic: Uuid, p
     deleted.into_iter().find_map(Result::err).unwrap_or(ErrorCode::None)
 }
 
-/// Deletes what a share group without members has done with records, before the group itself. Others have nothing.
+/// Deletes the share state of an empty share group, before the group itself is deleted. Does
+/// nothing for other groups.
 pub(crate) async fn delete_states(ctx: &Context, group: &Str) -> ErrorCode {
     let topics = match topics_of(ctx, group, ShareTopicsChange::default()).await {
         Ok((true, _, topics)) => topics,
-        // The group has members, is none of this kind, or cannot be asked: its deletion has the same result.
+        // The group has members, is of another kind, or cannot be asked. The deletion that follows
+        // will report that.
         Ok(_) | Err(_) => return ErrorCode::None,
     };
     for (topic, _, partitions) in topics {

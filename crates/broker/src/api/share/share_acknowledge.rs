@@ -1,4 +1,4 @@
-//! ShareAcknowledge (key 79): a member of a share group says what has become of records (KIP-932).
+//! ShareAcknowledge (key 79): a member of a share group acknowledges records (KIP-932).
 
 use futures::future::join_all;
 use raftsman_protocol::Str;
@@ -8,16 +8,13 @@ use raftsman_protocol::messages::share_acknowledge::{
 };
 use raftsman_types::{ErrorCode, TopicId, TopicIdPartition};
 
-use super::acknowledging::{Said, batch, check_renewals, note};
+use super::acknowledging::{PartitionAcknowledgements, batch, check_renewals, note};
 use super::check_member;
 use crate::api::cluster::leader_hints::LeaderHints;
 use crate::api::{Close, Context};
-use crate::share::{FINAL, FIRST, Terms};
+use crate::share::{FINAL, FIRST, ShareGroupSettings};
 
 /// Answers once everything is stored.
-///
-/// # Errors
-/// None that end the connection.
 pub async fn handle(
     ctx: &Context,
     request: ShareAcknowledgeRequest,
@@ -39,7 +36,7 @@ async fn acknowledge(
     (group, member): (&Str, &Str),
     request: ShareAcknowledgeRequest,
 ) -> Result<ShareAcknowledgeResponse, ErrorCode> {
-    let terms = Terms::of(&ctx.state.metadata.load(), &ctx.state.config.share, group);
+    let terms = ShareGroupSettings::of(&ctx.state.metadata.load(), &ctx.state.config.share, group);
     let said = read(request.topics)?;
     check_renewals(&said, request.is_renew_ack)?;
     let epoch = request.share_session_epoch;
@@ -83,7 +80,7 @@ async fn acknowledge(
     })
 }
 
-fn read(topics: Vec<AcknowledgeTopic>) -> Result<Vec<Said>, ErrorCode> {
+fn read(topics: Vec<AcknowledgeTopic>) -> Result<Vec<PartitionAcknowledgements>, ErrorCode> {
     let partitions = topics.into_iter().flat_map(|topic| {
         let id = topic.topic_id;
         topic.partitions.into_iter().map(move |partition| (id, partition))
@@ -91,7 +88,11 @@ fn read(topics: Vec<AcknowledgeTopic>) -> Result<Vec<Said>, ErrorCode> {
     let said = partitions.map(|(topic, asked)| {
         let batches = asked.acknowledgement_batches.iter();
         let batches = batches.map(|said| batch(said.first_offset, said.last_offset, &said.acknowledge_types));
-        Ok(Said { topic, partition: asked.partition_index, batches: batches.collect::<Result<_, ErrorCode>>()? })
+        Ok(PartitionAcknowledgements {
+            topic,
+            partition: asked.partition_index,
+            batches: batches.collect::<Result<_, ErrorCode>>()?,
+        })
     });
     said.collect()
 }

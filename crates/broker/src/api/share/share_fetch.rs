@@ -1,11 +1,12 @@
-//! ShareFetch (key 78): a member of a share group gets records, and says what has become of earlier ones (KIP-932).
+//! ShareFetch (key 78): a member of a share group gets records, and acknowledges earlier ones
+//! (KIP-932).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use futures::future::join_all;
 use futures::{StreamExt, stream};
-use raftsman_coordinator::share_partition::{Acquired, Wish};
+use raftsman_coordinator::share_partition::{AcquireRequest, Acquired};
 use raftsman_protocol::messages::share_fetch::{
     AcquiredRecords, LeaderIdAndEpoch, NodeEndpoint, PartitionData, ShareFetchRequest, ShareFetchResponse,
     ShareFetchableTopicResponse,
@@ -14,12 +15,12 @@ use raftsman_protocol::{Records, Str};
 use raftsman_types::{ErrorCode, TopicId, TopicIdPartition};
 use tokio::time::Instant;
 
-use super::acknowledging::{Said, batch, check_renewals, note};
+use super::acknowledging::{PartitionAcknowledgements, batch, check_renewals, note};
 use super::{check_member, resolve};
 use crate::api::cluster::leader_hints::LeaderHints;
-use crate::api::groups::internal_topics;
+use crate::api::internal_topics;
 use crate::api::{Close, Context};
-use crate::share::{FINAL, FIRST, Portion, SessionPartitions, Terms};
+use crate::share::{FINAL, FIRST, Portion, SessionPartitions, ShareGroupSettings};
 
 /// The mode in which a member gets at most as many records as it asks for (KIP-1206).
 const RECORD_LIMIT: i8 = 1;
@@ -32,9 +33,6 @@ const LOADING_MAX: usize = 256;
 type Portions = BTreeMap<TopicIdPartition, Result<Portion, ErrorCode>>;
 
 /// Answers as soon as there are records, or when the member's time is over.
-///
-/// # Errors
-/// None that end the connection.
 pub async fn handle(ctx: &Context, request: ShareFetchRequest, _version: i16) -> Result<ShareFetchResponse, Close> {
     let (group, member) = (request.group_id.clone(), request.member_id.clone());
     Ok(match check_member(ctx, group.as_ref(), member.as_ref()) {
@@ -52,7 +50,7 @@ async fn fetch(
     (group, member): (&Str, &Str),
     request: &ShareFetchRequest,
 ) -> Result<ShareFetchResponse, ErrorCode> {
-    let terms = Terms::of(&ctx.state.metadata.load(), &ctx.state.config.share, group);
+    let terms = ShareGroupSettings::of(&ctx.state.metadata.load(), &ctx.state.config.share, group);
     let said = said(request)?;
     check_renewals(&said, request.is_renew_ack)?;
     let epoch = request.share_session_epoch;
@@ -62,7 +60,7 @@ async fn fetch(
         return Err(ErrorCode::InvalidRequest);
     }
     if epoch == FIRST {
-        // What members do is stored there.
+        // Acknowledgements are stored in that topic.
         internal_topics::create_share_state_topic(ctx).await;
     }
     let session = ctx.state.share.advance(&ctx.share, (group, member), epoch, terms.limits)?;
@@ -96,14 +94,18 @@ async fn fetch(
     Ok(respond(ctx, &terms, portions, &acknowledged))
 }
 
-fn said(request: &ShareFetchRequest) -> Result<Vec<Said>, ErrorCode> {
+fn said(request: &ShareFetchRequest) -> Result<Vec<PartitionAcknowledgements>, ErrorCode> {
     let partitions =
         request.topics.iter().flat_map(|topic| topic.partitions.iter().map(|asked| (topic.topic_id, asked)));
     let with_any = partitions.filter(|(_, asked)| !asked.acknowledgement_batches.is_empty());
     let said = with_any.map(|(topic, asked)| {
         let batches = asked.acknowledgement_batches.iter();
         let batches = batches.map(|said| batch(said.first_offset, said.last_offset, &said.acknowledge_types));
-        Ok(Said { topic, partition: asked.partition_index, batches: batches.collect::<Result<_, ErrorCode>>()? })
+        Ok(PartitionAcknowledgements {
+            topic,
+            partition: asked.partition_index,
+            batches: batches.collect::<Result<_, ErrorCode>>()?,
+        })
     });
     said.collect()
 }
@@ -137,7 +139,7 @@ fn forgotten_partitions(request: &ShareFetchRequest) -> Vec<TopicIdPartition> {
 async fn load(
     ctx: &Context,
     group: &Str,
-    terms: &Terms,
+    terms: &ShareGroupSettings,
     partitions: &[TopicIdPartition],
 ) -> BTreeMap<TopicIdPartition, ErrorCode> {
     let each = stream::iter(partitions.to_vec())
@@ -152,7 +154,7 @@ struct Fetch<'a> {
     group: &'a Str,
     member: &'a Str,
     request: &'a ShareFetchRequest,
-    terms: &'a Terms,
+    terms: &'a ShareGroupSettings,
     partitions: &'a mut SessionPartitions,
     portions: Portions,
     /// Errors of [`load`] that were not handled yet.
@@ -216,7 +218,7 @@ impl Fetch<'_> {
             return Err(error);
         }
         let news = self.partitions.watch(&self.ctx.state.replicas, at).ok_or(ErrorCode::UnknownTopicOrPartition)?;
-        let wish = Wish {
+        let wish = AcquireRequest {
             member: self.member,
             records_max,
             is_strict: self.request.share_acquire_mode == RECORD_LIMIT,
@@ -226,8 +228,9 @@ impl Fetch<'_> {
     }
 }
 
-/// What a share consumer is told of an error. With one that it does not know, its `poll` throws, and the application ends. `None` if
-/// there is nothing to tell: the coordinator of the group's state moves, and the member will ask again.
+/// Maps an error to one that share consumers know; after an unknown one their `poll` throws and the
+/// application ends. `None` if nothing is reported: the share coordinator is moving, and the member
+/// will ask again.
 fn known_error(error: ErrorCode) -> Option<ErrorCode> {
     match error {
         ErrorCode::NotCoordinator
@@ -254,7 +257,7 @@ fn known_error(error: ErrorCode) -> Option<ErrorCode> {
 
 fn respond(
     ctx: &Context,
-    terms: &Terms,
+    terms: &ShareGroupSettings,
     mut portions: Portions,
     acknowledged: &BTreeMap<TopicIdPartition, ErrorCode>,
 ) -> ShareFetchResponse {

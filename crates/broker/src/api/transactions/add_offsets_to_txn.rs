@@ -1,4 +1,4 @@
-//! AddOffsetsToTxn (key 25): a producer's transaction will have offsets of a group.
+//! AddOffsetsToTxn (key 25): adds a group's offsets to a producer's transaction.
 
 use raftsman_coordinator::runtime::{TransactionalProducer, partition_for};
 use raftsman_coordinator::transactions::{AddPartitions, Reply, Request};
@@ -7,20 +7,17 @@ use raftsman_types::{ErrorCode, ProducerEpoch, ProducerId};
 
 use super::errors::known_error;
 use crate::api::authorize::{Operation, Resource};
-use crate::api::groups::internal_topics;
+use crate::api::internal_topics;
 use crate::api::{Close, Context};
-use crate::coordinator::{Asker, OFFSETS_TOPIC};
+use crate::coordinator::OFFSETS_TOPIC;
 
 /// From this version on clients know PRODUCER_FENCED.
 const FENCED_FROM: i16 = 2;
 /// From this version on clients know TRANSACTION_ABORTABLE.
 const ABORTABLE_FROM: i16 = 4;
 
-/// Adds the partition of `__consumer_offsets` that keeps the group. Clients ask this before they look for the group's
-/// coordinator, so the topic may still have to be created.
-///
-/// # Errors
-/// None that end the connection.
+/// Adds the partition of `__consumer_offsets` that keeps the group. Clients ask this before they
+/// look for the group's coordinator, so the topic may still have to be created.
 pub async fn handle(
     ctx: &Context,
     request: AddOffsetsToTxnRequest,
@@ -57,7 +54,7 @@ async fn add(ctx: &Context, request: AddOffsetsToTxnRequest, version: i16) -> Re
         verify_only: false,
         bumps_epoch: false,
     });
-    match ctx.state.transactions.ask(&Asker::of(ctx, version), &asked).await {
+    match ctx.state.transactions.ask(&ctx.asker(version), &asked).await {
         Reply::AddPartitions(outcomes) => Ok(match outcomes.first() {
             Some((_, ErrorCode::None)) => Ok(()),
             Some((_, error)) => Err(*error),

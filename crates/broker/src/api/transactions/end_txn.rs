@@ -7,7 +7,6 @@ use raftsman_types::ErrorCode;
 use super::errors::known_error;
 use crate::api::authorize::{Operation, Resource};
 use crate::api::{Close, Context};
-use crate::coordinator::Asker;
 
 /// From this version on clients know PRODUCER_FENCED.
 const FENCED_FROM: i16 = 2;
@@ -15,14 +14,11 @@ const FENCED_FROM: i16 = 2;
 const ABORTABLE_FROM: i16 = 4;
 
 /// Answers once the decision is committed. The markers are written after that.
-///
-/// # Errors
-/// None that end the connection.
 pub async fn handle(ctx: &Context, request: EndTxnRequest, version: i16) -> Result<EndTxnResponse, Close> {
     let is_allowed = ctx.is_authorized(Operation::Write, Resource::TransactionalId(&request.transactional_id));
     let request = Request::EndTransaction(request);
     let reply = if is_allowed {
-        ctx.state.transactions.ask(&Asker::of(ctx, version), &request).await
+        ctx.state.transactions.ask(&ctx.asker(version), &request).await
     } else {
         request.refusal(ErrorCode::TransactionalIdAuthorizationFailed)
     };

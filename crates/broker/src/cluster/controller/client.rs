@@ -19,7 +19,7 @@ use tonic::transport::Channel;
 use tonic::{Code, Response, Status};
 
 use super::ControllerError;
-use super::directories::UnknownPlaces;
+use super::directories::UnreportedDirectories;
 use super::search::{AttemptError, Controllers, Purpose, classify, max_reply_bytes};
 use crate::cluster::Standing;
 
@@ -27,7 +27,7 @@ use crate::cluster::Standing;
 const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(2);
 /// The timeout of this broker's own requests.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
-/// A later report would be outdated.
+/// The timeout for reporting an unreachable broker. A later report would be outdated.
 const REPORT_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Sends requests to the active controller. Cheap to clone. May be used from any thread, because
@@ -43,7 +43,7 @@ struct Inner {
     controllers: Arc<Controllers>,
     /// Brokers that could not be reached, and when that was last reported.
     unreachable: Mutex<HashMap<BrokerId, Instant>>,
-    unknown_places: UnknownPlaces,
+    unreported_directories: UnreportedDirectories,
 }
 
 /// Whether a request whose outcome is unknown may be sent again.
@@ -69,8 +69,10 @@ impl ControllerClient {
     /// A client that connects from `runtime` and first tries these controllers (host, port).
     pub fn new(runtime: Handle, standing: Arc<Standing>, endpoints: Vec<(String, u16)>) -> ControllerClient {
         let controllers = Arc::new(Controllers::new(endpoints));
-        let (unreachable, unknown_places) = (Mutex::default(), UnknownPlaces::default());
-        ControllerClient { inner: Arc::new(Inner { runtime, standing, controllers, unreachable, unknown_places }) }
+        let (unreachable, unreported_directories) = (Mutex::default(), UnreportedDirectories::default());
+        ControllerClient {
+            inner: Arc::new(Inner { runtime, standing, controllers, unreachable, unreported_directories }),
+        }
     }
 
     pub(crate) fn controllers(&self) -> &Arc<Controllers> {
@@ -81,8 +83,8 @@ impl ControllerClient {
         &self.inner.standing
     }
 
-    pub(super) fn unknown_places(&self) -> &UnknownPlaces {
-        &self.inner.unknown_places
+    pub(super) fn unreported_directories(&self) -> &UnreportedDirectories {
+        &self.inner.unreported_directories
     }
 
     /// Identifies this broker. It is the first field of every request.
@@ -158,7 +160,7 @@ impl ControllerClient {
     pub async fn describe_quorum(&self) -> Result<DescribeQuorumReply, ControllerError> {
         self.call(REQUEST_TIMEOUT, Repeat::Harmless, move |mut rpc| async move {
             let reply = rpc.describe_quorum(DescribeQuorumRequest {}).await?;
-            // Every controller answers, but the others do not know how far the members are.
+            // Every controller answers, but the others do not know the members' progress.
             let quorum = reply.get_ref();
             if quorum.active_controller == Some(quorum.node_id) { Ok(reply) } else { Err(not_active(quorum)) }
         })
@@ -166,7 +168,7 @@ impl ControllerClient {
     }
 
     /// The quorum as the first controller that answers knows it, active or not. That one may not
-    /// know how far the members are.
+    /// know the members' progress.
     ///
     /// # Errors
     /// [`ControllerError`] if no controller answered within five seconds.
@@ -301,7 +303,7 @@ where
     }
 }
 
-/// The status with which other requests are answered by a controller that is not active.
+/// The status that an inactive controller returns for other requests.
 fn not_active(quorum: &DescribeQuorumReply) -> Status {
     let mut status = Status::unavailable("this controller is not active");
     let active = quorum.members.iter().find(|member| Some(member.node_id) == quorum.active_controller);

@@ -45,8 +45,8 @@ struct Bench {
     image: Arc<MetadataImage>,
 }
 
-/// Says that no topic can be created.
-fn no_answers() -> Arc<super::runtime::Dial<Groups>> {
+/// Calls never get a result, so no topic is created.
+fn no_answers() -> Arc<super::runtime::CallSender<Groups>> {
     Arc::new(|_, _| std::future::pending().boxed())
 }
 

@@ -1,11 +1,11 @@
-//! Divides tasks among members, so that everyone has as many as the others, give or take one, and as few as possible move. That
-//! holds for all active tasks, and for those with state alone, which cost more.
+//! Divides tasks among members evenly, give or take one, and moves as few as possible. Both all
+//! active tasks and the stateful ones alone, which cost more, are balanced.
 //!
-//! An application that was restarted is a new member without tasks. It says which tasks it has the state of, and gets those back
-//! where there is a choice: to read a large state again takes hours.
+//! A restarted application is a new member without tasks. It reports which tasks it has state for,
+//! and gets those back where there is a choice, because restoring a large state takes hours.
 //!
-//! For the same reason a task stays where its state is until its next member has a copy. That
-//! member gets it as a warm-up task meanwhile, and a later assignment completes the move.
+//! For the same reason a task stays with its state until its next member has a copy. That member
+//! gets it as a warm-up task meanwhile, and a later assignment completes the move.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
@@ -14,7 +14,7 @@ use raftsman_protocol::Str;
 use raftsman_protocol::messages::streams_group_heartbeat::TaskOffset;
 use raftsman_protocol::messages::streams_group_records::KeyValue;
 
-use super::topology::Plan;
+use super::topology::TaskPlan;
 use super::{Role, Task, Tasks};
 
 /// A member, as the assignor sees it.
@@ -25,13 +25,14 @@ pub(super) struct Candidate<'a> {
     pub process_id: &'a str,
     /// Its part of the last target assignment.
     pub target: Option<&'a Tasks>,
-    /// The tasks whose state it has on its disk, and how far that state goes.
+    /// The tasks whose state is on the member's disk, with the offsets that it has reached.
     pub states: &'a [TaskOffset],
-    /// The tasks whose state is nearly up to date there.
-    pub caught_up: Vec<Place<'a>>,
-    /// Whether it tells when a warm-up task has caught up. Other members get their tasks at once.
+    /// The tasks whose state on that disk is nearly up to date.
+    pub caught_up: Vec<TaskId<'a>>,
+    /// Whether the member reports when a warm-up task has caught up. Other members get their tasks
+    /// at once.
     pub reports_lag: bool,
-    /// What its process says of itself, such as its zone.
+    /// The client tags of its process, such as its zone.
     pub tags: &'a [KeyValue],
 }
 
@@ -51,14 +52,14 @@ pub(super) struct Standbys {
 
 /// Gives every task to a member, and copies of each task with state to members of other processes, if there are enough. The result
 /// has the order of the members, and at most `warmups` warm-up tasks.
-pub(super) fn assign(members: &[Candidate<'_>], plan: &Plan, standbys: &Standbys, warmups: usize) -> Vec<Tasks> {
+pub(super) fn assign(members: &[Candidate<'_>], plan: &TaskPlan, standbys: &Standbys, warmups: usize) -> Vec<Tasks> {
     if members.is_empty() {
         return Vec::new();
     }
     let mut assignment = Assignment::new(members, &standbys.spread_over);
     let tasks = plan.iter().flat_map(|(id, work)| (0..work.tasks).map(move |partition| (id, partition)));
-    let tasks: Vec<Place<'_>> = tasks.collect();
-    let (with_state, without): (Vec<Place<'_>>, Vec<Place<'_>>) =
+    let tasks: Vec<TaskId<'_>> = tasks.collect();
+    let (with_state, without): (Vec<TaskId<'_>>, Vec<TaskId<'_>>) =
         tasks.into_iter().partition(|(id, _)| plan[*id].is_stateful);
     assignment.assign_active(&with_state);
     assignment.assign_active(&without);
@@ -72,15 +73,15 @@ pub(super) fn assign(members: &[Candidate<'_>], plan: &Plan, standbys: &Standbys
 }
 
 /// A task, in whatever role.
-type Place<'a> = (&'a Str, i32);
+type TaskId<'a> = (&'a Str, i32);
 
 struct Assignment<'a> {
     members: &'a [Candidate<'a>],
     /// Members that had a task or have its state, the best to take it over first.
-    before: HashMap<Place<'a>, Vec<Holder>>,
+    before: HashMap<TaskId<'a>, Vec<PreviousHolder>>,
     given: Vec<Tasks>,
     /// The members that have a task now.
-    holders: HashMap<Place<'a>, Vec<usize>>,
+    holders: HashMap<TaskId<'a>, Vec<usize>>,
     spread_over: &'a [String],
     /// One member of each process, grouped by equal values of the tags in `spread_over`.
     alike: Vec<Vec<usize>>,
@@ -88,45 +89,49 @@ struct Assignment<'a> {
 
 /// A member that had a task or has its state. Those that can take it over sooner come first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-struct Holder {
-    has: Has,
-    /// How far its state goes; 0 until it has told.
+struct PreviousHolder {
+    has: Holding,
+    /// The offset that its state has reached; 0 until it is reported.
     offset: Reverse<i64>,
     member: usize,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Has {
+enum Holding {
     /// It processes the task.
     Task,
     /// It keeps the state up to date.
     Copy,
     /// It builds up the state, to take over.
     Warmup,
-    /// It has the state of an earlier time on its disk.
+    /// It has an older state on its disk.
     OldState,
 }
 
 impl<'a> Assignment<'a> {
     fn new(members: &'a [Candidate<'a>], spread_over: &'a [String]) -> Assignment<'a> {
-        let mut before: HashMap<Place<'a>, Vec<Holder>> = HashMap::new();
+        let mut before: HashMap<TaskId<'a>, Vec<PreviousHolder>> = HashMap::new();
         for (position, member) in members.iter().enumerate() {
             let states = member.states.iter();
-            let mut states: HashMap<Place<'_>, i64> =
+            let mut states: HashMap<TaskId<'_>, i64> =
                 states.map(|state| ((&state.subtopology_id, state.partition), state.offset)).collect();
             let mut note = |place, has, offset| {
-                before.entry(place).or_default().push(Holder { has, offset: Reverse(offset), member: position });
+                before.entry(place).or_default().push(PreviousHolder {
+                    has,
+                    offset: Reverse(offset),
+                    member: position,
+                });
             };
             for task in member.target.into_iter().flatten() {
                 let place = (&task.subtopology, task.partition);
                 let has = match task.role {
-                    Role::Active => Has::Task,
-                    Role::Standby => Has::Copy,
-                    Role::Warmup => Has::Warmup,
+                    Role::Active => Holding::Task,
+                    Role::Standby => Holding::Copy,
+                    Role::Warmup => Holding::Warmup,
                 };
                 note(place, has, states.remove(&place).unwrap_or(0));
             }
-            states.into_iter().for_each(|(place, offset)| note(place, Has::OldState, offset));
+            states.into_iter().for_each(|(place, offset)| note(place, Holding::OldState, offset));
         }
         before.values_mut().for_each(|holders| holders.sort_unstable());
         let mut alike: BTreeMap<Vec<Option<&str>>, BTreeMap<&str, usize>> = BTreeMap::new();
@@ -139,34 +144,35 @@ impl<'a> Assignment<'a> {
         Assignment { members, before, given, holders: HashMap::new(), spread_over, alike }
     }
 
-    fn give(&mut self, (subtopology, partition): Place<'a>, role: Role, member: usize) {
+    fn give(&mut self, (subtopology, partition): TaskId<'a>, role: Role, member: usize) {
         self.holders.entry((subtopology, partition)).or_default().push(member);
         self.given[member].insert(Task { role, subtopology: subtopology.clone(), partition });
     }
 
-    /// Nobody gets more than the shares allow, and these add up to all tasks: so there is a place for each.
-    fn assign_active(&mut self, tasks: &[Place<'a>]) {
+    /// Assigns active tasks. No member exceeds its share, and the shares add up to all tasks, so
+    /// each task finds a member.
+    fn assign_active(&mut self, tasks: &[TaskId<'a>]) {
         let given: Vec<usize> = self.given.iter().map(Tasks::len).collect();
         let mut shares = Shares::new(tasks.len(), given);
         let mut open = Vec::new();
         // Moves that are under way go on.
         let mut rest = Vec::new();
         for place in tasks {
-            match self.holder(place, Has::Warmup) {
+            match self.holder(place, Holding::Warmup) {
                 Some(member) if shares.take(member) => self.give(*place, Role::Active, member),
                 _ => rest.push(*place),
             }
         }
         // Members with too many tasks give up those whose state another process has.
-        let (shared, own): (Vec<Place<'_>>, Vec<Place<'_>>) = rest.iter().partition(|place| self.is_elsewhere(place));
+        let (shared, own): (Vec<TaskId<'_>>, Vec<TaskId<'_>>) = rest.iter().partition(|place| self.is_elsewhere(place));
         for place in own.into_iter().chain(shared) {
-            match self.holder(&place, Has::Task) {
+            match self.holder(&place, Holding::Task) {
                 Some(member) if shares.take(member) => self.give(place, Role::Active, member),
                 _ => open.push(place),
             }
         }
         open.sort_unstable();
-        // Then processes that have the state, and last the one with the least to do.
+        // Then come processes that have the state, and last the member with the fewest tasks.
         let mut homeless = Vec::new();
         let threads = self.threads();
         for place in open {
@@ -177,7 +183,7 @@ impl<'a> Assignment<'a> {
                 None => homeless.push(place),
             }
         }
-        // First threads of all processes come before second ones.
+        // The first threads of all processes come before the second ones.
         let mut queue: BTreeSet<(usize, usize, usize)> = BTreeSet::new();
         for members in threads.values() {
             queue.extend(members.iter().enumerate().map(|(rank, member)| (shares.taken[*member], rank, *member)));
@@ -192,20 +198,20 @@ impl<'a> Assignment<'a> {
 
     /// Takes tasks back from members that lack their state, if another one has it. The first
     /// `warmups` of them become warm-up tasks; the others get their turn in later assignments.
-    fn defer_cold_moves(&mut self, tasks: &[Place<'a>], warmups: usize) {
+    fn defer_cold_moves(&mut self, tasks: &[TaskId<'a>], warmups: usize) {
         let members = self.members;
         let caught_up =
             members.iter().flat_map(|member| member.caught_up.iter().map(|place| (member.process_id, *place)));
-        let caught_up: HashSet<(&str, Place<'_>)> = caught_up.collect();
-        let cold_move = |place: &Place<'a>| {
-            let from = self.holder(place, Has::Task).or_else(|| self.holder(place, Has::Copy))?;
+        let caught_up: HashSet<(&str, TaskId<'_>)> = caught_up.collect();
+        let cold_move = |place: &TaskId<'a>| {
+            let from = self.holder(place, Holding::Task).or_else(|| self.holder(place, Holding::Copy))?;
             let to = *self.holders.get(place)?.first()?;
             let process = members[to].process_id;
             let has_state = process == members[from].process_id || caught_up.contains(&(process, *place));
             (members[to].reports_lag && !has_state).then_some((*place, from, to))
         };
-        let mut moves: Vec<(Place<'a>, usize, usize)> = tasks.iter().filter_map(cold_move).collect();
-        moves.sort_by_key(|(place, _, to)| self.holder(place, Has::Warmup) != Some(*to));
+        let mut moves: Vec<(TaskId<'a>, usize, usize)> = tasks.iter().filter_map(cold_move).collect();
+        moves.sort_by_key(|(place, _, to)| self.holder(place, Holding::Warmup) != Some(*to));
         for (rank, (place, from, to)) in moves.into_iter().enumerate() {
             self.holders.remove(&place);
             self.given[to].remove(&Task { role: Role::Active, subtopology: place.0.clone(), partition: place.1 });
@@ -216,15 +222,15 @@ impl<'a> Assignment<'a> {
         }
     }
 
-    /// The best member that had this of a task until now.
-    fn holder(&self, place: &Place<'a>, has: Has) -> Option<usize> {
+    /// The best of the members that had the task in this way until now.
+    fn holder(&self, place: &TaskId<'a>, has: Holding) -> Option<usize> {
         self.before.get(place)?.iter().find(|holder| holder.has == has).map(|holder| holder.member)
     }
 
-    /// Whether another process than the one with the task has its state.
-    fn is_elsewhere(&self, place: &Place<'a>) -> bool {
+    /// Whether a process other than the task's owner has its state.
+    fn is_elsewhere(&self, place: &TaskId<'a>) -> bool {
         let holders = self.before.get(place).map(Vec::as_slice).unwrap_or_default();
-        let process = |holder: &Holder| self.members[holder.member].process_id;
+        let process = |holder: &PreviousHolder| self.members[holder.member].process_id;
         holders.iter().any(|holder| process(holder) != process(&holders[0]))
     }
 
@@ -238,7 +244,7 @@ impl<'a> Assignment<'a> {
     }
 
     /// Gives one more copy of each task. A member that had one keeps it if it has no more copies than its share.
-    fn assign_standbys(&mut self, tasks: &[Place<'a>]) {
+    fn assign_standbys(&mut self, tasks: &[TaskId<'a>]) {
         let mut shares = Shares::new(tasks.len(), vec![0; self.members.len()]);
         let mut open = Vec::new();
         for place in tasks {
@@ -266,13 +272,13 @@ impl<'a> Assignment<'a> {
     }
 
     /// Whether the member's process has nothing of this task yet.
-    fn is_free(&self, place: &Place<'a>, member: usize) -> bool {
+    fn is_free(&self, place: &TaskId<'a>, member: usize) -> bool {
         let mut holders = self.holders.get(place).into_iter().flatten();
         holders.all(|holder| self.members[*holder].process_id != self.members[member].process_id)
     }
 
-    /// In how many tags the member's process is like those that have the task.
-    fn likeness(&self, place: &Place<'a>, member: usize) -> usize {
+    /// How many tag values the member's process shares with the processes that have the task.
+    fn likeness(&self, place: &TaskId<'a>, member: usize) -> usize {
         let tag = |member: usize, name: &str| self.members[member].tag(name);
         let is_like =
             |holder: usize, name: &&String| tag(holder, name).is_some_and(|value| tag(member, name) == Some(value));
@@ -280,8 +286,8 @@ impl<'a> Assignment<'a> {
         holders.map(|holder| self.spread_over.iter().filter(|name| is_like(*holder, name)).count()).sum()
     }
 
-    /// The likeness of those that are least like the processes with the task.
-    fn least_likeness(&self, place: &Place<'a>) -> usize {
+    /// The lowest `likeness` among the processes that do not have the task yet.
+    fn least_likeness(&self, place: &TaskId<'a>) -> usize {
         if self.spread_over.is_empty() {
             return 0;
         }
@@ -291,7 +297,7 @@ impl<'a> Assignment<'a> {
     }
 }
 
-/// How many tasks each member has, and may have: all as many, and some one more.
+/// Counts each member's tasks against its share. Shares are equal, except that some have one more.
 struct Shares {
     taken: Vec<usize>,
     each: usize,
@@ -299,7 +305,7 @@ struct Shares {
 }
 
 impl Shares {
-    /// Shares `tasks` more among members that have some already.
+    /// Computes the shares for `tasks` more tasks, among members that have `taken` some already.
     fn new(tasks: usize, taken: Vec<usize>) -> Shares {
         let all = tasks + taken.iter().sum::<usize>();
         let each = all / taken.len();

@@ -1,7 +1,7 @@
-//! Where the state of an application can be asked for: Kafka Streams tells its users which instance has which partitions.
+//! The endpoints for interactive queries: Kafka Streams tells its users which instance has which
+//! partitions.
 
 use std::collections::{BTreeMap, HashMap};
-use std::hash::{DefaultHasher, Hash, Hasher};
 
 use raftsman_metadata::MetadataImage;
 use raftsman_protocol::Str;
@@ -39,7 +39,7 @@ fn of_member(
     })
 }
 
-/// The partitions that tasks read. A narrow topic has none for the last tasks.
+/// The partitions that tasks read. A topic with fewer partitions has none for the last tasks.
 fn topics(
     subtopologies: &Subtopologies<'_>,
     tasks: &BTreeMap<Str, Vec<i32>>,
@@ -59,18 +59,8 @@ fn topics(
     topics
 }
 
-/// A hash of a member's endpoint and tasks, if it has an endpoint.
-pub(super) fn digest(member: &Member) -> Option<usize> {
-    let endpoint = member.metadata.as_ref()?.user_endpoint.as_ref()?;
-    let mut hasher = DefaultHasher::new();
-    (&endpoint.host, endpoint.port).hash(&mut hasher);
-    let assigned = member.current.iter().flat_map(|current| current.assigned.keys());
-    assigned.filter(|task| task.role != Role::Warmup).for_each(|task| task.hash(&mut hasher));
-    Some(hasher.finish() as usize)
-}
-
-/// A number that changes with what [`find`] returns; 0 if that is nothing. Members tell which number
-/// they know. It is made from the content, so the next coordinator finds the same.
+/// A hash of what [`find`] returns; 0 if that is empty. Members send the hash that they know. It
+/// depends only on the content, so the next coordinator computes the same.
 pub(super) fn number(group: &StreamsGroup) -> i32 {
     if group.totals().endpoints == 0 {
         return 0;

@@ -1,4 +1,4 @@
-//! Plays transcripts: commands, and after each what it led to (lines that start with `>`).
+//! Plays transcripts: commands, each followed by its effects (lines that start with `>`).
 
 use raftsman_coordinator::runtime::{DeletedTopic, Machine, TransactionEnd};
 use raftsman_types::{ErrorCode, ProducerId};
@@ -7,10 +7,10 @@ use super::script::{Line, producer, topic_id};
 use super::{BenchOf, SeenOf};
 
 /// What a machine adds to the language of transcripts.
-pub trait Told: Machine {
+pub trait Scripted: Machine {
     /// The settings that a `config` line names, or the defaults.
     fn config(line: Option<&Line>) -> Self::Config;
-    /// The request that a line is, with its version.
+    /// Parses a line as a request, with its version.
     fn request(line: &Line) -> Option<(i16, Self::Request)>;
     /// Commands that only this machine has.
     fn run(_bench: &mut BenchOf<Self>, line: &Line) -> Vec<SeenOf<Self>> {
@@ -19,8 +19,8 @@ pub trait Told: Machine {
     fn show(bench: &BenchOf<Self>, seen: &SeenOf<Self>) -> String;
 }
 
-/// Plays the commands of a transcript, and returns it with what happens now.
-pub fn play<M: Told>(script: &str) -> String {
+/// Plays the commands of a transcript, and returns the transcript with their actual effects.
+pub fn play<M: Scripted>(script: &str) -> String {
     let mut out = String::new();
     let mut bench = BenchOf::<M>::new(M::config(None));
     let mut requests = 0;
@@ -50,7 +50,7 @@ pub fn play<M: Told>(script: &str) -> String {
     out
 }
 
-fn run<M: Told>(bench: &mut BenchOf<M>, line: &Line, out: &mut String) -> Vec<SeenOf<M>> {
+fn run<M: Scripted>(bench: &mut BenchOf<M>, line: &Line, out: &mut String) -> Vec<SeenOf<M>> {
     match line.verb.as_str() {
         "config" => {
             *bench = BenchOf::new(M::config(Some(line)));
@@ -102,7 +102,7 @@ pub fn code(name: &str) -> ErrorCode {
     *ErrorCode::ALL.iter().find(|error| error.name() == name).unwrap_or_else(|| panic!("{name} is no error code"))
 }
 
-fn tell<M: Told>(bench: &BenchOf<M>, seen: &[SeenOf<M>], out: &mut String) {
+fn tell<M: Scripted>(bench: &BenchOf<M>, seen: &[SeenOf<M>], out: &mut String) {
     for seen in seen {
         let text = M::show(bench, seen);
         println!("> {text}");

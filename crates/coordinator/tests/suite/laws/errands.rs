@@ -1,4 +1,5 @@
-//! A small coordinator: it has other brokers run errands and remembers what they bring. Transactions may set results, too.
+//! A toy coordinator: it has other brokers run errands and stores the results. Transactions may set
+//! results, too.
 
 use std::collections::BTreeMap;
 
@@ -49,7 +50,7 @@ impl Machine for Errands {
     type Request = Request;
     type Reply = Option<i32>;
     type Call = Str;
-    type Answer = (Str, i32);
+    type CallResult = (Str, i32);
     type Timer = SendAgain;
 
     fn replay(state: &mut Self::State, record: &Errand) {
@@ -79,7 +80,7 @@ impl Machine for Errands {
                 turn.reply(caller.request, None);
             }
             Input::Timer(name, SendAgain) => turn.call(name),
-            Input::Answer((name, result)) => match turn.state.get(&name) {
+            Input::CallResult((name, result)) => match turn.state.get(&name) {
                 Some(Progress::Sent) => self.finish(turn, &name, Some(result)),
                 // A transaction was faster.
                 Some(Progress::Done(earlier)) => {

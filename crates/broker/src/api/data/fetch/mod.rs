@@ -14,23 +14,20 @@ use raftsman_replica::Fetched;
 use raftsman_types::ErrorCode;
 
 use self::partitions::Partitions;
-use self::reading::{Answer, Answers, Terms};
+use self::reading::{FetchParameters, PartitionRead, PartitionReads};
 pub use self::sessions::FetchSessions;
-use crate::api::cluster::metadata_lag::await_metadata;
 use crate::api::data::down_conversion;
+use crate::api::metadata_lag::await_metadata;
 use crate::api::{Answered, Close, Context, Usage};
 
 /// Answers a consumer's fetch.
-///
-/// # Errors
-/// None that end the connection.
 pub async fn handle(ctx: &Context, mut request: FetchRequest, version: i16) -> Result<Answered<FetchResponse>, Close> {
     if request.replica_id >= 0 || request.replica_state.replica_id >= 0 {
         // Followers replicate over gRPC. Nobody may read past the high watermark here.
         return Ok(FetchResponse { error_code: ErrorCode::InvalidRequest.code(), ..Default::default() }.into());
     }
     let rack = std::mem::take(&mut request.rack_id);
-    let terms = Terms::new(ctx, &request, &rack, version);
+    let terms = FetchParameters::new(ctx, &request, &rack, version);
     let mut fetch = match ctx.state.fetch_sessions.begin(&mut request, version) {
         Ok(fetch) => fetch,
         Err(error) => return Ok(FetchResponse { error_code: error.code(), ..Default::default() }.into()),
@@ -43,8 +40,8 @@ pub async fn handle(ctx: &Context, mut request: FetchRequest, version: i16) -> R
     let bytes = answers.values().flat_map(|answer| &answer.result).map(Fetched::bytes).sum();
     let throttle = ctx.state.quotas.throttle(ctx, Usage::Fetched(bytes));
     if !throttle.is_zero() {
-        // An answer without partitions tells clients that the fetch was throttled (KIP-219).
-        // What it leaves out is still news.
+        // An answer without partitions tells clients that the fetch was throttled (KIP-219). The
+        // partitions that it leaves out stay due.
         answers.keys().for_each(|number| fetch.session.partitions.make_due(*number));
         let session_id = if fetch.is_incremental() { fetch.close() } else { 0 };
         return Ok(Answered { response: Some(FetchResponse { session_id, ..Default::default() }), throttle });
@@ -64,14 +61,14 @@ pub async fn handle(ctx: &Context, mut request: FetchRequest, version: i16) -> R
 async fn convert(
     ctx: &Context,
     partitions: &Partitions,
-    answers: &mut Answers,
-    terms: Terms<'_>,
+    answers: &mut PartitionReads,
+    terms: FetchParameters<'_>,
     format: LegacyFormat,
 ) {
     let mut room = terms.bytes_max;
-    for (number, Answer { at, result, .. }) in answers {
+    for (number, PartitionRead { at, result, .. }) in answers {
         let (Some(at), Some(wanted), Ok(fetched)) = (*at, partitions.get(*number), &mut *result) else { continue };
-        let terms = down_conversion::Terms {
+        let terms = down_conversion::Conversion {
             format,
             first_offset: wanted.partition.fetch_offset,
             max_bytes: room.min(wanted.partition.partition_max_bytes.max(0) as usize),

@@ -11,8 +11,7 @@ use raftsman_types::ErrorCode;
 
 use super::partitions::{Partitions, TOPIC_IDS_FROM};
 
-/// Epochs of requests that name all partitions: of one that begins a session, and of one that does
-/// without.
+/// The epochs of full requests: one that begins a session, and one without a session.
 const FIRST: i32 = 0;
 const NONE: i32 = -1;
 /// A session that was not used for so long is forgotten when a new one needs room.
@@ -20,7 +19,8 @@ const IDLE: Duration = Duration::from_secs(120);
 /// The least time between two searches for such sessions. Each client without a session asks for
 /// one with every request.
 const BETWEEN_SWEEPS: Duration = Duration::from_secs(1);
-/// A session gives way to one with more than this many times its partitions, which saves more.
+/// A session is evicted for one with more than this many times its partitions, because that saves
+/// more.
 const LARGER: usize = 2;
 /// The most partitions in all sessions together.
 const PARTITIONS_MAX: usize = 500_000;
@@ -34,7 +34,7 @@ pub struct FetchSessions {
 
 #[derive(Default)]
 struct AllSessions {
-    by_id: HashMap<i32, Kept>,
+    by_id: HashMap<i32, CachedSession>,
     /// The number of partitions and the id of each session.
     by_size: BTreeSet<(usize, i32)>,
     swept: Option<Instant>,
@@ -42,8 +42,8 @@ struct AllSessions {
     partitions: usize,
 }
 
-struct Kept {
-    /// That of the client's next request.
+struct CachedSession {
+    /// The epoch of the client's next request.
     epoch: i32,
     used: Instant,
     has_topic_ids: bool,
@@ -145,21 +145,22 @@ impl FetchSessions {
                 break id;
             }
         };
-        let kept = Kept { epoch: FIRST + 1, used: Instant::now(), has_topic_ids, partitions, session: Some(session) };
+        let kept =
+            CachedSession { epoch: FIRST + 1, used: Instant::now(), has_topic_ids, partitions, session: Some(session) };
         all.insert(id, kept);
         id
     }
 
     fn put_back(&self, id: i32, session: Session) {
         let mut all = self.all.lock();
-        // It is gone if its client has begun another one meanwhile.
+        // The session is gone if its client has begun another one meanwhile.
         let Some(kept) = all.by_id.get_mut(&id) else { return };
         let partitions = session.partitions.len();
         kept.session = Some(session);
         if kept.partitions != partitions
             && let Some(kept) = all.remove(id)
         {
-            all.insert(id, Kept { partitions, ..kept });
+            all.insert(id, CachedSession { partitions, ..kept });
         }
         if all.partitions > PARTITIONS_MAX {
             all.remove(id);
@@ -168,13 +169,13 @@ impl FetchSessions {
 }
 
 impl AllSessions {
-    fn insert(&mut self, id: i32, kept: Kept) {
+    fn insert(&mut self, id: i32, kept: CachedSession) {
         self.partitions += kept.partitions;
         self.by_size.insert((kept.partitions, id));
         self.by_id.insert(id, kept);
     }
 
-    fn remove(&mut self, id: i32) -> Option<Kept> {
+    fn remove(&mut self, id: i32) -> Option<CachedSession> {
         let kept = self.by_id.remove(&id)?;
         self.partitions -= kept.partitions;
         self.by_size.remove(&(kept.partitions, id));
@@ -214,8 +215,7 @@ impl Fetch<'_> {
         self.kind != Kind::Sole
     }
 
-    /// Has the partitions wait for the client's next request. Returns the id of the session for the
-    /// answer.
+    /// Keeps the partitions for the client's next request. Returns the session id for the answer.
     pub fn close(mut self) -> i32 {
         let session = std::mem::take(&mut self.session);
         match self.kind {
@@ -252,7 +252,13 @@ mod tests {
             for (id, partitions) in [(1, 5), (2, 3)] {
                 all.insert(
                     id,
-                    Kept { epoch: 1, used, has_topic_ids: true, partitions, session: Some(Session::default()) },
+                    CachedSession {
+                        epoch: 1,
+                        used,
+                        has_topic_ids: true,
+                        partitions,
+                        session: Some(Session::default()),
+                    },
                 );
             }
             let fits = all.make_room(2, partitions, used + after);

@@ -6,17 +6,17 @@ use std::time::Duration;
 use raftsman_types::Uuid;
 
 use super::racks::localize;
-use super::{Candidate, Partitions, Place, ReplicaRacks, subscribers};
+use super::{Candidate, PartitionId, Partitions, ReplicaRacks, subscribers};
 
-/// Balance comes first, then racks, then that partitions stay where they are.
+/// Assigns with these priorities: balance, then racks, then as few moves as possible.
 pub(super) fn assign(
     members: &[Candidate<'_>],
     counts: &BTreeMap<Uuid, i32>,
     racks: &ReplicaRacks<'_>,
 ) -> Vec<Partitions> {
     let Some(first) = members.first() else { return Vec::new() };
-    let mut plan = Plan::keep(members, counts);
-    // Sets are mostly shared, and equal without being compared.
+    let mut plan = Distribution::keep(members, counts);
+    // Members mostly share one set, so comparing pointers is usually enough.
     let are_alike =
         members.iter().all(|member| std::ptr::eq(&*member.topics, &*first.topics) || member.topics == first.topics);
     if are_alike {
@@ -28,21 +28,22 @@ pub(super) fn assign(
     plan.given.into_iter().map(by_topic).collect()
 }
 
-struct Plan<'a> {
+struct Distribution<'a> {
     members: &'a [Candidate<'a>],
-    given: Vec<BTreeSet<Place>>,
-    /// Partitions that are in nobody's share.
-    free: BTreeSet<Place>,
+    given: Vec<BTreeSet<PartitionId>>,
+    /// Partitions that no member has yet.
+    free: BTreeSet<PartitionId>,
 }
 
-impl<'a> Plan<'a> {
-    /// Everyone keeps what it has, as far as it subscribes to it and it exists.
-    fn keep(members: &'a [Candidate<'a>], counts: &BTreeMap<Uuid, i32>) -> Plan<'a> {
+impl<'a> Distribution<'a> {
+    /// Starts with each member keeping those of its partitions that exist and that it subscribes
+    /// to.
+    fn keep(members: &'a [Candidate<'a>], counts: &BTreeMap<Uuid, i32>) -> Distribution<'a> {
         let mut seen = HashSet::new();
         let distinct = members.iter().filter(|member| seen.insert(Rc::as_ptr(&member.topics)));
         let wanted: BTreeSet<Uuid> = distinct.flat_map(|member| member.topics.iter().copied()).collect();
         let all = wanted.into_iter().filter_map(|topic| Some((topic, *counts.get(&topic)?)));
-        let mut free: BTreeSet<Place> =
+        let mut free: BTreeSet<PartitionId> =
             all.flat_map(|(topic, count)| (0..count).map(move |index| (topic, index))).collect();
         let mut given = Vec::with_capacity(members.len());
         for member in members {
@@ -50,11 +51,12 @@ impl<'a> Plan<'a> {
             let places = targets.flat_map(|(topic, partitions)| partitions.iter().map(|index| (*topic, *index)));
             given.push(places.filter(|place| free.remove(place)).collect());
         }
-        Plan { members, given, free }
+        Distribution { members, given, free }
     }
 
-    /// All members subscribe to the same topics: each gets its share, and those that have most get what is left over. Where there is
-    /// a choice, the members that give and get partitions are those that will hear of it first.
+    /// Assigns when all members subscribe to the same topics: each gets an equal share, and those
+    /// that have most keep the remainder. Where there is a choice, partitions move between the
+    /// members whose next heartbeats come first.
     fn share_alike(&mut self) {
         let total = self.free.len() + self.given.iter().map(BTreeSet::len).sum::<usize>();
         let (least, extra) = (total / self.members.len(), total % self.members.len());
@@ -83,12 +85,13 @@ impl<'a> Plan<'a> {
         }
     }
 
-    /// Partitions go to the subscriber that has least, those with few subscribers first. Then members with more than others
-    /// give to them, until nobody can be helped. This ends, because each gift makes the shares more equal.
+    /// Gives each free partition to the subscriber with the fewest, starting with topics that have
+    /// few subscribers. Then moves partitions from members with more to members with fewer while
+    /// that helps. The loop ends because each move makes the shares more equal.
     fn share_by_subscription(&mut self) {
         let subscribers = subscribers(self.members);
-        let few_first = |(topic, _): &Place| subscribers.get(topic).map_or(0, Vec::len);
-        let mut free: Vec<Place> = std::mem::take(&mut self.free).into_iter().collect();
+        let few_first = |(topic, _): &PartitionId| subscribers.get(topic).map_or(0, Vec::len);
+        let mut free: Vec<PartitionId> = std::mem::take(&mut self.free).into_iter().collect();
         free.sort_by_key(few_first);
         for of_topic in free.chunk_by(|one, next| one.0 == next.0) {
             let mut loads = self.loads(subscribers.get(&of_topic[0].0).map(Vec::as_slice).unwrap_or_default());
@@ -101,7 +104,7 @@ impl<'a> Plan<'a> {
         while self.gives_to_the_poor(&subscribers) {}
     }
 
-    /// The number of partitions and the position of each of these members, the poorest first.
+    /// The number of partitions and the position of each of these members, the least loaded first.
     fn loads(&self, positions: &[usize]) -> BTreeSet<(usize, usize)> {
         positions.iter().map(|position| (self.given[*position].len(), *position)).collect()
     }
@@ -110,7 +113,7 @@ impl<'a> Plan<'a> {
         let mut has_given = false;
         for (topic, subscribers) in subscribers {
             let mut loads = self.loads(subscribers);
-            let mut owners: BTreeMap<Place, usize> = BTreeMap::new();
+            let mut owners: BTreeMap<PartitionId, usize> = BTreeMap::new();
             for owner in subscribers {
                 owners.extend(self.given[*owner].range((*topic, 0)..=(*topic, i32::MAX)).map(|place| (*place, *owner)));
             }
@@ -131,7 +134,7 @@ impl<'a> Plan<'a> {
     }
 }
 
-fn by_topic(places: BTreeSet<Place>) -> Partitions {
+fn by_topic(places: BTreeSet<PartitionId>) -> Partitions {
     let mut partitions = Partitions::new();
     for (topic, index) in places {
         partitions.entry(topic).or_default().insert(index);
