@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-/// The limit that a figure must keep.
+/// The limit that a figure must meet.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Aim {
     /// The figure is only printed.

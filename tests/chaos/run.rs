@@ -87,7 +87,8 @@ impl Run {
             // Clients that make no progress may have ended with an error, which explains it.
             Err(stuck) => {
                 let judgement = workload.finish().map_err(|error| format!("{error}; {stuck} after {story:?}"))?;
-                // Only without a finding does the message start like that of a wait, which may be repeated.
+                // A timeout is retried by the test runner, so the message may start like one only
+                // if there is no finding.
                 let finding = judgement.failure().map_or_else(String::new, |failure| failure + "; ");
                 return Err(format!("{finding}{stuck} after {story:?}\n{}", judgement.evidence));
             }

@@ -239,7 +239,8 @@ fn ten_thousand_short_connections_leave_no_memory_behind() {
     for round in 0..10_000 {
         let stream = TcpStream::connect(node.address).expect("the broker takes connections");
         drop(stream);
-        // This also empties the queue of the listener. When that overflows, a connect waits for a second.
+        // This also empties the queue of the listener. When that overflows, a connect waits for a
+        // second.
         if round % 100 == 0 {
             node.assert_unharmed();
         }

@@ -1,5 +1,5 @@
-//! Replicas are spread by `raftsman balance`, brokers are emptied, and the cluster fills new ones by
-//! itself.
+//! Replicas are spread by `raftsman balance`, brokers are emptied, and the cluster fills new ones
+//! by itself.
 
 use std::collections::BTreeMap;
 
@@ -29,8 +29,8 @@ fn limits(tools: &Tools) -> String {
     both.lines().filter(|line| line.contains("throttled")).collect()
 }
 
-/// Waits until the brokers have these numbers of replicas in sync. On a busy machine a replica may fall
-/// behind for a moment.
+/// Waits until the brokers have these numbers of replicas in sync. On a busy machine a replica may
+/// fall behind for a moment.
 fn wait_until_held(tools: &Tools, expected: [(i32, usize); 3]) {
     let expected: BTreeMap<i32, usize> = expected.into_iter().filter(|(_, replicas)| *replicas > 0).collect();
     wait_until(&format!("the brokers to hold {expected:?}"), PATIENCE, || held(tools) == expected);

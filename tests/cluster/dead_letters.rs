@@ -1,4 +1,5 @@
-//! Records that a share group gives up get to its dead-letter topic, also if the broker dies before it can write them.
+//! Records that a share group gives up reach its dead-letter topic, even if the broker dies before
+//! it can write them.
 
 use std::time::Duration;
 

@@ -1,5 +1,5 @@
-//! A node with two log directories. Its replicas have no others, move between the two under load, and the
-//! node is killed meanwhile.
+//! A node with two log directories. Its replicas have no others, move between the two under load,
+//! and the node is killed meanwhile.
 
 use std::time::Duration;
 

@@ -49,7 +49,8 @@ fn metrics_show_the_backlog_and_answer_the_dashboard_and_the_alerts() {
     let pages = wait_until_some("the lag in every partition", PATIENCE, || {
         let pages: Vec<String> = addresses.iter().map(|address| get(*address, "/metrics")).collect();
         let ages = |page: &String| page.matches("\nkafka_consumergroup_lag_seconds{consumergroup=\"readers\"").count();
-        // On a busy machine a replica may fall behind for a moment, or another controller be elected.
+        // On a busy machine a replica may fall behind for a moment, or another controller be
+        // elected.
         let is_calm = sum(&pages, ACTIVE_CONTROLLERS) == 1.0 && sum(&pages, UNDER_REPLICATED) == 0.0;
         (is_calm && pages.iter().map(ages).sum::<usize>() == PARTITIONS as usize).then_some(pages)
     });
@@ -198,7 +199,7 @@ fn check_expression(expression: &str, series: &Series) {
     }
 }
 
-/// Has a program check something, if it is installed.
+/// Passes the input to a checking program, if that is installed.
 fn check_with(program: &str, arguments: &[&str], input: &str) {
     let started = Command::new(program).args(arguments).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn();
     let Ok(mut checking) = started else { return eprintln!("{program} is not installed: not asked") };

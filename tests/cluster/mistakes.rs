@@ -1,4 +1,5 @@
-//! The mistakes that beginners make most often: each is answered with its cause and its remedy, or just works.
+//! The mistakes that beginners make most often: each is answered with its cause and its remedy, or
+//! just works.
 
 use std::net::{SocketAddr, TcpListener};
 use std::path::Path;
@@ -9,7 +10,8 @@ use raftsman_testkit::{ClusterOptions, ProcessCluster, RunningCommand, wait_unti
 
 const PATIENCE: Duration = Duration::from_secs(60);
 
-/// Lines of a `server.properties` with a mistake, and what the message says. These nodes do not start.
+/// Lines of a `server.properties` with a mistake, and what the message says. These nodes do not
+/// start.
 const FILES: &[(&str, &str, &[&str])] = &[
     ("the address to listen on is advertised", "advertised.listeners=PLAINTEXT://0.0.0.0:9092", &["can connect to"]),
     ("a listener without a name", "listeners=127.0.0.1:9092", &["PLAINTEXT://127.0.0.1:9092"]),
@@ -90,7 +92,7 @@ const WARNINGS: &[(&str, &[&str])] = &[
     ("an advertised port where nobody listens", &["WRONG", "{closed}", "correct advertised.listeners"]),
 ];
 
-/// What stands for `{name}` in the tables.
+/// The values of the `{name}` placeholders in the tables.
 struct Places(Vec<(&'static str, String)>);
 
 impl Places {
@@ -169,15 +171,16 @@ fn beginners_mistakes_are_answered_with_cause_and_remedy() {
     });
 }
 
-/// Starts a node from a file as Windows' editor saves it (UTF-16, with a byte-order mark), with quotation marks around
-/// values. Clients of its second listener are told a port where nobody listens.
+/// Starts a node from a file as Windows' editor saves it (UTF-16, with a byte-order mark), with
+/// quotation marks around values. Clients of its second listener are told a port where nobody
+/// listens.
 fn node_with_mistakes(folder: &Path) -> (RunningCommand, Places) {
     let cluster = ProcessCluster::prepare(&ClusterOptions { nodes: 1, ..Default::default() });
     let client = cluster.nodes[0].client_address;
     let voter = cluster.nodes[0].setting("controller.quorum.voters").expect("a node knows its voters").to_owned();
     let controller = voter.trim_start_matches("1@").to_owned();
-    // The node has a loopback address of its own, so nobody else takes a port that is free there. All ports are held until
-    // the last is found, so that no two are the same.
+    // The node has a loopback address of its own, so nobody else takes a port that is free there.
+    // All ports are held until the last is found, so that no two are the same.
     let any = SocketAddr::new(client.ip(), 0).to_string();
     let held = [&client.to_string(), &controller, &any, &any, &any]
         .map(|address| TcpListener::bind(address.as_str()).expect("a port is free"));

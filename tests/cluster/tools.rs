@@ -1,4 +1,4 @@
-//! Tools against running nodes: what they are given works, and they tell the truth about the cluster.
+//! Tools against running nodes: their flags and input take effect, and their output is correct.
 
 use std::fs::File;
 use std::io::{Seek, Write};

@@ -46,8 +46,8 @@ async fn describe(controllers: &str) -> Result<QuorumDescription, ClientError> {
     Client::connect(controllers, options(true)).await?.describe_quorum().await
 }
 
-/// Describes the cluster and the quorum until both name the same active controller, which has heard from
-/// every voter. An election may come between the two.
+/// Describes the cluster and the quorum until both name the same active controller, which has heard
+/// from every voter. An election may come between the two.
 async fn describe_both(client: &Client) -> ClusterDescription {
     let asking = async {
         loop {
@@ -97,7 +97,7 @@ fn controllers_are_added_and_removed_while_records_flow() {
         assert!(printed.starts_with(&format!("Added controller {} ", node.id)), "{printed}");
         load.wait_for_acks(50, PATIENCE);
     }
-    // The active controller goes, first its vote and then the node.
+    // Remove the active controller from the quorum, then stop its node.
     quorum_tool(&["--bootstrap-controller", &controllers[1], "remove-controller", "--controller-id", "1"]);
     load.wait_for_acks(50, PATIENCE);
     cluster.nodes[0].stop(PATIENCE);

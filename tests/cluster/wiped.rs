@@ -64,7 +64,7 @@ fn a_replica_that_lost_its_data_does_not_lead() {
     cluster.nodes[1].start();
     let alone = Tools::at(addresses[0].clone());
     wait_until("the emptied broker to be back", PATIENCE, || {
-        // The controller may hear of it before it misses the other one, which led.
+        // The controller may register this broker before it has fenced the other one, which led.
         let is_led_by_nobody = |p: &PartitionMetadata| !p.isr.contains(&2) && p.leader.is_none();
         alone.describe("orders").is_ok_and(|all| all.len() == 2 && all.iter().all(is_led_by_nobody))
     });
@@ -84,7 +84,8 @@ fn two_of_three_controllers_without_data_form_no_cluster_until_one_is_restored()
     tools.create_topic("orders", 3, 3);
     let load = cluster.load("orders", 3);
     load.wait_for_acks(300, PATIENCE);
-    // A leader that is cut off still says that it leads, so node 3 must not be the active controller.
+    // A leader that is cut off still says that it leads, so node 3 must not be the active
+    // controller.
     let active = loop {
         match wait_until_some("an active controller", PATIENCE, || tools.active_controller().ok()) {
             3 => {

@@ -9,7 +9,8 @@ use rustix::process::Signal;
 
 use crate::cluster::wire::{answer, connect, frame};
 
-/// A broker that gets no CPU for so long is replaced as a leader, and its unconfirmed records are lost.
+/// A broker that gets no CPU for so long is replaced as a leader, and its unconfirmed records are
+/// lost.
 const SESSION: Duration = Duration::from_secs(6);
 const PARTITIONS: i32 = 3;
 const NO_CONTACT: &[&str] = &["no controller has answered within a session"];

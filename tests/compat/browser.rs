@@ -1,4 +1,5 @@
-//! Drives a headless Chromium with the DevTools protocol, over the two pipes that it takes instead of a port.
+//! Drives a headless Chromium with the DevTools protocol, over the two pipes that it takes instead
+//! of a port.
 
 use std::io::{BufRead, BufReader, Write};
 use std::process::{Child, ChildStdin, Command, Stdio};
@@ -19,7 +20,7 @@ pub struct Browser {
     messages: mpsc::Receiver<Value>,
     sent: u64,
     session: Option<String>,
-    /// What scripts and the browser itself complained about.
+    /// Errors that scripts or the browser have reported.
     pub complaints: Vec<String>,
     _profile: TempDir,
 }
@@ -90,7 +91,6 @@ impl Browser {
         self.complaints.push(complaint.to_string());
     }
 
-    /// Opens an address.
     pub fn open(&mut self, address: &str) {
         self.call("Page.navigate", json!({ "url": address }));
     }
@@ -151,7 +151,7 @@ impl Browser {
 
 impl Drop for Browser {
     fn drop(&mut self) {
-        // It ends when nobody can command it any more.
+        // The browser ends when its command pipe is closed.
         drop(self.requests.take());
         // If it has ended already, there is nothing to do.
         let _ = self.process.wait();

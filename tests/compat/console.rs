@@ -8,12 +8,13 @@ use serde_json::json;
 
 use crate::compat::browser::Browser;
 
-/// The page is told of a lost node in a fraction of a second, unless the machine is busy. By itself it asks later than this.
+/// Limit for the page to show a lost node. A notification takes a fraction of a second on an idle
+/// machine, and the page's own polling is slower than this limit.
 const SOON: Duration = Duration::from_secs(15);
 /// Markup that would run if it became a part of the page.
 const HOSTILE: &str = "<img src=x onerror=\"document.title='owned'\"><script>document.title='owned'</script>";
 
-/// JavaScript has no such number, so a page that read it would show another one.
+/// An integer that JavaScript cannot represent, so a page that parsed it would show another number.
 const LARGE: u64 = 9_007_199_254_740_993;
 
 /// Starts a cluster whose first node has a console. Returns the console's address.
@@ -29,7 +30,8 @@ fn start_cluster() -> (ProcessCluster, String) {
     (cluster, format!("http://{console}/"))
 }
 
-/// Writes 600 orders and, a second newer, a hostile record. Records of the same millisecond are in no order.
+/// Writes 600 orders and, a second newer, a hostile record. Records of the same millisecond are in
+/// no order.
 async fn write_records(bootstrap: &str) {
     let client = Client::connect(bootstrap, ClientOptions::default()).await.expect("the cluster answers");
     let producer = Producer::new(client, ProducerOptions::default());
@@ -103,7 +105,7 @@ fn a_browser_finds_records_and_sees_a_node_die() {
     browser.complaints.retain(|complaint| !complaint.contains("502"));
     assert_eq!(browser.complaints, Vec::<String>::new());
 
-    // A node that starts again is told the whole past, which is no news.
+    // A restarted node receives all metadata again, and must not show it as recent events.
     browser.wait_for("was created");
     cluster.node(1).kill();
     cluster.node(1).start();

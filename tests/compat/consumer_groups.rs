@@ -9,8 +9,8 @@ use crate::compat::lost_node::{RECORDS, start_cluster};
 
 const PATIENCE: Duration = Duration::from_secs(60);
 
-/// Members of the new protocol (KIP-848) are stored with their partitions. When their coordinator is killed, the next one goes on
-/// with them, and no partition moves.
+/// Members of the new protocol (KIP-848) are stored with their partitions. When their coordinator
+/// is killed, the next one goes on with them, and no partition moves.
 #[test]
 #[ignore = "needs Python"]
 fn members_keep_their_partitions_when_the_coordinator_is_killed() {

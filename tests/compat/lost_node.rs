@@ -10,7 +10,8 @@ use raftsman_testkit::{ClusterOptions, Found, History, PATIENCE, ProcessCluster,
 /// The number of records. The node is killed after a third of them.
 pub const RECORDS: usize = 3_000;
 
-/// A node that dies is missed at once, because its connections end. One that a busy machine holds up is not.
+/// Starts a cluster with long sessions, so that a node that a busy machine delays is not fenced. A
+/// killed one is still noticed at once, because its connections close.
 pub fn start_cluster() -> ProcessCluster {
     let settings = vec![("broker.session.timeout.ms".into(), "10000".into())];
     ProcessCluster::start(&ClusterOptions { settings, ..ClusterOptions::default() })

@@ -37,14 +37,14 @@ enum Same {
     Lines,
     /// Every word of each line, in any order: Kafka prints settings in the order of a hash table.
     Words,
-    /// The exit code alone: an error, which Kafka's tools tell with a stack trace.
+    /// Only the exit code. This is for errors, which Kafka's tools report with a stack trace.
     Code,
 }
 
 use Same::{Code, Lines, Words};
 
-/// The lines that CI runs. `@` is `ours` for our tool and `java` for Kafka's, so that both can
-/// change something of their own; the later lines show what it came to.
+/// The lines that CI runs. `@` becomes `ours` for our tool and `java` for Kafka's, so that each
+/// changes its own resource; later lines compare the results.
 const QUICK: &[(&str, Same)] = &[
     ("kafka-topics --create --topic new.@ --partitions 3 --config retention.ms=1000", Lines),
     ("kafka-topics --describe --topic orders|new.ours", Words),
@@ -249,7 +249,7 @@ impl Drop for Live {
     }
 }
 
-/// What is not the same, `None` if all is.
+/// Describes the difference, if there is one.
 fn difference(ours: &Output, theirs: &Output, same: Same) -> Option<String> {
     let (our_text, their_text) = (text(ours, same), text(theirs, same));
     let codes = (ours.status.code(), theirs.status.code());
@@ -284,7 +284,7 @@ fn text(output: &Output, same: Same) -> Vec<String> {
         words.join(" ")
     };
     let mut lines: Vec<String> = text.lines().map(str::trim_end).filter(|line| !line.is_empty()).map(line).collect();
-    // Errors and warnings go to standard error here, as far as Kafka's tools print them among the
+    // Our tools print errors and warnings on standard error, while Kafka's print some among the
     // results.
     lines.retain(|line| !line.starts_with("Warn: ") && !line.starts_with("Error: "));
     lines.sort_unstable();

@@ -47,8 +47,8 @@ impl LoadedCluster {
         self.tools.wait_for_partitions(&format!("node {node} to be relieved"), TOPIC, |p| is_without(p, node));
     }
 
-    /// Like [`LoadedCluster::wait_until_relieved`], but creates topics meanwhile. A metadata log on a
-    /// full disk fails only when it needs another block.
+    /// Like [`LoadedCluster::wait_until_relieved`], but creates topics meanwhile. A metadata log on
+    /// a full disk fails only when it needs another block.
     pub fn wait_until_relieved_by_new_topics(&self, node: i32) {
         let mut created = 0;
         wait_until(&format!("node {node} to be relieved"), PATIENCE, || {

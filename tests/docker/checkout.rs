@@ -14,8 +14,8 @@ const PROJECT: &str = "raftsman-test";
 const REMOVE: &str =
     "cd / && docker compose down --volumes --timeout 1; docker image rm --force --no-prune $RAFTSMAN_IMAGE";
 
-/// A copy of the repository at its worst: with CRLF line ends and no executable file, as Windows may
-/// have it. Its containers, volumes and image are removed on drop.
+/// A copy of the repository at its worst: with CRLF line ends and no executable file, as Windows
+/// may have it. Its containers, volumes and image are removed on drop.
 pub struct Checkout {
     folder: TempDir,
     builder: String,
@@ -83,7 +83,7 @@ impl Checkout {
 impl Drop for Checkout {
     fn drop(&mut self) {
         if std::thread::panicking() {
-            // The test has failed, with or without these lines.
+            // The test has already failed; the logs only help to explain it.
             let _ = self.shell("docker compose logs --tail 40").status();
         }
         // Waiting closes its input.

@@ -30,8 +30,8 @@ impl Kill {
         }
     }
 
-    /// Strikes, waits until the job goes on, and mends what is broken. `topic` is one that the job uses.
-    /// Returns the seconds until the job went on.
+    /// Kills the target, waits until the job makes progress again, and restarts the killed nodes.
+    /// `topic` is one that the job uses. Returns the seconds until the job made progress.
     pub fn strike(
         self,
         topic: &str,

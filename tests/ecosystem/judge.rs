@@ -39,9 +39,9 @@ impl Judge {
         Ok(Judge { child, commands, lines, written: 0, seen: 0 })
     }
 
-    /// Waits until the job has written something of what is written from now on.
+    /// Waits until the output has a record whose input is written after this call.
     pub fn wait_for_output(&mut self, job: &mut Job) -> Result<(), String> {
-        // Only a line that is printed from now on has all that was written before.
+        // Older lines may not count all input that has been written.
         while self.lines.try_recv().is_ok() {}
         self.wait(job, |_, line| line.starts_with("written "))?;
         let wanted = self.written + 1;

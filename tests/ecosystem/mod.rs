@@ -22,7 +22,8 @@ struct Case {
     name: &'static str,
     /// The folder of its sources.
     folder: &'static str,
-    /// The class with its `main`. The arguments are the bootstrap servers and a folder for its files.
+    /// The class with its `main`. The arguments are the bootstrap servers and a folder for its
+    /// files.
     class: &'static str,
     /// Where the judge writes and reads: a topic, or a path below the job's folder.
     input: (&'static str, &'static str),

@@ -79,7 +79,8 @@ fn part(program: &Path, role: &str, directory: &Path, acks: &Path) -> Command {
     command
 }
 
-/// The test program of the controller crate: the one that `cargo xtask test` has built, or a new one.
+/// The test program of the controller crate: the one that `cargo xtask test` has built, or a new
+/// one.
 fn controller_test_program() -> PathBuf {
     if let Some(program) = std::env::var_os("RAFTSMAN_CONTROLLER_TESTS") {
         return program.into();

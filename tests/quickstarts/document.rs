@@ -1,12 +1,13 @@
 use std::fmt::Write;
 
-/// The starts of commands that build or install, which the test has done already, and of those for Docker.
+/// The starts of commands that build or install, which the test has done already, and of those for
+/// Docker.
 const NOT_IN_SCRIPT: [&str; 4] = ["cargo ", "pip install", "docker ", "deploy/"];
 
-/// Commands that go on until somebody ends them: people type what follows in another terminal.
+/// Commands that run until they are stopped. A reader types the following ones in another terminal.
 const SERVING: [&str; 2] = ["raftsman server", "raftsman cluster"];
 
-/// Ends what serves, and passes its output on, in which the test looks for crashes.
+/// Stops the background command and prints its output, in which the test looks for crashes.
 const STOP_SERVING: &str = "kill $serving; wait $serving || true; cat serving.log >&2\n";
 
 /// The code blocks of a page.
@@ -67,8 +68,8 @@ impl Document {
         self.expected.iter().map(String::as_str)
     }
 
-    /// The commands as a script that fails with the first that does. A command that serves is in the background, and the
-    /// next one waits until it is ready.
+    /// The commands as a script that fails with the first that does. A command that serves is in
+    /// the background, and the next one waits until it is ready.
     pub fn script(&self) -> String {
         let mut script = "set -eo pipefail\nip link set lo up\n".to_owned();
         let is_any = |command: &str, starts: &[&str]| starts.iter().any(|start| command.starts_with(start));

@@ -1,4 +1,5 @@
-//! Runs the commands that the README and the quick starts tell people to type, as they are written there.
+//! Runs the commands that the README and the quick starts tell people to type, as they are written
+//! there.
 
 pub mod document;
 
@@ -12,7 +13,8 @@ use document::Document;
 
 const INSTALL: &str = "cargo install --locked --path crates/cli";
 
-/// Types the commands of a document in an empty folder, with a network of its own: all documents use the usual ports.
+/// Types the commands of a document in an empty folder, with a network of its own: all documents
+/// use the usual ports.
 fn follow(path: &str) {
     require(&[Need::Python, Need::Namespaces]);
     let document = Document::read(path);

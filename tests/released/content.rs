@@ -28,7 +28,8 @@ pub const TRANSACTIONS: (&str, i32) = ("kept", 6);
 pub struct Content {
     /// The number of records that were written to each of [`TOPICS`].
     pub records: i64,
-    /// Whether there are transactions, the newer groups, a moved partition and a cluster-wide setting.
+    /// Whether there are transactions, the newer groups, a moved partition and a cluster-wide
+    /// setting.
     pub has_newer_state: bool,
     pub has_streams_group: bool,
 }

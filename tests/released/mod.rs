@@ -1,8 +1,9 @@
-//! The two promises to users of a release: what it stored opens whole, and what it offered to
-//! programs is still offered.
+//! Checks two promises to the users of a release: its data still opens completely, and everything
+//! it offered to programs is still offered.
 //!
-//! `data/` has what each release wrote and offered; [`write`] makes it. The folder `shared/released`
-//! beside the repository, where there is one, has more of the same, written with librdkafka.
+//! `data/` has what each release wrote and offered; [`write`] makes it. The folder
+//! `shared/released` beside the repository, if it exists, has more such data, written with
+//! librdkafka.
 
 mod check;
 mod content;

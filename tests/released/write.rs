@@ -138,7 +138,8 @@ fn write_groups(tools: &Tools, runtime: &Runtime, client: &Client) {
     runtime.block_on(client.alter_offsets(CONSUMER_GROUP.0, &offsets)).expect("the offset is stored");
 }
 
-/// Joins and leaves the consumer group, and joins the streams group. Returns whether all of it succeeded.
+/// Joins and leaves the consumer group, and joins the streams group. Returns whether all of it
+/// succeeded.
 async fn join_groups(client: &Client) -> Result<bool, ClientError> {
     let coordinator = async |group| client.connection(client.group_coordinator(group).await?, Lane::Group).await;
     let leave = ConsumerGroupHeartbeatRequest {

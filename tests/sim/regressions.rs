@@ -218,8 +218,8 @@ fn other_replicas_lead_if_a_broker_has_no_directory_for_a_new_partition() {
     run_well(&before_partings(7_108_975));
 }
 
-/// Simulator: a controller whose disk had stalled still answered heartbeats, which in the product it
-/// does not. The leader on its node therefore served for longer than a session after its
+/// Simulator: a controller whose disk had stalled still answered heartbeats, which in the product
+/// it does not. The leader on its node therefore served for longer than a session after its
 /// replacement.
 #[test]
 fn a_controller_steps_aside_while_its_store_stalls() {

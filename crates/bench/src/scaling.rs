@@ -10,8 +10,8 @@ use crate::report::figure;
 
 const TOPIC: &str = "scaling";
 const TASKS: usize = 6;
-/// A young generation so large that the JVM hardly collects it. Collections would count as pauses
-/// of the clients.
+/// A young generation so large that the JVM rarely collects garbage. Collections would count as
+/// pauses of the clients.
 const WITHOUT_COLLECTIONS: &str = "-Xmn5g";
 
 pub fn run() -> Result {

@@ -16,7 +16,7 @@ use crate::steady::SteadyProducer;
 const TOPIC: &str = "transactions";
 /// The leader of its only partition coordinates all transactions.
 const STATE_TOPIC: &str = "__transaction_state";
-/// The brokers take turns, because the machine may get slower or faster during a run.
+/// Raftsman and Kafka take turns, because the machine may get slower or faster during a run.
 const ROUNDS: usize = 2;
 const SECONDS: u32 = 10;
 const KILLS: usize = 5;

@@ -1,4 +1,5 @@
-//! Writes every target's seeds into a corpus directory: `cargo run -p raftsman-fuzz --example write_seeds -- fuzz/.libfuzzer/corpus`.
+//! Writes every target's seeds into a corpus directory: `cargo run -p raftsman-fuzz --example
+//! write_seeds -- fuzz/.libfuzzer/corpus`.
 
 use std::path::PathBuf;
 use std::process::ExitCode;

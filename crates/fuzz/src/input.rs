@@ -1,23 +1,20 @@
-//! An input cut into the choices and bytes a target asks for.
+//! Splits a fuzzer's input into the choices and bytes that a target asks for.
 
-/// What is left of an input. Where it has ended every choice is 0 and all bytes are none.
+/// The unread rest of an input. After its end, every choice is 0 and every slice is empty.
 #[derive(Debug, Clone)]
 pub struct Input<'a> {
     rest: &'a [u8],
 }
 
 impl<'a> Input<'a> {
-    /// The whole input.
     pub fn new(data: &'a [u8]) -> Input<'a> {
         Input { rest: data }
     }
 
-    /// Whether nothing is left.
     pub fn is_empty(&self) -> bool {
         self.rest.is_empty()
     }
 
-    /// One byte.
     pub fn byte(&mut self) -> u8 {
         let Some((first, rest)) = self.rest.split_first() else { return 0 };
         self.rest = rest;
@@ -34,12 +31,11 @@ impl<'a> Input<'a> {
         usize::from(self.byte()) % bound.max(1)
     }
 
-    /// Two bytes.
     pub fn short(&mut self) -> u16 {
         u16::from_be_bytes([self.byte(), self.byte()])
     }
 
-    /// A piece with its length in front: two bytes, as much as is there.
+    /// A slice with a two-byte length prefix. It is shorter if the input ends first.
     pub fn piece(&mut self) -> &'a [u8] {
         let length = usize::from(self.short()).min(self.rest.len());
         let (piece, rest) = self.rest.split_at(length);
@@ -47,16 +43,15 @@ impl<'a> Input<'a> {
         piece
     }
 
-    /// Everything that is left.
     pub fn all(&mut self) -> &'a [u8] {
         std::mem::take(&mut self.rest)
     }
 }
 
-/// A piece as [`Input::piece`] reads it back.
+/// Encodes bytes for [`Input::piece`].
 ///
 /// # Panics
-/// If it is longer than 65535 bytes.
+/// There are more than 65535 bytes.
 pub fn piece(bytes: &[u8]) -> Vec<u8> {
     let length = u16::try_from(bytes.len()).expect("seeds are short");
     [&length.to_be_bytes()[..], bytes].concat()

@@ -1,9 +1,9 @@
-//! What a fuzzer throws bytes at: one function per target, each with the rules that no bytes may break, and the seeds
-//! it starts from. `fuzz/` runs them under libFuzzer, the test of this crate runs the seeds and simple mutations of
-//! them without it.
+//! The fuzz targets. Each is a function that checks rules which no input may break, with its seeds.
+//! `fuzz/` runs them under libFuzzer; this crate's test runs the seeds and simple mutations without
+//! it.
 //!
-//! A target fails by a panic: one in the code it drives, a broken rule of its own, or [`memory::bounded`], which holds
-//! every decode to a multiple of the bytes it was given.
+//! A target fails by panicking: in the code under test, at a rule of its own, or in
+//! [`memory::bounded`], which limits a decode's memory to a multiple of its input.
 
 pub mod input;
 pub mod memory;
@@ -12,10 +12,10 @@ mod targets;
 
 pub use targets::{TARGETS, Target};
 
-/// Gives an input to the target of this name.
+/// Runs the target of this name.
 ///
 /// # Panics
-/// If there is none, and as the target does.
+/// There is no such target, or the target fails.
 pub fn run(name: &str, data: &[u8]) {
     let target = TARGETS.iter().find(|target| target.name == name).expect("the name of a target");
     (target.run)(data);

@@ -1,4 +1,4 @@
-//! An allocator that counts, so that a decode can be held to what its bytes justify.
+//! A counting allocator, for limiting the memory that a decode may use.
 
 #![allow(
     unsafe_code,
@@ -8,7 +8,7 @@
 use std::alloc::{GlobalAlloc, Layout, System};
 use std::cell::Cell;
 
-/// What a decode may hold at once for each byte of its input.
+/// The memory that a decode may hold at once for each byte of its input.
 pub const FACTOR: usize = 8;
 
 thread_local! {
@@ -22,7 +22,7 @@ struct Counting;
 static ALLOCATOR: Counting = Counting;
 
 fn count(bytes: isize) {
-    // A thread that is ending has no counters any more, and nobody who asks for them.
+    // A thread that is ending has lost its counters, and nothing reads them any more.
     let live = LIVE.try_with(|live| {
         live.set(live.get() + bytes);
         live.get()
@@ -49,7 +49,7 @@ unsafe impl GlobalAlloc for Counting {
     }
 
     unsafe fn realloc(&self, pointer: *mut u8, layout: Layout, size: usize) -> *mut u8 {
-        // Both may be there for a moment.
+        // The old and the new block may both exist for a moment.
         count(size as isize);
         let moved = unsafe { System.realloc(pointer, layout, size) };
         count(-(layout.size() as isize));
@@ -57,8 +57,8 @@ unsafe impl GlobalAlloc for Counting {
     }
 }
 
-/// Runs `decode` and answers with what it gave and the most bytes it held at once on this thread. Within it parts may be measured
-/// by themselves.
+/// Runs `decode`. Returns its result and the peak of the bytes that it held on this thread. Calls
+/// may be nested.
 pub fn measured<T>(decode: impl FnOnce() -> T) -> (T, usize) {
     let (before, outside) = (LIVE.get(), PEAK.get());
     PEAK.set(before);
@@ -68,10 +68,10 @@ pub fn measured<T>(decode: impl FnOnce() -> T) -> (T, usize) {
     (decoded, usize::try_from(peak - before).unwrap_or(0))
 }
 
-/// Runs `decode`, which may hold [`FACTOR`] bytes for each of `input_bytes`, and `beside` for any input.
+/// Runs `decode`, which may hold [`FACTOR`] bytes for each of `input_bytes`, plus `beside`.
 ///
 /// # Panics
-/// If it held more.
+/// It held more.
 pub fn bounded<T>(input_bytes: usize, beside: usize, decode: impl FnOnce() -> T) -> T {
     let (decoded, peak) = measured(decode);
     let limit = input_bytes * FACTOR + beside;

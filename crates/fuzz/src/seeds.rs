@@ -1,11 +1,12 @@
-//! Where targets start from: frames that real clients sent, and simple mutations for runs without a fuzzer.
+//! The targets' seeds: frames that real clients sent, and simple mutations for runs without a
+//! fuzzer.
 
 use std::path::Path;
 
 /// Frames of real clients, without the length prefix.
 ///
 /// # Panics
-/// If they are not where the protocol's tests keep them: this runs in the repository only.
+/// The files of the protocol's tests are missing, as they are outside the repository.
 pub fn golden_frames() -> Vec<Vec<u8>> {
     let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("../protocol/tests/golden");
     let entries = std::fs::read_dir(&directory).expect("the golden frames are in the repository");
@@ -20,7 +21,6 @@ pub fn golden_frames() -> Vec<Vec<u8>> {
 pub struct Mutator(u64);
 
 impl Mutator {
-    /// One that begins with this seed.
     pub fn new(seed: u64) -> Mutator {
         Mutator(seed)
     }
@@ -36,7 +36,8 @@ impl Mutator {
         (self.next() % bound.max(1) as u64) as usize
     }
 
-    /// The input with one to four changes: a byte set to an extreme, a bit turned, a cut, a piece doubled or removed.
+    /// The input with one to four changes: a byte set to an extreme, a bit flipped, the end cut
+    /// off, a piece doubled or removed.
     pub fn mutated(&mut self, input: &[u8]) -> Vec<u8> {
         let mut bytes = input.to_vec();
         for _ in 0..=self.below(4) {

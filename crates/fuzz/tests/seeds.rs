@@ -6,10 +6,10 @@ use raftsman_broker::api::registry::APIS;
 use raftsman_fuzz::seeds::Mutator;
 use raftsman_fuzz::{TARGETS, Target};
 
-/// Mutations of each target's inputs, all in all.
+/// The total number of mutations for each target.
 const MUTATIONS: usize = 4_000;
 
-/// What was found once: `fuzz/regressions/<target>/<what it was>`.
+/// The folder of inputs that have found a bug: `fuzz/regressions/<target>/<the bug>`.
 fn regressions_home() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../../fuzz/regressions")
 }
@@ -21,7 +21,7 @@ fn entries(directory: &Path) -> Vec<PathBuf> {
     paths
 }
 
-/// A target of which nothing was found has no directory.
+/// A target without findings has no directory.
 fn regressions(target: &Target) -> Vec<Vec<u8>> {
     let directory = regressions_home().join(target.name);
     let paths = if directory.exists() { entries(&directory) } else { Vec::new() };

@@ -6,7 +6,7 @@ use std::process::Command;
 
 use crate::{Need, repository, target};
 
-/// Words before a command, with which it is killed when the thread that started it ends.
+/// A prefix for a command line. It kills the command when the thread that started it ends.
 pub const ENDS_WITH_PARENT: [&str; 3] = ["setpriv", "--pdeathsig", "KILL"];
 
 /// Packages of the JDK that Spark and Flink use by reflection.
@@ -73,8 +73,8 @@ fn sources(path: &str) -> PathBuf {
     repository().join("tests").join(path)
 }
 
-/// The folder with the dependencies that a folder's `pom.xml` names, or those of Kafka Streams if it
-/// has none.
+/// The folder with the dependencies that a folder's `pom.xml` names, or those of Kafka Streams if
+/// it has none.
 fn jars(folder: &str) -> Result<PathBuf, String> {
     let pom = sources(folder).join("pom.xml");
     if !pom.exists() {

@@ -17,10 +17,9 @@ use crate::read_log;
 const READ_PATIENCE: Duration = Duration::from_secs(60);
 /// An acked record that is still missing this long after the last record was read counts as lost.
 const LOSS_PATIENCE: Duration = Duration::from_secs(5);
-/// Reads without a record that this takes, in case the machine stood still.
+/// A loss also takes this many empty polls, in case the whole machine was paused.
 const EMPTY_POLLS: usize = 10;
 
-/// Options of a [`Load`].
 #[derive(Debug, Clone)]
 pub struct LoadOptions {
     /// An existing topic.
@@ -64,7 +63,6 @@ pub struct Load {
     options: LoadOptions,
 }
 
-/// The result of a load.
 #[derive(Debug)]
 pub struct LoadReport {
     /// All records that were sent, with their acks.
@@ -86,7 +84,6 @@ struct Shared {
 }
 
 impl Load {
-    /// Starts writing.
     pub fn start(bootstrap: &str, options: LoadOptions) -> Load {
         let mut builder = tokio::runtime::Builder::new_multi_thread();
         let runtime = builder.worker_threads(1).enable_all().build().expect("a runtime can be made");
@@ -133,8 +130,8 @@ impl Load {
         }
     }
 
-    /// [Stops](Load::stop) the producers, and checks that every record was acknowledged and is in the
-    /// log once and in order.
+    /// [Stops](Load::stop) the producers, and checks that every record was acknowledged and is in
+    /// the log once and in order.
     #[track_caller]
     pub fn stop_and_check(self) -> LoadReport {
         let (report, found) = self.stop_and_read();
@@ -157,7 +154,8 @@ impl Load {
     }
 }
 
-/// A test that fails while its load runs may have lost records before, and must not be repeated then.
+/// Checks the records if the test is failing. A loss must be reported, so that the test is not
+/// retried as a mere timeout.
 impl Drop for Load {
     fn drop(&mut self) {
         if !std::thread::panicking() || self.writers.is_empty() {
@@ -168,8 +166,8 @@ impl Drop for Load {
             Ok(mut found) => {
                 found.iter_mut().for_each(|record| record.name.truncate(record.name.trim_end().len()));
                 let verdict = self.shared.history.lock().unwrap_or_else(PoisonError::into_inner).judge(&found);
-                // Records go on being acknowledged behind what was read.
-                // Loads with keys are for topics that remove records.
+                // Ignore `unseen`: records are still being acknowledged after the read. Loads with
+                // keys are for topics that remove records, so ignore `lost` there, too.
                 let lost = if self.options.keys > 0 { Vec::new() } else { verdict.lost.clone() };
                 if !(Verdict { unseen: Vec::new(), lost, ..verdict.clone() }).is_clean() {
                     eprintln!("broken: the log of {}: {verdict}", self.options.topic);

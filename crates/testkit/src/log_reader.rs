@@ -65,7 +65,7 @@ async fn read_to_the_end(
     loop {
         let is_at_end = consumer.is_at_end().await?;
         let records = consumer.poll(if is_at_end { Duration::ZERO } else { Duration::from_millis(200) }).await?;
-        // What was read until then waits for the next polls.
+        // Records that the consumer has already fetched are returned by later polls.
         if is_at_end && records.is_empty() {
             break;
         }

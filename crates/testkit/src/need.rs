@@ -5,7 +5,7 @@ use std::process::Command;
 
 use crate::{repository, target};
 
-/// Set by `cargo xtask test` for tests without such a mark.
+/// Set by `cargo xtask test` for tests without `#[ignore]`.
 const ONLY_RUST: &str = "RAFTSMAN_TEST_NEEDS_ONLY_RUST";
 
 /// A program or right that not every machine has.

@@ -9,7 +9,6 @@ use tempfile::TempDir;
 use crate::disk_faults::FaultyDisk;
 use crate::{Load, LoadOptions, NodeClock, NodeNetwork, PATIENCE, ProcessNode, Tools, wait_until};
 
-/// Options of a [`ProcessCluster`].
 #[derive(Debug, Clone, Default)]
 pub struct ClusterOptions {
     /// The number of nodes, or 0 for 3. Each is a broker and a controller.
@@ -21,7 +20,8 @@ pub struct ClusterOptions {
     pub has_network: bool,
     /// The limit of open files of each node. If `None`, it is that of this process.
     pub open_files: Option<u64>,
-    /// Whether each node's wall clock can be shifted, which needs [libfaketime](crate::Need::Faketime).
+    /// Whether each node's wall clock can be shifted, which needs
+    /// [libfaketime](crate::Need::Faketime).
     pub has_clocks: bool,
     /// Whether each node's disk can be made to fail.
     pub has_faulty_disks: bool,
@@ -32,7 +32,6 @@ pub struct ClusterOptions {
 }
 
 impl ClusterOptions {
-    /// Options for this number of nodes with these settings.
     pub fn new(nodes: usize, settings: &[(&str, &str)]) -> ClusterOptions {
         let settings = settings.iter().map(|(key, value)| ((*key).to_owned(), (*value).to_owned())).collect();
         ClusterOptions { nodes, settings, ..ClusterOptions::default() }
@@ -192,8 +191,8 @@ impl ProcessCluster {
         }
     }
 
-    /// Kills a node and waits until it is in no ISR of a topic. Otherwise the ISRs that are seen after
-    /// its next start could be those from before the kill.
+    /// Kills a node and waits until it has left every ISR of a topic. Otherwise the ISRs that are
+    /// seen after its next start could be those from before the kill.
     pub fn kill_and_wait_until_missed(&mut self, id: i32, topic: &str) {
         self.node(id).kill();
         self.tools().wait_for_partitions(&format!("node {id} to leave the ISR"), topic, |p| !p.isr.contains(&id));
@@ -292,8 +291,8 @@ fn loopback_network() -> (u8, u8) {
     (a.max(1), b)
 }
 
-/// Free ports of a loopback address. This process gets none of them twice, because the one that has a port
-/// may not listen there yet.
+/// Free ports of a loopback address. No port is returned twice in this process, because its first
+/// user may not be listening yet.
 pub fn free_ports<const N: usize>(host: Ipv4Addr) -> [SocketAddr; N] {
     static GIVEN: Mutex<BTreeSet<SocketAddr>> = Mutex::new(BTreeSet::new());
     let mut given = GIVEN.lock().unwrap_or_else(PoisonError::into_inner);

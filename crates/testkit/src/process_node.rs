@@ -85,7 +85,8 @@ impl ProcessNode {
             child.kill().expect("a child can be killed");
             let status = child.wait().expect("a killed child can be waited for");
             self.note_end(status);
-            // An exit code means that it had ended before, and that the test has not waited for that.
+            // An exit code means that the process had already ended, and the test had not waited
+            // for that.
             self.abort = self.abort.or((status.code().is_some() && !self.may_end).then_some(status));
         }
     }
@@ -117,7 +118,7 @@ impl ProcessNode {
         self.abort = self.abort.or(is_crash(status).then_some(status));
     }
 
-    /// What shows that the node has crashed in any of its starts.
+    /// Evidence of a crash in any of the node's starts.
     fn crash(&self) -> Option<String> {
         crash_in(&self.output()).or_else(|| self.abort.map(|status| format!("it ended with {status}")))
     }
@@ -173,8 +174,8 @@ impl ProcessNode {
         self.settings.iter().rev().find(|(k, _)| k == key).map(|(_, value)| value.as_str())
     }
 
-    /// A free address for another listener. Its host is the node's own, so nobody else takes it while
-    /// the node does not run.
+    /// A free address for another listener. Its host is the node's own, so nobody else takes it
+    /// while the node does not run.
     pub fn free_address(&self) -> SocketAddr {
         let IpAddr::V4(host) = self.client_address.ip() else { panic!("nodes have IPv4 addresses") };
         let [address] = free_ports(host);
@@ -267,7 +268,7 @@ impl Drop for ProcessNode {
 mod tests {
     use super::*;
 
-    /// Runs a shell script as a node until it ends, and drops the node without a look at it.
+    /// Runs a shell script as a node until it ends, and drops the node without checking it.
     fn ignore_node_that(script: &str) {
         let folder = tempfile::tempdir().unwrap();
         let mut node = ProcessNode::new(1, "127.0.0.1:1".parse().unwrap(), folder.path().to_owned(), Vec::new());

@@ -6,7 +6,7 @@ use raftsman_types::ErrorCode;
 
 use crate::{PATIENCE, crash_in, raftsman_binary, report_crash, wait_until, wait_until_some};
 
-/// A node that is stopped or cut off holds a question up for this long.
+/// How long a request waits for a node that is stopped or cut off.
 const ANSWER_PATIENCE: Duration = Duration::from_secs(3);
 
 /// Administers a cluster: asks about it, changes it, and waits for its states.

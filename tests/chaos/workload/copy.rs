@@ -1,5 +1,6 @@
 //! Producers, and a consumer group whose members copy their records to another topic. Copies and
-//! the group's offsets are committed in one transaction, so each record must be copied exactly once.
+//! the group's offsets are committed in one transaction, so each record must be copied exactly
+//! once.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -31,7 +32,6 @@ const POLL: Duration = Duration::from_millis(50);
 const SESSION: Duration = Duration::from_secs(6);
 const PATIENCE: Duration = Duration::from_secs(150);
 
-/// The workload.
 pub struct Copy {
     bootstrap: String,
     runtime: Handle,
@@ -74,7 +74,7 @@ impl Workload for Copy {
         let written = self.writers.finish(&self.runtime)?;
         let log = read_back(&self.runtime, &self.bootstrap, PARTITIONS)?;
         let judged = judge(&self.runtime, &self.bootstrap, PARTITIONS, &written.history())?;
-        // The copies have to be what the log is.
+        // The copies must equal the log.
         let mut history = History::default();
         log.iter().for_each(|record| history.ack(record.partition, record.name.clone()));
         let mut copies: Result<Vec<Found>, String> = Err("never read".to_owned());
@@ -97,7 +97,8 @@ impl Workload for Copy {
     }
 }
 
-/// Copies until it is stopped. After an error the member starts again, as a restarted process would.
+/// Copies until it is stopped. After an error the member starts again, as a restarted process
+/// would.
 async fn copy_until_stopped(bootstrap: String, number: usize, stop: Arc<AtomicBool>) -> Result<(), String> {
     while !stop.load(Ordering::Relaxed) {
         let client = match Client::connect(&bootstrap, impatient()).await {
@@ -140,7 +141,7 @@ async fn copy(client: Client, mut producer: TransactionalProducer, stop: &Atomic
             if !is_replaced && !is_worth_a_try(&error) && !matches!(error, ClientError::Aborted { .. }) {
                 return Err(error);
             }
-            // Only now is it certain which offsets count.
+            // Offsets that are fetched before the last transaction is settled could be stale.
             producer.settle().await?;
             consumer.rewind().await?;
         }
@@ -148,7 +149,7 @@ async fn copy(client: Client, mut producer: TransactionalProducer, stop: &Atomic
     consumer.close().await
 }
 
-/// Copies records in one transaction, together with the offsets behind them.
+/// Copies records in one transaction, which also commits the offsets after them.
 async fn copy_all(
     producer: &mut TransactionalProducer,
     consumer: &GroupConsumer,

@@ -24,7 +24,6 @@ const COMMIT_EVERY: Duration = Duration::from_millis(250);
 const SESSION: Duration = Duration::from_secs(6);
 const PATIENCE: Duration = Duration::from_secs(60);
 
-/// The workload.
 pub struct Group {
     bootstrap: String,
     runtime: Handle,

@@ -1,4 +1,4 @@
-//! What happens to the members of a group while the cluster has a fault.
+//! Kills, pauses and adds members of a group while the cluster has a fault.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -16,7 +16,7 @@ const AT_A_TIME: usize = 3;
 pub const SESSION: Duration = Duration::from_secs(6);
 /// Longer than the session, so that the group goes on without the member.
 const PAUSE: Duration = Duration::from_secs(7);
-/// The longest time between what happens to one member and to the next.
+/// The longest time between two hazards.
 const APART_MS: u64 = 1_000;
 
 /// Settings that let the members of a kind of group have short sessions.
@@ -25,7 +25,7 @@ pub fn sessions_of(kind: &str) -> Vec<(String, String)> {
     names.map(|name| (format!("group.{kind}.{name}"), SESSION.as_millis().to_string())).into()
 }
 
-/// A pause that a member has to make as soon as it can. Clones share it.
+/// A pause that a member takes at its next opportunity. Clones share it.
 #[derive(Debug, Clone, Default)]
 pub struct Pause(Arc<Mutex<Duration>>);
 
@@ -34,7 +34,7 @@ impl Pause {
         *lock(&self.0) = pause;
     }
 
-    /// Does nothing for as long as the member has to, not even heartbeats.
+    /// Sleeps for the requested pause, if any. The member sends no heartbeats meanwhile.
     pub async fn take(&self) {
         let pause = std::mem::take(&mut *lock(&self.0));
         if !pause.is_zero() {
@@ -57,7 +57,8 @@ pub struct RunningMembers {
 }
 
 impl RunningMembers {
-    /// Starts members with `start`. The seed is for the choices of [`endanger`](RunningMembers::endanger).
+    /// Starts members with `start`. The seed is for the choices of
+    /// [`endanger`](RunningMembers::endanger).
     pub fn start(
         runtime: &Handle,
         count: usize,

@@ -51,7 +51,7 @@ pub struct Judgement {
 }
 
 impl Judgement {
-    /// Describes what clients saw and must not see, if anything.
+    /// Describes the violations that clients saw, if any.
     pub fn failure(&self) -> Option<String> {
         if self.verdict.is_clean() && self.faults.is_empty() {
             return None;
@@ -78,7 +78,8 @@ pub trait Workload {
         &[]
     }
 
-    /// Begins to kill, pause and add clients, if the workload has such hazards. Called with each fault of the cluster.
+    /// Begins to kill, pause and add clients, if the workload has such hazards. Called with each
+    /// fault of the cluster.
     fn endanger(&self) {}
 
     /// Whether the clients wait until every node knows transactions. Released programs do not.
@@ -109,7 +110,7 @@ pub const WORKLOADS: &[&str] = &[
     "share-group",
 ];
 
-/// The kinds of members in a workload with a group of owners.
+/// The kinds of members, for workloads whose members own partitions.
 fn kinds_of_members(name: &str) -> Option<&'static [Kind]> {
     match name {
         "classic-group" => Some(&[Kind::Classic]),
@@ -160,7 +161,7 @@ pub fn start(name: &str, bootstrap: &str, runtime: &Handle, seed: u64) -> Result
     }
 }
 
-/// Waits until members that were told to stop have ended. Returns what was wrong with them.
+/// Waits until members that were told to stop have ended. Returns their errors.
 ///
 /// # Errors
 /// A member panicked.

@@ -25,7 +25,6 @@ const PACE: Duration = Duration::from_millis(10);
 const POLL: Duration = Duration::from_millis(100);
 const PATIENCE: Duration = Duration::from_secs(150);
 
-/// The workload.
 pub struct Transactions {
     bootstrap: String,
     runtime: Handle,
@@ -206,8 +205,8 @@ pub fn expected(error: &ClientError) -> Result<(), String> {
     if is_explained { Ok(()) } else { Err(error.to_string()) }
 }
 
-/// Reads every partition with `read_committed` until it is stopped. After an error it goes on with a
-/// new consumer.
+/// Reads every partition with `read_committed` until it is stopped. After an error it goes on with
+/// a new consumer.
 async fn read(bootstrap: String, shared: Shared) -> Result<(), String> {
     let client = Client::unconnected(&bootstrap, impatient()).map_err(|error| error.to_string())?;
     let mut next: BTreeMap<i32, i64> = (0..PARTITIONS).map(|partition| (partition, 0)).collect();

@@ -1,4 +1,4 @@
-//! Settings, brokers, controllers and the places of replicas are changed.
+//! Changes of settings, brokers, controllers and replica assignments.
 
 use std::process::Command;
 

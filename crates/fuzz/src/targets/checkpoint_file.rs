@@ -1,5 +1,5 @@
-//! The small text files: of a log directory (offsets of all partitions, whose it is, how it was left) and of a
-//! partition (epochs, topic id, cap of the recovery point).
+//! The small text files of a log directory (checkpoints, `meta.properties`, the clean-shutdown
+//! marker) and of a partition (epochs, topic id, cap of the recovery point).
 
 use std::path::Path;
 use std::sync::Arc;
@@ -35,7 +35,7 @@ fn of_directory(name: &str, bytes: &[u8]) {
     log_files::write(&fs, &Path::new("/data").join(name), bytes);
     let shared: Arc<dyn FileSystem> = Arc::new(fs);
     let directory = LogDirectory::open(shared, "/data").expect("an empty directory opens");
-    // A file of our own making is read; any other may be refused.
+    // The file may be refused, but one that we write back must read the same.
     bounded(bytes.len(), 8 << 10, || {
         if let Ok(offsets) = directory.read_recovery_points() {
             directory.write_recovery_points(&offsets).expect("memory takes files");

@@ -1,5 +1,5 @@
-//! What a codec makes of bytes that no honest compressor wrote, bombs among them: a batch around them is right in every
-//! other way.
+//! Arbitrary bytes, decompression bombs among them, as the compressed records of an otherwise valid
+//! batch.
 
 use std::io::Write;
 
@@ -32,7 +32,7 @@ fn batch_around(codec: u8, records: u8, packed: &[u8]) -> Vec<u8> {
     batch
 }
 
-/// The same bytes packed by the codec of this number, several ways where there are.
+/// Compresses bytes with the codec of this number, in each framing that the codec has.
 fn packed(codec: u8, plain: &[u8]) -> Vec<Vec<u8>> {
     match codec {
         0 => {

@@ -1,5 +1,6 @@
-//! A coordinator's life: requests as frames' bodies, time, commits, refused writes and reloads, in any order. Each
-//! request is answered once, and the records written add up to the state.
+//! A group coordinator under any sequence of requests, time steps, commits, refused writes and
+//! reloads. Each request must be answered once, and replaying the written records must give the
+//! coordinator's state.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -21,12 +22,14 @@ use super::message::BESIDE;
 use crate::input::{Input, piece};
 use crate::memory::{bounded, measured};
 
-/// Steps of one input.
+/// The most steps that one input runs.
 const MAX_STEPS: usize = 48;
-/// What a whole life may hold for each byte of its input: a partition of an OffsetCommit takes some twenty bytes, and is in the
-/// request, in the state, in its record, in the records kept here and, for a reload, in a second state.
+/// The memory that a sequence may hold for each byte of its input. A partition of an OffsetCommit
+/// takes about twenty bytes of input, and is held in the request, the state, its record, the log
+/// kept here and, during a reload, a second state.
 const LIFE_FACTOR: usize = 64;
-/// What a life holds of itself: answers of every step, groups of eight members and their records.
+/// The memory that any sequence may hold: the answers of every step, and groups of eight members
+/// with their records.
 const LIFE_BESIDE: usize = 256 << 10;
 
 struct Bench {
@@ -163,7 +166,7 @@ impl Bench {
                     Effect::Refuse { request, .. } => {
                         assert!(self.open.remove(&request), "{request:?} is refused after its answer");
                     }
-                    // Nobody answers: groups have to do without.
+                    // Calls to other brokers get no answer; groups must cope with that.
                     Effect::Call(_) | Effect::Report(_) => {}
                 }
             }
@@ -255,7 +258,8 @@ mod tests {
 
     use super::*;
 
-    /// The densest life known, which holds 43 times its input: the bound is neither below it nor far away.
+    /// The most demanding known sequence holds 43 times its input. The limit must be above that,
+    /// but not far.
     #[test]
     fn a_life_of_commits_stays_within_what_its_input_justifies() {
         let (steps, partitions) = (4, 4_000);
@@ -272,7 +276,7 @@ mod tests {
                 ..OffsetCommitRequestTopic::default()
             };
             let commit = OffsetCommitRequest { group_id: "g".into(), topics: vec![topic], ..Default::default() };
-            // A request, in version 3, and what was written is committed.
+            // A request in version 3, then a commit of what it wrote.
             input.extend([&[4, 3, 255, 3][..], &piece(&body(&commit, 3)), &[1]].concat());
         }
         input.push(3);

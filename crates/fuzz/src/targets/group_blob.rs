@@ -1,4 +1,4 @@
-//! What consumers put into a group's opaque bytes, and the records of `__consumer_offsets`.
+//! Consumers' subscriptions and assignments, and the records of `__consumer_offsets`.
 
 use bytes::Bytes;
 use raftsman_coordinator::groups::{Record, State};
@@ -23,7 +23,7 @@ pub(super) fn run(data: &[u8]) {
 
 fn versioned<M: Message>(input: &mut Input<'_>) {
     let version = M::VERSIONS.start() + input.below((M::VERSIONS.end() - M::VERSIONS.start() + 1) as usize) as i16;
-    // Whether it is taken is free.
+    // The body may be accepted or refused.
     drop(check_body::<M>(Bytes::copy_from_slice(input.all()), version));
 }
 
@@ -31,7 +31,7 @@ fn offsets_record(input: &mut Input<'_>) {
     let key = Bytes::copy_from_slice(input.piece());
     let value = input.flag().then(|| Bytes::copy_from_slice(input.all()));
     let length = key.len() + value.as_ref().map_or(0, Bytes::len);
-    // What is kept is copied, so both may be there at once.
+    // Decoding copies what it keeps, so the input and the copy may exist together.
     let Ok(Some(record)) = bounded(length, 2 * BESIDE, || Record::decode(key, value)) else { return };
     let mut state = State::default();
     state.replay(&record);

@@ -1,4 +1,4 @@
-//! Every message that nodes send each other, and what becomes of it on the way in.
+//! Every gRPC message between nodes, and its conversion to the product's types.
 
 use bytes::Bytes;
 use prost::Message;
@@ -9,8 +9,9 @@ use raftsman_rpc::{controller, metadata, partition_from_pb, partition_to_pb, raf
 use crate::input::Input;
 use crate::memory::measured;
 
-/// What decoding may hold for each byte. protobuf's decoder is not ours: an empty part takes two bytes on the wire and
-/// a whole struct in memory, and its list may be there twice while it grows.
+/// The memory that decoding may hold for each byte. We do not control protobuf's decoder: an empty
+/// submessage takes two bytes on the wire and a whole struct in memory, and a growing list exists
+/// twice for a moment.
 const FACTOR: usize = 512;
 const BESIDE: usize = 16 << 10;
 
@@ -142,13 +143,13 @@ pub(super) fn run(data: &[u8]) {
     }
 }
 
-/// An entry of the metadata log, as far as the image.
+/// Decodes an entry of the metadata log, and replays it on an image.
 fn batch(bytes: &Bytes) {
     let Ok(batch) = metadata::Batch::from_bytes(bytes.clone()) else { return };
     let Ok(entry) = MetadataEntry::try_from(&batch) else { return };
     let again = metadata::Batch::from(&entry);
     assert_eq!(MetadataEntry::try_from(&again).as_ref(), Ok(&entry), "an entry comes back");
-    // Replay is total: it takes whatever was written, in whatever order.
+    // Replay must not panic on any records in any order.
     let mut image = MetadataImage::default();
     image.replay(&entry);
     image.replay(&MetadataEntry { base_version: image.version, records: entry.records });
@@ -193,7 +194,7 @@ pub(super) fn seeds() -> Vec<Vec<u8>> {
     let entry = MetadataEntry { base_version: 0, records: records.to_vec() };
     let batch = metadata::Batch::from(&entry).to_bytes();
     let mut all = vec![[&[MESSAGES.len() as u8][..], &batch].concat()];
-    // Fields 1 to 3 as numbers, text and parts: enough for the fuzzer to find the rest.
+    // Fields 1 to 3 as numbers, strings and submessages: enough for the fuzzer to find the rest.
     let fields = [&[8u8, 1, 16, 2][..], &[10, 2, b'a', b'b', 18, 1, b'c'], &[10, 2, 8, 1, 18, 0, 26, 0], &[]];
     for chosen in 0..MESSAGES.len() + 15 {
         all.extend(fields.iter().map(|bytes| [&[chosen as u8][..], bytes].concat()));

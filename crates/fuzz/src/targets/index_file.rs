@@ -1,5 +1,5 @@
-//! An index of a log that says it was closed cleanly, so that the index is taken at its word. Whatever it says, a read
-//! gives the batch asked for or an error.
+//! An index of a cleanly closed log, which is trusted without a scan. Whatever it contains, a read
+//! must return the requested batch or an error.
 
 use super::log_files::{Files, GOOD, check};
 use crate::input::Input;

@@ -1,4 +1,5 @@
-//! One partition's directory in memory, good or not, and what has to hold once it was opened.
+//! A partition's directory in memory, intact or damaged, and the checks of the log that is opened
+//! from it.
 
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, LazyLock};
@@ -39,8 +40,8 @@ pub(super) fn write(fs: &MemoryFs, path: &Path, bytes: &[u8]) {
     file.write_all_at(bytes, 0).expect("memory takes bytes");
 }
 
-/// The files of a log of a few segments that was closed cleanly: plain, idempotent and transactional batches in two
-/// epochs.
+/// The files of a log of a few segments that was closed cleanly: plain, idempotent and
+/// transactional batches in two epochs.
 pub(super) static GOOD: LazyLock<Files> = LazyLock::new(|| {
     let fs = MemoryFs::new();
     fs.create_directories(Path::new("/data")).expect("memory takes directories");
@@ -93,8 +94,8 @@ pub(super) fn open(fs: &MemoryFs, clean: bool, recovery_point: i64) -> Result<Lo
     Log::open(fs, PathBuf::from(DIRECTORY), TOPIC_ID, config(), clean, recovery_point, NOW).map(|(log, _)| log)
 }
 
-/// Opens a log of these files and, if that works, holds it to what every open log keeps: offsets in order, everything
-/// readable is whole, it takes another batch, and after a clean close it opens again as it was.
+/// Opens a log of these files. If that succeeds, checks that offsets are in order, readable batches
+/// are whole, another batch can be appended, and the log reopens unchanged after a clean close.
 pub(super) fn check(files: &Files, clean: bool, recovery_point: i64) {
     let fs = file_system(files);
     let length: usize = files.iter().map(|(_, bytes)| bytes.len()).sum();
@@ -124,7 +125,8 @@ pub(super) fn check(files: &Files, clean: bool, recovery_point: i64) {
     assert_eq!((log.log_start_offset(), log.log_end_offset()), (start, end), "it opens as it was closed");
 }
 
-/// Reads a log from its start, batch by batch. After a scan every batch is good and every offset is found.
+/// Reads up to 64 batches from the log's start. Each read must advance, or fail with another error
+/// than `OutOfRange`.
 fn read_through(log: &Log, scanned: bool) {
     let mut offset = log.log_start_offset();
     for _ in 0..64 {
@@ -134,7 +136,7 @@ fn read_through(log: &Log, scanned: bool) {
         let data = match log.read(offset, 1, i64::MAX, true) {
             Ok(data) => data,
             Err(ReadError::OutOfRange { .. }) => panic!("offset {offset} is in the log and out of its range"),
-            // Damage that only a read finds is an answer.
+            // Reporting damage is a valid result of a read.
             Err(_) => return,
         };
         let Some(first) = data.chunks.first().and_then(|chunk| split_batches(chunk.clone(), false).next()) else {
@@ -150,7 +152,8 @@ fn read_through(log: &Log, scanned: bool) {
 fn check_batch(batch: &RecordBatch, offset: i64, scanned: bool) {
     assert!(batch.last_offset() >= offset, "a read at {offset} gives a batch before it");
     if scanned {
-        // Only what lies above the recovery point was scanned, but damage below it would have been an error.
+        // Only what lies above the recovery point was scanned, but damage below it would have been
+        // an error.
         let _ = batch.crc_is_valid();
     }
 }

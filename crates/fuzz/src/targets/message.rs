@@ -1,15 +1,15 @@
-//! What holds for every message of Kafka's protocol.
+//! Checks that apply to every message of Kafka's protocol.
 
 use bytes::Bytes;
 use raftsman_protocol::{DecodeError, Message, Reader, Writer};
 
 use crate::memory::bounded;
 
-/// What a decode may hold beside eight times its input: the reader's own allowance, and as much again for errors and
-/// the one array that is moved as it grows.
+/// The memory that a decode may hold in addition to eight times its input: the reader's own
+/// allowance, and as much again for errors and for one array that is reallocated.
 pub(super) const BESIDE: usize = 32 << 10;
 
-/// Decodes a body within its memory; one that is taken must come back from its own encoding.
+/// Decodes a body within the memory limit. An accepted one must survive a round trip.
 pub(super) fn check_body<M: Message>(body: Bytes, version: i16) -> Result<M, DecodeError> {
     let decoded = bounded(body.len(), BESIDE, || M::decode(&mut Reader::new(body), version));
     if let Ok(message) = &decoded {
@@ -18,13 +18,15 @@ pub(super) fn check_body<M: Message>(body: Bytes, version: i16) -> Result<M, Dec
     decoded
 }
 
-/// A message that was decoded can be encoded in its version, and what that decodes to encodes the same.
+/// Checks that a decoded message can be encoded in its version, and that decoding and encoding that
+/// again gives the same bytes.
 pub(super) fn check_comes_back<M: Message>(message: &M, version: i16) {
     let first = encode(message, version);
     let mut r = Reader::new(first.clone());
     let again = match M::decode(&mut r, version) {
         Ok(again) => again,
-        // Its own encoding may be denser than the frame it came in, which may have had bytes behind it.
+        // The new encoding may be denser than the original frame, which may have had trailing
+        // bytes.
         Err(DecodeError::TooDense { .. }) => return,
         Err(error) => panic!("{} {version} does not come back: {error}", M::NAME),
     };
@@ -40,7 +42,7 @@ fn encode<M: Message>(message: &M, version: i16) -> Bytes {
     }
 }
 
-/// Names every request, with the module it stands in.
+/// Calls a macro with every request and its module.
 macro_rules! for_each_request {
     ($name:ident!($($arguments:tt)*)) => {
         $name! { ($($arguments)*)

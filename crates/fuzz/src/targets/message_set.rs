@@ -1,5 +1,5 @@
-//! A message set of formats 0 and 1 as an old producer sends it. The first byte says whether lengths and checksums are
-//! mended first.
+//! A message set of formats 0 and 1, as an old producer sends it. The first byte says whether
+//! lengths and checksums are corrected first.
 
 use bytes::Bytes;
 use flate2::Crc;
@@ -41,7 +41,7 @@ pub(super) fn run(data: &[u8]) {
     down(&batch, LegacyFormat::V1);
 }
 
-/// Converts a batch to an old format, which the same rules then take again.
+/// Converts a batch to an old format, and checks the result by the same rules.
 fn down(batch: &RecordBatch, format: LegacyFormat) {
     let mut converter = DownConverter::new(format, 0, 1 << 20);
     if converter.push(batch, UNPACKED).is_err() {
@@ -60,7 +60,7 @@ fn down(batch: &RecordBatch, format: LegacyFormat) {
     }
 }
 
-/// Makes lengths, formats and checksums of messages right.
+/// Corrects the lengths, formats and checksums of messages.
 fn mend_messages(bytes: &mut [u8]) {
     let mut at = 0;
     while bytes.len() - at >= SMALLEST {

@@ -1,11 +1,12 @@
-//! What a controller reads back from its disk: a snapshot's file, and the values that log entries are kept in.
+//! What a controller reads back from its disk: a snapshot's file, and the values that log entries
+//! are kept in.
 
 use raftsman_controller::hostile;
 
 use crate::input::{Input, piece};
 use crate::memory::measured;
 
-/// protobuf's decoder is not ours; see `grpc_message`.
+/// Protobuf's decoder needs this much; see `grpc_message`.
 const FACTOR: usize = 1024;
 const BESIDE: usize = 64 << 10;
 

@@ -1,4 +1,4 @@
-//! The targets, by what they take their input for.
+//! The table of all targets.
 
 mod checkpoint_file;
 mod compressed_batch;
@@ -17,10 +17,9 @@ mod request_frame;
 mod response_frame;
 mod segment_recovery;
 
-/// One thing to throw bytes at.
 #[derive(Debug, Clone, Copy)]
 pub struct Target {
-    /// Its name, which is the fuzzing binary's and its corpus directory's.
+    /// Also the name of its fuzzing binary and of its corpus directory.
     pub name: &'static str,
     /// Takes an input. A panic is a finding.
     pub run: fn(&[u8]),
@@ -30,7 +29,6 @@ pub struct Target {
 
 macro_rules! targets {
     ($($name:ident),* $(,)?) => {
-        /// Every target.
         pub const TARGETS: &[Target] =
             &[$(Target { name: stringify!($name), run: $name::run, seeds: $name::seeds }),*];
     };

@@ -1,4 +1,5 @@
-//! A producer snapshot of a log that was closed cleanly. The first byte says whether its checksum is mended first.
+//! A producer snapshot of a cleanly closed log. The first byte says whether its checksum is
+//! corrected first.
 
 use raftsman_records::crc32c;
 

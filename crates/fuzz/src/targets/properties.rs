@@ -1,4 +1,4 @@
-//! Everything a node is told: a `server.properties`, environment variables over it, overrides over both.
+//! A node's configuration: `server.properties`, environment variables, and overrides.
 
 use raftsman_server::ServerConfig;
 use raftsman_server::config::properties::{parse, properties};
@@ -6,7 +6,7 @@ use raftsman_server::config::properties::{parse, properties};
 use crate::input::{Input, piece};
 use crate::memory::bounded;
 
-/// The tables of keys and the settings of a node that was told nothing.
+/// The memory for the tables of keys and for the default settings.
 const BESIDE: usize = 256 << 10;
 
 pub(super) fn run(data: &[u8]) {
@@ -27,7 +27,7 @@ pub(super) fn run(data: &[u8]) {
         Ok((config, warnings)) => {
             assert!(config.roles.broker || config.roles.controller, "a node is something");
             assert!(!config.directories().is_empty(), "a node keeps its data somewhere");
-            // A warning is one line that can be shown.
+            // Formatting a warning must not panic.
             warnings.iter().for_each(|warning| drop(warning.to_string()));
         }
         Err(error) => assert!(!error.to_string().is_empty(), "an error says what is wrong"),

@@ -1,5 +1,5 @@
-//! A run of record batches, as produced or as fetched. The first byte says whether lengths and checksums are mended
-//! first, without which nearly no input gets past them.
+//! A sequence of record batches, as produced or fetched. The first byte says whether lengths and
+//! checksums are corrected first; otherwise almost no input would pass those checks.
 
 use bytes::Bytes;
 use raftsman_records::{
@@ -11,11 +11,13 @@ use raftsman_types::{LeaderEpoch, ProducerEpoch, ProducerId, WallTime};
 use crate::input::Input;
 use crate::memory::bounded;
 
-/// What batches are decompressed to at most here.
+/// The limit of a batch's decompressed size in this target.
 pub(super) const UNPACKED: usize = 256 << 10;
-/// The buffers that a decoder of any codec sets up, and the output, which may be there twice while it grows.
+/// The buffers that a decoder of any codec sets up, and the output, which may be there twice while
+/// it grows.
 pub(super) const CODEC: usize = (9 << 20) + 3 * UNPACKED;
-/// What a conversion unpacks to at most, several times: unpacked, as records, packed again. Each grows by doubling.
+/// The memory of a conversion, which holds the data decompressed, as records, and compressed again.
+/// Each of these grows by doubling.
 pub(super) const CONVERSION: usize = CODEC + 6 * DEFAULT_MAX_DECOMPRESSED_BYTES;
 /// Errors, and one record's headers.
 const BESIDE: usize = 16 << 10;
@@ -30,11 +32,12 @@ pub(super) fn run(data: &[u8]) {
     check(&Bytes::from(bytes));
 }
 
-/// Drives everything that looks at batches which came from outside.
+/// Runs all code that handles batches from outside.
 pub(super) fn check(bytes: &Bytes) {
     let limits = ValidationLimits { require_keys: false, ..ValidationLimits::at(WallTime(1_000_000)) };
     let plain = bytes.get(22).is_none_or(|attributes| attributes & 7 == 0);
-    // Both verdicts are right. Where a rule asks for a look at the records they are unpacked, to the crate's own limit.
+    // The batches may be accepted or refused. Rules that need the records decompress them, up to
+    // the crate's own limit.
     drop(bounded(bytes.len(), if plain { BESIDE } else { CONVERSION }, || validate(bytes, &limits)));
     for batch in split_batches(bytes.clone(), true).flatten() {
         check_batch(&batch);
@@ -61,7 +64,7 @@ fn check_batch(batch: &RecordBatch) {
     drop(bounded(batch.size_in_bytes(), beside, || batch.control_record()));
 }
 
-/// Makes magic and checksums of the batches right, and the lengths of those whose length leads nowhere.
+/// Corrects the magic bytes and checksums of the batches, and lengths that are invalid.
 pub(super) fn mend_batches(bytes: &mut [u8]) {
     let mut at = 0;
     while bytes.len() - at >= BATCH_HEADER_BYTES {

@@ -10,7 +10,6 @@ use super::message::{BESIDE, check_body, for_each_request};
 use crate::memory::bounded;
 use crate::seeds;
 
-/// One request that can be decoded.
 pub(super) struct Api {
     pub(super) key: ApiKey,
     pub(super) versions: RangeInclusive<i16>,
@@ -20,11 +19,10 @@ pub(super) struct Api {
 
 macro_rules! apis {
     (() $($module:ident::$request:ident,)*) => {
-        /// Every request.
         pub(super) const APIS: &[Api] = &[$(Api {
             key: $module::$request::KEY,
             versions: $module::$request::VERSIONS,
-            // Whether it is taken is free: what may not happen is checked inside.
+            // The body may be accepted or refused; `check_body` has the assertions.
             decode: |body, version| drop(check_body::<$module::$request>(body, version)),
             default: default_frame::<$module::$request>,
         }),*];
@@ -44,7 +42,8 @@ pub(super) fn run(data: &[u8]) {
     let mut r = Reader::new(frame.clone());
     let Ok(header) = bounded(data.len(), BESIDE, || RequestHeader::decode(&mut r)) else { return };
     check_header(&header);
-    // A key or version that is not served is refused by its number; here the body is tried as another's.
+    // A broker refuses an unknown key or version at once. Here the body is decoded as another
+    // request instead.
     let api = APIS.iter().find(|api| api.key.code() == header.api_key);
     let api = api.unwrap_or(&APIS[usize::from(header.api_key.unsigned_abs()) % APIS.len()]);
     let count = api.versions.end() - api.versions.start() + 1;

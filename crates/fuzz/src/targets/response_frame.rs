@@ -1,4 +1,5 @@
-//! A response as a client reads it: which request it answers, then the frame.
+//! A response as a client reads it. The input chooses the request that it answers; the rest is the
+//! frame.
 
 use bytes::Bytes;
 use raftsman_protocol::messages::*;

@@ -1,5 +1,5 @@
-//! The last segment of a log after a crash. The first bytes choose the shutdown, the recovery point and whether
-//! checksums are mended first; the rest is the file.
+//! The last segment of a log after a crash. The first bytes choose the kind of shutdown, the
+//! recovery point and whether checksums are corrected first; the rest is the file.
 
 use super::log_files::{GOOD, check};
 use super::record_batch::{mend_batches, some_batches};

@@ -43,7 +43,8 @@ impl Filter {
             let listener = unsafe { set_filter(&program) }?;
             send(&socket, listener.as_fd())
         };
-        // SAFETY: between fork and exec the closure only makes system calls. It does not allocate or lock.
+        // SAFETY: between fork and exec the closure only makes system calls. It does not allocate
+        // or lock.
         #[expect(
             unsafe_code,
             reason = "only the process itself can install the filter, before it executes its program"

@@ -22,7 +22,6 @@ pub enum DiskFiles {
     Metadata,
 }
 
-/// A fault of a disk.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum DiskFault {
     /// Calls take longer by this duration.

@@ -18,14 +18,14 @@ use super::time::{NodeClock, SimTime};
 
 /// How many applied entries are kept for watchers that are a little behind.
 const TAIL_MAX: usize = 200;
-/// The port of broker 0; the others' follow.
+/// The port of broker 0. Broker n has this port plus n.
 pub(super) const FIRST_PORT: u16 = 9000;
-/// A store that has not answered for so long stops its controller: twice the longest election timeout, as in the product.
+/// A controller steps aside when its store has not answered for this long. It is twice the longest
+/// election timeout, as in the product.
 const STORE_SILENCE: Duration = Duration::from_millis(800);
 /// The interval between two checks of a store that is syncing.
 const STORE_CHECKS: Duration = Duration::from_millis(100);
 
-/// What a node's controller is made with.
 #[derive(Debug, Clone)]
 pub(super) struct ControllerSetup {
     pub node: i32,
@@ -34,11 +34,11 @@ pub(super) struct ControllerSetup {
     pub seed: u64,
     pub session_timeout: Duration,
     pub settings: ClusterSettings,
-    /// How slow the disk is to sync, in microseconds at most.
+    /// The longest time that a sync takes, in microseconds.
     pub sync_us_max: u64,
 }
 
-/// A controller: the shipped actor, driven as its driver does, over a [`SimRaft`].
+/// The product's controller actor on a [`SimRaft`], driven as the product drives it.
 pub(super) struct ControllerProcess {
     setup: ControllerSetup,
     raft: Box<dyn SimRaft>,
@@ -47,9 +47,10 @@ pub(super) struct ControllerProcess {
     held: VecDeque<RaftOutput>,
     /// When the present sync began, by the node's clock.
     syncing_since: Option<MonotonicTime>,
-    /// The disk completes no sync.
+    /// Whether the disk completes no sync.
     stalled: bool,
-    /// The store has not answered for [`STORE_SILENCE`]: this controller neither leads nor feeds watchers.
+    /// The store has not answered for [`STORE_SILENCE`]: this controller neither leads nor feeds
+    /// watchers.
     steps_aside: bool,
     effects: Vec<Effect>,
     asks: BTreeMap<RequestId, ConnectionId>,
@@ -63,7 +64,7 @@ pub(super) struct ControllerProcess {
     timer_at: Option<SimTime>,
 }
 
-/// What was applied, for watchers.
+/// The applied metadata that watchers are sent.
 #[derive(Debug, Default)]
 struct Feed {
     image: MetadataImage,
@@ -103,17 +104,16 @@ impl ControllerProcess {
         controller
     }
 
-    /// What it has applied.
+    /// The metadata that this controller has applied.
     pub fn image(&self) -> &MetadataImage {
         &self.feed.image
     }
 
-    /// Where its Raft stands.
     pub fn standing(&self) -> RaftStanding {
         self.raft.standing()
     }
 
-    /// While stalled its disk completes no sync.
+    /// A stalled disk completes no sync.
     pub fn stall(&mut self, stalled: bool, fabric: &mut Fabric) {
         if std::mem::replace(&mut self.stalled, stalled) && !stalled && self.syncing_since.is_some() {
             self.set_timer(fabric, Duration::from_micros(100), Timer::RaftSynced);
@@ -128,13 +128,12 @@ impl ControllerProcess {
         self.setup.clock.monotonic()
     }
 
-    /// A message of a peer's.
     pub fn raft_message(&mut self, from: i32, message: super::raft::RaftMessage, fabric: &mut Fabric) {
         self.raft.receive(self.now(), from, message);
         self.settle(fabric);
     }
 
-    /// Time has come for something. False if the disk failed: the process ends.
+    /// Handles a timer. Returns false if the disk has failed, which ends the process.
     pub fn timer(&mut self, timer: Timer, fabric: &mut Fabric) -> bool {
         match timer {
             Timer::RaftSynced if self.stalled => {}
@@ -169,7 +168,6 @@ impl ControllerProcess {
         true
     }
 
-    /// Something happened to a connection.
     pub fn end_event(&mut self, connection: ConnectionId, what: EndEvent, fabric: &mut Fabric) {
         match what {
             EndEvent::Connected => {
@@ -276,7 +274,7 @@ impl ControllerProcess {
         }
     }
 
-    /// Takes Raft's outputs, lets go of those the disk has, and sets the next timer.
+    /// Takes Raft's outputs, carries out those whose writes are synced, and sets the next timer.
     fn settle(&mut self, fabric: &mut Fabric) {
         self.held.extend(self.raft.outputs());
         if self.raft.needs_sync() {
@@ -301,7 +299,7 @@ impl ControllerProcess {
     }
 
     fn release(&mut self, fabric: &mut Fabric) {
-        // What comes of it may have to be synced in turn.
+        // Carrying out an output may cause writes that need a sync, too.
         while let Some(output) = self.held.pop_front() {
             match output {
                 RaftOutput::Send { to, message } => fabric.send_raft(self.setup.node, to, &message),
@@ -339,7 +337,8 @@ impl ControllerProcess {
         self.feed_watchers(fabric);
     }
 
-    /// Does what `Quorum::watch_store` does in the product: a controller whose store does not answer steps aside.
+    /// Does what `Quorum::watch_store` does in the product: a controller whose store does not
+    /// answer steps aside.
     fn watch_store(&mut self, fabric: &mut Fabric) {
         let now = self.now();
         let steps_aside = self.syncing_since.is_some_and(|since| now.since(since) > STORE_SILENCE);
@@ -380,7 +379,7 @@ impl ControllerProcess {
     fn feed_watcher(&mut self, watcher: ConnectionId, fabric: &mut Fabric) {
         let me = self.me();
         if self.steps_aside {
-            // Others may have newer metadata: the broker looks for one of them.
+            // Other controllers may have newer metadata. The broker will look for one of them.
             self.watchers.remove(&watcher);
             return fabric.close(watcher, me);
         }

@@ -2,37 +2,38 @@ use std::collections::BTreeSet;
 
 use super::event::{Endpoint, Frame};
 
-/// What does not get through between a broker and the controllers.
+/// The traffic that is blocked between a broker and the controllers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Traffic {
     All,
     /// Heartbeats and their answers.
     Heartbeats,
-    /// News of the metadata.
+    /// Updates of the metadata.
     Metadata,
 }
 
-/// Cuts between processes, where the machines they run on reach each other: a node's controller hears its peers while its broker hears
-/// no controller. Connections stand, and what is sent over them waits.
+/// Cuts between processes whose machines still reach each other. For example, a node's controller
+/// reaches its peers while its broker reaches no controller. Connections stay open, and their
+/// frames wait.
 #[derive(Debug, Default)]
 pub(super) struct Cuts {
     from_controllers: BTreeSet<(i32, Traffic)>,
-    /// Pairs of brokers, each both ways round.
+    /// Pairs of brokers, each in both orders.
     between_brokers: BTreeSet<(i32, i32)>,
 }
 
 impl Cuts {
-    /// A broker and the controllers do not hear of each other.
+    /// Blocks traffic between a broker and the controllers.
     pub fn cut_from_controllers(&mut self, broker: i32, traffic: Traffic) {
         self.from_controllers.insert((broker, traffic));
     }
 
-    /// Two brokers do not reach each other.
+    /// Blocks traffic between two brokers.
     pub fn cut_apart(&mut self, one: i32, other: i32) {
         self.between_brokers.extend([(one, other), (other, one)]);
     }
 
-    /// A broker reaches everyone again.
+    /// Removes all cuts of a broker.
     pub fn mend(&mut self, broker: i32) {
         self.from_controllers.retain(|(cut, _)| *cut != broker);
         self.between_brokers.retain(|(one, other)| *one != broker && *other != broker);
@@ -42,7 +43,7 @@ impl Cuts {
         *self = Cuts::default();
     }
 
-    /// Whether a dial gets nowhere.
+    /// Whether a dial is blocked.
     pub fn stop_dial(&self, from: Endpoint, to: Endpoint) -> bool {
         self.hold(from, to, Traffic::All)
     }

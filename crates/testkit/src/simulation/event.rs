@@ -18,7 +18,7 @@ use raftsman_types::{BrokerId, ErrorCode, LeaderEpoch, Offset, TopicId, TopicIdP
 use super::nemesis::NemesisEvent;
 use super::raft::RaftMessage;
 
-/// Who is at an end of a connection.
+/// The process at one end of a connection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(super) enum Endpoint {
     Broker(i32),
@@ -27,7 +27,7 @@ pub(super) enum Endpoint {
 }
 
 impl Endpoint {
-    /// The machine it is on: a node's number, or a client's with a minus.
+    /// The endpoint's machine: a node's id, or a client's id negated.
     pub fn host(self) -> i32 {
         match self {
             Endpoint::Broker(node) | Endpoint::Controller(node) => node,
@@ -36,36 +36,51 @@ impl Endpoint {
     }
 }
 
-/// One connection, for as long as the simulation lasts.
+/// Identifies a connection. Ids are never reused.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(super) struct ConnectionId(pub u64);
 
-/// Something that happens.
 #[derive(Debug)]
 pub(super) enum Event {
-    /// A dial reaches its target, or nobody.
+    /// A dial arrives at its target, which may not be listening.
     Dial(ConnectionId),
-    /// Something happens to one end of a connection.
-    End { at: Endpoint, life: u64, connection: ConnectionId, what: EndEvent },
-    /// The first frame on a connection's way may have arrived.
-    Arrival { connection: ConnectionId, from_dialler: bool },
-    /// It is looked whether two machines still hear of each other.
+    End {
+        at: Endpoint,
+        life: u64,
+        connection: ConnectionId,
+        what: EndEvent,
+    },
+    /// The next frame in one direction of a connection is due.
+    Arrival {
+        connection: ConnectionId,
+        from_dialler: bool,
+    },
+    /// Checks whether two machines still reach each other.
     KeepAlive(i32, i32),
     /// A message between controllers.
-    Raft { to: i32, from: i32, message: RaftMessage },
-    /// Time has come for something in a process.
-    Timer { node: i32, life: u64, what: Timer },
-    /// Time has come for a client.
-    Client { client: i32, what: ClientTimer },
-    /// Something breaks or is mended.
+    Raft {
+        to: i32,
+        from: i32,
+        message: RaftMessage,
+    },
+    Timer {
+        node: i32,
+        life: u64,
+        what: Timer,
+    },
+    Client {
+        client: i32,
+        what: ClientTimer,
+    },
+    /// A fault begins or ends.
     Nemesis(NemesisEvent),
 }
 
-/// What one end of a connection hears.
+/// An event at one end of a connection.
 #[derive(Debug)]
 pub(super) enum EndEvent {
     Connected,
-    /// Whether the target itself said no.
+    /// The dial failed. The flag tells a refusal by the target from a timeout.
     NotConnected {
         refused: bool,
     },
@@ -73,22 +88,22 @@ pub(super) enum EndEvent {
     Closed,
 }
 
-/// What a process waits for.
+/// The timers of a node's process.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Timer {
-    /// The disk has the controller's log.
+    /// The sync of the controller's log completes.
     RaftSynced,
     Controller,
     ProbeGivenUp(ProbeId),
-    /// What a broker's parts have put in line is looked at.
+    /// The broker processes its queued work.
     Drain,
     Housekeeping,
     Heartbeat,
     Register,
     Publish,
-    /// The disk has a group commit.
+    /// A group commit completes.
     Flushed,
-    /// The cleaner looks for something to do, or goes on.
+    /// The cleaner starts or continues a compaction.
     Clean,
     /// Replicas move between log directories.
     MoveReplicas,
@@ -99,43 +114,41 @@ pub(super) enum Timer {
     AskGivenUp(u64),
     /// The coordinators get metadata that was published.
     TellCoordinators,
-    /// Logs that groups are loaded from are read.
+    /// The group coordinator reads the logs that it is loading.
     LoadGroups,
-    /// The group coordinator has something due.
+    /// A deadline of the group coordinator.
     Groups,
-    /// Logs that transactions are loaded from are read.
+    /// The transaction coordinator reads the logs that it is loading.
     LoadTransactions,
-    /// The transaction coordinator has something due.
+    /// A deadline of the transaction coordinator.
     Transactions,
-    /// A share coordinator is asked, or asked again.
+    /// Sends or retries a request to a share coordinator.
     AskShareState(u64),
-    /// Logs that share groups' states are loaded from are read.
+    /// The share coordinator reads the logs that it is loading.
     LoadShareStates,
-    /// The share coordinator has something due.
+    /// A deadline of the share coordinator.
     ShareStates,
     /// Another broker did not answer in time.
     PeerGivenUp(ConnectionId),
-    /// The coordinator of a transaction is asked again about its partitions.
+    /// Retries a request to verify or add a transaction's partition.
     JoinAgain(u64),
 }
 
 impl Timer {
-    /// Whether it is the controller's, not the broker's.
+    /// Whether the timer belongs to the controller rather than the broker.
     pub fn is_controllers(self) -> bool {
         matches!(self, Timer::RaftSynced | Timer::Controller | Timer::ProbeGivenUp(_))
     }
 }
 
-/// What a client waits for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum ClientTimer {
-    /// It goes on with its work.
+    /// The client takes its next step.
     Work,
-    /// A request may have been waited for long enough.
+    /// A request times out, unless it has been answered.
     GivenUp(ConnectionId, u64),
 }
 
-/// What goes over connections.
 #[derive(Debug)]
 pub(super) enum Frame {
     ToLeader(pb::FollowerFrame),
@@ -162,11 +175,10 @@ pub(super) enum Frame {
         correlation: u64,
         response: ClientResponse,
     },
-    /// The end was closed.
+    /// The sender has closed its end.
     Fin,
 }
 
-/// What clients ask of brokers.
 #[derive(Debug, Clone)]
 pub(super) enum ClientRequest {
     Metadata,
@@ -174,7 +186,7 @@ pub(super) enum ClientRequest {
         at: TopicIdPartition,
         acks: raftsman_replica::Acks,
         batch: Bytes,
-        /// For a transactional batch.
+        /// Set for a transactional batch.
         transaction: Option<TransactionalClient>,
     },
     Fetch {
@@ -190,7 +202,7 @@ pub(super) enum ClientRequest {
         at: TopicIdPartition,
         offset: Offset,
     },
-    /// Where a partition begins.
+    /// Asks for a partition's log start offset.
     LogStart {
         at: TopicIdPartition,
     },
@@ -198,7 +210,8 @@ pub(super) enum ClientRequest {
     FindCoordinator(Str),
     /// For the group's coordinator.
     Group(Box<raftsman_coordinator::groups::Request>),
-    /// For the group's coordinator: offsets that count once the producer's transaction is committed.
+    /// For the group's coordinator: offsets that take effect when the producer's transaction
+    /// commits.
     TxnOffsetCommit {
         client: TransactionalClient,
         producer: TransactionalProducer,
@@ -208,20 +221,19 @@ pub(super) enum ClientRequest {
     FindTransactionCoordinator(Str),
     /// For the coordinator of a transactional id, in a version of its API.
     Transaction(i16, Box<transactions::Request>),
-    /// Another broker coordinates the transaction, in this epoch of its partition.
+    /// From a transaction coordinator on another broker, with its coordinator epoch.
     WriteTxnMarkers {
         markers: Markers,
         coordinator_epoch: LeaderEpoch,
     },
-    /// Of a member of a share group, for a leader.
+    /// From a member of a share group to a leader.
     Share(Box<ShareRequest>),
-    /// Of a partition's leader, for the share coordinator.
+    /// From a partition's leader to the share coordinator.
     ShareState(Box<share_state::Request>),
     /// Forwarded to the active controller.
     Administer(Box<Request>),
 }
 
-/// What brokers answer.
 #[derive(Debug, Clone)]
 pub(super) enum ClientResponse {
     Metadata(Box<ClusterView>),
@@ -234,22 +246,21 @@ pub(super) enum ClientResponse {
     Coordinator(Option<i32>),
     Group(Box<raftsman_coordinator::groups::Reply>),
     Transaction(Box<transactions::Reply>),
-    /// What became of the markers in each partition.
+    /// The outcome for each partition.
     TxnMarkersWritten(Vec<(Partition, ErrorCode)>),
     Share(Result<ShareAnswer, ErrorCode>),
     ShareState(share_state::Reply),
     Administered(Result<Reply, ErrorCode>),
 }
 
-/// What a fetch brought.
 #[derive(Debug, Clone)]
 pub(super) struct FetchedData {
     pub chunks: Vec<Bytes>,
-    /// The aborted transactions in it, for a client that reads committed records only.
+    /// The aborted transactions in the data, for a `read_committed` client.
     pub aborted: Vec<AbortedTransaction>,
 }
 
-/// What ShareFetch and ShareAcknowledge ask for.
+/// A ShareFetch or ShareAcknowledge request.
 #[derive(Debug, Clone)]
 pub(super) struct ShareRequest {
     pub group: Str,
@@ -258,9 +269,9 @@ pub(super) struct ShareRequest {
     pub epoch: i32,
     /// New partitions in the session.
     pub added: Vec<TopicIdPartition>,
-    /// What has become of records.
+    /// The member's acknowledgements.
     pub said: Vec<(TopicIdPartition, Vec<AcknowledgedBatch>)>,
-    /// Whether it renews locks. Then it gets no records.
+    /// Whether the request renews locks. Such a request gets no records.
     pub renews: bool,
     pub records_max: i64,
     /// The group's settings.

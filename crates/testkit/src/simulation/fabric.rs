@@ -9,7 +9,8 @@ use super::schedule::Schedule;
 use super::time::{Present, SimTime};
 use super::trace::Trace;
 
-/// What every part of a simulation shares: the time, the one generator, what is to come, the network.
+/// What all parts of a simulation share: the time, the random generator, the scheduled events and
+/// the network.
 #[derive(Debug)]
 pub(super) struct Fabric {
     pub present: Present,
@@ -36,7 +37,7 @@ impl Fabric {
         self.present.now()
     }
 
-    /// A number nobody else has.
+    /// A number that is unique in the run.
     pub fn next_number(&mut self) -> u64 {
         self.next_number += 1;
         self.next_number
@@ -51,19 +52,19 @@ impl Fabric {
         self.schedule.at(at, event);
     }
 
-    /// The next event; time has come to it.
+    /// Takes the next event, and advances the time to it.
     pub fn next(&mut self) -> Option<Event> {
         let (at, event) = self.schedule.pop()?;
         self.present.advance(at.max(self.now()));
         Some(event)
     }
 
-    /// A number from `low` on, below `high`.
+    /// A random number in `low..high`.
     pub fn between(&mut self, low: u64, high: u64) -> u64 {
         if high <= low { low } else { self.rng.random_range(low..high) }
     }
 
-    /// A duration in milliseconds from `low` on, below `high`, to the microsecond.
+    /// A random duration of `low..high` milliseconds, with a resolution of microseconds.
     pub fn millis(&mut self, low: u64, high: u64) -> Duration {
         Duration::from_micros(self.between(low * 1000, high * 1000))
     }
@@ -72,7 +73,7 @@ impl Fabric {
         self.rng.random_range(0..chance.max(1)) == 0
     }
 
-    /// One of some things; `None` if there are none.
+    /// A random element; `None` if there is none.
     pub fn choose<'a, T>(&mut self, from: &'a [T]) -> Option<&'a T> {
         if from.is_empty() { None } else { from.get(self.rng.random_range(0..from.len())) }
     }

@@ -7,20 +7,21 @@ use raftsman_types::{Offset, TopicIdPartition};
 
 use super::invariants::{Checked, LoggedCommit, OFFSETS_TOPIC, Observer, Violation};
 
-/// What members of groups were told and read.
+/// The assignments, commits and records that members of groups have seen.
 #[derive(Debug, Default)]
 pub(super) struct GroupHistory {
     topics: BTreeMap<Str, Arc<str>>,
-    /// Who was told to own each partition, by group and generation.
+    /// The owner of each partition, by group and generation.
     owners: BTreeMap<(Str, i32), BTreeMap<i32, Str>>,
     /// Every acknowledged commit: group, partition, the text sent with it, the offset.
     acked: Vec<(Str, i32, Str, Offset)>,
-    /// The newest commit of each partition that anybody was told of.
+    /// The newest commit of each partition that any client has seen.
     newest: BTreeMap<(Str, i32), LoggedCommit>,
     delivered: BTreeMap<(Str, TopicIdPartition), BTreeSet<Offset>>,
 }
 
-/// The text a member sends with a commit; no two are the same.
+/// The metadata string that a member sends with a commit. It is unique, and so identifies the
+/// commit.
 pub(super) fn commit_text(generation: i32, client: i32, number: u64) -> Str {
     Str::from(format!("{generation} by {client}, {number}"))
 }
@@ -30,7 +31,7 @@ pub(super) fn generation_of(text: &Str) -> Option<i32> {
     text.as_str().split(' ').next()?.parse().ok()
 }
 
-/// What a member's assignment says: the partitions of its group's one topic.
+/// Decodes an assignment: the partitions of the group's only topic.
 pub(super) fn assigned(assignment: &[u8]) -> Vec<i32> {
     assignment
         .chunks_exact(4)
@@ -38,12 +39,12 @@ pub(super) fn assigned(assignment: &[u8]) -> Vec<i32> {
         .collect()
 }
 
-/// The bytes of an assignment.
+/// Encodes an assignment.
 pub(super) fn assignment(partitions: impl Iterator<Item = i32>) -> bytes::Bytes {
     partitions.flat_map(i32::to_le_bytes).collect()
 }
 
-/// Where a group is kept.
+/// The group's partition of the offsets topic.
 fn home(observer: &Observer, group: &str) -> Option<TopicIdPartition> {
     let topic = observer.newest_image()?.topic_by_name(OFFSETS_TOPIC)?;
     Some(TopicIdPartition { topic_id: topic.id, partition: partition_for(group, topic.partitions.len() as i32) })
@@ -54,7 +55,8 @@ impl GroupHistory {
         self.topics.insert(group, topic);
     }
 
-    /// A member was told what it owns.
+    /// Records a member's assignment, and checks that no partition has two owners in one
+    /// generation.
     pub fn owns(&mut self, group: &Str, generation: i32, member: &Str, partitions: &[i32]) -> Checked {
         let owners = self.owners.entry((group.clone(), generation)).or_default();
         for partition in partitions {
@@ -67,7 +69,7 @@ impl GroupHistory {
         Ok(())
     }
 
-    /// A commit was acknowledged: it has to be committed by now.
+    /// Records an acknowledged commit, and checks that it is committed in the log.
     pub fn acked(
         &mut self,
         observer: &Observer,
@@ -96,12 +98,13 @@ impl GroupHistory {
         }
     }
 
-    /// The newest commit that anybody was told of so far.
+    /// The newest commit that any client has seen so far.
     pub fn newest(&self, group: &Str, partition: i32) -> Option<LoggedCommit> {
         self.newest.get(&(group.clone(), partition)).copied()
     }
 
-    /// Somebody who asked after `before` had been told of was told of an offset, or of none (-1).
+    /// Checks the answer to an OffsetFetch, which is -1 for no offset. It must not be older than
+    /// `before`, the newest commit that any client had seen when the request was sent.
     pub fn fetched(
         &mut self,
         observer: &Observer,
@@ -130,12 +133,12 @@ impl GroupHistory {
         Ok(())
     }
 
-    /// A record came to a member that owned the partition.
+    /// Records that the partition's owner has received a record.
     pub fn delivered(&mut self, group: &Str, at: TopicIdPartition, offset: Offset) {
         self.delivered.entry((group.clone(), at)).or_default().insert(offset);
     }
 
-    /// The partition of each group with what is committed for it.
+    /// Each partition that a group reads, with its committed offset.
     fn committed<'a>(
         &'a self,
         observer: &'a Observer,
@@ -152,7 +155,7 @@ impl GroupHistory {
         })
     }
 
-    /// A group that has not committed all there is, if there is one.
+    /// Describes a group that has not committed all records yet, if there is one.
     pub fn restlessness(&self, observer: &Observer) -> Option<String> {
         let mut behind = self.committed(observer).map(|(group, at, offset)| {
             let end = observer.truth.partition(at).end();
@@ -161,7 +164,8 @@ impl GroupHistory {
         behind.find_map(|behind| behind)
     }
 
-    /// Nothing was lost of what was acknowledged, and nothing passed over of what was committed as read.
+    /// Checks that no acknowledged commit was lost, and that no record below a committed offset was
+    /// skipped.
     pub fn judge(&self, observer: &Observer) -> Checked {
         for (group, partition, text, offset) in &self.acked {
             if observer.groups.commit(group, *partition, text).is_none_or(|commit| commit.offset != *offset) {

@@ -7,18 +7,18 @@ use super::invariants::{Checked, OFFSETS_TOPIC, Observer, SHARE_STATE_TOPIC, TRA
 use super::share_history::ShareHistory;
 use super::transaction_history::TransactionHistory;
 
-/// What became of a record, as far as its producer was told.
+/// A record's outcome, as its producer knows it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Outcome {
     /// It was acknowledged, by all in-sync replicas or the leader alone.
     Acked { all: bool },
-    /// It may be there or not.
+    /// It may or may not be in the log.
     Unknown,
     /// It never left the producer.
     NotSent,
 }
 
-/// What clients sent, were told and read.
+/// What clients have sent, had acknowledged, and read.
 #[derive(Debug, Default)]
 pub(super) struct History {
     /// By producer, partition and value, each value in the order of sending.
@@ -30,14 +30,14 @@ pub(super) struct History {
     pub shares: ShareHistory,
 }
 
-/// A record's value: who wrote it and its number.
+/// Encodes a record's value from its producer and serial number.
 pub(super) fn value(producer: i32, number: u64) -> Vec<u8> {
     let mut bytes = producer.to_le_bytes().to_vec();
     bytes.extend_from_slice(&number.to_le_bytes());
     bytes
 }
 
-/// Who wrote a value, and its number.
+/// Decodes what [`value`] has encoded.
 pub(super) fn parse(value: &[u8]) -> Option<(i32, u64)> {
     let producer = i32::from_le_bytes(value.get(..4)?.try_into().ok()?);
     let number = u64::from_le_bytes(value.get(4..12)?.try_into().ok()?);
@@ -68,8 +68,9 @@ impl History {
         (acked + self.transactions.committed(), self.reads)
     }
 
-    /// Holds everything against what is committed in the end, in the terms of Jepsen's Kafka workload: lost, doubled,
-    /// out of order, never sent. Records whose outcome is unknown may be there, once.
+    /// Compares the history with the final committed log, and reports records that are lost,
+    /// duplicated, out of order or never sent, as Jepsen's Kafka workload does. A record with an
+    /// unknown outcome may be in the log at most once.
     pub fn judge(&self, observer: &Observer) -> Checked {
         self.groups.judge(observer)?;
         self.transactions.judge(observer)?;
@@ -133,7 +134,8 @@ impl History {
     }
 }
 
-/// Whether the topic was deleted before anybody could read all that was committed: its leader's disk had failed in the same step.
+/// Whether the topic was deleted before the observer could read all committed records. That happens
+/// if the leader's disk failed in the step that committed them.
 fn is_beyond_reading(observer: &Observer, at: TopicIdPartition) -> bool {
     let is_deleted = observer.newest_image().is_some_and(|image| image.topic(at.topic_id).is_none());
     is_deleted && !observer.is_read(at)

@@ -1,4 +1,5 @@
-//! Once everything is at rest the controllers stand still for several sessions: leaders go on, for everyone follows them.
+//! The last phase of some runs. Once the cluster has settled, all controllers are paused for
+//! several sessions. Leaders must go on serving, because all their followers still follow them.
 
 use std::time::Duration;
 
@@ -8,24 +9,24 @@ use super::time::SimTime;
 use super::world::World;
 
 const LASTS: Duration = Duration::from_millis(3600);
-/// Each producer is answered at least once in so long, even if its connections broke before.
+/// Each producer must get an acknowledgement at least this often, even if its connections broke
+/// before.
 const ANSWERED_WITHIN: Duration = Duration::from_millis(1000);
 
-/// How far a run is with it.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(super) enum LastAct {
     #[default]
     ToCome,
     Runs {
         until: SimTime,
-        /// The lives of all nodes when it began, added up.
+        /// The sum of all nodes' `life` at the start of the outage, to detect restarts.
         lives: u64,
     },
     Over,
 }
 
 impl World {
-    /// Begins it, if the scenario has one that is still to come.
+    /// Starts the outage, if the scenario has one and it has not run yet.
     pub(super) fn begin_last_act(&mut self) -> bool {
         let begins = self.scenario.outlives_controllers && self.last_act == LastAct::ToCome;
         if begins {
@@ -37,10 +38,10 @@ impl World {
         begins
     }
 
-    /// Looks how it goes; whether it runs.
+    /// Checks the producers, and returns whether the outage goes on.
     ///
     /// # Errors
-    /// If a producer is not answered.
+    /// A producer gets no acknowledgement in time.
     pub(super) fn play_last_act(&mut self) -> Result<bool, Violation> {
         let LastAct::Runs { until, lives } = self.last_act else { return Ok(false) };
         let now = self.fabric.now();
@@ -51,7 +52,8 @@ impl World {
             return Ok(true);
         }
         self.last_act = LastAct::Over;
-        // A late fault may have struck: who starts anew cannot register, and a failed disk keeps its broker's partitions waiting.
+        // A late fault excuses the cluster: a restarted broker cannot register, and a failed disk
+        // stalls its broker's partitions.
         let is_well = self.lives() == lives && self.failing_disks.iter().all(|(id, life)| self.life(*id) != *life);
         let checked = if is_well { self.everyone_was_answered(until) } else { Ok(()) };
         self.resume_controllers();

@@ -1,12 +1,14 @@
-//! A cluster in one thread: the code that ships, under a scheduler that a seed decides.
+//! Runs a whole cluster in one thread, under a scheduler that a seed determines.
 //!
-//! Nothing here is a model of a broker or a controller. Brokers are [`raftsman_replica::stepped`] replicas over
-//! [`raftsman_log::fs::MemoryFs`], controllers the shipped actor with its `decide` and sessions; what tasks, threads and sockets do
-//! around them in a process is done here, one step at a time. Only Raft itself is a stand-in, behind `raft::SimRaft`.
+//! Brokers and controllers are the product's code: [`raftsman_replica::stepped`] replicas on
+//! [`raftsman_log::fs::MemoryFs`], and the controller's actor with its `decide` and sessions. The
+//! work of tasks, threads and sockets is done here, one step at a time. Only Raft is a stand-in,
+//! behind `raft::SimRaft`.
 //!
-//! Reading order: `world` (the loop), `node` (machines and their processes), `broker/` and `controller` (the shell around
-//! the shipped code), `network`, `nemesis` (faults), `client/`, `invariants/` and `history` (what must hold).
-//! `docs/testing.md` says how to run, replay and shrink.
+//! Reading order: `world` (the loop, machines and faults), `environment` (time, events and the
+//! network), `broker` and `controller` (the shell around the product's code), `client`, then
+//! `invariants` and `history` (what must hold). `docs/testing.md` says how to run, replay and
+//! shrink.
 
 mod broker;
 mod client;
@@ -44,14 +46,11 @@ pub use shrink::shrink;
 
 use world::World;
 
-/// How a run went.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Report {
-    /// A number that no other course of events has, nor another state in the end.
+    /// A hash of all events and of the final state.
     pub trace_hash: u64,
-    /// How many things happened.
     pub events: u64,
-    /// How many faults struck.
     pub faults: u32,
     /// Records that were acknowledged by all in-sync replicas.
     pub acked: u64,
@@ -61,10 +60,10 @@ pub struct Report {
     pub violation: Option<Violation>,
 }
 
-/// Runs a scenario to its end, or to the first rule that is broken. Prints what happens if `shows`.
+/// Runs a scenario to its end, or to the first broken rule. Prints the trace if `shows`.
 pub fn run(scenario: &Scenario, shows: bool) -> Report {
     let mut world = World::new(scenario.clone(), shows);
-    // What the shipped code asserts is a rule like any other.
+    // The product's assertions count as rules, too.
     let ended = std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| world.run()));
     let violation = match ended {
         Ok(checked) => checked.err(),

@@ -8,7 +8,6 @@ use raftsman_log::fs::{FaultPlan, FaultTarget};
 use super::event::Event;
 use super::world::World;
 
-/// A kind of fault.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Fault {
     /// A process is killed; its kernel keeps what was written.
@@ -19,17 +18,17 @@ pub enum Fault {
     PowerCutAll,
     /// A broker's log directory comes back empty.
     Wipe,
-    /// A broker stops in order and starts again.
+    /// A broker stops cleanly and starts again.
     CleanRestart,
-    /// All brokers stop in order and start again, one after the other.
+    /// All brokers stop cleanly and start again, one after the other.
     RollingRestart,
-    /// A process is stopped for a while, without knowing.
+    /// A process is paused for a while, as by SIGSTOP.
     Pause,
     /// A machine is cut off from all others.
     Isolate,
     /// Two machines do not reach each other.
     CutPair,
-    /// One machine does not reach another one, which reaches it.
+    /// One machine cannot reach another, while the other direction works.
     CutOneWay,
     /// A broker is cut off from all machines but its clients.
     CutFromPeers,
@@ -47,20 +46,20 @@ pub enum Fault {
     ClockDrift,
     /// A node's wall clock jumps, its monotonic clock leaps ahead.
     ClockJump,
-    /// All controllers stand still for several sessions; the brokers on their nodes do not.
+    /// All controllers are paused for several sessions; the brokers on their nodes are not.
     StopControllers,
-    /// A broker reaches no controller, or none does; they reach one another.
+    /// One broker, or all, cannot reach the controllers. Brokers still reach each other.
     CutFromControllers,
     /// Two brokers reach one another, and neither the controllers nor the other brokers.
     Island,
-    /// A broker's heartbeats do not get through, or nobody's; the metadata does.
+    /// The heartbeats of one broker, or of all, are blocked. Metadata gets through.
     LoseHeartbeats,
-    /// A broker hears no news of the metadata, or none does; heartbeats get through.
+    /// Metadata updates to one broker, or to all, are blocked. Heartbeats get through.
     LoseMetadata,
 }
 
 impl Fault {
-    /// Those that part brokers from controllers.
+    /// The faults that separate brokers from controllers.
     pub const PARTINGS: &[Fault] =
         &[Fault::StopControllers, Fault::CutFromControllers, Fault::Island, Fault::LoseHeartbeats, Fault::LoseMetadata];
 
@@ -103,36 +102,36 @@ impl FromStr for Fault {
     }
 }
 
-/// What faults are made of.
+/// The scheduled steps of faults and of their repair.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum NemesisEvent {
     /// The next fault is due.
     Strike,
-    /// A node starts, if it is down in that life.
+    /// A node starts, if it is down and still has this `life`.
     Start { node: i32, life: u64 },
-    /// A stopped process goes on.
+    /// A paused process resumes.
     Resume(i32),
-    /// A way is open again.
+    /// Traffic from one machine to another is unblocked.
     Unblock(i32, i32),
-    /// A broker that was parted from others reaches them again.
+    /// The cuts of a broker are removed.
     Mend(i32),
-    /// Controllers that stood still go on.
+    /// Paused controllers resume.
     ControllersGoOn,
-    /// The network is as it was.
+    /// The network stops losing, delaying and repeating messages.
     NetworkWell,
     /// A disk syncs again.
     DiskWell(i32),
-    /// A node that wants to stop is looked at.
+    /// Checks whether a node that is shutting down may stop.
     Stopping { node: i32, life: u64, until_ms: u64 },
-    /// A machine that was not there before runs a broker.
+    /// A new machine starts a broker.
     Join,
     /// Some broker is unregistered.
     Unregister,
     /// The next node of a rolling restart.
     Roll { node: i32 },
-    /// A process whose disk failed is started anew.
+    /// A process whose disk failed is restarted.
     Replace { node: i32, life: u64 },
-    /// A process that was to die in a write and did not.
+    /// Kills a process that was meant to die in a write but is still running.
     KillNow { node: i32, life: u64 },
 }
 
@@ -242,7 +241,7 @@ impl World {
                 self.set_drift(node, ppm);
             }
             Fault::ClockJump => {
-                // Less than the hour that a client's timestamps may be off.
+                // Less than the hour by which a client's timestamps may be off.
                 let by_ms = self.fabric.between(0, 7_000_000) as i64 - 3_500_000;
                 let leap = if self.fabric.one_in(4) { self.fabric.millis(0, 3000) } else { Duration::ZERO };
                 self.move_clocks(node, by_ms, leap);

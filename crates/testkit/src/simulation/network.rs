@@ -8,28 +8,28 @@ use super::time::SimTime;
 
 /// How long a dial that nobody answers is waited for.
 const CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
-/// How long a silent peer is believed to be there.
+/// How long a peer may be silent before its connections break.
 const KEEP_ALIVE: Duration = Duration::from_millis(1200);
 /// A frame that cannot get through is tried again this often.
 const RETRANSMISSION: Duration = Duration::from_millis(40);
 
-/// Connections that keep the order of what they carry, and datagrams that do not.
+/// Connections, which deliver in order, and datagrams, which do not.
 #[derive(Debug, Default)]
 pub(super) struct Network {
-    /// Ways that nothing gets through, from one machine to another.
+    /// Blocked directions, from one machine to another.
     pub blocked: BTreeSet<(i32, i32)>,
     /// Cuts between processes on machines that reach each other.
     pub cuts: Cuts,
-    /// Who accepts connections, and in which of its lives.
+    /// The endpoints that accept connections, with the `life` of their process.
     pub listening: BTreeMap<Endpoint, u64>,
-    /// Machines without power: nobody refuses a dial for them.
+    /// Machines without power. A dial to them times out instead of being refused.
     pub dark: BTreeSet<i32>,
-    /// Machines whose process is stopped: the kernel accepts for it, but nobody answers.
+    /// Machines whose process is paused. The kernel accepts connections, but nothing answers.
     pub paused: BTreeSet<i32>,
     connections: BTreeMap<ConnectionId, Connection>,
-    /// One in so many datagrams is lost; none at 0.
+    /// One in this many datagrams is lost; 0 for none.
     pub lost_one_in: u32,
-    /// One in so many datagrams comes twice; none at 0.
+    /// One in this many datagrams is delivered twice; 0 for none.
     pub repeated_one_in: u32,
     /// The longest a message takes, in microseconds.
     pub delay_us_max: u64,
@@ -38,7 +38,7 @@ pub(super) struct Network {
 #[derive(Debug)]
 struct Connection {
     ends: [End; 2],
-    /// What the dialler sends, and what it is sent.
+    /// The direction from the dialler, and the one to it.
     ways: [Way; 2],
     stands: bool,
     dialled_at: SimTime,
@@ -74,7 +74,7 @@ impl Fabric {
         id
     }
 
-    /// A dial arrives where it was meant to.
+    /// Handles a dial that has arrived at its target.
     pub fn dialled(&mut self, id: ConnectionId) {
         let delay = self.delay();
         let now = self.now();
@@ -100,7 +100,8 @@ impl Fabric {
         self.after(wait, Event::End { at: from, life, connection: id, what });
     }
 
-    /// Sends a frame to the other end. On a connection that is gone nothing happens: the sender hears of it by itself.
+    /// Sends a frame to the other end. Does nothing on a closed connection; the sender gets a
+    /// separate event for that.
     pub fn send(&mut self, id: ConnectionId, from: Endpoint, frame: Frame) {
         let ready_at = self.now() + self.delay();
         let Some(connection) = self.network.connections.get_mut(&id) else { return };
@@ -117,7 +118,7 @@ impl Fabric {
         }
     }
 
-    /// A frame that is due arrives; what it means for the other end comes back.
+    /// Delivers a frame that is due. Returns the event for the receiving end.
     pub fn arrive(&mut self, id: ConnectionId, from_dialler: bool) -> Option<(Endpoint, u64, EndEvent)> {
         let now = self.now();
         let side = usize::from(!from_dialler);
@@ -126,7 +127,7 @@ impl Fabric {
         let way = &mut connection.ways[side];
         way.arrival_is_due = false;
         let (ready_at, frame) = way.frames.front()?;
-        // A stopped process reads nothing: what it is sent waits in its kernel.
+        // A paused process reads nothing, so its frames wait in the kernel.
         let held = is_blocked(&self.network.blocked, from, to)
             || self.network.paused.contains(&to.host())
             || self.network.cuts.stop_frame(from, to, frame);
@@ -163,7 +164,7 @@ impl Fabric {
         Some((to, life, EndEvent::Frame(frame)))
     }
 
-    /// One end closes; the other one hears of it after everything that was sent before.
+    /// Closes one end. The other end learns of it after all frames that were sent before.
     pub fn close(&mut self, id: ConnectionId, from: Endpoint) {
         self.send(id, from, Frame::Fin);
         if let Some(connection) = self.network.connections.get_mut(&id) {
@@ -176,7 +177,7 @@ impl Fabric {
         }
     }
 
-    /// The connection breaks: what is on its way is lost, and the ends hear of it at times of their own.
+    /// Breaks a connection. Frames in flight are lost, and the two ends notice at different times.
     pub fn break_connection(&mut self, id: ConnectionId) {
         let Some(connection) = self.network.connections.remove(&id) else { return };
         for end in connection.ends.into_iter().filter(|end| !end.closed) {
@@ -186,7 +187,8 @@ impl Fabric {
         }
     }
 
-    /// A process is gone. Its kernel tells its peers, unless it is gone as well.
+    /// Ends the connections of a process. Its peers are notified only if its kernel is still
+    /// running.
     pub fn process_ended(&mut self, host: i32, kernel_lives: bool) {
         self.network.listening.retain(|at, _| at.host() != host);
         let of_it = |(_, c): &(&ConnectionId, &Connection)| c.ends.iter().any(|end| end.at.host() == host);
@@ -194,7 +196,7 @@ impl Fabric {
         for id in ids {
             let Some(connection) = self.network.connections.get(&id) else { continue };
             if !connection.stands {
-                // A dial that is on its way to the process finds out what is there when it arrives.
+                // A dial to this process that is still in flight is decided when it arrives.
                 if connection.ends[0].at.host() == host {
                     self.network.connections.remove(&id);
                 }
@@ -218,7 +220,7 @@ impl Fabric {
         }
     }
 
-    /// Nothing gets from one machine to the other any more. Their connections break when they notice.
+    /// Blocks traffic from one machine to the other. Their connections break when they notice.
     pub fn block(&mut self, from: i32, to: i32) {
         if self.network.blocked.insert((from, to)) {
             let wait = KEEP_ALIVE + self.delay();
@@ -226,13 +228,13 @@ impl Fabric {
         }
     }
 
-    /// A process is stopped, and its peers may notice.
+    /// Marks a process as paused. Its peers may notice.
     pub fn paused(&mut self, host: i32) {
         self.network.paused.insert(host);
         self.after(KEEP_ALIVE, Event::KeepAlive(host, host));
     }
 
-    /// Looks whether two still hear of each other, and breaks their connections if not.
+    /// Breaks the connections between two machines if they no longer reach each other.
     pub fn keep_alive(&mut self, one: i32, other: i32) {
         let network = &self.network;
         let ids: Vec<ConnectionId> = if one == other {
@@ -252,12 +254,12 @@ impl Fabric {
         }
     }
 
-    /// All connections that stand, for whoever wants to break one.
+    /// All established connections.
     pub fn standing_connections(&self) -> Vec<ConnectionId> {
         self.network.connections.iter().filter(|(_, c)| c.stands).map(|(id, _)| *id).collect()
     }
 
-    /// Who is at a connection's other end.
+    /// The endpoint at the other end of a connection.
     pub fn peer(&self, id: ConnectionId, of: Endpoint) -> Option<Endpoint> {
         let connection = self.network.connections.get(&id)?;
         Some(connection.ends[1 - connection.side(of)].at)
@@ -266,7 +268,7 @@ impl Fabric {
     /// How long one message takes.
     pub fn delay(&mut self) -> Duration {
         let max = self.network.delay_us_max;
-        // Mostly short; now and then as long as it gets.
+        // Mostly short, now and then up to the maximum.
         let us = if self.one_in(12) { self.between(max / 4, max) } else { self.between(20, (max / 8).max(21)) };
         Duration::from_micros(us)
     }

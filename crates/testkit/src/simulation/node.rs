@@ -19,27 +19,28 @@ use super::world::World;
 pub(super) const SESSION_TIMEOUT: Duration = Duration::from_millis(1000);
 const LAG_TIME_MAX: Duration = Duration::from_millis(2500);
 const SYNC_US_MAX: u64 = 4000;
-/// A request to unregister a broker is given up after 2 s, and what was sent by then is decided soon after.
+/// A request to unregister a broker is given up after 2 s, and what was sent by then is decided
+/// soon after.
 const UNREGISTRATION_ARRIVES_WITHIN: Duration = Duration::from_secs(5);
 
-/// A machine: disks that outlive its processes, and what runs on it.
+/// A machine: its disks, which outlive its processes, and the running process.
 pub(super) struct Node {
     pub log_disk: MemoryFs,
     pub metadata_disk: MemoryFs,
     pub clock: Arc<NodeClock>,
-    /// Rises with every start and end of its process: what was meant for an earlier one is not for the present one.
+    /// Increases with every start and end of the process, so that events for an earlier process can
+    /// be dropped.
     pub life: u64,
     pub boot: u64,
     pub is_controller: bool,
     pub process: Option<Process>,
-    /// What came while the process was stopped.
+    /// Events that arrived while the process was paused.
     pub backlog: Option<Vec<Event>>,
-    /// What came for its controller while that stood still and the broker did not.
+    /// Events that arrived for the controller while it was paused and the broker was not.
     pub controller_backlog: Option<Vec<Event>>,
     pub stalled: bool,
 }
 
-/// What runs on a machine.
 pub(super) struct Process {
     pub broker: BrokerProcess,
     pub controller: Option<ControllerProcess>,
@@ -143,7 +144,7 @@ impl World {
         }
     }
 
-    /// A disk that fails while a process starts: it ends, and is started anew.
+    /// Schedules another start of a process whose disk failed during its start.
     fn failed_to_start(&mut self, id: i32) {
         self.fabric.trace.say(self.fabric.now(), || format!("node {id} cannot start"));
         if let Some(node) = self.nodes.get_mut(&id) {
@@ -156,7 +157,7 @@ impl World {
         self.later(wait, NemesisEvent::Start { node: id, life });
     }
 
-    /// The process is gone; what the kernel has it keeps.
+    /// Kills the process. The kernel keeps what was written.
     pub(super) fn kill(&mut self, id: i32) {
         if let Some(node) = self.nodes.get_mut(&id) {
             node.process = None;
@@ -177,7 +178,7 @@ impl World {
         self.fabric.trace.note(self.fabric.now(), "ended", &[id.into(), kernel_lives.into()]);
     }
 
-    /// The machine is without power until it starts.
+    /// Cuts the machine's power until its next start.
     pub(super) fn cut_power(&mut self, id: i32) {
         let Some(node) = self.nodes.get_mut(&id) else { return };
         node.process = None;
@@ -197,8 +198,11 @@ impl World {
         self.observer.lost_power(id);
     }
 
-    /// With `durability=written` as many as `min.insync.replicas` power cuts lose data, and may: one node can have them, for it
-    /// is 2 at least (see `Scenario::min_insync_least`). It must not be the last, either, after disks of the others failed.
+    /// Whether this node can lose power without a legitimate loss of acknowledged records.
+    ///
+    /// With `durability=written`, power cuts of `min.insync.replicas` nodes are allowed to lose
+    /// data. That setting is at least 2 (`Scenario::min_insync_least`), so one node may lose power,
+    /// unless disk failures have left it with the last copy.
     pub(super) fn may_cut_power(&mut self, id: i32) -> bool {
         let is_first = self.power_cuts.iter().all(|cut| *cut == id);
         self.forget_recovered_disks();
@@ -216,13 +220,15 @@ impl World {
         });
     }
 
-    /// Whether every partition of a node has another replica that may lead it. One on a failing disk may not: the controller takes
-    /// it out of the ISR, perhaps with a change that is not committed yet. With `durability=written` a broker that was unregistered,
-    /// or may be any moment, may not either: it is unknown whether it has had power since.
+    /// Whether every partition of a node has another replica that can lead.
+    ///
+    /// A replica on a failing disk does not count, because the controller may be removing it from
+    /// the ISR. With `durability=written`, neither does a broker that is or may soon be
+    /// unregistered, because the controller cannot know whether it has lost power since.
     fn others_may_lead(&self, id: i32) -> bool {
         let me = raftsman_types::BrokerId(id);
         let image = self.observer.image();
-        // The request names the broker alone: on its way it may meet the next registration.
+        // The request has no broker epoch, so a late one may end the broker's next registration.
         let has_arrived = |at: &SimTime| self.fabric.now() - *at > UNREGISTRATION_ARRIVES_WITHIN;
         let stays = |member: &raftsman_types::BrokerId, epoch| {
             let asked = self.unregistering.get(&member.0);
@@ -239,8 +245,8 @@ impl World {
             .all(|state| !state.has_replica(me) || state.isr.iter().chain(&state.elr).any(may_lead))
     }
 
-    /// Whether every partition has somebody else who may lead, whose disk is not wiped either: losing all of them loses
-    /// data, and may.
+    /// Whether every partition has another candidate for leader whose disk is not wiped. Losing all
+    /// candidates is allowed to lose data.
     pub(super) fn may_wipe(&mut self, id: i32) -> bool {
         self.forget_recovered_disks();
         let image = self.observer.image();
@@ -252,7 +258,7 @@ impl World {
         self.others_may_lead(id)
     }
 
-    /// The broker's log directory is empty when it starts again.
+    /// Empties the broker's log directory for its next start.
     pub(super) fn wipe(&mut self, id: i32) {
         self.kill(id);
         self.wiped.insert(id);
@@ -289,8 +295,8 @@ impl World {
         }
     }
 
-    /// With `durability=written` no disk may fail and no broker be unregistered while what it has is all there is: until
-    /// whoever lost power has everything again.
+    /// Whether a disk may fail or a broker be unregistered. With `durability=written` that has to
+    /// wait until a node that lost power has caught up, because the others hold the only copies.
     pub(super) fn may_lose_replicas(&self, id: i32) -> bool {
         let image = self.observer.image();
         let is_whole = |cut: &i32| has_recovered(self.nodes.get(cut), raftsman_types::BrokerId(*cut), &image);
@@ -320,13 +326,14 @@ impl World {
         }
     }
 
-    /// Asks a process to stop in order, and lets it once the controller does or its patience ends.
+    /// Asks a process to stop cleanly, and stops it once the controller agrees or `until_ms` has
+    /// passed.
     pub(super) fn stop_when_allowed(&mut self, id: i32, life: u64, until_ms: u64) {
         let overdue = self.fabric.now().0 / 1000 >= until_ms;
         let again = NemesisEvent::Stopping { node: id, life, until_ms };
         let Some(node) = self.nodes.get_mut(&id).filter(|node| node.life == life) else { return };
         if node.backlog.is_some() {
-            // A stopped process hears of it when it goes on.
+            // A paused process is asked once it resumes.
             return self.later(Duration::from_millis(50), again);
         }
         let Some(process) = &mut node.process else { return };
@@ -350,8 +357,9 @@ impl World {
     }
 }
 
-/// Whether a broker runs with a directory that the cluster knows of, and has all replicas in it again. The image may be
-/// older than what befell the broker, but not than the registration it runs under.
+/// Whether a broker runs with a directory that the cluster knows, and has all its replicas again.
+/// The image must have the broker's current registration; an older one could be from before the
+/// fault.
 fn has_recovered(node: Option<&Node>, id: raftsman_types::BrokerId, image: &raftsman_metadata::MetadataImage) -> bool {
     let Some(process) = node.and_then(|node| node.process.as_ref()) else { return false };
     let directories = process.broker.directories();

@@ -1,4 +1,5 @@
-//! Faults between brokers and controllers: who may lead when nobody says so?
+//! Faults that separate brokers from controllers. They test when a leader may serve without a
+//! controller.
 
 use std::time::Duration;
 
@@ -8,7 +9,7 @@ use super::nemesis::{Fault, NemesisEvent};
 use super::world::World;
 
 impl World {
-    /// Parts a broker, or all of them, from the controllers in one way or another.
+    /// Separates one broker, or all, from the controllers in the way that `fault` names.
     pub(super) fn part(&mut self, fault: Fault, node: i32, other: i32) {
         let all: Vec<i32> = self.nodes.keys().copied().collect();
         let wait = self.fabric.millis(500, 6000);
@@ -41,14 +42,14 @@ impl World {
         }
     }
 
-    /// All controllers stand still; the brokers on their nodes go on.
+    /// Pauses all controllers. The brokers on their nodes keep running.
     pub(super) fn stop_controllers(&mut self) {
         for node in self.nodes.values_mut().filter(|node| node.is_controller && node.process.is_some()) {
             node.controller_backlog.get_or_insert_default();
         }
     }
 
-    /// They go on, with all that they were sent meanwhile.
+    /// Resumes the controllers, and delivers the events that arrived meanwhile.
     pub(super) fn resume_controllers(&mut self) {
         let backlogs = self.nodes.values_mut().filter_map(|node| node.controller_backlog.take());
         for event in backlogs.flatten().collect::<Vec<Event>>() {
@@ -56,7 +57,7 @@ impl World {
         }
     }
 
-    /// Sets an event aside if it is for a controller that stands still.
+    /// Holds an event back if it is for a paused controller. Returns it otherwise.
     pub(super) fn set_aside_for_controller(&mut self, node: i32, event: Event) -> Option<Event> {
         let Some(backlog) = self.nodes.get_mut(&node).and_then(|node| node.controller_backlog.as_mut()) else {
             return Some(event);

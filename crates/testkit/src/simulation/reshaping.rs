@@ -6,7 +6,7 @@ use super::nemesis::NemesisEvent;
 use super::world::World;
 
 impl World {
-    /// Begins what changes the cluster, if the scenario has it.
+    /// Schedules the joining and unregistering of brokers, if the scenario has them.
     pub(super) fn reshape_later(&mut self) {
         if self.scenario.reshapes {
             let wait = self.fabric.millis(1000, 4000);
@@ -16,7 +16,7 @@ impl World {
         }
     }
 
-    /// A machine with empty disks joins: topics that are made from now on may have replicas there.
+    /// Adds a broker with empty disks. Topics that are created from now on may have replicas there.
     pub(super) fn join_new_broker(&mut self) {
         let node = self.scenario.brokers + 1;
         if !self.calm && !self.nodes.contains_key(&node) {
@@ -25,8 +25,8 @@ impl World {
         }
     }
 
-    /// A broker is unregistered, while it runs or after it was killed. What it holds stays its own: it registers anew, sooner or
-    /// later, as a broker that nobody has heard of.
+    /// Unregisters a broker, while it runs or after it was killed. It keeps its replicas, and
+    /// registers again later as a broker that the cluster does not know.
     pub(super) fn unregister_some_broker(&mut self) {
         if self.calm {
             return;

@@ -1,4 +1,4 @@
-//! When a run is over: everything runs, is replicated, read and ended.
+//! Decides when a run is over: every node runs, and all records are replicated, read and finished.
 
 use raftsman_metadata::{MetadataImage, PartitionImage};
 use raftsman_types::{BrokerId, Offset, TopicIdPartition};
@@ -8,7 +8,7 @@ use super::node::Node;
 use super::world::World;
 
 impl World {
-    /// What is not at rest yet.
+    /// Describes something that has not settled yet, if there is anything.
     pub(super) fn restlessness(&self) -> Option<String> {
         let image = self.observer.image();
         for (id, node) in &self.nodes {
@@ -38,7 +38,8 @@ impl World {
             return Some(format!("client {id} waits: {}", client.describe()));
         }
         if any_dead {
-            // Nobody may lead it, and nobody will: groups, readers and transactions wait for it in vain.
+            // A partition can never have a leader again, so groups, readers and transactions cannot
+            // finish.
             return None;
         }
         let groups = self.history.groups.restlessness(&self.observer);
@@ -87,8 +88,8 @@ impl World {
         self.nodes.iter().map(|(id, node)| format!("\n  broker {id}: {:?}", inspect(node))).collect()
     }
 
-    /// Whether faults may have taken every replica that could lead. A broker with a failed disk leaves ISR and ELR, but the last
-    /// leader comes back; an emptied disk makes the last leader forgotten, too.
+    /// Whether faults may have removed every replica that could lead. After disk failures alone the
+    /// last known leader comes back, but a wiped disk makes the controller forget that leader, too.
     fn may_be_dead(&self) -> bool {
         self.scenario.faults.contains(&Fault::Wipe)
     }

@@ -7,32 +7,28 @@ use rand::{RngExt, SeedableRng};
 
 use super::nemesis::Fault;
 
-/// One course of a simulation: everything else follows from these values.
+/// The parameters that determine a run.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Scenario {
-    /// What the generators start from.
     pub seed: u64,
-    /// How many brokers there are.
     pub brokers: i32,
     /// How many of the nodes are controllers, too.
     pub controllers: i32,
-    /// How many topics are made in the beginning.
+    /// The number of topics that are created at the start.
     pub topics: usize,
-    /// Partitions of each of them.
+    /// The number of partitions of each topic.
     pub partitions: i32,
-    /// Clients that produce.
     pub producers: usize,
-    /// Clients that read.
     pub consumers: usize,
-    /// Consumer groups, each of a topic of its own.
+    /// Consumer groups, each with its own topic.
     pub groups: usize,
-    /// Members of each of them.
+    /// The number of members of each group.
     pub members: usize,
     /// Clients with transactional ids.
     pub transactional: usize,
-    /// Clients that copy what those write, with one group.
+    /// Clients that copy the transactional clients' records. They share one group.
     pub copiers: usize,
-    /// Share groups, each of a topic of its own.
+    /// Share groups, each with its own topic.
     pub share_groups: usize,
     /// Whether a broker joins, and brokers are unregistered.
     pub reshapes: bool,
@@ -42,39 +38,40 @@ pub struct Scenario {
     pub moves: bool,
     /// Whether brokers have two log directories and move replicas between them.
     pub directories: bool,
-    /// Whether logs are compacted, retention is busy and records are deleted.
+    /// Whether compaction and retention run often, and DeleteRecords is sent.
     pub living: bool,
-    /// Whether replication is throttled, now this replica's, now that one's.
+    /// Whether changing sets of replicas are throttled.
     pub throttles: bool,
-    /// Whether unclean elections are allowed. Acknowledged records may be lost then, so nothing is checked but who leads.
+    /// Whether unclean elections are allowed. They may lose acknowledged records, so only the rule
+    /// of one leader is checked.
     pub unclean: bool,
-    /// Whether the controllers stand still once all is well, and records have to be taken all the same.
+    /// Whether the run ends with a controller outage, during which leaders must still accept
+    /// records.
     pub outlives_controllers: bool,
-    /// `durability` of the topics: `written` or else `flushed`.
+    /// Whether topics have `durability=written` instead of `flushed`.
     pub written: bool,
-    /// For how long faults happen.
+    /// The length of the phase with faults.
     pub stormy: Duration,
     /// The pause between two faults, on average.
     pub fault_interval: Duration,
-    /// Which faults happen.
     pub faults: Vec<Fault>,
     /// How many faults at most.
     pub faults_max: u32,
 }
 
 impl Scenario {
-    /// What a seed stands for.
     pub fn from_seed(seed: u64) -> Scenario {
         let mut rng = StdRng::seed_from_u64(seed ^ 0x5eed_0000_0000_0001);
         let controllers = if rng.random_range(0..6) == 0 { 1 } else { 3 };
         let written = rng.random_range(0..4) == 0;
-        // Each run has some of the faults: those that have all of them find what needs many of one kind too rarely.
+        // Each run has only some kinds of faults. With all kinds in every run, bugs that need many
+        // faults of one kind would rarely show.
         let share = rng.random_range(2..10);
         let mut faults: Vec<Fault> = Fault::ALL.iter().copied().filter(|_| rng.random_range(0..10) < share).collect();
         if written {
             faults.retain(|fault| !matches!(fault, Fault::PowerCutAll));
         }
-        // From numbers of their own: what came later changes nothing of what a seed stood for before.
+        // Separate generators, so that these choices do not change the other values of a seed.
         let mut later = StdRng::seed_from_u64(seed ^ 0x5eed_0000_0000_0002);
         let mut latest = StdRng::seed_from_u64(seed ^ 0x5eed_0000_0000_0003);
         let mut newest = StdRng::seed_from_u64(seed ^ 0x5eed_0000_0000_0004);
@@ -120,8 +117,8 @@ impl Scenario {
 }
 
 impl Scenario {
-    /// The least `min.insync.replicas` of any topic. What is only written is lost with the power, so of `n` replicas that have to
-    /// be in sync `n - 1` may lose theirs: with 1 a single power cut loses data, and may.
+    /// The lowest `min.insync.replicas` of any topic. With `durability=written` and a value of `n`,
+    /// `n - 1` replicas may lose power without a loss; with 1 a single power cut could lose data.
     pub(super) fn min_insync_least(&self) -> i32 {
         if self.written && self.faults.contains(&Fault::PowerCut) { 2 } else { 1 }
     }
@@ -166,7 +163,7 @@ impl fmt::Display for Scenario {
 impl FromStr for Scenario {
     type Err = String;
 
-    /// Reads what `Display` wrote: the seed's own scenario where a key is not given.
+    /// Parses what `Display` writes. A missing key gets the value that the seed gives it.
     fn from_str(text: &str) -> Result<Scenario, String> {
         fn parse<T: FromStr>(key: &str, value: &str) -> Result<T, String> {
             value.parse().map_err(|_| format!("{key}={value} is no value for it"))
@@ -215,7 +212,7 @@ impl FromStr for Scenario {
 mod tests {
     use super::*;
 
-    /// What a failing seed prints is what replays it.
+    /// A failing seed prints its scenario, and that text must replay it.
     #[test]
     fn a_scenario_is_read_as_it_was_written() {
         for seed in 0..500 {

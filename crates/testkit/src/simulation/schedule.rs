@@ -3,7 +3,7 @@ use std::collections::BinaryHeap;
 
 use super::time::SimTime;
 
-/// Things to come, in the order of their times; those of one time in the order they were put in.
+/// Future events, ordered by time. Events of the same time keep the order in which they were added.
 #[derive(Debug)]
 pub(super) struct Schedule<T> {
     heap: BinaryHeap<Entry<T>>,
@@ -14,7 +14,7 @@ pub(super) struct Schedule<T> {
 struct Entry<T> {
     at: SimTime,
     number: u64,
-    /// Boxed: what is moved about in the heap is small.
+    /// Boxed, so that the heap moves small entries.
     what: Box<T>,
 }
 
@@ -33,7 +33,7 @@ impl<T> PartialOrd for Entry<T> {
 }
 
 impl<T> Ord for Entry<T> {
-    /// Turned round: the heap's greatest is the earliest.
+    /// Reversed, so that the max-heap yields the earliest entry.
     fn cmp(&self, other: &Entry<T>) -> Ordering {
         (other.at, other.number).cmp(&(self.at, self.number))
     }

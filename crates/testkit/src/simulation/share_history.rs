@@ -10,26 +10,26 @@ use super::invariants::{Checked, Observer, Violation};
 /// How often a record is delivered to a share group before it is given up.
 pub(super) const DELIVERIES_MAX: i16 = 4;
 
-/// One leader's machine for a share group and a partition.
+/// Identifies one leader's state machine for a share group and a partition.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Origin {
     pub group: Str,
     pub at: TopicIdPartition,
     pub epoch: LeaderEpoch,
-    /// No other machine has it.
+    /// Unique in the run.
     pub number: u64,
 }
 
-/// What a leader has done with records for a member of a share group. Times are those of the leader's clock.
+/// A leader's action for a member of a share group. Times are by the leader's clock.
 #[derive(Debug)]
 pub(super) enum ShareNews {
-    /// The member has them until then.
+    /// The member holds the records until `until`.
     Acquired { by: Origin, member: Str, records: Vec<Acquired>, now: MonotonicTime, until: MonotonicTime },
-    /// What the member said counts. It has the records that it renewed until then.
+    /// The member's acknowledgements were applied. It holds renewed records until `until`.
     Said { by: Origin, member: Str, batches: Vec<AcknowledgedBatch>, until: MonotonicTime },
-    /// The member was told that this is stored.
+    /// The member was told that its acknowledgements are stored.
     Told { by: Origin, batches: Vec<AcknowledgedBatch> },
-    /// The member has no records any more.
+    /// All of the member's records were released.
     Released { by: Origin, member: Str },
 }
 
@@ -37,7 +37,7 @@ pub(super) enum ShareNews {
 #[derive(Debug, Default)]
 pub(super) struct ShareHistory {
     topics: BTreeMap<Str, Arc<str>>,
-    /// Who has which records, as each machine decided, and until when.
+    /// For each state machine, the member that holds each record, and until when.
     held: BTreeMap<u64, BTreeMap<Offset, (Str, MonotonicTime)>>,
     records: BTreeMap<(Str, TopicIdPartition), BTreeMap<Offset, Fate>>,
 }
@@ -49,11 +49,11 @@ struct Fate {
     delivered_in: Option<LeaderEpoch>,
     /// Whether a member has accepted or rejected it, perhaps without getting an answer.
     is_decided: bool,
-    /// The epoch of the first leader that told a member that this is stored.
+    /// The epoch of the first leader that told a member that the record is finished.
     finished_in: Option<LeaderEpoch>,
 }
 
-/// Each record of a batch, and what was said of it.
+/// Each offset of a batch with its acknowledgement.
 fn each(batch: &AcknowledgedBatch) -> impl Iterator<Item = (Offset, Acknowledgement)> {
     let of = |n: usize| batch.kinds.get(n).or(batch.kinds.first()).copied().unwrap_or(Acknowledgement::Gap);
     (batch.first..=batch.last).enumerate().map(move |(n, offset)| (offset, of(n)))
@@ -68,10 +68,10 @@ impl ShareHistory {
         self.topics.insert(group, topic);
     }
 
-    /// A leader has done something.
+    /// Records and checks a leader's action.
     ///
     /// # Errors
-    /// It gave away a record that another member has, or that is finished.
+    /// The leader delivered a record that another member holds, or that is finished.
     pub fn happened(&mut self, news: ShareNews) -> Checked {
         match news {
             ShareNews::Acquired { by, member, records, now, until } => {
@@ -129,7 +129,8 @@ impl ShareHistory {
         Ok(())
     }
 
-    /// Later leaders know of it. Earlier ones may go on for a while, and their members are refused.
+    /// Marks a record as finished. Later leaders must not deliver it. Earlier ones may for a while,
+    /// but their members' acknowledgements are refused.
     fn finished(&mut self, by: &Origin, offset: Offset) -> Checked {
         let fate = self.records.entry((by.group.clone(), by.at)).or_default().entry(offset).or_default();
         fate.finished_in = Some(fate.finished_in.map_or(by.epoch, |epoch| epoch.min(by.epoch)));
@@ -139,7 +140,7 @@ impl ShareHistory {
         Ok(())
     }
 
-    /// A partition that a group has not finished, if there is one.
+    /// Describes a partition that a group has not finished, if there is one.
     pub fn restlessness(&self, observer: &Observer) -> Option<String> {
         self.partitions(observer).into_iter().find_map(|(group, at)| {
             let (start, end) =
@@ -157,7 +158,7 @@ impl ShareHistory {
         partitions.collect()
     }
 
-    /// Every record was accepted, rejected, or delivered as often as may be.
+    /// Checks that every record was accepted, rejected, or delivered as often as the limit allows.
     pub fn judge(&self, observer: &Observer) -> Checked {
         for (group, at) in self.partitions(observer) {
             let fates = self.records.get(&(group.clone(), at));

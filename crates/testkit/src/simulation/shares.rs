@@ -1,4 +1,4 @@
-//! What a run with share groups has besides: their topics and their clients.
+//! The topics and clients of a run with share groups.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,7 +16,7 @@ use super::world::World;
 const MEMBERS_MAX: u64 = 3;
 
 impl World {
-    /// One topic for each share group, and the one that keeps what they do; nothing if there are none.
+    /// One topic for each share group, and the share coordinator's. Empty without share groups.
     pub(super) fn topics_of_share_groups(&mut self) -> Vec<TopicPlan> {
         let groups = self.scenario.share_groups;
         if groups == 0 {
@@ -32,7 +32,8 @@ impl World {
         topics
     }
 
-    /// Adds the members of the share groups, and a producer for each group's topic. The last client's id.
+    /// Adds the members of the share groups, and a producer for each group's topic. Returns the
+    /// last client's id.
     pub(super) fn add_share_groups(&mut self, mut next: i32, topics: &[TopicPlan]) -> i32 {
         for n in 0..self.scenario.share_groups {
             let topic = &topics[n..=n];

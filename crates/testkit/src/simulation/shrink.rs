@@ -2,8 +2,8 @@ use std::time::Duration;
 
 use super::{Scenario, run};
 
-/// A smaller scenario that breaks the same rule, found by leaving things out one at a time; the same one if there is none.
-/// Runs at most `runs` scenarios.
+/// Finds a smaller scenario that breaks the same rule, by leaving things out one at a time. Returns
+/// the same scenario if there is none. Runs at most `runs` scenarios.
 pub fn shrink(scenario: &Scenario, runs: u32) -> Scenario {
     shrink_by(scenario, runs, |candidate| run(candidate, false).violation.map(|violation| violation.rule))
 }
@@ -35,7 +35,7 @@ fn shrink_by(
     }
 }
 
-/// Everything that is one thing less, the largest savings first.
+/// All scenarios that are one step smaller, the largest reductions first.
 fn candidates(scenario: &Scenario) -> Vec<Scenario> {
     let mut candidates = Vec::new();
     let mut less = |change: &dyn Fn(&mut Scenario)| {
@@ -79,7 +79,8 @@ mod tests {
     use super::*;
     use crate::simulation::Fault;
 
-    /// Breaks a rule where two producers meet a kill, and another one where a disk is wiped in front of five brokers.
+    /// A stand-in for a run. Wiped disks with five brokers break one rule, and kills with two
+    /// producers another.
     fn broken_by(scenario: &Scenario) -> Option<&'static str> {
         let has = |fault| scenario.faults.contains(&fault);
         match () {

@@ -6,7 +6,8 @@ use std::time::Duration;
 use raftsman_replica::Clock;
 use raftsman_types::{MonotonicTime, WallTime};
 
-/// A moment of the simulation, in microseconds since it began. No process can see it: each has a clock of its own.
+/// Microseconds since the start of the simulation. Processes do not see this time; each has its own
+/// clock.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct SimTime(pub u64);
 
@@ -48,7 +49,7 @@ const PPM: i64 = 1_000_000;
 #[derive(Debug)]
 pub(super) struct NodeClock {
     present: Present,
-    /// Parts per million the monotonic clock is fast.
+    /// How much faster the monotonic clock runs, in parts per million.
     drift_ppm: AtomicI64,
     /// When the drift was set, and what the monotonic clock showed then, in microseconds.
     since: AtomicU64,
@@ -72,7 +73,7 @@ impl NodeClock {
         self.shown.load(Ordering::Relaxed) + passed + passed * self.drift_ppm.load(Ordering::Relaxed) / PPM
     }
 
-    /// From now on the monotonic clock is so much fast.
+    /// Makes the monotonic clock run fast by `ppm` from now on.
     pub fn set_drift(&self, ppm: i64) {
         let shown = self.shown_us();
         self.shown.store(shown, Ordering::Relaxed);
@@ -85,7 +86,7 @@ impl NodeClock {
         self.shown.fetch_add(by.as_micros() as i64, Ordering::Relaxed);
     }
 
-    /// The wall clock is set, so far from the true time.
+    /// Sets the wall clock's offset from the true time.
     pub fn set_wall(&self, offset_ms: i64) {
         self.wall_offset_ms.store(offset_ms, Ordering::Relaxed);
     }

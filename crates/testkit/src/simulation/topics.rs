@@ -2,7 +2,7 @@ use std::sync::Arc;
 
 use super::fabric::Fabric;
 
-/// A topic that clients make, once more each time it was deleted.
+/// A topic that clients create, and create again after each deletion.
 #[derive(Debug, Clone)]
 pub(super) struct TopicPlan {
     pub name: Arc<str>,
@@ -14,28 +14,28 @@ pub(super) struct TopicPlan {
     pub settings: Vec<(Arc<str>, Arc<str>)>,
 }
 
-/// What a topic keeps of its records.
+/// Which records a topic keeps.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Keeping {
-    /// All but those that DeleteRecords takes.
+    /// All but those that DeleteRecords removes.
     All,
-    /// The newest ones: retention takes the others.
+    /// The newest ones; retention removes the others.
     Newest,
     /// The newest of each key: it is compacted.
     Keys,
 }
 
 impl TopicPlan {
-    /// A topic in large segments, which nothing takes records from.
+    /// A topic with large segments that keeps all records.
     pub fn new(name: impl Into<Arc<str>>, partitions: i32, min_insync: i32) -> TopicPlan {
         let settings = vec![("segment.bytes".into(), "1048576".into())];
         TopicPlan { name: name.into(), partitions, min_insync, keeping: Keeping::All, settings }
     }
 
-    /// The topic in small segments, of which so much is kept.
+    /// Gives the topic small segments, and the settings for `keeping`.
     pub fn living(mut self, keeping: Keeping, fabric: &mut Fabric) -> TopicPlan {
         self.keeping = keeping;
-        // A few entries in the index, and the segment is full.
+        // A segment is full after a few index entries.
         self.set("index.interval.bytes", fabric.between(100, 500));
         self.set("segment.index.bytes", 48);
         self.set("file.delete.delay.ms", fabric.between(0, 1500));

@@ -3,7 +3,7 @@ use std::hash::Hasher;
 
 use super::time::SimTime;
 
-/// What happened, as a number that no other course of events has, and as text where somebody wants to read it.
+/// The events of a run as a hash, and optionally as printed text.
 #[derive(Debug, Clone)]
 pub(super) struct Trace {
     hash: Fnv,
@@ -11,7 +11,8 @@ pub(super) struct Trace {
     shows: bool,
 }
 
-/// FNV-1a: the same on every machine and in every release, which the standard library's does not promise.
+/// FNV-1a. Unlike the standard library's hasher, it is the same on every machine and in every
+/// release.
 #[derive(Debug, Clone)]
 struct Fnv(u64);
 
@@ -33,7 +34,8 @@ impl Trace {
         Trace { hash: Fnv(0xcbf2_9ce4_8422_2325), events: 0, shows }
     }
 
-    /// Notes that something happened at a moment: `what` names it, `details` makes it one of its kind.
+    /// Adds an event to the hash. `what` names its kind, and `details` distinguishes it from
+    /// others.
     pub fn note(&mut self, now: SimTime, what: &str, details: &[i64]) {
         self.events += 1;
         self.hash.write_u64(now.0);
@@ -43,12 +45,12 @@ impl Trace {
         }
     }
 
-    /// Takes bytes into the number.
+    /// Adds bytes to the hash.
     pub fn bytes(&mut self, bytes: &[u8]) {
         self.hash.write(bytes);
     }
 
-    /// Prints a line for people. Not part of the number.
+    /// Prints a line if the trace is shown. The line is not part of the hash.
     pub fn say(&self, now: SimTime, line: impl FnOnce() -> String) {
         if self.shows {
             println!("{:>12.6} {}", now.0 as f64 / 1e6, line());

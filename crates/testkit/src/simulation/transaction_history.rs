@@ -8,22 +8,22 @@ use raftsman_types::{Offset, TopicIdPartition};
 use super::history::parse;
 use super::invariants::{Checked, Observer, Violation};
 
-/// What became of a transaction, as far as its client knows.
+/// A transaction's outcome, as its client knows it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum TransactionOutcome {
     /// Its commit was acknowledged.
     Committed,
-    /// Nobody asked to commit it.
+    /// The client never asked to commit it.
     Aborted,
     /// A commit was asked for, and never answered.
     Unknown,
 }
 
-/// What clients with transactional ids sent and were told.
+/// What transactional clients have sent and had acknowledged.
 #[derive(Debug, Default)]
 pub(super) struct TransactionHistory {
     topics: BTreeSet<Arc<str>>,
-    /// The topic that is copied, that of the copies, and the group that keeps how far.
+    /// The source topic, the topic of the copies, and the group that stores the read offsets.
     copies: Option<(Arc<str>, Arc<str>, Str)>,
     /// By client and number.
     transactions: BTreeMap<(i32, u64), Transaction>,
@@ -36,12 +36,12 @@ struct Transaction {
 }
 
 impl TransactionHistory {
-    /// Only clients with transactional ids write to this topic.
+    /// Registers a topic that only transactional clients write to.
     pub fn topic(&mut self, name: Arc<str>) {
         self.topics.insert(name);
     }
 
-    /// Everything in one topic is copied to another one, exactly once.
+    /// Registers that `source` has to be copied to `copies` exactly once.
     pub fn copies(&mut self, source: Arc<str>, copies: Arc<str>, group: Str) {
         self.topics.insert(Arc::clone(&copies));
         self.copies = Some((source, copies, group));
@@ -59,7 +59,7 @@ impl TransactionHistory {
         self.transactions.entry((client, number)).or_default().values.insert((at, value));
     }
 
-    /// What a client was told first stands.
+    /// Records a transaction's outcome. Only the first call counts.
     pub fn ended(&mut self, client: i32, number: u64, outcome: TransactionOutcome) {
         self.transactions.entry((client, number)).or_default().outcome.get_or_insert(outcome);
     }
@@ -70,8 +70,8 @@ impl TransactionHistory {
         committed.map(|transaction| transaction.values.len() as u64).sum()
     }
 
-    /// Holds what clients were told against the markers: nothing committed is lost, doubled or half visible, nothing aborted is
-    /// visible.
+    /// Compares the clients' outcomes with the markers: no committed record is lost or duplicated,
+    /// no transaction is partly visible, and no aborted one is visible.
     pub fn judge(&self, observer: &Observer) -> Checked {
         let mut ends: BTreeMap<(TopicIdPartition, i32, u64), TransactionEnd> = BTreeMap::new();
         let partitions = self.partitions(observer);
@@ -112,7 +112,7 @@ impl TransactionHistory {
         self.judge_copies(observer)
     }
 
-    /// Whatever the group has stored as read was copied once.
+    /// Checks that every record below the group's committed offsets was copied once.
     fn judge_copies(&self, observer: &Observer) -> Checked {
         let Some((source, copies, group)) = &self.copies else { return Ok(()) };
         let Some(image) = observer.newest_image() else { return Ok(()) };

@@ -1,4 +1,4 @@
-//! What a run with transactions has besides: their topics, their clients, and the end of all of them.
+//! The topics and clients of a run with transactions.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,14 +13,14 @@ use super::world::World;
 
 /// The topic that clients with transactional ids write to.
 const TOPIC: &str = "transactions";
-/// The topic that it is copied to, and the group that keeps how far.
+/// The topic of the copies, and the group that stores the read offsets.
 const COPIES: &str = "copies";
 const GROUP: &str = "copiers";
-/// In ListOffsets it stands for the end of the log.
+/// The timestamp that asks ListOffsets for the log end.
 const LATEST: i64 = -1;
 
 impl World {
-    /// Nothing if there are no transactions.
+    /// Empty if the scenario has no transactions.
     pub(super) fn topics_of_transactions(&mut self) -> Vec<TopicPlan> {
         if self.scenario.transactional == 0 {
             return Vec::new();
@@ -36,7 +36,8 @@ impl World {
         topics
     }
 
-    /// Adds clients with transactional ids, and one that reads what they commit. The last client's id.
+    /// Adds the transactional clients, and a consumer of what they commit. Returns the last
+    /// client's id.
     pub(super) fn add_transactional(&mut self, mut next: i32) -> i32 {
         if self.scenario.transactional == 0 {
             return next;
@@ -73,7 +74,8 @@ impl World {
         next
     }
 
-    /// Clients with one transactional id and one group: one of them copies, the others take over.
+    /// Adds clients that share one transactional id and one group. One of them copies, and the
+    /// others take over.
     fn add_copiers(&mut self, mut next: i32, source: &Arc<str>) -> i32 {
         self.history.transactions.copies(Arc::clone(source), COPIES.into(), GROUP.into());
         let bumps_epoch = !self.fabric.one_in(3);
@@ -94,7 +96,7 @@ impl World {
         next
     }
 
-    /// A transaction that has not ended everywhere, if there is one.
+    /// Describes a transaction that has not ended everywhere, if there is one.
     pub(super) fn open_transaction(&self) -> Option<String> {
         let open = self.observer.coordinators.restlessness().or_else(|| self.observer.transactions.restlessness());
         open.or_else(|| {

@@ -18,9 +18,9 @@ use super::time::SimTime;
 use super::topics::{Keeping, TopicPlan};
 use super::trace::Trace;
 
-/// How long everything has to come to rest after the last fault.
+/// How long the cluster may take to settle after the last fault.
 const CALM_MAX: Duration = Duration::from_secs(60);
-/// Between two looks at whether everything is at rest.
+/// The interval between checks of whether it has settled.
 const REST_CHECK: Duration = Duration::from_millis(250);
 
 /// A cluster, its clients, and what happens to them.
@@ -31,17 +31,18 @@ pub(super) struct World {
     pub clients: BTreeMap<i32, Client>,
     pub observer: Observer,
     pub history: History,
-    /// Faults are over.
+    /// Whether the faults are over.
     pub calm: bool,
     pub last_act: LastAct,
     pub faults_struck: u32,
     /// Nodes that lost power so far.
     pub power_cuts: BTreeSet<i32>,
-    /// The registrations that somebody asked the controllers to end.
+    /// The registrations that the controllers were asked to end, with the time of the request.
     pub unregistering: BTreeMap<i32, (raftsman_types::BrokerEpoch, SimTime)>,
-    /// Nodes whose log disk fails, or will, in the given life, as long as it is not known that all is well since.
+    /// Nodes whose log disk fails or is about to, with the `life` of their process. An entry stays
+    /// until the node has recovered.
     pub failing_disks: BTreeMap<i32, u64>,
-    /// Nodes whose log directory was emptied and not filled again, as far as was looked.
+    /// Nodes whose log directory was wiped, and that had not recovered at the last check.
     pub wiped: BTreeSet<i32>,
 }
 
@@ -119,7 +120,7 @@ impl World {
         }
     }
 
-    /// The offsets topic and one topic for each group; nothing if there are no groups.
+    /// The offsets topic and one topic for each group. Empty without groups.
     fn topics_of_groups(&mut self) -> Vec<TopicPlan> {
         let groups = self.scenario.groups as i32;
         if groups == 0 && self.scenario.copiers == 0 {
@@ -142,7 +143,8 @@ impl World {
         self.clients.insert(client, Client::Producer(Producer::new(setup)));
     }
 
-    /// Adds the members of the groups, and a producer for each group's topic. The last client's id.
+    /// Adds the members of the groups, and a producer for each group's topic. Returns the last
+    /// client's id.
     fn add_groups(&mut self, mut next: i32, topics: &[TopicPlan]) -> i32 {
         for n in 0..self.scenario.groups {
             let topic = &topics[n..=n];
@@ -200,7 +202,7 @@ impl World {
         }
     }
 
-    /// Runs until faults are over and everything has come to rest.
+    /// Runs until the faults are over and the cluster has settled.
     ///
     /// # Errors
     /// The first rule that is broken.
@@ -229,12 +231,13 @@ impl World {
         Err(Violation::new("liveness: everything comes to rest", "nothing is left to happen"))
     }
 
-    /// Where unclean elections are allowed only this holds: who was replaced stops.
+    /// With unclean elections, ignores every violation but that of a replaced leader that goes on
+    /// serving.
     fn excuse(&self, violation: Violation) -> Checked {
         if self.scenario.unclean && violation.rule != ONE_LEADER { Ok(()) } else { Err(violation) }
     }
 
-    /// Faults are over: what is broken is mended.
+    /// Ends the phase with faults, and repairs everything.
     fn calm_down(&mut self) {
         self.calm = true;
         self.fabric.trace.say(self.fabric.now(), || "calm".to_owned());
@@ -250,12 +253,13 @@ impl World {
         }
     }
 
-    /// Puts what is left of everything into the trace's number: the metadata, every replica, every byte in its log.
+    /// Adds the final state to the trace's hash: the metadata, every replica, and every byte of its
+    /// log.
     pub fn seal(&mut self) {
         use std::fmt::Write;
         let image = self.observer.image();
         let trace = &mut self.fabric.trace;
-        // A trace takes everything.
+        // Writing to a trace cannot fail.
         let _ = write!(trace, "{image:?}");
         for (id, node) in &self.nodes {
             let Some(process) = &node.process else { continue };
@@ -321,7 +325,7 @@ impl World {
         }
     }
 
-    /// Sets an event aside if the process it is for is stopped.
+    /// Holds an event back if its process is paused. Returns it otherwise.
     fn set_aside(&mut self, node: i32, event: Event) -> Option<Event> {
         match self.nodes.get_mut(&node).and_then(|node| node.backlog.as_mut()) {
             Some(backlog) => {
@@ -400,14 +404,14 @@ impl World {
         if what.is_controllers() { self.check_controller(id) } else { self.check_broker(id) }
     }
 
-    /// Asks the rules whether they hold on a node's controller, after it stepped.
+    /// Checks the invariants on a node's controller after a step.
     fn check_controller(&mut self, id: i32) -> Checked {
         let process = self.nodes.get(&id).and_then(|node| node.process.as_ref());
         let Some(controller) = process.and_then(|process| process.controller.as_ref()) else { return Ok(()) };
         self.observer.controller_stepped(id, controller.standing(), controller.image())
     }
 
-    /// Asks the rules whether they hold on a node's broker, after it stepped.
+    /// Checks the invariants on a node's broker after a step.
     fn check_broker(&mut self, id: i32) -> Checked {
         let Some(process) = self.nodes.get_mut(&id).and_then(|node| node.process.as_mut()) else { return Ok(()) };
         let news = process.broker.take_deletion_news();

@@ -20,10 +20,10 @@ use crate::chaos::workload::{GROUP, TOPIC, impatient, is_worth_a_try};
 const HEARTBEAT: Duration = Duration::from_millis(500);
 const COMMIT_EVERY: Duration = Duration::from_millis(250);
 const POLL: Duration = Duration::from_millis(100);
-/// The last version with names of topics, and the first ones with member epochs.
+/// The last version with topic names, and the first with member epochs.
 const OFFSETS_VERSION: i16 = 9;
 
-/// A member of a group, with all that a process would lose.
+/// A member of a group, with the state that its process would lose in a crash.
 pub struct Member {
     group: Group,
     kind: Kind,
@@ -37,7 +37,7 @@ pub struct Member {
     commit_at: Instant,
 }
 
-/// Where a member stands in a partition.
+/// A member's position in a partition.
 struct Reading {
     /// Its number in the history.
     number: usize,
@@ -46,7 +46,8 @@ struct Reading {
 }
 
 impl Member {
-    /// Takes part until the group stops. After an error that would end a program, a new one starts.
+    /// Runs a member until the group stops. After an error that would end a real program, it starts
+    /// again as a new one.
     pub async fn run(group: Group, pause: Pause) -> Result<(), String> {
         let kind = group.next_kind();
         while !group.is_stopped() {
@@ -98,7 +99,7 @@ impl Member {
         self.pause.take().await;
         self.start_reading().await?;
         self.read().await?;
-        // Others may get the partitions while this member believes to have them.
+        // Other members may get the partitions while this one still believes that it owns them.
         self.pause.take().await;
         if Instant::now() >= self.commit_at {
             self.commit().await?;
@@ -135,7 +136,7 @@ impl Member {
         Ok(())
     }
 
-    /// Reads on from the committed offsets of partitions that the member has got.
+    /// Starts reading newly assigned partitions from their committed offsets.
     async fn start_reading(&mut self) -> Result<(), ClientError> {
         let is_new = |partition: &i32| !self.readings.contains_key(partition);
         let new: Vec<i32> = self.place.partitions.iter().copied().filter(is_new).collect();

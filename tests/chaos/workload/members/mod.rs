@@ -1,8 +1,9 @@
-//! A group with 20 members. While the cluster has its faults, some members are killed, others are paused for longer than their
-//! session, and new ones come. No partition may have two owners, committed offsets must not go back, and every record must be
-//! read.
+//! A group with 20 members. While the cluster has its faults, some members are killed, others are
+//! paused for longer than their session, and new ones come. No partition may have two owners,
+//! committed offsets must not go back, and every record must be read.
 //!
-//! Reading order: [`place`] (how members get partitions), [`member`], [`ownership`] (what must hold).
+//! Reading order: [`place`] (how members get partitions), [`member`], [`ownership`] (what must
+//! hold).
 
 mod member;
 mod ownership;
@@ -25,7 +26,7 @@ use ownership::Ownership;
 pub use place::Kind;
 use place::Place;
 
-/// More than members, so that some have two.
+/// More than there are members, so that some members have two.
 pub const PARTITIONS: i32 = 24;
 /// The time between two records of a partition.
 const PACE: Duration = Duration::from_millis(100);
@@ -87,7 +88,6 @@ impl Group {
     }
 }
 
-/// The workload.
 pub struct Members {
     runtime: Handle,
     writers: Writers,

@@ -1,22 +1,22 @@
-//! What the members of a group were told: who had which partition, in which epoch, from when to when, and which offsets were
-//! committed. All times are counted from one start.
+//! The history of a group as its members saw it: which member owned which partition, in which epoch
+//! and for how long, and which offsets were committed. All times are measured from one start.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::place::Place;
 
-/// A member had a partition.
+/// A period in which a member owned a partition.
 #[derive(Debug, Clone)]
 struct Hold {
     member: String,
     partition: i32,
     /// The group's generation or the member's epoch.
     epoch: i32,
-    /// When the member learnt it.
+    /// When the member received the assignment.
     from: Duration,
-    /// When it sent its last request that was answered as that of the partition's owner. The member certainly had the
-    /// partition until then, whatever happened to it later.
+    /// When the member sent the last request whose answer confirmed its ownership. It certainly
+    /// owned the partition until then.
     until: Duration,
 }
 
@@ -38,7 +38,7 @@ pub struct Ownership {
 }
 
 impl Ownership {
-    /// A member asked for its place and got an answer.
+    /// Records the answer to a member's join or heartbeat.
     pub fn renewed(&mut self, before: &Place, after: &Place, asked: Duration, answered: Duration) {
         for partition in &before.partitions {
             let is_its = |hold: &&mut Hold| hold.member == before.member_id && hold.partition == *partition;
@@ -72,7 +72,7 @@ impl Ownership {
         self.holds.iter().map(|hold| &hold.member).collect::<BTreeSet<_>>().len()
     }
 
-    /// What must not happen in any group, one line each.
+    /// The violations of the group's rules, one line each.
     pub fn faults(&self) -> Vec<String> {
         let mut faults = self.owned_twice_in_an_epoch();
         faults.extend(self.owned_twice_at_a_time());
@@ -137,8 +137,9 @@ mod tests {
         }
     }
 
-    /// Members renew their places one after the other, each a second after the last. A line has the member, its epoch and its
-    /// partitions, as in `a 3 0,1`, or says that it has lost its place; answers arrive after half a second.
+    /// Builds a history in which members renew their memberships one second apart, with answers
+    /// after half a second. A line has the member, its epoch and its partitions, as in `a 3 0,1`,
+    /// or says that it was removed.
     fn history(lines: &[&str]) -> Ownership {
         let mut history = Ownership::default();
         let mut places: BTreeMap<&str, Place> = BTreeMap::new();
@@ -163,7 +164,7 @@ mod tests {
             vec!["a 1 0,1", "a 1 0,1", "a 2 0", "b 2 1", "a 2 0", "b 2 1"],
             // After the old owner has given one up, in its old epoch.
             vec!["a 1 0,1", "a 1 0", "a 2 0", "b 2 1", "b 2 1"],
-            // The old owner has said nothing since.
+            // The old owner has been silent since.
             vec!["a 1 0", "a 1 0", "b 2 0", "b 2 0"],
             // It comes back later.
             vec!["a 1 0", "a 1 0", "b 2 0", "b 2 0", "a lost -", "b 3 -", "a 3 0", "a 3 0", "b 3 -"],
@@ -209,7 +210,7 @@ mod tests {
         assert_eq!(history.faults(), Vec::<String>::new());
         history.found(0, 19, at(6), at(7));
         assert_eq!(history.faults().len(), 1, "{:?}", history.faults());
-        // What was found once is committed, too.
+        // An offset that was read back counts as committed, too.
         history.found(1, 5, at(8), at(9));
         history.found(1, 4, at(9), at(10));
         assert_eq!(history.faults().len(), 2, "{:?}", history.faults());

@@ -1,4 +1,4 @@
-//! What the members of a share group have said about records, and what the group made of it.
+//! The acknowledgements that the members of a share group have sent, and their outcomes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -8,14 +8,15 @@ use raftsman_client::Acknowledgement;
 /// A record's partition and offset.
 pub type Place = (i32, i64);
 
-/// A member had a record. This is certain, because what it said about the record has been stored.
+/// A period in which a member held a record. It is certain, because the member's acknowledgement
+/// was stored.
 #[derive(Debug, Clone, Copy)]
 pub struct Hold {
     /// The number of the member.
     pub member: usize,
     /// When it got the record.
     pub from: Duration,
-    /// When it said what has become of it.
+    /// When it acknowledged the record.
     pub until: Duration,
     pub said: Acknowledgement,
 }
@@ -25,7 +26,7 @@ pub struct Hold {
 pub struct Ledger {
     members: usize,
     holds: BTreeMap<Place, Vec<Hold>>,
-    /// Records that a member has accepted, with its number, if nobody knows whether that counts.
+    /// Accepted records, each with its member, whose acknowledgements have an unknown outcome.
     doubtful: BTreeSet<(Place, usize)>,
 }
 
@@ -36,20 +37,21 @@ impl Ledger {
         self.members
     }
 
-    /// A member is about to say what has become of a record. It may die before it knows whether that counts.
+    /// Records an acknowledgement before it is sent, because the member may die before it learns
+    /// the outcome.
     pub fn said(&mut self, place: Place, hold: &Hold) {
         if hold.said == Acknowledgement::Accept {
             self.doubtful.insert((place, hold.member));
         }
     }
 
-    /// What a member said about a record was stored.
+    /// Records that an acknowledgement was stored.
     pub fn stored(&mut self, place: Place, hold: Hold) {
         self.doubtful.remove(&(place, hold.member));
         self.holds.entry(place).or_default().push(hold);
     }
 
-    /// What a member said about a record does not count.
+    /// Records that an acknowledgement was refused.
     pub fn refused(&mut self, place: Place, hold: &Hold) {
         self.doubtful.remove(&(place, hold.member));
     }

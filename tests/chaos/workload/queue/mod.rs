@@ -1,5 +1,5 @@
-//! Producers, and a share group with members that process their records. No record may be left out, held by two members at the
-//! same time, or accepted twice.
+//! Producers, and a share group with members that process their records. No record may be left out,
+//! held by two members at the same time, or accepted twice.
 
 mod ledger;
 
@@ -24,15 +24,14 @@ use super::{
 };
 use ledger::{Hold, Ledger, Place};
 
-/// The share group.
 const GROUP: &str = "workers";
 /// How many members there are without hazards.
 const MEMBERS: usize = 6;
 const POLL: Duration = Duration::from_millis(100);
 const PATIENCE: Duration = Duration::from_secs(90);
-/// After so many polls a member leaves and joins again, without a word about its last records.
+/// After this many polls a member leaves and rejoins, without acknowledging its last records.
 const POLLS: usize = 40;
-/// How long a member may have a record, if members are paused: shorter than that.
+/// The lock duration if members are paused. It is shorter than a pause.
 const LOCK_MS: &str = "5000";
 
 /// Settings that the nodes need if members are killed and paused.
@@ -42,7 +41,6 @@ pub fn settings() -> Vec<(String, String)> {
     sessions_of("share").into_iter().chain(locks).collect()
 }
 
-/// The workload.
 pub struct Queue {
     bootstrap: String,
     runtime: Handle,
@@ -55,7 +53,8 @@ pub struct Queue {
 }
 
 impl Queue {
-    /// Starts writers and members. With `hazards`, the seed of their choices, members are killed, paused and added.
+    /// Starts writers and members. With `hazards`, the seed of their choices, members are killed,
+    /// paused and added.
     ///
     /// # Errors
     /// The group cannot be told to begin with the first record.
@@ -101,7 +100,7 @@ async fn configure(bootstrap: &str) -> Result<(), ClientError> {
     let client = Client::unconnected(bootstrap, ClientOptions::default())?;
     let group = ConfigResource { kind: ResourceKind::Group, name: GROUP.to_owned() };
     let set = |name: &str, value: &str| ConfigChange::Set(name.to_owned(), value.to_owned());
-    // Records that faults deliver again and again are not given up.
+    // A high limit, so that records which faults cause to be redelivered are not given up.
     let changes = [set("share.auto.offset.reset", "earliest"), set("share.delivery.count.limit", "10")];
     client.alter_configs(&group, &changes).await
 }
@@ -195,14 +194,14 @@ impl Member {
             if self.stop.load(Ordering::Relaxed) {
                 break;
             }
-            // Others get the records while this member believes to have them.
+            // Other members get the records while this one still believes that it holds them.
             self.pause.take().await;
         }
         self.settle(&mut held, consumer.close().await);
         result
     }
 
-    /// Notes what has become of records.
+    /// Enters the outcomes of acknowledgements in the ledger.
     fn settle(&self, held: &mut BTreeMap<Place, Hold>, settled: Vec<Settled>) {
         let mut ledger = lock(&self.ledger);
         for settled in settled {
@@ -217,13 +216,13 @@ impl Member {
         }
     }
 
-    /// Returns what to say about a record, if anything.
+    /// Chooses the acknowledgement for a record, if any.
     fn process_one(&self, record: &ShareRecord) -> Option<Acknowledgement> {
         let name = String::from_utf8_lossy(record.record.value.as_deref().unwrap_or_default()).into_owned();
         if let Some(begun) = self.written.begun(&name) {
             self.waits.done(record.record.partition as usize, begun);
         }
-        // Some are for others the first time, and of some nothing is said.
+        // On their first delivery some records are released, and some are not acknowledged.
         match (record.deliveries, record.record.offset % 10) {
             (1, 3) => Some(Acknowledgement::Release),
             (1, 7) if self.stop.load(Ordering::Relaxed) => None,

@@ -9,10 +9,9 @@ use super::BrokerProcess;
 use crate::simulation::event::{ConnectionId, EndEvent, Endpoint, Frame, Timer};
 use crate::simulation::fabric::Fabric;
 
-/// Between two attempts to find the active controller.
+/// The pause between two attempts to find the active controller.
 const REDIAL: Duration = Duration::from_millis(30);
 
-/// What a request to the controller is for.
 #[derive(Debug, Clone)]
 pub(super) enum Purpose {
     Register,
@@ -21,19 +20,18 @@ pub(super) enum Purpose {
     Unregister,
     /// The transaction coordinator needs an unused producer id.
     ProducerId(u64),
-    /// A client's, whose answer goes there.
+    /// A client's request. The reply goes back on the client's connection.
     Forwarded {
         connection: ConnectionId,
         correlation: u64,
     },
 }
 
-/// Why a request got no reply.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum AskFailure {
-    /// No controller took it.
+    /// No controller accepted the request.
     NotTaken,
-    /// It may take effect.
+    /// The request may still take effect.
     Unknown,
 }
 
@@ -44,11 +42,11 @@ struct Ask {
     /// Whether it may be sent again after its outcome became unknown.
     repeats: bool,
     connection: Option<ConnectionId>,
-    /// It was sent, on this connection or an earlier one, without an answer.
+    /// Whether it was sent, on this connection or an earlier one, and not answered.
     sent: bool,
 }
 
-/// Requests to the active controller, whoever that is.
+/// Open requests to the active controller.
 #[derive(Debug)]
 pub(super) struct Asks {
     controllers: Vec<i32>,
@@ -76,7 +74,7 @@ impl Asks {
         self.connections.contains_key(&connection) || self.reports.contains_key(&connection)
     }
 
-    /// The controller believed active, else each in turn.
+    /// The controller that is believed to be active, or else each controller in turn.
     pub fn target(&mut self) -> i32 {
         self.active.unwrap_or_else(|| {
             self.next = (self.next + 1) % self.controllers.len();
@@ -94,7 +92,7 @@ impl Asks {
 }
 
 impl BrokerProcess {
-    /// Asks the active controller for something; what becomes of it comes to `answered`.
+    /// Sends a request to the active controller. The outcome is passed to `answered`.
     pub(super) fn ask(
         &mut self,
         request: Request,
@@ -164,7 +162,7 @@ impl BrokerProcess {
         }
     }
 
-    /// The controller said that it did nothing: what was sent there counts no more.
+    /// Marks a request as not sent, after a controller has answered that it did nothing.
     fn unsent(&mut self, id: u64) {
         if let Some(ask) = self.asks.open.get_mut(&id) {
             ask.sent = false;
@@ -213,7 +211,7 @@ impl BrokerProcess {
         }
     }
 
-    /// Tells the controller of brokers that streams were lost to.
+    /// Reports to the controller the brokers whose replication streams were lost.
     pub(super) fn send_reports(&mut self, fabric: &mut Fabric) {
         for unreachable in self.link.take_unreachable() {
             let target = self.asks.target();
@@ -223,7 +221,7 @@ impl BrokerProcess {
     }
 }
 
-/// Whether nothing was sent before that may still take effect.
+/// Whether the request is never repeated, so that no earlier attempt can still take effect.
 fn ask_is_single(asks: &Asks, id: u64) -> bool {
     asks.open.get(&id).is_some_and(|ask| !ask.repeats)
 }

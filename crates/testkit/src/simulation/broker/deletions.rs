@@ -7,7 +7,8 @@ use super::BrokerProcess;
 use crate::simulation::event::{ClientResponse, ConnectionId, Frame};
 use crate::simulation::fabric::Fabric;
 
-/// Requests that wait until deleted records are gone everywhere, and what there is to tell whoever checks them.
+/// DeleteRecords requests that wait for all live replicas, and the events that the invariants have
+/// not seen yet.
 #[derive(Default)]
 pub(super) struct Deletions {
     waiting: Vec<PendingDeletion>,
@@ -19,36 +20,37 @@ struct PendingDeletion {
     correlation: u64,
     at: TopicIdPartition,
     wait: DeletionWait,
-    /// Who was live when it began.
+    /// The replicas that were live when the deletion began.
     live: Vec<LiveReplica>,
 }
 
-/// A broker with a replica, and the epoch it is live in.
+/// The node id and broker epoch of a live replica.
 type LiveReplica = (i32, BrokerEpoch);
 
-/// What a leader did or said about deleted records.
+/// A leader's progress with a DeleteRecords request.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(in crate::simulation) enum DeletionNews {
-    /// It has moved its log's start up to this offset, or found it there.
+    /// The leader's log start has reached `before`.
     Begun { at: TopicIdPartition, before: Offset },
-    /// It says that nothing below is left on these brokers, which were live all the time.
+    /// The leader has answered that nothing below `low_watermark` is left on the `live` brokers,
+    /// which were live throughout.
     Done { at: TopicIdPartition, low_watermark: Offset, live: Vec<i32> },
 }
 
 impl Deletions {
-    /// Nobody waits for answers on this connection any more.
+    /// Drops the requests of a closed connection.
     pub fn closed(&mut self, connection: ConnectionId) {
         self.waiting.retain(|pending| pending.connection != connection);
     }
 }
 
 impl BrokerProcess {
-    /// What became known of deletions since this was asked last.
+    /// Returns the events since the last call.
     pub fn take_deletion_news(&mut self) -> Vec<DeletionNews> {
         std::mem::take(&mut self.deletions.news)
     }
 
-    /// Deletes records as a client asks. The answer, unless it has to wait for others.
+    /// Handles DeleteRecords. Returns `None` if the answer has to wait for other replicas.
     pub(super) fn delete_records(
         &mut self,
         connection: ConnectionId,
@@ -72,7 +74,7 @@ impl BrokerProcess {
         let deleted = self.replicas.manager().delete_records(at, offset);
         match &deleted {
             Ok(deleted) => self.deletions.news.push(DeletionNews::Begun { at, before: deleted.before }),
-            // The disk failed after the start had moved, or before.
+            // The disk failed, either before or after the log start moved.
             Err(DeleteRecordsError::Storage) => {
                 let before = if offset < 0 { high_watermark } else { offset.min(high_watermark) };
                 self.deletions.news.push(DeletionNews::Begun { at, before });
@@ -88,7 +90,8 @@ impl BrokerProcess {
         waiting.retain_mut(|pending| {
             let Some(result) = pending.wait.state() else { return true };
             if let Ok(low_watermark) = result {
-                // A broker that has just returned may have what was deleted in its absence, and is not counted on.
+                // A broker that has just returned may still have the deleted records, so it is left
+                // out.
                 let now = live_replicas(image, pending.at);
                 let live = pending.live.iter().filter(|replica| now.contains(replica)).map(|(id, _)| *id).collect();
                 news.push(DeletionNews::Done { at: pending.at, low_watermark, live });

@@ -15,7 +15,7 @@ use super::{BrokerProcess, BrokerSetup};
 
 const PATHS: [&str; 2] = ["/logs", "/more-logs"];
 
-/// Opens the log directories on a disk, formatted if they are empty.
+/// Opens the log directories on a disk, and formats those that are empty.
 pub(super) fn open(setup: &BrokerSetup, disk: &MemoryFs) -> Result<Vec<(DirectoryId, LogDirectory)>, DirectoryError> {
     let count = if setup.moves_until.is_some() { 2 } else { 1 };
     let directory = |(index, path): (usize, &&str)| -> Result<(DirectoryId, LogDirectory), DirectoryError> {
@@ -42,22 +42,21 @@ pub(super) fn open(setup: &BrokerSetup, disk: &MemoryFs) -> Result<Vec<(Director
 }
 
 impl BrokerProcess {
-    /// The ids of its log directories.
     pub fn directories(&self) -> &[DirectoryId] {
         &self.directories
     }
 
-    /// Whether a replica is on its way to another log directory.
+    /// Whether a replica is being moved to another log directory.
     pub fn moves_replicas(&self) -> bool {
         let described = self.replicas.manager().describe_directories();
         described.iter().flat_map(|directory| &directory.replicas).any(|replica| replica.is_future)
     }
 
-    /// One step of a replica that moves, or a new move, or the end of one.
+    /// Starts, advances or ends the move of a replica.
     pub(super) fn move_replicas(&mut self, fabric: &mut Fabric) {
         let Some(until) = self.setup.moves_until else { return };
         let mut moved = false;
-        // While the disk completes no sync a move waits, too.
+        // A stalled disk also stalls the move.
         if !self.stalled {
             if fabric.now() < until && fabric.one_in(40) {
                 self.ask_for_move(fabric);

@@ -19,18 +19,19 @@ use raftsman_replica::{Clock, ProofOfLeadership};
 
 /// `offsets.commit.timeout.ms`.
 const ANSWER_TIMEOUT: Duration = Duration::from_millis(1500);
-/// The version of every request: member ids are given out before members join (KIP-394), topics named by name.
+/// The version of every request. In it members get their ids before they join (KIP-394), and topics
+/// have names, not ids.
 pub(super) const VERSION: i16 = 5;
 /// The first version in which members of the new protocol may commit.
 const COMMIT_VERSION: i16 = 9;
 
-/// A broker's group coordinator, and what tasks do around it in a process.
+/// A broker's group coordinator, with the work that the product does in tasks.
 pub(super) struct Groups {
     pub coordinator: SteppedGroups,
     questions: Vec<(ConnectionId, u64, Question<GroupMachine>)>,
-    /// Requests that wait until it is known that this broker was not replaced.
+    /// Requests that wait for proof that this broker still leads.
     unproven: Vec<Unproven>,
-    /// The metadata as the coordinator knows it: it hears of it after the replicas.
+    /// The coordinator's metadata. It gets each image after the replicas do.
     pub told: Arc<MetadataImage>,
     telling_is_due: bool,
     wakings: Wakings,
@@ -71,7 +72,7 @@ impl Groups {
         }
     }
 
-    /// Nobody waits for answers on this connection any more.
+    /// Drops the requests of a closed connection.
     pub fn closed(&mut self, connection: ConnectionId) {
         self.questions.retain(|(of, _, _)| *of != connection);
         self.unproven.retain(|unproven| unproven.connection != connection);
@@ -79,12 +80,12 @@ impl Groups {
 }
 
 impl BrokerProcess {
-    /// The broker's group coordinator, for the checks of the rules.
     pub fn coordinator(&self) -> &SteppedGroups {
         &self.groups.coordinator
     }
 
-    /// The replicas have new metadata. The coordinators get it next, on the same thread: others run in between.
+    /// Schedules passing new metadata to the coordinators. The delay lets other steps run after the
+    /// replicas have it and before the coordinators do.
     pub(super) fn tell_coordinators_soon(&mut self, fabric: &mut Fabric) {
         if [OFFSETS_TOPIC, SHARE_STATE_TOPIC].iter().all(|topic| self.published.topic_by_name(topic).is_none()) {
             return self.tell_coordinators();
@@ -106,7 +107,7 @@ impl BrokerProcess {
         }
     }
 
-    /// The broker that coordinates a group, as far as this one knows.
+    /// The group's coordinator, according to this broker's metadata.
     pub(super) fn coordinator_of(&self, group: &str) -> Option<i32> {
         let topic = self.published.topic_by_name(OFFSETS_TOPIC)?;
         let index = partition_for(group, topic.partitions.len() as i32);
@@ -142,7 +143,7 @@ impl BrokerProcess {
         self.groups.questions.push((connection, correlation, question));
     }
 
-    /// What the coordinator has in line is looked at.
+    /// Processes the coordinator's queued work.
     pub(super) fn tend_groups(&mut self, fabric: &mut Fabric) {
         for Unproven { connection, correlation, asker, request, verification, .. } in
             self.groups.unproven.extract_if(.., |unproven| unproven.proof.is_over())

@@ -1,5 +1,5 @@
-//! Batches and offsets that belong to transactions: before a log takes the first, the transaction's coordinator is asked
-//! whether it knows of the partition, or has to add it (KIP-890).
+//! Transactional batches and offsets. Before a log takes the first of a transaction, the broker
+//! asks the transaction's coordinator to verify or add the partition (KIP-890).
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -23,9 +23,9 @@ use crate::simulation::event::{ClientRequest, ClientResponse, ConnectionId, Fram
 use crate::simulation::fabric::Fabric;
 use crate::simulation::invariants::OFFSETS_TOPIC;
 
-/// How long a coordinator that moves is waited for.
+/// How long to retry while the coordinator is moving.
 const MOVING: Duration = Duration::from_millis(3000);
-/// The version in which brokers ask.
+/// The version of AddPartitionsToTxn that brokers send.
 const JOIN_VERSION: i16 = 5;
 
 #[derive(Default)]
@@ -35,18 +35,18 @@ pub(super) struct Joins {
     produces: VecDeque<QueuedProduce>,
 }
 
-/// A question to a transaction's coordinator.
+/// A request to a transaction's coordinator to verify or add a partition.
 struct Join {
     asked: AddPartitions,
     then: Then,
     gives_up_at: MonotonicTime,
 }
 
-/// What follows when it is answered.
+/// What to do once the coordinator has answered.
 enum Then {
-    /// The batch of this request is appended.
+    /// Append the batch of this produce request.
     Produce(ConnectionId, u64),
-    /// The offsets are stored.
+    /// Store the offsets.
     Offsets {
         connection: ConnectionId,
         correlation: u64,
@@ -57,12 +57,12 @@ enum Then {
 
 struct QueuedProduce {
     request: ProduceRequest,
-    /// What the log knew when the coordinator was asked.
+    /// The transaction's status in the log when the coordinator was asked.
     asked: Option<TransactionStatus>,
 }
 
 impl Joins {
-    /// Nobody waits for answers on this connection any more. What was asked of a coordinator is asked.
+    /// Drops the produce requests of a closed connection. Requests to coordinators go on.
     pub fn closed(&mut self, connection: ConnectionId) {
         self.produces.retain(|queued| queued.request.connection != connection);
     }
@@ -74,20 +74,21 @@ impl Joins {
 }
 
 impl BrokerProcess {
-    /// Queues a produce request whose turn comes later, or that needs an answer of a coordinator.
+    /// Queues a produce request that has to wait for an earlier one, or for a coordinator.
     pub(super) fn queue_produce(&mut self, request: ProduceRequest, fabric: &mut Fabric) {
         self.joins.produces.push_back(QueuedProduce { request, asked: None });
         self.take_turns(fabric);
     }
 
-    /// Whether the log knows that a batch belongs to a transaction, or needs not.
+    /// The status of the batch's transaction in the partition's log.
     pub(super) fn transaction_status(&self, request: &ProduceRequest) -> Result<TransactionStatus, ErrorCode> {
         let header = BatchHeader::parse(&request.batch).map_err(|_| ErrorCode::CorruptMessage)?;
         let status = self.replicas.manager().transaction_status(request.at, header.producer_id, header.producer_epoch);
         status.map_err(|error| error.error_code())
     }
 
-    /// Appends the batches whose turn has come, and asks coordinators about the others.
+    /// Appends the queued batches that no longer have to wait, and asks coordinators about the
+    /// others.
     fn take_turns(&mut self, fabric: &mut Fabric) {
         let is_first = |queue: &VecDeque<QueuedProduce>, index: usize| {
             let connection = queue[index].request.connection;
@@ -123,7 +124,7 @@ impl BrokerProcess {
         self.join(client, producer, partition, Then::Produce(request.connection, request.correlation), fabric);
     }
 
-    /// Stores offsets in a transaction, once its coordinator knows of the group's partition.
+    /// Stores offsets in a transaction, once its coordinator has confirmed the group's partition.
     pub(super) fn commit_in_transaction(
         &mut self,
         (connection, correlation): (ConnectionId, u64),
@@ -135,7 +136,8 @@ impl BrokerProcess {
         let group = offsets.group_id.clone();
         let request = groups::Request::TxnOffsetCommit(producer, offsets);
         let verification = match self.groups.coordinator.begin_verification(&request, producer.id) {
-            // A marker that comes meanwhile may belong to the transaction before, if each has its epoch.
+            // With an epoch for each transaction, a marker that arrives meanwhile may belong to the
+            // previous one, so it must not fail the verification.
             Ok(verification) => Some(verification).filter(|_| !client.bumps_epoch),
             Err(error) => {
                 let response = ClientResponse::Group(Box::new(request.refusal(VERSION, error)));
@@ -168,7 +170,7 @@ impl BrokerProcess {
         self.ask_to_join(id, fabric);
     }
 
-    /// Asks the transaction's coordinator, here or elsewhere.
+    /// Sends the request to the transaction's coordinator, on this broker or another.
     pub(super) fn ask_to_join(&mut self, id: u64, fabric: &mut Fabric) {
         let Some(Join { asked, .. }) = self.joins.open.get(&id) else { return };
         let request = Request::AddPartitions(asked.clone());
@@ -184,7 +186,8 @@ impl BrokerProcess {
         }
     }
 
-    /// The coordinator has answered, or could not be asked. One that moves is asked again for a while.
+    /// Handles the coordinator's reply; `None` if there was none. Retries for a while if the
+    /// coordinator is moving.
     pub(super) fn joined(&mut self, id: u64, reply: Option<Reply>, fabric: &mut Fabric) {
         let error = match reply {
             Some(Reply::AddPartitions(outcomes)) => outcomes.first().map_or(ErrorCode::None, |(_, error)| *error),
@@ -226,7 +229,7 @@ impl BrokerProcess {
     }
 }
 
-/// A coordinator's error as producers are told it.
+/// Maps a coordinator's error to the one that producers get.
 fn known_to_producers(error: ErrorCode) -> ErrorCode {
     match error {
         ErrorCode::ProducerFenced => ErrorCode::InvalidProducerEpoch,

@@ -20,10 +20,10 @@ const HEARTBEAT: Duration = Duration::from_millis(100);
 const RETRY: Duration = Duration::from_millis(50);
 const REGISTER_TIMEOUT: Duration = Duration::from_millis(2000);
 const ISR_TIMEOUT: Duration = Duration::from_millis(4000);
-/// Heartbeats on the way without an answer before a stream counts as stuck.
+/// The number of unanswered heartbeats at which a stream counts as stuck.
 const UNANSWERED_MAX: usize = 32;
 
-/// How far a broker is into the cluster.
+/// A broker's registration and session.
 #[derive(Debug)]
 pub(super) struct Lifecycle {
     clean_shutdown_epoch: BrokerEpoch,
@@ -66,7 +66,7 @@ impl Lifecycle {
 }
 
 impl BrokerProcess {
-    /// Wants to stop in order; true once it may.
+    /// Requests a controlled shutdown. Returns true once the controller allows it.
     pub fn wants_shutdown(&mut self, fabric: &mut Fabric) -> bool {
         if !std::mem::replace(&mut self.lifecycle.wants_shutdown, true) {
             self.beat(fabric);
@@ -74,7 +74,6 @@ impl BrokerProcess {
         self.lifecycle.may_shut_down
     }
 
-    /// Whether the cluster counts on this broker, as far as it knows.
     pub fn is_unfenced(&self) -> bool {
         self.lifecycle.unfenced
     }
@@ -84,7 +83,8 @@ impl BrokerProcess {
     }
 
     pub(super) fn register(&mut self, fabric: &mut Fabric) {
-        // A process that registers again was never down: its last epoch says so like a clean stop's.
+        // A process that registers again was never down, so it sends its last epoch, as after a
+        // clean stop.
         let again = self.lifecycle.broker_epoch != BrokerEpoch::NONE;
         let offline = self.link.offline();
         let missing = self.replicas.manager().missing();
@@ -185,7 +185,7 @@ impl BrokerProcess {
         self.register(fabric);
     }
 
-    /// The next heartbeat looks for another controller.
+    /// Drops the session. The next heartbeat looks for another controller.
     fn session_lost(&mut self) {
         self.lifecycle.session = None;
         self.asks.disproved();
@@ -242,7 +242,7 @@ impl BrokerProcess {
         self.ask(request, Purpose::AlterPartition, (ISR_TIMEOUT, false), fabric);
     }
 
-    /// Tells the controller where replicas are, as long as there is something to tell.
+    /// Reports to the controller the log directories of replicas that it does not know yet.
     pub(super) fn say_places(&mut self, fabric: &mut Fabric) {
         let places = self.link.places();
         if self.places.is_some() || places.is_empty() {
@@ -259,7 +259,7 @@ impl BrokerProcess {
         self.ask(Request::AssignDirectories(request), Purpose::Places, (ISR_TIMEOUT, false), fabric);
     }
 
-    /// Without an answer they are told again.
+    /// Handles the controller's reply. Without one, the directories are reported again.
     pub(super) fn places_said(&mut self, answer: Result<Reply, AskFailure>) {
         let said = self.places.take().unwrap_or_default();
         if let Ok(Reply::Done(Ok(()))) = answer {

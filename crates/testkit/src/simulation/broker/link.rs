@@ -4,7 +4,7 @@ use std::sync::Mutex;
 use raftsman_replica::{BoxFuture, ControllerLink, IsrChange, IsrChangeFailure, IsrChangeResult};
 use raftsman_types::{BrokerId, DirectoryId, TopicIdPartition};
 
-/// What replicas tell the controller, kept until the process sends it.
+/// Holds what replicas report to the controller until the process sends it.
 #[derive(Debug, Default)]
 pub(super) struct Link {
     said: Mutex<Said>,
@@ -19,17 +19,17 @@ struct Said {
 }
 
 impl Link {
-    /// Whom a stream was lost to since the last call.
+    /// The brokers whose streams were lost since the last call.
     pub fn take_unreachable(&self) -> BTreeSet<BrokerId> {
         self.said.lock().map(|mut said| std::mem::take(&mut said.unreachable)).unwrap_or_default()
     }
 
-    /// Replicas of which the controller has to hear where they are.
+    /// The replicas whose log directories have to be reported to the controller.
     pub fn places(&self) -> BTreeMap<TopicIdPartition, DirectoryId> {
         self.said.lock().map(|said| said.places.clone()).unwrap_or_default()
     }
 
-    /// It has heard of these.
+    /// Forgets the directories that the controller has confirmed.
     pub fn placed(&self, places: &BTreeMap<TopicIdPartition, DirectoryId>) {
         if let Ok(mut said) = self.said.lock() {
             said.places.retain(|at, directory| places.get(at) != Some(directory));
@@ -43,7 +43,7 @@ impl Link {
 }
 
 impl ControllerLink for Link {
-    /// Never called: stepped replicas hand their requests out.
+    /// Never called: stepped replicas return their requests to the caller.
     fn alter_partition(
         &self,
         _changes: Vec<IsrChange>,

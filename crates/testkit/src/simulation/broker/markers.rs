@@ -14,21 +14,21 @@ use crate::simulation::event::{ClientRequest, ClientResponse, ConnectionId, Fram
 use crate::simulation::fabric::Fabric;
 use crate::simulation::invariants::OFFSETS_TOPIC;
 
-/// How long a marker may take to be committed here. Then the coordinator asks again.
+/// How long a leader waits for a marker to be committed. After that the coordinator asks again.
 const COMMIT_TIMEOUT: Duration = Duration::from_millis(1400);
 
-/// Markers that end transactions, until they are committed everywhere.
+/// Transaction markers that are not committed in all their partitions yet.
 #[derive(Default)]
 pub(super) struct MarkerWrites {
     calls: BTreeMap<u64, MarkerCall>,
     local: Vec<LocalMarkers>,
 }
 
-/// What the coordinator on this broker asked for.
+/// A request of this broker's coordinator to write markers.
 struct MarkerCall {
     call: PendingCall<Transactions>,
     asked: Markers,
-    /// Who has not answered yet, and for which partitions.
+    /// The leaders that have not answered yet, with their partitions.
     open: BTreeMap<BrokerId, Vec<Partition>>,
     outcomes: Vec<(Partition, ErrorCode)>,
 }
@@ -44,7 +44,7 @@ struct LocalMarkers {
 enum ForWhom {
     /// The coordinator on this broker.
     Here(u64),
-    /// Another broker's.
+    /// The coordinator on another broker.
     Peer(ConnectionId, u64),
 }
 
@@ -54,14 +54,14 @@ enum Write {
 }
 
 impl BrokerProcess {
-    /// Has the leaders of the partitions write markers, as `MarkerWriter` does in the product.
+    /// Asks the partitions' leaders to write markers, as `MarkerWriter` does in the product.
     pub(super) fn write_markers(&mut self, call: PendingCall<Transactions>, asked: Markers, fabric: &mut Fabric) {
         let me = BrokerId(self.setup.node);
         let (mut open, mut outcomes) = (BTreeMap::<BrokerId, Vec<Partition>>::new(), Vec::new());
         for (topic, index) in asked.partitions.iter().cloned() {
             let found = self.groups.told.topic_by_name(&topic).and_then(|topic| topic.partition(index));
             match found.map(|found| found.leader) {
-                // It was deleted, so there is nothing to end.
+                // The partition was deleted and needs no marker.
                 None => outcomes.push(((topic, index), ErrorCode::None)),
                 Some(None) => outcomes.push(((topic, index), ErrorCode::LeaderNotAvailable)),
                 Some(Some(leader)) => open.entry(leader).or_default().push((topic, index)),
@@ -132,13 +132,13 @@ impl BrokerProcess {
             bumps_epoch,
         };
         if **topic == *OFFSETS_TOPIC {
-            // The groups hear of the end, because their offsets depend on it.
+            // The group coordinator writes this marker, because it decides the pending offsets.
             return self.groups.coordinator.end_transaction(at, &marker, &self.replicas);
         }
         self.replicas.end_transaction(at, &marker).map_err(|error| error.error_code())
     }
 
-    /// Looks which markers are committed by now.
+    /// Answers the requests whose markers are committed by now.
     pub(super) fn answer_markers(&mut self, fabric: &mut Fabric) {
         let (now, me) = (self.now(), self.me());
         let mut written = Vec::new();
@@ -171,7 +171,7 @@ impl BrokerProcess {
         }
     }
 
-    /// A leader has answered, or did not: then it says nothing of its partitions.
+    /// Records a leader's answer. `outcomes` is empty if the leader did not answer.
     pub(super) fn markers_written(&mut self, id: u64, leader: BrokerId, outcomes: Vec<(Partition, ErrorCode)>) {
         let Some(call) = self.markers.calls.get_mut(&id) else { return };
         for partition in call.open.remove(&leader).unwrap_or_default() {

@@ -10,7 +10,7 @@ use crate::simulation::fabric::Fabric;
 const REDIAL: Duration = Duration::from_millis(30);
 
 impl BrokerProcess {
-    /// Asks any controller for the metadata from the version reached.
+    /// Subscribes to the metadata at any controller, from the version that this broker has.
     pub(super) fn follow_metadata(&mut self, fabric: &mut Fabric) {
         if self.watch.is_none()
             && let Some(target) = fabric.choose(&self.setup.controllers).copied()
@@ -55,7 +55,8 @@ impl BrokerProcess {
         self.set_timer(fabric, REDIAL, Timer::FollowMetadata);
     }
 
-    /// The publisher has a thread of its own, which may be busy: images that come meanwhile are taken in one step.
+    /// Schedules publishing. In the product the publisher has its own thread, which may be busy, so
+    /// images that arrive meanwhile are published as one.
     fn publish_soon(&mut self, fabric: &mut Fabric) {
         if !std::mem::replace(&mut self.publish_is_due, true) {
             let us = if fabric.one_in(10) { fabric.between(1000, 60_000) } else { fabric.between(10, 500) };
@@ -68,7 +69,7 @@ impl BrokerProcess {
         if self.watched.version == self.published.version {
             return;
         }
-        // One after the other: who hears of metadata last has heard of all that was before.
+        // The coordinators get the previous image before the replicas get the next.
         self.tell_coordinators();
         let image = Arc::new(self.watched.clone());
         let delta = MetadataDelta::between(&self.published, &image);

@@ -1,4 +1,5 @@
-//! A simulated broker: the shipped replicas and coordinators, and around them what tasks and threads do in a process.
+//! A simulated broker: the product's replicas and coordinators, with the work that tasks and
+//! threads do around them in a real process.
 
 mod asks;
 mod deletions;
@@ -53,25 +54,24 @@ pub(super) use self::deletions::DeletionNews;
 const HOUSEKEEPING: Duration = Duration::from_millis(100);
 const UNREGISTER_TIMEOUT: Duration = Duration::from_millis(2000);
 
-/// What a node's broker is made with.
 #[derive(Debug, Clone)]
 pub(super) struct BrokerSetup {
     pub node: i32,
     pub life: u64,
     pub clock: Arc<NodeClock>,
     pub incarnation: IncarnationId,
-    /// The id a directory that is empty gets.
+    /// The id for an empty log directory.
     pub fresh_directory: DirectoryId,
     pub boot_id: Arc<str>,
     pub session_timeout: Duration,
     pub replica_lag_time_max: Duration,
     pub controllers: Vec<i32>,
     pub durability: Durability,
-    /// How slow the disk is to sync, in microseconds at most.
+    /// The longest time that a sync takes, in microseconds.
     pub sync_us_max: u64,
-    /// Whether logs are compacted, and retention is busy.
+    /// Whether compaction and retention run often.
     pub living: bool,
-    /// Set if it has two log directories: until then new moves of replicas between them begin.
+    /// Set if the broker has two log directories. Moves between them start until this time.
     pub moves_until: Option<SimTime>,
 }
 
@@ -84,20 +84,19 @@ impl BrokerSetup {
     }
 }
 
-/// A broker's process.
 pub(super) struct BrokerProcess {
     setup: BrokerSetup,
     replicas: SteppedReplicas,
     link: Arc<Link>,
     directories: Vec<DirectoryId>,
-    /// The metadata as it was received, and as it was published to the replicas.
+    /// The metadata as received from a controller. Replicas see it only once it is published.
     watched: MetadataImage,
     published: Arc<MetadataImage>,
     watch: Option<ConnectionId>,
     lifecycle: Lifecycle,
     asks: Asks,
     isr: Option<IsrRequest>,
-    /// Places of replicas that the controller is being told.
+    /// The log directories of replicas that are being reported to the controller.
     places: Option<BTreeMap<TopicIdPartition, DirectoryId>>,
     /// A group commit in each log directory.
     flushes: Vec<Flush>,
@@ -107,7 +106,7 @@ pub(super) struct BrokerProcess {
     accepted: BTreeMap<ConnectionId, AcceptedStream>,
     produces: Vec<PendingProduce>,
     refused: BTreeMap<ConnectionId, RefusedBatches>,
-    /// Requests that came while it is not known whether leaders here were replaced in a pause.
+    /// Requests that are held after a pause, until the broker knows whether it still leads.
     held: Vec<(ConnectionId, u64, ClientRequest)>,
     deletions: Deletions,
     groups: Groups,
@@ -122,10 +121,10 @@ pub(super) struct BrokerProcess {
 }
 
 impl BrokerProcess {
-    /// Opens the replicas on a disk, formatted if it is empty, and begins to join the cluster.
+    /// Opens the replicas on a disk, formats it if it is empty, and starts to join the cluster.
     ///
     /// # Errors
-    /// If the disk does not open: the process ends at once.
+    /// The disk cannot be opened. The process then ends at once.
     pub fn start(setup: BrokerSetup, disk: &MemoryFs, fabric: &mut Fabric) -> Result<BrokerProcess, OpenError> {
         let (directories, files): (Vec<_>, Vec<_>) = directories::open(&setup, disk)?.into_iter().unzip();
         let link = Arc::new(Link::default());
@@ -135,7 +134,7 @@ impl BrokerProcess {
             checkpoint_interval: if setup.living { Duration::from_millis(300) } else { Duration::from_secs(2) },
             retention_check_interval: if setup.living { Duration::from_millis(700) } else { Duration::from_secs(7) },
             tail_cache_bytes: 1 << 20,
-            // More would take turns that no seed repeats.
+            // More threads would make runs nondeterministic.
             recovery_threads: 1,
             frame_bytes: 2000,
             // On every other node all writes wait for the flush.
@@ -194,19 +193,19 @@ impl BrokerProcess {
         &self.replicas
     }
 
-    /// The metadata as its replicas know it.
+    /// The metadata that the replicas have.
     pub fn published(&self) -> &Arc<MetadataImage> {
         &self.published
     }
 
-    /// While stalled its disk completes no sync.
+    /// A stalled disk completes no sync.
     pub fn stall(&mut self, stalled: bool, fabric: &mut Fabric) {
         if std::mem::replace(&mut self.stalled, stalled) && !stalled && !self.flushes.is_empty() {
             self.set_timer(fabric, Duration::from_micros(100), Timer::Flushed);
         }
     }
 
-    /// Asks the controller to forget a broker, as an administrator would; nobody waits for the answer.
+    /// Asks the controller to unregister a broker, as an administrator would. Ignores the answer.
     pub fn unregister(&mut self, broker: BrokerId, fabric: &mut Fabric) {
         let request = KafkaRequest::UnregisterBroker(UnregisterBrokerRequest { broker_id: broker.0 });
         let (sender, client) = (self.sender(), Client::broker());
@@ -214,7 +213,7 @@ impl BrokerProcess {
         self.ask(request, Purpose::Unregister, (UNREGISTER_TIMEOUT, false), fabric);
     }
 
-    /// Stops in order: everything is flushed and the directory marked clean.
+    /// Stops cleanly: flushes everything and marks the directories as clean.
     pub fn stop(self) -> bool {
         self.replicas.manager().shutdown()
     }
@@ -231,7 +230,6 @@ impl BrokerProcess {
         fabric.after(wait, Event::Timer { node: self.setup.node, life: self.setup.life, what });
     }
 
-    /// Time has come for something.
     pub fn timer(&mut self, timer: Timer, fabric: &mut Fabric) {
         match timer {
             Timer::Drain => {
@@ -271,7 +269,6 @@ impl BrokerProcess {
         self.drain_soon(fabric);
     }
 
-    /// Something happened to a connection.
     pub fn end_event(&mut self, connection: ConnectionId, what: EndEvent, fabric: &mut Fabric) {
         if self.asks.is_of(connection) {
             self.ask_event(connection, what, fabric);
@@ -305,9 +302,10 @@ impl BrokerProcess {
         self.drain_soon(fabric);
     }
 
-    /// One step of the cleaner: what it moves takes a while, so that others come between two of them.
+    /// Runs one step of the cleaner. Steps are apart in time, so that other events come between
+    /// them.
     fn clean(&mut self, fabric: &mut Fabric) {
-        // While the disk completes no sync a compaction waits, too.
+        // A stalled disk also stalls compaction.
         if !self.stalled {
             let began = self.cleaning.is_some();
             self.cleaning = match self.cleaning.take() {
@@ -324,7 +322,8 @@ impl BrokerProcess {
         self.set_timer(fabric, wait, Timer::Clean);
     }
 
-    /// What the parts of the broker have put in line is looked at in a moment, as other threads would.
+    /// Schedules the processing of queued work after a short random delay, as if another thread did
+    /// it.
     fn drain_soon(&mut self, fabric: &mut Fabric) {
         if !std::mem::replace(&mut self.drain_is_due, true) {
             let us = if fabric.one_in(20) { fabric.between(200, 4000) } else { fabric.between(1, 60) };

@@ -9,19 +9,18 @@ use crate::simulation::fabric::Fabric;
 
 const TIMEOUT: Duration = Duration::from_millis(1500);
 
-/// What a request to another broker is for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum PeerPurpose {
-    /// A transaction's coordinator is asked about its partitions.
+    /// Asks a transaction's coordinator to verify or add a partition.
     Join(u64),
-    /// A share coordinator is asked.
+    /// Reads or writes at a share coordinator.
     ShareState(u64),
-    /// A leader writes markers that this broker's coordinator asked for.
+    /// Asks a leader to write markers for this broker's coordinator.
     Markers(u64),
 }
 
-/// Requests to other brokers, each over a connection of its own. In the product requests to one broker share connections
-/// and frames.
+/// Requests to other brokers, each over a connection of its own. In the product requests to one
+/// broker share connections and frames.
 #[derive(Default)]
 pub(super) struct Peers {
     open: BTreeMap<ConnectionId, (PeerPurpose, BrokerId, Option<ClientRequest>)>,
@@ -62,7 +61,7 @@ impl BrokerProcess {
         }
     }
 
-    /// The other broker has answered, or nobody waits for it any more.
+    /// Ends a request to another broker. `response` is `None` if it failed or timed out.
     pub(super) fn end_peer(&mut self, connection: ConnectionId, response: Option<ClientResponse>, fabric: &mut Fabric) {
         let Some((purpose, peer, _)) = self.peers.open.remove(&connection) else { return };
         fabric.close(connection, self.me());

@@ -16,7 +16,7 @@ use crate::simulation::event::{
 use crate::simulation::fabric::Fabric;
 
 const FETCH_BYTES: usize = 4000;
-/// In ListOffsets it stands for the log's start.
+/// The timestamp that asks ListOffsets for the log start.
 const EARLIEST: i64 = -2;
 const ADMINISTER_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(5);
 
@@ -38,12 +38,13 @@ pub(super) struct ProduceRequest {
     pub at: TopicIdPartition,
     pub acks: Acks,
     pub batch: bytes::Bytes,
-    /// For a transactional batch.
+    /// Set for a transactional batch.
     pub transaction: Option<TransactionalClient>,
 }
 
 impl BrokerProcess {
-    /// After a pause requests wait until it is known whether this broker was replaced meanwhile.
+    /// Handles the requests that were held after a pause, once the broker knows whether it still
+    /// leads.
     pub(super) fn take_up_requests(&mut self, fabric: &mut Fabric) {
         if self.held.is_empty() || self.replicas.is_listening() {
             return;
@@ -53,7 +54,7 @@ impl BrokerProcess {
         }
     }
 
-    /// A client's request came: what the handlers of the API do, over the same replicas.
+    /// Handles a client's request as the product's handlers do, on the same replicas.
     fn client_asks(&mut self, connection: ConnectionId, correlation: u64, request: ClientRequest, fabric: &mut Fabric) {
         let response = match request {
             ClientRequest::Metadata => ClientResponse::Metadata(Box::new(self.cluster_view())),
@@ -110,7 +111,7 @@ impl BrokerProcess {
         fabric.send(connection, self.me(), Frame::Response { correlation, response });
     }
 
-    /// A request for the controller goes out under this broker's epoch.
+    /// Puts this broker's id and epoch into a request for the controller.
     fn in_own_name(&self, mut request: Request) -> Request {
         if let Request::Forwarded(forwarded) = &mut request {
             forwarded.sender = self.sender();
@@ -149,7 +150,8 @@ impl BrokerProcess {
         Ok(FetchedData { chunks: fetched.chunks, aborted: fetched.aborted.unwrap_or_default() })
     }
 
-    /// Appends a batch and answers, at once or when it is committed. `status` is what is known of its transaction.
+    /// Appends a batch and answers, at once or when it is committed. `status` is that of its
+    /// transaction.
     pub(super) fn produce_now(
         &mut self,
         request: ProduceRequest,
@@ -198,7 +200,8 @@ impl BrokerProcess {
         }
     }
 
-    /// Appends a batch, unless one before it was refused on the connection and is still to come again.
+    /// Appends a batch, unless an earlier one on this connection was refused and has not been
+    /// retried yet.
     fn append(
         &mut self,
         request: ProduceRequest,
@@ -250,7 +253,7 @@ impl BrokerProcess {
         });
     }
 
-    /// The controller's answer to what was forwarded.
+    /// Passes the controller's answer to a forwarded request on to the client.
     pub(super) fn forwarded(
         &mut self,
         connection: ConnectionId,

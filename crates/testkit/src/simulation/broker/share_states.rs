@@ -17,33 +17,34 @@ use super::{BrokerProcess, BrokerSetup};
 use crate::simulation::event::{ClientRequest, ClientResponse, ConnectionId, Frame, Timer};
 use crate::simulation::fabric::Fabric;
 
-/// `group.share.persister.write.timeout.ms`, or so: how long a leader goes on asking with one request.
+/// How long a leader retries one request to the share coordinator.
 const PATIENCE: Duration = Duration::from_millis(2000);
 const ANSWER_TIMEOUT: Duration = Duration::from_millis(1500);
-/// Before the coordinator is asked again.
+/// The pause before a retry.
 const PAUSE: Duration = Duration::from_millis(20);
 const MAX_BATCH_BYTES: usize = 1_000_000;
 
-/// A broker's share coordinator, and what leaders here ask of those on all brokers.
+/// A broker's share coordinator, and the requests of this broker's leaders to all share
+/// coordinators.
 pub(super) struct ShareStates {
     pub coordinator: SteppedShareStates,
     questions: Vec<(AskedBy, Question<ShareState>)>,
-    /// Requests that wait until it is known that this broker was not replaced.
+    /// Requests that wait for proof that this broker still leads.
     unproven: Vec<(AskedBy, Request, ProofOfLeadership)>,
     asks: BTreeMap<u64, Ask>,
     wakings: Wakings,
 }
 
-/// Who gets an answer.
+/// Where the answer goes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum AskedBy {
     /// A leader on another broker.
     Peer(ConnectionId, u64),
-    /// One on this broker.
+    /// A leader on this broker.
     Here(u64),
 }
 
-/// What a leader here asks, until it is answered.
+/// An open request of a leader on this broker.
 struct Ask {
     request: Request,
     gives_up_at: MonotonicTime,
@@ -69,7 +70,7 @@ impl ShareStates {
         }
     }
 
-    /// Nobody waits for answers on this connection any more.
+    /// Drops the requests of a closed connection.
     pub fn closed(&mut self, connection: ConnectionId) {
         let is_of = |asked_by: &AskedBy| matches!(asked_by, AskedBy::Peer(of, _) if *of == connection);
         self.questions.retain(|(asked_by, _)| !is_of(asked_by));
@@ -78,12 +79,12 @@ impl ShareStates {
 }
 
 impl BrokerProcess {
-    /// The broker's share coordinator, for the checks of the rules.
     pub fn share_coordinator(&self) -> &SteppedShareStates {
         &self.share_states.coordinator
     }
 
-    /// Asks the coordinator of a state, wherever it is. The answer goes to `share_state_told`, with the returned number.
+    /// Sends a request to its share coordinator, on this broker or another. Returns the id with
+    /// which the answer reaches `share_state_told`.
     pub(super) fn ask_share_state(&mut self, request: Request, fabric: &mut Fabric) -> u64 {
         let id = fabric.next_number();
         self.share_states.asks.insert(id, Ask { request, gives_up_at: self.now() + PATIENCE });
@@ -108,7 +109,7 @@ impl BrokerProcess {
         }
     }
 
-    /// A coordinator has answered, or nobody.
+    /// Handles a share coordinator's reply, or the error that stands for a missing one.
     pub(super) fn share_state_answered(&mut self, id: u64, reply: Reply, fabric: &mut Fabric) {
         let Some(ask) = self.share_states.asks.get(&id) else { return };
         if matches!(&reply, Err(error) if is_temporary(*error)) && self.now() < ask.gives_up_at {
@@ -126,7 +127,7 @@ impl BrokerProcess {
         }
     }
 
-    /// What the coordinator has in line is looked at.
+    /// Processes the coordinator's queued work.
     pub(super) fn tend_share_states(&mut self, fabric: &mut Fabric) {
         let now = self.now();
         let states = &mut self.share_states;

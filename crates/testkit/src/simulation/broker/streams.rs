@@ -11,7 +11,7 @@ use crate::simulation::fabric::Fabric;
 
 const FIRST_BACKOFF: Duration = Duration::from_millis(2);
 const BACKOFF_MAX: Duration = Duration::from_millis(50);
-/// A leader that stays away is reported again this often.
+/// The interval at which an unreachable leader is reported again.
 const REPORT_INTERVAL: Duration = Duration::from_millis(500);
 
 /// The stream to one leader.
@@ -30,7 +30,8 @@ impl BrokerProcess {
         self.streams.iter().find(|(_, out)| out.connection == Some(connection)).map(|(leader, _)| *leader)
     }
 
-    /// Dials leaders that are wanted, gives up connections that are superseded, and sends what there is to say.
+    /// Dials the leaders that replicas need, closes superseded connections, and sends pending
+    /// frames.
     pub(super) fn tend_streams(&mut self, fabric: &mut Fabric) {
         for wanted in self.replicas.wanted_streams() {
             let out = self.streams.entry(wanted.leader).or_insert_with(Outgoing::new);
@@ -141,7 +142,7 @@ impl BrokerProcess {
         self.tend_stream(leader, fabric);
     }
 
-    /// A follower's frame came.
+    /// Handles a frame from a follower.
     pub(super) fn follower_says(&mut self, connection: ConnectionId, frame: pb::FollowerFrame, fabric: &mut Fabric) {
         if let Some(stream) = self.accepted.get(&connection) {
             stream.take_in(frame);

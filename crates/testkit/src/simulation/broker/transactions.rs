@@ -23,11 +23,11 @@ const ANSWER_TIMEOUT: Duration = Duration::from_millis(3000);
 const PRODUCER_ID_TIMEOUT: Duration = Duration::from_millis(3000);
 const MAX_BATCH_BYTES: usize = 1_000_000;
 
-/// A broker's transaction coordinator, and what tasks do around it in a process.
+/// A broker's transaction coordinator, with the work that the product does in tasks.
 pub(super) struct TransactionCoordinator {
     pub coordinator: SteppedTransactions,
     questions: Vec<(AskedBy, Question<Transactions>)>,
-    /// Requests that wait until it is known that this broker was not replaced.
+    /// Requests that wait for proof that this broker still leads.
     unproven: Vec<(AskedBy, Asker, Request, ProofOfLeadership)>,
     /// Answers that are sent next.
     answered: Vec<(AskedBy, Reply)>,
@@ -36,7 +36,7 @@ pub(super) struct TransactionCoordinator {
     wakings: Wakings,
 }
 
-/// Who gets an answer.
+/// Where the answer goes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum AskedBy {
     /// A client or another broker.
@@ -66,7 +66,7 @@ impl TransactionCoordinator {
         }
     }
 
-    /// Nobody waits for answers on this connection any more.
+    /// Drops the requests of a closed connection.
     pub fn closed(&mut self, connection: ConnectionId) {
         let is_of = |asked_by: &AskedBy| matches!(asked_by, AskedBy::Connection(of, _) if *of == connection);
         self.questions.retain(|(asked_by, _)| !is_of(asked_by));
@@ -85,12 +85,11 @@ pub(super) fn has_partition(image: &MetadataImage, (topic, index): &Partition) -
 }
 
 impl BrokerProcess {
-    /// The broker's transaction coordinator, for the checks of the rules.
     pub fn transaction_coordinator(&self) -> &SteppedTransactions {
         &self.transactions.coordinator
     }
 
-    /// Puts a request to the coordinator here, in a version of its API.
+    /// Passes a request to this broker's coordinator.
     pub(super) fn transaction_asks(&mut self, asked_by: AskedBy, version: i16, request: Request) {
         if let Request::AddPartitions(asked) = &request
             && !asked.partitions.iter().all(|partition| has_partition(&self.published, partition))
@@ -109,7 +108,7 @@ impl BrokerProcess {
         }
     }
 
-    /// What the coordinator has in line is looked at.
+    /// Processes the coordinator's queued work.
     pub(super) fn tend_transactions(&mut self, fabric: &mut Fabric) {
         let now = self.now();
         let transactions = &mut self.transactions;
@@ -153,7 +152,7 @@ impl BrokerProcess {
         }
     }
 
-    /// The controller has answered, or nobody.
+    /// Handles the outcome of a request to the controller for a producer id.
     pub(super) fn producer_id_given(&mut self, id: u64, answer: Result<ControllerReply, AskFailure>) {
         let Some(call) = self.transactions.producer_ids.remove(&id) else { return };
         let Call::ProducerId(transactional_id) = call.call().clone() else { return };

@@ -7,7 +7,7 @@ use raftsman_types::MonotonicTime;
 use crate::simulation::event::Timer;
 use crate::simulation::fabric::Fabric;
 
-/// The timers of one coordinator that are set.
+/// The timers that are set for one coordinator.
 #[derive(Debug, Default)]
 pub(super) struct Wakings {
     pub load_is_due: bool,
@@ -15,8 +15,8 @@ pub(super) struct Wakings {
 }
 
 impl Wakings {
-    /// The timers to set for what the coordinator has to do: `load` for shards that are being loaded, `wake` for its next
-    /// deadline.
+    /// The timers that the coordinator needs and that are not set yet: `load` for shards that are
+    /// being loaded, `wake` for its next deadline.
     pub fn missing<M: Machine>(
         &mut self,
         coordinator: &SteppedCoordinator<M>,

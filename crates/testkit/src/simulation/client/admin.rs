@@ -21,20 +21,20 @@ use crate::simulation::topics::TopicPlan;
 
 const TIMEOUT: Duration = Duration::from_millis(6000);
 const PARTITIONS_MAX: usize = 5;
-/// Of each partition.
+/// The replication factor.
 const REPLICAS: usize = 3;
-/// Kafka's codes of resources with settings.
+/// Kafka's codes for the types of config resources.
 const TOPIC: i8 = 2;
 const BROKER: i8 = 4;
 
-/// Makes the topics, and may go on to delete, make anew, widen and configure them.
+/// Creates the topics. In some scenarios it goes on to delete, recreate, grow and configure them.
 #[derive(Debug)]
 pub(in crate::simulation) struct Admin {
     id: i32,
     brokers: i32,
     links: Links,
     topics: Vec<TopicPlan>,
-    /// How many of them, from the first on, may be deleted and changed.
+    /// The first this many topics may be deleted and changed.
     changeable: usize,
     /// How many topics one request creates.
     creates_at_once: usize,
@@ -48,7 +48,7 @@ pub(in crate::simulation) struct Admin {
 }
 
 impl Admin {
-    /// The topics in `kept` are made and left alone.
+    /// The topics in `kept` are created and never changed.
     pub fn new(id: i32, mut topics: Vec<TopicPlan>, kept: Vec<TopicPlan>, scenario: &Scenario) -> Admin {
         let changeable = topics.len();
         topics.extend(kept);
@@ -162,7 +162,7 @@ impl Admin {
         }
     }
 
-    /// Moves a partition to other brokers, on its way or not, or cancels its move.
+    /// Reassigns a partition, even one that is already moving, or cancels its move.
     fn move_partition(&self, context: &mut ClientContext<'_>) -> Option<Request> {
         let name = context.fabric.choose(&self.topics)?.name.clone();
         let count = self.links.topics().find(|(known, _, _)| **known == name).map(|(_, _, count)| count)?;
@@ -180,7 +180,8 @@ impl Admin {
         Some(forwarded(1, KafkaRequest::AlterPartitionReassignments(request)))
     }
 
-    /// Throttles replicas, one more, all or none of a topic, or changes a rate: of all brokers or of one.
+    /// Throttles one more, all or none of a topic's replicas, or changes the rate of one or all
+    /// brokers.
     fn throttle(&self, context: &mut ClientContext<'_>) -> Option<Request> {
         let side = if context.fabric.one_in(2) { "leader" } else { "follower" };
         if context.fabric.one_in(2) {
@@ -188,7 +189,8 @@ impl Admin {
                 0 => String::new(),
                 broker => broker.to_string(),
             };
-            // Bytes a second: the last thing that is said must let everybody catch up in the end.
+            // Bytes per second. Any of these may be the last rate that is set, so each must let
+            // followers catch up.
             let rate = if context.fabric.one_in(5) { i64::MAX as u64 } else { context.fabric.between(5_000, 200_000) };
             return Some(configure(BROKER, &broker, &format!("{side}.replication.throttled.rate"), &rate.to_string()));
         }
@@ -207,7 +209,7 @@ impl Admin {
     }
 }
 
-/// The broker that forwards a request puts itself in.
+/// The broker that forwards the request fills in its own id and epoch.
 fn forwarded(version: i16, request: KafkaRequest) -> Request {
     let sender = BrokerReference { broker: BrokerId(-1), broker_epoch: BrokerEpoch::NONE };
     Request::Forwarded(Box::new(Forwarded { sender, client: Client::broker(), version, request }))

@@ -31,7 +31,7 @@ impl CommittedConsumer {
         CommittedConsumer { id, topic, links, positions: BTreeMap::new(), asked: BTreeMap::new() }
     }
 
-    /// It has read everything there is.
+    /// Whether it has read every committed record.
     pub fn is_done(&self, observer: &Observer) -> bool {
         let Some(topic) = observer.newest_image().and_then(|image| image.topic_by_name(&self.topic)) else {
             return true;
@@ -92,7 +92,7 @@ impl CommittedConsumer {
         }
     }
 
-    /// What is read belongs to committed transactions, and nothing else is left out.
+    /// Checks that the fetch has all records of committed transactions, and no others.
     fn read(&mut self, at: TopicIdPartition, data: &FetchedData, context: &mut ClientContext<'_>) -> Checked {
         let position = self.positions.entry(at).or_insert(0);
         let read = committed(data, *position);

@@ -14,7 +14,7 @@ use crate::simulation::invariants::{Checked, Observer, Violation, known_by};
 
 const TIMEOUT: Duration = Duration::from_millis(1500);
 
-/// A consumer of all partitions of one topic that remembers where it is.
+/// A consumer of all partitions of one topic, without a group.
 #[derive(Debug)]
 pub(in crate::simulation) struct Consumer {
     id: i32,
@@ -22,7 +22,8 @@ pub(in crate::simulation) struct Consumer {
     links: Links,
     positions: BTreeMap<TopicIdPartition, Offset>,
     asked: BTreeMap<u64, TopicIdPartition>,
-    /// Partitions in which it is out of range, and looks where they begin: `auto.offset.reset=earliest`.
+    /// Partitions whose offset was out of range. It looks up their start, as with
+    /// `auto.offset.reset=earliest`.
     lost_place: BTreeSet<TopicIdPartition>,
 }
 
@@ -32,7 +33,7 @@ impl Consumer {
         Consumer { id, topic, links: Links::new(id, brokers), positions, asked, lost_place }
     }
 
-    /// It has read everything there is in the topic as it is now.
+    /// Whether it has read every record that the topic has now.
     pub fn is_done(&self, observer: &Observer) -> bool {
         let image = observer.image();
         let Some(topic) = image.topic_by_name(&self.topic) else { return true };
@@ -134,7 +135,8 @@ impl Consumer {
         self.fetch(context);
     }
 
-    /// ConsistentRead: what is read was committed, and stays; nothing is passed over but what compaction may take.
+    /// Checks ConsistentRead: every record that is read was committed, and only records that
+    /// compaction may remove are skipped.
     fn read(&mut self, at: TopicIdPartition, data: &FetchedData, context: &mut ClientContext<'_>) -> Checked {
         let broken = |what: String| Err(Violation::new("ConsistentRead", format!("{at}: {what}")));
         let position = self.positions.entry(at).or_insert(0);
@@ -159,7 +161,8 @@ impl Consumer {
                 let value = known_by(&record);
                 let is_committed = match truth.values.get(&record.offset) {
                     Some(committed) => committed[..] == value[..],
-                    // The leader's disk failed as it committed this: what it was could be read by clients only.
+                    // The leader's disk failed in the step that committed this record, so the
+                    // observer could not read it.
                     None => record.offset < context.observer.committed_end(at),
                 };
                 if !is_committed {

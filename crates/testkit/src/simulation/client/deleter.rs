@@ -9,10 +9,10 @@ use crate::simulation::event::{ClientRequest, ClientResponse, ClientTimer, Conne
 use crate::simulation::topics::{Keeping, TopicPlan};
 
 const TIMEOUT: Duration = Duration::from_millis(3000);
-/// In DeleteRecords it stands for the high watermark.
+/// The offset that means the high watermark in DeleteRecords.
 const ALL: Offset = -1;
 
-/// Deletes records now and then from the topics that let it (KIP-107).
+/// Sends DeleteRecords (KIP-107) now and then, to the topics that allow it.
 #[derive(Debug)]
 pub(in crate::simulation) struct Deleter {
     id: i32,

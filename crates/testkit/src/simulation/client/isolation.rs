@@ -5,19 +5,19 @@ use raftsman_types::{Offset, ProducerId};
 
 use crate::simulation::event::FetchedData;
 
-/// What a client that reads committed records only makes of a fetch.
+/// A fetch as a `read_committed` client sees it.
 #[derive(Debug, Default)]
 pub(super) struct Committed {
     /// The records from the fetched offset on.
     pub records: Vec<Record>,
     /// The offsets of aborted records.
     pub left_out: Vec<Offset>,
-    /// Where to go on.
+    /// The next offset to fetch.
     pub next: Offset,
 }
 
-/// Leaves out the records of aborted transactions as Kafka's clients do: those of a producer, from the first offset of its
-/// transaction on up to its marker.
+/// Leaves out aborted records as Kafka's clients do: those of a producer from the first offset of
+/// its aborted transaction up to the marker.
 pub(super) fn committed(data: &FetchedData, from: Offset) -> Committed {
     let mut aborted = data.aborted.clone();
     aborted.sort_by_key(|transaction| transaction.first_offset);

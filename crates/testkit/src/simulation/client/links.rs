@@ -9,7 +9,7 @@ use crate::simulation::event::{
 };
 use crate::simulation::fabric::Fabric;
 
-/// A client's connections, what it asked over them, and what it knows of the cluster.
+/// A client's connections, its open requests, and its metadata.
 #[derive(Debug)]
 pub(super) struct Links {
     me: i32,
@@ -18,16 +18,16 @@ pub(super) struct Links {
     /// Which broker each open request went to.
     asked: BTreeMap<u64, i32>,
     pub view: ClusterView,
-    /// The newest leader that was ever told of each partition.
+    /// The newest leader of each partition that any broker has named.
     leaders: BTreeMap<TopicIdPartition, (LeaderEpoch, Option<BrokerId>)>,
     metadata: Option<u64>,
 }
 
-/// What came of something that happened to a connection.
+/// What an event on a connection means for the client.
 #[derive(Debug)]
 pub(super) enum Heard {
     Nothing,
-    /// A request may be sent to this broker now, or the view is new.
+    /// A connection is ready or the metadata is new, so the client can try again.
     GoOn,
     Answer {
         correlation: u64,
@@ -54,7 +54,7 @@ impl Links {
         Endpoint::Client(self.me)
     }
 
-    /// The partition of a topic's name, its leader and epoch.
+    /// Looks up a partition by its topic's name, with its leader and leader epoch.
     pub fn find(&self, topic: &str, partition: i32) -> Option<(TopicIdPartition, Option<BrokerId>, LeaderEpoch)> {
         let (_, topic_id, partitions) = self.view.topics.iter().find(|(name, _, _)| **name == *topic)?;
         let (_, leader, epoch) = partitions.iter().find(|(index, _, _)| *index == partition)?;
@@ -65,7 +65,8 @@ impl Links {
         self.view.topics.iter().map(|(name, id, partitions)| (name, *id, partitions.len()))
     }
 
-    /// Sends a request if the connection stands; else it is made, and the caller tries again when told to go on.
+    /// Sends a request if the connection is established. Otherwise starts to connect, and the
+    /// caller tries again after [`Heard::GoOn`].
     pub fn ask(&mut self, broker: i32, request: ClientRequest, timeout: Duration, fabric: &mut Fabric) -> Option<u64> {
         let connection = self.connected(broker, fabric)?;
         let correlation = fabric.next_number();
@@ -91,7 +92,7 @@ impl Links {
         }
     }
 
-    /// Asks some broker for the cluster's topics, unless that is asked already.
+    /// Requests metadata from some broker, unless such a request is open.
     pub fn refresh(&mut self, fabric: &mut Fabric) {
         if self.metadata.is_some_and(|correlation| self.asked.contains_key(&correlation)) {
             return;
@@ -126,8 +127,9 @@ impl Links {
         }
     }
 
-    /// A broker that lags may still name a leader of an older epoch. Clients that know a newer one keep to it (KIP-320; librdkafka,
-    /// Java): the old one, as long as it does not know better, would tell them that their offset is out of range.
+    /// Takes new metadata, but keeps leaders of newer epochs, as librdkafka and Java do (KIP-320).
+    /// A lagging broker may still name an old leader, which would answer that the client's offset
+    /// is out of range.
     fn take_view(&mut self, mut view: ClusterView) {
         for (_, topic_id, partitions) in &mut view.topics {
             for (partition, leader, epoch) in partitions {
@@ -143,14 +145,15 @@ impl Links {
         self.view = view;
     }
 
-    /// A request was waited for long enough: the connection is given up, as librdkafka does. The requests lost with it.
+    /// Closes the connection of a request that has timed out, as librdkafka does. Returns the
+    /// requests that are lost with it.
     pub fn given_up(&mut self, connection: ConnectionId, correlation: u64, fabric: &mut Fabric) -> Vec<u64> {
         let Some(broker) = self.asked.get(&correlation).copied() else { return Vec::new() };
         fabric.close(connection, self.end());
         self.lose(broker)
     }
 
-    /// All connections end, as with a process that dies.
+    /// Closes all connections, as when the process dies.
     pub fn close_all(&mut self, fabric: &mut Fabric) {
         for (connection, _) in std::mem::take(&mut self.connections).into_values() {
             fabric.close(connection, self.end());

@@ -1,4 +1,4 @@
-//! Simulated clients: what they ask for and retry is modelled on librdkafka; the brokers they ask are the shipped ones.
+//! Simulated clients. Their requests and retries are modelled on librdkafka.
 
 mod admin;
 mod committed_consumer;
@@ -25,7 +25,6 @@ pub(super) use producer::{Producer, ProducerSetup};
 pub(super) use share_member::{ShareMember, ShareMemberSetup};
 pub(super) use transactional::{Transactional, TransactionalSetup};
 
-/// A client of some kind.
 #[derive(Debug)]
 pub(super) enum Client {
     Producer(Producer),
@@ -38,15 +37,16 @@ pub(super) enum Client {
     CommittedConsumer(CommittedConsumer),
 }
 
-/// What clients see of the rest when something happens to them.
+/// The parts of the simulation that a client can use while it handles an event.
 pub(super) struct ClientContext<'a> {
     pub fabric: &'a mut Fabric,
     pub history: &'a mut History,
-    /// For what must hold at the moment an answer comes.
+    /// For checks at the moment when an answer arrives.
     pub observer: &'a Observer,
-    /// Whether faults happen no more: nothing new is begun.
+    /// Whether the faults are over. Clients then start no new work.
     pub calm: bool,
-    /// Whether producers write on all the same: see [`last_act`](super::last_act).
+    /// Whether producers go on writing although the faults are over, as they do during the final
+    /// controller outage.
     pub writes_on: bool,
 }
 
@@ -83,20 +83,21 @@ impl Client {
         }
     }
 
-    /// Whether it waits for nothing any more.
+    /// Whether the client has nothing left to wait for.
     pub fn is_done(&self, observer: &Observer) -> bool {
         match self {
             Client::Producer(client) => client.is_done(observer),
             Client::Consumer(client) => client.is_done(observer),
             Client::Transactional(client) => client.is_done(observer),
             Client::CommittedConsumer(client) => client.is_done(observer),
-            // Groups are looked at as a whole.
+            // Groups are checked as a whole.
             Client::Member(_) | Client::ShareMember(_) | Client::Deleter(_) => true,
             Client::Admin(client) => client.is_done(),
         }
     }
 
-    /// Whether it has to do with one partition alone, and knows itself whether anybody may lead that.
+    /// Whether the client uses a single partition, and notices by itself when that can never have a
+    /// leader again.
     pub fn knows_dead_partitions(&self) -> bool {
         matches!(self, Client::Producer(_))
     }

@@ -17,14 +17,12 @@ use crate::simulation::time::SimTime;
 
 const QUEUE_MAX: usize = 10;
 const RECORDS_MAX: u64 = 4;
-/// How many keys there are.
 const KEYS: u64 = 5;
-/// With keys, one record in so many is a tombstone.
+/// With keys, one in this many records is a tombstone.
 const TOMBSTONE_EACH: u64 = 7;
-/// A broker remembers so many batches of a producer (KIP-98): what is repeated must be among them.
+/// How many batches of a producer a broker remembers (KIP-98). A retried batch must be among them.
 const REMEMBERED_BATCHES: u64 = 5;
 
-/// What a producer does.
 #[derive(Debug, Clone)]
 pub(in crate::simulation) struct ProducerSetup {
     pub id: i32,
@@ -42,7 +40,7 @@ pub(in crate::simulation) struct ProducerSetup {
     pub pause_ms_max: u64,
 }
 
-/// A producer to one partition that retries like librdkafka: in order, until a batch's time is up.
+/// A producer to one partition that retries like librdkafka: in order, until the batch expires.
 #[derive(Debug)]
 pub(in crate::simulation) struct Producer {
     setup: ProducerSetup,
@@ -61,7 +59,7 @@ pub(in crate::simulation) struct Producer {
 
 #[derive(Debug)]
 struct Batch {
-    /// Which batch of its producer it is.
+    /// The batch's serial number in its producer.
     number: u64,
     sequence: i32,
     first_value: u64,
@@ -93,18 +91,19 @@ impl Producer {
         self.last_acked
     }
 
-    /// Whether it has all it needs to write but a leader that answers. A producer id is the controllers' to give.
+    /// Whether it needs only a leader to write. Without a producer id it would also need a
+    /// controller.
     pub fn can_write(&self, observer: &Observer) -> bool {
         let is_known = self.producer_id.is_some() || !self.setup.idempotent;
         is_known && self.setup.acks != Acks::None && !self.waits_in_vain(observer)
     }
 
-    /// Whether every batch is answered, but for those that nobody ever will.
+    /// Whether every batch is answered, or can never be.
     pub fn is_done(&self, observer: &Observer) -> bool {
         self.queue.is_empty() || self.waits_in_vain(observer)
     }
 
-    /// Whether its topic is gone, or nobody may lead its partition any more.
+    /// Whether its topic is deleted, or its partition can never have a leader again.
     fn waits_in_vain(&self, observer: &Observer) -> bool {
         let image = observer.image();
         let topic = image.topics.values().find(|topic| topic.name == self.setup.topic);
@@ -159,8 +158,8 @@ impl Producer {
         self.queue.push_back(Batch { number, sequence, first_value, count, expires, in_flight: None, was_sent: false });
     }
 
-    /// Batches whose time is up are given up; what else was sent under the same producer id is as unknown as they are. Not once
-    /// faults are over: then every batch has to be answered.
+    /// Gives up expired batches, and with them all others that were sent, whose outcome is then
+    /// unknown. Once the faults are over nothing expires, because every batch has to be answered.
     fn expire(&mut self, context: &mut ClientContext<'_>) {
         let now = context.fabric.now();
         if context.calm && !self.waits_in_vain(context.observer) {
@@ -184,7 +183,8 @@ impl Producer {
         if any_sent && self.setup.idempotent {
             self.producer_id = None;
         }
-        // Nothing of what is kept was sent: it follows on what the log may have, without a gap.
+        // None of the remaining batches was sent. Renumber them so that their sequences leave no
+        // gap.
         self.next_sequence = if self.producer_id.is_none() { 0 } else { first_sequence };
         for batch in &mut self.queue {
             batch.sequence = self.next_sequence;
@@ -210,13 +210,14 @@ impl Producer {
         }
     }
 
-    /// Sends what may be sent: in order, and after an error, or to a new leader, only once nothing is under way any more.
+    /// Sends batches in order. After an error or a change of leader, it first waits until none is
+    /// in flight.
     fn send(&mut self, context: &mut ClientContext<'_>) {
         let Some((at, leader, _)) = self.links.find(&self.setup.topic, self.setup.partition) else {
             return;
         };
         if self.at.is_some_and(|known| known != at) {
-            // The topic was made anew: nothing of what was sent to the old one counts.
+            // The topic was recreated, so the batches that were sent to the old one are given up.
             self.give_up_sent(context, |_| false);
         }
         self.at = Some(at);
@@ -273,7 +274,7 @@ impl Producer {
             Some(id) => builder.producer(ProducerId(id), ProducerEpoch(0), batch.sequence),
             None => builder,
         };
-        // The same bytes each time it is sent.
+        // A retry must have the same bytes.
         let padding = (batch.first_value % 7) as usize * 12;
         let timestamp = 1_767_225_600_000 + (context.fabric.now().0 / 1000) as i64;
         for value in batch.first_value..batch.first_value + batch.count {
@@ -336,7 +337,8 @@ impl Producer {
             ErrorCode::OutOfOrderSequenceNumber | ErrorCode::UnknownProducerId => {
                 let lost = self.setup.acks == Acks::All;
                 let what = format!("producer {}: {error} for {:?}", self.setup.id, self.queue[index]);
-                // A new sequence begins. What is in a log without an ack would be written again.
+                // A new sequence begins. Give up the sent batches: those already in the log would
+                // be written twice.
                 self.give_up_sent(context, |_| false);
                 if lost {
                     return Err(Violation::new("an idempotent producer meets no gap", what));

@@ -20,7 +20,6 @@ const TIMEOUT: Duration = Duration::from_millis(3500);
 const FIRST: i32 = 0;
 const FINAL: i32 = -1;
 
-/// What a member of a share group does.
 #[derive(Debug, Clone)]
 pub(in crate::simulation) struct ShareMemberSetup {
     pub id: i32,
@@ -28,20 +27,20 @@ pub(in crate::simulation) struct ShareMemberSetup {
     pub group: Str,
     pub topic: Arc<str>,
     pub limits: Limits,
-    /// How long it takes for a record at most.
+    /// The longest time that it takes to process a record.
     pub works_ms_max: u64,
-    /// It leaves, vanishes or stops about once in so many of its steps.
+    /// The mean number of steps before it leaves, vanishes or hangs.
     pub stays: u32,
 }
 
-/// A member of a share group that reads all partitions of one topic, modelled on the Java client: it has a session with each leader,
-/// and says there with its next fetch what has become of records.
+/// A member of a share group that reads all partitions of one topic, modelled on the Java client.
+/// It has a session with each leader, and sends its acknowledgements with the next fetch.
 #[derive(Debug)]
 pub(in crate::simulation) struct ShareMember {
     setup: ShareMemberSetup,
     links: Links,
     name: Str,
-    /// How many members it has been so far.
+    /// How many member identities this client has had.
     members: u32,
     sessions: BTreeMap<i32, Session>,
     away_until: SimTime,
@@ -49,11 +48,11 @@ pub(in crate::simulation) struct ShareMember {
 
 #[derive(Debug, Default)]
 struct Session {
-    /// That of the next request.
+    /// The session epoch of the next request.
     epoch: i32,
     partitions: BTreeSet<TopicIdPartition>,
     asked: Option<u64>,
-    /// When the member is done with each record that it has.
+    /// For each record that the member holds, when it will have processed it.
     held: BTreeMap<(TopicIdPartition, Offset), SimTime>,
 }
 
@@ -101,12 +100,12 @@ impl ShareMember {
         }
     }
 
-    /// It stays away for a while, and comes back as another member.
+    /// Stays away for a while, and comes back as another member.
     fn go(&mut self, context: &mut ClientContext<'_>) {
         match context.fabric.between(0, 3) {
             // Its process dies: others get its records when the brokers see that.
             0 => self.links.close_all(context.fabric),
-            // It leaves in order.
+            // It leaves cleanly.
             1 => {
                 let sessions: Vec<i32> = self.sessions.iter().filter(|(_, s)| s.epoch > 0).map(|(id, _)| *id).collect();
                 for broker in sessions {
@@ -114,7 +113,7 @@ impl ShareMember {
                     self.links.ask(broker, ClientRequest::Share(Box::new(request)), TIMEOUT, context.fabric);
                 }
             }
-            // It stops: its locks run out.
+            // It hangs, so its locks expire.
             _ => {}
         }
         self.become_another();
@@ -150,7 +149,7 @@ impl ShareMember {
             }
             let mut epoch = session.epoch;
             if session.partitions.iter().any(|at| !partitions.contains(at)) {
-                // Another broker leads one of them: it begins again without that.
+                // A partition has moved to another broker. Start a new session without it.
                 (*session, epoch) = (Session::default(), FIRST);
             }
             let added = partitions.difference(&session.partitions).copied().collect();
@@ -213,7 +212,7 @@ impl ShareMember {
 }
 
 impl Session {
-    /// What has become of the records that the member is done with.
+    /// Chooses the acknowledgements for the records that the member has processed.
     fn decide(&mut self, context: &mut ClientContext<'_>) -> Vec<(TopicIdPartition, Vec<AcknowledgedBatch>)> {
         let now = context.fabric.now();
         let done = self.held.extract_if(.., |_, done_at| *done_at <= now || context.calm);
@@ -227,7 +226,7 @@ impl Session {
         let mut said: BTreeMap<TopicIdPartition, Vec<AcknowledgedBatch>> = BTreeMap::new();
         for ((at, first), last, _) in together {
             if !context.calm && context.fabric.one_in(25) {
-                // It forgets them.
+                // These are never acknowledged.
                 continue;
             }
             let count = if context.fabric.one_in(2) { 1 } else { last - first + 1 };
@@ -254,7 +253,7 @@ fn kind(context: &mut ClientContext<'_>) -> Acknowledgement {
     }
 }
 
-/// What a member acquires comes with it, and is committed.
+/// Checks that the response has the acquired records, and that they are committed.
 fn has_records(at: TopicIdPartition, portion: &SharePortion, context: &ClientContext<'_>) -> Checked {
     let truth = context.observer.truth.partition(at);
     let mut values = BTreeMap::new();
@@ -266,7 +265,7 @@ fn has_records(at: TopicIdPartition, portion: &SharePortion, context: &ClientCon
     for offset in portion.acquired.iter().flat_map(|acquired| acquired.first..=acquired.last) {
         let is_it = match (values.get(&offset), truth.values.get(&offset)) {
             (Some(value), Some(committed)) => value[..] == committed[..],
-            // The leader's disk failed as it committed this.
+            // The leader's disk failed in the step that committed this record.
             (Some(_), None) => offset < context.observer.committed_end(at),
             (None, _) => false,
         };

@@ -3,8 +3,8 @@ use raftsman_types::{Offset, TopicIdPartition};
 
 use super::{Checked, Violation};
 
-/// LeaderCandidateCompleteness: whoever may become leader without loss (ISR and ELR) has everything committed, as far
-/// as its process runs. `ends` has the log ends of running replicas by broker.
+/// LeaderCandidateCompleteness: every running replica in the ISR or ELR has all committed records.
+/// `end_of` returns the log end on a broker, or `None` if it is not to be checked.
 pub(super) fn check(
     at: TopicIdPartition,
     state: &PartitionImage,

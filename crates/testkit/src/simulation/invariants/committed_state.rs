@@ -9,11 +9,11 @@ use raftsman_types::{LeaderEpoch, Offset, TopicIdPartition};
 
 use super::{Checked, Violation};
 
-/// Everything that was ever committed to the topic of one kind of coordinators, added up by the shipped replay.
+/// The state that the product's replay builds from all committed records in one coordinator topic.
 #[derive(Debug)]
 pub(super) struct CommittedState<M: Machine> {
     states: BTreeMap<TopicIdPartition, M::State>,
-    /// Epoch and incarnation of the shards that were looked at.
+    /// Epoch and incarnation of the shards that have been checked.
     seen: BTreeMap<(i32, TopicIdPartition), (LeaderEpoch, u64)>,
 }
 
@@ -24,7 +24,7 @@ impl<M: Machine> Default for CommittedState<M> {
 }
 
 impl<M: Machine> CommittedState<M> {
-    /// What is committed of a partition.
+    /// The committed state of a partition.
     pub fn of(&self, at: TopicIdPartition) -> Option<&M::State> {
         self.states.get(&at)
     }
@@ -33,12 +33,13 @@ impl<M: Machine> CommittedState<M> {
         self.states.values()
     }
 
-    /// A process has ended. The shards of the next one are checked again.
+    /// Forgets a node's shards, so that those of its next process are checked again.
     pub fn process_ended(&mut self, node: i32) {
         self.seen.retain(|(of, _), _| *of != node);
     }
 
-    /// Offsets from `from` on and below `upto` of a partition were committed. Shows each record to `note`.
+    /// Replays the newly committed offsets `from..upto` of a partition, and passes each record to
+    /// `note`.
     pub fn committed(
         &mut self,
         at: TopicIdPartition,
@@ -65,8 +66,8 @@ impl<M: Machine> CommittedState<M> {
         Ok(())
     }
 
-    /// A broker's coordinator may have loaded partitions: then it knows exactly what is committed of them. `is_read` says of
-    /// which partitions all that is committed was read.
+    /// Checks that each shard that a coordinator has just loaded equals the committed state.
+    /// `is_read` tells whether the observer has read all committed records of a partition.
     pub fn coordinator_stepped(
         &mut self,
         node: i32,

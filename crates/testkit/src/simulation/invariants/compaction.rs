@@ -8,7 +8,7 @@ use super::{BatchMark, Checked, PartitionTruth, Violation};
 
 const RULE: &str = "CompactionKeepsNewest";
 
-/// What a record of a compacted topic says.
+/// A record of a compacted topic.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(in crate::simulation) struct KeyedRecord {
     pub key: Option<Bytes>,
@@ -23,7 +23,7 @@ impl KeyedRecord {
     }
 }
 
-/// The records of some bytes of a log, by offset.
+/// Decodes chunks of a log into records by offset.
 pub(super) fn records_of(at: TopicIdPartition, chunks: &[Bytes]) -> Result<BTreeMap<Offset, KeyedRecord>, Violation> {
     let unreadable = |why: String| Violation::new("logs are readable", format!("{at}: {why}"));
     let mut records = BTreeMap::new();
@@ -37,8 +37,8 @@ pub(super) fn records_of(at: TopicIdPartition, chunks: &[Bytes]) -> Result<BTree
     Ok(records)
 }
 
-/// A replica of a compacted topic holds nothing but committed records, as they were committed, between two offsets; what it
-/// lacks of them has a newer one of its key, or is a tombstone.
+/// Checks a range of a compacted replica. It must hold only committed records, unchanged, and may
+/// lack only tombstones and records that a newer one of their key replaces.
 pub(super) fn check(
     node: i32,
     at: TopicIdPartition,
@@ -87,7 +87,7 @@ mod tests {
         ((0..records.len() as i64).map(mark).collect(), records.iter().enumerate().map(batch).collect())
     }
 
-    /// What a replica that holds `kept` of these offsets is told.
+    /// The result of the check for a replica that holds the offsets `kept`.
     fn judged(records: &[(&str, Option<&str>)], kept: &[i64]) -> Checked {
         let (marks, chunks) = log(records);
         let mut truth = Truth::default();

@@ -11,14 +11,13 @@ use super::Checked;
 use super::committed_state::CommittedState;
 use super::transactions::LoggedMarker;
 
-/// The topic that transactions are kept in.
 pub(in crate::simulation) const TRANSACTIONS_TOPIC: &str = Transactions::TOPIC;
 
-/// What coordinators have decided about transactions: everything that was ever committed to their topic.
+/// The decisions of transaction coordinators, as committed to their topic.
 #[derive(Debug, Default)]
 pub(in crate::simulation) struct CoordinatorTruth {
     states: CommittedState<Transactions>,
-    /// The ends that were decided, by producer and epoch. In one epoch there may be several transactions.
+    /// The decided outcomes, by producer and epoch. One epoch may have several transactions.
     decisions: BTreeSet<(ProducerId, ProducerEpoch, bool)>,
 }
 
@@ -28,7 +27,7 @@ impl CoordinatorTruth {
         self.states.process_ended(node);
     }
 
-    /// Offsets from `from` on and below `upto` of a partition were committed.
+    /// Replays the newly committed offsets `from..upto` of a partition.
     pub fn committed(&mut self, at: TopicIdPartition, offsets: (Offset, Offset), chunks: &[Bytes]) -> Checked {
         self.states.committed(at, offsets, chunks, |record: &Record| {
             if let Some(transaction) = &record.value
@@ -40,13 +39,13 @@ impl CoordinatorTruth {
         })
     }
 
-    /// Whether a coordinator has decided to end a transaction like this.
+    /// Whether a coordinator has decided the outcome that this marker has.
     pub(super) fn has_decided(&self, marker: &LoggedMarker) -> bool {
         let committed = marker.end == TransactionEnd::Committed;
         self.decisions.contains(&(marker.producer.id, marker.producer.epoch, committed))
     }
 
-    /// A transaction that is open, if there is one.
+    /// Describes an open transaction, if there is one.
     pub fn restlessness(&self) -> Option<String> {
         let mut transactions = self.states.all().flatten();
         let (id, open) = transactions.find(|(_, transaction)| transaction.status.is_open())?;

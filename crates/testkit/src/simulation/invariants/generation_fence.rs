@@ -1,5 +1,6 @@
-//! A member of an old generation commits nothing after a newer one was completed, and generations never fall. In the order of
-//! the log, which is the order of the coordinator's decisions: who takes over goes on where it ends.
+//! Generations never fall, and a member of an old generation commits nothing after a newer one is
+//! complete. This is checked in the order of the log, which is the order of the coordinators'
+//! decisions.
 
 use raftsman_coordinator::groups::{Record, State};
 use raftsman_types::Offset;
@@ -9,7 +10,7 @@ use crate::simulation::group_history::generation_of;
 
 const RULE: &str = "an old generation commits nothing after a newer one was completed";
 
-/// `state` is what the log adds up to before this record.
+/// `state` is the replayed state before this record.
 pub(super) fn check(state: &State, place: Offset, record: &Record) -> Checked {
     let completed = |group: &str| state.group(group)?.metadata.as_ref().map(|metadata| metadata.generation);
     match record {

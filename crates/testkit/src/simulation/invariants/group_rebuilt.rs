@@ -1,4 +1,4 @@
-//! A coordinator that takes over knows exactly what is committed of its groups: no more, no less.
+//! A coordinator that takes over must load exactly the committed state of its groups.
 
 use raftsman_coordinator::groups::State;
 use raftsman_types::TopicIdPartition;
@@ -7,7 +7,8 @@ use super::{Checked, Violation};
 
 const RULE: &str = "groups are rebuilt as they were";
 
-/// `loaded` is what a coordinator begins with, `committed` what all committed records add up to.
+/// `loaded` is the state that the coordinator starts with, `committed` the replay of all committed
+/// records.
 pub(super) fn check(node: i32, at: TopicIdPartition, loaded: &State, committed: Option<&State>) -> Checked {
     let nothing = State::default();
     let committed = committed.unwrap_or(&nothing);

@@ -12,30 +12,30 @@ use raftsman_types::{LeaderEpoch, Offset, ProducerId, TopicIdPartition};
 use super::transactions::LoggedMarker;
 use super::{Checked, Violation, generation_fence, group_rebuilt, sole_assignment};
 
-/// The topic that groups and their offsets are kept in.
 pub(in crate::simulation) const OFFSETS_TOPIC: &str = "__consumer_offsets";
 
-/// A commit as it stands in the log.
+/// An offset commit in the log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(in crate::simulation) struct LoggedCommit {
-    /// Where in the offsets topic.
+    /// The offset of its record in the offsets topic.
     pub place: Offset,
     /// The offset that was committed.
     pub offset: Offset,
 }
 
-/// Everything about groups that was ever committed, added up by the shipped replay, and what coordinators make of it.
+/// The state that the product's replay builds from all committed records about groups. Coordinators
+/// are checked against it.
 #[derive(Debug, Default)]
 pub(in crate::simulation) struct GroupTruth {
     states: BTreeMap<TopicIdPartition, Stored<Groups>>,
-    /// By group and partition each commit, under the text that its member sent with it, which no other has.
+    /// All commits by group and partition, and then by their unique metadata string.
     commits: BTreeMap<(Str, i32), BTreeMap<Str, LoggedCommit>>,
-    /// Epoch and incarnation of the shards that were looked at.
+    /// Epoch and incarnation of the shards that have been checked.
     seen: BTreeMap<(i32, TopicIdPartition), (LeaderEpoch, u64)>,
 }
 
 impl GroupTruth {
-    /// What is committed of a partition of the offsets topic.
+    /// The committed state of a partition of the offsets topic.
     pub fn state(&self, at: TopicIdPartition) -> Option<&State> {
         self.states.get(&at).map(Stored::state)
     }
@@ -49,17 +49,18 @@ impl GroupTruth {
         Some(value.offset)
     }
 
-    /// A commit by the text that was sent with it.
+    /// Looks up a commit by its metadata string.
     pub fn commit(&self, group: &Str, partition: i32, text: &Str) -> Option<LoggedCommit> {
         self.commits.get(&(group.clone(), partition))?.get(text).copied()
     }
 
-    /// A process has ended. The shards of the next one are checked again.
+    /// Forgets a node's shards, so that those of its next process are checked again.
     pub fn process_ended(&mut self, node: i32) {
         self.seen.retain(|(of, _), _| *of != node);
     }
 
-    /// Offsets from `from` on and below `upto` of a partition of the offsets topic were committed.
+    /// Checks and replays the newly committed offsets `from..upto` of a partition of the offsets
+    /// topic.
     pub fn committed(&mut self, at: TopicIdPartition, (from, upto): (Offset, Offset), chunks: &[Bytes]) -> Checked {
         let unreadable = |why: String| Violation::new("the offsets topic is readable", format!("{at}: {why}"));
         for batch in chunks.iter().flat_map(|chunk| split_batches(chunk.clone(), false)) {
@@ -102,7 +103,7 @@ impl GroupTruth {
         Ok(())
     }
 
-    /// A record counts from now on.
+    /// Registers a record that takes effect now.
     fn note(&mut self, place: Offset, record: &Record) {
         if let Record::Offset { group, partition, value: Some(value), .. } = record {
             let commits = self.commits.entry((group.clone(), *partition)).or_default();
@@ -110,7 +111,8 @@ impl GroupTruth {
         }
     }
 
-    /// A broker's coordinator may have loaded groups. `is_read` says of which partitions all that is committed was read.
+    /// Checks the shards that a coordinator has just loaded. `is_read` tells whether the observer
+    /// has read all committed records of a partition.
     pub fn coordinator_stepped(
         &mut self,
         node: i32,

@@ -3,8 +3,8 @@ use raftsman_types::TopicIdPartition;
 
 use super::{Checked, Violation, moves};
 
-/// What every committed image keeps: ISR and ELR apart, the ELR empty while enough are in sync, no fenced broker in an
-/// ISR, and epochs that never fall.
+/// Checks a committed image: ISR and ELR are disjoint, the ELR is empty while enough replicas are
+/// in sync, no fenced broker is in an ISR, and no epoch has fallen.
 pub(super) fn check(before: &MetadataImage, now: &MetadataImage) -> Checked {
     for topic in now.topics.values() {
         for (partition, state) in &topic.partitions {

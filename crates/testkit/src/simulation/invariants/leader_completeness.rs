@@ -2,8 +2,8 @@ use raftsman_types::{Offset, TopicIdPartition};
 
 use super::{BatchMark, Checked, PartitionTruth, Violation};
 
-/// LeaderCompleteness: the log of the leader of the newest epoch ends at or behind everything that was ever committed. That it is the
-/// same is [`agree`]'s to say.
+/// LeaderCompleteness: the log of the newest epoch's leader reaches the committed end. [`agree`]
+/// checks its content.
 pub(super) fn is_long_enough(node: i32, at: TopicIdPartition, end: Offset, committed: Offset) -> Checked {
     if end < committed {
         let what = format!("{at}: leader {node} ends at {end}, committed is up to {committed}");
@@ -12,7 +12,8 @@ pub(super) fn is_long_enough(node: i32, at: TopicIdPartition, end: Offset, commi
     Ok(())
 }
 
-/// A replica's batches between two offsets are the committed ones: NoCommittedRecordLost, ConsistentRead.
+/// NoCommittedRecordLost and ConsistentRead: a replica's batches between two offsets are the
+/// committed ones.
 pub(super) fn agree(
     rule: &'static str,
     node: i32,
@@ -26,7 +27,7 @@ pub(super) fn agree(
     let own = batches[first..].iter().take_while(|batch| batch.base < upto);
     let committed = truth.batches_from(from).iter().take_while(|batch| batch.base < upto);
     let mut own = own.peekable();
-    // What retention has deleted is not missed.
+    // Batches that retention has deleted may be missing.
     let begins = own.peek().map_or(upto, |batch| batch.base);
     for committed in committed.filter(|batch| batch.base >= begins) {
         match own.next() {

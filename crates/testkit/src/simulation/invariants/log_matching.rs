@@ -4,17 +4,20 @@ use raftsman_types::{Offset, TopicIdPartition};
 
 use super::{BatchMark, Checked, Violation};
 
-/// What was ever seen at an offset in a leader epoch: (last offset, checksum).
+/// The last offset and checksum of every batch that was seen, by partition, first offset and leader
+/// epoch.
 type Seen = BTreeMap<(TopicIdPartition, i64, i32), (i64, u32)>;
 
-/// LogMatching: records of one offset and one leader epoch are the same on every replica, for ever.
+/// LogMatching: batches with the same offset and leader epoch are identical on every replica, at
+/// all times.
 #[derive(Debug, Default)]
 pub(super) struct LogMatching {
     seen: Seen,
 }
 
 impl LogMatching {
-    /// Below `compacted_upto` a log may have been compacted: batches have fewer records there, and other checksums.
+    /// Below `compacted_upto` a log may have been compacted: batches have fewer records there, and
+    /// other checksums.
     pub fn check(&mut self, node: i32, at: TopicIdPartition, batches: &[BatchMark], compacted_upto: Offset) -> Checked {
         for batch in batches {
             let now = (batch.last, batch.crc);

@@ -6,25 +6,28 @@ use raftsman_types::{Offset, TopicIdPartition};
 use super::{Checked, Violation};
 use crate::simulation::topics::Keeping;
 
-/// Records go when somebody says so, and those that are said to be gone stay gone.
+/// Checks that records are deleted only on request or by retention, and that confirmed deletions
+/// are permanent.
 #[derive(Debug, Default)]
 pub(in crate::simulation) struct LogStarts {
-    /// Below which offset records were asked to be deleted, by the leader that took it.
+    /// The highest offset of a DeleteRecords request that a leader has accepted.
     asked: BTreeMap<TopicIdPartition, Offset>,
-    /// Who has said of which offset that nothing below is there, even after a crash.
+    /// For each replica, the offset below which deletion was confirmed. It must hold across
+    /// crashes.
     floors: BTreeMap<(i32, TopicIdPartition), Offset>,
-    /// The furthest start that any replica was seen with.
+    /// The highest log start that any replica has had.
     furthest: BTreeMap<TopicIdPartition, Offset>,
 }
 
 impl LogStarts {
-    /// A leader takes it upon itself to delete what is below an offset.
+    /// Records that a leader has accepted a request to delete everything below `before`.
     pub fn asked(&mut self, at: TopicIdPartition, before: Offset) {
         let asked = self.asked.entry(at).or_default();
         *asked = before.max(*asked);
     }
 
-    /// A leader answers that nothing below `low_watermark` is left on any live replica. `starts` has those that can be looked at.
+    /// Checks a leader's answer that no live replica has records below `low_watermark`. `starts`
+    /// has the log starts of the replicas that can be inspected.
     pub fn deleted(&mut self, at: TopicIdPartition, low_watermark: Offset, starts: &[(i32, Offset)]) -> Checked {
         for (node, start) in starts {
             if *start < low_watermark {
@@ -37,12 +40,13 @@ impl LogStarts {
         Ok(())
     }
 
-    /// What a node held is gone with its disk, what it said with it.
+    /// Forgets the confirmed deletions of a node that has lost its disk.
     pub fn wiped(&mut self, node: i32) {
         self.floors.retain(|(of, _), _| *of != node);
     }
 
-    /// The furthest start that any replica of a partition was seen with: what is below may be out of range.
+    /// The highest log start that any replica of a partition has had. Lower offsets may be out of
+    /// range.
     pub fn furthest(&self, at: TopicIdPartition) -> Offset {
         self.furthest.get(&at).copied().unwrap_or_default()
     }

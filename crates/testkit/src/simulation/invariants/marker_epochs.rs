@@ -5,7 +5,8 @@ use raftsman_types::{ProducerId, TopicIdPartition};
 use super::transactions::LoggedMarker;
 use super::{Checked, Violation};
 
-/// One coordinator at a time ends the transactions of a producer: the epochs of its markers never fall.
+/// Checks that the coordinator epochs of a producer's markers never fall, so that only one
+/// coordinator at a time ends its transactions.
 #[derive(Debug, Default)]
 pub(super) struct MarkerEpochs {
     newest: BTreeMap<(TopicIdPartition, ProducerId), i32>,

@@ -4,7 +4,7 @@ use raftsman_metadata::MetadataImage;
 
 use super::Violation;
 
-/// How many versions are remembered: no controller lags further behind for as long as a run lasts.
+/// How many versions are remembered. No controller lags further behind in a run.
 const REMEMBERED: usize = 2000;
 
 /// MetadataLogMatching: an image version is the same wherever it is applied.
@@ -14,7 +14,7 @@ pub(super) struct MetadataLogMatching {
 }
 
 impl MetadataLogMatching {
-    /// The image before, if this is the first time that this version is seen.
+    /// Returns the previous image if this version is seen for the first time.
     pub fn check(&mut self, node: i32, image: &MetadataImage) -> Result<Option<MetadataImage>, Violation> {
         if let Some(seen) = self.images.get(&image.version) {
             if seen != image {

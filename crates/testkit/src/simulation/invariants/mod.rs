@@ -1,4 +1,5 @@
-//! What must hold after every step, one rule in each file. [`Observer`] sees what changed and asks them.
+//! The rules that must hold after every step, one in each file. [`Observer`] finds what a step has
+//! changed and checks them.
 
 mod candidate_completeness;
 mod committed_state;
@@ -35,9 +36,8 @@ pub(super) use truth::{PartitionTruth, Truth, known_by};
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{rule}: {what}")]
 pub struct Violation {
-    /// Which rule.
     pub rule: &'static str,
-    /// How it was broken, and by whom.
+    /// How it was broken, and on which node.
     pub what: String,
 }
 
@@ -47,10 +47,9 @@ impl Violation {
     }
 }
 
-/// A rule holds, or does not.
 pub(super) type Checked = Result<(), Violation>;
 
-/// One batch of a replica's log, as far as rules look at it.
+/// The fields of a batch that the rules compare.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct BatchMark {
     pub base: i64,

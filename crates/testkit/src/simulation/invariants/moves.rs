@@ -3,8 +3,8 @@ use raftsman_types::TopicIdPartition;
 
 use super::{Checked, Violation};
 
-/// When the move of a partition ends, as many replicas are in sync as without it, unless their brokers were fenced in the same
-/// step.
+/// Checks that completing a reassignment does not shrink the ISR, unless brokers were fenced in the
+/// same step.
 pub(super) fn check(now: &MetadataImage, at: TopicIdPartition, old: &PartitionImage, new: &PartitionImage) -> Checked {
     let has_ended = !old.removing_replicas.is_empty() && new.removing_replicas.is_empty();
     let counts = |id: &&raftsman_types::BrokerId| !old.adding_replicas.contains(id) && now.is_active(**id);

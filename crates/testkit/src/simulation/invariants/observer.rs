@@ -27,7 +27,7 @@ use crate::simulation::topics::{Keeping, TopicPlan};
 
 const READ_BYTES: usize = 1 << 20;
 
-/// What was last seen of one replica.
+/// A replica as it was at its last inspection.
 #[derive(Debug)]
 struct Seen {
     inspection: ReplicaInspection,
@@ -36,7 +36,7 @@ struct Seen {
     held: BTreeMap<Offset, KeyedRecord>,
 }
 
-/// Looks at nodes after each step, and at what changed there asks the rules.
+/// Inspects a node after each of its steps, and checks the rules against what has changed.
 #[derive(Debug, Default)]
 pub(in crate::simulation) struct Observer {
     pub truth: Truth,
@@ -45,16 +45,17 @@ pub(in crate::simulation) struct Observer {
     pub coordinators: CoordinatorTruth,
     pub share_states: ShareStateTruth,
     pub log_starts: LogStarts,
-    /// What topics keep that do not keep all, by name, and by id once they are there.
+    /// The cleanup of topics that do not keep all records: by name, and by id once they exist.
     plans: BTreeMap<String, Keeping>,
     keeping: BTreeMap<TopicId, Keeping>,
     replicas: BTreeMap<(i32, TopicIdPartition), Seen>,
     /// The version of the image that each running controller has.
     versions: BTreeMap<i32, u64>,
-    /// Who lost power and did not register since.
+    /// Nodes that have lost power and not registered since.
     without_power: BTreeSet<i32>,
     newest_leader_epochs: BTreeMap<TopicIdPartition, LeaderEpoch>,
-    /// Up to where leaders had committed whose disk failed in the same step: it could not be read there.
+    /// The committed ends that could not be read, because the leader's disk failed in the step that
+    /// committed them.
     unread_commits: BTreeMap<TopicIdPartition, Offset>,
     matching: LogMatching,
     metadata: MetadataLogMatching,
@@ -63,17 +64,17 @@ pub(in crate::simulation) struct Observer {
 }
 
 impl Observer {
-    /// Clients are going to make these topics.
+    /// Registers the topics that clients are going to create.
     pub fn expect_topics<'a>(&mut self, plans: impl Iterator<Item = &'a TopicPlan>) {
         self.plans.extend(plans.map(|plan| (plan.name.to_string(), plan.keeping)));
     }
 
-    /// What a partition's topic keeps of its records.
+    /// Which records the partition's topic keeps.
     pub fn keeping(&self, at: TopicIdPartition) -> Keeping {
         self.keeping.get(&at.topic_id).copied().unwrap_or(Keeping::All)
     }
 
-    /// A process has ended. Its next state is not compared with the last one.
+    /// Forgets a node's state, so that its next process is not compared with the last.
     pub fn process_ended(&mut self, node: i32) {
         self.replicas.retain(|(of, _), _| *of != node);
         self.versions.remove(&node);
@@ -82,7 +83,7 @@ impl Observer {
         self.share_states.process_ended(node);
     }
 
-    /// A node lost power: nobody else can know before it registers again.
+    /// Records a power cut. The cluster cannot know of it until the node registers again.
     pub fn lost_power(&mut self, node: i32) {
         self.without_power.insert(node);
     }
@@ -93,7 +94,8 @@ impl Observer {
         self.truth.partition(at).end().max(unread)
     }
 
-    /// Whether all that is committed of a partition was read: not if the disk of its leader failed in the same step.
+    /// Whether the observer has read all committed records of a partition. It cannot if the
+    /// leader's disk failed in the step that committed them.
     pub fn is_read(&self, at: TopicIdPartition) -> bool {
         self.committed_end(at) == self.truth.partition(at).end()
     }
@@ -108,7 +110,8 @@ impl Observer {
         self.metadata.newest().cloned().unwrap_or_default()
     }
 
-    /// A controller may have changed. An image of one version is the same as long as its controller runs: each is looked at once.
+    /// Checks a controller after a step. Each version of its image is checked once, because it
+    /// cannot change while the process runs.
     pub fn controller_stepped(&mut self, node: i32, standing: RaftStanding, image: &MetadataImage) -> Checked {
         self.elections.check(node, standing)?;
         if image.version == 0 || self.versions.insert(node, image.version) == Some(image.version) {
@@ -128,7 +131,7 @@ impl Observer {
         Ok(())
     }
 
-    /// A broker may have changed.
+    /// Checks a broker's replicas after a step.
     pub fn broker_stepped(&mut self, node: i32, replicas: &SteppedReplicas, time: SimTime) -> Checked {
         if !self.without_power.is_empty() && replicas.broker_epoch() != BrokerEpoch::NONE {
             self.without_power.remove(&node);
@@ -153,7 +156,7 @@ impl Observer {
         Ok(())
     }
 
-    /// A broker's coordinators may have changed.
+    /// Checks a broker's coordinators after a step.
     pub fn coordinators_stepped(&mut self, node: i32, broker: &BrokerProcess) -> Checked {
         let Some(image) = self.metadata.newest() else { return Ok(()) };
         let (truth, unread) = (&self.truth, &self.unread_commits);
@@ -171,7 +174,7 @@ impl Observer {
         replicas: &SteppedReplicas,
     ) -> Checked {
         if now.is_offline {
-            // Nobody reads it before it is opened anew.
+            // An offline replica serves nothing until it is opened again.
             self.replicas.remove(&(node, at));
             if now.leader.is_some() && now.high_watermark > self.committed_end(at) {
                 self.unread_commits.insert(at, now.high_watermark);
@@ -213,7 +216,7 @@ impl Observer {
         self.check_candidates(at)
     }
 
-    /// What the replica holds for committed has to be the committed truth; a leader may add to it.
+    /// Checks a replica's committed records against the truth. A leader may extend the truth.
     fn committed_by(
         &mut self,
         node: i32,
@@ -251,13 +254,13 @@ impl Observer {
             _ => {}
         }
         let (coordinators, unread) = (&self.coordinators, &self.unread_commits);
-        // What a failed disk has committed in the same step nobody has read.
+        // The decision may be among the records that a failed disk kept the observer from reading.
         let is_decided = |marker: &LoggedMarker| !unread.is_empty() || coordinators.has_decided(marker);
         self.transactions.committed(at, offsets, &chunks, is_decided)
     }
 
-    /// What a replica holds between two offsets are the committed records: all of them from its log's start on, or what compaction has
-    /// to leave of them.
+    /// Checks that a replica has the committed records between two offsets: all from its log start
+    /// on, or those that compaction must keep.
     fn agree(
         &self,
         rule: &'static str,
@@ -266,7 +269,7 @@ impl Observer {
         (from, upto): (Offset, Offset),
     ) -> Checked {
         let truth = self.truth.partition(at);
-        // What is below its start nobody reads, whatever it was.
+        // Records below the log start are never served.
         let from = from.max(seen.inspection.log_start_offset);
         match self.keeping(at) {
             Keeping::Keys => compaction::check(node, at, (&seen.batches, &seen.held), truth, (from, upto)),
@@ -274,14 +277,14 @@ impl Observer {
         }
     }
 
-    /// A leader may have moved a log's start: that it may is known before its log is looked at.
+    /// Allows a log start to move. Must be called before the leader's log is inspected.
     pub fn deletion_begun(&mut self, news: &DeletionNews) {
         if let DeletionNews::Begun { at, before } = news {
             self.log_starts.asked(*at, *before);
         }
     }
 
-    /// A leader may have said that records are gone everywhere.
+    /// Checks a leader's answer that records are deleted on all live replicas.
     pub fn deletion_done(&mut self, news: &DeletionNews) -> Checked {
         let DeletionNews::Done { at, low_watermark, live } = news else { return Ok(()) };
         let seen = |node: &i32| Some((*node, self.replicas.get(&(*node, *at))?.inspection.log_start_offset));
@@ -293,8 +296,8 @@ impl Observer {
         let Some(image) = self.metadata.newest() else { return Ok(()) };
         let Some(state) = image.partition(at) else { return Ok(()) };
         let end_of = |node: i32| {
-            // What was only written is lost with the power. The controllers learn of it when the broker registers again, and take
-            // the replica out in the same entry: until then it only seems to be a candidate.
+            // A power cut loses unflushed records. The controllers remove the replica from ISR and
+            // ELR when the broker registers again; until then it only seems to be a candidate.
             let seems = state.durability == Durability::Written && self.without_power.contains(&node);
             self.replicas.get(&(node, at)).filter(|_| !seems).map(|seen| seen.inspection.log_end_offset)
         };

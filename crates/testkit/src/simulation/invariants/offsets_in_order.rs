@@ -13,7 +13,7 @@ pub(super) fn check(
     now: &ReplicaInspection,
 ) -> Checked {
     if now.is_offline {
-        // What a failed change left in memory nobody reads before the log is opened anew.
+        // After a failed change the state in memory is not used until the log is opened again.
         return Ok(());
     }
     let ReplicaInspection { log_start_offset, flushed_offset, log_end_offset, high_watermark, .. } = *now;

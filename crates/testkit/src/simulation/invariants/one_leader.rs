@@ -7,21 +7,20 @@ use super::{Checked, Violation};
 use crate::simulation::node::SESSION_TIMEOUT;
 use crate::simulation::time::SimTime;
 
-/// What this rule is called.
 pub(in crate::simulation) const ONE_LEADER: &str = "a leader that was replaced answers nobody after a session";
 
-/// An active controller that lost its majority goes on answering heartbeats for so long.
+/// How long an active controller that has lost its majority goes on answering heartbeats.
 const MINORITY_MAX: Duration = Duration::from_millis(800);
 
-/// Who took up which leader epoch, and when.
+/// When each leader epoch was taken up, and by which broker.
 #[derive(Debug, Default)]
 pub(super) struct OneLeader {
     taken_up: BTreeMap<TopicIdPartition, BTreeMap<LeaderEpoch, (i32, SimTime)>>,
 }
 
 impl OneLeader {
-    /// A broker leads in an epoch. `answers` says whether it would answer clients now: not for long if another broker took up a later
-    /// epoch.
+    /// Checks a broker that leads in an epoch. `answers` tells whether it would answer clients now,
+    /// which it must stop doing soon after another broker has taken up a later epoch.
     pub fn check(
         &mut self,
         (node, at): (i32, TopicIdPartition),
@@ -33,7 +32,7 @@ impl OneLeader {
         taken_up.entry(epoch).or_insert((node, now));
         let later = taken_up.range(epoch.next()..).filter(|(_, (other, _))| *other != node);
         let Some((replaced, by)) = later.map(|(_, (other, since))| (*since, *other)).min() else { return Ok(()) };
-        // Clocks may be slow by a twentieth.
+        // Clocks may run 5 % slow.
         let allowed = (SESSION_TIMEOUT + MINORITY_MAX).mul_f32(1.06);
         if now - replaced > allowed && answers() {
             let what = format!(

@@ -4,7 +4,8 @@ use raftsman_types::TopicIdPartition;
 
 use super::{Checked, Violation};
 
-/// ReplicationQuorumSuperset: the leader of the present epoch counts on everyone the controllers hold for in sync.
+/// ReplicationQuorumSuperset: the current leader waits for every replica that the controllers have
+/// in the ISR.
 pub(super) fn check(node: i32, at: TopicIdPartition, leader: &LeaderInspection, state: &PartitionImage) -> Checked {
     if leader.leader_epoch != state.leader_epoch {
         return Ok(());

@@ -9,10 +9,9 @@ use raftsman_types::{Offset, TopicIdPartition};
 use super::Checked;
 use super::committed_state::CommittedState;
 
-/// The topic that keeps what share groups have done with records.
 pub(in crate::simulation) const SHARE_STATE_TOPIC: &str = ShareState::TOPIC;
 
-/// What is committed of share groups.
+/// The committed state of share groups.
 #[derive(Debug, Default)]
 pub(in crate::simulation) struct ShareStateTruth {
     states: CommittedState<ShareState>,
@@ -33,7 +32,7 @@ impl ShareStateTruth {
         self.states.process_ended(node);
     }
 
-    /// Offsets from `from` on and below `upto` of a partition were committed.
+    /// Replays the newly committed offsets `from..upto` of a partition.
     pub fn committed(&mut self, at: TopicIdPartition, offsets: (Offset, Offset), chunks: &[Bytes]) -> Checked {
         self.states.committed(at, offsets, chunks, |_| ())
     }

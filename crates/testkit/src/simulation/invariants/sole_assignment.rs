@@ -11,7 +11,7 @@ use crate::simulation::group_history::assigned;
 
 const RULE: &str = "no partition has two owners in one generation";
 
-/// `state` is what the log adds up to before this record.
+/// `state` is the replayed state before this record.
 pub(super) fn check(state: &State, place: Offset, record: &Record) -> Checked {
     if let Record::Consumer { group, change: Change::Current(member, Some(current)) } = record {
         return check_member(state, place, group, member, current);
@@ -38,7 +38,7 @@ pub(super) fn check(state: &State, place: Offset, record: &Record) -> Checked {
     Ok(())
 }
 
-/// A member of the new protocol gets only what no other member has (KIP-848).
+/// A member of the new protocol gets only partitions that no other member has (KIP-848).
 fn check_member(state: &State, place: Offset, group: &Str, member: &Str, current: &Current) -> Checked {
     let stored = state.group(group).and_then(|stored| stored.consumer.as_ref());
     let others = stored.into_iter().flat_map(|group| group.members()).filter(|(id, _)| *id != member);

@@ -8,7 +8,7 @@ use raftsman_types::{Offset, ProducerId, TopicIdPartition};
 use super::marker_epochs::MarkerEpochs;
 use super::{Checked, Violation};
 
-/// The end of every transaction in every partition, as the committed markers say.
+/// The outcome of every transaction in every partition, according to the committed markers.
 #[derive(Debug, Default)]
 pub(in crate::simulation) struct TransactionTruth {
     partitions: BTreeMap<TopicIdPartition, PartitionTransactions>,
@@ -19,7 +19,8 @@ pub(in crate::simulation) struct TransactionTruth {
 struct PartitionTransactions {
     /// The offsets of records in open transactions.
     open: BTreeMap<ProducerId, Vec<Offset>>,
-    /// How the transactions of records ended. A record without an entry belongs to none, or to an open one.
+    /// The outcome of each record's transaction. Records of open transactions or of none have no
+    /// entry.
     ends: BTreeMap<Offset, TransactionEnd>,
 }
 
@@ -33,7 +34,7 @@ pub(super) struct LoggedMarker {
 }
 
 impl LoggedMarker {
-    /// `None` for a batch that is no marker of a transaction.
+    /// `None` if the batch is not a transaction marker.
     pub fn of(at: TopicIdPartition, batch: &RecordBatch) -> Result<Option<LoggedMarker>, Violation> {
         let unreadable = |error: raftsman_records::BatchError| {
             Violation::new("committed records are readable", format!("{at}: {error}"))
@@ -57,8 +58,8 @@ impl TransactionTruth {
         self.partitions.get(&at)?.ends.get(&offset).copied()
     }
 
-    /// Offsets from `from` on and below `upto` of a partition were committed. `is_decided` says whether the transaction's
-    /// coordinator has decided on a marker.
+    /// Takes in the newly committed offsets `from..upto` of a partition. `is_decided` tells whether
+    /// the transaction's coordinator has decided a marker's outcome.
     pub(super) fn committed(
         &mut self,
         at: TopicIdPartition,
@@ -67,7 +68,7 @@ impl TransactionTruth {
         is_decided: impl Fn(&LoggedMarker) -> bool,
     ) -> Checked {
         let partition = self.partitions.entry(at).or_default();
-        // What cannot be read, the truth has complained of.
+        // `Truth` has already reported batches that cannot be decoded.
         for batch in chunks.iter().flat_map(|chunk| split_batches(chunk.clone(), false)).flatten() {
             if batch.base_offset() < from || batch.last_offset() >= upto {
                 continue;
@@ -88,7 +89,7 @@ impl TransactionTruth {
         Ok(())
     }
 
-    /// A transaction that is open in a partition, if there is one.
+    /// Describes a transaction that is open in some partition, if there is one.
     pub fn restlessness(&self) -> Option<String> {
         self.partitions.iter().find_map(|(at, partition)| {
             let (producer, offsets) = partition.open.first_key_value()?;

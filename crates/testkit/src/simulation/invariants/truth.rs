@@ -9,21 +9,23 @@ use super::compaction::KeyedRecord;
 use super::transactions::LoggedMarker;
 use super::{BatchMark, Checked, Violation};
 
-/// Everything that was ever committed: what some leader's high watermark passed. It only grows.
+/// Every record that was ever committed, which means that some leader's high watermark has passed
+/// it. It only grows.
 #[derive(Debug, Default)]
 pub(in crate::simulation) struct Truth {
     partitions: BTreeMap<TopicIdPartition, PartitionTruth>,
 }
 
-/// What is committed in one partition.
+/// The committed records of one partition.
 #[derive(Debug, Default)]
 pub(in crate::simulation) struct PartitionTruth {
     pub(super) batches: Vec<BatchMark>,
-    /// What each record is known by, by offset: see [`known_by`].
+    /// The identifier of each record, by offset; see [`known_by`].
     pub values: BTreeMap<Offset, Bytes>,
-    /// What each record of a compacted topic says.
+    /// The keys and values of a compacted topic's records.
     pub(super) keyed: BTreeMap<Offset, KeyedRecord>,
-    /// Where the newest record of each key is that counts, in a compacted topic.
+    /// In a compacted topic, the offset of each key's newest record outside of open and aborted
+    /// transactions.
     newest: BTreeMap<Bytes, Offset>,
     /// Keys and offsets of the records in open transactions.
     pending: BTreeMap<ProducerId, Vec<(Bytes, Offset)>>,
@@ -31,7 +33,7 @@ pub(in crate::simulation) struct PartitionTruth {
     aborted: BTreeSet<Offset>,
 }
 
-/// What a record is known by: its value, but for a tombstone, which has it in a header.
+/// The bytes that identify a record: its value, or for a tombstone a header.
 pub(in crate::simulation) fn known_by(record: &Record) -> Bytes {
     let header = || record.headers.first().and_then(|header| header.value.clone());
     record.value.clone().or_else(header).unwrap_or_default()
@@ -49,8 +51,8 @@ impl PartitionTruth {
         &self.batches[first..]
     }
 
-    /// Whether a record may be gone from a compacted log: there is a newer one of its key, it is a tombstone, or its transaction
-    /// was aborted. Markers may be gone, too.
+    /// Whether a record may be gone from a compacted log: there is a newer one of its key, it is a
+    /// tombstone, or its transaction was aborted. Markers may be gone, too.
     pub fn may_be_compacted_away(&self, offset: Offset) -> bool {
         self.keyed.get(&offset).is_some_and(|record| {
             let newest = record.key.as_ref().and_then(|key| self.newest.get(key));
@@ -89,7 +91,8 @@ impl Truth {
         self.partitions.iter()
     }
 
-    /// A leader's watermark passed these batches, which follow on what was committed before, of a compacted topic or another.
+    /// Adds batches that a leader's high watermark has passed. They must follow the committed end
+    /// without a gap. `keyed` is for compacted topics.
     pub fn extend(&mut self, at: TopicIdPartition, marks: &[BatchMark], bytes: &[Bytes], keyed: bool) -> Checked {
         let truth = self.partitions.entry(at).or_default();
         let end = truth.end();

@@ -19,8 +19,8 @@ const ENTRY: u8 = 2;
 const CUT: u8 = 3;
 const SNAPSHOT: u8 = 4;
 
-/// A node's hard state on its disk: changes one after the other, each with its checksum. Whatever follows the first
-/// torn one was never synced, and never counted on.
+/// A node's hard state on disk, as a log of changes with checksums. Everything after the first torn
+/// change was never synced, so nothing has relied on it.
 #[derive(Debug)]
 pub(super) struct RaftDisk {
     fs: MemoryFs,
@@ -30,7 +30,7 @@ pub(super) struct RaftDisk {
 }
 
 impl RaftDisk {
-    /// Opens the file, made if absent, and reads what is in it.
+    /// Opens or creates the file, and reads it.
     pub fn open(fs: &MemoryFs) -> Result<(RaftDisk, HardState)> {
         if !fs.exists(Path::new("/raft"))? {
             fs.create_directories(Path::new("/raft"))?;
@@ -82,7 +82,7 @@ impl RaftDisk {
         Ok(())
     }
 
-    /// Writes everything anew, without the past.
+    /// Replaces the log of changes by the current state.
     pub fn rewrite(&mut self, state: &HardState) -> Result<()> {
         let file = self.fs.open(Path::new(NEW), OpenMode::Truncate)?;
         let mut disk = RaftDisk { fs: self.fs.clone(), file, end: 0, dirty: false };

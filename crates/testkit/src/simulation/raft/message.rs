@@ -6,7 +6,7 @@ use raftsman_metadata::{MetadataEntry, MetadataImage};
 #[derive(Debug, Clone, PartialEq)]
 pub(super) struct LogEntry {
     pub term: u64,
-    /// Nothing in the entry that a new leader begins its term with.
+    /// `None` in the entry with which a leader begins its term.
     pub entry: Option<Arc<MetadataEntry>>,
 }
 
@@ -18,7 +18,7 @@ pub(super) struct Snapshot {
     pub image: MetadataImage,
 }
 
-/// What nodes say to each other. The first field is always the sender's term.
+/// A message between nodes. The first field is always the sender's term.
 #[derive(Debug, Clone)]
 pub(super) enum Message {
     RequestVote { term: u64, last_index: u64, last_term: u64 },

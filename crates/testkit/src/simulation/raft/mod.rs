@@ -1,4 +1,4 @@
-//! How simulated controllers agree on their log: [`SimRaft`], the narrow interface, and the stand-in behind it.
+//! Raft for simulated controllers: the interface [`SimRaft`], and the stand-in that implements it.
 
 mod disk;
 mod message;
@@ -15,17 +15,17 @@ use raftsman_types::MonotonicTime;
 
 pub(super) use stand_in::StandInRaft;
 
-/// One node's part in the agreement on the metadata log.
+/// One node of the Raft group that replicates the metadata log.
 ///
-/// It is driven by hand, like everything in the simulation: it is told of messages, of time and of proposals, and what
-/// it wants done is taken out of [`outputs`](SimRaft::outputs) after each call. Outputs may rest on what was written but not
-/// synced; whoever drives it holds them back, all of them and in order, until [`sync`](SimRaft::sync) has returned.
-/// A crash drops it with all outputs that were not let out; what comes after is opened from what the disk kept.
+/// The caller passes in messages, time and proposals, and takes the [`outputs`](SimRaft::outputs)
+/// after each call. Outputs may depend on writes that are not synced, so the caller must hold all
+/// of them back, in order, until [`sync`](SimRaft::sync) has returned. A crash drops the node and
+/// its held outputs; the next one is opened from the disk.
 pub(super) trait SimRaft: fmt::Debug {
-    /// A message came from a peer. It may be old, or come twice.
+    /// Handles a peer's message, which may be old or a duplicate.
     fn receive(&mut self, now: MonotonicTime, from: i32, message: RaftMessage);
 
-    /// Time passed: due at [`next_deadline`](SimRaft::next_deadline).
+    /// Handles the passing of time. Due at [`next_deadline`](SimRaft::next_deadline).
     fn tick(&mut self, now: MonotonicTime);
 
     /// When [`tick`](SimRaft::tick) has something to do.
@@ -34,58 +34,64 @@ pub(super) trait SimRaft: fmt::Debug {
     /// Proposes an entry. Exactly one [`RaftOutput::Proposed`] follows, unless the process ends.
     fn propose(&mut self, now: MonotonicTime, proposal: ProposalId, entry: MetadataEntry);
 
-    /// What is to be done, in order, since the last call.
+    /// Takes the outputs since the last call, in order.
     fn outputs(&mut self) -> Vec<RaftOutput>;
 
-    /// Whether outputs rest on something that is not on the disk yet.
+    /// Whether outputs depend on writes that are not synced yet.
     fn needs_sync(&self) -> bool;
 
-    /// Puts everything written so far on the disk.
+    /// Syncs everything that was written so far.
     ///
     /// # Errors
-    /// The disk's: the node is lost then and has to be started anew.
+    /// The disk has failed. The node has to be restarted.
     fn sync(&mut self) -> std::io::Result<()>;
 
-    /// Where a node stands: for checks and traces only.
+    /// For checks and traces only.
     fn standing(&self) -> RaftStanding;
 }
 
-/// Where a node stands.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct RaftStanding {
-    /// The term it knows.
     pub term: u64,
     /// Whether it leads in that term.
     pub leads: bool,
 }
 
-/// What a node wants done.
+/// An effect that the caller has to carry out.
 #[derive(Debug)]
 pub(super) enum RaftOutput {
-    /// Send a message.
-    Send { to: i32, message: RaftMessage },
-    /// An entry was applied: the image has this version now. Stale ones are not told.
-    Applied { entry: Arc<MetadataEntry>, image: MetadataImage },
+    Send {
+        to: i32,
+        message: RaftMessage,
+    },
+    /// An entry was applied, and led to this image. Stale entries produce no output.
+    Applied {
+        entry: Arc<MetadataEntry>,
+        image: MetadataImage,
+    },
     /// The image was replaced by a snapshot's.
-    Restored { image: MetadataImage },
-    /// What became of a proposal.
-    Proposed { proposal: ProposalId, outcome: ProposalOutcome },
-    /// The term in which this node leads and a majority hears it; `None` when it no longer does.
+    Restored {
+        image: MetadataImage,
+    },
+    Proposed {
+        proposal: ProposalId,
+        outcome: ProposalOutcome,
+    },
+    /// The term in which this node leads with a responsive majority; `None` when it no longer does.
     Leads(Option<u64>),
 }
 
-/// A message between two nodes of one implementation, which alone looks into it.
+/// A message between two nodes. Only the implementation knows the type of its body.
 #[derive(Clone)]
 pub(super) struct RaftMessage {
     body: Arc<dyn Any + Send + Sync>,
-    /// What it is, for traces.
+    /// The kind of message, for traces.
     pub label: &'static str,
-    /// A number that tells it from others of its kind, for traces.
+    /// Distinguishes messages of one kind, for traces.
     pub mark: i64,
 }
 
 impl RaftMessage {
-    /// Wraps a message.
     pub fn new<M: Any + Send + Sync>(label: &'static str, mark: i64, body: M) -> RaftMessage {
         RaftMessage { body: Arc::new(body), label, mark }
     }

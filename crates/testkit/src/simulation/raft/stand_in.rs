@@ -16,16 +16,16 @@ use super::state::HardState;
 use super::{RaftMessage, RaftOutput, RaftStanding, SimRaft};
 
 const HEARTBEAT: Duration = Duration::from_millis(100);
-/// Votes are refused for so long after the leader was heard, as openraft's lease has it.
+/// Votes are refused for this long after the last message from the leader, like openraft's lease.
 const ELECTION_MIN_MS: u64 = 250;
 const ELECTION_MAX_MS: u64 = 400;
-/// A leader that no majority answers for so long does not say any more that it leads.
+/// A leader that no majority has answered for this long reports that it no longer leads.
 const QUORUM_SILENCE: Duration = Duration::from_millis(800);
 const PROPOSAL_TIMEOUT: Duration = Duration::from_millis(2000);
 const ENTRIES_AT_ONCE: usize = 20;
 
-/// A small, deterministic Raft: votes, terms and log on the simulated disk, snapshots, no change of members. It stands in
-/// for openraft behind [`SimRaft`].
+/// A small, deterministic Raft: votes, terms and log on the simulated disk, snapshots, no change of
+/// members. It stands in for openraft behind [`SimRaft`].
 #[derive(Debug)]
 pub(in crate::simulation) struct StandInRaft {
     id: i32,
@@ -38,7 +38,7 @@ pub(in crate::simulation) struct StandInRaft {
     image: MetadataImage,
     deadline: MonotonicTime,
     leader_heard: Option<MonotonicTime>,
-    /// Proposals by the index and term of their entries, with when they are given up.
+    /// Open proposals by the index and term of their entries, with their deadlines.
     open: BTreeMap<(u64, u64), (ProposalId, MonotonicTime)>,
     outputs: Vec<RaftOutput>,
     said_leads: Option<u64>,
@@ -62,10 +62,10 @@ struct Peer {
 }
 
 impl StandInRaft {
-    /// Opens a node with what its disk has.
+    /// Opens a node from its disk.
     ///
     /// # Errors
-    /// The disk's.
+    /// The disk cannot be read.
     pub fn open(
         id: i32,
         voters: &[i32],
@@ -114,7 +114,8 @@ impl StandInRaft {
         self.voters.iter().copied().filter(|voter| *voter != self.id).collect()
     }
 
-    /// A write that failed: nothing is said any more, and the next sync tells.
+    /// Records the outcome of a write. After a failure the node sends nothing, and the next sync
+    /// returns the error.
     fn written(&mut self, outcome: io::Result<()>) {
         if let Err(error) = outcome {
             self.failure.get_or_insert(error);
@@ -135,7 +136,7 @@ impl StandInRaft {
     fn step_down(&mut self, now: MonotonicTime) {
         if matches!(self.role, Role::Leader { .. }) {
             self.say_leads(None);
-            // They may be committed yet, by whoever leads next.
+            // The next leader may still commit them.
             for (proposal, _) in std::mem::take(&mut self.open).into_values() {
                 self.outputs.push(RaftOutput::Proposed { proposal, outcome: ProposalOutcome::Unknown });
             }
@@ -181,7 +182,7 @@ impl StandInRaft {
         self.state.entries.push(entry);
     }
 
-    /// Sends everyone what they lack, or at least that this node leads.
+    /// Sends each peer the entries that it lacks, or else a heartbeat.
     fn replicate(&mut self, now: MonotonicTime) {
         let snapshot = self.snapshot_now();
         let Role::Leader { peers } = &mut self.role else { return };
@@ -298,7 +299,7 @@ impl StandInRaft {
                     let outcome = self.disk.cut_from(index);
                     self.written(outcome);
                 }
-                // The snapshot has it.
+                // The entry is already in the snapshot.
                 None if index <= self.state.snapshot.index => continue,
                 None => {}
             }

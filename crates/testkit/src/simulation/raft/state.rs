@@ -1,6 +1,6 @@
 use super::message::{LogEntry, Snapshot};
 
-/// What a node must not forget.
+/// The state that a node must keep across restarts.
 #[derive(Debug, Clone)]
 pub(super) struct HardState {
     pub term: u64,
@@ -24,7 +24,7 @@ impl HardState {
         self.entries.last().map_or(self.snapshot.term, |entry| entry.term)
     }
 
-    /// The term of the entry at an index; `None` if it is not here, or no more.
+    /// The term of the entry at an index; `None` if the log does not have that entry.
     pub fn term_at(&self, index: u64) -> Option<u64> {
         if index == self.snapshot.index {
             return Some(self.snapshot.term);
@@ -37,7 +37,7 @@ impl HardState {
         self.entries.get(position as usize)
     }
 
-    /// The entries from an index on, at most so many.
+    /// At most `most` entries from an index on.
     pub fn entries_from(&self, index: u64, most: usize) -> Vec<LogEntry> {
         let position = (index.saturating_sub(self.snapshot.index + 1) as usize).min(self.entries.len());
         self.entries[position..].iter().take(most).cloned().collect()

@@ -22,7 +22,7 @@ pub async fn renew(place: &Place, coordinator: &Connection) -> Result<Place, Cli
     let answer = exchange(coordinator, &request, VERSION).await?;
     check(answer.error_code)?;
     let mut next = Place { epoch: answer.member_epoch, ..place.clone() };
-    // Otherwise it is the same as before.
+    // Without an assignment in the answer, the old one stays.
     if let Some(assignment) = answer.assignment {
         next.partitions.clear();
         for topic in assignment.topic_partitions {

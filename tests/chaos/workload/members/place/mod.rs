@@ -1,5 +1,5 @@
-//! How members of each kind of group get partitions. These are the requests that Kafka's own clients send, without the
-//! clients, so that a member can stop, hang and go on at any point.
+//! How members of each kind of group get partitions. These are the requests that Kafka's own
+//! clients send, without the clients, so that a member can stop, hang and go on at any point.
 
 mod classic;
 mod consumer;
@@ -28,7 +28,7 @@ pub enum Kind {
     Streams,
 }
 
-/// A member's place in its group.
+/// A member's id, epoch and partitions.
 #[derive(Debug, Clone, Default)]
 pub struct Place {
     pub member_id: String,
@@ -40,7 +40,7 @@ pub struct Place {
 }
 
 impl Place {
-    /// The place of a member that has to join.
+    /// The state of a member that has not joined yet.
     pub fn outside(kind: Kind) -> Place {
         let member_id = match kind {
             Kind::Classic => String::new(),
@@ -49,7 +49,7 @@ impl Place {
         Place { member_id, ..Place::default() }
     }
 
-    /// Joins the group, or tells the coordinator that the member is still there. Returns the new place.
+    /// Joins the group, or sends a heartbeat. Returns the new membership.
     ///
     /// # Errors
     /// [`is_lost`] tells whether the member has to join again.
@@ -61,7 +61,8 @@ impl Place {
         }
     }
 
-    /// Forgets the place after an error that [`is_lost`]. Where the group still knows the member, it keeps its id.
+    /// Resets the membership after an error that [`is_lost`]. The member keeps its id if the group
+    /// still knows it.
     pub fn lose(&mut self, kind: Kind, error: &ClientError) {
         let outside = Place::outside(kind);
         let is_known = error.code() != Some(ErrorCode::UnknownMemberId);
@@ -70,7 +71,7 @@ impl Place {
     }
 }
 
-/// Whether the member has lost its place and has to join again.
+/// Whether the member has to join again.
 pub fn is_lost(error: &ClientError) -> bool {
     matches!(
         error.code(),
@@ -83,11 +84,12 @@ pub fn is_lost(error: &ClientError) -> bool {
     )
 }
 
-/// Sends a request and waits for its answer for some seconds.
+/// Sends a request and waits a few seconds for its answer.
 ///
 /// # Errors
-/// [`ClientError::TimedOut`] if there is none. The request may still be carried out, and after later ones of another
-/// connection, so the sender has to stop being a member: a commit would set the group back.
+/// [`ClientError::TimedOut`] if there is none. The request may still be carried out, even after
+/// later ones on another connection. The sender must then give up its membership, or a late commit
+/// could move the group's offsets back.
 pub async fn exchange<R: Request>(
     coordinator: &Connection,
     request: &R,
@@ -107,8 +109,7 @@ async fn exchange_within<R: Request>(
     tokio::time::timeout(patience, answer).await.unwrap_or_else(|_| Err(timed_out()))
 }
 
-/// # Errors
-/// The code is one of an error.
+/// Turns an error code into a `Result`.
 pub fn check(code: i16) -> Result<(), ClientError> {
     match ErrorCode::from_code(code) {
         ErrorCode::None => Ok(()),

@@ -19,7 +19,7 @@ pub async fn renew(place: &Place, coordinator: &Connection) -> Result<Place, Cli
         member_id: Str::copy_from(&place.member_id),
         member_epoch: place.epoch,
         rebalance_timeout_ms: session_ms(),
-        // Only said by members that join.
+        // Only joining members send the topology.
         topology: (place.epoch == 0).then(|| Topology { epoch: 0, subtopologies: vec![reads_the_topic] }),
         active_tasks: Some(if owned.partitions.is_empty() { Vec::new() } else { vec![owned] }),
         standby_tasks: Some(Vec::new()),
@@ -30,7 +30,7 @@ pub async fn renew(place: &Place, coordinator: &Connection) -> Result<Place, Cli
     let answer = exchange(coordinator, &request, VERSION).await?;
     check(answer.error_code)?;
     let mut next = Place { epoch: answer.member_epoch, ..place.clone() };
-    // Otherwise they are the same as before.
+    // Without tasks in the answer, the old ones stay.
     if let Some(tasks) = answer.active_tasks {
         next.partitions = tasks.into_iter().flat_map(|tasks| tasks.partitions).collect();
     }

@@ -15,25 +15,26 @@ use crate::simulation::share_history::{Origin, ShareNews};
 const LATEST: i64 = -1;
 const EARLIEST: i64 = -2;
 const FETCH_BYTES: usize = 1000;
-/// How often records are read that others have acquired meanwhile.
+/// How often to read again if other members have acquired the records meanwhile.
 const TRIES: usize = 10;
 
-/// What a share group does with a partition, in one leader epoch.
+/// A share group's state in a partition that this broker leads, for one leader epoch.
 pub(super) struct Led {
     origin: Origin,
     limits: Limits,
     stage: Stage,
 }
 
-/// The numbers are of questions to the share coordinator.
+/// The first number of each variant is the id of a request to the share coordinator.
 enum Stage {
-    /// It is asked for what the last leader has stored.
+    /// Reading what the previous leader stored.
     Reads(u64),
-    /// It stores where the group begins.
+    /// Storing the group's start offset.
     Begins(u64, KeptPartition),
-    /// It may be storing changes up to the second number.
+    /// Serving members. While a write is under way, the pair has its request id and the last change
+    /// in it.
     Leads(KeptPartition, Option<(u64, u64)>),
-    /// Another machine has to go on.
+    /// Failed; the state has to be loaded again.
     Lost(ErrorCode),
 }
 
@@ -54,7 +55,7 @@ impl Led {
         self.is_writing() || matches!(&self.stage, Stage::Leads(kept, _) if kept.machine().is_held())
     }
 
-    /// Whether the share coordinator has a change; `None` as long as that is not decided.
+    /// Whether the share coordinator has stored a change; `None` while that is not known.
     pub fn stored(&self, change: u64) -> Option<Result<(), ErrorCode>> {
         match &self.stage {
             Stage::Leads(kept, _) => kept.has_stored(change).then_some(Ok(())),
@@ -72,7 +73,7 @@ impl Led {
 }
 
 impl BrokerProcess {
-    /// Loads what a group does with a partition that this broker leads, unless that is known.
+    /// Starts to load a group's state in a partition that this broker leads, unless it is there.
     pub(super) fn lead(&mut self, group: &Str, at: TopicIdPartition, limits: Limits, fabric: &mut Fabric) {
         let Some(epoch) = self.leader_epoch_of(at) else {
             self.shares.current.remove(&(group.clone(), at));
@@ -94,7 +95,7 @@ impl BrokerProcess {
         (state.role == ReplicaRole::Leader).then_some(state.leader_epoch)
     }
 
-    /// The share coordinator has answered, or nobody.
+    /// Advances the partition that waits for this reply of the share coordinator.
     pub(in crate::simulation::broker) fn share_state_told(&mut self, ask: u64, reply: Reply, fabric: &mut Fabric) {
         let number = self.shares.led.iter().find(|(_, led)| led.waits_for(ask)).map(|(number, _)| *number);
         let Some((number, led)) = number.and_then(|number| self.shares.led.remove_entry(&number)) else { return };
@@ -108,7 +109,7 @@ impl BrokerProcess {
                 kept.written(changes);
                 self.write(&origin, kept, fabric)
             }
-            // All is written again: it may have been stored, or not.
+            // The write may or may not have been stored, so it is repeated.
             (Stage::Leads(kept, _), Err(error)) if is_temporary(error) && is_leader => {
                 self.write(&origin, kept, fabric)
             }
@@ -118,7 +119,7 @@ impl BrokerProcess {
         self.shares.led.insert(number, Led { origin, limits, stage });
     }
 
-    /// Goes on where the last leader was.
+    /// Continues from the state that the previous leader stored.
     fn begin(&mut self, origin: &Origin, limits: &Limits, stored: &Stored, fabric: &mut Fabric) -> Stage {
         let offset = |timestamp| {
             let (manager, Origin { at, epoch, .. }) = (self.replicas.manager(), origin);
@@ -136,7 +137,7 @@ impl BrokerProcess {
         }
     }
 
-    /// Has the share coordinator store what is news.
+    /// Sends the unstored changes to the share coordinator.
     fn write(&mut self, origin: &Origin, mut kept: KeptPartition, fabric: &mut Fabric) -> Stage {
         let write = kept.next_write().map(|(changes, change)| {
             let request = Request { key: key(origin), action: Action::Write(change) };
@@ -145,7 +146,7 @@ impl BrokerProcess {
         Stage::Leads(kept, write)
     }
 
-    /// Has changes stored, unless that is under way.
+    /// Starts a write of the unstored changes, unless one is under way.
     fn store(&mut self, number: u64, fabric: &mut Fabric) {
         let Some(Led { origin, limits, stage }) = self.shares.led.remove(&number) else { return };
         let stage = match stage {
@@ -158,7 +159,7 @@ impl BrokerProcess {
         self.shares.led.insert(number, Led { origin, limits, stage });
     }
 
-    /// Notes what a member says about records. Returns the number of the change.
+    /// Applies a member's acknowledgements. Returns the number of the change.
     pub(super) fn note(
         &mut self,
         number: u64,

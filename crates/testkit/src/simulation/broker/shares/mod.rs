@@ -1,5 +1,5 @@
-//! Share groups at the leaders of their partitions: what the product's handlers, drivers and their tasks do, over the same
-//! machines (`leading`) and sessions.
+//! Share groups at partition leaders. This does the work of the product's handlers, drivers and
+//! tasks, with the same state machines (`leading`) and sessions.
 
 mod leading;
 
@@ -18,12 +18,12 @@ use crate::simulation::share_history::ShareNews;
 /// `group.share.max.share.sessions`
 const SESSIONS_MAX: usize = 1000;
 
-/// What share groups do with the partitions that this broker leads.
+/// The state of share groups in the partitions that this broker leads.
 pub(super) struct Shares {
     sessions: Sessions<Vec<TopicIdPartition>>,
     /// The sessions that use a connection. They end with it.
     connections: BTreeMap<ConnectionId, Vec<(Member, u64)>>,
-    /// The machines by their numbers. Those that were replaced go on until all is stored.
+    /// The state machines by number. Replaced ones stay until their changes are stored.
     led: BTreeMap<u64, Led>,
     current: BTreeMap<(Str, TopicIdPartition), u64>,
     requests: Vec<PendingRequest>,
@@ -40,13 +40,14 @@ struct PendingRequest {
 }
 
 enum Stage {
-    /// Its partitions are being loaded.
+    /// The request's partitions are being loaded.
     Loads,
-    /// What the member said is being stored.
+    /// The member's acknowledgements are being stored.
     Stores { noted: Vec<(TopicIdPartition, Noted)>, portions: Vec<(TopicIdPartition, Result<SharePortion, ErrorCode>)> },
 }
 
-/// The machine that has noted what a member said, and the number of the change; or why it has not.
+/// The number of the state machine that applied a member's acknowledgements, and that of the
+/// change.
 type Noted = Result<(u64, u64), ErrorCode>;
 
 impl Default for Shares {
@@ -63,12 +64,12 @@ impl Default for Shares {
 }
 
 impl BrokerProcess {
-    /// What has happened to share groups' records since it was asked last.
+    /// Returns the events since the last call.
     pub fn take_share_news(&mut self) -> Vec<ShareNews> {
         std::mem::take(&mut self.shares.news)
     }
 
-    /// A member of a share group says what became of records, and wants others.
+    /// Handles ShareFetch and ShareAcknowledge.
     pub(super) fn share_asks(
         &mut self,
         connection: ConnectionId,
@@ -116,7 +117,7 @@ impl BrokerProcess {
         fabric.send(connection, self.me(), Frame::Response { correlation, response });
     }
 
-    /// Others get what the members on this connection hold.
+    /// Releases the records of the members on a closed connection.
     pub(super) fn share_connection_closed(&mut self, connection: ConnectionId, fabric: &mut Fabric) {
         self.shares.requests.retain(|pending| pending.connection != connection);
         for (member, id) in self.shares.connections.remove(&connection).unwrap_or_default() {
@@ -131,7 +132,8 @@ impl BrokerProcess {
         }
     }
 
-    /// When a group begins to read again, what it did before is loaded again.
+    /// Drops the idle state machines of a group without sessions, so that they are loaded again
+    /// when the group next reads.
     fn forget_rested(&mut self, group: &Str) {
         if self.shares.sessions.has(group) {
             return;
@@ -140,7 +142,7 @@ impl BrokerProcess {
         current.retain(|(of, _), number| of != group || led.get(number).is_some_and(Led::is_busy));
     }
 
-    /// Goes on with the requests of members.
+    /// Advances the pending requests of members.
     pub(super) fn tend_shares(&mut self, fabric: &mut Fabric) {
         let mut waiting = Vec::new();
         for mut pending in std::mem::take(&mut self.shares.requests) {
@@ -172,7 +174,7 @@ impl BrokerProcess {
         needed.any(|at| self.shares.led_now(&pending.request.group, *at).is_some_and(|(_, led)| led.is_loading()))
     }
 
-    /// Notes what a member says, and gives it records.
+    /// Applies a member's acknowledgements, and acquires records for it.
     fn serve(&mut self, pending: &PendingRequest, fabric: &mut Fabric) -> Stage {
         let ShareRequest { group, member, epoch, said, renews, limits, .. } = &pending.request;
         let mut noted = Vec::new();

@@ -1,5 +1,5 @@
-//! A member of the new protocol (KIP-848), modelled on the Java client: it learns its partitions from heartbeats, and gives up what
-//! is no longer among them before it says so.
+//! A member of the new protocol (KIP-848), modelled on the Java client. It learns its partitions
+//! from heartbeats, and gives up revoked ones before it reports that.
 
 use raftsman_coordinator::groups::Request;
 use raftsman_protocol::Str;
@@ -16,7 +16,7 @@ use crate::simulation::invariants::{Checked, Violation};
 const LEAVES: i32 = -1;
 
 impl Member {
-    /// Joins, or goes on, when it is time.
+    /// Sends the next heartbeat if it is due. The first one joins the group.
     pub(super) fn beat_in_epoch(&mut self, context: &mut ClientContext<'_>) {
         let now = context.fabric.now();
         let joins = self.stage == Stage::Joining;
@@ -83,7 +83,7 @@ impl Member {
         let given: Vec<i32> = assignment.topic_partitions.iter().flat_map(|topic| topic.partitions.clone()).collect();
         let has_changed = self.owned.len() != given.len() || given.iter().any(|index| !self.owned.contains_key(index));
         if has_changed {
-            // What was read is committed before partitions are given up, where the application does so.
+            // Some applications commit before they give up partitions.
             if context.fabric.one_in(2) {
                 self.commit(context);
             }
@@ -97,7 +97,7 @@ impl Member {
         context.history.groups.owns(&self.setup.group, self.generation, &self.member_id, &given)
     }
 
-    /// Says that it leaves.
+    /// Sends the heartbeat with which a member leaves.
     pub(super) fn leave_epoch(&mut self, context: &mut ClientContext<'_>) {
         let request = self.heartbeat(LEAVES);
         self.ask_coordinator(request, TIMEOUT, Asked::Leave, context);

@@ -16,7 +16,7 @@ const PROTOCOL_TYPE: &str = "consumer";
 const PROTOCOL: &str = "range";
 
 impl Member {
-    /// Asks to join, unless that or the assignment is waited for.
+    /// Sends JoinGroup, unless a join or a sync is under way.
     pub(super) fn join(&mut self, context: &mut ClientContext<'_>) {
         let knows_topic = self.links.topics().any(|(name, _, _)| *name == self.setup.topic);
         if !knows_topic || self.waits_for(|asked| matches!(asked, Asked::Join | Asked::Sync | Asked::Leave)) {
@@ -42,7 +42,7 @@ impl Member {
         let subscription = ConsumerProtocolSubscription { topics, ..Default::default() };
         let mut writer = Writer::new();
         writer.i16(0);
-        // A name this short is no text that cannot be written; were it one, nobody would be subscribed to anything.
+        // Encoding cannot fail for a name this short.
         subscription.encode(&mut writer, 0).map(|()| writer.into_bytes()).unwrap_or_default()
     }
 
@@ -78,7 +78,7 @@ impl Member {
         }
     }
 
-    /// The leader's part: each member a run of partitions.
+    /// The group leader's assignment: a range of partitions for each member.
     fn assignments(&self, joined: &JoinGroupResponse) -> Vec<SyncGroupRequestAssignment> {
         let count = self.partition_count();
         let members = joined.members.len();
@@ -92,12 +92,14 @@ impl Member {
             .collect()
     }
 
-    /// How many partitions the topic has, by the metadata it got last: none when that came from a broker that lags.
+    /// The topic's number of partitions in the latest metadata. It is 0 if that came from a broker
+    /// that does not know the topic yet.
     fn partition_count(&self) -> usize {
         self.links.topics().find(|(name, _, _)| **name == self.setup.topic).map_or(0, |(_, _, count)| count)
     }
 
-    /// The leader joins again when the topic is not what it shared out.
+    /// Makes the group's leader rejoin if the number of partitions has changed since it assigned
+    /// them.
     pub(super) fn look_at_topic(&mut self) {
         if self.setup.has_epochs {
             return;
@@ -124,7 +126,8 @@ impl Member {
         }
     }
 
-    /// A join or a sync was refused: it is tried again, but for what no member of this kind should meet.
+    /// Handles a refused JoinGroup or SyncGroup. Retries, unless the error is one that this kind of
+    /// member must never get.
     fn refused(&mut self, what: &str, error: ErrorCode, context: &mut ClientContext<'_>) -> Checked {
         self.back_off(context);
         match error {
@@ -141,7 +144,7 @@ impl Member {
         Ok(())
     }
 
-    /// Says that it is alive, when it is time.
+    /// Sends a heartbeat if one is due.
     pub(super) fn beat(&mut self, context: &mut ClientContext<'_>) {
         let now = context.fabric.now();
         if now < self.heartbeat_at || self.waits_for(|asked| matches!(asked, Asked::Heartbeat)) {
@@ -158,14 +161,14 @@ impl Member {
         }
     }
 
-    /// What an answer to a heartbeat or a commit says of its place in the group.
+    /// Handles the error code of a heartbeat or a commit.
     pub(super) fn heed(&mut self, error: ErrorCode, context: &mut ClientContext<'_>) {
         if self.stage != Stage::Member {
             return;
         }
         match error {
             ErrorCode::RebalanceInProgress => {
-                // What was read is committed before the partitions are given back, where the application does so.
+                // Some applications commit before they give up partitions.
                 if context.fabric.one_in(2) {
                     self.commit(context);
                 }
@@ -184,16 +187,16 @@ impl Member {
         }
     }
 
-    /// It owns nothing any more, and joins.
+    /// Gives up all partitions and starts to rejoin.
     pub(super) fn give_back(&mut self) {
         self.owned.clear();
-        // Records that come yet are not for this generation; commits may be acknowledged yet.
+        // Fetches in flight belong to the old generation, but commits may still be acknowledged.
         self.asked.retain(|_, asked| !matches!(asked, Asked::Fetch { .. } | Asked::Heartbeat | Asked::Beat));
         self.rejoins = false;
         self.stage = Stage::Joining;
     }
 
-    /// Leaves, or vanishes without a word.
+    /// Leaves the group, with or without telling the coordinator.
     pub(super) fn go(&mut self, context: &mut ClientContext<'_>) {
         let says_so = context.fabric.one_in(2);
         if says_so && self.setup.has_epochs {

@@ -1,6 +1,6 @@
-//! A member of a consumer group, modelled on what librdkafka and the Java client do. With the classic protocol it joins, leads and
-//! syncs (`joining`), with the new one it only sends heartbeats (`beating`). Both read from where the group is and commit
-//! (`reading`).
+//! A member of a consumer group, modelled on librdkafka and the Java client. With the classic
+//! protocol it joins, leads and syncs (`joining`); with the new one it only sends heartbeats
+//! (`beating`). Both kinds read from the committed offsets and commit (`reading`).
 
 mod beating;
 mod joining;
@@ -22,7 +22,6 @@ use crate::simulation::time::SimTime;
 
 const TIMEOUT: Duration = Duration::from_millis(1500);
 
-/// What a member does.
 #[derive(Debug, Clone)]
 pub(in crate::simulation) struct MemberSetup {
     pub id: i32,
@@ -34,7 +33,7 @@ pub(in crate::simulation) struct MemberSetup {
     pub session_timeout: Duration,
     pub rebalance_timeout: Duration,
     pub commit_interval: Duration,
-    /// It leaves or vanishes about once in so many of its steps.
+    /// The mean number of steps before it leaves or vanishes.
     pub stays: u32,
 }
 
@@ -48,48 +47,48 @@ pub(in crate::simulation) struct Member {
     member_id: Str,
     /// The generation, or the member's epoch.
     generation: i32,
-    /// Its next heartbeat says all there is to say of it, and not only that it is alive.
+    /// Whether its next heartbeat has to carry all fields.
     says_all: bool,
-    /// How many members it has been so far.
+    /// How many member identities this client has had.
     members: u32,
-    /// Of how many partitions it shared out the topic, if it leads its generation.
+    /// If it leads its generation, the number of partitions that it assigned.
     assigned_of: Option<usize>,
     owned: BTreeMap<i32, Position>,
     asked: BTreeMap<u64, Asked>,
     heartbeat_at: SimTime,
     commit_at: SimTime,
-    /// After something failed nothing is asked of the coordinator before.
+    /// After a failure, it sends the coordinator nothing until this time.
     patient_until: SimTime,
-    /// It asks where the group is although it knows.
+    /// Whether it fetches committed offsets again although it has its positions.
     looks_again: bool,
-    /// It joins again as soon as its commit is answered.
+    /// Whether it rejoins as soon as its commit is answered.
     rejoins: bool,
     commits: u64,
 }
 
-/// How far it is into the group.
+/// A member's progress in joining its group.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Stage {
-    /// It stays away until then.
+    /// It stays out of the group until this time.
     Away(SimTime),
-    /// It wants to join, or waits for the end of the join phase or its assignment.
+    /// It is about to join, or waits for the answer to JoinGroup or SyncGroup.
     Joining,
     Member,
 }
 
-/// Where it is in a partition it owns.
+/// A member's position in a partition that it owns.
 #[derive(Debug, Clone, Copy, Default)]
 struct Position {
     /// The next offset to read, once it is known.
     next: Option<Offset>,
     committed: Option<Offset>,
-    /// The newest leader epoch the group has read in: no older leader is asked (KIP-320).
+    /// The newest leader epoch that the group has read in. Older leaders are not asked (KIP-320).
     epoch: i32,
-    /// There was nothing more: it asks again at its next step.
+    /// Whether the last fetch was empty. The next one then waits for the member's next step.
     is_at_end: bool,
 }
 
-/// What was asked and not answered yet.
+/// A request that has not been answered yet.
 #[derive(Debug)]
 enum Asked {
     Coordinator,
@@ -104,7 +103,8 @@ enum Asked {
         text: Str,
         positions: Vec<(i32, Offset)>,
     },
-    /// With what had been told of each partition before.
+    /// `known` has the newest commit of each partition that any client had seen before this
+    /// request.
     Offsets {
         generation: i32,
         known: Vec<(i32, Option<LoggedCommit>)>,

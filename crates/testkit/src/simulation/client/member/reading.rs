@@ -16,7 +16,7 @@ use crate::simulation::group_history::commit_text;
 use crate::simulation::invariants::{Checked, LoggedCommit, Violation};
 
 impl Member {
-    /// What a member does while it is one.
+    /// One step of a member that is in its group.
     pub(super) fn stay(&mut self, context: &mut ClientContext<'_>) {
         if self.rejoins && !self.waits_for(|asked| matches!(asked, Asked::Commit { .. })) {
             self.give_back();
@@ -39,7 +39,7 @@ impl Member {
         known.map(|(_, id, _)| id.0).unwrap_or_default()
     }
 
-    /// Asks where the group is in partitions of which it does not know, now and then in all.
+    /// Fetches the committed offsets of partitions without a position, and now and then of all.
     fn ask_for_offsets(&mut self, context: &mut ClientContext<'_>) {
         if self.owned.is_empty() || self.waits_for(|asked| matches!(asked, Asked::Offsets { .. })) {
             return;
@@ -127,7 +127,7 @@ impl Member {
         let Some((at, _, _)) = self.links.find(&self.setup.topic, partition) else { return };
         let Some(position) = self.owned.get_mut(&partition) else { return };
         let Some(next) = &mut position.next else { return };
-        // What is read is held against the truth by the consumers without a group.
+        // The records are not checked here; the consumers without a group do that.
         for batch in data.chunks.iter().flat_map(|chunk| split_batches(chunk.clone(), false)).flatten() {
             for record in batch.records().flatten().filter(|record| record.offset >= *next) {
                 context.history.groups.delivered(&self.setup.group, at, record.offset);
@@ -137,7 +137,7 @@ impl Member {
         position.epoch = position.epoch.max(epoch.0);
     }
 
-    /// Commits how far it has read, if that is further than it committed.
+    /// Commits the positions that are ahead of their last commit.
     pub(super) fn commit(&mut self, context: &mut ClientContext<'_>) {
         if self.waits_for(|asked| matches!(asked, Asked::Commit { .. })) {
             return;

@@ -39,7 +39,8 @@ impl Transactional {
         self.ask_coordinator(VERSION, Request::InitProducerId(request), Asked::Epoch, context);
     }
 
-    /// Adds the transaction's partitions, as clients of the older protocol do. Whether all are.
+    /// Adds the transaction's partitions, as clients of the older protocol do. Returns whether all
+    /// have been added.
     pub(super) fn add_partitions(&mut self, is_patient: bool, context: &mut ClientContext<'_>) -> bool {
         let missing: BTreeSet<Partition> = self.partitions().difference(&self.added).cloned().collect();
         if missing.is_empty() {
@@ -127,8 +128,8 @@ impl Transactional {
         }
     }
 
-    /// The next transaction has a new epoch: with the newer protocol always, with the older one if a request of this one may
-    /// still arrive.
+    /// Prepares the next transaction. It gets a new epoch always with the newer protocol, and with
+    /// the older one if a request of this transaction may still arrive.
     fn transaction_ended(
         &mut self,
         committed: bool,
@@ -147,7 +148,7 @@ impl Transactional {
         self.stage = if next.is_none() && self.is_unsure { Stage::Starting } else { Stage::Idle };
     }
 
-    /// The coordinator has refused something.
+    /// Handles an error from the coordinator.
     fn refused(&mut self, error: ErrorCode, context: &mut ClientContext<'_>) -> Checked {
         self.back_off(context);
         match error {

@@ -1,5 +1,5 @@
-//! Read, process, write: copies the records of one topic to another, each with its offset, in transactions that also store how
-//! far it has read.
+//! Read, process, write: copies the records of one topic to another, in transactions that also
+//! commit the read offsets. Each copy names the offset of its original.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -25,17 +25,17 @@ use crate::simulation::invariants::{Checked, OFFSETS_TOPIC, Observer, Violation}
 /// How many records one transaction copies at most.
 const COPIES_MAX: usize = 12;
 
-/// What a client copies.
+/// The topic that a client copies, and its progress.
 #[derive(Debug)]
 pub(super) struct Source {
     topic: Arc<str>,
     group: Str,
     group_coordinator: Option<i32>,
-    /// Where to read on; `None` if only the group knows.
+    /// The next offsets to read; `None` until they are fetched from the group.
     positions: Option<BTreeMap<i32, Offset>>,
-    /// The partition that this transaction copies from, and where to read on after it.
+    /// The partition that this transaction copies from, and the next offset to read after it.
     copied: Option<(i32, Offset)>,
-    /// Whether that is stored.
+    /// Whether that offset has been sent with TxnOffsetCommit and accepted.
     pub is_stored: bool,
 }
 
@@ -44,7 +44,7 @@ impl Source {
         Source { topic, group, group_coordinator: None, positions: None, copied: None, is_stored: false }
     }
 
-    /// The group says where to read on.
+    /// Makes the client fetch its positions from the group again.
     pub fn forget_positions(&mut self) {
         (self.positions, self.copied, self.is_stored) = (None, None, false);
     }
@@ -83,7 +83,8 @@ impl Transactional {
         (count > 0).then(|| (OFFSETS_TOPIC.into(), partition_for(&source.group, count)))
     }
 
-    /// Between two transactions: finds out where the group is, then reads on.
+    /// Runs between two transactions: fetches the group's offsets if necessary, then the next
+    /// records.
     pub(super) fn read_source(&mut self, context: &mut ClientContext<'_>) {
         if context.fabric.now() < self.patient_until || self.waits_for(|asked| !matches!(asked, Asked::Coordinator)) {
             return;
@@ -161,7 +162,7 @@ impl Transactional {
         self.begin(copies, context);
     }
 
-    /// Stores how far this transaction has read, once its copies are acknowledged.
+    /// Adds the read offset to the transaction, once its copies are acknowledged.
     pub(super) fn store_offsets(&mut self, is_patient: bool, context: &mut ClientContext<'_>) {
         if is_patient || self.waits_for(|asked| matches!(asked, Asked::StoreOffsets | Asked::GroupCoordinator)) {
             return;

@@ -1,5 +1,6 @@
-//! A producer with a transactional id, modelled on the Java client: it asks its coordinator (`coordinating`), writes to
-//! several partitions (`writing`), and commits or aborts. Some copy another topic (`copying`).
+//! A producer with a transactional id, modelled on the Java client: it asks its coordinator
+//! (`coordinating`), writes to several partitions (`writing`), and commits or aborts. Some copy
+//! another topic (`copying`).
 
 mod coordinating;
 mod copying;
@@ -25,7 +26,6 @@ use crate::simulation::transaction_history::TransactionOutcome;
 
 const TIMEOUT: Duration = Duration::from_millis(1500);
 
-/// What a client with a transactional id does.
 #[derive(Debug, Clone)]
 pub(in crate::simulation) struct TransactionalSetup {
     pub id: i32,
@@ -38,7 +38,7 @@ pub(in crate::simulation) struct TransactionalSetup {
     pub transaction_timeout: Duration,
     /// The longest pause between two steps, in milliseconds.
     pub pause_ms_max: u64,
-    /// The topic that it copies, and the group that keeps how far it is.
+    /// The topic that it copies, and the group that stores its offsets.
     pub source: Option<(Arc<str>, Str)>,
 }
 
@@ -52,29 +52,29 @@ pub(in crate::simulation) struct Transactional {
     /// The next sequence number of each partition.
     sequences: BTreeMap<i32, i32>,
     stage: Stage,
-    /// Which transaction of this client it is.
+    /// The transaction's serial number in this client.
     number: u64,
     plan: Plan,
     batches: Vec<Batch>,
     source: Option<Source>,
     /// Partitions that belong to the transaction, for a client that has to add them.
     added: BTreeSet<Partition>,
-    /// A request of this transaction may still arrive. In the older protocol nobody could tell it from the next one's.
+    /// Whether a request of this transaction may still arrive. In the older protocol a broker would
+    /// take it for one of the next transaction.
     is_unsure: bool,
     next_value: u64,
     asked: BTreeMap<u64, Asked>,
-    /// After something failed nothing is asked of the coordinator before.
+    /// After a failure, it sends the coordinator nothing until this time.
     patient_until: SimTime,
 }
 
-/// How far it is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Stage {
-    /// Its process is down until then.
+    /// Its process is down until this time.
     Away(SimTime),
     /// Its process is down for good.
     Gone,
-    /// It needs an epoch. With a producer, it asks for that one's next.
+    /// It needs an epoch. If it has a producer id, it asks for that id's next epoch.
     Starting,
     /// Between two transactions.
     Idle,
@@ -89,13 +89,13 @@ enum Stage {
 enum Plan {
     Commit,
     Abort,
-    /// It aborts while batches are on their way.
+    /// It aborts while batches are in flight.
     AbortEarly,
     /// The process dies after it has sent something.
     Crash,
 }
 
-/// What was asked and not answered yet.
+/// A request that has not been answered yet.
 #[derive(Debug, Clone)]
 enum Asked {
     Coordinator,
@@ -103,7 +103,7 @@ enum Asked {
     AddPartitions(BTreeSet<Partition>),
     Produce,
     GroupCoordinator,
-    /// Where the group is.
+    /// The group's committed offsets.
     Offsets,
     Source {
         partition: i32,
@@ -278,7 +278,7 @@ impl Transactional {
         }
     }
 
-    /// Its transaction is over. What was sent in it and not answered concerns it no more.
+    /// Records the transaction's outcome, and forgets its open requests.
     fn transaction_over(&mut self, outcome: TransactionOutcome, context: &mut ClientContext<'_>) {
         context.history.transactions.ended(self.setup.id, self.number, outcome);
         self.is_unsure |= self.waits_for(|asked| !matches!(asked, Asked::Coordinator));
@@ -287,7 +287,7 @@ impl Transactional {
         self.added.clear();
     }
 
-    /// Something went wrong that only an abort mends. The coordinator says whether this client may go on.
+    /// Aborts after an error. The coordinator's answer tells whether this client may go on.
     fn abort(&mut self) {
         self.is_unsure = true;
         if self.stage == Stage::Writing {
@@ -295,8 +295,8 @@ impl Transactional {
         }
     }
 
-    /// Its process dies in a transaction, or another client has its transactional id. It is started again as if it had never
-    /// been, or never: then the transaction times out.
+    /// Ends the process, because it crashes in a transaction or was fenced. It restarts without its
+    /// state, or never; then its transaction times out.
     fn die(&mut self, context: &mut ClientContext<'_>) {
         let asked_to_commit = matches!(self.stage, Stage::Ending { commits: true });
         let outcome = if asked_to_commit { TransactionOutcome::Unknown } else { TransactionOutcome::Aborted };

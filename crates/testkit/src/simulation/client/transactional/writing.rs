@@ -31,7 +31,8 @@ pub(super) struct Batch {
 }
 
 impl Transactional {
-    /// Begins a transaction with a few batches for some of the partitions: copies, or else records of its own.
+    /// Begins a transaction with a few batches for some of the partitions. They hold `copies`, or
+    /// new records if there are none.
     pub(super) fn begin(&mut self, mut copies: Vec<(i32, Offset)>, context: &mut ClientContext<'_>) {
         let topic = self.links.topics().find(|(name, _, _)| **name == self.setup.topic);
         let Some(count) = topic.map(|(_, _, count)| count as u64) else { return };
@@ -68,7 +69,7 @@ impl Transactional {
         self.stage = Stage::Writing;
     }
 
-    /// Sends what may be sent. Once everything is acknowledged the transaction ends.
+    /// Sends the batches that can be sent, and ends the transaction once all are acknowledged.
     pub(super) fn write(&mut self, is_patient: bool, context: &mut ClientContext<'_>) {
         if !self.setup.bumps_epoch && !self.add_partitions(is_patient, context) {
             return;
@@ -129,7 +130,7 @@ impl Transactional {
                 bytes.extend_from_slice(&partition.to_le_bytes());
                 bytes.extend_from_slice(&offset.to_le_bytes());
             }
-            // The same bytes each time it is sent.
+            // A retry must have the same bytes.
             builder.append(1_767_225_600_000, None, Some(&bytes), &[]);
         }
         Some(builder.build(0, LeaderEpoch(0)))
@@ -163,7 +164,8 @@ impl Transactional {
             | ErrorCode::UnknownTopicOrPartition
             | ErrorCode::KafkaStorageError
             | ErrorCode::RequestTimedOut => self.links.refresh(context.fabric),
-            // The transaction has timed out, or another client has the transactional id. The coordinator says which.
+            // The transaction has timed out, or this client was fenced. The coordinator's answer
+            // tells which.
             ErrorCode::InvalidProducerEpoch
             | ErrorCode::InvalidProducerIdMapping
             | ErrorCode::InvalidTxnState
