@@ -7,7 +7,7 @@ use std::time::Instant;
 use crate::chaos::fault::{FAULTS, Fault};
 use crate::chaos::run::Run;
 use crate::chaos::table::Table;
-use crate::chaos::workload::{WORKLOADS, suits_released_programs};
+use crate::chaos::workload::catalog::{WORKLOADS, suits_released_programs};
 
 /// A number from an environment variable, or `otherwise` if that is not set.
 pub fn number(variable: &str, otherwise: u64) -> u64 {

@@ -11,7 +11,7 @@ use tokio::runtime::Runtime;
 
 use crate::chaos::fault::Fault;
 use crate::chaos::nemesis::Nemesis;
-use crate::chaos::workload::{self, Judgement, TOPIC, Workload, impatient};
+use crate::chaos::workload::{Judgement, TOPIC, Workload, catalog, impatient};
 
 /// A run fails if a client makes no progress for this long after the end of a fault.
 const PATIENCE: Duration = Duration::from_secs(60);
@@ -47,7 +47,7 @@ impl Run {
     /// The cluster does not start.
     pub fn execute(self) -> Result<Report, String> {
         let runtime = Runtime::new().map_err(|error| error.to_string())?;
-        let options = ClusterOptions { settings: workload::settings(self.workload), ..self.fault.cluster() };
+        let options = ClusterOptions { settings: catalog::settings(self.workload), ..self.fault.cluster() };
         let mut cluster = ProcessCluster::start(&options);
         let report = self.execute_on(&mut cluster, &runtime);
         let failure = match &report {
@@ -65,13 +65,13 @@ impl Run {
 
     fn execute_on(&self, cluster: &mut ProcessCluster, runtime: &Runtime) -> Result<Report, String> {
         let bootstrap = cluster.bootstrap_servers();
-        cluster.tools().create_topic(TOPIC, workload::partitions(self.workload) as usize, 3);
+        cluster.tools().create_topic(TOPIC, catalog::partitions(self.workload) as usize, 3);
         // Some clients give up if the server that they ask does not know the topic yet.
         for server in bootstrap.split(',') {
             let client = Client::unconnected(server, impatient()).map_err(|error| error.to_string())?;
             try_wait_until("every node to know the topic", PATIENCE, || runtime.block_on(client.topic(TOPIC)).is_ok())?;
         }
-        let workload = workload::start(self.workload, &bootstrap, runtime.handle(), self.seed)?;
+        let workload = catalog::start(self.workload, &bootstrap, runtime.handle(), self.seed)?;
         let mut random = StdRng::seed_from_u64(self.seed);
         let mut story = Vec::new();
         let watcher = Client::unconnected(&bootstrap, impatient()).map_err(|error| error.to_string())?;

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use crate::chaos::fault::FAULTS;
 use crate::chaos::run::{Report, Run};
-use crate::chaos::workload::WORKLOADS;
+use crate::chaos::workload::catalog::WORKLOADS;
 
 /// All runs with their results.
 #[derive(Default)]

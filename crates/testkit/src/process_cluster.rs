@@ -146,7 +146,7 @@ impl ProcessCluster {
             false => Vec::new(),
         };
         let disks = match options.has_faulty_disks {
-            true => nodes.iter_mut().map(FaultyDisk::install_in).collect(),
+            true => nodes.iter_mut().map(ProcessNode::use_faulty_disk).collect(),
             false => Vec::new(),
         };
         ProcessCluster { nodes, network, clocks, disks, _data: data }

@@ -200,10 +200,10 @@ impl ProcessNode {
         self.program = program;
     }
 
-    /// Makes the next starts use a disk that can be made to fail.
-    pub fn use_disk(&mut self, disk: &FaultyDisk) {
-        self.disk = Some(disk.clone());
+    /// Makes the next starts use a disk that can be made to fail, and returns that disk.
+    pub(crate) fn use_faulty_disk(&mut self) -> FaultyDisk {
         self.allow_to_end();
+        self.disk.insert(FaultyDisk::default()).clone()
     }
 
     /// The folder with the node's data and output.

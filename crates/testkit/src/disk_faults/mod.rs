@@ -14,7 +14,6 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use parking_lot::Mutex;
 
-use crate::ProcessNode;
 use filter::Filter;
 pub use rules::{DiskCall, DiskFault, DiskFiles};
 
@@ -32,13 +31,6 @@ struct Shared {
 }
 
 impl FaultyDisk {
-    /// Gives the node a disk without faults, from its next start on.
-    pub(crate) fn install_in(node: &mut ProcessNode) -> FaultyDisk {
-        let disk = FaultyDisk::default();
-        node.use_disk(&disk);
-        disk
-    }
-
     /// Adds a fault. It also applies to calls that are already waiting.
     pub fn add_fault(&self, fault: DiskFault) {
         self.shared.faults.lock().push(fault);

@@ -11,15 +11,14 @@ use raftsman_types::{BrokerId, MonotonicTime};
 use rand::SeedableRng;
 use rand::rngs::StdRng;
 
-use super::event::{ConnectionId, EndEvent, Endpoint, Event, Frame, Timer};
-use super::fabric::Fabric;
-use super::raft::{RaftOutput, RaftStanding, SimRaft};
-use super::time::{NodeClock, SimTime};
+use super::environment::Fabric;
+use super::environment::event::{ConnectionId, EndEvent, Endpoint, Event, Frame, Timer};
+use super::environment::network::FIRST_PORT;
+use super::environment::time::{NodeClock, SimTime};
+use super::raft::{RaftMessage, RaftOutput, RaftStanding, SimRaft};
 
 /// How many applied entries are kept for watchers that are a little behind.
 const TAIL_MAX: usize = 200;
-/// The port of broker 0. Broker n has this port plus n.
-pub(super) const FIRST_PORT: u16 = 9000;
 /// A controller steps aside when its store has not answered for this long. It is twice the longest
 /// election timeout, as in the product.
 const STORE_SILENCE: Duration = Duration::from_millis(800);
@@ -27,7 +26,7 @@ const STORE_SILENCE: Duration = Duration::from_millis(800);
 const STORE_CHECKS: Duration = Duration::from_millis(100);
 
 #[derive(Debug, Clone)]
-pub(super) struct ControllerSetup {
+pub(crate) struct ControllerSetup {
     pub node: i32,
     pub life: u64,
     pub clock: Arc<NodeClock>,
@@ -39,7 +38,7 @@ pub(super) struct ControllerSetup {
 }
 
 /// The product's controller actor on a [`SimRaft`], driven as the product drives it.
-pub(super) struct ControllerProcess {
+pub(crate) struct ControllerProcess {
     setup: ControllerSetup,
     raft: Box<dyn SimRaft>,
     actor: Actor<StdRng>,
@@ -128,7 +127,7 @@ impl ControllerProcess {
         self.setup.clock.monotonic()
     }
 
-    pub fn raft_message(&mut self, from: i32, message: super::raft::RaftMessage, fabric: &mut Fabric) {
+    pub fn raft_message(&mut self, from: i32, message: RaftMessage, fabric: &mut Fabric) {
         self.raft.receive(self.now(), from, message);
         self.settle(fabric);
     }

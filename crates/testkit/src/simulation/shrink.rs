@@ -1,6 +1,7 @@
 use std::time::Duration;
 
-use super::{Scenario, run};
+use super::run::run;
+use super::scenario::Scenario;
 
 /// Finds a smaller scenario that breaks the same rule, by leaving things out one at a time. Returns
 /// the same scenario if there is none. Runs at most `runs` scenarios.
@@ -77,7 +78,7 @@ fn candidates(scenario: &Scenario) -> Vec<Scenario> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::simulation::Fault;
+    use crate::simulation::scenario::Fault;
 
     /// A stand-in for a run. Wiped disks with five brokers break one rule, and kills with two
     /// producers another.

@@ -23,11 +23,9 @@ use super::produce::{Writers, Written};
 use super::{Coordinated, GROUP, Judgement, Waits, Workload, ended, impatient, judge, read_back};
 use member::Member;
 use ownership::Ownership;
-pub use place::Kind;
 use place::Place;
+pub use place::{Kind, PARTITIONS};
 
-/// More than there are members, so that some members have two.
-pub const PARTITIONS: i32 = 24;
 /// The time between two records of a partition.
 const PACE: Duration = Duration::from_millis(100);
 const PATIENCE: Duration = Duration::from_secs(90);

@@ -6,8 +6,8 @@ use raftsman_controller::decide::{Reply, Request};
 use raftsman_types::BrokerId;
 
 use super::BrokerProcess;
-use crate::simulation::event::{ConnectionId, EndEvent, Endpoint, Frame, Timer};
-use crate::simulation::fabric::Fabric;
+use crate::simulation::environment::Fabric;
+use crate::simulation::environment::event::{ConnectionId, EndEvent, Endpoint, Frame, Timer};
 
 /// The pause between two attempts to find the active controller.
 const REDIAL: Duration = Duration::from_millis(30);

@@ -4,8 +4,9 @@ use raftsman_replica::stepped::DeletionWait;
 use raftsman_types::{BrokerEpoch, ErrorCode, Offset, TopicIdPartition};
 
 use super::BrokerProcess;
-use crate::simulation::event::{ClientResponse, ConnectionId, Frame};
-use crate::simulation::fabric::Fabric;
+use crate::simulation::environment::Fabric;
+use crate::simulation::environment::event::{ClientResponse, ConnectionId, Frame};
+use crate::simulation::invariants::DeletionNews;
 
 /// DeleteRecords requests that wait for all live replicas, and the events that the invariants have
 /// not seen yet.
@@ -26,16 +27,6 @@ struct PendingDeletion {
 
 /// The node id and broker epoch of a live replica.
 type LiveReplica = (i32, BrokerEpoch);
-
-/// A leader's progress with a DeleteRecords request.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(in crate::simulation) enum DeletionNews {
-    /// The leader's log start has reached `before`.
-    Begun { at: TopicIdPartition, before: Offset },
-    /// The leader has answered that nothing below `low_watermark` is left on the `live` brokers,
-    /// which were live throughout.
-    Done { at: TopicIdPartition, low_watermark: Offset, live: Vec<i32> },
-}
 
 impl Deletions {
     /// Drops the requests of a closed connection.

@@ -9,9 +9,9 @@ use raftsman_log::fs::{FileSystem, MemoryFs};
 use raftsman_replica::DirectoryDescription;
 use raftsman_types::{BrokerId, DirectoryId, TopicPartition, Uuid};
 
-use super::super::event::Timer;
-use super::super::fabric::Fabric;
 use super::{BrokerProcess, BrokerSetup};
+use crate::simulation::environment::Fabric;
+use crate::simulation::environment::event::Timer;
 
 const PATHS: [&str; 2] = ["/logs", "/more-logs"];
 

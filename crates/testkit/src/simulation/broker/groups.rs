@@ -9,10 +9,10 @@ use raftsman_metadata::{MetadataDelta, MetadataImage};
 use raftsman_protocol::Str;
 use raftsman_types::BrokerId;
 
-use super::wakings::Wakings;
+use super::timers::Wakings;
 use super::{BrokerProcess, BrokerSetup};
-use crate::simulation::event::{ClientResponse, ConnectionId, Endpoint, Frame, Timer};
-use crate::simulation::fabric::Fabric;
+use crate::simulation::environment::Fabric;
+use crate::simulation::environment::event::{ClientResponse, ConnectionId, Endpoint, Frame, Timer};
 use crate::simulation::invariants::{OFFSETS_TOPIC, SHARE_STATE_TOPIC};
 use raftsman_replica::stepped::SteppedReplicas;
 use raftsman_replica::{Clock, ProofOfLeadership};

@@ -19,8 +19,10 @@ use super::groups::VERSION;
 use super::peers::PeerPurpose;
 use super::requests::ProduceRequest;
 use super::transactions::{AskedBy, coordinator_of};
-use crate::simulation::event::{ClientRequest, ClientResponse, ConnectionId, Frame, Timer, TransactionalClient};
-use crate::simulation::fabric::Fabric;
+use crate::simulation::environment::Fabric;
+use crate::simulation::environment::event::{
+    ClientRequest, ClientResponse, ConnectionId, Frame, Timer, TransactionalClient,
+};
 use crate::simulation::invariants::OFFSETS_TOPIC;
 
 /// How long to retry while the coordinator is moving.

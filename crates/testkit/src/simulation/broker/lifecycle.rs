@@ -12,9 +12,9 @@ use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId, ErrorCode, MonotonicTim
 
 use super::BrokerProcess;
 use super::asks::{AskFailure, Purpose};
-use crate::simulation::controller::FIRST_PORT;
-use crate::simulation::event::{ConnectionId, EndEvent, Endpoint, Frame, Timer};
-use crate::simulation::fabric::Fabric;
+use crate::simulation::environment::Fabric;
+use crate::simulation::environment::event::{ConnectionId, EndEvent, Endpoint, Frame, Timer};
+use crate::simulation::environment::network::FIRST_PORT;
 
 const HEARTBEAT: Duration = Duration::from_millis(100);
 const RETRY: Duration = Duration::from_millis(50);

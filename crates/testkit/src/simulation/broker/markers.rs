@@ -10,8 +10,8 @@ use raftsman_types::{BrokerId, ErrorCode, LeaderEpoch, MonotonicTime, TopicIdPar
 
 use super::BrokerProcess;
 use super::peers::PeerPurpose;
-use crate::simulation::event::{ClientRequest, ClientResponse, ConnectionId, Frame};
-use crate::simulation::fabric::Fabric;
+use crate::simulation::environment::Fabric;
+use crate::simulation::environment::event::{ClientRequest, ClientResponse, ConnectionId, Frame};
 use crate::simulation::invariants::OFFSETS_TOPIC;
 
 /// How long a leader waits for a marker to be committed. After that the coordinator asks again.

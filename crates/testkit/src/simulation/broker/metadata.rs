@@ -4,8 +4,8 @@ use std::time::Duration;
 use raftsman_metadata::{MetadataDelta, MetadataEntry, MetadataRecord};
 
 use super::BrokerProcess;
-use crate::simulation::event::{EndEvent, Endpoint, Frame, Timer};
-use crate::simulation::fabric::Fabric;
+use crate::simulation::environment::Fabric;
+use crate::simulation::environment::event::{EndEvent, Endpoint, Frame, Timer};
 
 const REDIAL: Duration = Duration::from_millis(30);
 

@@ -15,8 +15,8 @@ mod requests;
 mod share_states;
 mod shares;
 mod streams;
+mod timers;
 mod transactions;
-mod wakings;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -43,19 +43,17 @@ use self::share_states::ShareStates;
 use self::shares::Shares;
 use self::streams::Outgoing;
 use self::transactions::TransactionCoordinator;
-use super::event::{ClientRequest, ConnectionId, EndEvent, Endpoint, Event, Frame, Timer};
-use super::fabric::Fabric;
-use super::time::{NodeClock, SimTime};
+use super::environment::Fabric;
+use super::environment::event::{ClientRequest, ConnectionId, EndEvent, Endpoint, Event, Frame, Timer};
+use super::environment::time::{NodeClock, SimTime};
 use rand::SeedableRng;
 use rand::rngs::StdRng;
-
-pub(super) use self::deletions::DeletionNews;
 
 const HOUSEKEEPING: Duration = Duration::from_millis(100);
 const UNREGISTER_TIMEOUT: Duration = Duration::from_millis(2000);
 
 #[derive(Debug, Clone)]
-pub(super) struct BrokerSetup {
+pub(crate) struct BrokerSetup {
     pub node: i32,
     pub life: u64,
     pub clock: Arc<NodeClock>,
@@ -84,7 +82,7 @@ impl BrokerSetup {
     }
 }
 
-pub(super) struct BrokerProcess {
+pub(crate) struct BrokerProcess {
     setup: BrokerSetup,
     replicas: SteppedReplicas,
     link: Arc<Link>,

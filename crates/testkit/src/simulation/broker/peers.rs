@@ -4,8 +4,10 @@ use std::time::Duration;
 use raftsman_types::{BrokerId, ErrorCode};
 
 use super::BrokerProcess;
-use crate::simulation::event::{ClientRequest, ClientResponse, ConnectionId, EndEvent, Endpoint, Frame, Timer};
-use crate::simulation::fabric::Fabric;
+use crate::simulation::environment::Fabric;
+use crate::simulation::environment::event::{
+    ClientRequest, ClientResponse, ConnectionId, EndEvent, Endpoint, Frame, Timer,
+};
 
 const TIMEOUT: Duration = Duration::from_millis(1500);
 

@@ -6,14 +6,13 @@ use raftsman_replica::stepped::{CommitState, CommitWait};
 use raftsman_replica::{Acks, AppendOrigin, Appended, FetchRead, Isolation, TransactionStatus, TransactionalBatch};
 use raftsman_types::{ErrorCode, LeaderEpoch, Offset, TopicIdPartition};
 
-use super::BrokerProcess;
 use super::asks::{AskFailure, Purpose};
-use super::share_states;
 use super::transactions::{AskedBy, coordinator_of};
-use crate::simulation::event::{
+use super::{BrokerProcess, share_states};
+use crate::simulation::environment::Fabric;
+use crate::simulation::environment::event::{
     ClientRequest, ClientResponse, ClusterView, ConnectionId, FetchedData, Frame, TransactionalClient,
 };
-use crate::simulation::fabric::Fabric;
 
 const FETCH_BYTES: usize = 4000;
 /// The timestamp that asks ListOffsets for the log start.

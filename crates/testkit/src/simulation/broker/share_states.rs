@@ -12,10 +12,10 @@ use raftsman_replica::{Clock, ProofOfLeadership};
 use raftsman_types::{BrokerId, ErrorCode, MonotonicTime};
 
 use super::peers::PeerPurpose;
-use super::wakings::Wakings;
+use super::timers::Wakings;
 use super::{BrokerProcess, BrokerSetup};
-use crate::simulation::event::{ClientRequest, ClientResponse, ConnectionId, Frame, Timer};
-use crate::simulation::fabric::Fabric;
+use crate::simulation::environment::Fabric;
+use crate::simulation::environment::event::{ClientRequest, ClientResponse, ConnectionId, Frame, Timer};
 
 /// How long a leader retries one request to the share coordinator.
 const PATIENCE: Duration = Duration::from_millis(2000);

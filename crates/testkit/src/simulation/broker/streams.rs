@@ -5,9 +5,9 @@ use raftsman_rpc::replica as pb;
 use raftsman_types::{BrokerId, MonotonicTime};
 
 use super::BrokerProcess;
-use crate::simulation::controller::FIRST_PORT;
-use crate::simulation::event::{ConnectionId, EndEvent, Endpoint, Frame, Timer};
-use crate::simulation::fabric::Fabric;
+use crate::simulation::environment::Fabric;
+use crate::simulation::environment::event::{ConnectionId, EndEvent, Endpoint, Frame, Timer};
+use crate::simulation::environment::network::FIRST_PORT;
 
 const FIRST_BACKOFF: Duration = Duration::from_millis(2);
 const BACKOFF_MAX: Duration = Duration::from_millis(50);

@@ -14,10 +14,10 @@ use raftsman_replica::{Clock, ProofOfLeadership};
 use raftsman_types::{BrokerId, ErrorCode, ProducerId};
 
 use super::asks::{AskFailure, Purpose};
-use super::wakings::Wakings;
+use super::timers::Wakings;
 use super::{BrokerProcess, BrokerSetup};
-use crate::simulation::event::{ClientResponse, ConnectionId, Frame, Timer};
-use crate::simulation::fabric::Fabric;
+use crate::simulation::environment::Fabric;
+use crate::simulation::environment::event::{ClientResponse, ConnectionId, Frame, Timer};
 
 const ANSWER_TIMEOUT: Duration = Duration::from_millis(3000);
 const PRODUCER_ID_TIMEOUT: Duration = Duration::from_millis(3000);

@@ -14,10 +14,12 @@ use raftsman_protocol::messages::incremental_alter_configs::{
 use raftsman_types::{BrokerEpoch, BrokerId};
 
 use super::ClientContext;
-use super::links::{Heard, Links};
-use crate::simulation::Scenario;
-use crate::simulation::event::{ClientRequest, ClientResponse, ClientTimer, ConnectionId, EndEvent, Event};
-use crate::simulation::topics::TopicPlan;
+use super::connections::{Heard, Links};
+use crate::simulation::environment::event::{
+    ClientRequest, ClientResponse, ClientTimer, ConnectionId, EndEvent, Event,
+};
+use crate::simulation::scenario::Scenario;
+use crate::simulation::scenario::topics::TopicPlan;
 
 const TIMEOUT: Duration = Duration::from_millis(6000);
 const PARTITIONS_MAX: usize = 5;
@@ -29,7 +31,7 @@ const BROKER: i8 = 4;
 
 /// Creates the topics. In some scenarios it goes on to delete, recreate, grow and configure them.
 #[derive(Debug)]
-pub(in crate::simulation) struct Admin {
+pub(crate) struct Admin {
     id: i32,
     brokers: i32,
     links: Links,

@@ -6,9 +6,9 @@ use raftsman_coordinator::runtime::TransactionEnd;
 use raftsman_types::{Offset, TopicIdPartition};
 
 use super::ClientContext;
+use super::connections::{Heard, Links};
 use super::isolation::committed;
-use super::links::{Heard, Links};
-use crate::simulation::event::{
+use crate::simulation::environment::event::{
     ClientRequest, ClientResponse, ClientTimer, ConnectionId, EndEvent, Event, FetchedData,
 };
 use crate::simulation::invariants::{Checked, Observer, Violation};
@@ -17,7 +17,7 @@ const TIMEOUT: Duration = Duration::from_millis(1500);
 
 /// A consumer with `isolation.level=read_committed` of a topic that only transactions write to.
 #[derive(Debug)]
-pub(in crate::simulation) struct CommittedConsumer {
+pub(crate) struct CommittedConsumer {
     id: i32,
     topic: Arc<str>,
     links: Links,

@@ -6,8 +6,8 @@ use raftsman_records::split_batches;
 use raftsman_types::{ErrorCode, LeaderEpoch, Offset, TopicIdPartition};
 
 use super::ClientContext;
-use super::links::{Heard, Links};
-use crate::simulation::event::{
+use super::connections::{Heard, Links};
+use crate::simulation::environment::event::{
     ClientRequest, ClientResponse, ClientTimer, ConnectionId, EndEvent, Event, FetchedData,
 };
 use crate::simulation::invariants::{Checked, Observer, Violation, known_by};
@@ -16,7 +16,7 @@ const TIMEOUT: Duration = Duration::from_millis(1500);
 
 /// A consumer of all partitions of one topic, without a group.
 #[derive(Debug)]
-pub(in crate::simulation) struct Consumer {
+pub(crate) struct Consumer {
     id: i32,
     topic: Arc<str>,
     links: Links,

@@ -4,9 +4,11 @@ use std::time::Duration;
 use raftsman_types::Offset;
 
 use super::ClientContext;
-use super::links::{Heard, Links};
-use crate::simulation::event::{ClientRequest, ClientResponse, ClientTimer, ConnectionId, EndEvent, Event};
-use crate::simulation::topics::{Keeping, TopicPlan};
+use super::connections::{Heard, Links};
+use crate::simulation::environment::event::{
+    ClientRequest, ClientResponse, ClientTimer, ConnectionId, EndEvent, Event,
+};
+use crate::simulation::scenario::topics::{Keeping, TopicPlan};
 
 const TIMEOUT: Duration = Duration::from_millis(3000);
 /// The offset that means the high watermark in DeleteRecords.
@@ -14,7 +16,7 @@ const ALL: Offset = -1;
 
 /// Sends DeleteRecords (KIP-107) now and then, to the topics that allow it.
 #[derive(Debug)]
-pub(in crate::simulation) struct Deleter {
+pub(crate) struct Deleter {
     id: i32,
     links: Links,
     topics: Vec<Arc<str>>,

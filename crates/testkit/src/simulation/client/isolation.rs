@@ -3,7 +3,7 @@ use std::collections::BTreeSet;
 use raftsman_records::{ControlRecordType, Record, split_batches};
 use raftsman_types::{Offset, ProducerId};
 
-use crate::simulation::event::FetchedData;
+use crate::simulation::environment::event::FetchedData;
 
 /// A fetch as a `read_committed` client sees it.
 #[derive(Debug, Default)]

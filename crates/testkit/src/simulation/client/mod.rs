@@ -2,31 +2,31 @@
 
 mod admin;
 mod committed_consumer;
+mod connections;
 mod consumer;
 mod deleter;
 mod isolation;
-mod links;
 mod member;
 mod producer;
 mod share_member;
 mod transactional;
 
-use super::event::{ClientTimer, ConnectionId, EndEvent};
-use super::fabric::Fabric;
+use super::environment::Fabric;
+use super::environment::event::{ClientTimer, ConnectionId, EndEvent};
 use super::history::History;
 use super::invariants::{Checked, Observer};
 
-pub(super) use admin::Admin;
-pub(super) use committed_consumer::CommittedConsumer;
-pub(super) use consumer::Consumer;
-pub(super) use deleter::Deleter;
-pub(super) use member::{Member, MemberSetup};
-pub(super) use producer::{Producer, ProducerSetup};
-pub(super) use share_member::{ShareMember, ShareMemberSetup};
-pub(super) use transactional::{Transactional, TransactionalSetup};
+pub(crate) use admin::Admin;
+pub(crate) use committed_consumer::CommittedConsumer;
+pub(crate) use consumer::Consumer;
+pub(crate) use deleter::Deleter;
+pub(crate) use member::{Member, MemberSetup};
+pub(crate) use producer::{Producer, ProducerSetup};
+pub(crate) use share_member::{ShareMember, ShareMemberSetup};
+pub(crate) use transactional::{Transactional, TransactionalSetup};
 
 #[derive(Debug)]
-pub(super) enum Client {
+pub(crate) enum Client {
     Producer(Producer),
     Consumer(Consumer),
     Member(Box<Member>),
@@ -38,7 +38,7 @@ pub(super) enum Client {
 }
 
 /// The parts of the simulation that a client can use while it handles an event.
-pub(super) struct ClientContext<'a> {
+pub(crate) struct ClientContext<'a> {
     pub fabric: &'a mut Fabric,
     pub history: &'a mut History,
     /// For checks at the moment when an answer arrives.

@@ -8,12 +8,13 @@ use raftsman_replica::Acks;
 use raftsman_types::{ErrorCode, LeaderEpoch, ProducerEpoch, ProducerId, TopicIdPartition};
 
 use super::ClientContext;
-use super::links::{Heard, Links};
-use crate::simulation::event::{ClientRequest, ClientResponse, ClientTimer, ConnectionId, EndEvent, Event};
+use super::connections::{Heard, Links};
+use crate::simulation::environment::event::{
+    ClientRequest, ClientResponse, ClientTimer, ConnectionId, EndEvent, Event,
+};
+use crate::simulation::environment::time::SimTime;
 use crate::simulation::history::Outcome;
-use crate::simulation::invariants::{Checked, Observer, Violation};
-use crate::simulation::rest::is_dead;
-use crate::simulation::time::SimTime;
+use crate::simulation::invariants::{Checked, Observer, Violation, is_dead};
 
 const QUEUE_MAX: usize = 10;
 const RECORDS_MAX: u64 = 4;
@@ -24,7 +25,7 @@ const TOMBSTONE_EACH: u64 = 7;
 const REMEMBERED_BATCHES: u64 = 5;
 
 #[derive(Debug, Clone)]
-pub(in crate::simulation) struct ProducerSetup {
+pub(crate) struct ProducerSetup {
     pub id: i32,
     pub brokers: i32,
     pub topic: Arc<str>,
@@ -42,7 +43,7 @@ pub(in crate::simulation) struct ProducerSetup {
 
 /// A producer to one partition that retries like librdkafka: in order, until the batch expires.
 #[derive(Debug)]
-pub(in crate::simulation) struct Producer {
+pub(crate) struct Producer {
     setup: ProducerSetup,
     links: Links,
     at: Option<TopicIdPartition>,

@@ -8,12 +8,12 @@ use raftsman_records::split_batches;
 use raftsman_types::{Offset, TopicIdPartition};
 
 use super::ClientContext;
-use super::links::{Heard, Links};
-use crate::simulation::event::{
+use super::connections::{Heard, Links};
+use crate::simulation::environment::event::{
     ClientRequest, ClientResponse, ClientTimer, ConnectionId, EndEvent, Event, ShareAnswer, SharePortion, ShareRequest,
 };
+use crate::simulation::environment::time::SimTime;
 use crate::simulation::invariants::{Checked, Violation, known_by};
-use crate::simulation::time::SimTime;
 
 const TIMEOUT: Duration = Duration::from_millis(3500);
 /// The epochs of requests that begin and end a session.
@@ -21,7 +21,7 @@ const FIRST: i32 = 0;
 const FINAL: i32 = -1;
 
 #[derive(Debug, Clone)]
-pub(in crate::simulation) struct ShareMemberSetup {
+pub(crate) struct ShareMemberSetup {
     pub id: i32,
     pub brokers: i32,
     pub group: Str,
@@ -36,7 +36,7 @@ pub(in crate::simulation) struct ShareMemberSetup {
 /// A member of a share group that reads all partitions of one topic, modelled on the Java client.
 /// It has a session with each leader, and sends its acknowledgements with the next fetch.
 #[derive(Debug)]
-pub(in crate::simulation) struct ShareMember {
+pub(crate) struct ShareMember {
     setup: ShareMemberSetup,
     links: Links,
     name: Str,

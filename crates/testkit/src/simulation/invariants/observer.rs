@@ -1,29 +1,29 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
+use raftsman_broker::coordinator::stepped::{SteppedGroups, SteppedShareStates, SteppedTransactions};
 use raftsman_metadata::{Durability, MetadataImage};
 use raftsman_records::split_batches;
 use raftsman_replica::stepped::{LeaderInspection, ReplicaInspection, SteppedReplicas};
 use raftsman_types::{BrokerEpoch, LeaderEpoch, Offset, TopicId, TopicIdPartition};
 
-use super::compaction::{self, KeyedRecord, records_of};
-use super::coordinated::{CoordinatorTruth, TRANSACTIONS_TOPIC};
-use super::election_safety::ElectionSafety;
-use super::groups::{GroupTruth, OFFSETS_TOPIC};
-use super::log_matching::LogMatching;
-use super::log_starts::LogStarts;
-use super::metadata_log_matching::MetadataLogMatching;
-use super::one_leader::OneLeader;
-use super::share_states::{SHARE_STATE_TOPIC, ShareStateTruth};
-use super::transactions::{LoggedMarker, TransactionTruth};
-use super::{
-    BatchMark, Checked, Truth, Violation, candidate_completeness, image_rules, leader_completeness, offsets_in_order,
-    quorum_superset,
-};
-use crate::simulation::broker::{BrokerProcess, DeletionNews};
+use super::coordinators::groups::{GroupTruth, OFFSETS_TOPIC};
+use super::coordinators::share_states::{SHARE_STATE_TOPIC, ShareStateTruth};
+use super::coordinators::transactions::{CoordinatorTruth, TRANSACTIONS_TOPIC};
+use super::logs::compaction::{KeyedRecord, records_of};
+use super::logs::log_matching::LogMatching;
+use super::logs::log_starts::{DeletionNews, LogStarts};
+use super::logs::one_leader::OneLeader;
+use super::logs::transactions::{LoggedMarker, TransactionTruth};
+use super::logs::truth::{BatchMark, Truth};
+use super::logs::{candidate_completeness, compaction, leader_completeness, offsets_in_order, quorum_superset};
+use super::metadata::election_safety::ElectionSafety;
+use super::metadata::image_rules;
+use super::metadata::metadata_log_matching::MetadataLogMatching;
+use super::violation::{Checked, Violation};
+use crate::simulation::environment::time::SimTime;
 use crate::simulation::raft::RaftStanding;
-use crate::simulation::time::SimTime;
-use crate::simulation::topics::{Keeping, TopicPlan};
+use crate::simulation::scenario::topics::{Keeping, TopicPlan};
 
 const READ_BYTES: usize = 1 << 20;
 
@@ -38,7 +38,7 @@ struct Seen {
 
 /// Inspects a node after each of its steps, and checks the rules against what has changed.
 #[derive(Debug, Default)]
-pub(in crate::simulation) struct Observer {
+pub(crate) struct Observer {
     pub truth: Truth,
     pub groups: GroupTruth,
     pub transactions: TransactionTruth,
@@ -157,13 +157,19 @@ impl Observer {
     }
 
     /// Checks a broker's coordinators after a step.
-    pub fn coordinators_stepped(&mut self, node: i32, broker: &BrokerProcess) -> Checked {
+    pub fn coordinators_stepped(
+        &mut self,
+        node: i32,
+        groups: &SteppedGroups,
+        transactions: &SteppedTransactions,
+        share_states: &SteppedShareStates,
+    ) -> Checked {
         let Some(image) = self.metadata.newest() else { return Ok(()) };
         let (truth, unread) = (&self.truth, &self.unread_commits);
         let is_read = |at| unread.get(&at).copied().unwrap_or_default() <= truth.partition(at).end();
-        self.groups.coordinator_stepped(node, broker.coordinator(), image, is_read)?;
-        self.coordinators.coordinator_stepped(node, broker.transaction_coordinator(), image, is_read)?;
-        self.share_states.coordinator_stepped(node, broker.share_coordinator(), image, is_read)
+        self.groups.coordinator_stepped(node, groups, image, is_read)?;
+        self.coordinators.coordinator_stepped(node, transactions, image, is_read)?;
+        self.share_states.coordinator_stepped(node, share_states, image, is_read)
     }
 
     fn replica_changed(

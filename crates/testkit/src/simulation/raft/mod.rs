@@ -13,7 +13,7 @@ use raftsman_controller::actor::{ProposalId, ProposalOutcome};
 use raftsman_metadata::{MetadataEntry, MetadataImage};
 use raftsman_types::MonotonicTime;
 
-pub(super) use stand_in::StandInRaft;
+pub(crate) use stand_in::StandInRaft;
 
 /// One node of the Raft group that replicates the metadata log.
 ///
@@ -21,7 +21,7 @@ pub(super) use stand_in::StandInRaft;
 /// after each call. Outputs may depend on writes that are not synced, so the caller must hold all
 /// of them back, in order, until [`sync`](SimRaft::sync) has returned. A crash drops the node and
 /// its held outputs; the next one is opened from the disk.
-pub(super) trait SimRaft: fmt::Debug {
+pub(crate) trait SimRaft: fmt::Debug {
     /// Handles a peer's message, which may be old or a duplicate.
     fn receive(&mut self, now: MonotonicTime, from: i32, message: RaftMessage);
 
@@ -51,7 +51,7 @@ pub(super) trait SimRaft: fmt::Debug {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct RaftStanding {
+pub(crate) struct RaftStanding {
     pub term: u64,
     /// Whether it leads in that term.
     pub leads: bool,
@@ -59,7 +59,7 @@ pub(super) struct RaftStanding {
 
 /// An effect that the caller has to carry out.
 #[derive(Debug)]
-pub(super) enum RaftOutput {
+pub(crate) enum RaftOutput {
     Send {
         to: i32,
         message: RaftMessage,
@@ -83,7 +83,7 @@ pub(super) enum RaftOutput {
 
 /// A message between two nodes. Only the implementation knows the type of its body.
 #[derive(Clone)]
-pub(super) struct RaftMessage {
+pub(crate) struct RaftMessage {
     body: Arc<dyn Any + Send + Sync>,
     /// The kind of message, for traces.
     pub label: &'static str,

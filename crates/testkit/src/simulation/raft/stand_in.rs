@@ -27,7 +27,7 @@ const ENTRIES_AT_ONCE: usize = 20;
 /// A small, deterministic Raft: votes, terms and log on the simulated disk, snapshots, no change of
 /// members. It stands in for openraft behind [`SimRaft`].
 #[derive(Debug)]
-pub(in crate::simulation) struct StandInRaft {
+pub(crate) struct StandInRaft {
     id: i32,
     voters: Vec<i32>,
     disk: RaftDisk,

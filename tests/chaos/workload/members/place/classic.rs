@@ -11,9 +11,8 @@ use raftsman_protocol::messages::sync_group::{SyncGroupRequest, SyncGroupRequest
 use raftsman_protocol::{Message, Reader, Str, Writer};
 use raftsman_types::ErrorCode;
 
-use super::{PATIENCE, Place, check, exchange, exchange_within, session_ms};
+use super::{PARTITIONS, PATIENCE, Place, check, exchange, exchange_within, session_ms};
 use crate::chaos::workload::hazards::SESSION;
-use crate::chaos::workload::members::PARTITIONS;
 use crate::chaos::workload::{GROUP, TOPIC};
 
 const JOIN_GROUP_VERSION: i16 = 9;

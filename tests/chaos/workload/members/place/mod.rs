@@ -14,6 +14,8 @@ use raftsman_types::{ErrorCode, Uuid};
 
 use crate::chaos::workload::hazards::SESSION;
 
+/// More than there are members, so that some members have two.
+pub const PARTITIONS: i32 = 24;
 /// How long a member waits for an answer.
 const PATIENCE: Duration = Duration::from_secs(3);
 

@@ -7,9 +7,9 @@ use raftsman_replica::{FetchError, FetchRead, Isolation, ReplicaRole};
 use raftsman_types::{ErrorCode, LeaderEpoch, Offset, TopicIdPartition};
 
 use super::BrokerProcess;
-use crate::simulation::event::{SharePortion, ShareRequest};
-use crate::simulation::fabric::Fabric;
-use crate::simulation::share_history::{Origin, ShareNews};
+use crate::simulation::environment::Fabric;
+use crate::simulation::environment::event::{SharePortion, ShareRequest};
+use crate::simulation::history::shares::{Origin, ShareNews};
 
 /// Special timestamps of ListOffsets.
 const LATEST: i64 = -1;

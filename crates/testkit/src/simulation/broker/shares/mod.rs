@@ -11,9 +11,11 @@ use raftsman_types::{ErrorCode, TopicIdPartition};
 
 use self::leading::Led;
 use super::BrokerProcess;
-use crate::simulation::event::{ClientResponse, ConnectionId, Frame, ShareAnswer, SharePortion, ShareRequest};
-use crate::simulation::fabric::Fabric;
-use crate::simulation::share_history::ShareNews;
+use crate::simulation::environment::Fabric;
+use crate::simulation::environment::event::{
+    ClientResponse, ConnectionId, Frame, ShareAnswer, SharePortion, ShareRequest,
+};
+use crate::simulation::history::shares::ShareNews;
 
 /// `group.share.max.share.sessions`
 const SESSIONS_MAX: usize = 1000;

@@ -9,8 +9,7 @@ use raftsman_types::ErrorCode;
 
 use super::{Asked, Member, Stage, TIMEOUT};
 use crate::simulation::client::ClientContext;
-use crate::simulation::group_history::{assigned, assignment};
-use crate::simulation::invariants::{Checked, Violation};
+use crate::simulation::invariants::{Checked, Violation, assigned, assignment};
 
 const PROTOCOL_TYPE: &str = "consumer";
 const PROTOCOL: &str = "range";

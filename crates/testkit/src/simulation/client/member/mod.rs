@@ -1,8 +1,8 @@
 //! A member of a consumer group, modelled on librdkafka and the Java client. With the classic
 //! protocol it joins, leads and syncs (`joining`); with the new one it only sends heartbeats
-//! (`beating`). Both kinds read from the committed offsets and commit (`reading`).
+//! (`heartbeats`). Both kinds read from the committed offsets and commit (`reading`).
 
-mod beating;
+mod heartbeats;
 mod joining;
 mod reading;
 
@@ -15,15 +15,17 @@ use raftsman_protocol::Str;
 use raftsman_types::{ErrorCode, LeaderEpoch, Offset};
 
 use super::ClientContext;
-use super::links::{Heard, Links};
-use crate::simulation::event::{ClientRequest, ClientResponse, ClientTimer, ConnectionId, EndEvent, Event};
+use super::connections::{Heard, Links};
+use crate::simulation::environment::event::{
+    ClientRequest, ClientResponse, ClientTimer, ConnectionId, EndEvent, Event,
+};
+use crate::simulation::environment::time::SimTime;
 use crate::simulation::invariants::{Checked, LoggedCommit};
-use crate::simulation::time::SimTime;
 
 const TIMEOUT: Duration = Duration::from_millis(1500);
 
 #[derive(Debug, Clone)]
-pub(in crate::simulation) struct MemberSetup {
+pub(crate) struct MemberSetup {
     pub id: i32,
     pub brokers: i32,
     pub group: Str,
@@ -39,7 +41,7 @@ pub(in crate::simulation) struct MemberSetup {
 
 /// A member of a group that reads one topic.
 #[derive(Debug)]
-pub(in crate::simulation) struct Member {
+pub(crate) struct Member {
     setup: MemberSetup,
     links: Links,
     coordinator: Option<i32>,

@@ -11,9 +11,8 @@ use raftsman_types::{ErrorCode, LeaderEpoch, Offset, Uuid};
 
 use super::{Asked, Member, Stage, TIMEOUT};
 use crate::simulation::client::ClientContext;
-use crate::simulation::event::{ClientRequest, FetchedData};
-use crate::simulation::group_history::commit_text;
-use crate::simulation::invariants::{Checked, LoggedCommit, Violation};
+use crate::simulation::environment::event::{ClientRequest, FetchedData};
+use crate::simulation::invariants::{Checked, LoggedCommit, Violation, commit_text};
 
 impl Member {
     /// One step of a member that is in its group.

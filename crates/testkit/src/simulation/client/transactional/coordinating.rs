@@ -8,9 +8,9 @@ use raftsman_types::{ErrorCode, ProducerEpoch, ProducerId};
 
 use super::{Asked, Stage, Transactional};
 use crate::simulation::client::ClientContext;
-use crate::simulation::event::ClientRequest;
+use crate::simulation::environment::event::ClientRequest;
+use crate::simulation::history::transactions::TransactionOutcome;
 use crate::simulation::invariants::{Checked, Violation};
-use crate::simulation::transaction_history::TransactionOutcome;
 
 /// Versions of EndTxn: the first that gives a new epoch, and the one before.
 const END_WITH_EPOCH: i16 = 5;

@@ -19,7 +19,7 @@ use raftsman_types::{ErrorCode, Offset, TopicIdPartition};
 use super::{Asked, Stage, Transactional};
 use crate::simulation::client::ClientContext;
 use crate::simulation::client::isolation::committed;
-use crate::simulation::event::{ClientRequest, FetchedData, TransactionalClient};
+use crate::simulation::environment::event::{ClientRequest, FetchedData, TransactionalClient};
 use crate::simulation::invariants::{Checked, OFFSETS_TOPIC, Observer, Violation};
 
 /// How many records one transaction copies at most.

@@ -18,16 +18,18 @@ use raftsman_types::Offset;
 use self::copying::Source;
 use self::writing::Batch;
 use super::ClientContext;
-use super::links::{Heard, Links};
-use crate::simulation::event::{ClientRequest, ClientResponse, ClientTimer, ConnectionId, EndEvent, Event};
+use super::connections::{Heard, Links};
+use crate::simulation::environment::event::{
+    ClientRequest, ClientResponse, ClientTimer, ConnectionId, EndEvent, Event,
+};
+use crate::simulation::environment::time::SimTime;
+use crate::simulation::history::transactions::TransactionOutcome;
 use crate::simulation::invariants::{Checked, Observer};
-use crate::simulation::time::SimTime;
-use crate::simulation::transaction_history::TransactionOutcome;
 
 const TIMEOUT: Duration = Duration::from_millis(1500);
 
 #[derive(Debug, Clone)]
-pub(in crate::simulation) struct TransactionalSetup {
+pub(crate) struct TransactionalSetup {
     pub id: i32,
     pub brokers: i32,
     /// Another client may have the same one.
@@ -44,7 +46,7 @@ pub(in crate::simulation) struct TransactionalSetup {
 
 /// A client with a transactional id.
 #[derive(Debug)]
-pub(in crate::simulation) struct Transactional {
+pub(crate) struct Transactional {
     setup: TransactionalSetup,
     links: Links,
     coordinator: Option<i32>,

@@ -9,7 +9,7 @@ use raftsman_types::{ErrorCode, LeaderEpoch, Offset};
 
 use super::{Asked, Plan, Stage, Transactional};
 use crate::simulation::client::ClientContext;
-use crate::simulation::event::{ClientRequest, TransactionalClient};
+use crate::simulation::environment::event::{ClientRequest, TransactionalClient};
 use crate::simulation::history::value;
 use crate::simulation::invariants::{Checked, Violation};
 

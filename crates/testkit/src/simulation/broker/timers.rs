@@ -1,0 +1,40 @@
+use std::time::Duration;
+
+use raftsman_broker::coordinator::stepped::SteppedCoordinator;
+use raftsman_coordinator::runtime::Machine;
+use raftsman_types::MonotonicTime;
+
+use crate::simulation::environment::Fabric;
+use crate::simulation::environment::event::Timer;
+
+/// The timers that are set for one coordinator.
+#[derive(Debug, Default)]
+pub(super) struct Wakings {
+    pub load_is_due: bool,
+    pub wakes_at: Option<MonotonicTime>,
+}
+
+impl Wakings {
+    /// The timers that the coordinator needs and that are not set yet: `load` for shards that are
+    /// being loaded, `wake` for its next deadline.
+    pub fn missing<M: Machine>(
+        &mut self,
+        coordinator: &SteppedCoordinator<M>,
+        now: MonotonicTime,
+        (load, wake): (Timer, Timer),
+        fabric: &mut Fabric,
+    ) -> Vec<(Duration, Timer)> {
+        let mut timers = Vec::new();
+        if coordinator.wants_load() && !std::mem::replace(&mut self.load_is_due, true) {
+            let us = if fabric.one_in(10) { fabric.between(5_000, 100_000) } else { fabric.between(50, 5_000) };
+            timers.push((Duration::from_micros(us), load));
+        }
+        if let Some(due) = coordinator.next_deadline()
+            && self.wakes_at.is_none_or(|wakes| due < wakes)
+        {
+            self.wakes_at = Some(due);
+            timers.push((due.since(now) + Duration::from_millis(1), wake));
+        }
+        timers
+    }
+}

@@ -1,0 +1,13 @@
+//! Rules for the logs of partitions and their leaders.
+
+pub(super) mod candidate_completeness;
+pub(super) mod compaction;
+pub(super) mod leader_completeness;
+pub(super) mod log_matching;
+pub(super) mod log_starts;
+mod marker_epochs;
+pub(super) mod offsets_in_order;
+pub(super) mod one_leader;
+pub(super) mod quorum_superset;
+pub(super) mod transactions;
+pub(super) mod truth;

@@ -1,0 +1,45 @@
+use super::invariants::Violation;
+use super::scenario::Scenario;
+use super::world::World;
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Report {
+    /// A hash of all events and of the final state.
+    pub trace_hash: u64,
+    pub events: u64,
+    pub faults: u32,
+    /// Records that were acknowledged by all in-sync replicas.
+    pub acked: u64,
+    /// Records that consumers read.
+    pub read: u64,
+    /// The first rule that was broken, if one was.
+    pub violation: Option<Violation>,
+}
+
+/// Runs a scenario to its end, or to the first broken rule. Prints the trace if `shows`.
+pub fn run(scenario: &Scenario, shows: bool) -> Report {
+    let mut world = World::new(scenario.clone(), shows);
+    // The product's assertions count as rules, too.
+    let ended = std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| world.run()));
+    let violation = match ended {
+        Ok(checked) => checked.err(),
+        Err(panic) => Some(Violation::new("nothing panics", panic_message(&*panic))),
+    };
+    if violation.is_none() {
+        world.seal();
+    }
+    let (acked, read) = world.history.counts();
+    Report {
+        trace_hash: world.fabric.trace.hash(),
+        events: world.fabric.trace.events(),
+        faults: world.faults_struck,
+        acked,
+        read,
+        violation,
+    }
+}
+
+fn panic_message(panic: &(dyn std::any::Any + Send)) -> String {
+    let text = panic.downcast_ref::<String>().cloned();
+    text.or_else(|| panic.downcast_ref::<&str>().map(|text| (*text).to_owned())).unwrap_or_default()
+}

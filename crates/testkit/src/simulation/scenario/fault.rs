@@ -1,0 +1,96 @@
+use std::fmt;
+use std::str::FromStr;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Fault {
+    /// A process is killed; its kernel keeps what was written.
+    Kill,
+    /// A machine loses power; what was not synced is gone, or torn.
+    PowerCut,
+    /// All machines lose power at once.
+    PowerCutAll,
+    /// A broker's log directory comes back empty.
+    Wipe,
+    /// A broker stops cleanly and starts again.
+    CleanRestart,
+    /// All brokers stop cleanly and start again, one after the other.
+    RollingRestart,
+    /// A process is paused for a while, as by SIGSTOP.
+    Pause,
+    /// A machine is cut off from all others.
+    Isolate,
+    /// Two machines do not reach each other.
+    CutPair,
+    /// One machine cannot reach another, while the other direction works.
+    CutOneWay,
+    /// A broker is cut off from all machines but its clients.
+    CutFromPeers,
+    /// A connection breaks.
+    BreakConnection,
+    /// Messages are lost, late and repeated for a while.
+    BadNetwork,
+    /// A disk completes no sync for a while.
+    DiskStall,
+    /// A sync or a write fails.
+    DiskFailure,
+    /// A process dies in the middle of a write.
+    TornWrite,
+    /// A node's clocks begin to run fast or slow.
+    ClockDrift,
+    /// A node's wall clock jumps, its monotonic clock leaps ahead.
+    ClockJump,
+    /// All controllers are paused for several sessions; the brokers on their nodes are not.
+    StopControllers,
+    /// One broker, or all, cannot reach the controllers. Brokers still reach each other.
+    CutFromControllers,
+    /// Two brokers reach one another, and neither the controllers nor the other brokers.
+    Island,
+    /// The heartbeats of one broker, or of all, are blocked. Metadata gets through.
+    LoseHeartbeats,
+    /// Metadata updates to one broker, or to all, are blocked. Heartbeats get through.
+    LoseMetadata,
+}
+
+impl Fault {
+    /// The faults that separate brokers from controllers.
+    pub const PARTINGS: &[Fault] =
+        &[Fault::StopControllers, Fault::CutFromControllers, Fault::Island, Fault::LoseHeartbeats, Fault::LoseMetadata];
+
+    /// All others.
+    pub const ALL: &[Fault] = &[
+        Fault::Kill,
+        Fault::PowerCut,
+        Fault::PowerCutAll,
+        Fault::Wipe,
+        Fault::CleanRestart,
+        Fault::RollingRestart,
+        Fault::Pause,
+        Fault::Isolate,
+        Fault::CutPair,
+        Fault::CutOneWay,
+        Fault::CutFromPeers,
+        Fault::BreakConnection,
+        Fault::BadNetwork,
+        Fault::DiskStall,
+        Fault::DiskFailure,
+        Fault::TornWrite,
+        Fault::ClockDrift,
+        Fault::ClockJump,
+    ];
+}
+
+impl fmt::Display for Fault {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{self:?}")
+    }
+}
+
+impl FromStr for Fault {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Fault, String> {
+        let all = [Fault::ALL, Fault::PARTINGS].concat();
+        let found = all.iter().find(|fault| fault.to_string() == text);
+        found.copied().ok_or_else(|| format!("{text} is no fault: one of {all:?}"))
+    }
+}

@@ -1,0 +1,281 @@
+//! What a run consists of: its sizes, its kinds of faults and its topics.
+
+mod fault;
+pub(crate) mod topics;
+
+pub use fault::Fault;
+
+use std::fmt;
+use std::str::FromStr;
+use std::time::Duration;
+
+use rand::rngs::StdRng;
+use rand::{RngExt, SeedableRng};
+
+/// `broker.session.timeout.ms` of every run.
+pub(crate) const SESSION_TIMEOUT: Duration = Duration::from_millis(1000);
+
+/// The parameters that determine a run.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Scenario {
+    pub seed: u64,
+    pub brokers: i32,
+    /// How many of the nodes are controllers, too.
+    pub controllers: i32,
+    /// The number of topics that are created at the start.
+    pub topics: usize,
+    /// The number of partitions of each topic.
+    pub partitions: i32,
+    pub producers: usize,
+    pub consumers: usize,
+    /// Consumer groups, each with its own topic.
+    pub groups: usize,
+    /// The number of members of each group.
+    pub members: usize,
+    /// Clients with transactional ids.
+    pub transactional: usize,
+    /// Clients that copy the transactional clients' records. They share one group.
+    pub copiers: usize,
+    /// Share groups, each with its own topic.
+    pub share_groups: usize,
+    /// Whether a broker joins, and brokers are unregistered.
+    pub reshapes: bool,
+    /// Whether topics come and go and settings change.
+    pub administers: bool,
+    /// Whether partitions are moved to other brokers.
+    pub moves: bool,
+    /// Whether brokers have two log directories and move replicas between them.
+    pub directories: bool,
+    /// Whether compaction and retention run often, and DeleteRecords is sent.
+    pub living: bool,
+    /// Whether changing sets of replicas are throttled.
+    pub throttles: bool,
+    /// Whether unclean elections are allowed. They may lose acknowledged records, so only the rule
+    /// of one leader is checked.
+    pub unclean: bool,
+    /// Whether the run ends with a controller outage, during which leaders must still accept
+    /// records.
+    pub outlives_controllers: bool,
+    /// Whether topics have `durability=written` instead of `flushed`.
+    pub written: bool,
+    /// The length of the phase with faults.
+    pub stormy: Duration,
+    /// The pause between two faults, on average.
+    pub fault_interval: Duration,
+    pub faults: Vec<Fault>,
+    /// How many faults at most.
+    pub faults_max: u32,
+}
+
+impl Scenario {
+    pub fn from_seed(seed: u64) -> Scenario {
+        let mut rng = StdRng::seed_from_u64(seed ^ 0x5eed_0000_0000_0001);
+        let controllers = if rng.random_range(0..6) == 0 { 1 } else { 3 };
+        let written = rng.random_range(0..4) == 0;
+        // Each run has only some kinds of faults. With all kinds in every run, bugs that need many
+        // faults of one kind would rarely show.
+        let share = rng.random_range(2..10);
+        let mut faults: Vec<Fault> = Fault::ALL.iter().copied().filter(|_| rng.random_range(0..10) < share).collect();
+        if written {
+            faults.retain(|fault| !matches!(fault, Fault::PowerCutAll));
+        }
+        // Separate generators, so that these choices do not change the other values of a seed.
+        let mut later = StdRng::seed_from_u64(seed ^ 0x5eed_0000_0000_0002);
+        let mut latest = StdRng::seed_from_u64(seed ^ 0x5eed_0000_0000_0003);
+        let mut newest = StdRng::seed_from_u64(seed ^ 0x5eed_0000_0000_0004);
+        let mut transactions = StdRng::seed_from_u64(seed ^ 0x5eed_0000_0000_0005);
+        let mut shares = StdRng::seed_from_u64(seed ^ 0x5eed_0000_0000_0008);
+        let partings = newest.random_range(0..10);
+        faults.extend(Fault::PARTINGS.iter().filter(|_| newest.random_range(0..10) < partings));
+        let unclean = newest.random_range(0..16) == 0;
+        let groups = if later.random_range(0..2) == 0 { later.random_range(1..3) } else { 0 };
+        let transactional = if transactions.random_range(0..3) == 0 { transactions.random_range(1..5) } else { 0 };
+        let copiers = if transactional > 0 { transactions.random_range(0..3) } else { 0 };
+        let scenario = Scenario {
+            seed,
+            groups,
+            members: later.random_range(1..4),
+            transactional,
+            copiers,
+            share_groups: if shares.random_range(0..3) == 0 { shares.random_range(1..3) } else { 0 },
+            reshapes: later.random_range(0..4) == 0,
+            living: later.random_range(0..3) == 0,
+            throttles: latest.random_range(0..4) == 0,
+            unclean,
+            outlives_controllers: !unclean && newest.random_range(0..4) == 0,
+            brokers: if rng.random_range(0..4) == 0 { 5 } else { 3 },
+            controllers,
+            topics: rng.random_range(1..3),
+            partitions: rng.random_range(1..3),
+            producers: rng.random_range(1..4),
+            consumers: rng.random_range(1..3),
+            moves: false,
+            directories: StdRng::seed_from_u64(seed ^ 0x5eed_0000_0000_0007).random_range(0..3) == 0,
+            administers: rng.random_range(0..3) == 0,
+            written,
+            stormy: Duration::from_millis(rng.random_range(4000..12_000)),
+            fault_interval: Duration::from_millis([150, 400, 1000, 2500][rng.random_range(0..4)]),
+            faults,
+            faults_max: u32::MAX,
+        };
+        // Where all brokers have all partitions there is little to move.
+        let moves = scenario.brokers > 3 && StdRng::seed_from_u64(seed ^ 0x5eed_0000_0000_0006).random_range(0..2) == 0;
+        Scenario { moves, ..scenario }
+    }
+}
+
+impl Scenario {
+    /// The lowest `min.insync.replicas` of any topic. With `durability=written` and a value of `n`,
+    /// `n - 1` replicas may lose power without a loss; with 1 a single power cut could lose data.
+    pub(crate) fn min_insync_least(&self) -> i32 {
+        if self.written && self.faults.contains(&Fault::PowerCut) { 2 } else { 1 }
+    }
+}
+
+impl fmt::Display for Scenario {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let faults: Vec<String> = self.faults.iter().map(Fault::to_string).collect();
+        write!(
+            f,
+            "seed={} brokers={} controllers={} topics={} partitions={} producers={} consumers={} groups={} members={} transactional={} copiers={} share_groups={} reshapes={} living={} throttles={} unclean={} outlives_controllers={} administers={} moves={} directories={} written={} \
+             stormy_ms={} fault_interval_ms={} faults_max={} faults={}",
+            self.seed,
+            self.brokers,
+            self.controllers,
+            self.topics,
+            self.partitions,
+            self.producers,
+            self.consumers,
+            self.groups,
+            self.members,
+            self.transactional,
+            self.copiers,
+            self.share_groups,
+            self.reshapes,
+            self.living,
+            self.throttles,
+            self.unclean,
+            self.outlives_controllers,
+            self.administers,
+            self.moves,
+            self.directories,
+            self.written,
+            self.stormy.as_millis(),
+            self.fault_interval.as_millis(),
+            self.faults_max,
+            faults.join(",")
+        )
+    }
+}
+
+impl FromStr for Scenario {
+    type Err = String;
+
+    /// Parses what `Display` writes. A missing key gets the value that the seed gives it.
+    fn from_str(text: &str) -> Result<Scenario, String> {
+        fn parse<T: FromStr>(key: &str, value: &str) -> Result<T, String> {
+            value.parse().map_err(|_| format!("{key}={value} is no value for it"))
+        }
+        let pairs: Vec<(&str, &str)> = text.split_whitespace().filter_map(|pair| pair.split_once('=')).collect();
+        let seed = pairs.iter().find(|(key, _)| *key == "seed").ok_or("there is no seed= in it")?;
+        let mut scenario = Scenario::from_seed(parse("seed", seed.1)?);
+        for (key, value) in pairs {
+            match key {
+                "seed" => {}
+                "brokers" => scenario.brokers = parse(key, value)?,
+                "controllers" => scenario.controllers = parse(key, value)?,
+                "topics" => scenario.topics = parse(key, value)?,
+                "partitions" => scenario.partitions = parse(key, value)?,
+                "producers" => scenario.producers = parse(key, value)?,
+                "consumers" => scenario.consumers = parse(key, value)?,
+                "groups" => scenario.groups = parse(key, value)?,
+                "members" => scenario.members = parse(key, value)?,
+                "transactional" => scenario.transactional = parse(key, value)?,
+                "copiers" => scenario.copiers = parse(key, value)?,
+                "share_groups" => scenario.share_groups = parse(key, value)?,
+                "reshapes" => scenario.reshapes = parse(key, value)?,
+                "living" => scenario.living = parse(key, value)?,
+                "throttles" => scenario.throttles = parse(key, value)?,
+                "unclean" => scenario.unclean = parse(key, value)?,
+                "outlives_controllers" => scenario.outlives_controllers = parse(key, value)?,
+                "administers" => scenario.administers = parse(key, value)?,
+                "moves" => scenario.moves = parse(key, value)?,
+                "directories" => scenario.directories = parse(key, value)?,
+                "written" => scenario.written = parse(key, value)?,
+                "stormy_ms" => scenario.stormy = Duration::from_millis(parse(key, value)?),
+                "fault_interval_ms" => scenario.fault_interval = Duration::from_millis(parse(key, value)?),
+                "faults_max" => scenario.faults_max = parse(key, value)?,
+                "faults" => {
+                    let names = value.split(',').filter(|name| !name.is_empty());
+                    scenario.faults = names.map(Fault::from_str).collect::<Result<_, _>>()?;
+                }
+                other => return Err(format!("{other} is nothing a scenario has")),
+            }
+        }
+        Ok(scenario)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// A failing seed prints its scenario, and that text must replay it.
+    #[test]
+    fn a_scenario_is_read_as_it_was_written() {
+        for seed in 0..500 {
+            let scenario = Scenario::from_seed(seed);
+            assert_eq!(scenario.to_string().parse(), Ok(scenario));
+        }
+        let own = Scenario {
+            brokers: 4,
+            controllers: 2,
+            topics: 9,
+            partitions: 8,
+            producers: 7,
+            consumers: 6,
+            groups: 5,
+            members: 4,
+            transactional: 3,
+            copiers: 2,
+            share_groups: 1,
+            reshapes: true,
+            administers: true,
+            moves: true,
+            directories: true,
+            living: true,
+            throttles: true,
+            unclean: true,
+            outlives_controllers: true,
+            written: true,
+            stormy: Duration::from_millis(1234),
+            fault_interval: Duration::from_millis(56),
+            faults: vec![Fault::Wipe],
+            faults_max: 78,
+            seed: 9,
+        };
+        assert_eq!(own.to_string().parse(), Ok(own.clone()));
+        let quiet = Scenario { faults: Vec::new(), ..own };
+        assert_eq!(quiet.to_string().parse(), Ok(quiet));
+    }
+
+    #[test]
+    fn what_is_not_said_is_the_seeds_own() {
+        let scenario: Scenario = "seed=3 brokers=5".parse().expect("a scenario");
+        assert_eq!(scenario, Scenario { brokers: 5, ..Scenario::from_seed(3) });
+    }
+
+    #[test]
+    fn what_is_no_scenario_is_refused_by_name() {
+        for (text, named) in [
+            ("brokers=3", "seed="),
+            ("seed=x", "seed=x"),
+            ("seed=1 brokers=many", "brokers=many"),
+            ("seed=1 nodes=3", "nodes"),
+            ("seed=1 faults=Kill,Flood", "Flood"),
+        ] {
+            let error = text.parse::<Scenario>().expect_err(text);
+            assert!(error.contains(named), "{text}: {error}");
+        }
+    }
+}

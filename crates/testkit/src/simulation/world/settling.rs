@@ -1,0 +1,97 @@
+//! Decides when a run is over: every node runs, and all records are replicated, read and finished.
+
+use raftsman_metadata::MetadataImage;
+use raftsman_types::{BrokerId, Offset, TopicIdPartition};
+
+use super::World;
+use super::node::Node;
+use crate::simulation::invariants::is_dead;
+use crate::simulation::scenario::Fault;
+
+impl World {
+    /// Describes something that has not settled yet, if there is anything.
+    pub(super) fn restlessness(&self) -> Option<String> {
+        let image = self.observer.image();
+        for (id, node) in &self.nodes {
+            let Some(process) = &node.process else { return Some(format!("node {id} is down")) };
+            if !process.broker.is_unfenced() {
+                return Some(format!("broker {id} is fenced; the image says {:?}", image.brokers));
+            }
+            if process.broker.published().version != image.version {
+                return Some(format!("broker {id} has not the newest metadata"));
+            }
+        }
+        if let Some((id, _)) =
+            self.nodes.iter().find(|(_, n)| n.process.as_ref().is_some_and(|p| p.broker.moves_replicas()))
+        {
+            return Some(format!("broker {id} still moves replicas between log directories"));
+        }
+        if let Some(why) = self.restless_partition(&image) {
+            return Some(why);
+        }
+        if self.scenario.unclean {
+            return None;
+        }
+        let any_dead =
+            self.may_be_dead() && image.topics.values().any(|topic| topic.partitions.values().any(|p| is_dead(p)));
+        let mut waiting = self.clients.iter().filter(|(_, client)| !client.is_done(&self.observer));
+        if let Some((id, client)) = waiting.find(|(_, client)| !any_dead || client.knows_dead_partitions()) {
+            return Some(format!("client {id} waits: {}", client.describe()));
+        }
+        if any_dead {
+            // A partition can never have a leader again, so groups, readers and transactions cannot
+            // finish.
+            return None;
+        }
+        let groups = self.history.groups.restlessness(&self.observer);
+        groups.or_else(|| self.history.shares.restlessness(&self.observer)).or_else(|| self.open_transaction())
+    }
+
+    fn restless_partition(&self, image: &MetadataImage) -> Option<String> {
+        for topic in image.topics.values() {
+            for (partition, state) in &topic.partitions {
+                let at = TopicIdPartition { topic_id: topic.id, partition: *partition };
+                if self.may_be_dead() && is_dead(state) {
+                    continue;
+                }
+                if state.leader.is_none() || state.isr.len() != state.replicas.len() {
+                    return Some(format!("{at}: {state:?}; {}", self.describe_replicas(at)));
+                }
+                if !state.adding_replicas.is_empty() || !state.removing_replicas.is_empty() {
+                    return Some(format!("{at} still moves: {state:?}"));
+                }
+                let truth_end = if self.scenario.unclean {
+                    self.log_end(state.leader, at)
+                } else {
+                    self.observer.truth.partition(at).end()
+                };
+                let ends = state.replicas.iter().map(|id| {
+                    let process = self.nodes.get(&id.0)?.process.as_ref()?;
+                    process.broker.replicas().inspect(at).map(|r| (r.log_end_offset, r.high_watermark))
+                });
+                for end in ends {
+                    if end != Some((truth_end, truth_end)) {
+                        return Some(format!("{at}: committed to {truth_end}; {}", self.describe_replicas(at)));
+                    }
+                }
+            }
+        }
+        None
+    }
+
+    fn log_end(&self, broker: Option<BrokerId>, at: TopicIdPartition) -> Offset {
+        let process = broker.and_then(|id| self.nodes.get(&id.0)?.process.as_ref());
+        process.and_then(|process| process.broker.replicas().inspect(at)).map_or(0, |replica| replica.log_end_offset)
+    }
+
+    fn describe_replicas(&self, at: TopicIdPartition) -> String {
+        let inspect = |node: &Node| node.process.as_ref().and_then(|process| process.broker.replicas().inspect(at));
+        self.nodes.iter().map(|(id, node)| format!("\n  broker {id}: {:?}", inspect(node))).collect()
+    }
+
+    /// Whether faults may have removed every replica that could lead. After disk failures alone the
+    /// last known leader comes back, but a wiped disk makes the controller forget that leader, too.
+    fn may_be_dead(&self) -> bool {
+        self.scenario.faults.contains(&Fault::Wipe)
+    }
+}

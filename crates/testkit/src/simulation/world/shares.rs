@@ -1,0 +1,68 @@
+//! The topics and clients of a run with share groups.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use raftsman_coordinator::share_partition::Limits;
+use raftsman_protocol::Str;
+
+use super::World;
+use crate::simulation::client::{Client, ShareMember, ShareMemberSetup};
+use crate::simulation::history::shares::DELIVERIES_MAX;
+use crate::simulation::invariants::SHARE_STATE_TOPIC;
+use crate::simulation::scenario::topics::{Keeping, TopicPlan};
+
+/// Members of one group.
+const MEMBERS_MAX: u64 = 3;
+
+impl World {
+    /// One topic for each share group, and the share coordinator's. Empty without share groups.
+    pub(super) fn topics_of_share_groups(&mut self) -> Vec<TopicPlan> {
+        let groups = self.scenario.share_groups;
+        if groups == 0 {
+            return Vec::new();
+        }
+        let own = (0..groups).map(|n| TopicPlan::new(format!("q{n}"), self.fabric.between(1, 3) as i32, 2));
+        let mut topics: Vec<TopicPlan> = own.collect();
+        let mut states = TopicPlan::new(SHARE_STATE_TOPIC, self.fabric.between(1, 4) as i32, 2);
+        if self.scenario.living {
+            states = states.living(Keeping::Keys, &mut self.fabric);
+        }
+        topics.push(states);
+        topics
+    }
+
+    /// Adds the members of the share groups, and a producer for each group's topic. Returns the
+    /// last client's id.
+    pub(super) fn add_share_groups(&mut self, mut next: i32, topics: &[TopicPlan]) -> i32 {
+        for n in 0..self.scenario.share_groups {
+            let topic = &topics[n..=n];
+            let group = Str::from(format!("share-group-{n}"));
+            self.history.shares.group(group.clone(), Arc::clone(&topic[0].name));
+            next += 1;
+            self.add_producer_of(next, topic);
+            let limits = Limits {
+                lock: self.fabric.millis(200, 1500),
+                deliveries: DELIVERIES_MAX,
+                records: self.fabric.between(10, 100) as i64,
+                keeps_dead_letters: false,
+            };
+            for _ in 0..self.fabric.between(1, MEMBERS_MAX + 1) {
+                next += 1;
+                let lock_ms = Duration::as_millis(&limits.lock) as u64;
+                let setup = ShareMemberSetup {
+                    id: next,
+                    brokers: self.scenario.brokers,
+                    group: group.clone(),
+                    topic: Arc::clone(&topic[0].name),
+                    limits,
+                    // Some records take longer than their lock lasts.
+                    works_ms_max: self.fabric.between(5, lock_ms * 5 / 4),
+                    stays: self.fabric.between(30, 400) as u32,
+                };
+                self.clients.insert(next, Client::ShareMember(Box::new(ShareMember::new(setup))));
+            }
+        }
+        next
+    }
+}

@@ -1,0 +1,73 @@
+//! All workloads by name.
+
+use tokio::runtime::Handle;
+
+use super::members::{self, Kind};
+use super::{PARTITIONS, Workload, copy, group, produce, queue, rdkafka, topics, transactions};
+
+/// The names of all workloads.
+pub const WORKLOADS: &[&str] = &[
+    "produce",
+    "rdkafka",
+    "group",
+    "queue",
+    "topics",
+    "transactions",
+    "copy",
+    "classic-group",
+    "consumer-group",
+    "mixed-group",
+    "streams-group",
+    "share-group",
+];
+
+/// The kinds of members, for workloads whose members own partitions.
+fn kinds_of_members(name: &str) -> Option<&'static [Kind]> {
+    match name {
+        "classic-group" => Some(&[Kind::Classic]),
+        "consumer-group" => Some(&[Kind::Consumer]),
+        "mixed-group" => Some(&[Kind::Classic, Kind::Consumer]),
+        "streams-group" => Some(&[Kind::Streams]),
+        _ => None,
+    }
+}
+
+/// Whether released programs have what the workload needs.
+pub fn suits_released_programs(name: &str) -> bool {
+    !["queue", "consumer-group", "mixed-group", "streams-group", "share-group"].contains(&name)
+}
+
+/// How many partitions the topic of a workload has.
+pub fn partitions(name: &str) -> i32 {
+    if kinds_of_members(name).is_some() { members::PARTITIONS } else { PARTITIONS }
+}
+
+/// Settings that the nodes need for a workload.
+pub fn settings(name: &str) -> Vec<(String, String)> {
+    if name == "share-group" {
+        queue::settings()
+    } else {
+        kinds_of_members(name).map(members::settings).unwrap_or_default()
+    }
+}
+
+/// Starts the workload of this name. The seed is for what the clients do at random.
+///
+/// # Errors
+/// There is no such workload, or its clients cannot be started.
+pub fn start(name: &str, bootstrap: &str, runtime: &Handle, seed: u64) -> Result<Box<dyn Workload>, String> {
+    if let Some(kinds) = kinds_of_members(name) {
+        return Ok(Box::new(members::Members::start(kinds, bootstrap, runtime, seed)));
+    }
+    match name {
+        "produce" => Ok(Box::new(produce::Produce::start(bootstrap, runtime))),
+        "rdkafka" => Ok(Box::new(rdkafka::Rdkafka::start(bootstrap, runtime, PARTITIONS, &[])?)),
+        "group" => Ok(Box::new(group::Group::start(bootstrap, runtime))),
+        "queue" => Ok(Box::new(queue::Queue::start(bootstrap, runtime, None)?)),
+        "share-group" => Ok(Box::new(queue::Queue::start(bootstrap, runtime, Some(seed))?)),
+        "topics" => Ok(Box::new(topics::Topics::start(bootstrap, runtime))),
+        "transactions" => Ok(Box::new(transactions::Transactions::start(bootstrap, runtime))),
+        "copy" => Ok(Box::new(copy::Copy::start(bootstrap, runtime)?)),
+        unknown => Err(format!("{unknown} is none of {}", WORKLOADS.join(", "))),
+    }
+}
