@@ -47,7 +47,7 @@ fn campaign() {
         let outcome = match &result {
             Ok(report) => {
                 let story = report.story.join("; ");
-                format!("ok, {} acked, waits {:?}: {story}", report.judgement.acked, report.waits)
+                format!("ok, {} acked, waits {:?}: {story}", report.outcome.acked, report.waits)
             }
             Err(error) => format!("FAILED: {}", error.chars().take(400).collect::<String>()),
         };

@@ -14,7 +14,7 @@ use raftsman_testkit::{ClusterOptions, PATIENCE, ProcessCluster, target, wait_un
 use tokio::runtime::Runtime;
 
 use crate::chaos::campaign::{number, words_of};
-use crate::chaos::workload::{Judgement, Rdkafka, TOPIC, Workload};
+use crate::chaos::workload::{Rdkafka, TOPIC, Workload, WorkloadResult};
 
 const PARTITIONS: i32 = 6;
 /// After this number of kills the log is checked, and a new cluster with a new producer is started.
@@ -26,7 +26,7 @@ const LONGEST_WAIT: Duration = Duration::from_millis(500);
 struct ClusterResult {
     /// The longest wait of any record for each kill.
     waits: Vec<Duration>,
-    judgement: Judgement,
+    outcome: WorkloadResult,
 }
 
 #[test]
@@ -56,8 +56,8 @@ fn kills() {
     });
     let mut waits: Vec<Duration> = found.iter().flatten().flat_map(|run| run.waits.clone()).collect();
     waits.sort();
-    let acked: usize = found.iter().flatten().map(|run| run.judgement.acked).sum();
-    let doubled: usize = found.iter().flatten().map(|run| run.judgement.verdict.duplicated.len()).sum();
+    let acked: usize = found.iter().flatten().map(|run| run.outcome.acked).sum();
+    let doubled: usize = found.iter().flatten().map(|run| run.outcome.verdict.duplicated.len()).sum();
     let late = waits.iter().filter(|wait| **wait > LONGEST_WAIT).count();
     let load = std::fs::read_to_string("/proc/loadavg").unwrap_or_default();
     println!(
@@ -73,7 +73,7 @@ fn kills() {
 }
 
 fn fault(result: &Result<ClusterResult, String>) -> Option<String> {
-    result.as_ref().map_or_else(|error| Some(error.clone()), |run| run.judgement.failure())
+    result.as_ref().map_or_else(|error| Some(error.clone()), |run| run.outcome.failure())
 }
 
 fn line(result: &Result<ClusterResult, String>) -> String {
@@ -105,12 +105,12 @@ fn kill_leaders(number: u64, apart: Duration) -> Result<ClusterResult, String> {
         sleep(apart.saturating_sub(killed.elapsed()));
         waits.push(workload.waits().longest_since(killed));
     }
-    let judgement = Box::new(workload).finish()?;
-    if judgement.failure().is_some() {
-        let kept = keep(&cluster, number, &judgement.evidence).map_err(|error| error.to_string())?;
+    let outcome = Box::new(workload).finish()?;
+    if outcome.failure().is_some() {
+        let kept = keep(&cluster, number, &outcome.evidence).map_err(|error| error.to_string())?;
         println!("what the nodes printed and stored is kept in {}", kept.display());
     }
-    Ok(ClusterResult { waits, judgement })
+    Ok(ClusterResult { waits, outcome })
 }
 
 fn most_frequent_leader(cluster: &ProcessCluster) -> Option<i32> {

@@ -11,7 +11,7 @@ use tokio::runtime::Runtime;
 
 use crate::chaos::fault::Fault;
 use crate::chaos::nemesis::Nemesis;
-use crate::chaos::workload::{Judgement, TOPIC, Workload, catalog, impatient};
+use crate::chaos::workload::{TOPIC, Workload, WorkloadResult, catalog, impatient};
 
 /// A run fails if a client makes no progress for this long after the end of a fault.
 const PATIENCE: Duration = Duration::from_secs(60);
@@ -28,8 +28,8 @@ pub struct Run {
 
 /// The result of a run.
 #[derive(Debug)]
-pub struct Report {
-    pub judgement: Judgement,
+pub struct ChaosReport {
+    pub outcome: WorkloadResult,
     /// The longest wait of any client, for each occurrence of the fault.
     pub waits: Vec<Duration>,
     /// Descriptions of what was done to the cluster.
@@ -45,14 +45,14 @@ impl Run {
     ///
     /// # Panics
     /// The cluster does not start.
-    pub fn execute(self) -> Result<Report, String> {
+    pub fn execute(self) -> Result<ChaosReport, String> {
         let runtime = Runtime::new().map_err(|error| error.to_string())?;
         let options = ClusterOptions { settings: catalog::settings(self.workload), ..self.fault.cluster() };
         let mut cluster = ProcessCluster::start(&options);
         let report = self.execute_on(&mut cluster, &runtime);
         let failure = match &report {
             Err(error) => Some((error.clone(), String::new())),
-            Ok(report) => report.judgement.failure().map(|failure| (failure, report.judgement.evidence.clone())),
+            Ok(report) => report.outcome.failure().map(|failure| (failure, report.outcome.evidence.clone())),
         };
         match failure {
             None => report,
@@ -63,7 +63,7 @@ impl Run {
         }
     }
 
-    fn execute_on(&self, cluster: &mut ProcessCluster, runtime: &Runtime) -> Result<Report, String> {
+    fn execute_on(&self, cluster: &mut ProcessCluster, runtime: &Runtime) -> Result<ChaosReport, String> {
         let bootstrap = cluster.bootstrap_servers();
         cluster.tools().create_topic(TOPIC, catalog::partitions(self.workload) as usize, 3);
         // Some clients give up if the server that they ask does not know the topic yet.
@@ -86,15 +86,15 @@ impl Run {
             Ok(waits) => waits,
             // Clients that make no progress may have ended with an error, which explains it.
             Err(stuck) => {
-                let judgement = workload.finish().map_err(|error| format!("{error}; {stuck} after {story:?}"))?;
+                let outcome = workload.finish().map_err(|error| format!("{error}; {stuck} after {story:?}"))?;
                 // A timeout is retried by the test runner, so the message may start like one only
                 // if there is no finding.
-                let finding = judgement.failure().map_or_else(String::new, |failure| failure + "; ");
-                return Err(format!("{finding}{stuck} after {story:?}\n{}", judgement.evidence));
+                let finding = outcome.failure().map_or_else(String::new, |failure| failure + "; ");
+                return Err(format!("{finding}{stuck} after {story:?}\n{}", outcome.evidence));
             }
         };
-        let judgement = workload.finish().map_err(|error| format!("{error} after {story:?}"))?;
-        Ok(Report { judgement, waits, story })
+        let outcome = workload.finish().map_err(|error| format!("{error} after {story:?}"))?;
+        Ok(ChaosReport { outcome, waits, story })
     }
 
     /// Causes the fault as often as it occurs, and waits each time until clients and replicas have
@@ -113,7 +113,7 @@ impl Run {
             nemesis.wait_for_full_isr()?;
             let struck = Instant::now();
             let roles = nemesis.roles();
-            workload.endanger();
+            workload.start_hazards();
             story.push(format!("{} ({roles})", nemesis.strike(self.fault)?));
             workload.waits().wait_for_every_lane(PATIENCE)?;
             waits.push(workload.waits().longest_since(struck));

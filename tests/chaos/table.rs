@@ -4,23 +4,23 @@ use std::fmt::Write;
 use std::time::Duration;
 
 use crate::chaos::fault::FAULTS;
-use crate::chaos::run::{Report, Run};
+use crate::chaos::run::{ChaosReport, Run};
 use crate::chaos::workload::catalog::WORKLOADS;
 
 /// All runs with their results.
 #[derive(Default)]
 pub struct Table {
-    runs: Vec<(Run, Result<Report, String>)>,
+    runs: Vec<(Run, Result<ChaosReport, String>)>,
 }
 
 impl Table {
-    pub fn add(&mut self, run: Run, result: Result<Report, String>) {
+    pub fn add(&mut self, run: Run, result: Result<ChaosReport, String>) {
         self.runs.push((run, result));
     }
 
     /// The errors of failed runs, each with the command that repeats the run.
     pub fn failures(&self) -> Vec<String> {
-        let failed = |(run, result): &(Run, Result<Report, String>)| {
+        let failed = |(run, result): &(Run, Result<ChaosReport, String>)| {
             let error = result.as_ref().err()?;
             Some(format!("{}: {error}", run.command()))
         };
@@ -46,10 +46,10 @@ impl Table {
             if runs.is_empty() {
                 continue;
             }
-            let reports: Vec<&Report> = runs.iter().filter_map(|(_, result)| result.as_ref().ok()).collect();
-            let acked: usize = reports.iter().map(|report| report.judgement.acked).sum();
-            let present: usize = reports.iter().map(|report| report.judgement.indeterminate.present).sum();
-            let absent: usize = reports.iter().map(|report| report.judgement.indeterminate.absent).sum();
+            let reports: Vec<&ChaosReport> = runs.iter().filter_map(|(_, result)| result.as_ref().ok()).collect();
+            let acked: usize = reports.iter().map(|report| report.outcome.acked).sum();
+            let present: usize = reports.iter().map(|report| report.outcome.indeterminate.present).sum();
+            let absent: usize = reports.iter().map(|report| report.outcome.indeterminate.absent).sum();
             let failed = runs.len() - reports.len();
             let _ = write!(text, "| {name} | {} | {failed} | {acked} | {present}, {absent} |", runs.len());
             for workload in WORKLOADS {

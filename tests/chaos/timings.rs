@@ -22,7 +22,7 @@ const PATIENCE: Duration = Duration::from_secs(90);
 const REST: Duration = Duration::from_secs(12);
 
 /// A cluster with a topic to which librdkafka's idempotent producer writes.
-struct Scene {
+struct TimedCluster {
     runtime: Runtime,
     cluster: ProcessCluster,
     client: Client,
@@ -30,8 +30,8 @@ struct Scene {
     workload: Box<dyn Workload>,
 }
 
-impl Scene {
-    fn set(options: &ClusterOptions, settings: &[&str]) -> Result<Scene, String> {
+impl TimedCluster {
+    fn set(options: &ClusterOptions, settings: &[&str]) -> Result<TimedCluster, String> {
         let runtime = Runtime::new().map_err(|error| error.to_string())?;
         let cluster = ProcessCluster::start(options);
         let bootstrap = cluster.bootstrap_servers();
@@ -39,7 +39,7 @@ impl Scene {
         cluster.tools().create_topic(TOPIC, PARTITIONS as usize, 3);
         let workload = Box::new(Rdkafka::start(&bootstrap, runtime.handle(), PARTITIONS, settings)?);
         workload.waits().wait_for_every_lane(PATIENCE)?;
-        Ok(Scene { runtime, cluster, client, random: StdRng::seed_from_u64(1), workload })
+        Ok(TimedCluster { runtime, cluster, client, random: StdRng::seed_from_u64(1), workload })
     }
 
     fn nemesis(&mut self) -> Nemesis<'_> {
@@ -104,22 +104,22 @@ fn timings() {
 
 /// Stops a leader with SIGSTOP. The client's requests time out after a second.
 fn stopped_leader(rounds: u64, figures: &mut Figures) -> Result<(), String> {
-    let mut scene = Scene::set(&ClusterOptions::default(), &["socket.timeout.ms=1000"])?;
+    let mut timed = TimedCluster::set(&ClusterOptions::default(), &["socket.timeout.ms=1000"])?;
     let (mut leaders, mut clients) = (Vec::new(), Vec::new());
     for _ in 0..rounds {
-        let leader = scene.find(Target::Leader)?;
+        let leader = timed.find(Target::Leader)?;
         let stopped = Instant::now();
-        scene.cluster.node(leader).signal(Signal::STOP);
-        leaders.push(scene.time_to_new_leader(leader)?);
-        scene.workload.waits().wait_for_every_lane(PATIENCE)?;
-        scene.cluster.node(leader).signal(Signal::CONT);
-        clients.push(scene.workload.waits().longest_since(stopped));
+        timed.cluster.node(leader).signal(Signal::STOP);
+        leaders.push(timed.time_to_new_leader(leader)?);
+        timed.workload.waits().wait_for_every_lane(PATIENCE)?;
+        timed.cluster.node(leader).signal(Signal::CONT);
+        clients.push(timed.workload.waits().longest_since(stopped));
         sleep(REST);
     }
     figures.add("stopped leader: until another leads", leaders, Aim::Longest(Duration::from_millis(1_500)));
     let what = "stopped leader: longest wait of a client with socket.timeout.ms=1000";
     figures.add(what, clients, Aim::Longest(Duration::from_secs(3)));
-    scene.close()
+    timed.close()
 }
 
 /// Drops all packets between a leader and its peers. Clients with default settings stay connected
@@ -127,40 +127,40 @@ fn stopped_leader(rounds: u64, figures: &mut Figures) -> Result<(), String> {
 fn cut_off_leader(rounds: u64, figures: &mut Figures) -> Result<(), String> {
     Need::Root.provide()?;
     let options = ClusterOptions { has_network: true, ..ClusterOptions::default() };
-    let mut scene = Scene::set(&options, &[])?;
+    let mut timed = TimedCluster::set(&options, &[])?;
     let (mut leaders, mut clients) = (Vec::new(), Vec::new());
     for _ in 0..rounds {
-        let leader = scene.find(Target::Leader)?;
-        let network = scene.cluster.network.as_ref().ok_or("no network")?;
+        let leader = timed.find(Target::Leader)?;
+        let network = timed.cluster.network.as_ref().ok_or("no network")?;
         let cut = Instant::now();
         for peer in (1..=3).filter(|id| *id != leader) {
             network.drop_packets(leader, peer);
             network.drop_packets(peer, leader);
         }
-        let new_leader = scene.time_to_new_leader(leader)?;
-        scene.workload.waits().wait_for_every_lane(PATIENCE)?;
-        scene.cluster.network.as_ref().ok_or("no network")?.heal();
+        let new_leader = timed.time_to_new_leader(leader)?;
+        timed.workload.waits().wait_for_every_lane(PATIENCE)?;
+        timed.cluster.network.as_ref().ok_or("no network")?.heal();
         leaders.push(new_leader);
-        clients.push(scene.workload.waits().longest_since(cut));
+        clients.push(timed.workload.waits().longest_since(cut));
         sleep(REST);
     }
     figures.add("leader cut off its peers: until another leads", leaders, Aim::None);
     let what = "leader cut off its peers: longest wait of a client in default settings";
     figures.add(what, clients, Aim::Longest(Duration::from_secs(3)));
-    scene.close()
+    timed.close()
 }
 
 /// Kills the active controller.
 fn killed_controller(rounds: u64, figures: &mut Figures) -> Result<(), String> {
-    let mut scene = Scene::set(&ClusterOptions::default(), &[])?;
+    let mut timed = TimedCluster::set(&ClusterOptions::default(), &[])?;
     let (mut creations, mut clients, mut others) = (Vec::new(), Vec::new(), Vec::new());
     for round in 0..rounds {
-        let controller = scene.find(Target::Controller)?;
-        let metadata = scene.runtime.block_on(scene.client.describe_topics(Some(&[TOPIC])));
+        let controller = timed.find(Target::Controller)?;
+        let metadata = timed.runtime.block_on(timed.client.describe_topics(Some(&[TOPIC])));
         let metadata = metadata.map_err(|error| error.to_string())?;
         let elsewhere: Vec<usize> =
             (0..PARTITIONS).filter(|p| metadata.leader(TOPIC, *p) != Some(controller)).map(|p| p as usize).collect();
-        let survivors: Vec<String> = scene
+        let survivors: Vec<String> = timed
             .cluster
             .nodes
             .iter()
@@ -176,22 +176,22 @@ fn killed_controller(rounds: u64, figures: &mut Figures) -> Result<(), String> {
             ..NewTopic::default()
         };
         let killed = Instant::now();
-        scene.cluster.node(controller).kill();
-        scene.runtime.block_on(admin.create_topic(&topic, false)).map_err(|error| error.to_string())?;
+        timed.cluster.node(controller).kill();
+        timed.runtime.block_on(admin.create_topic(&topic, false)).map_err(|error| error.to_string())?;
         creations.push(killed.elapsed());
-        scene.workload.waits().wait_for_every_lane(PATIENCE)?;
-        clients.push(scene.workload.waits().longest_since(killed));
+        timed.workload.waits().wait_for_every_lane(PATIENCE)?;
+        clients.push(timed.workload.waits().longest_since(killed));
         // Without such partitions there is nothing to measure.
         if !elsewhere.is_empty() {
-            others.push(scene.workload.waits().longest_in(&elsewhere, killed));
+            others.push(timed.workload.waits().longest_in(&elsewhere, killed));
         }
-        scene.cluster.node(controller).start();
-        scene.nemesis().wait_for_full_isr()?;
+        timed.cluster.node(controller).start();
+        timed.nemesis().wait_for_full_isr()?;
         sleep(REST);
     }
     let what = "killed controller: until the next topic is created";
     figures.add(what, creations, Aim::Median(Duration::from_millis(300)));
     figures.add("killed controller: longest wait for an ack, partitions led elsewhere", others, UNNOTICED);
     figures.add("killed controller: longest wait for an ack, any partition", clients, Aim::None);
-    scene.close()
+    timed.close()
 }

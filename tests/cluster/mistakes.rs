@@ -93,9 +93,9 @@ const WARNINGS: &[(&str, &[&str])] = &[
 ];
 
 /// The values of the `{name}` placeholders in the tables.
-struct Places(Vec<(&'static str, String)>);
+struct Placeholders(Vec<(&'static str, String)>);
 
-impl Places {
+impl Placeholders {
     fn fill(&self, text: &str) -> String {
         self.0.iter().fold(text.to_owned(), |text, (name, place)| text.replace(&format!("{{{name}}}"), place))
     }
@@ -123,18 +123,19 @@ fn raftsman(folder: &Path, line: &str) -> String {
 fn beginners_mistakes_are_answered_with_cause_and_remedy() {
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
     let folder = folder.path();
-    let (mut node, places) = node_with_mistakes(folder);
+    let (mut node, placeholders) = node_with_mistakes(folder);
     for (mistake, words) in WARNINGS {
-        let words: Vec<String> = words.iter().map(|word| places.fill(word)).collect();
+        let words: Vec<String> = words.iter().map(|word| placeholders.fill(word)).collect();
         let is_said = |line: &str| words.iter().all(|word| line.contains(word));
         node.wait_for(mistake, PATIENCE, |said| said.lines().any(is_said).then_some(()));
     }
-    let topics = places.fill("kafka-topics --bootstrap-server {node} --create --topic orders --partitions 2");
+    let topics = placeholders.fill("kafka-topics --bootstrap-server {node} --create --topic orders --partitions 2");
     wait_until("the node to take topics", PATIENCE, || {
         let said = raftsman(folder, &topics);
         said.contains("Created topic orders") || said.contains("already exists")
     });
-    let filled = places.fill("kafka-verifiable-producer --bootstrap-server {node} --topic orders --max-messages 9");
+    let filled =
+        placeholders.fill("kafka-verifiable-producer --bootstrap-server {node} --topic orders --max-messages 9");
     raftsman(folder, &filled);
 
     let mut wrong = Vec::new();
@@ -145,25 +146,25 @@ fn beginners_mistakes_are_answered_with_cause_and_remedy() {
             format!("log.dirs={}\n", folder.join("other").display())
         };
         let file = folder.join("server.properties");
-        std::fs::write(&file, format!("{data}{}\n", places.fill(lines))).expect("a file can be written");
-        wrong.extend(places.judge(mistake, &raftsman(folder, "server server.properties"), words));
+        std::fs::write(&file, format!("{data}{}\n", placeholders.fill(lines))).expect("a file can be written");
+        wrong.extend(placeholders.judge(mistake, &raftsman(folder, "server server.properties"), words));
     }
     for (mistake, line, words) in COMMANDS {
-        wrong.extend(places.judge(mistake, &raftsman(folder, &places.fill(line)), words));
+        wrong.extend(placeholders.judge(mistake, &raftsman(folder, &placeholders.fill(line)), words));
     }
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 
     let large = folder.join("large");
     std::fs::write(&large, "x".repeat(2 << 20)).expect("a file can be written");
-    let producer = places.fill("kafka-console-producer --bootstrap-server {node} --topic orders");
+    let producer = placeholders.fill("kafka-console-producer --bootstrap-server {node} --topic orders");
     let mut producer = RunningCommand::start(&producer.split(' ').collect::<Vec<_>>(), |command| {
         command.stdin(std::fs::File::open(&large).expect("the file is there"));
     });
     producer.wait_for("a record that is too large", PATIENCE, |said| said.contains("max.message.bytes").then_some(()));
 
-    let group = places.fill("kafka-console-consumer --bootstrap-server {node} --topic orders --group readers");
+    let group = placeholders.fill("kafka-console-consumer --bootstrap-server {node} --topic orders --group readers");
     let _consumer = RunningCommand::start(&group.split(' ').collect::<Vec<_>>(), |_| {});
-    let reset = places.fill(
+    let reset = placeholders.fill(
         "kafka-consumer-groups --bootstrap-server {node} --group readers --reset-offsets --to-earliest --topic orders",
     );
     wait_until("the offsets of a group with members to stay", PATIENCE, || {
@@ -174,7 +175,7 @@ fn beginners_mistakes_are_answered_with_cause_and_remedy() {
 /// Starts a node from a file as Windows' editor saves it (UTF-16, with a byte-order mark), with
 /// quotation marks around values. Clients of its second listener are told a port where nobody
 /// listens.
-fn node_with_mistakes(folder: &Path) -> (RunningCommand, Places) {
+fn node_with_mistakes(folder: &Path) -> (RunningCommand, Placeholders) {
     let cluster = ProcessCluster::prepare(&ClusterOptions { nodes: 1, ..Default::default() });
     let client = cluster.nodes[0].client_address;
     let voter = cluster.nodes[0].setting("controller.quorum.voters").expect("a node knows its voters").to_owned();
@@ -207,7 +208,7 @@ fn node_with_mistakes(folder: &Path) -> (RunningCommand, Places) {
     let path = file.display().to_string();
     let mut node = RunningCommand::start(&["server", &path], |_| {});
     node.wait_for("the node to serve", PATIENCE, |said| said.contains("ready").then_some(()));
-    let places = [
+    let placeholders = [
         ("node", client.to_string()),
         ("controller", controller),
         ("wrong", wrong.to_string()),
@@ -215,5 +216,5 @@ fn node_with_mistakes(folder: &Path) -> (RunningCommand, Places) {
         ("free", spare.to_string()),
         ("file", path),
     ];
-    (node, Places(places.into()))
+    (node, Placeholders(placeholders.into()))
 }

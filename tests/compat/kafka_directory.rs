@@ -55,17 +55,17 @@ fn kafkas_log_directory_opens_after_a_clean_stop_and_after_a_kill() {
     write("compacted", &["write-compacted"]);
     write("shortened", &["delete-records", &SHORTENED_START.to_string()]);
     wait_for_kafkas_housekeeping(&kafka.data);
-    let before_the_kill = Content::read(&bootstrap);
+    let before_the_kill = TopicRecords::read(&bootstrap);
     kafka.kill();
-    let killed = Left::keep(&kafka.data, &temporary.path().join("killed"), before_the_kill);
+    let killed = KafkaDirectory::keep(&kafka.data, &temporary.path().join("killed"), before_the_kill);
 
     kafka.start_again();
     for topic in TOPICS {
         write(topic, &["append", "keyed"]);
     }
-    let before_the_stop = Content::read(&bootstrap);
+    let before_the_stop = TopicRecords::read(&bootstrap);
     let data = kafka.stop();
-    let stopped = Left::keep(&data, &temporary.path().join("stopped"), before_the_stop);
+    let stopped = KafkaDirectory::keep(&data, &temporary.path().join("stopped"), before_the_stop);
 
     assert!(killed.has_preallocated_indexes() && !stopped.has_preallocated_indexes());
     opens_whole(&stopped, true);
@@ -80,15 +80,15 @@ fn kafkas_log_directory_opens_after_a_clean_stop_and_after_a_kill() {
 }
 
 /// The records of each topic, as Kafka's clients read them. Each record is a JSON array.
-struct Content(BTreeMap<&'static str, Vec<Value>>);
+struct TopicRecords(BTreeMap<&'static str, Vec<Value>>);
 
-impl Content {
-    fn read(bootstrap: &str) -> Content {
+impl TopicRecords {
+    fn read(bootstrap: &str) -> TopicRecords {
         let lines = |topic: &str| {
             let text = script(bootstrap, topic, &["read"]);
             text.lines().map(|line| serde_json::from_str(line).expect("it is JSON")).collect::<Vec<Value>>()
         };
-        let content = Content(TOPICS.map(|topic| (topic, lines(topic))).into());
+        let content = TopicRecords(TOPICS.map(|topic| (topic, lines(topic))).into());
         assert_eq!(content.0["shortened"][0][0], SHORTENED_START);
         let compacted = &content.0["compacted"];
         let end = compacted.last().and_then(|last| last[0].as_u64()).expect("there are records");
@@ -98,15 +98,15 @@ impl Content {
 }
 
 /// A log directory that Kafka left.
-struct Left {
+struct KafkaDirectory {
     directory: PathBuf,
-    content: Content,
+    content: TopicRecords,
 }
 
-impl Left {
-    fn keep(data: &Path, kept: &Path, content: Content) -> Left {
+impl KafkaDirectory {
+    fn keep(data: &Path, kept: &Path, content: TopicRecords) -> KafkaDirectory {
         copy(data, kept);
-        Left { directory: kept.to_owned(), content }
+        KafkaDirectory { directory: kept.to_owned(), content }
     }
 
     /// A copy for tests that change files.
@@ -156,7 +156,7 @@ fn wait_for_kafkas_housekeeping(data: &Path) {
 /// Checks that our logs have the same records, log start offsets and leader epochs as Kafka's.
 /// After a clean stop nothing needs recovery, because Kafka's checkpoints are used; after a kill
 /// nothing is truncated.
-fn opens_whole(left: &Left, is_clean: bool) {
+fn opens_whole(left: &KafkaDirectory, is_clean: bool) {
     let copied = left.copied("logs");
     let directory = LogDirectory::open(Arc::new(RealFs::new()), &copied).expect("Kafka's directory can be locked");
     let properties = directory.read_meta_properties().expect("Kafka's file is read").expect("it is formatted");
@@ -279,7 +279,7 @@ fn records(log: &Log) -> Vec<Value> {
 
 /// After a power cut a log can end with an incomplete batch. Recovery must remove that and nothing
 /// else.
-fn only_a_torn_tail_is_cut(killed: &Left) {
+fn only_a_torn_tail_is_cut(killed: &KafkaDirectory) {
     let copied = killed.copied("torn");
     let newest = files(&copied.join("orders-0"), &["log"]).pop().expect("there is a segment");
     let mut bytes = std::fs::read(&newest).expect("it can be read");
@@ -314,7 +314,7 @@ impl ControllerLink for NoController {
 
 /// Checks that our replicas have the log start offsets, log end offsets and high watermarks of
 /// Kafka's.
-fn replicas_are_where_kafka_left_them(left: &Left) {
+fn replicas_are_where_kafka_left_them(left: &KafkaDirectory) {
     let directory = LogDirectory::open(Arc::new(RealFs::new()), left.copied("replicas")).expect("it can be locked");
     let found = directory.partitions().expect("Kafka's directory is listed");
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build();
@@ -343,7 +343,7 @@ fn replicas_are_where_kafka_left_them(left: &Left) {
 
 /// Compares the dump tools on Kafka's metadata log and its snapshots, on the coordinators' topics,
 /// and on preallocated indexes.
-fn both_tools_show_the_same(left: &Left) {
+fn both_tools_show_the_same(left: &KafkaDirectory) {
     let metadata = files(&left.directory.join("__cluster_metadata-0"), &["log", "checkpoint"]);
     assert!(metadata.iter().any(|file| file.extension().is_some_and(|kind| kind == "checkpoint")), "{metadata:?}");
     let bootstrap = left.directory.join("bootstrap.checkpoint");
@@ -359,7 +359,7 @@ fn both_tools_show_the_same(left: &Left) {
 
 /// Checks that a node that is started on Kafka's unchanged directory ends without changing it. It
 /// has no metadata of Kafka's topics.
-fn a_node_leaves_it_alone(left: &Left) {
+fn a_node_leaves_it_alone(left: &KafkaDirectory) {
     let mut cluster = ProcessCluster::prepare(&ClusterOptions { nodes: 1, ..ClusterOptions::default() });
     let node = cluster.node(1);
     let data = node.directory().join("data");
@@ -379,7 +379,7 @@ fn a_node_leaves_it_alone(left: &Left) {
 
 /// Follows the documented steps for moving Kafka's partitions into our cluster: create the topics,
 /// stop the node, replace its files and checkpoint lines with Kafka's, and start it.
-fn a_node_serves(left: &Left) {
+fn a_node_serves(left: &KafkaDirectory) {
     let mut cluster = ProcessCluster::start(&ClusterOptions { nodes: 1, ..ClusterOptions::default() });
     let bootstrap = cluster.bootstrap_servers();
     for topic in TOPICS {
@@ -399,15 +399,15 @@ fn a_node_serves(left: &Left) {
     }
     cluster.node(1).start();
     cluster.wait_until_listening();
-    assert_eq!(Content::read(&bootstrap).0, left.content.0);
+    assert_eq!(TopicRecords::read(&bootstrap).0, left.content.0);
     for topic in TOPICS {
         script(&bootstrap, topic, &["append", "keyed"]);
     }
-    let longer = Content::read(&bootstrap);
+    let longer = TopicRecords::read(&bootstrap);
     cluster.node(1).kill();
     cluster.node(1).start();
     cluster.wait_until_listening();
-    assert_eq!(Content::read(&bootstrap).0, longer.0, "after a kill");
+    assert_eq!(TopicRecords::read(&bootstrap).0, longer.0, "after a kill");
     for topic in TOPICS {
         assert_eq!(longer.0[topic].len(), left.content.0[topic].len() + 20, "{topic}");
     }

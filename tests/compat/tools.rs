@@ -201,7 +201,7 @@ fn command(line: &str, who: &str, bootstrap: &str) -> Command {
 
 /// Creates a topic with records, a group that has read some of them, one that reads, and files for
 /// the tools.
-fn prepare(bootstrap: &str, files: &Path) -> Live {
+fn prepare(bootstrap: &str, files: &Path) -> RunningConsumer {
     let own = |line: &str| {
         let mut command = command(line, "ours", bootstrap);
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
@@ -221,7 +221,7 @@ fn prepare(bootstrap: &str, files: &Path) -> Live {
     succeed(&format!("kafka-console-producer --topic orders {keys}"), &records);
     succeed("kafka-consumer-groups --reset-offsets --group done --topic orders --to-offset 5 --execute", "");
     let live = own("kafka-console-consumer --topic orders --group live --from-beginning").spawn();
-    let live = Live(live.expect("a consumer can be started"));
+    let live = RunningConsumer(live.expect("a consumer can be started"));
     // It must have committed, or the tools would see different offsets.
     let has_no_lag = |line: &&str| line.split_whitespace().nth(5) == Some("0");
     wait_until("the consumer to commit", PATIENCE, || {
@@ -239,9 +239,9 @@ fn prepare(bootstrap: &str, files: &Path) -> Live {
 }
 
 /// A consumer that runs until the test ends.
-struct Live(Child);
+struct RunningConsumer(Child);
 
-impl Drop for Live {
+impl Drop for RunningConsumer {
     fn drop(&mut self) {
         // It may have ended by itself, which the comparison has shown then.
         let _ = self.0.kill();

@@ -18,7 +18,7 @@ use job::Job;
 use judge::Judge;
 
 /// A program that reads what the judge writes, and writes what the judge reads.
-struct Case {
+struct JobCase {
     name: &'static str,
     /// The folder of its sources.
     folder: &'static str,
@@ -33,7 +33,7 @@ struct Case {
 
 const INPUT: (&str, &str) = ("transactions", "input");
 const OUTPUT: (&str, &str) = ("topic", "output");
-const STREAMS: Case = case("streams", "streams", "WordCount", INPUT, OUTPUT, "-Xmx256m");
+const STREAMS: JobCase = case("streams", "streams", "WordCount", INPUT, OUTPUT, "-Xmx256m");
 
 const fn case(
     name: &'static str,
@@ -42,14 +42,14 @@ const fn case(
     input: (&'static str, &'static str),
     output: (&'static str, &'static str),
     memory: &'static str,
-) -> Case {
-    Case { name, folder, class, input, output, memory }
+) -> JobCase {
+    JobCase { name, folder, class, input, output, memory }
 }
 
 #[test]
 #[ignore = "needs Java"]
 fn streams_with_a_killed_coordinator() {
-    Case { name: "streams-quick", ..STREAMS }.run(Kill::QUICK);
+    JobCase { name: "streams-quick", ..STREAMS }.run(Kill::QUICK);
 }
 
 #[test]
@@ -82,7 +82,7 @@ fn spark() {
     case("spark", "spark", "ReadCommitted", INPUT, ("folder", "batches"), "-Xmx1g").run(Kill::ALL);
 }
 
-impl Case {
+impl JobCase {
     fn run(&self, faults: &[Kill]) {
         require(&[Need::Jdk]);
         let kafka = std::env::var_os("RAFTSMAN_ON_KAFKA").map(|_| apache_kafka().expect("Kafka can be installed"));

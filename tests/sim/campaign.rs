@@ -4,7 +4,7 @@ use std::process::ExitCode;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Instant;
 
-use raftsman_testkit::simulation::{Report, Scenario, run, shrink};
+use raftsman_testkit::simulation::{RunReport, Scenario, run, shrink};
 
 const USAGE: &str = "cargo xtask sim
   --seeds N [--from S] [--jobs J]   runs N seeds, starting at S (0), on J threads (1)
@@ -62,7 +62,7 @@ fn one(scenario: &Scenario, shows: bool) -> bool {
     }
     let report = run(scenario, shows);
     println!("{scenario}");
-    let Report { trace_hash, events, faults, acked, read, violation } = report;
+    let RunReport { trace_hash, events, faults, acked, read, violation } = report;
     println!("{events} events, {faults} faults, {acked} records acknowledged, {read} read, trace {trace_hash:016x}");
     if let Some(violation) = &violation {
         println!("{violation}");

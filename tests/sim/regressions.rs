@@ -11,13 +11,13 @@ fn check(seed: u64) {
 
 /// The scenario that the seed gave before the simulator throttled replication.
 fn before_throttles(seed: u64) -> Scenario {
-    Scenario { throttles: false, ..before_partings(seed) }
+    Scenario { throttles: false, ..before_controller_faults(seed) }
 }
 
 /// The scenario that the seed gave before the simulator separated brokers from controllers.
-fn before_partings(seed: u64) -> Scenario {
+fn before_controller_faults(seed: u64) -> Scenario {
     let mut scenario = Scenario { unclean: false, outlives_controllers: false, ..before_transactions(seed) };
-    scenario.faults.retain(|fault| !Fault::PARTINGS.contains(fault));
+    scenario.faults.retain(|fault| !Fault::CONTROLLER_FAULTS.contains(fault));
     scenario
 }
 
@@ -215,7 +215,7 @@ fn deleted_records_stay_deleted_if_the_restart_of_a_log_fails() {
 /// leader any more.
 #[test]
 fn other_replicas_lead_if_a_broker_has_no_directory_for_a_new_partition() {
-    run_well(&before_partings(7_108_975));
+    run_well(&before_controller_faults(7_108_975));
 }
 
 /// Simulator: a controller whose disk had stalled still answered heartbeats, which in the product

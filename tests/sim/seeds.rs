@@ -2,9 +2,9 @@
 
 use std::ops::Range;
 
-use raftsman_testkit::simulation::{Report, Scenario, run};
+use raftsman_testkit::simulation::{RunReport, Scenario, run};
 
-fn check(seed: u64) -> Report {
+fn check(seed: u64) -> RunReport {
     let report = run(&Scenario::from_seed(seed), false);
     if let Some(violation) = &report.violation {
         panic!("seed {seed}: {violation}\nreplay it with: cargo xtask sim --seed {seed} --trace");

@@ -57,7 +57,7 @@ impl LoadOptions {
 /// that lost, repeated and reordered records can be found afterwards.
 pub struct Load {
     runtime: Runtime,
-    shared: Arc<Shared>,
+    shared: Arc<LoadProgress>,
     writers: Vec<JoinHandle<()>>,
     bootstrap: String,
     options: LoadOptions,
@@ -75,7 +75,7 @@ pub struct LoadReport {
 }
 
 #[derive(Default)]
-struct Shared {
+struct LoadProgress {
     history: Mutex<History>,
     given_up: Mutex<Vec<String>>,
     longest_wait: Mutex<Duration>,
@@ -87,7 +87,7 @@ impl Load {
     pub fn start(bootstrap: &str, options: LoadOptions) -> Load {
         let mut builder = tokio::runtime::Builder::new_multi_thread();
         let runtime = builder.worker_threads(1).enable_all().build().expect("a runtime can be made");
-        let shared = Arc::new(Shared::default());
+        let shared = Arc::new(LoadProgress::default());
         let write = |partition| write_until_stopped(bootstrap.to_owned(), partition, options.clone(), shared.clone());
         let writers = (0..options.partitions).map(|partition| runtime.spawn(write(partition))).collect();
         Load { writers, runtime, shared, bootstrap: bootstrap.to_owned(), options }
@@ -188,7 +188,7 @@ pub fn key_of(name: &str, keys: usize) -> usize {
 }
 
 /// Writes numbered records to one partition, several at a time, and records their acks in order.
-async fn write_until_stopped(bootstrap: String, partition: i32, options: LoadOptions, shared: Arc<Shared>) {
+async fn write_until_stopped(bootstrap: String, partition: i32, options: LoadOptions, shared: Arc<LoadProgress>) {
     // A node that has just been started may not answer yet.
     let client = Client::unconnected(&bootstrap, options.client.clone()).expect("addresses are well formed");
     wait_for_topic(&client, &options.topic).await;

@@ -2,7 +2,7 @@
 
 use tokio::runtime::Handle;
 
-use super::members::{self, Kind};
+use super::members::{self, MemberKind};
 use super::{PARTITIONS, Workload, copy, group, produce, queue, rdkafka, topics, transactions};
 
 /// The names of all workloads.
@@ -22,12 +22,12 @@ pub const WORKLOADS: &[&str] = &[
 ];
 
 /// The kinds of members, for workloads whose members own partitions.
-fn kinds_of_members(name: &str) -> Option<&'static [Kind]> {
+fn kinds_of_members(name: &str) -> Option<&'static [MemberKind]> {
     match name {
-        "classic-group" => Some(&[Kind::Classic]),
-        "consumer-group" => Some(&[Kind::Consumer]),
-        "mixed-group" => Some(&[Kind::Classic, Kind::Consumer]),
-        "streams-group" => Some(&[Kind::Streams]),
+        "classic-group" => Some(&[MemberKind::Classic]),
+        "consumer-group" => Some(&[MemberKind::Consumer]),
+        "mixed-group" => Some(&[MemberKind::Classic, MemberKind::Consumer]),
+        "streams-group" => Some(&[MemberKind::Streams]),
         _ => None,
     }
 }
@@ -57,17 +57,17 @@ pub fn settings(name: &str) -> Vec<(String, String)> {
 /// There is no such workload, or its clients cannot be started.
 pub fn start(name: &str, bootstrap: &str, runtime: &Handle, seed: u64) -> Result<Box<dyn Workload>, String> {
     if let Some(kinds) = kinds_of_members(name) {
-        return Ok(Box::new(members::Members::start(kinds, bootstrap, runtime, seed)));
+        return Ok(Box::new(members::MembersWorkload::start(kinds, bootstrap, runtime, seed)));
     }
     match name {
-        "produce" => Ok(Box::new(produce::Produce::start(bootstrap, runtime))),
+        "produce" => Ok(Box::new(produce::ProduceWorkload::start(bootstrap, runtime))),
         "rdkafka" => Ok(Box::new(rdkafka::Rdkafka::start(bootstrap, runtime, PARTITIONS, &[])?)),
-        "group" => Ok(Box::new(group::Group::start(bootstrap, runtime))),
-        "queue" => Ok(Box::new(queue::Queue::start(bootstrap, runtime, None)?)),
-        "share-group" => Ok(Box::new(queue::Queue::start(bootstrap, runtime, Some(seed))?)),
-        "topics" => Ok(Box::new(topics::Topics::start(bootstrap, runtime))),
-        "transactions" => Ok(Box::new(transactions::Transactions::start(bootstrap, runtime))),
-        "copy" => Ok(Box::new(copy::Copy::start(bootstrap, runtime)?)),
+        "group" => Ok(Box::new(group::GroupWorkload::start(bootstrap, runtime))),
+        "queue" => Ok(Box::new(queue::QueueWorkload::start(bootstrap, runtime, None)?)),
+        "share-group" => Ok(Box::new(queue::QueueWorkload::start(bootstrap, runtime, Some(seed))?)),
+        "topics" => Ok(Box::new(topics::TopicsWorkload::start(bootstrap, runtime))),
+        "transactions" => Ok(Box::new(transactions::TransactionsWorkload::start(bootstrap, runtime))),
+        "copy" => Ok(Box::new(copy::CopyWorkload::start(bootstrap, runtime)?)),
         unknown => Err(format!("{unknown} is none of {}", WORKLOADS.join(", "))),
     }
 }

@@ -16,11 +16,11 @@ use raftsman_types::{ErrorCode, TopicPartition};
 use tokio::runtime::Handle;
 use tokio::task::JoinHandle;
 
-use super::produce::{Writers, Written};
+use super::produce::{SentRecords, Writers};
 use super::transactions::{expected, start};
 use super::{
-    Coordinated, GROUP, Judgement, PARTITIONS, READ_PATIENCE, TOPIC, Waits, Workload, ended, impatient, is_worth_a_try,
-    judge, read_back,
+    Coordinated, GROUP, PARTITIONS, READ_PATIENCE, TOPIC, Waits, Workload, WorkloadResult, ended, impatient,
+    is_worth_a_try, judge, read_back,
 };
 
 const COPIES: &str = "copies";
@@ -32,7 +32,7 @@ const POLL: Duration = Duration::from_millis(50);
 const SESSION: Duration = Duration::from_secs(6);
 const PATIENCE: Duration = Duration::from_secs(150);
 
-pub struct Copy {
+pub struct CopyWorkload {
     bootstrap: String,
     runtime: Handle,
     writers: Writers,
@@ -42,12 +42,12 @@ pub struct Copy {
     waits: Waits,
 }
 
-impl Copy {
+impl CopyWorkload {
     /// Starts producers, members, and a consumer of the copies.
     ///
     /// # Errors
     /// The topic for the copies cannot be created.
-    pub fn start(bootstrap: &str, runtime: &Handle) -> Result<Copy, String> {
+    pub fn start(bootstrap: &str, runtime: &Handle) -> Result<CopyWorkload, String> {
         Tools::at(bootstrap).create_topic(COPIES, PARTITIONS as usize, 3);
         let client = Client::unconnected(bootstrap, impatient()).map_err(|error| error.to_string())?;
         runtime.block_on(client.topic(COPIES)).map_err(|error| error.to_string())?;
@@ -57,11 +57,11 @@ impl Copy {
         let member = |number| runtime.spawn(copy_until_stopped(bootstrap.to_owned(), number, stop.clone()));
         let mut tasks: Vec<_> = (0..MEMBERS).map(member).collect();
         tasks.push(runtime.spawn(watch(bootstrap.to_owned(), writers.written.clone(), stop.clone(), waits.clone())));
-        Ok(Copy { bootstrap: bootstrap.to_owned(), runtime: runtime.clone(), writers, tasks, stop, waits })
+        Ok(CopyWorkload { bootstrap: bootstrap.to_owned(), runtime: runtime.clone(), writers, tasks, stop, waits })
     }
 }
 
-impl Workload for Copy {
+impl Workload for CopyWorkload {
     fn waits(&self) -> &Waits {
         &self.waits
     }
@@ -70,7 +70,7 @@ impl Workload for Copy {
         &[Coordinated::Group(GROUP), Coordinated::Transactions("copier-0")]
     }
 
-    fn finish(self: Box<Self>) -> Result<Judgement, String> {
+    fn finish(self: Box<Self>) -> Result<WorkloadResult, String> {
         let written = self.writers.finish(&self.runtime)?;
         let log = read_back(&self.runtime, &self.bootstrap, PARTITIONS)?;
         let judged = judge(&self.runtime, &self.bootstrap, PARTITIONS, &written.history())?;
@@ -93,7 +93,7 @@ impl Workload for Copy {
             faults.push(format!("copies: {verdict}"));
             evidence += &format!("log: {log:#?}\ncopies: {copies:#?}\n");
         }
-        Ok(Judgement { faults, evidence, ..judged })
+        Ok(WorkloadResult { faults, evidence, ..judged })
     }
 }
 
@@ -173,7 +173,7 @@ async fn copy_all(
 }
 
 /// Measures how long it takes until copies can be read.
-async fn watch(bootstrap: String, written: Written, stop: Arc<AtomicBool>, waits: Waits) -> Result<(), String> {
+async fn watch(bootstrap: String, written: SentRecords, stop: Arc<AtomicBool>, waits: Waits) -> Result<(), String> {
     let client = Client::unconnected(&bootstrap, impatient()).map_err(|error| error.to_string())?;
     let options = ConsumerOptions { read_committed: true, ..ConsumerOptions::default() };
     let mut consumer = Consumer::new(client, options);

@@ -11,9 +11,9 @@ use raftsman_testkit::{Found, try_wait_until};
 use tokio::runtime::Handle;
 use tokio::task::JoinHandle;
 
-use super::produce::{PACE, Writers, Written};
+use super::produce::{PACE, SentRecords, Writers};
 use super::{
-    Coordinated, GROUP, Judgement, PARTITIONS, TOPIC, Waits, Workload, ended, impatient, judge, read_back,
+    Coordinated, GROUP, PARTITIONS, TOPIC, Waits, Workload, WorkloadResult, ended, impatient, judge, read_back,
     until_stopped,
 };
 
@@ -24,7 +24,7 @@ const COMMIT_EVERY: Duration = Duration::from_millis(250);
 const SESSION: Duration = Duration::from_secs(6);
 const PATIENCE: Duration = Duration::from_secs(60);
 
-pub struct Group {
+pub struct GroupWorkload {
     bootstrap: String,
     runtime: Handle,
     writers: Writers,
@@ -33,15 +33,15 @@ pub struct Group {
     waits: Waits,
 }
 
-impl Group {
+impl GroupWorkload {
     /// Starts writers and members.
-    pub fn start(bootstrap: &str, runtime: &Handle) -> Group {
+    pub fn start(bootstrap: &str, runtime: &Handle) -> GroupWorkload {
         // The time from sending a record until the group first reads it.
         let waits = Waits::of(PARTITIONS as usize);
         let writers = Writers::start(bootstrap, runtime, PARTITIONS, PACE, None);
         let stop = Arc::new(AtomicBool::new(false));
         let member = |_| {
-            let member = Member {
+            let member = GroupReader {
                 bootstrap: bootstrap.to_owned(),
                 written: writers.written.clone(),
                 stop: Arc::clone(&stop),
@@ -50,11 +50,11 @@ impl Group {
             runtime.spawn(member.run())
         };
         let members = (0..MEMBERS).map(member).collect();
-        Group { bootstrap: bootstrap.to_owned(), runtime: runtime.clone(), writers, members, stop, waits }
+        GroupWorkload { bootstrap: bootstrap.to_owned(), runtime: runtime.clone(), writers, members, stop, waits }
     }
 }
 
-impl Workload for Group {
+impl Workload for GroupWorkload {
     fn waits(&self) -> &Waits {
         &self.waits
     }
@@ -63,7 +63,7 @@ impl Workload for Group {
         &[Coordinated::Group(GROUP)]
     }
 
-    fn finish(self: Box<Self>) -> Result<Judgement, String> {
+    fn finish(self: Box<Self>) -> Result<WorkloadResult, String> {
         let written = self.writers.finish(&self.runtime)?;
         let log = read_back(&self.runtime, &self.bootstrap, PARTITIONS)?;
         // If this fails, the verdict lists the records that were not read.
@@ -73,18 +73,18 @@ impl Workload for Group {
         faults.extend(ended(&self.runtime, self.members, PATIENCE)?);
         let history = written.history();
         let judged = judge(&self.runtime, &self.bootstrap, PARTITIONS, &history)?;
-        Ok(Judgement { faults, ..judged })
+        Ok(WorkloadResult { faults, ..judged })
     }
 }
 
-struct Member {
+struct GroupReader {
     bootstrap: String,
-    written: Written,
+    written: SentRecords,
     stop: Arc<AtomicBool>,
     waits: Waits,
 }
 
-impl Member {
+impl GroupReader {
     /// Reads until it is stopped. After an error the member starts again with a new client, as a
     /// restarted process would.
     async fn run(self) -> Result<(), String> {

@@ -44,26 +44,26 @@ impl Pause {
 }
 
 /// A member's task. Without a fault it ends when the workload does.
-pub type Running = JoinHandle<Result<(), String>>;
-type Start = dyn Fn(Pause) -> Running + Send + Sync;
+pub type MemberTask = JoinHandle<Result<(), String>>;
+type StartMember = dyn Fn(Pause) -> MemberTask + Send + Sync;
 
 /// The members of a group.
 pub struct RunningMembers {
     runtime: Handle,
-    start: Arc<Start>,
-    running: Arc<Mutex<Vec<(Running, Pause)>>>,
+    start: Arc<StartMember>,
+    running: Arc<Mutex<Vec<(MemberTask, Pause)>>>,
     random: Mutex<StdRng>,
     hazards: Mutex<Vec<JoinHandle<()>>>,
 }
 
 impl RunningMembers {
     /// Starts members with `start`. The seed is for the choices of
-    /// [`endanger`](RunningMembers::endanger).
+    /// [`start_hazards`](RunningMembers::start_hazards).
     pub fn start(
         runtime: &Handle,
         count: usize,
         seed: u64,
-        start: impl Fn(Pause) -> Running + Send + Sync + 'static,
+        start: impl Fn(Pause) -> MemberTask + Send + Sync + 'static,
     ) -> RunningMembers {
         let members = RunningMembers {
             runtime: runtime.clone(),
@@ -77,7 +77,7 @@ impl RunningMembers {
     }
 
     /// Begins to kill, pause and add members. A killed member does not leave the group.
-    pub fn endanger(&self) {
+    pub fn start_hazards(&self) {
         for _ in 0..AT_A_TIME {
             let (running, start) = (Arc::clone(&self.running), Arc::clone(&self.start));
             let mut random = StdRng::seed_from_u64(lock(&self.random).random());
@@ -103,7 +103,7 @@ impl RunningMembers {
     ///
     /// # Errors
     /// A hazard failed.
-    pub fn finish(self) -> Result<Vec<Running>, String> {
+    pub fn finish(self) -> Result<Vec<MemberTask>, String> {
         for hazard in std::mem::take(&mut *lock(&self.hazards)) {
             self.runtime.block_on(hazard).map_err(|error| error.to_string())?;
         }
@@ -111,7 +111,7 @@ impl RunningMembers {
     }
 }
 
-fn add(running: &Mutex<Vec<(Running, Pause)>>, start: &Start) {
+fn add(running: &Mutex<Vec<(MemberTask, Pause)>>, start: &StartMember) {
     let pause = Pause::default();
     lock(running).push((start(pause.clone()), pause));
 }

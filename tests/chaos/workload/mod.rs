@@ -37,7 +37,7 @@ const RESTART_PAUSE: Duration = Duration::from_millis(100);
 
 /// The result of a workload.
 #[derive(Debug, Default)]
-pub struct Judgement {
+pub struct WorkloadResult {
     /// The number of acknowledged records, or of acknowledged changes of topics.
     pub acked: usize,
     /// Records whose outcome is not known.
@@ -50,7 +50,7 @@ pub struct Judgement {
     pub evidence: String,
 }
 
-impl Judgement {
+impl WorkloadResult {
     /// Describes the violations that clients saw, if any.
     pub fn failure(&self) -> Option<String> {
         if self.verdict.is_clean() && self.faults.is_empty() {
@@ -80,7 +80,7 @@ pub trait Workload {
 
     /// Begins to kill, pause and add clients, if the workload has such hazards. Called with each
     /// fault of the cluster.
-    fn endanger(&self) {}
+    fn start_hazards(&self) {}
 
     /// Whether the clients wait until every node knows transactions. Released programs do not.
     fn needs_transactions(&self) -> bool {
@@ -91,7 +91,7 @@ pub trait Workload {
     ///
     /// # Errors
     /// A client does not stop, or the log cannot be read.
-    fn finish(self: Box<Self>) -> Result<Judgement, String>;
+    fn finish(self: Box<Self>) -> Result<WorkloadResult, String>;
 }
 
 /// Waits until members that were told to stop have ended. Returns their errors.
@@ -148,7 +148,7 @@ async fn until_stopped<F: Future<Output = Result<(), ClientError>>>(
 
 /// Reads the whole log and compares it with the records that were sent, and with those that
 /// consumers got meanwhile.
-fn judge(runtime: &Handle, bootstrap: &str, partitions: i32, history: &History) -> Result<Judgement, String> {
+fn judge(runtime: &Handle, bootstrap: &str, partitions: i32, history: &History) -> Result<WorkloadResult, String> {
     let started = Instant::now();
     loop {
         let found = read_back(runtime, bootstrap, partitions)?;
@@ -157,7 +157,7 @@ fn judge(runtime: &Handle, bootstrap: &str, partitions: i32, history: &History) 
             let evidence =
                 if verdict.is_clean() { String::new() } else { format!("{history:#?}\nfound: {found:#?}\n") };
             let (acked, indeterminate) = (history.len(), history.indeterminate(&found));
-            return Ok(Judgement { acked, indeterminate, verdict, evidence, ..Judgement::default() });
+            return Ok(WorkloadResult { acked, indeterminate, verdict, evidence, ..WorkloadResult::default() });
         }
     }
 }

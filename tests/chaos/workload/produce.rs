@@ -12,7 +12,7 @@ use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
 use tokio::time::MissedTickBehavior;
 
-use super::{Judgement, PARTITIONS, TOPIC, Waits, Workload, impatient, judge};
+use super::{PARTITIONS, TOPIC, Waits, Workload, WorkloadResult, impatient, judge};
 
 const IN_FLIGHT_MAX: usize = 20;
 /// The usual time between two records of a partition. It limits the rate, so that clients leave
@@ -22,7 +22,7 @@ const PATIENCE: Duration = Duration::from_secs(150);
 
 /// The records that the producers have sent. Clones share them.
 #[derive(Debug, Clone, Default)]
-pub struct Written {
+pub struct SentRecords {
     history: Arc<Mutex<History>>,
     /// When each record was sent.
     begun: Arc<Mutex<HashMap<String, Instant>>>,
@@ -32,11 +32,11 @@ pub struct Written {
 /// The producers, one for each partition.
 #[derive(Debug)]
 pub struct Writers {
-    pub written: Written,
+    pub written: SentRecords,
     tasks: Vec<JoinHandle<Result<(), String>>>,
 }
 
-impl Written {
+impl SentRecords {
     /// The records that were sent so far, with their outcomes.
     pub fn history(&self) -> MutexGuard<'_, History> {
         self.history.lock().unwrap_or_else(PoisonError::into_inner)
@@ -63,7 +63,7 @@ impl Writers {
     /// Starts the producers, which send a record in each `pace`. `acks` records the time from
     /// sending each record to its ack.
     pub fn start(bootstrap: &str, runtime: &Handle, partitions: i32, pace: Duration, acks: Option<Waits>) -> Writers {
-        let written = Written::default();
+        let written = SentRecords::default();
         let task =
             |partition| runtime.spawn(write(bootstrap.to_owned(), partition, pace, written.clone(), acks.clone()));
         let tasks = (0..partitions).map(task).collect();
@@ -74,7 +74,7 @@ impl Writers {
     ///
     /// # Errors
     /// A producer fails or does not stop.
-    pub fn finish(self, runtime: &Handle) -> Result<Written, String> {
+    pub fn finish(self, runtime: &Handle) -> Result<SentRecords, String> {
         self.written.stop.store(true, Ordering::Relaxed);
         for task in self.tasks {
             let ended = runtime.block_on(async { tokio::time::timeout(PATIENCE, task).await });
@@ -89,7 +89,7 @@ async fn write(
     bootstrap: String,
     partition: i32,
     pace: Duration,
-    written: Written,
+    written: SentRecords,
     acks: Option<Waits>,
 ) -> Result<(), String> {
     let client = Client::unconnected(&bootstrap, impatient()).map_err(|error| error.to_string())?;
@@ -125,7 +125,7 @@ async fn write(
 async fn settle(
     partition: i32,
     mut sent: mpsc::Receiver<(String, Instant, Delivery)>,
-    written: Written,
+    written: SentRecords,
     acks: Option<Waits>,
 ) {
     while let Some((name, begun, delivery)) = sent.recv().await {
@@ -137,27 +137,27 @@ async fn settle(
     }
 }
 
-pub struct Produce {
+pub struct ProduceWorkload {
     bootstrap: String,
     runtime: Handle,
     writers: Writers,
     waits: Waits,
 }
 
-impl Produce {
-    pub fn start(bootstrap: &str, runtime: &Handle) -> Produce {
+impl ProduceWorkload {
+    pub fn start(bootstrap: &str, runtime: &Handle) -> ProduceWorkload {
         let waits = Waits::of(PARTITIONS as usize);
         let writers = Writers::start(bootstrap, runtime, PARTITIONS, PACE, Some(waits.clone()));
-        Produce { bootstrap: bootstrap.to_owned(), runtime: runtime.clone(), writers, waits }
+        ProduceWorkload { bootstrap: bootstrap.to_owned(), runtime: runtime.clone(), writers, waits }
     }
 }
 
-impl Workload for Produce {
+impl Workload for ProduceWorkload {
     fn waits(&self) -> &Waits {
         &self.waits
     }
 
-    fn finish(self: Box<Self>) -> Result<Judgement, String> {
+    fn finish(self: Box<Self>) -> Result<WorkloadResult, String> {
         let written = self.writers.finish(&self.runtime)?;
         let history = written.history();
         judge(&self.runtime, &self.bootstrap, PARTITIONS, &history)

@@ -11,7 +11,7 @@ use raftsman_testkit::{History, Need, Outcome, PATIENCE, python, try_wait_until}
 use tempfile::NamedTempFile;
 use tokio::runtime::Handle;
 
-use super::{Judgement, TOPIC, Waits, Workload, judge};
+use super::{TOPIC, Waits, Workload, WorkloadResult, judge};
 
 const RECORDS_PER_SECOND: &str = "600";
 
@@ -61,7 +61,7 @@ impl Workload for Rdkafka {
         &self.waits
     }
 
-    fn finish(mut self: Box<Self>) -> Result<Judgement, String> {
+    fn finish(mut self: Box<Self>) -> Result<WorkloadResult, String> {
         drop(self.child.stdin.take());
         let child = &mut self.child;
         let ended =
@@ -73,17 +73,17 @@ impl Workload for Rdkafka {
         self.listener.join().map_err(|_| "the producer's listener panicked")??;
         ended?;
         let history = self.history.lock().unwrap_or_else(PoisonError::into_inner);
-        let mut judgement = judge(&self.runtime, &self.bootstrap, self.partitions, &history)?;
-        if !judgement.evidence.is_empty() {
-            judgement.evidence += &std::fs::read_to_string(self.log.path()).map_err(|error| error.to_string())?;
+        let mut outcome = judge(&self.runtime, &self.bootstrap, self.partitions, &history)?;
+        if !outcome.evidence.is_empty() {
+            outcome.evidence += &std::fs::read_to_string(self.log.path()).map_err(|error| error.to_string())?;
         }
-        Ok(judgement)
+        Ok(outcome)
     }
 }
 
 /// Parses the producer's output until it ends.
 fn listen(output: ChildStdout, history: &Mutex<History>, waits: &Waits) -> Result<(), String> {
-    let clock = Clock::now();
+    let clock = ProducerClock::now();
     let mut begun = std::collections::HashMap::new();
     for line in BufReader::new(output).lines().map_while(Result::ok) {
         let unreadable = || format!("the producer printed {line:?}");
@@ -113,15 +113,15 @@ fn listen(output: ChildStdout, history: &Mutex<History>, waits: &Waits) -> Resul
 
 /// Converts times of the machine's monotonic clock, which the producer prints, to `Instant`s of
 /// this process.
-struct Clock {
+struct ProducerClock {
     instant: Instant,
     milliseconds: f64,
 }
 
-impl Clock {
-    fn now() -> Clock {
+impl ProducerClock {
+    fn now() -> ProducerClock {
         let now = rustix::time::clock_gettime(rustix::time::ClockId::Monotonic);
-        Clock { instant: Instant::now(), milliseconds: now.tv_sec as f64 * 1e3 + now.tv_nsec as f64 / 1e6 }
+        ProducerClock { instant: Instant::now(), milliseconds: now.tv_sec as f64 * 1e3 + now.tv_nsec as f64 / 1e6 }
     }
 
     fn instant(&self, printed: &str) -> Option<Instant> {

@@ -15,7 +15,7 @@ use raftsman_types::{ErrorCode, TopicId};
 use tokio::runtime::Handle;
 use tokio::task::JoinHandle;
 
-use super::{Judgement, Waits, Workload, impatient, is_worth_a_try};
+use super::{Waits, Workload, WorkloadResult, impatient, is_worth_a_try};
 
 const CLIENTS: usize = 3;
 const RECORDS: usize = 5;
@@ -27,7 +27,7 @@ const STALE_READS: Duration = Duration::from_secs(10);
 /// The topic that a client has not deleted at the end, if any.
 type LastTopic = Option<(String, TopicId)>;
 
-pub struct Topics {
+pub struct TopicsWorkload {
     bootstrap: String,
     runtime: Handle,
     clients: Vec<JoinHandle<Result<LastTopic, String>>>,
@@ -36,8 +36,8 @@ pub struct Topics {
     waits: Waits,
 }
 
-impl Topics {
-    pub fn start(bootstrap: &str, runtime: &Handle) -> Topics {
+impl TopicsWorkload {
+    pub fn start(bootstrap: &str, runtime: &Handle) -> TopicsWorkload {
         let waits = Waits::of(CLIENTS);
         let (stop, changes) = (Arc::new(AtomicBool::new(false)), Arc::new(AtomicUsize::new(0)));
         let client = |lane| {
@@ -54,7 +54,7 @@ impl Topics {
             runtime.spawn_blocking(move || handle.block_on(churn.run()))
         };
         let clients = (0..CLIENTS).map(client).collect();
-        Topics { bootstrap: bootstrap.to_owned(), runtime: runtime.clone(), clients, stop, changes, waits }
+        TopicsWorkload { bootstrap: bootstrap.to_owned(), runtime: runtime.clone(), clients, stop, changes, waits }
     }
 
     /// Waits until every node knows exactly these topics of this workload.
@@ -72,12 +72,12 @@ impl Topics {
     }
 }
 
-impl Workload for Topics {
+impl Workload for TopicsWorkload {
     fn waits(&self) -> &Waits {
         &self.waits
     }
 
-    fn finish(mut self: Box<Self>) -> Result<Judgement, String> {
+    fn finish(mut self: Box<Self>) -> Result<WorkloadResult, String> {
         self.stop.store(true, Ordering::Relaxed);
         let (mut left, mut faults) = (BTreeMap::new(), Vec::new());
         for client in std::mem::take(&mut self.clients) {
@@ -92,7 +92,7 @@ impl Workload for Topics {
             faults.extend(self.wait_for_agreement(&left).err());
         }
         let acked = self.changes.load(Ordering::Relaxed);
-        Ok(Judgement { acked, faults, ..Judgement::default() })
+        Ok(WorkloadResult { acked, faults, ..WorkloadResult::default() })
     }
 }
 

@@ -16,7 +16,9 @@ use tokio::runtime::Handle;
 use tokio::task::JoinHandle;
 use tokio::time::MissedTickBehavior;
 
-use super::{Coordinated, Judgement, PARTITIONS, READ_PATIENCE, TOPIC, Waits, Workload, impatient, is_worth_a_try};
+use super::{
+    Coordinated, PARTITIONS, READ_PATIENCE, TOPIC, Waits, Workload, WorkloadResult, impatient, is_worth_a_try,
+};
 
 const PRODUCERS: usize = 2;
 /// One of this many transactions is aborted on purpose.
@@ -25,16 +27,16 @@ const PACE: Duration = Duration::from_millis(10);
 const POLL: Duration = Duration::from_millis(100);
 const PATIENCE: Duration = Duration::from_secs(150);
 
-pub struct Transactions {
+pub struct TransactionsWorkload {
     bootstrap: String,
     runtime: Handle,
-    shared: Shared,
+    shared: TransactionLog,
     producers: Vec<JoinHandle<Result<(), String>>>,
     reader: JoinHandle<Result<(), String>>,
 }
 
 #[derive(Clone)]
-struct Shared {
+struct TransactionLog {
     history: Arc<Mutex<TransactionHistory>>,
     /// When the transaction of each record began.
     begun: Arc<Mutex<HashMap<String, Instant>>>,
@@ -44,7 +46,7 @@ struct Shared {
     waits: Waits,
 }
 
-impl Shared {
+impl TransactionLog {
     fn history(&self) -> MutexGuard<'_, TransactionHistory> {
         self.history.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -54,9 +56,9 @@ impl Shared {
     }
 }
 
-impl Transactions {
-    pub fn start(bootstrap: &str, runtime: &Handle) -> Transactions {
-        let shared = Shared {
+impl TransactionsWorkload {
+    pub fn start(bootstrap: &str, runtime: &Handle) -> TransactionsWorkload {
+        let shared = TransactionLog {
             history: Arc::default(),
             begun: Arc::default(),
             stop: Arc::default(),
@@ -66,11 +68,11 @@ impl Transactions {
         let produce = |number| runtime.spawn(produce(bootstrap.to_owned(), number, shared.clone()));
         let producers = (0..PRODUCERS).map(produce).collect();
         let reader = runtime.spawn(read(bootstrap.to_owned(), shared.clone()));
-        Transactions { bootstrap: bootstrap.to_owned(), runtime: runtime.clone(), shared, producers, reader }
+        TransactionsWorkload { bootstrap: bootstrap.to_owned(), runtime: runtime.clone(), shared, producers, reader }
     }
 }
 
-impl Workload for Transactions {
+impl Workload for TransactionsWorkload {
     fn waits(&self) -> &Waits {
         &self.shared.waits
     }
@@ -79,7 +81,7 @@ impl Workload for Transactions {
         &[Coordinated::Transactions("writer-0")]
     }
 
-    fn finish(self: Box<Self>) -> Result<Judgement, String> {
+    fn finish(self: Box<Self>) -> Result<WorkloadResult, String> {
         self.shared.stop.store(true, Ordering::Relaxed);
         let end = |what: &str, task: JoinHandle<Result<(), String>>| {
             let ended = self.runtime.block_on(async { tokio::time::timeout(PATIENCE, task).await });
@@ -91,19 +93,19 @@ impl Workload for Transactions {
         self.shared.stop_reading.store(true, Ordering::Relaxed);
         end("the read_committed consumer", self.reader)?;
         let history = self.shared.history();
-        let mut judgement = Judgement::default();
+        let mut outcome = WorkloadResult::default();
         // If this fails, the verdict has the records that are missing.
         let _ = try_wait_until("every transaction to be visible", READ_PATIENCE, || {
             let log = self.runtime.block_on(read_committed_log(&self.bootstrap, TOPIC, PARTITIONS, READ_PATIENCE));
-            let Ok(found) = log.inspect_err(|error| judgement.faults = vec![error.to_string()]) else { return false };
+            let Ok(found) = log.inspect_err(|error| outcome.faults = vec![error.to_string()]) else { return false };
             let verdict = history.judge(&found);
             let evidence = if verdict.is_clean() { String::new() } else { format!("{history:#?}\nfound: {found:#?}") };
             let (acked, indeterminate) = (history.committed(), history.indeterminate(&found));
             let is_complete = verdict.lost.is_empty() && verdict.torn.is_empty();
-            judgement = Judgement { acked, indeterminate, verdict, evidence, faults: Vec::new() };
+            outcome = WorkloadResult { acked, indeterminate, verdict, evidence, faults: Vec::new() };
             is_complete
         });
-        Ok(judgement)
+        Ok(outcome)
     }
 }
 
@@ -131,7 +133,7 @@ pub async fn start(client: &Client, transactional_id: &str) -> Result<Transactio
 }
 
 /// Writes one transaction after the other.
-async fn produce(bootstrap: String, number: usize, shared: Shared) -> Result<(), String> {
+async fn produce(bootstrap: String, number: usize, shared: TransactionLog) -> Result<(), String> {
     let client = Client::unconnected(&bootstrap, impatient()).map_err(|error| error.to_string())?;
     let transactional_id = format!("writer-{number}");
     let mut producer = start(&client, &transactional_id).await?;
@@ -162,7 +164,12 @@ async fn produce(bootstrap: String, number: usize, shared: Shared) -> Result<(),
 }
 
 /// Writes two records to each partition and ends the transaction.
-async fn write(mut transaction: Transaction<'_>, number: usize, count: usize, shared: &Shared) -> Result<(), String> {
+async fn write(
+    mut transaction: Transaction<'_>,
+    number: usize,
+    count: usize,
+    shared: &TransactionLog,
+) -> Result<(), String> {
     let noted = shared.history().begin(number);
     let begun = Instant::now();
     for index in 0..2 * PARTITIONS {
@@ -207,7 +214,7 @@ pub fn expected(error: &ClientError) -> Result<(), String> {
 
 /// Reads every partition with `read_committed` until it is stopped. After an error it goes on with
 /// a new consumer.
-async fn read(bootstrap: String, shared: Shared) -> Result<(), String> {
+async fn read(bootstrap: String, shared: TransactionLog) -> Result<(), String> {
     let client = Client::unconnected(&bootstrap, impatient()).map_err(|error| error.to_string())?;
     let mut next: BTreeMap<i32, i64> = (0..PARTITIONS).map(|partition| (partition, 0)).collect();
     while !shared.stop_reading.load(Ordering::Relaxed) {
@@ -220,7 +227,7 @@ async fn read(bootstrap: String, shared: Shared) -> Result<(), String> {
     Ok(())
 }
 
-async fn read_on(client: &Client, next: &mut BTreeMap<i32, i64>, shared: &Shared) -> Result<(), ClientError> {
+async fn read_on(client: &Client, next: &mut BTreeMap<i32, i64>, shared: &TransactionLog) -> Result<(), ClientError> {
     let options =
         ConsumerOptions { read_committed: true, offset_reset: OffsetReset::Fail, ..ConsumerOptions::default() };
     let mut consumer = Consumer::new(client.clone(), options);

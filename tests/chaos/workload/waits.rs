@@ -9,11 +9,11 @@ use raftsman_testkit::try_wait_until;
 #[derive(Debug, Clone)]
 pub struct Waits {
     lanes: usize,
-    inner: Arc<Mutex<Inner>>,
+    inner: Arc<Mutex<WaitLog>>,
 }
 
 #[derive(Debug, Default)]
-struct Inner {
+struct WaitLog {
     /// For each lane, the latest start of a successful operation.
     latest: BTreeMap<usize, Instant>,
     /// The lane, the start and the end of each successful operation.
@@ -25,7 +25,7 @@ impl Waits {
         Waits { lanes, inner: Arc::default() }
     }
 
-    fn lock(&self) -> MutexGuard<'_, Inner> {
+    fn lock(&self) -> MutexGuard<'_, WaitLog> {
         self.inner.lock().unwrap_or_else(PoisonError::into_inner)
     }
 

@@ -26,7 +26,7 @@ const QUIET: Duration = Duration::from_secs(6);
 const STABLE_WITHIN: Duration = Duration::from_secs(60);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Stage {
+enum MemberStatus {
     Stays,
     Leaves,
     Dies,
@@ -64,16 +64,16 @@ pub async fn run(mut arguments: Arguments) -> Result {
     arguments.finish()?;
     let group = Group::find(&bootstrap, &topic, partitions).await?;
     let began = group.start_measuring();
-    let mut members: Vec<watch::Sender<Stage>> = (0..count).map(|id| group.join(id)).collect();
+    let mut members: Vec<watch::Sender<MemberStatus>> = (0..count).map(|id| group.join(id)).collect();
     group.print_cost(began).await;
 
     group.start_measuring();
-    end(&members.remove(0), Stage::Dies).await;
+    end(&members.remove(0), MemberStatus::Dies).await;
     group.print_cost(Instant::now()).await;
 
     group.start_measuring();
     for (index, member) in members.iter_mut().enumerate() {
-        end(member, Stage::Leaves).await;
+        end(member, MemberStatus::Leaves).await;
         *member = group.join(count + index);
         sleep(BETWEEN_RESTARTS).await;
     }
@@ -82,7 +82,7 @@ pub async fn run(mut arguments: Arguments) -> Result {
 }
 
 /// Tells a member to leave or die, and waits until its task has ended.
-async fn end(member: &watch::Sender<Stage>, stage: Stage) {
+async fn end(member: &watch::Sender<MemberStatus>, stage: MemberStatus) {
     member.send_replace(stage);
     member.closed().await;
 }
@@ -124,16 +124,16 @@ impl Group {
     }
 
     /// Starts a member. The sender tells it to end, and is closed once it has.
-    fn join(&self, id: usize) -> watch::Sender<Stage> {
-        let (sender, stage) = watch::channel(Stage::Stays);
+    fn join(&self, id: usize) -> watch::Sender<MemberStatus> {
+        let (sender, stage) = watch::channel(MemberStatus::Stays);
         let group = self.clone();
         spawn(async move { group.take_part(id, stage).await });
         sender
     }
 
-    async fn take_part(&self, id: usize, mut stage: watch::Receiver<Stage>) -> Result<(), ClientError> {
+    async fn take_part(&self, id: usize, mut stage: watch::Receiver<MemberStatus>) -> Result<(), ClientError> {
         let mut member = Member::connect(&self.coordinator, GROUP, &self.topic).await?;
-        while *stage.borrow() == Stage::Stays {
+        while *stage.borrow() == MemberStatus::Stays {
             let before = member.owned.clone();
             let interval = member.beat().await?;
             self.ownership().moved += before.difference(&member.owned).count();
@@ -141,7 +141,7 @@ impl Group {
             // Woken by a new stage, or after the interval.
             let _ = timeout(interval, stage.changed()).await;
         }
-        if *stage.borrow() == Stage::Leaves {
+        if *stage.borrow() == MemberStatus::Leaves {
             self.ownership().hand_over(id, &member.owned, &BTreeSet::new());
             member.next.member_epoch = LEAVE_EPOCH;
             member.beat().await?;

@@ -85,13 +85,13 @@ fn bare(path: &Path, batch_bytes: usize, total: u64, partitions: usize) -> Resul
 struct FlushedLogs {
     directory: LogDirectory,
     logs: Vec<Mutex<Log>>,
-    queue: Mutex<Queue>,
+    queue: Mutex<FlushQueue>,
     has_work: Condvar,
     has_room: Condvar,
 }
 
 #[derive(Default)]
-struct Queue {
+struct FlushQueue {
     dirty: Vec<usize>,
     is_dirty: Vec<bool>,
     unflushed_bytes: u64,
@@ -138,7 +138,7 @@ impl FlushedLogs {
             Ok(Mutex::new(log))
         };
         let logs: Result<Vec<Mutex<Log>>> = (0..partitions).map(log).collect();
-        let queue = Queue { is_dirty: vec![false; partitions], ..Queue::default() };
+        let queue = FlushQueue { is_dirty: vec![false; partitions], ..FlushQueue::default() };
         Ok(FlushedLogs {
             directory,
             logs: logs?,
@@ -163,7 +163,7 @@ impl FlushedLogs {
         }
         queue.unflushed_bytes += batch.len() as u64;
         self.has_work.notify_one();
-        let full = |queue: &mut Queue| queue.unflushed_bytes > UNFLUSHED_BYTES && queue.failure.is_none();
+        let full = |queue: &mut FlushQueue| queue.unflushed_bytes > UNFLUSHED_BYTES && queue.failure.is_none();
         let queue = self.has_room.wait_while(queue, full).unwrap_or_else(PoisonError::into_inner);
         queue.failure.as_deref().map_or(Ok(()), |failure| Err(failure.to_owned().into()))
     }
@@ -176,7 +176,7 @@ impl FlushedLogs {
     /// Flushes until it is stopped and nothing is left to flush.
     fn run_flusher(&self) -> Result<(), String> {
         loop {
-            let idle = |queue: &mut Queue| queue.dirty.is_empty() && !queue.stop;
+            let idle = |queue: &mut FlushQueue| queue.dirty.is_empty() && !queue.stop;
             let mut queue = self.has_work.wait_while(lock(&self.queue), idle).unwrap_or_else(PoisonError::into_inner);
             if queue.dirty.is_empty() {
                 return Ok(());

@@ -32,7 +32,7 @@ const LIFE_FACTOR: usize = 64;
 /// with their records.
 const LIFE_BESIDE: usize = 256 << 10;
 
-struct Bench {
+struct DrivenShard {
     config: Arc<CoordinatorConfig>,
     shard: Shard<Groups>,
     now_ms: u64,
@@ -56,7 +56,7 @@ fn live(data: &[u8]) {
     let mut input = Input::new(data);
     let config = CoordinatorConfig { max_size: 8, ..CoordinatorConfig::default() };
     let config = Arc::new(config);
-    let mut bench = Bench {
+    let mut bench = DrivenShard {
         shard: Shard::load(Arc::clone(&config), Stored::default(), now(0)),
         config,
         now_ms: 0,
@@ -83,7 +83,7 @@ fn now(ms: u64) -> Now {
     Now { monotonic, wall: WallTime(1_000_000 + ms as i64) }
 }
 
-impl Bench {
+impl DrivenShard {
     fn one(&mut self, input: &mut Input<'_>) {
         match input.below(12) {
             0 => self.pass(u64::from(input.short())),

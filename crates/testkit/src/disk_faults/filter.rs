@@ -24,16 +24,16 @@ const WATCHED: [libc::c_long; 8] = [
 const PROGRAM_LENGTH: usize = WATCHED.len() + 3;
 
 /// The seccomp filter of a process that is about to start.
-pub(super) struct Filter {
+pub(super) struct SeccompFilter {
     ours: UnixStream,
     // Must stay open until the child has inherited it.
     _theirs: UnixStream,
 }
 
-impl Filter {
+impl SeccompFilter {
     /// Makes the child install the filter before it executes its program, and send back the
     /// filter's listener, on which intercepted calls arrive.
-    pub fn install(command: &mut Command) -> Filter {
+    pub fn install(command: &mut Command) -> SeccompFilter {
         let (ours, theirs) = UnixStream::pair().expect("a pair of sockets can be made");
         let socket = theirs.try_clone().expect("a socket can be shared");
         let program = program();
@@ -52,7 +52,7 @@ impl Filter {
         unsafe {
             command.pre_exec(in_the_child);
         }
-        Filter { ours, _theirs: theirs }
+        SeccompFilter { ours, _theirs: theirs }
     }
 
     /// Receives the filter's listener. The child must have been started.

@@ -14,17 +14,17 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use parking_lot::Mutex;
 
-use filter::Filter;
+use filter::SeccompFilter;
 pub use rules::{DiskCall, DiskFault, DiskFiles};
 
 /// The disk of one node, with its present faults. Clones refer to the same disk.
 #[derive(Clone, Default)]
 pub struct FaultyDisk {
-    shared: Arc<Shared>,
+    shared: Arc<DiskState>,
 }
 
 #[derive(Default)]
-struct Shared {
+struct DiskState {
     faults: Mutex<Vec<DiskFault>>,
     /// How many calls were delayed or failed.
     hits: AtomicU64,
@@ -47,19 +47,19 @@ impl FaultyDisk {
     }
 
     /// Installs the filter in a process that is about to start. Once it has, call
-    /// [`Installing::supervise`].
-    pub(crate) fn install(&self, command: &mut std::process::Command) -> Installing {
-        Installing { filter: Filter::install(command), shared: Arc::clone(&self.shared) }
+    /// [`PendingFilter::supervise`].
+    pub(crate) fn install(&self, command: &mut std::process::Command) -> PendingFilter {
+        PendingFilter { filter: SeccompFilter::install(command), shared: Arc::clone(&self.shared) }
     }
 }
 
 /// A filter whose process is being started.
-pub(crate) struct Installing {
-    filter: Filter,
-    shared: Arc<Shared>,
+pub(crate) struct PendingFilter {
+    filter: SeccompFilter,
+    shared: Arc<DiskState>,
 }
 
-impl Installing {
+impl PendingFilter {
     /// Starts a thread that decides about the process's calls until the process has ended.
     ///
     /// # Panics

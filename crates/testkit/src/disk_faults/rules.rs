@@ -34,7 +34,7 @@ pub enum DiskFault {
 
 /// What happens to an intercepted call.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Decision {
+pub(super) enum CallDecision {
     Proceed,
     Wait,
     Fail(Errno),
@@ -54,16 +54,16 @@ impl DiskFault {
 }
 
 /// Decides about a call that has waited for this long.
-pub(super) fn decide(faults: &[DiskFault], call: DiskCall, path: &Path, waited: Duration) -> Decision {
+pub(super) fn decide(faults: &[DiskFault], call: DiskCall, path: &Path, waited: Duration) -> CallDecision {
     let decision_of = |fault: &DiskFault| match fault {
-        DiskFault::Slow(_, _, delay) if waited >= *delay => Decision::Proceed,
-        DiskFault::Slow(..) | DiskFault::Stalled(..) => Decision::Wait,
-        DiskFault::Failing(_, _, errno) => Decision::Fail(*errno),
+        DiskFault::Slow(_, _, delay) if waited >= *delay => CallDecision::Proceed,
+        DiskFault::Slow(..) | DiskFault::Stalled(..) => CallDecision::Wait,
+        DiskFault::Failing(_, _, errno) => CallDecision::Fail(*errno),
     };
-    let decisions: Vec<Decision> = faults.iter().filter(|f| f.affects(call, path)).map(decision_of).collect();
-    let wait = decisions.contains(&Decision::Wait).then_some(Decision::Wait);
-    let fail = || decisions.iter().copied().find(|decision| matches!(decision, Decision::Fail(_)));
-    wait.or_else(fail).unwrap_or(Decision::Proceed)
+    let decisions: Vec<CallDecision> = faults.iter().filter(|f| f.affects(call, path)).map(decision_of).collect();
+    let wait = decisions.contains(&CallDecision::Wait).then_some(CallDecision::Wait);
+    let fail = || decisions.iter().copied().find(|decision| matches!(decision, CallDecision::Fail(_)));
+    wait.or_else(fail).unwrap_or(CallDecision::Proceed)
 }
 
 #[cfg(test)]
@@ -76,13 +76,13 @@ mod tests {
         let store = Path::new("/d/data/__cluster_metadata-0/db");
         let slow = DiskFault::Slow(DiskCall::Flush, DiskFiles::All, Duration::from_secs(2));
         let second = Duration::from_secs(1);
-        assert_eq!(decide(&[slow], DiskCall::Flush, log, second), Decision::Wait);
-        assert_eq!(decide(&[slow], DiskCall::Flush, log, 2 * second), Decision::Proceed);
-        assert_eq!(decide(&[slow], DiskCall::Write, log, second), Decision::Proceed);
+        assert_eq!(decide(&[slow], DiskCall::Flush, log, second), CallDecision::Wait);
+        assert_eq!(decide(&[slow], DiskCall::Flush, log, 2 * second), CallDecision::Proceed);
+        assert_eq!(decide(&[slow], DiskCall::Write, log, second), CallDecision::Proceed);
         let failing = DiskFault::Failing(DiskCall::Write, DiskFiles::Logs, Errno::NOSPC);
-        assert_eq!(decide(&[failing], DiskCall::Write, log, second), Decision::Fail(Errno::NOSPC));
-        assert_eq!(decide(&[failing], DiskCall::Write, store, second), Decision::Proceed);
+        assert_eq!(decide(&[failing], DiskCall::Write, log, second), CallDecision::Fail(Errno::NOSPC));
+        assert_eq!(decide(&[failing], DiskCall::Write, store, second), CallDecision::Proceed);
         let stalled = DiskFault::Stalled(DiskCall::Write, DiskFiles::All);
-        assert_eq!(decide(&[failing, stalled], DiskCall::Write, log, second), Decision::Wait);
+        assert_eq!(decide(&[failing, stalled], DiskCall::Write, log, second), CallDecision::Wait);
     }
 }

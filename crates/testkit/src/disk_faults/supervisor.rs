@@ -6,14 +6,14 @@ use std::time::Instant;
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::io::Errno;
 
-use super::Shared;
-use super::rules::{Decision, DiskCall, decide};
+use super::DiskState;
+use super::rules::{CallDecision, DiskCall, decide};
 
 /// How often waiting calls are checked.
 const TICK: Timespec = Timespec { tv_sec: 0, tv_nsec: 2_000_000 };
 
 /// An intercepted call that has not been answered.
-struct Pending {
+struct InterceptedCall {
     id: u64,
     call: DiskCall,
     path: PathBuf,
@@ -22,8 +22,8 @@ struct Pending {
 }
 
 /// Answers the intercepted calls of a process until it has ended.
-pub(super) fn run(listener: &OwnedFd, shared: &Shared) {
-    let mut pending: Vec<Pending> = Vec::new();
+pub(super) fn run(listener: &OwnedFd, shared: &DiskState) {
+    let mut pending: Vec<InterceptedCall> = Vec::new();
     loop {
         let tick = (!pending.is_empty()).then_some(&TICK);
         let mut waited_for = [PollFd::new(listener, PollFlags::IN)];
@@ -40,13 +40,13 @@ pub(super) fn run(listener: &OwnedFd, shared: &Shared) {
         let faults = shared.faults.lock().clone();
         pending.retain_mut(|call| {
             let decision = decide(&faults, call.call, &call.path, call.since.elapsed());
-            if decision != Decision::Proceed && !std::mem::replace(&mut call.counted, true) {
+            if decision != CallDecision::Proceed && !std::mem::replace(&mut call.counted, true) {
                 shared.hits.fetch_add(1, Ordering::Relaxed);
             }
             match decision {
-                Decision::Wait => return true,
-                Decision::Proceed => answer(listener, call.id, None),
-                Decision::Fail(errno) => answer(listener, call.id, Some(errno)),
+                CallDecision::Wait => return true,
+                CallDecision::Proceed => answer(listener, call.id, None),
+                CallDecision::Fail(errno) => answer(listener, call.id, Some(errno)),
             }
             false
         });
@@ -54,7 +54,7 @@ pub(super) fn run(listener: &OwnedFd, shared: &Shared) {
 }
 
 /// Receives the next call. `None` if its process has ended meanwhile.
-fn receive(listener: &OwnedFd) -> Option<Pending> {
+fn receive(listener: &OwnedFd) -> Option<InterceptedCall> {
     // SAFETY: the kernel requires a zeroed structure, and writes only to that.
     #[expect(unsafe_code, reason = "there is no safe binding of this call")]
     let (received, notification) = unsafe {
@@ -74,7 +74,7 @@ fn receive(listener: &OwnedFd) -> Option<Pending> {
     // `pid` is the thread's id, and threads share their process's descriptors. If the file is
     // already closed, the path is empty.
     let path = std::fs::read_link(format!("/proc/{}/fd/{descriptor}", notification.pid)).unwrap_or_default();
-    Some(Pending { id: notification.id, call, path, since: Instant::now(), counted: false })
+    Some(InterceptedCall { id: notification.id, call, path, since: Instant::now(), counted: false })
 }
 
 /// Lets a call proceed, or makes it fail.

@@ -11,8 +11,8 @@ use raftsman_types::{BrokerId, MonotonicTime};
 use rand::SeedableRng;
 use rand::rngs::StdRng;
 
-use super::environment::Fabric;
-use super::environment::event::{ConnectionId, EndEvent, Endpoint, Event, Frame, Timer};
+use super::environment::Environment;
+use super::environment::event::{ConnectionId, EndEvent, Endpoint, Event, Frame, NodeTimer};
 use super::environment::network::FIRST_PORT;
 use super::environment::time::{NodeClock, SimTime};
 use super::raft::{RaftMessage, RaftOutput, RaftStanding, SimRaft};
@@ -55,7 +55,7 @@ pub(crate) struct ControllerProcess {
     asks: BTreeMap<RequestId, ConnectionId>,
     streams: BTreeMap<StreamId, ConnectionId>,
     probes: BTreeMap<ConnectionId, ProbeId>,
-    feed: Feed,
+    feed: MetadataFeed,
     watchers: BTreeMap<ConnectionId, u64>,
     /// The term in which Raft says that this node leads, and the one the actor was told of.
     raft_leads: Option<u64>,
@@ -65,14 +65,14 @@ pub(crate) struct ControllerProcess {
 
 /// The applied metadata that watchers are sent.
 #[derive(Debug, Default)]
-struct Feed {
+struct MetadataFeed {
     image: MetadataImage,
     /// Entries with the version each led to.
     tail: VecDeque<(u64, Arc<MetadataEntry>)>,
 }
 
 impl ControllerProcess {
-    pub fn start(setup: ControllerSetup, raft: Box<dyn SimRaft>, fabric: &mut Fabric) -> ControllerProcess {
+    pub fn start(setup: ControllerSetup, raft: Box<dyn SimRaft>, env: &mut Environment) -> ControllerProcess {
         let config = ActorConfig {
             node_id: BrokerId(setup.node),
             cluster_id: "simulated".into(),
@@ -93,13 +93,13 @@ impl ControllerProcess {
             asks: BTreeMap::new(),
             streams: BTreeMap::new(),
             probes: BTreeMap::new(),
-            feed: Feed::default(),
+            feed: MetadataFeed::default(),
             watchers: BTreeMap::new(),
             raft_leads: None,
             leads: None,
             timer_at: None,
         };
-        controller.settle(fabric);
+        controller.settle(env);
         controller
     }
 
@@ -113,9 +113,9 @@ impl ControllerProcess {
     }
 
     /// A stalled disk completes no sync.
-    pub fn stall(&mut self, stalled: bool, fabric: &mut Fabric) {
+    pub fn stall(&mut self, stalled: bool, env: &mut Environment) {
         if std::mem::replace(&mut self.stalled, stalled) && !stalled && self.syncing_since.is_some() {
-            self.set_timer(fabric, Duration::from_micros(100), Timer::RaftSynced);
+            self.set_timer(env, Duration::from_micros(100), NodeTimer::RaftSynced);
         }
     }
 
@@ -127,260 +127,260 @@ impl ControllerProcess {
         self.setup.clock.monotonic()
     }
 
-    pub fn raft_message(&mut self, from: i32, message: RaftMessage, fabric: &mut Fabric) {
+    pub fn raft_message(&mut self, from: i32, message: RaftMessage, env: &mut Environment) {
         self.raft.receive(self.now(), from, message);
-        self.settle(fabric);
+        self.settle(env);
     }
 
     /// Handles a timer. Returns false if the disk has failed, which ends the process.
-    pub fn timer(&mut self, timer: Timer, fabric: &mut Fabric) -> bool {
+    pub fn timer(&mut self, timer: NodeTimer, env: &mut Environment) -> bool {
         match timer {
-            Timer::RaftSynced if self.stalled => {}
-            Timer::RaftSynced => {
+            NodeTimer::RaftSynced if self.stalled => {}
+            NodeTimer::RaftSynced => {
                 self.syncing_since = None;
                 if self.raft.sync().is_err() {
                     return false;
                 }
-                self.release(fabric);
+                self.release(env);
             }
-            Timer::Controller => {
+            NodeTimer::Controller => {
                 self.timer_at = None;
                 let now = self.now();
                 if now >= self.raft.next_deadline() {
                     self.raft.tick(now);
                 }
                 if self.actor.next_deadline().is_some_and(|due| now >= due) {
-                    self.step(ActorEvent::Tick, fabric);
+                    self.step(ActorEvent::Tick, env);
                 }
             }
-            Timer::ProbeGivenUp(probe) => {
+            NodeTimer::ProbeGivenUp(probe) => {
                 let open = self.probes.iter().find(|(_, open)| **open == probe).map(|(connection, _)| *connection);
                 if let Some(connection) = open {
                     self.probes.remove(&connection);
-                    fabric.close(connection, self.me());
-                    self.probed(probe, ProbeResult::Unanswered, fabric);
+                    env.close(connection, self.me());
+                    self.probed(probe, ProbeResult::Unanswered, env);
                 }
             }
             _ => {}
         }
-        self.settle(fabric);
+        self.settle(env);
         true
     }
 
-    pub fn end_event(&mut self, connection: ConnectionId, what: EndEvent, fabric: &mut Fabric) {
+    pub fn end_event(&mut self, connection: ConnectionId, what: EndEvent, env: &mut Environment) {
         match what {
             EndEvent::Connected => {
                 if let Some(probe) = self.probes.remove(&connection) {
-                    fabric.close(connection, self.me());
-                    self.probed(probe, ProbeResult::Answered, fabric);
+                    env.close(connection, self.me());
+                    self.probed(probe, ProbeResult::Answered, env);
                 }
             }
             EndEvent::NotConnected { refused } => {
                 if let Some(probe) = self.probes.remove(&connection) {
                     let result = if refused { ProbeResult::Refused } else { ProbeResult::Unanswered };
-                    self.probed(probe, result, fabric);
+                    self.probed(probe, result, env);
                 }
             }
             EndEvent::Closed => {
                 self.watchers.remove(&connection);
                 let stream = StreamId(connection.0);
                 if self.streams.remove(&stream).is_some() {
-                    self.step(ActorEvent::Session(SessionEvent::StreamBroken { stream }), fabric);
+                    self.step(ActorEvent::Session(SessionEvent::StreamBroken { stream }), env);
                 }
             }
-            EndEvent::Frame(frame) => self.frame(connection, frame, fabric),
+            EndEvent::Frame(frame) => self.frame(connection, frame, env),
         }
-        self.settle(fabric);
+        self.settle(env);
     }
 
-    fn frame(&mut self, connection: ConnectionId, frame: Frame, fabric: &mut Fabric) {
+    fn frame(&mut self, connection: ConnectionId, frame: Frame, env: &mut Environment) {
         match frame {
-            Frame::Ask(request) => self.ask(connection, *request, fabric),
+            Frame::Ask(request) => self.ask(connection, *request, env),
             Frame::PeerReport { unreachable } => {
-                self.step(ActorEvent::Session(SessionEvent::PeerReport { unreachable }), fabric);
+                self.step(ActorEvent::Session(SessionEvent::PeerReport { unreachable }), env);
             }
             Frame::Heartbeat(heartbeat) => {
                 let stream = StreamId(connection.0);
                 self.streams.insert(stream, connection);
-                self.step(ActorEvent::Session(SessionEvent::Heartbeat { stream, heartbeat }), fabric);
+                self.step(ActorEvent::Session(SessionEvent::Heartbeat { stream, heartbeat }), env);
             }
             Frame::Watch { from_version } => {
                 self.watchers.insert(connection, from_version);
-                self.feed_watcher(connection, fabric);
+                self.feed_watcher(connection, env);
             }
             _ => {}
         }
     }
 
-    fn ask(&mut self, connection: ConnectionId, request: Request, fabric: &mut Fabric) {
-        let id = RequestId(fabric.next_number());
+    fn ask(&mut self, connection: ConnectionId, request: Request, env: &mut Environment) {
+        let id = RequestId(env.next_number());
         self.asks.insert(id, connection);
-        self.step(ActorEvent::Request { id, request }, fabric);
+        self.step(ActorEvent::Request { id, request }, env);
     }
 
-    fn probed(&mut self, probe: ProbeId, result: ProbeResult, fabric: &mut Fabric) {
-        self.step(ActorEvent::Session(SessionEvent::ProbeResult { probe, result }), fabric);
+    fn probed(&mut self, probe: ProbeId, result: ProbeResult, env: &mut Environment) {
+        self.step(ActorEvent::Session(SessionEvent::ProbeResult { probe, result }), env);
     }
 
-    fn step(&mut self, event: ActorEvent, fabric: &mut Fabric) {
+    fn step(&mut self, event: ActorEvent, env: &mut Environment) {
         let mut effects = std::mem::take(&mut self.effects);
         self.actor.step(self.setup.clock.monotonic(), event, &mut effects);
         for effect in effects.drain(..) {
-            self.carry_out(effect, fabric);
+            self.carry_out(effect, env);
         }
         self.effects = effects;
     }
 
-    fn carry_out(&mut self, effect: Effect, fabric: &mut Fabric) {
+    fn carry_out(&mut self, effect: Effect, env: &mut Environment) {
         match effect {
             Effect::Propose { proposal, entry } => {
-                fabric.trace.say(fabric.now(), || format!("controller {} proposes {entry:?}", self.setup.node));
+                env.trace.say(env.now(), || format!("controller {} proposes {entry:?}", self.setup.node));
                 self.raft.propose(self.now(), proposal, entry);
             }
             Effect::Reply { id, reply, .. } => {
                 if let Some(connection) = self.asks.remove(&id) {
-                    fabric.send(connection, self.me(), Frame::Answer(reply));
+                    env.send(connection, self.me(), Frame::Answer(reply));
                 }
             }
             Effect::AnswerHeartbeat { stream, reply } => {
                 if let Some(connection) = self.streams.get(&stream) {
-                    fabric.send(*connection, self.me(), Frame::HeartbeatReply(reply));
+                    env.send(*connection, self.me(), Frame::HeartbeatReply(reply));
                 }
             }
             Effect::CloseStream { stream } => {
                 if let Some(connection) = self.streams.remove(&stream) {
-                    fabric.close(connection, self.me());
+                    env.close(connection, self.me());
                 }
             }
             Effect::Probe { probe, port, .. } => {
                 let target = Endpoint::Broker(i32::from(port) - i32::from(FIRST_PORT));
-                let connection = fabric.dial(self.me(), self.setup.life, target);
+                let connection = env.dial(self.me(), self.setup.life, target);
                 self.probes.insert(connection, probe);
-                self.set_timer(fabric, PROBE_TIMEOUT, Timer::ProbeGivenUp(probe));
+                self.set_timer(env, PROBE_TIMEOUT, NodeTimer::ProbeGivenUp(probe));
             }
             Effect::PlanMoves(image) => {
                 let moves = propose_moves(&image, &LoadFigures::default());
-                self.step(ActorEvent::MovesPlanned(moves), fabric);
+                self.step(ActorEvent::MovesPlanned(moves), env);
             }
             Effect::Report(incident) => {
                 assert_ne!(incident.severity, Severity::Error, "{}", incident.text);
-                fabric.trace.say(fabric.now(), || incident.text);
+                env.trace.say(env.now(), || incident.text);
             }
             Effect::Active(active) => {
-                fabric.trace.note(fabric.now(), "active", &[self.setup.node.into(), active.into()]);
-                fabric.trace.say(fabric.now(), || format!("controller {} active: {active}", self.setup.node));
+                env.trace.note(env.now(), "active", &[self.setup.node.into(), active.into()]);
+                env.trace.say(env.now(), || format!("controller {} active: {active}", self.setup.node));
             }
         }
     }
 
     /// Takes Raft's outputs, carries out those whose writes are synced, and sets the next timer.
-    fn settle(&mut self, fabric: &mut Fabric) {
+    fn settle(&mut self, env: &mut Environment) {
         self.held.extend(self.raft.outputs());
         if self.raft.needs_sync() {
             if self.syncing_since.is_none() {
                 self.syncing_since = Some(self.now());
-                let wait = fabric.between(50, self.setup.sync_us_max.max(51));
-                self.set_timer(fabric, Duration::from_micros(wait), Timer::RaftSynced);
+                let wait = env.between(50, self.setup.sync_us_max.max(51));
+                self.set_timer(env, Duration::from_micros(wait), NodeTimer::RaftSynced);
             }
         } else if self.syncing_since.is_none() {
-            self.release(fabric);
+            self.release(env);
         }
-        self.watch_store(fabric);
+        self.watch_store(env);
         let store_check = self.syncing_since.map(|_| self.now() + STORE_CHECKS);
         let due = self.actor.next_deadline().into_iter().chain([self.raft.next_deadline()]).chain(store_check).min();
         let wait = due.map_or(Duration::from_millis(50), |due| due.since(self.now()));
-        let at = fabric.now() + wait.max(Duration::from_micros(500));
+        let at = env.now() + wait.max(Duration::from_micros(500));
         if self.timer_at.is_none_or(|set| at < set) {
             self.timer_at = Some(at);
             let (node, life) = (self.setup.node, self.setup.life);
-            fabric.at(at, Event::Timer { node, life, what: Timer::Controller });
+            env.at(at, Event::Timer { node, life, what: NodeTimer::Controller });
         }
     }
 
-    fn release(&mut self, fabric: &mut Fabric) {
+    fn release(&mut self, env: &mut Environment) {
         // Carrying out an output may cause writes that need a sync, too.
         while let Some(output) = self.held.pop_front() {
             match output {
-                RaftOutput::Send { to, message } => fabric.send_raft(self.setup.node, to, &message),
-                RaftOutput::Applied { entry, image } => self.applied(entry, image, fabric),
+                RaftOutput::Send { to, message } => env.send_raft(self.setup.node, to, &message),
+                RaftOutput::Applied { entry, image } => self.applied(entry, image, env),
                 RaftOutput::Restored { image } => {
-                    self.feed = Feed { image: image.clone(), tail: VecDeque::new() };
-                    self.step(ActorEvent::ImageAdvanced(image), fabric);
-                    self.feed_watchers(fabric);
+                    self.feed = MetadataFeed { image: image.clone(), tail: VecDeque::new() };
+                    self.step(ActorEvent::ImageAdvanced(image), env);
+                    self.feed_watchers(env);
                 }
                 RaftOutput::Proposed { proposal, outcome } => {
-                    self.step(ActorEvent::Proposed { proposal, outcome }, fabric);
+                    self.step(ActorEvent::Proposed { proposal, outcome }, env);
                 }
                 RaftOutput::Leads(term) => {
                     self.raft_leads = term;
-                    self.lead(fabric);
+                    self.lead(env);
                 }
             }
         }
         if !self.raft.needs_sync() {
             self.held.extend(self.raft.outputs());
             if !self.held.is_empty() {
-                self.release(fabric);
+                self.release(env);
             }
         }
     }
 
-    fn applied(&mut self, entry: Arc<MetadataEntry>, image: MetadataImage, fabric: &mut Fabric) {
-        fabric.trace.note(fabric.now(), "applied", &[self.setup.node.into(), image.version as i64]);
+    fn applied(&mut self, entry: Arc<MetadataEntry>, image: MetadataImage, env: &mut Environment) {
+        env.trace.note(env.now(), "applied", &[self.setup.node.into(), image.version as i64]);
         self.feed.tail.push_back((image.version, entry));
         if self.feed.tail.len() > TAIL_MAX {
             self.feed.tail.pop_front();
         }
         self.feed.image = image.clone();
-        self.step(ActorEvent::ImageAdvanced(image), fabric);
-        self.feed_watchers(fabric);
+        self.step(ActorEvent::ImageAdvanced(image), env);
+        self.feed_watchers(env);
     }
 
     /// Does what `Quorum::watch_store` does in the product: a controller whose store does not
     /// answer steps aside.
-    fn watch_store(&mut self, fabric: &mut Fabric) {
+    fn watch_store(&mut self, env: &mut Environment) {
         let now = self.now();
         let steps_aside = self.syncing_since.is_some_and(|since| now.since(since) > STORE_SILENCE);
         if std::mem::replace(&mut self.steps_aside, steps_aside) == steps_aside {
             return;
         }
         let node = self.setup.node;
-        fabric.trace.say(fabric.now(), || format!("controller {node} steps aside for its store: {steps_aside}"));
-        self.lead(fabric);
+        env.trace.say(env.now(), || format!("controller {node} steps aside for its store: {steps_aside}"));
+        self.lead(env);
         if steps_aside {
             let me = self.me();
-            std::mem::take(&mut self.watchers).into_keys().for_each(|watcher| fabric.close(watcher, me));
+            std::mem::take(&mut self.watchers).into_keys().for_each(|watcher| env.close(watcher, me));
         }
     }
 
     /// Tells the actor whether it leads, if that has changed.
-    fn lead(&mut self, fabric: &mut Fabric) {
+    fn lead(&mut self, env: &mut Environment) {
         let term = self.raft_leads.filter(|_| !self.steps_aside);
         if term == self.leads {
             return;
         }
         if self.leads.is_some() {
-            self.step(ActorEvent::LeadershipLost, fabric);
+            self.step(ActorEvent::LeadershipLost, env);
         }
         self.leads = term;
         if term.is_some() {
-            self.step(ActorEvent::LeadershipGained, fabric);
+            self.step(ActorEvent::LeadershipGained, env);
         }
     }
 
-    fn feed_watchers(&mut self, fabric: &mut Fabric) {
+    fn feed_watchers(&mut self, env: &mut Environment) {
         let watchers: Vec<ConnectionId> = self.watchers.keys().copied().collect();
         for watcher in watchers {
-            self.feed_watcher(watcher, fabric);
+            self.feed_watcher(watcher, env);
         }
     }
 
-    fn feed_watcher(&mut self, watcher: ConnectionId, fabric: &mut Fabric) {
+    fn feed_watcher(&mut self, watcher: ConnectionId, env: &mut Environment) {
         let me = self.me();
         if self.steps_aside {
             // Other controllers may have newer metadata. The broker will look for one of them.
             self.watchers.remove(&watcher);
-            return fabric.close(watcher, me);
+            return env.close(watcher, me);
         }
         let Some(version) = self.watchers.get_mut(&watcher) else { return };
         let newest = self.feed.image.version;
@@ -391,15 +391,15 @@ impl ControllerProcess {
         match self.feed.tail.len().checked_sub(behind) {
             Some(skip) => {
                 for (_, entry) in self.feed.tail.iter().skip(skip) {
-                    fabric.send(watcher, me, Frame::Entry(Arc::clone(entry)));
+                    env.send(watcher, me, Frame::Entry(Arc::clone(entry)));
                 }
             }
-            None => fabric.send(watcher, me, Frame::Snapshot(Box::new(self.feed.image.clone()))),
+            None => env.send(watcher, me, Frame::Snapshot(Box::new(self.feed.image.clone()))),
         }
         *version = newest;
     }
 
-    fn set_timer(&self, fabric: &mut Fabric, wait: Duration, what: Timer) {
-        fabric.after(wait, Event::Timer { node: self.setup.node, life: self.setup.life, what });
+    fn set_timer(&self, env: &mut Environment, wait: Duration, what: NodeTimer) {
+        env.after(wait, Event::Timer { node: self.setup.node, life: self.setup.life, what });
     }
 }

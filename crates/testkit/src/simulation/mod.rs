@@ -23,6 +23,6 @@ mod shrink;
 mod world;
 
 pub use invariants::Violation;
-pub use run::{Report, run};
+pub use run::{RunReport, run};
 pub use scenario::{Fault, Scenario};
 pub use shrink::shrink;

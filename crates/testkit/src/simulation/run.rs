@@ -3,7 +3,7 @@ use super::scenario::Scenario;
 use super::world::World;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Report {
+pub struct RunReport {
     /// A hash of all events and of the final state.
     pub trace_hash: u64,
     pub events: u64,
@@ -17,7 +17,7 @@ pub struct Report {
 }
 
 /// Runs a scenario to its end, or to the first broken rule. Prints the trace if `shows`.
-pub fn run(scenario: &Scenario, shows: bool) -> Report {
+pub fn run(scenario: &Scenario, shows: bool) -> RunReport {
     let mut world = World::new(scenario.clone(), shows);
     // The product's assertions count as rules, too.
     let ended = std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| world.run()));
@@ -29,9 +29,9 @@ pub fn run(scenario: &Scenario, shows: bool) -> Report {
         world.seal();
     }
     let (acked, read) = world.history.counts();
-    Report {
-        trace_hash: world.fabric.trace.hash(),
-        events: world.fabric.trace.events(),
+    RunReport {
+        trace_hash: world.env.trace.hash(),
+        events: world.env.trace.events(),
         faults: world.faults_struck,
         acked,
         read,

@@ -12,8 +12,8 @@ use raftsman_protocol::messages::offset_fetch::{
 };
 use raftsman_types::{ErrorCode, TopicPartition};
 
-use super::Group;
-use super::place::{Kind, Place, check, exchange, is_lost};
+use super::GroupContext;
+use super::membership::{MemberKind, Membership, check, exchange, is_lost};
 use crate::chaos::workload::hazards::Pause;
 use crate::chaos::workload::{GROUP, TOPIC, impatient, is_worth_a_try};
 
@@ -24,42 +24,42 @@ const POLL: Duration = Duration::from_millis(100);
 const OFFSETS_VERSION: i16 = 9;
 
 /// A member of a group, with the state that its process would lose in a crash.
-pub struct Member {
-    group: Group,
-    kind: Kind,
+pub struct GroupMember {
+    group: GroupContext,
+    kind: MemberKind,
     pause: Pause,
     client: Client,
     coordinator: Option<i32>,
-    place: Place,
+    membership: Membership,
     consumer: Option<Consumer>,
-    readings: BTreeMap<i32, Reading>,
+    readings: BTreeMap<i32, PartitionRead>,
     renew_at: Instant,
     commit_at: Instant,
 }
 
 /// A member's position in a partition.
-struct Reading {
+struct PartitionRead {
     /// Its number in the history.
     number: usize,
     next: i64,
     committed: i64,
 }
 
-impl Member {
+impl GroupMember {
     /// Runs a member until the group stops. After an error that would end a real program, it starts
     /// again as a new one.
-    pub async fn run(group: Group, pause: Pause) -> Result<(), String> {
+    pub async fn run(group: GroupContext, pause: Pause) -> Result<(), String> {
         let kind = group.next_kind();
         while !group.is_stopped() {
             let client = Client::unconnected(&group.bootstrap, impatient()).map_err(|error| error.to_string())?;
             let now = Instant::now();
-            let mut member = Member {
+            let mut member = GroupMember {
                 group: group.clone(),
                 kind,
                 pause: pause.clone(),
                 client,
                 coordinator: None,
-                place: Place::outside(kind),
+                membership: Membership::outside(kind),
                 consumer: None,
                 readings: BTreeMap::new(),
                 renew_at: now,
@@ -76,9 +76,9 @@ impl Member {
     async fn take_part(&mut self) -> Result<(), ClientError> {
         while !self.group.is_stopped() {
             let Err(error) = self.turn().await else { continue };
-            self.group.note(&self.place, &error);
+            self.group.note(&self.membership, &error);
             if is_lost(&error) {
-                self.place.lose(self.kind, &error);
+                self.membership.lose(self.kind, &error);
                 self.readings.clear();
                 self.consumer = None;
             } else if error.is_retriable() {
@@ -123,14 +123,14 @@ impl Member {
     async fn renew(&mut self) -> Result<(), ClientError> {
         let coordinator = self.coordinator().await?;
         let asked = self.group.now();
-        let next = self.place.renew(self.kind, &coordinator).await?;
-        self.group.ownership().renewed(&self.place, &next, asked, self.group.now());
+        let next = self.membership.renew(self.kind, &coordinator).await?;
+        self.group.ownership().renewed(&self.membership, &next, asked, self.group.now());
         // The coordinator waits to hear that the member has given up partitions.
-        let has_changed = next.partitions != self.place.partitions;
+        let has_changed = next.partitions != self.membership.partitions;
         self.renew_at = Instant::now() + if has_changed { Duration::ZERO } else { HEARTBEAT };
-        self.place = next;
-        if self.readings.keys().any(|partition| !self.place.partitions.contains(partition)) {
-            self.readings.retain(|partition, _| self.place.partitions.contains(partition));
+        self.membership = next;
+        if self.readings.keys().any(|partition| !self.membership.partitions.contains(partition)) {
+            self.readings.retain(|partition, _| self.membership.partitions.contains(partition));
             self.consumer = None;
         }
         Ok(())
@@ -139,7 +139,7 @@ impl Member {
     /// Starts reading newly assigned partitions from their committed offsets.
     async fn start_reading(&mut self) -> Result<(), ClientError> {
         let is_new = |partition: &i32| !self.readings.contains_key(partition);
-        let new: Vec<i32> = self.place.partitions.iter().copied().filter(is_new).collect();
+        let new: Vec<i32> = self.membership.partitions.iter().copied().filter(is_new).collect();
         if !new.is_empty() {
             let floor = self.group.written.history().reads().floor();
             let asked = self.group.now();
@@ -149,14 +149,14 @@ impl Member {
             for partition in new {
                 let next = committed.get(&partition).copied().unwrap_or(0);
                 self.group.ownership().found(partition, next, asked, answered);
-                self.readings.insert(partition, Reading { number, next, committed: next });
+                self.readings.insert(partition, PartitionRead { number, next, committed: next });
             }
             self.consumer = None;
         }
         if self.consumer.is_none() && !self.readings.is_empty() {
             let options = ConsumerOptions { offset_reset: OffsetReset::Earliest, ..ConsumerOptions::default() };
             let consumer = Consumer::new(self.client.clone(), options);
-            let start = |(partition, reading): (&i32, &Reading)| {
+            let start = |(partition, reading): (&i32, &PartitionRead)| {
                 (TopicPartition { topic: TOPIC.into(), partition: *partition }, StartAt::Offset(reading.next))
             };
             consumer.assign(self.readings.iter().map(start).collect()).await?;
@@ -184,7 +184,7 @@ impl Member {
     }
 
     async fn committed_offsets(&mut self, partitions: &[i32]) -> Result<BTreeMap<i32, i64>, ClientError> {
-        let has_epochs = self.kind != Kind::Classic;
+        let has_epochs = self.kind != MemberKind::Classic;
         let topic = OffsetFetchRequestTopics {
             name: TOPIC.into(),
             partition_indexes: partitions.to_vec(),
@@ -192,8 +192,8 @@ impl Member {
         };
         let group = OffsetFetchRequestGroup {
             group_id: GROUP.into(),
-            member_id: has_epochs.then(|| Str::copy_from(&self.place.member_id)),
-            member_epoch: if has_epochs { self.place.epoch } else { -1 },
+            member_id: has_epochs.then(|| Str::copy_from(&self.membership.member_id)),
+            member_epoch: if has_epochs { self.membership.epoch } else { -1 },
             topics: Some(vec![topic]),
         };
         let request = OffsetFetchRequest { groups: vec![group], require_stable: true, ..Default::default() };
@@ -225,8 +225,8 @@ impl Member {
         let offsets: BTreeMap<i32, i64> = partitions.iter().map(|p| (p.partition_index, p.committed_offset)).collect();
         let request = OffsetCommitRequest {
             group_id: GROUP.into(),
-            generation_id_or_member_epoch: self.place.epoch,
-            member_id: Str::copy_from(&self.place.member_id),
+            generation_id_or_member_epoch: self.membership.epoch,
+            member_id: Str::copy_from(&self.membership.member_id),
             topics: vec![OffsetCommitRequestTopic { name: TOPIC.into(), partitions, ..Default::default() }],
             ..OffsetCommitRequest::default()
         };

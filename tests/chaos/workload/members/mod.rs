@@ -2,12 +2,12 @@
 //! paused for longer than their session, and new ones come. No partition may have two owners,
 //! committed offsets must not go back, and every record must be read.
 //!
-//! Reading order: [`place`] (how members get partitions), [`member`], [`ownership`] (what must
+//! Reading order: [`membership`] (how members get partitions), [`member`], [`ownership`] (what must
 //! hold).
 
 mod member;
+mod membership;
 mod ownership;
-mod place;
 
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -19,12 +19,12 @@ use tokio::runtime::Handle;
 use raftsman_testkit::try_wait_until;
 
 use super::hazards::{MEMBERS, RunningMembers, sessions_of};
-use super::produce::{Writers, Written};
-use super::{Coordinated, GROUP, Judgement, Waits, Workload, ended, impatient, judge, read_back};
-use member::Member;
+use super::produce::{SentRecords, Writers};
+use super::{Coordinated, GROUP, Waits, Workload, WorkloadResult, ended, impatient, judge, read_back};
+use member::GroupMember;
+use membership::Membership;
+pub use membership::{MemberKind, PARTITIONS};
 use ownership::Ownership;
-use place::Place;
-pub use place::{Kind, PARTITIONS};
 
 /// The time between two records of a partition.
 const PACE: Duration = Duration::from_millis(100);
@@ -32,12 +32,12 @@ const PATIENCE: Duration = Duration::from_secs(90);
 
 /// What the members of a group share.
 #[derive(Clone)]
-struct Group {
-    kinds: &'static [Kind],
+struct GroupContext {
+    kinds: &'static [MemberKind],
     /// How many members were started.
     members: Arc<AtomicUsize>,
     bootstrap: String,
-    written: Written,
+    written: SentRecords,
     ownership: Arc<Mutex<Ownership>>,
     waits: Waits,
     stop: Arc<AtomicBool>,
@@ -46,13 +46,13 @@ struct Group {
     errors: Arc<Mutex<Vec<String>>>,
 }
 
-impl Group {
+impl GroupContext {
     fn now(&self) -> Duration {
         self.started.elapsed()
     }
 
     /// The kind of the next member. They take turns.
-    fn next_kind(&self) -> Kind {
+    fn next_kind(&self) -> MemberKind {
         self.kinds[self.members.fetch_add(1, Ordering::Relaxed) % self.kinds.len()]
     }
 
@@ -60,8 +60,8 @@ impl Group {
         self.stop.load(Ordering::Relaxed)
     }
 
-    fn note(&self, place: &Place, error: &ClientError) {
-        let Place { member_id, epoch, .. } = place;
+    fn note(&self, membership: &Membership, error: &ClientError) {
+        let Membership { member_id, epoch, .. } = membership;
         let line = format!("{:.3?}: member {member_id} in epoch {epoch}: {error}", self.now());
         self.errors.lock().unwrap_or_else(PoisonError::into_inner).push(line);
     }
@@ -86,31 +86,31 @@ impl Group {
     }
 }
 
-pub struct Members {
+pub struct MembersWorkload {
     runtime: Handle,
     writers: Writers,
-    group: Group,
+    group: GroupContext,
     members: RunningMembers,
 }
 
 /// Settings that the nodes need for groups with members of these kinds.
-pub fn settings(kinds: &[Kind]) -> Vec<(String, String)> {
-    let of_kind = |kind: &Kind| match kind {
+pub fn settings(kinds: &[MemberKind]) -> Vec<(String, String)> {
+    let of_kind = |kind: &MemberKind| match kind {
         // The members choose the timeout.
-        Kind::Classic => Vec::new(),
-        Kind::Consumer => sessions_of("consumer"),
-        Kind::Streams => sessions_of("streams"),
+        MemberKind::Classic => Vec::new(),
+        MemberKind::Consumer => sessions_of("consumer"),
+        MemberKind::Streams => sessions_of("streams"),
     };
     kinds.iter().flat_map(of_kind).collect()
 }
 
-impl Members {
+impl MembersWorkload {
     /// Starts producers, and a group with members of these kinds.
-    pub fn start(kinds: &'static [Kind], bootstrap: &str, runtime: &Handle, seed: u64) -> Members {
+    pub fn start(kinds: &'static [MemberKind], bootstrap: &str, runtime: &Handle, seed: u64) -> MembersWorkload {
         // The time from sending a record until the group first reads it.
         let waits = Waits::of(PARTITIONS as usize);
         let writers = Writers::start(bootstrap, runtime, PARTITIONS, PACE, None);
-        let group = Group {
+        let group = GroupContext {
             kinds,
             members: Arc::default(),
             bootstrap: bootstrap.to_owned(),
@@ -122,13 +122,13 @@ impl Members {
             errors: Arc::default(),
         };
         let (members, spawner) = (group.clone(), runtime.clone());
-        let start = move |pause| spawner.spawn(Member::run(members.clone(), pause));
+        let start = move |pause| spawner.spawn(GroupMember::run(members.clone(), pause));
         let members = RunningMembers::start(runtime, MEMBERS, seed, start);
-        Members { runtime: runtime.clone(), writers, group, members }
+        MembersWorkload { runtime: runtime.clone(), writers, group, members }
     }
 }
 
-impl Workload for Members {
+impl Workload for MembersWorkload {
     fn waits(&self) -> &Waits {
         &self.group.waits
     }
@@ -137,12 +137,12 @@ impl Workload for Members {
         &[Coordinated::Group(GROUP)]
     }
 
-    fn endanger(&self) {
-        self.members.endanger();
+    fn start_hazards(&self) {
+        self.members.start_hazards();
     }
 
-    fn finish(self: Box<Self>) -> Result<Judgement, String> {
-        let Members { runtime, writers, group, members } = *self;
+    fn finish(self: Box<Self>) -> Result<WorkloadResult, String> {
+        let MembersWorkload { runtime, writers, group, members } = *self;
         let written = writers.finish(&runtime)?;
         let members = members.finish()?;
         let log = read_back(&runtime, &group.bootstrap, PARTITIONS)?;
@@ -159,6 +159,6 @@ impl Workload for Members {
             true => judged.evidence,
             false => format!("{errors:#?}\n{ownership:#?}\n{}", judged.evidence),
         };
-        Ok(Judgement { faults, evidence, ..judged })
+        Ok(WorkloadResult { faults, evidence, ..judged })
     }
 }

@@ -4,11 +4,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use super::place::Place;
+use super::membership::Membership;
 
 /// A period in which a member owned a partition.
 #[derive(Debug, Clone)]
-struct Hold {
+struct OwnedPeriod {
     member: String,
     partition: i32,
     /// The group's generation or the member's epoch.
@@ -22,7 +22,7 @@ struct Hold {
 
 /// A committed offset, as a member stored it or found it.
 #[derive(Debug, Clone, Copy)]
-struct Committed {
+struct SeenCommit {
     partition: i32,
     offset: i64,
     asked: Duration,
@@ -32,16 +32,16 @@ struct Committed {
 /// The history of a group.
 #[derive(Debug, Default)]
 pub struct Ownership {
-    holds: Vec<Hold>,
-    stored: Vec<Committed>,
-    found: Vec<Committed>,
+    holds: Vec<OwnedPeriod>,
+    stored: Vec<SeenCommit>,
+    found: Vec<SeenCommit>,
 }
 
 impl Ownership {
     /// Records the answer to a member's join or heartbeat.
-    pub fn renewed(&mut self, before: &Place, after: &Place, asked: Duration, answered: Duration) {
+    pub fn renewed(&mut self, before: &Membership, after: &Membership, asked: Duration, answered: Duration) {
         for partition in &before.partitions {
-            let is_its = |hold: &&mut Hold| hold.member == before.member_id && hold.partition == *partition;
+            let is_its = |hold: &&mut OwnedPeriod| hold.member == before.member_id && hold.partition == *partition;
             if let Some(hold) = self.holds.iter_mut().rev().find(is_its) {
                 hold.until = asked;
             }
@@ -53,18 +53,18 @@ impl Ownership {
             }
             let from = if had_it { asked } else { answered };
             let (member, partition) = (after.member_id.clone(), *partition);
-            self.holds.push(Hold { member, partition, epoch: after.epoch, from, until: from });
+            self.holds.push(OwnedPeriod { member, partition, epoch: after.epoch, from, until: from });
         }
     }
 
     /// An offset was committed.
     pub fn stored(&mut self, partition: i32, offset: i64, asked: Duration, answered: Duration) {
-        self.stored.push(Committed { partition, offset, asked, answered });
+        self.stored.push(SeenCommit { partition, offset, asked, answered });
     }
 
     /// A committed offset was read back; 0 if there was none.
     pub fn found(&mut self, partition: i32, offset: i64, asked: Duration, answered: Duration) {
-        self.found.push(Committed { partition, offset, asked, answered });
+        self.found.push(SeenCommit { partition, offset, asked, answered });
     }
 
     /// The members that had partitions.
@@ -92,8 +92,8 @@ impl Ownership {
 
     fn owned_twice_at_a_time(&self) -> Vec<String> {
         let mut faults = Vec::new();
-        for (place, one) in self.holds.iter().enumerate() {
-            let others = self.holds[place + 1..].iter().filter(|other| {
+        for (membership, one) in self.holds.iter().enumerate() {
+            let others = self.holds[membership + 1..].iter().filter(|other| {
                 other.partition == one.partition
                     && other.member != one.member
                     && other.from.max(one.from) < other.until.min(one.until)
@@ -128,12 +128,12 @@ mod tests {
         Duration::from_secs(seconds)
     }
 
-    fn place(member: &str, epoch: i32, partitions: &[i32]) -> Place {
-        Place {
+    fn membership(member: &str, epoch: i32, partitions: &[i32]) -> Membership {
+        Membership {
             member_id: member.to_owned(),
             epoch,
             partitions: partitions.iter().copied().collect(),
-            ..Place::default()
+            ..Membership::default()
         }
     }
 
@@ -142,7 +142,7 @@ mod tests {
     /// or says that it was removed.
     fn history(lines: &[&str]) -> Ownership {
         let mut history = Ownership::default();
-        let mut places: BTreeMap<&str, Place> = BTreeMap::new();
+        let mut places: BTreeMap<&str, Membership> = BTreeMap::new();
         for (line, second) in lines.iter().zip(1..) {
             let words: Vec<&str> = line.split(' ').collect();
             if words[1] == "lost" {
@@ -150,7 +150,7 @@ mod tests {
                 continue;
             }
             let partitions: Vec<i32> = words[2].split(',').filter_map(|partition| partition.parse().ok()).collect();
-            let after = place(words[0], words[1].parse().unwrap(), &partitions);
+            let after = membership(words[0], words[1].parse().unwrap(), &partitions);
             let before = places.insert(words[0], after.clone()).unwrap_or_default();
             history.renewed(&before, &after, at(second), at(second) + Duration::from_millis(500));
         }
@@ -178,7 +178,7 @@ mod tests {
     fn an_answer_that_was_read_late_proves_nothing() {
         let mut history = history(&["b 2 0", "b 2 0", "b 2 0"]);
         // Read by a member that had been removed before `b` got the partition.
-        history.renewed(&Place::default(), &place("a", 1, &[0]), at(0), at(2));
+        history.renewed(&Membership::default(), &membership("a", 1, &[0]), at(0), at(2));
         assert_eq!(history.faults(), Vec::<String>::new());
     }
 

@@ -6,12 +6,12 @@ use std::time::Duration;
 use raftsman_client::Acknowledgement;
 
 /// A record's partition and offset.
-pub type Place = (i32, i64);
+pub type RecordId = (i32, i64);
 
 /// A period in which a member held a record. It is certain, because the member's acknowledgement
 /// was stored.
 #[derive(Debug, Clone, Copy)]
-pub struct Hold {
+pub struct HeldPeriod {
     /// The number of the member.
     pub member: usize,
     /// When it got the record.
@@ -25,9 +25,9 @@ pub struct Hold {
 #[derive(Debug, Default)]
 pub struct Ledger {
     members: usize,
-    holds: BTreeMap<Place, Vec<Hold>>,
+    holds: BTreeMap<RecordId, Vec<HeldPeriod>>,
     /// Accepted records, each with its member, whose acknowledgements have an unknown outcome.
-    doubtful: BTreeSet<(Place, usize)>,
+    doubtful: BTreeSet<(RecordId, usize)>,
 }
 
 impl Ledger {
@@ -39,44 +39,44 @@ impl Ledger {
 
     /// Records an acknowledgement before it is sent, because the member may die before it learns
     /// the outcome.
-    pub fn said(&mut self, place: Place, hold: &Hold) {
+    pub fn said(&mut self, record_id: RecordId, hold: &HeldPeriod) {
         if hold.said == Acknowledgement::Accept {
-            self.doubtful.insert((place, hold.member));
+            self.doubtful.insert((record_id, hold.member));
         }
     }
 
     /// Records that an acknowledgement was stored.
-    pub fn stored(&mut self, place: Place, hold: Hold) {
-        self.doubtful.remove(&(place, hold.member));
-        self.holds.entry(place).or_default().push(hold);
+    pub fn stored(&mut self, record_id: RecordId, hold: HeldPeriod) {
+        self.doubtful.remove(&(record_id, hold.member));
+        self.holds.entry(record_id).or_default().push(hold);
     }
 
     /// Records that an acknowledgement was refused.
-    pub fn refused(&mut self, place: Place, hold: &Hold) {
-        self.doubtful.remove(&(place, hold.member));
+    pub fn refused(&mut self, record_id: RecordId, hold: &HeldPeriod) {
+        self.doubtful.remove(&(record_id, hold.member));
     }
 
     /// Whether the group may have processed a record.
-    pub fn has(&self, place: Place) -> bool {
-        let accepted = |hold: &Hold| hold.said == Acknowledgement::Accept;
-        self.doubtful.range((place, 0)..=(place, usize::MAX)).next().is_some()
-            || self.holds.get(&place).is_some_and(|holds| holds.iter().any(accepted))
+    pub fn has(&self, record_id: RecordId) -> bool {
+        let accepted = |hold: &HeldPeriod| hold.said == Acknowledgement::Accept;
+        self.doubtful.range((record_id, 0)..=(record_id, usize::MAX)).next().is_some()
+            || self.holds.get(&record_id).is_some_and(|holds| holds.iter().any(accepted))
     }
 
     /// Records that two members had at the same time, or that were accepted twice, one line each.
     pub fn faults(&self) -> Vec<String> {
         let mut faults = Vec::new();
-        for (place, holds) in &self.holds {
+        for (record_id, holds) in &self.holds {
             let accepted = holds.iter().filter(|hold| hold.said == Acknowledgement::Accept).count();
             if accepted > 1 {
-                faults.push(format!("{place:?} was accepted {accepted} times: {holds:?}"));
+                faults.push(format!("{record_id:?} was accepted {accepted} times: {holds:?}"));
             }
             for (index, one) in holds.iter().enumerate() {
                 let other = holds[index + 1..]
                     .iter()
                     .find(|other| other.member != one.member && other.from.max(one.from) < other.until.min(one.until));
                 faults.extend(
-                    other.map(|other| format!("two members had {place:?} at the same time: {one:?}, {other:?}")),
+                    other.map(|other| format!("two members had {record_id:?} at the same time: {one:?}, {other:?}")),
                 );
             }
         }
@@ -92,7 +92,7 @@ mod tests {
         let mut ledger = Ledger::default();
         for (member, from, until, said) in holds {
             let (from, until) = (Duration::from_secs(*from), Duration::from_secs(*until));
-            ledger.stored((0, 7), Hold { member: *member, from, until, said: *said });
+            ledger.stored((0, 7), HeldPeriod { member: *member, from, until, said: *said });
         }
         ledger
     }
@@ -110,7 +110,7 @@ mod tests {
         let mut ledger = ledger(&[(1, 0, 2, Acknowledgement::Release)]);
         assert!(!ledger.has((0, 7)));
         let (from, until) = (Duration::from_secs(3), Duration::from_secs(4));
-        let hold = Hold { member: 2, from, until, said: Acknowledgement::Accept };
+        let hold = HeldPeriod { member: 2, from, until, said: Acknowledgement::Accept };
         ledger.said((0, 7), &hold);
         assert!(ledger.has((0, 7)), "the member may have died");
         ledger.refused((0, 7), &hold);

@@ -18,11 +18,11 @@ use tokio::runtime::Handle;
 use raftsman_testkit::try_wait_until;
 
 use super::hazards::{self, Pause, RunningMembers, sessions_of};
-use super::produce::{PACE, Writers, Written};
+use super::produce::{PACE, SentRecords, Writers};
 use super::{
-    Coordinated, Judgement, PARTITIONS, TOPIC, Waits, Workload, ended, impatient, judge, read_back, until_stopped,
+    Coordinated, PARTITIONS, TOPIC, Waits, Workload, WorkloadResult, ended, impatient, judge, read_back, until_stopped,
 };
-use ledger::{Hold, Ledger, Place};
+use ledger::{HeldPeriod, Ledger, RecordId};
 
 const GROUP: &str = "workers";
 /// How many members there are without hazards.
@@ -41,7 +41,7 @@ pub fn settings() -> Vec<(String, String)> {
     sessions_of("share").into_iter().chain(locks).collect()
 }
 
-pub struct Queue {
+pub struct QueueWorkload {
     bootstrap: String,
     runtime: Handle,
     writers: Writers,
@@ -52,20 +52,20 @@ pub struct Queue {
     waits: Waits,
 }
 
-impl Queue {
+impl QueueWorkload {
     /// Starts writers and members. With `hazards`, the seed of their choices, members are killed,
     /// paused and added.
     ///
     /// # Errors
     /// The group cannot be told to begin with the first record.
-    pub fn start(bootstrap: &str, runtime: &Handle, hazards: Option<u64>) -> Result<Queue, String> {
+    pub fn start(bootstrap: &str, runtime: &Handle, hazards: Option<u64>) -> Result<QueueWorkload, String> {
         runtime.block_on(configure(bootstrap)).map_err(|error| error.to_string())?;
         // The time from sending a record until a member gets it.
         let waits = Waits::of(PARTITIONS as usize);
         // Each acknowledgement is stored by three brokers, too.
         let writers = Writers::start(bootstrap, runtime, PARTITIONS, PACE * 3, None);
         let (stop, ledger) = (Arc::new(AtomicBool::new(false)), Arc::<Mutex<Ledger>>::default());
-        let member = Member {
+        let member = QueueWorker {
             bootstrap: bootstrap.to_owned(),
             written: writers.written.clone(),
             ledger: Arc::clone(&ledger),
@@ -75,11 +75,11 @@ impl Queue {
             started: Instant::now(),
         };
         let spawner = runtime.clone();
-        let start = move |pause| spawner.spawn(Member { pause, ..member.clone() }.run());
+        let start = move |pause| spawner.spawn(QueueWorker { pause, ..member.clone() }.run());
         let count = if hazards.is_some() { hazards::MEMBERS } else { MEMBERS };
         let members = RunningMembers::start(runtime, count, hazards.unwrap_or_default(), start);
         let (bootstrap, runtime, has_hazards) = (bootstrap.to_owned(), runtime.clone(), hazards.is_some());
-        Ok(Queue { bootstrap, runtime, writers, members, has_hazards, ledger, stop, waits })
+        Ok(QueueWorkload { bootstrap, runtime, writers, members, has_hazards, ledger, stop, waits })
     }
 }
 
@@ -105,7 +105,7 @@ async fn configure(bootstrap: &str) -> Result<(), ClientError> {
     client.alter_configs(&group, &changes).await
 }
 
-impl Workload for Queue {
+impl Workload for QueueWorkload {
     fn waits(&self) -> &Waits {
         &self.waits
     }
@@ -114,13 +114,13 @@ impl Workload for Queue {
         &[Coordinated::Group(GROUP)]
     }
 
-    fn endanger(&self) {
+    fn start_hazards(&self) {
         if self.has_hazards {
-            self.members.endanger();
+            self.members.start_hazards();
         }
     }
 
-    fn finish(self: Box<Self>) -> Result<Judgement, String> {
+    fn finish(self: Box<Self>) -> Result<WorkloadResult, String> {
         let written = self.writers.finish(&self.runtime)?;
         let members = self.members.finish()?;
         let log = read_back(&self.runtime, &self.bootstrap, PARTITIONS)?;
@@ -139,7 +139,7 @@ impl Workload for Queue {
         faults.extend(ledger.faults().into_iter().take(5));
         let judged = judge(&self.runtime, &self.bootstrap, PARTITIONS, &written.history())?;
         let evidence = if faults.is_empty() { judged.evidence } else { format!("{ledger:#?}\n{}", judged.evidence) };
-        Ok(Judgement { faults, evidence, ..judged })
+        Ok(WorkloadResult { faults, evidence, ..judged })
     }
 }
 
@@ -148,9 +148,9 @@ fn lock(ledger: &Mutex<Ledger>) -> MutexGuard<'_, Ledger> {
 }
 
 #[derive(Clone)]
-struct Member {
+struct QueueWorker {
     bootstrap: String,
-    written: Written,
+    written: SentRecords,
     ledger: Arc<Mutex<Ledger>>,
     stop: Arc<AtomicBool>,
     waits: Waits,
@@ -159,7 +159,7 @@ struct Member {
     started: Instant,
 }
 
-impl Member {
+impl QueueWorker {
     /// Joins again and again until it is stopped.
     async fn run(self) -> Result<(), String> {
         until_stopped(&self.stop, || self.process()).await
@@ -185,10 +185,10 @@ impl Member {
             let from = self.started.elapsed();
             for record in &records {
                 let Some(said) = self.process_one(record) else { continue };
-                let place = (record.record.partition, record.record.offset);
-                let hold = Hold { member: number, from, until: self.started.elapsed(), said };
-                lock(&self.ledger).said(place, &hold);
-                held.insert(place, hold);
+                let record_id = (record.record.partition, record.record.offset);
+                let hold = HeldPeriod { member: number, from, until: self.started.elapsed(), said };
+                lock(&self.ledger).said(record_id, &hold);
+                held.insert(record_id, hold);
                 consumer.acknowledge(record, said);
             }
             if self.stop.load(Ordering::Relaxed) {
@@ -202,15 +202,15 @@ impl Member {
     }
 
     /// Enters the outcomes of acknowledgements in the ledger.
-    fn settle(&self, held: &mut BTreeMap<Place, Hold>, settled: Vec<Settled>) {
+    fn settle(&self, held: &mut BTreeMap<RecordId, HeldPeriod>, settled: Vec<Settled>) {
         let mut ledger = lock(&self.ledger);
         for settled in settled {
-            let place = (settled.partition.partition, settled.offset);
-            let Some(hold) = held.remove(&place) else { continue };
+            let record_id = (settled.partition.partition, settled.offset);
+            let Some(hold) = held.remove(&record_id) else { continue };
             match settled.error {
-                None => ledger.stored(place, hold),
+                None => ledger.stored(record_id, hold),
                 // Others have the record.
-                Some(error) if error.code() == Some(ErrorCode::InvalidRecordState) => ledger.refused(place, &hold),
+                Some(error) if error.code() == Some(ErrorCode::InvalidRecordState) => ledger.refused(record_id, &hold),
                 Some(_) => {}
             }
         }

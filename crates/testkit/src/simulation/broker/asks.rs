@@ -6,14 +6,14 @@ use raftsman_controller::decide::{Reply, Request};
 use raftsman_types::BrokerId;
 
 use super::BrokerProcess;
-use crate::simulation::environment::Fabric;
-use crate::simulation::environment::event::{ConnectionId, EndEvent, Endpoint, Frame, Timer};
+use crate::simulation::environment::Environment;
+use crate::simulation::environment::event::{ConnectionId, EndEvent, Endpoint, Frame, NodeTimer};
 
 /// The pause between two attempts to find the active controller.
 const REDIAL: Duration = Duration::from_millis(30);
 
 #[derive(Debug, Clone)]
-pub(super) enum Purpose {
+pub(super) enum AskPurpose {
     Register,
     AlterPartition,
     Places,
@@ -36,9 +36,9 @@ pub(super) enum AskFailure {
 }
 
 #[derive(Debug)]
-struct Ask {
+struct ControllerAsk {
     request: Request,
-    purpose: Purpose,
+    purpose: AskPurpose,
     /// Whether it may be sent again after its outcome became unknown.
     repeats: bool,
     connection: Option<ConnectionId>,
@@ -52,7 +52,7 @@ pub(super) struct Asks {
     controllers: Vec<i32>,
     next: usize,
     active: Option<i32>,
-    open: BTreeMap<u64, Ask>,
+    open: BTreeMap<u64, ControllerAsk>,
     connections: BTreeMap<ConnectionId, u64>,
     /// Connections that carry one report and close.
     reports: BTreeMap<ConnectionId, BrokerId>,
@@ -96,29 +96,29 @@ impl BrokerProcess {
     pub(super) fn ask(
         &mut self,
         request: Request,
-        purpose: Purpose,
+        purpose: AskPurpose,
         (timeout, repeats): (Duration, bool),
-        fabric: &mut Fabric,
+        env: &mut Environment,
     ) {
-        let id = fabric.next_number();
-        self.asks.open.insert(id, Ask { request, purpose, repeats, connection: None, sent: false });
-        self.set_timer(fabric, timeout, Timer::AskGivenUp(id));
-        self.attempt(id, fabric);
+        let id = env.next_number();
+        self.asks.open.insert(id, ControllerAsk { request, purpose, repeats, connection: None, sent: false });
+        self.set_timer(env, timeout, NodeTimer::AskGivenUp(id));
+        self.attempt(id, env);
     }
 
-    pub(super) fn attempt(&mut self, id: u64, fabric: &mut Fabric) {
+    pub(super) fn attempt(&mut self, id: u64, env: &mut Environment) {
         let target = self.asks.target();
         let Some(ask) = self.asks.open.get_mut(&id).filter(|ask| ask.connection.is_none()) else { return };
-        let connection = fabric.dial(Endpoint::Broker(self.setup.node), self.setup.life, Endpoint::Controller(target));
+        let connection = env.dial(Endpoint::Broker(self.setup.node), self.setup.life, Endpoint::Controller(target));
         ask.connection = Some(connection);
         self.asks.connections.insert(connection, id);
     }
 
-    pub(super) fn ask_event(&mut self, connection: ConnectionId, what: EndEvent, fabric: &mut Fabric) {
+    pub(super) fn ask_event(&mut self, connection: ConnectionId, what: EndEvent, env: &mut Environment) {
         if let Some(unreachable) = self.asks.reports.remove(&connection) {
             if matches!(what, EndEvent::Connected) {
-                fabric.send(connection, self.me(), Frame::PeerReport { unreachable });
-                fabric.close(connection, self.me());
+                env.send(connection, self.me(), Frame::PeerReport { unreachable });
+                env.close(connection, self.me());
             }
             return;
         }
@@ -132,13 +132,13 @@ impl BrokerProcess {
             EndEvent::Connected => {
                 ask.sent = true;
                 let request = ask.request.clone();
-                fabric.send(connection, me, Frame::Ask(Box::new(request)));
+                env.send(connection, me, Frame::Ask(Box::new(request)));
             }
-            EndEvent::NotConnected { .. } => self.again(id, connection, fabric),
-            EndEvent::Closed => self.no_answer(id, connection, fabric),
+            EndEvent::NotConnected { .. } => self.again(id, connection, env),
+            EndEvent::Closed => self.no_answer(id, connection, env),
             EndEvent::Frame(Frame::Answer(answer)) => {
-                let peer = fabric.peer(connection, me);
-                fabric.close(connection, me);
+                let peer = env.peer(connection, me);
+                env.close(connection, me);
                 self.asks.connections.remove(&connection);
                 match answer {
                     Ok(reply) => {
@@ -146,15 +146,15 @@ impl BrokerProcess {
                             self.asks.answered(controller);
                         }
                         self.asks.open.remove(&id).into_iter().for_each(|ask| {
-                            self.answered(ask.purpose, Ok(reply.clone()), fabric);
+                            self.answered(ask.purpose, Ok(reply.clone()), env);
                         });
                     }
-                    Err(NotDecided::Unknown) => self.no_answer(id, connection, fabric),
+                    Err(NotDecided::Unknown) => self.no_answer(id, connection, env),
                     Err(NotDecided::NotActive | NotDecided::Overloaded) => {
                         if ask_is_single(&self.asks, id) {
                             self.unsent(id);
                         }
-                        self.again(id, connection, fabric);
+                        self.again(id, connection, env);
                     }
                 }
             }
@@ -169,53 +169,53 @@ impl BrokerProcess {
         }
     }
 
-    fn no_answer(&mut self, id: u64, connection: ConnectionId, fabric: &mut Fabric) {
+    fn no_answer(&mut self, id: u64, connection: ConnectionId, env: &mut Environment) {
         let repeats = self.asks.open.get(&id).is_some_and(|ask| ask.repeats || !ask.sent);
         if repeats {
-            self.again(id, connection, fabric);
+            self.again(id, connection, env);
         } else if let Some(ask) = self.asks.open.remove(&id) {
             self.asks.connections.remove(&connection);
             self.asks.disproved();
-            self.answered(ask.purpose, Err(AskFailure::Unknown), fabric);
+            self.answered(ask.purpose, Err(AskFailure::Unknown), env);
         }
     }
 
-    fn again(&mut self, id: u64, connection: ConnectionId, fabric: &mut Fabric) {
+    fn again(&mut self, id: u64, connection: ConnectionId, env: &mut Environment) {
         self.asks.connections.remove(&connection);
         self.asks.disproved();
         if let Some(ask) = self.asks.open.get_mut(&id) {
             ask.connection = None;
-            self.set_timer(fabric, REDIAL, Timer::AskAgain(id));
+            self.set_timer(env, REDIAL, NodeTimer::AskAgain(id));
         }
     }
 
-    pub(super) fn give_up(&mut self, id: u64, fabric: &mut Fabric) {
+    pub(super) fn give_up(&mut self, id: u64, env: &mut Environment) {
         let Some(ask) = self.asks.open.remove(&id) else { return };
         if let Some(connection) = ask.connection {
             self.asks.connections.remove(&connection);
-            fabric.close(connection, self.me());
+            env.close(connection, self.me());
         }
         self.asks.disproved();
         let failure = if ask.sent { AskFailure::Unknown } else { AskFailure::NotTaken };
-        self.answered(ask.purpose, Err(failure), fabric);
+        self.answered(ask.purpose, Err(failure), env);
     }
 
-    fn answered(&mut self, purpose: Purpose, answer: Result<Reply, AskFailure>, fabric: &mut Fabric) {
+    fn answered(&mut self, purpose: AskPurpose, answer: Result<Reply, AskFailure>, env: &mut Environment) {
         match purpose {
-            Purpose::Register => self.registration_answered(answer, fabric),
-            Purpose::AlterPartition => self.isr_answered(answer),
-            Purpose::Places => self.places_said(answer),
-            Purpose::Unregister => {}
-            Purpose::ProducerId(call) => self.producer_id_given(call, answer),
-            Purpose::Forwarded { connection, correlation } => self.forwarded(connection, correlation, answer, fabric),
+            AskPurpose::Register => self.registration_answered(answer, env),
+            AskPurpose::AlterPartition => self.isr_answered(answer),
+            AskPurpose::Places => self.directories_reported(answer),
+            AskPurpose::Unregister => {}
+            AskPurpose::ProducerId(call) => self.producer_id_given(call, answer),
+            AskPurpose::Forwarded { connection, correlation } => self.forwarded(connection, correlation, answer, env),
         }
     }
 
     /// Reports to the controller the brokers whose replication streams were lost.
-    pub(super) fn send_reports(&mut self, fabric: &mut Fabric) {
+    pub(super) fn send_reports(&mut self, env: &mut Environment) {
         for unreachable in self.link.take_unreachable() {
             let target = self.asks.target();
-            let connection = fabric.dial(self.me(), self.setup.life, Endpoint::Controller(target));
+            let connection = env.dial(self.me(), self.setup.life, Endpoint::Controller(target));
             self.asks.reports.insert(connection, unreachable);
         }
     }

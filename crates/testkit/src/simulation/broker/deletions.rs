@@ -4,16 +4,16 @@ use raftsman_replica::stepped::DeletionWait;
 use raftsman_types::{BrokerEpoch, ErrorCode, Offset, TopicIdPartition};
 
 use super::BrokerProcess;
-use crate::simulation::environment::Fabric;
+use crate::simulation::environment::Environment;
 use crate::simulation::environment::event::{ClientResponse, ConnectionId, Frame};
-use crate::simulation::invariants::DeletionNews;
+use crate::simulation::invariants::DeletionEvent;
 
 /// DeleteRecords requests that wait for all live replicas, and the events that the invariants have
 /// not seen yet.
 #[derive(Default)]
 pub(super) struct Deletions {
     waiting: Vec<PendingDeletion>,
-    news: Vec<DeletionNews>,
+    news: Vec<DeletionEvent>,
 }
 
 struct PendingDeletion {
@@ -37,7 +37,7 @@ impl Deletions {
 
 impl BrokerProcess {
     /// Returns the events since the last call.
-    pub fn take_deletion_news(&mut self) -> Vec<DeletionNews> {
+    pub fn take_deletion_events(&mut self) -> Vec<DeletionEvent> {
         std::mem::take(&mut self.deletions.news)
     }
 
@@ -64,18 +64,18 @@ impl BrokerProcess {
         let high_watermark = self.replicas.inspect(at).map_or(0, |replica| replica.high_watermark);
         let deleted = self.replicas.manager().delete_records(at, offset);
         match &deleted {
-            Ok(deleted) => self.deletions.news.push(DeletionNews::Begun { at, before: deleted.before }),
+            Ok(deleted) => self.deletions.news.push(DeletionEvent::Begun { at, before: deleted.before }),
             // The disk failed, either before or after the log start moved.
             Err(DeleteRecordsError::Storage) => {
                 let before = if offset < 0 { high_watermark } else { offset.min(high_watermark) };
-                self.deletions.news.push(DeletionNews::Begun { at, before });
+                self.deletions.news.push(DeletionEvent::Begun { at, before });
             }
             Err(_) => {}
         }
         self.replicas.wait_for_deletion(at, deleted.map_err(code)?).map_err(code)
     }
 
-    pub(super) fn answer_deletions(&mut self, fabric: &mut Fabric) {
+    pub(super) fn answer_deletions(&mut self, env: &mut Environment) {
         let (me, image) = (self.me(), &self.published);
         let Deletions { waiting, news } = &mut self.deletions;
         waiting.retain_mut(|pending| {
@@ -85,11 +85,11 @@ impl BrokerProcess {
                 // out.
                 let now = live_replicas(image, pending.at);
                 let live = pending.live.iter().filter(|replica| now.contains(replica)).map(|(id, _)| *id).collect();
-                news.push(DeletionNews::Done { at: pending.at, low_watermark, live });
+                news.push(DeletionEvent::Done { at: pending.at, low_watermark, live });
             }
             let response = ClientResponse::RecordsDeleted(result.map_err(|error| error.error_code()));
             let correlation = pending.correlation;
-            fabric.send(pending.connection, me, Frame::Response { correlation, response });
+            env.send(pending.connection, me, Frame::Response { correlation, response });
             false
         });
     }

@@ -10,8 +10,8 @@ use raftsman_replica::DirectoryDescription;
 use raftsman_types::{BrokerId, DirectoryId, TopicPartition, Uuid};
 
 use super::{BrokerProcess, BrokerSetup};
-use crate::simulation::environment::Fabric;
-use crate::simulation::environment::event::Timer;
+use crate::simulation::environment::Environment;
+use crate::simulation::environment::event::NodeTimer;
 
 const PATHS: [&str; 2] = ["/logs", "/more-logs"];
 
@@ -53,21 +53,21 @@ impl BrokerProcess {
     }
 
     /// Starts, advances or ends the move of a replica.
-    pub(super) fn move_replicas(&mut self, fabric: &mut Fabric) {
+    pub(super) fn move_replicas(&mut self, env: &mut Environment) {
         let Some(until) = self.setup.moves_until else { return };
         let mut moved = false;
         // A stalled disk also stalls the move.
         if !self.stalled {
-            if fabric.now() < until && fabric.one_in(40) {
-                self.ask_for_move(fabric);
+            if env.now() < until && env.one_in(40) {
+                self.ask_for_move(env);
             }
             moved = self.replicas.move_on();
         }
-        let wait = if moved { Duration::from_micros(fabric.between(50, 5000)) } else { fabric.millis(5, 60) };
-        self.set_timer(fabric, wait, Timer::MoveReplicas);
+        let wait = if moved { Duration::from_micros(env.between(50, 5000)) } else { env.millis(5, 60) };
+        self.set_timer(env, wait, NodeTimer::MoveReplicas);
     }
 
-    fn ask_for_move(&self, fabric: &mut Fabric) {
+    fn ask_for_move(&self, env: &mut Environment) {
         let described = self.replicas.manager().describe_directories();
         let named = |directory: &DirectoryDescription| {
             let name = |r: &raftsman_replica::ReplicaDescription| TopicPartition {
@@ -77,8 +77,8 @@ impl BrokerProcess {
             directory.replicas.iter().map(name).collect::<Vec<_>>()
         };
         let all: Vec<TopicPartition> = described.iter().flat_map(named).collect();
-        let (Some(replica), Some(to)) = (fabric.choose(&all), fabric.choose(&PATHS)) else { return };
+        let (Some(replica), Some(to)) = (env.choose(&all), env.choose(&PATHS)) else { return };
         let outcome = self.replicas.manager().move_replica(replica, to);
-        fabric.trace.say(fabric.now(), || format!("broker {} moves {replica} to {to}: {outcome:?}", self.setup.node));
+        env.trace.say(env.now(), || format!("broker {} moves {replica} to {to}: {outcome:?}", self.setup.node));
     }
 }

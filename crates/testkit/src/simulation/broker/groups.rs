@@ -9,10 +9,10 @@ use raftsman_metadata::{MetadataDelta, MetadataImage};
 use raftsman_protocol::Str;
 use raftsman_types::BrokerId;
 
-use super::timers::Wakings;
+use super::timers::CoordinatorTimers;
 use super::{BrokerProcess, BrokerSetup};
-use crate::simulation::environment::Fabric;
-use crate::simulation::environment::event::{ClientResponse, ConnectionId, Endpoint, Frame, Timer};
+use crate::simulation::environment::Environment;
+use crate::simulation::environment::event::{ClientResponse, ConnectionId, Endpoint, Frame, NodeTimer};
 use crate::simulation::invariants::{OFFSETS_TOPIC, SHARE_STATE_TOPIC};
 use raftsman_replica::stepped::SteppedReplicas;
 use raftsman_replica::{Clock, ProofOfLeadership};
@@ -26,18 +26,18 @@ pub(super) const VERSION: i16 = 5;
 const COMMIT_VERSION: i16 = 9;
 
 /// A broker's group coordinator, with the work that the product does in tasks.
-pub(super) struct Groups {
+pub(super) struct GroupCoordinator {
     pub coordinator: SteppedGroups,
     questions: Vec<(ConnectionId, u64, Question<GroupMachine>)>,
     /// Requests that wait for proof that this broker still leads.
-    unproven: Vec<Unproven>,
+    unproven: Vec<HeldRequest>,
     /// The coordinator's metadata. It gets each image after the replicas do.
     pub told: Arc<MetadataImage>,
     telling_is_due: bool,
-    wakings: Wakings,
+    timers: CoordinatorTimers,
 }
 
-struct Unproven {
+struct HeldRequest {
     connection: ConnectionId,
     correlation: u64,
     asker: Asker,
@@ -46,8 +46,8 @@ struct Unproven {
     proof: ProofOfLeadership,
 }
 
-impl Groups {
-    pub fn new(setup: &BrokerSetup, replicas: &SteppedReplicas) -> Groups {
+impl GroupCoordinator {
+    pub fn new(setup: &BrokerSetup, replicas: &SteppedReplicas) -> GroupCoordinator {
         let config = CoordinatorConfig {
             initial_rebalance_delay: Duration::from_millis(200),
             min_session_timeout_ms: 100,
@@ -62,13 +62,13 @@ impl Groups {
         let clock = Arc::clone(&setup.clock) as Arc<dyn Clock>;
         let me = BrokerId(setup.node);
         let max_batch = 1 << 20;
-        Groups {
+        GroupCoordinator {
             coordinator: SteppedGroups::new(config, ANSWER_TIMEOUT, max_batch, me, replicas, clock, setup.rng(0)),
             questions: Vec::new(),
             unproven: Vec::new(),
             told: Arc::default(),
             telling_is_due: false,
-            wakings: Wakings::default(),
+            timers: CoordinatorTimers::default(),
         }
     }
 
@@ -86,13 +86,13 @@ impl BrokerProcess {
 
     /// Schedules passing new metadata to the coordinators. The delay lets other steps run after the
     /// replicas have it and before the coordinators do.
-    pub(super) fn tell_coordinators_soon(&mut self, fabric: &mut Fabric) {
+    pub(super) fn tell_coordinators_soon(&mut self, env: &mut Environment) {
         if [OFFSETS_TOPIC, SHARE_STATE_TOPIC].iter().all(|topic| self.published.topic_by_name(topic).is_none()) {
             return self.tell_coordinators();
         }
         if !std::mem::replace(&mut self.groups.telling_is_due, true) {
-            let us = if fabric.one_in(10) { fabric.between(500, 30_000) } else { fabric.between(5, 300) };
-            self.set_timer(fabric, Duration::from_micros(us), Timer::TellCoordinators);
+            let us = if env.one_in(10) { env.between(500, 30_000) } else { env.between(5, 300) };
+            self.set_timer(env, Duration::from_micros(us), NodeTimer::TellCoordinators);
         }
     }
 
@@ -120,9 +120,9 @@ impl BrokerProcess {
         correlation: u64,
         request: Request,
         verification: Option<Verification>,
-        fabric: &mut Fabric,
+        env: &mut Environment,
     ) {
-        let host = match fabric.peer(connection, self.me()) {
+        let host = match env.peer(connection, self.me()) {
             Some(Endpoint::Client(client)) => format!("c{client}"),
             _ => return,
         };
@@ -130,7 +130,7 @@ impl BrokerProcess {
         let version = if matches!(request, Request::OffsetCommit(_)) { COMMIT_VERSION } else { VERSION };
         let asker = Asker { version, client_id: Str::from(host), client_host };
         if let Some(proof) = self.groups.coordinator.proof_of_leadership(&request, &self.replicas) {
-            return self.groups.unproven.push(Unproven {
+            return self.groups.unproven.push(HeldRequest {
                 connection,
                 correlation,
                 asker,
@@ -144,8 +144,8 @@ impl BrokerProcess {
     }
 
     /// Processes the coordinator's queued work.
-    pub(super) fn tend_groups(&mut self, fabric: &mut Fabric) {
-        for Unproven { connection, correlation, asker, request, verification, .. } in
+    pub(super) fn tend_groups(&mut self, env: &mut Environment) {
+        for HeldRequest { connection, correlation, asker, request, verification, .. } in
             self.groups.unproven.extract_if(.., |unproven| unproven.proof.is_over())
         {
             let question = self.groups.coordinator.ask(&asker, request, verification.as_ref());
@@ -156,22 +156,22 @@ impl BrokerProcess {
         self.groups.questions.retain_mut(|(connection, correlation, question)| {
             let Some(reply) = question.poll(now) else { return true };
             let response = ClientResponse::Group(Box::new(reply));
-            fabric.send(*connection, me, Frame::Response { correlation: *correlation, response });
+            env.send(*connection, me, Frame::Response { correlation: *correlation, response });
             false
         });
-        let Groups { coordinator, wakings, .. } = &mut self.groups;
-        for (wait, timer) in wakings.missing(coordinator, now, (Timer::LoadGroups, Timer::Groups), fabric) {
-            self.set_timer(fabric, wait, timer);
+        let GroupCoordinator { coordinator, timers, .. } = &mut self.groups;
+        for (wait, timer) in timers.missing(coordinator, now, (NodeTimer::LoadGroups, NodeTimer::Groups), env) {
+            self.set_timer(env, wait, timer);
         }
     }
 
     pub(super) fn load_groups(&mut self) {
-        self.groups.wakings.load_is_due = false;
+        self.groups.timers.load_is_due = false;
         self.groups.coordinator.load(&self.replicas);
     }
 
     pub(super) fn groups_are_due(&mut self) {
-        self.groups.wakings.wakes_at = None;
+        self.groups.timers.wakes_at = None;
         self.groups.coordinator.tick();
     }
 }

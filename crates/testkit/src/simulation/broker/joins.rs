@@ -18,10 +18,10 @@ use super::BrokerProcess;
 use super::groups::VERSION;
 use super::peers::PeerPurpose;
 use super::requests::ProduceRequest;
-use super::transactions::{AskedBy, coordinator_of};
-use crate::simulation::environment::Fabric;
+use super::transactions::{TransactionCaller, coordinator_of};
+use crate::simulation::environment::Environment;
 use crate::simulation::environment::event::{
-    ClientRequest, ClientResponse, ConnectionId, Frame, Timer, TransactionalClient,
+    ClientRequest, ClientResponse, ConnectionId, Frame, NodeTimer, TransactionalClient,
 };
 use crate::simulation::invariants::OFFSETS_TOPIC;
 
@@ -40,12 +40,12 @@ pub(super) struct Joins {
 /// A request to a transaction's coordinator to verify or add a partition.
 struct Join {
     asked: AddPartitions,
-    then: Then,
+    then: AfterJoin,
     gives_up_at: MonotonicTime,
 }
 
 /// What to do once the coordinator has answered.
-enum Then {
+enum AfterJoin {
     /// Append the batch of this produce request.
     Produce(ConnectionId, u64),
     /// Store the offsets.
@@ -77,9 +77,9 @@ impl Joins {
 
 impl BrokerProcess {
     /// Queues a produce request that has to wait for an earlier one, or for a coordinator.
-    pub(super) fn queue_produce(&mut self, request: ProduceRequest, fabric: &mut Fabric) {
+    pub(super) fn queue_produce(&mut self, request: ProduceRequest, env: &mut Environment) {
         self.joins.produces.push_back(QueuedProduce { request, asked: None });
-        self.take_turns(fabric);
+        self.take_turns(env);
     }
 
     /// The status of the batch's transaction in the partition's log.
@@ -91,7 +91,7 @@ impl BrokerProcess {
 
     /// Appends the queued batches that no longer have to wait, and asks coordinators about the
     /// others.
-    fn take_turns(&mut self, fabric: &mut Fabric) {
+    fn take_turns(&mut self, env: &mut Environment) {
         let is_first = |queue: &VecDeque<QueuedProduce>, index: usize| {
             let connection = queue[index].request.connection;
             !queue.iter().take(index).any(|earlier| earlier.request.connection == connection)
@@ -107,23 +107,23 @@ impl BrokerProcess {
             match (status, &request.transaction) {
                 (Some(Ok(status @ TransactionStatus::Unknown(_))), Some(client)) => {
                     self.joins.produces[index].asked = Some(status);
-                    self.join_for_produce(&request, client, fabric);
+                    self.join_for_produce(&request, client, env);
                     index += 1;
                 }
                 (status, _) => {
                     self.joins.produces.remove(index);
-                    self.produce_now(request, status, fabric);
+                    self.produce_now(request, status, env);
                 }
             }
         }
     }
 
-    fn join_for_produce(&mut self, request: &ProduceRequest, client: &TransactionalClient, fabric: &mut Fabric) {
+    fn join_for_produce(&mut self, request: &ProduceRequest, client: &TransactionalClient, env: &mut Environment) {
         let Ok(header) = BatchHeader::parse(&request.batch) else { return };
         let producer = TransactionalProducer { id: header.producer_id, epoch: header.producer_epoch };
         let topic = self.published.topic(request.at.topic_id).map(|topic| Str::copy_from(&topic.name));
         let partition = (topic.unwrap_or_default(), request.at.partition);
-        self.join(client, producer, partition, Then::Produce(request.connection, request.correlation), fabric);
+        self.join(client, producer, partition, AfterJoin::Produce(request.connection, request.correlation), env);
     }
 
     /// Stores offsets in a transaction, once its coordinator has confirmed the group's partition.
@@ -133,7 +133,7 @@ impl BrokerProcess {
         client: &TransactionalClient,
         producer: TransactionalProducer,
         offsets: OffsetCommitRequest,
-        fabric: &mut Fabric,
+        env: &mut Environment,
     ) {
         let group = offsets.group_id.clone();
         let request = groups::Request::TxnOffsetCommit(producer, offsets);
@@ -143,13 +143,13 @@ impl BrokerProcess {
             Ok(verification) => Some(verification).filter(|_| !client.bumps_epoch),
             Err(error) => {
                 let response = ClientResponse::Group(Box::new(request.refusal(VERSION, error)));
-                return fabric.send(connection, self.me(), Frame::Response { correlation, response });
+                return env.send(connection, self.me(), Frame::Response { correlation, response });
             }
         };
         let count = self.published.topic_by_name(OFFSETS_TOPIC).map_or(1, |topic| topic.partitions.len() as i32);
         let partition = (OFFSETS_TOPIC.into(), partition_for(&group, count));
-        let then = Then::Offsets { connection, correlation, request: Box::new(request), verification };
-        self.join(client, producer, partition, then, fabric);
+        let then = AfterJoin::Offsets { connection, correlation, request: Box::new(request), verification };
+        self.join(client, producer, partition, then, env);
     }
 
     fn join(
@@ -157,8 +157,8 @@ impl BrokerProcess {
         client: &TransactionalClient,
         producer: TransactionalProducer,
         partition: Partition,
-        then: Then,
-        fabric: &mut Fabric,
+        then: AfterJoin,
+        env: &mut Environment,
     ) {
         let asked = AddPartitions {
             transactional_id: client.id.clone(),
@@ -167,30 +167,30 @@ impl BrokerProcess {
             verify_only: !client.bumps_epoch,
             bumps_epoch: client.bumps_epoch,
         };
-        let id = fabric.next_number();
+        let id = env.next_number();
         self.joins.open.insert(id, Join { asked, then, gives_up_at: self.now() + MOVING });
-        self.ask_to_join(id, fabric);
+        self.ask_to_join(id, env);
     }
 
     /// Sends the request to the transaction's coordinator, on this broker or another.
-    pub(super) fn ask_to_join(&mut self, id: u64, fabric: &mut Fabric) {
+    pub(super) fn ask_to_join(&mut self, id: u64, env: &mut Environment) {
         let Some(Join { asked, .. }) = self.joins.open.get(&id) else { return };
         let request = Request::AddPartitions(asked.clone());
         match coordinator_of(&self.groups.told, &asked.transactional_id) {
             Some(leader) if leader == BrokerId(self.setup.node) => {
-                self.transaction_asks(AskedBy::Join(id), JOIN_VERSION, request);
+                self.transaction_asks(TransactionCaller::Join(id), JOIN_VERSION, request);
             }
             Some(leader) => {
                 let request = ClientRequest::Transaction(JOIN_VERSION, Box::new(request));
-                self.ask_peer(leader, request, PeerPurpose::Join(id), fabric);
+                self.ask_peer(leader, request, PeerPurpose::Join(id), env);
             }
-            None => self.joined(id, None, fabric),
+            None => self.joined(id, None, env),
         }
     }
 
     /// Handles the coordinator's reply; `None` if there was none. Retries for a while if the
     /// coordinator is moving.
-    pub(super) fn joined(&mut self, id: u64, reply: Option<Reply>, fabric: &mut Fabric) {
+    pub(super) fn joined(&mut self, id: u64, reply: Option<Reply>, env: &mut Environment) {
         let error = match reply {
             Some(Reply::AddPartitions(outcomes)) => outcomes.first().map_or(ErrorCode::None, |(_, error)| *error),
             _ => ErrorCode::NetworkException,
@@ -204,28 +204,28 @@ impl BrokerProcess {
                 | ErrorCode::NetworkException
         );
         if is_moving && self.now() < join.gives_up_at {
-            let pause = fabric.millis(5, 20);
-            return self.set_timer(fabric, pause, Timer::JoinAgain(id));
+            let pause = env.millis(5, 20);
+            return self.set_timer(env, pause, NodeTimer::JoinAgain(id));
         }
         let Some(Join { then, .. }) = self.joins.open.remove(&id) else { return };
         match then {
-            Then::Produce(connection, correlation) => {
+            AfterJoin::Produce(connection, correlation) => {
                 let is_it = |queued: &QueuedProduce| {
                     (queued.request.connection, queued.request.correlation) == (connection, correlation)
                 };
                 let Some(index) = self.joins.produces.iter().position(is_it) else { return };
                 if let Some(QueuedProduce { request, asked: Some(status) }) = self.joins.produces.remove(index) {
                     let status = if error == ErrorCode::None { Ok(status) } else { Err(known_to_producers(error)) };
-                    self.produce_now(request, Some(status), fabric);
+                    self.produce_now(request, Some(status), env);
                 }
-                self.take_turns(fabric);
+                self.take_turns(env);
             }
-            Then::Offsets { connection, correlation, request, verification } => {
+            AfterJoin::Offsets { connection, correlation, request, verification } => {
                 if error == ErrorCode::None {
-                    return self.group_asks(connection, correlation, *request, verification, fabric);
+                    return self.group_asks(connection, correlation, *request, verification, env);
                 }
                 let response = ClientResponse::Group(Box::new(request.refusal(VERSION, error)));
-                fabric.send(connection, self.me(), Frame::Response { correlation, response });
+                env.send(connection, self.me(), Frame::Response { correlation, response });
             }
         }
     }

@@ -11,9 +11,9 @@ use raftsman_replica::{HeartbeatAnswer, IsrChange, IsrChangeFailure, IsrChangeRe
 use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId, ErrorCode, MonotonicTime, TopicIdPartition};
 
 use super::BrokerProcess;
-use super::asks::{AskFailure, Purpose};
-use crate::simulation::environment::Fabric;
-use crate::simulation::environment::event::{ConnectionId, EndEvent, Endpoint, Frame, Timer};
+use super::asks::{AskFailure, AskPurpose};
+use crate::simulation::environment::Environment;
+use crate::simulation::environment::event::{ConnectionId, EndEvent, Endpoint, Frame, NodeTimer};
 use crate::simulation::environment::network::FIRST_PORT;
 
 const HEARTBEAT: Duration = Duration::from_millis(100);
@@ -33,12 +33,12 @@ pub(super) struct Lifecycle {
     pub unfenced: bool,
     pub wants_shutdown: bool,
     pub may_shut_down: bool,
-    session: Option<Session>,
+    session: Option<ControllerSession>,
     heartbeats_run: bool,
 }
 
 #[derive(Debug)]
-struct Session {
+struct ControllerSession {
     connection: ConnectionId,
     stands: bool,
     unanswered: VecDeque<MonotonicTime>,
@@ -67,9 +67,9 @@ impl Lifecycle {
 
 impl BrokerProcess {
     /// Requests a controlled shutdown. Returns true once the controller allows it.
-    pub fn wants_shutdown(&mut self, fabric: &mut Fabric) -> bool {
+    pub fn wants_shutdown(&mut self, env: &mut Environment) -> bool {
         if !std::mem::replace(&mut self.lifecycle.wants_shutdown, true) {
-            self.beat(fabric);
+            self.beat(env);
         }
         self.lifecycle.may_shut_down
     }
@@ -82,7 +82,7 @@ impl BrokerProcess {
         BrokerReference { broker: BrokerId(self.setup.node), broker_epoch: self.lifecycle.broker_epoch }
     }
 
-    pub(super) fn register(&mut self, fabric: &mut Fabric) {
+    pub(super) fn register(&mut self, env: &mut Environment) {
         // A process that registers again was never down, so it sends its last epoch, as after a
         // clean stop.
         let again = self.lifecycle.broker_epoch != BrokerEpoch::NONE;
@@ -110,38 +110,39 @@ impl BrokerProcess {
             log_durability: self.setup.durability,
             is_cordoned: false,
         };
-        self.ask(Request::RegisterBroker(request), Purpose::Register, (REGISTER_TIMEOUT, true), fabric);
+        self.ask(Request::RegisterBroker(request), AskPurpose::Register, (REGISTER_TIMEOUT, true), env);
     }
 
-    pub(super) fn registration_answered(&mut self, answer: Result<Reply, AskFailure>, fabric: &mut Fabric) {
+    pub(super) fn registration_answered(&mut self, answer: Result<Reply, AskFailure>, env: &mut Environment) {
         let Ok(Reply::RegisterBroker(Ok(registered))) = answer else {
-            return self.set_timer(fabric, RETRY, Timer::Register);
+            return self.set_timer(env, RETRY, NodeTimer::Register);
         };
-        fabric.trace.say(fabric.now(), || format!("broker {} registered: {registered:?}", self.setup.node));
+        env.trace.say(env.now(), || format!("broker {} registered: {registered:?}", self.setup.node));
         self.lifecycle.broker_epoch = registered.broker_epoch;
         self.lifecycle.registered = true;
         self.replicas.manager().registered(registered.broker_epoch);
         if !std::mem::replace(&mut self.lifecycle.heartbeats_run, true) {
-            self.set_timer(fabric, HEARTBEAT, Timer::Heartbeat);
+            self.set_timer(env, HEARTBEAT, NodeTimer::Heartbeat);
         }
-        self.open_session(fabric);
+        self.open_session(env);
     }
 
-    fn open_session(&mut self, fabric: &mut Fabric) {
+    fn open_session(&mut self, env: &mut Environment) {
         let target = self.asks.target();
-        let connection = fabric.dial(self.me(), self.setup.life, Endpoint::Controller(target));
+        let connection = env.dial(self.me(), self.setup.life, Endpoint::Controller(target));
         let last_reply = self.now();
-        self.lifecycle.session = Some(Session { connection, stands: false, unanswered: VecDeque::new(), last_reply });
+        self.lifecycle.session =
+            Some(ControllerSession { connection, stands: false, unanswered: VecDeque::new(), last_reply });
     }
 
-    pub(super) fn session_event(&mut self, what: EndEvent, fabric: &mut Fabric) {
+    pub(super) fn session_event(&mut self, what: EndEvent, env: &mut Environment) {
         let now = self.now();
         let Some(session) = &mut self.lifecycle.session else { return };
         match what {
             EndEvent::Connected => {
                 session.stands = true;
                 session.last_reply = now;
-                self.beat(fabric);
+                self.beat(env);
             }
             EndEvent::NotConnected { .. } | EndEvent::Closed => self.session_lost(),
             EndEvent::Frame(Frame::HeartbeatReply(reply)) => {
@@ -152,14 +153,14 @@ impl BrokerProcess {
                     ErrorCode::None => {}
                     ErrorCode::StaleBrokerEpoch | ErrorCode::BrokerIdNotRegistered => {
                         self.replicas.manager().deposed();
-                        return self.register_again(connection, fabric);
+                        return self.register_again(connection, env);
                     }
                     _ => {
-                        fabric.close(connection, self.me());
+                        env.close(connection, self.me());
                         return self.session_lost();
                     }
                 }
-                if let Some(Endpoint::Controller(controller)) = fabric.peer(connection, self.me()) {
+                if let Some(Endpoint::Controller(controller)) = env.peer(connection, self.me()) {
                     self.asks.answered(controller);
                 }
                 if let Some(sent) = sent {
@@ -177,12 +178,12 @@ impl BrokerProcess {
         }
     }
 
-    fn register_again(&mut self, session: ConnectionId, fabric: &mut Fabric) {
-        fabric.close(session, self.me());
+    fn register_again(&mut self, session: ConnectionId, env: &mut Environment) {
+        env.close(session, self.me());
         self.lifecycle.session = None;
         self.lifecycle.unfenced = false;
         self.lifecycle.registered = false;
-        self.register(fabric);
+        self.register(env);
     }
 
     /// Drops the session. The next heartbeat looks for another controller.
@@ -191,30 +192,30 @@ impl BrokerProcess {
         self.asks.disproved();
     }
 
-    pub(super) fn heartbeat_is_due(&mut self, fabric: &mut Fabric) {
-        self.set_timer(fabric, HEARTBEAT, Timer::Heartbeat);
+    pub(super) fn heartbeat_is_due(&mut self, env: &mut Environment) {
+        self.set_timer(env, HEARTBEAT, NodeTimer::Heartbeat);
         if !self.lifecycle.registered {
             return;
         }
         let now = self.now();
         match &self.lifecycle.session {
-            None => self.open_session(fabric),
+            None => self.open_session(env),
             Some(session) if now.since(session.last_reply) > self.setup.session_timeout => {
-                fabric.close(session.connection, self.me());
+                env.close(session.connection, self.me());
                 self.session_lost();
-                self.open_session(fabric);
+                self.open_session(env);
             }
-            Some(_) => self.beat(fabric),
+            Some(_) => self.beat(env),
         }
     }
 
     /// Sends a heartbeat if there is a session.
-    pub(super) fn beat(&mut self, fabric: &mut Fabric) {
+    pub(super) fn beat(&mut self, env: &mut Environment) {
         let now = self.now();
         if self.replicas.manager().has_missing()
             && let Some(session) = self.lifecycle.session.as_ref().filter(|session| session.stands)
         {
-            return self.register_again(session.connection, fabric);
+            return self.register_again(session.connection, env);
         }
         let heartbeat = Heartbeat {
             sender: self.sender(),
@@ -227,11 +228,11 @@ impl BrokerProcess {
         let Some(session) = self.lifecycle.session.as_mut().filter(|session| session.stands) else { return };
         if session.unanswered.len() < UNANSWERED_MAX {
             session.unanswered.push_back(now);
-            fabric.send(session.connection, me, Frame::Heartbeat(heartbeat));
+            env.send(session.connection, me, Frame::Heartbeat(heartbeat));
         }
     }
 
-    pub(super) fn ask_for_isr(&mut self, fabric: &mut Fabric) {
+    pub(super) fn ask_for_isr(&mut self, env: &mut Environment) {
         if self.isr.is_some() {
             return;
         }
@@ -239,11 +240,11 @@ impl BrokerProcess {
         let partitions = request.changes().into_iter().map(partition_isr).collect();
         self.isr = Some(request);
         let request = Request::AlterPartition(AlterPartition { sender: self.sender(), partitions });
-        self.ask(request, Purpose::AlterPartition, (ISR_TIMEOUT, false), fabric);
+        self.ask(request, AskPurpose::AlterPartition, (ISR_TIMEOUT, false), env);
     }
 
     /// Reports to the controller the log directories of replicas that it does not know yet.
-    pub(super) fn say_places(&mut self, fabric: &mut Fabric) {
+    pub(super) fn report_directories(&mut self, env: &mut Environment) {
         let places = self.link.places();
         if self.places.is_some() || places.is_empty() {
             return;
@@ -256,11 +257,11 @@ impl BrokerProcess {
         };
         let request = AssignDirectories { sender: self.sender(), assignments: places.iter().map(assignment).collect() };
         self.places = Some(places);
-        self.ask(Request::AssignDirectories(request), Purpose::Places, (ISR_TIMEOUT, false), fabric);
+        self.ask(Request::AssignDirectories(request), AskPurpose::Places, (ISR_TIMEOUT, false), env);
     }
 
     /// Handles the controller's reply. Without one, the directories are reported again.
-    pub(super) fn places_said(&mut self, answer: Result<Reply, AskFailure>) {
+    pub(super) fn directories_reported(&mut self, answer: Result<Reply, AskFailure>) {
         let said = self.places.take().unwrap_or_default();
         if let Ok(Reply::Done(Ok(()))) = answer {
             self.link.placed(&said);

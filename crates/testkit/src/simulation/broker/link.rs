@@ -6,19 +6,19 @@ use raftsman_types::{BrokerId, DirectoryId, TopicIdPartition};
 
 /// Holds what replicas report to the controller until the process sends it.
 #[derive(Debug, Default)]
-pub(super) struct Link {
-    said: Mutex<Said>,
+pub(super) struct ControllerOutbox {
+    said: Mutex<PendingReports>,
 }
 
 #[derive(Debug, Default)]
-struct Said {
+struct PendingReports {
     unreachable: BTreeSet<BrokerId>,
     offline: BTreeSet<DirectoryId>,
     /// Replicas that are, or would be, in another directory than the metadata says.
     places: BTreeMap<TopicIdPartition, DirectoryId>,
 }
 
-impl Link {
+impl ControllerOutbox {
     /// The brokers whose streams were lost since the last call.
     pub fn take_unreachable(&self) -> BTreeSet<BrokerId> {
         self.said.lock().map(|mut said| std::mem::take(&mut said.unreachable)).unwrap_or_default()
@@ -42,7 +42,7 @@ impl Link {
     }
 }
 
-impl ControllerLink for Link {
+impl ControllerLink for ControllerOutbox {
     /// Never called: stepped replicas return their requests to the caller.
     fn alter_partition(
         &self,

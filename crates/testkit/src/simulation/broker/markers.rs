@@ -10,7 +10,7 @@ use raftsman_types::{BrokerId, ErrorCode, LeaderEpoch, MonotonicTime, TopicIdPar
 
 use super::BrokerProcess;
 use super::peers::PeerPurpose;
-use crate::simulation::environment::Fabric;
+use crate::simulation::environment::Environment;
 use crate::simulation::environment::event::{ClientRequest, ClientResponse, ConnectionId, Frame};
 use crate::simulation::invariants::OFFSETS_TOPIC;
 
@@ -35,27 +35,27 @@ struct MarkerCall {
 
 /// Markers in partitions that this broker leads.
 struct LocalMarkers {
-    for_whom: ForWhom,
-    writes: Vec<(Partition, Write)>,
+    for_whom: MarkerRequester,
+    writes: Vec<(Partition, MarkerWrite)>,
     gives_up_at: MonotonicTime,
 }
 
 #[derive(Debug, Clone, Copy)]
-enum ForWhom {
+enum MarkerRequester {
     /// The coordinator on this broker.
     Here(u64),
     /// The coordinator on another broker.
     Peer(ConnectionId, u64),
 }
 
-enum Write {
+enum MarkerWrite {
     Waits(CommitWait),
     Ended(ErrorCode),
 }
 
 impl BrokerProcess {
     /// Asks the partitions' leaders to write markers, as `MarkerWriter` does in the product.
-    pub(super) fn write_markers(&mut self, call: PendingCall<Transactions>, asked: Markers, fabric: &mut Fabric) {
+    pub(super) fn write_markers(&mut self, call: PendingCall<Transactions>, asked: Markers, env: &mut Environment) {
         let me = BrokerId(self.setup.node);
         let (mut open, mut outcomes) = (BTreeMap::<BrokerId, Vec<Partition>>::new(), Vec::new());
         for (topic, index) in asked.partitions.iter().cloned() {
@@ -67,16 +67,16 @@ impl BrokerProcess {
                 Some(Some(leader)) => open.entry(leader).or_default().push((topic, index)),
             }
         }
-        let (id, coordinator_epoch) = (fabric.next_number(), call.coordinator_epoch());
+        let (id, coordinator_epoch) = (env.next_number(), call.coordinator_epoch());
         let by_leader = open.clone();
         self.markers.calls.insert(id, MarkerCall { call, asked: asked.clone(), open, outcomes });
         for (leader, partitions) in by_leader {
             let markers = Markers { partitions, ..asked.clone() };
             if leader == me {
-                self.write_markers_here(&markers, coordinator_epoch, ForWhom::Here(id), fabric);
+                self.write_markers_here(&markers, coordinator_epoch, MarkerRequester::Here(id), env);
             } else {
                 let request = ClientRequest::WriteTxnMarkers { markers, coordinator_epoch };
-                self.ask_peer(leader, request, PeerPurpose::Markers(id), fabric);
+                self.ask_peer(leader, request, PeerPurpose::Markers(id), env);
             }
         }
         self.answer_marker_call(id);
@@ -88,28 +88,28 @@ impl BrokerProcess {
         (connection, correlation): (ConnectionId, u64),
         markers: &Markers,
         coordinator_epoch: LeaderEpoch,
-        fabric: &mut Fabric,
+        env: &mut Environment,
     ) {
-        self.write_markers_here(markers, coordinator_epoch, ForWhom::Peer(connection, correlation), fabric);
+        self.write_markers_here(markers, coordinator_epoch, MarkerRequester::Peer(connection, correlation), env);
     }
 
     fn write_markers_here(
         &mut self,
         markers: &Markers,
         coordinator_epoch: LeaderEpoch,
-        for_whom: ForWhom,
-        fabric: &mut Fabric,
+        for_whom: MarkerRequester,
+        env: &mut Environment,
     ) {
         let mut writes = Vec::new();
         for partition in &markers.partitions {
             let written = self.write_marker(markers, partition, coordinator_epoch);
             let node = self.setup.node;
-            fabric.trace.say(fabric.now(), || {
+            env.trace.say(env.now(), || {
                 let Markers { transactional_id, producer, end, .. } = markers;
                 let outcome = written.as_ref().err();
                 format!("broker {node} ends {transactional_id} {producer:?} in {partition:?}: {end:?}, {outcome:?}")
             });
-            writes.push((partition.clone(), written.map_or_else(Write::Ended, Write::Waits)));
+            writes.push((partition.clone(), written.map_or_else(MarkerWrite::Ended, MarkerWrite::Waits)));
         }
         let gives_up_at = self.now() + COMMIT_TIMEOUT;
         self.markers.local.push(LocalMarkers { for_whom, writes, gives_up_at });
@@ -139,33 +139,33 @@ impl BrokerProcess {
     }
 
     /// Answers the requests whose markers are committed by now.
-    pub(super) fn answer_markers(&mut self, fabric: &mut Fabric) {
+    pub(super) fn answer_markers(&mut self, env: &mut Environment) {
         let (now, me) = (self.now(), self.me());
         let mut written = Vec::new();
         self.markers.local.retain_mut(|local| {
             let is_late = now >= local.gives_up_at;
             for (_, write) in &mut local.writes {
-                let Write::Waits(wait) = write else { continue };
+                let MarkerWrite::Waits(wait) = write else { continue };
                 *write = match wait.state() {
-                    CommitState::Waiting if is_late => Write::Ended(ErrorCode::RequestTimedOut),
+                    CommitState::Waiting if is_late => MarkerWrite::Ended(ErrorCode::RequestTimedOut),
                     CommitState::Waiting => continue,
-                    CommitState::Committed => Write::Ended(ErrorCode::None),
-                    CommitState::Failed(error) => Write::Ended(error.error_code()),
+                    CommitState::Committed => MarkerWrite::Ended(ErrorCode::None),
+                    CommitState::Failed(error) => MarkerWrite::Ended(error.error_code()),
                 };
             }
-            let outcome = |(partition, write): &(Partition, Write)| match write {
-                Write::Waits(_) => None,
-                Write::Ended(error) => Some((partition.clone(), *error)),
+            let outcome = |(partition, write): &(Partition, MarkerWrite)| match write {
+                MarkerWrite::Waits(_) => None,
+                MarkerWrite::Ended(error) => Some((partition.clone(), *error)),
             };
             let outcomes: Option<Vec<(Partition, ErrorCode)>> = local.writes.iter().map(outcome).collect();
             outcomes.map(|outcomes| written.push((local.for_whom, outcomes))).is_none()
         });
         for (for_whom, outcomes) in written {
             match for_whom {
-                ForWhom::Here(call) => self.markers_written(call, BrokerId(self.setup.node), outcomes),
-                ForWhom::Peer(connection, correlation) => {
+                MarkerRequester::Here(call) => self.markers_written(call, BrokerId(self.setup.node), outcomes),
+                MarkerRequester::Peer(connection, correlation) => {
                     let response = ClientResponse::TxnMarkersWritten(outcomes);
-                    fabric.send(connection, me, Frame::Response { correlation, response });
+                    env.send(connection, me, Frame::Response { correlation, response });
                 }
             }
         }

@@ -30,21 +30,21 @@ use raftsman_replica::stepped::{AcceptedStream, Cleaning, Flush, IsrRequest, Ste
 use raftsman_replica::{Clock, OpenError, RefusedBatches, ReplicaConfig};
 use raftsman_types::{BrokerId, DirectoryId, IncarnationId, MonotonicTime, TopicIdPartition};
 
-use self::asks::{Asks, Purpose};
+use self::asks::{AskPurpose, Asks};
 use self::deletions::Deletions;
-use self::groups::Groups;
+use self::groups::GroupCoordinator;
 use self::joins::Joins;
 use self::lifecycle::Lifecycle;
-use self::link::Link;
+use self::link::ControllerOutbox;
 use self::markers::MarkerWrites;
 use self::peers::Peers;
 use self::requests::PendingProduce;
 use self::share_states::ShareStates;
 use self::shares::Shares;
-use self::streams::Outgoing;
+use self::streams::LeaderConnection;
 use self::transactions::TransactionCoordinator;
-use super::environment::Fabric;
-use super::environment::event::{ClientRequest, ConnectionId, EndEvent, Endpoint, Event, Frame, Timer};
+use super::environment::Environment;
+use super::environment::event::{ClientRequest, ConnectionId, EndEvent, Endpoint, Event, Frame, NodeTimer};
 use super::environment::time::{NodeClock, SimTime};
 use rand::SeedableRng;
 use rand::rngs::StdRng;
@@ -85,7 +85,7 @@ impl BrokerSetup {
 pub(crate) struct BrokerProcess {
     setup: BrokerSetup,
     replicas: SteppedReplicas,
-    link: Arc<Link>,
+    link: Arc<ControllerOutbox>,
     directories: Vec<DirectoryId>,
     /// The metadata as received from a controller. Replicas see it only once it is published.
     watched: MetadataImage,
@@ -100,14 +100,14 @@ pub(crate) struct BrokerProcess {
     flushes: Vec<Flush>,
     cleaning: Option<Cleaning>,
     stalled: bool,
-    streams: BTreeMap<BrokerId, Outgoing>,
+    streams: BTreeMap<BrokerId, LeaderConnection>,
     accepted: BTreeMap<ConnectionId, AcceptedStream>,
     produces: Vec<PendingProduce>,
     refused: BTreeMap<ConnectionId, RefusedBatches>,
     /// Requests that are held after a pause, until the broker knows whether it still leads.
     held: Vec<(ConnectionId, u64, ClientRequest)>,
     deletions: Deletions,
-    groups: Groups,
+    groups: GroupCoordinator,
     transactions: TransactionCoordinator,
     share_states: ShareStates,
     shares: Shares,
@@ -123,9 +123,9 @@ impl BrokerProcess {
     ///
     /// # Errors
     /// The disk cannot be opened. The process then ends at once.
-    pub fn start(setup: BrokerSetup, disk: &MemoryFs, fabric: &mut Fabric) -> Result<BrokerProcess, OpenError> {
+    pub fn start(setup: BrokerSetup, disk: &MemoryFs, env: &mut Environment) -> Result<BrokerProcess, OpenError> {
         let (directories, files): (Vec<_>, Vec<_>) = directories::open(&setup, disk)?.into_iter().unzip();
-        let link = Arc::new(Link::default());
+        let link = Arc::new(ControllerOutbox::default());
         let config = ReplicaConfig {
             session_timeout: setup.session_timeout,
             replica_lag_time_max: setup.replica_lag_time_max,
@@ -143,7 +143,7 @@ impl BrokerProcess {
         let clock: Arc<dyn Clock> = Arc::clone(&setup.clock) as Arc<dyn Clock>;
         let replicas = SteppedReplicas::open(config, files, Arc::clone(&link) as Arc<_>, clock)?;
         let lifecycle = Lifecycle::new(replicas.manager().clean_shutdown_epoch(), replicas.manager().damaged());
-        let groups = Groups::new(&setup, &replicas);
+        let groups = GroupCoordinator::new(&setup, &replicas);
         let transactions = TransactionCoordinator::new(&setup, &replicas);
         let share_states = ShareStates::new(&setup, &replicas);
         let mut broker = BrokerProcess {
@@ -177,13 +177,13 @@ impl BrokerProcess {
             drain_is_due: false,
             publish_is_due: false,
         };
-        broker.set_timer(fabric, HOUSEKEEPING, Timer::Housekeeping);
+        broker.set_timer(env, HOUSEKEEPING, NodeTimer::Housekeeping);
         if broker.setup.living {
-            broker.clean(fabric);
+            broker.clean(env);
         }
-        broker.move_replicas(fabric);
-        broker.follow_metadata(fabric);
-        broker.register(fabric);
+        broker.move_replicas(env);
+        broker.follow_metadata(env);
+        broker.register(env);
         Ok(broker)
     }
 
@@ -197,18 +197,18 @@ impl BrokerProcess {
     }
 
     /// A stalled disk completes no sync.
-    pub fn stall(&mut self, stalled: bool, fabric: &mut Fabric) {
+    pub fn stall(&mut self, stalled: bool, env: &mut Environment) {
         if std::mem::replace(&mut self.stalled, stalled) && !stalled && !self.flushes.is_empty() {
-            self.set_timer(fabric, Duration::from_micros(100), Timer::Flushed);
+            self.set_timer(env, Duration::from_micros(100), NodeTimer::Flushed);
         }
     }
 
     /// Asks the controller to unregister a broker, as an administrator would. Ignores the answer.
-    pub fn unregister(&mut self, broker: BrokerId, fabric: &mut Fabric) {
+    pub fn unregister(&mut self, broker: BrokerId, env: &mut Environment) {
         let request = KafkaRequest::UnregisterBroker(UnregisterBrokerRequest { broker_id: broker.0 });
         let (sender, client) = (self.sender(), Client::broker());
         let request = Request::Forwarded(Box::new(Forwarded { sender, client, version: 0, request }));
-        self.ask(request, Purpose::Unregister, (UNREGISTER_TIMEOUT, false), fabric);
+        self.ask(request, AskPurpose::Unregister, (UNREGISTER_TIMEOUT, false), env);
     }
 
     /// Stops cleanly: flushes everything and marks the directories as clean.
@@ -224,65 +224,65 @@ impl BrokerProcess {
         self.setup.clock.monotonic()
     }
 
-    fn set_timer(&self, fabric: &mut Fabric, wait: Duration, what: Timer) {
-        fabric.after(wait, Event::Timer { node: self.setup.node, life: self.setup.life, what });
+    fn set_timer(&self, env: &mut Environment, wait: Duration, what: NodeTimer) {
+        env.after(wait, Event::Timer { node: self.setup.node, life: self.setup.life, what });
     }
 
-    pub fn timer(&mut self, timer: Timer, fabric: &mut Fabric) {
+    pub fn timer(&mut self, timer: NodeTimer, env: &mut Environment) {
         match timer {
-            Timer::Drain => {
+            NodeTimer::Drain => {
                 self.drain_is_due = false;
-                self.drain(fabric);
+                self.drain(env);
                 return;
             }
-            Timer::Housekeeping => {
+            NodeTimer::Housekeeping => {
                 self.replicas.keep_house();
-                self.say_places(fabric);
-                self.set_timer(fabric, HOUSEKEEPING, Timer::Housekeeping);
+                self.report_directories(env);
+                self.set_timer(env, HOUSEKEEPING, NodeTimer::Housekeeping);
             }
-            Timer::Flushed if self.stalled => {}
-            Timer::Flushed => self.flushes.drain(..).for_each(Flush::complete),
-            Timer::Clean => self.clean(fabric),
-            Timer::MoveReplicas => self.move_replicas(fabric),
-            Timer::Heartbeat => self.heartbeat_is_due(fabric),
-            Timer::Register => self.register(fabric),
-            Timer::Publish => self.publish(fabric),
-            Timer::FollowMetadata => self.follow_metadata(fabric),
-            Timer::DialLeader(leader) => self.dial_is_due(leader, fabric),
-            Timer::Retry(leader) => self.retry(leader, fabric),
-            Timer::AskAgain(ask) => self.attempt(ask, fabric),
-            Timer::AskGivenUp(ask) => self.give_up(ask, fabric),
-            Timer::TellCoordinators => self.tell_coordinators(),
-            Timer::LoadGroups => self.load_groups(),
-            Timer::Groups => self.groups_are_due(),
-            Timer::LoadTransactions => self.load_transactions(),
-            Timer::Transactions => self.transactions_are_due(),
-            Timer::AskShareState(id) => self.share_state_ask_is_due(id, fabric),
-            Timer::LoadShareStates => self.load_share_states(),
-            Timer::ShareStates => self.share_states_are_due(),
-            Timer::PeerGivenUp(connection) => self.end_peer(connection, None, fabric),
-            Timer::JoinAgain(join) => self.ask_to_join(join, fabric),
+            NodeTimer::Flushed if self.stalled => {}
+            NodeTimer::Flushed => self.flushes.drain(..).for_each(Flush::complete),
+            NodeTimer::Clean => self.clean(env),
+            NodeTimer::MoveReplicas => self.move_replicas(env),
+            NodeTimer::Heartbeat => self.heartbeat_is_due(env),
+            NodeTimer::Register => self.register(env),
+            NodeTimer::Publish => self.publish(env),
+            NodeTimer::FollowMetadata => self.follow_metadata(env),
+            NodeTimer::DialLeader(leader) => self.dial_is_due(leader, env),
+            NodeTimer::Retry(leader) => self.retry(leader, env),
+            NodeTimer::AskAgain(ask) => self.attempt(ask, env),
+            NodeTimer::AskGivenUp(ask) => self.give_up(ask, env),
+            NodeTimer::TellCoordinators => self.tell_coordinators(),
+            NodeTimer::LoadGroups => self.load_groups(),
+            NodeTimer::Groups => self.groups_are_due(),
+            NodeTimer::LoadTransactions => self.load_transactions(),
+            NodeTimer::Transactions => self.transactions_are_due(),
+            NodeTimer::AskShareState(id) => self.share_state_ask_is_due(id, env),
+            NodeTimer::LoadShareStates => self.load_share_states(),
+            NodeTimer::ShareStates => self.share_states_are_due(),
+            NodeTimer::PeerGivenUp(connection) => self.end_peer(connection, None, env),
+            NodeTimer::JoinAgain(join) => self.ask_to_join(join, env),
             _ => {}
         }
-        self.drain_soon(fabric);
+        self.drain_soon(env);
     }
 
-    pub fn end_event(&mut self, connection: ConnectionId, what: EndEvent, fabric: &mut Fabric) {
+    pub fn end_event(&mut self, connection: ConnectionId, what: EndEvent, env: &mut Environment) {
         if self.asks.is_of(connection) {
-            self.ask_event(connection, what, fabric);
+            self.ask_event(connection, what, env);
         } else if self.lifecycle.is_session(connection) {
-            self.session_event(what, fabric);
+            self.session_event(what, env);
         } else if self.peers.is_of(connection) {
-            self.peer_event(connection, what, fabric);
+            self.peer_event(connection, what, env);
         } else if self.watch == Some(connection) {
-            self.watch_event(what, fabric);
+            self.watch_event(what, env);
         } else if let Some(leader) = self.leader_of(connection) {
-            self.stream_event(leader, what, fabric);
+            self.stream_event(leader, what, env);
         } else if let EndEvent::Frame(Frame::ToLeader(frame)) = what {
-            self.follower_says(connection, frame, fabric);
+            self.follower_says(connection, frame, env);
         } else if let EndEvent::Frame(Frame::Request { correlation, request }) = what {
             self.held.push((connection, correlation, request));
-            self.take_up_requests(fabric);
+            self.take_up_requests(env);
         } else if let EndEvent::Closed = what {
             if let Some(stream) = self.accepted.remove(&connection) {
                 stream.ended();
@@ -293,16 +293,16 @@ impl BrokerProcess {
             self.groups.closed(connection);
             self.transactions.closed(connection);
             self.share_states.closed(connection);
-            self.share_connection_closed(connection, fabric);
+            self.share_connection_closed(connection, env);
             self.joins.closed(connection);
             self.deletions.closed(connection);
         }
-        self.drain_soon(fabric);
+        self.drain_soon(env);
     }
 
     /// Runs one step of the cleaner. Steps are apart in time, so that other events come between
     /// them.
-    fn clean(&mut self, fabric: &mut Fabric) {
+    fn clean(&mut self, env: &mut Environment) {
         // A stalled disk also stalls compaction.
         if !self.stalled {
             let began = self.cleaning.is_some();
@@ -312,44 +312,44 @@ impl BrokerProcess {
             };
             if began && self.cleaning.is_none() {
                 let node = self.setup.node;
-                fabric.trace.say(fabric.now(), || format!("broker {node} ends a compaction"));
+                env.trace.say(env.now(), || format!("broker {node} ends a compaction"));
             }
         }
-        let works = self.cleaning.is_some() && !fabric.one_in(12);
-        let wait = if works { Duration::from_micros(fabric.between(50, 5000)) } else { fabric.millis(30, 300) };
-        self.set_timer(fabric, wait, Timer::Clean);
+        let works = self.cleaning.is_some() && !env.one_in(12);
+        let wait = if works { Duration::from_micros(env.between(50, 5000)) } else { env.millis(30, 300) };
+        self.set_timer(env, wait, NodeTimer::Clean);
     }
 
     /// Schedules the processing of queued work after a short random delay, as if another thread did
     /// it.
-    fn drain_soon(&mut self, fabric: &mut Fabric) {
+    fn drain_soon(&mut self, env: &mut Environment) {
         if !std::mem::replace(&mut self.drain_is_due, true) {
-            let us = if fabric.one_in(20) { fabric.between(200, 4000) } else { fabric.between(1, 60) };
-            self.set_timer(fabric, Duration::from_micros(us), Timer::Drain);
+            let us = if env.one_in(20) { env.between(200, 4000) } else { env.between(1, 60) };
+            self.set_timer(env, Duration::from_micros(us), NodeTimer::Drain);
         }
     }
 
-    fn drain(&mut self, fabric: &mut Fabric) {
+    fn drain(&mut self, env: &mut Environment) {
         if self.replicas.is_urgent() {
             self.replicas.keep_house();
         }
         if self.flushes.is_empty() {
             self.flushes = self.replicas.begin_flush();
             if !self.flushes.is_empty() && !self.stalled {
-                let us = fabric.between(40, self.setup.sync_us_max.max(41));
-                self.set_timer(fabric, Duration::from_micros(us), Timer::Flushed);
+                let us = env.between(40, self.setup.sync_us_max.max(41));
+                self.set_timer(env, Duration::from_micros(us), NodeTimer::Flushed);
             }
         }
-        self.take_up_requests(fabric);
-        self.ask_for_isr(fabric);
-        self.send_reports(fabric);
-        self.tend_streams(fabric);
-        self.answer_produces(fabric);
-        self.answer_deletions(fabric);
-        self.tend_groups(fabric);
-        self.tend_transactions(fabric);
-        self.answer_markers(fabric);
-        self.tend_share_states(fabric);
-        self.tend_shares(fabric);
+        self.take_up_requests(env);
+        self.ask_for_isr(env);
+        self.send_reports(env);
+        self.tend_streams(env);
+        self.answer_produces(env);
+        self.answer_deletions(env);
+        self.tend_groups(env);
+        self.tend_transactions(env);
+        self.answer_markers(env);
+        self.tend_share_states(env);
+        self.tend_shares(env);
     }
 }

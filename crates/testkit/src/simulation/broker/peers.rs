@@ -4,9 +4,9 @@ use std::time::Duration;
 use raftsman_types::{BrokerId, ErrorCode};
 
 use super::BrokerProcess;
-use crate::simulation::environment::Fabric;
+use crate::simulation::environment::Environment;
 use crate::simulation::environment::event::{
-    ClientRequest, ClientResponse, ConnectionId, EndEvent, Endpoint, Frame, Timer,
+    ClientRequest, ClientResponse, ConnectionId, EndEvent, Endpoint, Frame, NodeTimer,
 };
 
 const TIMEOUT: Duration = Duration::from_millis(1500);
@@ -41,45 +41,48 @@ impl BrokerProcess {
         peer: BrokerId,
         request: ClientRequest,
         purpose: PeerPurpose,
-        fabric: &mut Fabric,
+        env: &mut Environment,
     ) {
-        let connection = fabric.dial(self.me(), self.setup.life, Endpoint::Broker(peer.0));
+        let connection = env.dial(self.me(), self.setup.life, Endpoint::Broker(peer.0));
         self.peers.open.insert(connection, (purpose, peer, Some(request)));
-        self.set_timer(fabric, TIMEOUT, Timer::PeerGivenUp(connection));
+        self.set_timer(env, TIMEOUT, NodeTimer::PeerGivenUp(connection));
     }
 
-    pub(super) fn peer_event(&mut self, connection: ConnectionId, what: EndEvent, fabric: &mut Fabric) {
+    pub(super) fn peer_event(&mut self, connection: ConnectionId, what: EndEvent, env: &mut Environment) {
         let me = self.me();
         match what {
             EndEvent::Connected => {
                 let request = self.peers.open.get_mut(&connection).and_then(|(_, _, request)| request.take());
                 if let Some(request) = request {
-                    fabric.send(connection, me, Frame::Request { correlation: 0, request });
+                    env.send(connection, me, Frame::Request { correlation: 0, request });
                 }
             }
-            EndEvent::Frame(Frame::Response { response, .. }) => self.end_peer(connection, Some(response), fabric),
+            EndEvent::Frame(Frame::Response { response, .. }) => self.end_peer(connection, Some(response), env),
             EndEvent::Frame(_) => {}
-            EndEvent::NotConnected { .. } | EndEvent::Closed => self.end_peer(connection, None, fabric),
+            EndEvent::NotConnected { .. } | EndEvent::Closed => self.end_peer(connection, None, env),
         }
     }
 
     /// Ends a request to another broker. `response` is `None` if it failed or timed out.
-    pub(super) fn end_peer(&mut self, connection: ConnectionId, response: Option<ClientResponse>, fabric: &mut Fabric) {
+    pub(super) fn end_peer(
+        &mut self,
+        connection: ConnectionId,
+        response: Option<ClientResponse>,
+        env: &mut Environment,
+    ) {
         let Some((purpose, peer, _)) = self.peers.open.remove(&connection) else { return };
-        fabric.close(connection, self.me());
+        env.close(connection, self.me());
         match (purpose, response) {
-            (PeerPurpose::Join(join), Some(ClientResponse::Transaction(reply))) => {
-                self.joined(join, Some(*reply), fabric)
-            }
-            (PeerPurpose::Join(join), _) => self.joined(join, None, fabric),
+            (PeerPurpose::Join(join), Some(ClientResponse::Transaction(reply))) => self.joined(join, Some(*reply), env),
+            (PeerPurpose::Join(join), _) => self.joined(join, None, env),
             (PeerPurpose::Markers(call), Some(ClientResponse::TxnMarkersWritten(outcomes))) => {
                 self.markers_written(call, peer, outcomes);
             }
             (PeerPurpose::ShareState(ask), Some(ClientResponse::ShareState(reply))) => {
-                self.share_state_answered(ask, reply, fabric);
+                self.share_state_answered(ask, reply, env);
             }
             (PeerPurpose::ShareState(ask), _) => {
-                self.share_state_answered(ask, Err(ErrorCode::NetworkException), fabric);
+                self.share_state_answered(ask, Err(ErrorCode::NetworkException), env);
             }
             (PeerPurpose::Markers(call), _) => self.markers_written(call, peer, Vec::new()),
         }

@@ -6,10 +6,10 @@ use raftsman_replica::stepped::{CommitState, CommitWait};
 use raftsman_replica::{Acks, AppendOrigin, Appended, FetchRead, Isolation, TransactionStatus, TransactionalBatch};
 use raftsman_types::{ErrorCode, LeaderEpoch, Offset, TopicIdPartition};
 
-use super::asks::{AskFailure, Purpose};
-use super::transactions::{AskedBy, coordinator_of};
+use super::asks::{AskFailure, AskPurpose};
+use super::transactions::{TransactionCaller, coordinator_of};
 use super::{BrokerProcess, share_states};
-use crate::simulation::environment::Fabric;
+use crate::simulation::environment::Environment;
 use crate::simulation::environment::event::{
     ClientRequest, ClientResponse, ClusterView, ConnectionId, FetchedData, Frame, TransactionalClient,
 };
@@ -44,17 +44,23 @@ pub(super) struct ProduceRequest {
 impl BrokerProcess {
     /// Handles the requests that were held after a pause, once the broker knows whether it still
     /// leads.
-    pub(super) fn take_up_requests(&mut self, fabric: &mut Fabric) {
+    pub(super) fn take_up_requests(&mut self, env: &mut Environment) {
         if self.held.is_empty() || self.replicas.is_listening() {
             return;
         }
         for (connection, correlation, request) in std::mem::take(&mut self.held) {
-            self.client_asks(connection, correlation, request, fabric);
+            self.client_asks(connection, correlation, request, env);
         }
     }
 
     /// Handles a client's request as the product's handlers do, on the same replicas.
-    fn client_asks(&mut self, connection: ConnectionId, correlation: u64, request: ClientRequest, fabric: &mut Fabric) {
+    fn client_asks(
+        &mut self,
+        connection: ConnectionId,
+        correlation: u64,
+        request: ClientRequest,
+        env: &mut Environment,
+    ) {
         let response = match request {
             ClientRequest::Metadata => ClientResponse::Metadata(Box::new(self.cluster_view())),
             ClientRequest::Fetch { at, offset, leader_epoch, committed_only } => {
@@ -63,8 +69,8 @@ impl BrokerProcess {
             ClientRequest::Produce { at, acks, batch, transaction } => {
                 let request = ProduceRequest { connection, correlation, at, acks, batch, transaction };
                 return match request.transaction.is_some() || self.joins.has_produce_of(connection) {
-                    true => self.queue_produce(request, fabric),
-                    false => self.produce_now(request, None, fabric),
+                    true => self.queue_produce(request, env),
+                    false => self.produce_now(request, None, env),
                 };
             }
             ClientRequest::DeleteRecords { at, offset } => {
@@ -78,36 +84,41 @@ impl BrokerProcess {
                 ClientResponse::LogStart(listed.map(|listed| listed.offset).map_err(|error| error.error_code()))
             }
             ClientRequest::FindCoordinator(group) => ClientResponse::Coordinator(self.coordinator_of(&group)),
-            ClientRequest::Group(request) => return self.group_asks(connection, correlation, *request, None, fabric),
+            ClientRequest::Group(request) => return self.group_asks(connection, correlation, *request, None, env),
             ClientRequest::TxnOffsetCommit { client, producer, offsets } => {
-                return self.commit_in_transaction((connection, correlation), &client, producer, offsets, fabric);
+                return self.commit_in_transaction((connection, correlation), &client, producer, offsets, env);
             }
             ClientRequest::FindTransactionCoordinator(id) => {
                 ClientResponse::Coordinator(coordinator_of(&self.published, &id).map(|leader| leader.0))
             }
             ClientRequest::Transaction(version, request) => {
-                return self.transaction_asks(AskedBy::Connection(connection, correlation), version, *request);
+                return self.transaction_asks(
+                    TransactionCaller::Connection(connection, correlation),
+                    version,
+                    *request,
+                );
             }
             ClientRequest::WriteTxnMarkers { markers, coordinator_epoch } => {
                 let from = (connection, correlation);
-                return self.write_markers_for_peer(from, &markers, coordinator_epoch, fabric);
+                return self.write_markers_for_peer(from, &markers, coordinator_epoch, env);
             }
-            ClientRequest::Share(request) => return self.share_asks(connection, correlation, *request, fabric),
+            ClientRequest::Share(request) => return self.share_asks(connection, correlation, *request, env),
             ClientRequest::ShareState(request) => {
-                return self.put_to_share_coordinator(share_states::AskedBy::Peer(connection, correlation), *request);
+                return self
+                    .put_to_share_coordinator(share_states::ShareStateCaller::Peer(connection, correlation), *request);
             }
             ClientRequest::InitProducerId => {
                 let request = Request::AllocateProducerIds(self.sender());
-                let purpose = Purpose::Forwarded { connection, correlation };
-                return self.ask(request, purpose, (ADMINISTER_TIMEOUT, true), fabric);
+                let purpose = AskPurpose::Forwarded { connection, correlation };
+                return self.ask(request, purpose, (ADMINISTER_TIMEOUT, true), env);
             }
             ClientRequest::Administer(request) => {
-                let purpose = Purpose::Forwarded { connection, correlation };
+                let purpose = AskPurpose::Forwarded { connection, correlation };
                 let request = self.in_own_name(*request);
-                return self.ask(request, purpose, (ADMINISTER_TIMEOUT, false), fabric);
+                return self.ask(request, purpose, (ADMINISTER_TIMEOUT, false), env);
             }
         };
-        fabric.send(connection, self.me(), Frame::Response { correlation, response });
+        env.send(connection, self.me(), Frame::Response { correlation, response });
     }
 
     /// Puts this broker's id and epoch into a request for the controller.
@@ -155,18 +166,18 @@ impl BrokerProcess {
         &mut self,
         request: ProduceRequest,
         status: Option<Result<TransactionStatus, ErrorCode>>,
-        fabric: &mut Fabric,
+        env: &mut Environment,
     ) {
         let (node, at) = (self.setup.node, request.at);
         let (connection, correlation) = (request.connection, request.correlation);
         let sequence = BatchHeader::parse(&request.batch).map_or(-1, |header| header.base_sequence);
         let response = self.produce(request, status);
         let end = self.replicas.inspect(at).map(|r| (r.leader_epoch, r.high_watermark, r.log_end_offset));
-        fabric.trace.say(fabric.now(), || {
+        env.trace.say(env.now(), || {
             format!("broker {node} appends {correlation} (sequence {sequence}) to {at}: {response:?}, now {end:?}")
         });
         if let Some(response) = response {
-            fabric.send(connection, self.me(), Frame::Response { correlation, response });
+            env.send(connection, self.me(), Frame::Response { correlation, response });
         }
     }
 
@@ -234,7 +245,7 @@ impl BrokerProcess {
         appended
     }
 
-    pub(super) fn answer_produces(&mut self, fabric: &mut Fabric) {
+    pub(super) fn answer_produces(&mut self, env: &mut Environment) {
         let me = self.me();
         self.produces.retain_mut(|produce| {
             let response = match produce.wait.state() {
@@ -247,7 +258,7 @@ impl BrokerProcess {
                 }
             };
             let correlation = produce.correlation;
-            fabric.send(produce.connection, me, Frame::Response { correlation, response });
+            env.send(produce.connection, me, Frame::Response { correlation, response });
             false
         });
     }
@@ -258,7 +269,7 @@ impl BrokerProcess {
         connection: ConnectionId,
         correlation: u64,
         answer: Result<Reply, AskFailure>,
-        fabric: &mut Fabric,
+        env: &mut Environment,
     ) {
         let response = match answer {
             Ok(Reply::AllocateProducerIds(block)) => {
@@ -269,7 +280,7 @@ impl BrokerProcess {
             Err(AskFailure::NotTaken) => ClientResponse::Administered(Err(ErrorCode::NotController)),
             Err(AskFailure::Unknown) => ClientResponse::Administered(Err(ErrorCode::RequestTimedOut)),
         };
-        fabric.send(connection, self.me(), Frame::Response { correlation, response });
+        env.send(connection, self.me(), Frame::Response { correlation, response });
     }
 }
 

@@ -12,10 +12,10 @@ use raftsman_replica::{Clock, ProofOfLeadership};
 use raftsman_types::{BrokerId, ErrorCode, MonotonicTime};
 
 use super::peers::PeerPurpose;
-use super::timers::Wakings;
+use super::timers::CoordinatorTimers;
 use super::{BrokerProcess, BrokerSetup};
-use crate::simulation::environment::Fabric;
-use crate::simulation::environment::event::{ClientRequest, ClientResponse, ConnectionId, Frame, Timer};
+use crate::simulation::environment::Environment;
+use crate::simulation::environment::event::{ClientRequest, ClientResponse, ConnectionId, Frame, NodeTimer};
 
 /// How long a leader retries one request to the share coordinator.
 const PATIENCE: Duration = Duration::from_millis(2000);
@@ -28,16 +28,16 @@ const MAX_BATCH_BYTES: usize = 1_000_000;
 /// coordinators.
 pub(super) struct ShareStates {
     pub coordinator: SteppedShareStates,
-    questions: Vec<(AskedBy, Question<ShareState>)>,
+    questions: Vec<(ShareStateCaller, Question<ShareState>)>,
     /// Requests that wait for proof that this broker still leads.
-    unproven: Vec<(AskedBy, Request, ProofOfLeadership)>,
-    asks: BTreeMap<u64, Ask>,
-    wakings: Wakings,
+    unproven: Vec<(ShareStateCaller, Request, ProofOfLeadership)>,
+    asks: BTreeMap<u64, ShareStateAsk>,
+    timers: CoordinatorTimers,
 }
 
 /// Where the answer goes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum AskedBy {
+pub(super) enum ShareStateCaller {
     /// A leader on another broker.
     Peer(ConnectionId, u64),
     /// A leader on this broker.
@@ -45,7 +45,7 @@ pub(super) enum AskedBy {
 }
 
 /// An open request of a leader on this broker.
-struct Ask {
+struct ShareStateAsk {
     request: Request,
     gives_up_at: MonotonicTime,
 }
@@ -66,13 +66,14 @@ impl ShareStates {
             questions: Vec::new(),
             unproven: Vec::new(),
             asks: BTreeMap::new(),
-            wakings: Wakings::default(),
+            timers: CoordinatorTimers::default(),
         }
     }
 
     /// Drops the requests of a closed connection.
     pub fn closed(&mut self, connection: ConnectionId) {
-        let is_of = |asked_by: &AskedBy| matches!(asked_by, AskedBy::Peer(of, _) if *of == connection);
+        let is_of =
+            |asked_by: &ShareStateCaller| matches!(asked_by, ShareStateCaller::Peer(of, _) if *of == connection);
         self.questions.retain(|(asked_by, _)| !is_of(asked_by));
         self.unproven.retain(|(asked_by, ..)| !is_of(asked_by));
     }
@@ -85,41 +86,43 @@ impl BrokerProcess {
 
     /// Sends a request to its share coordinator, on this broker or another. Returns the id with
     /// which the answer reaches `share_state_told`.
-    pub(super) fn ask_share_state(&mut self, request: Request, fabric: &mut Fabric) -> u64 {
-        let id = fabric.next_number();
-        self.share_states.asks.insert(id, Ask { request, gives_up_at: self.now() + PATIENCE });
-        self.set_timer(fabric, Duration::ZERO, Timer::AskShareState(id));
+    pub(super) fn ask_share_state(&mut self, request: Request, env: &mut Environment) -> u64 {
+        let id = env.next_number();
+        self.share_states.asks.insert(id, ShareStateAsk { request, gives_up_at: self.now() + PATIENCE });
+        self.set_timer(env, Duration::ZERO, NodeTimer::AskShareState(id));
         id
     }
 
-    pub(super) fn share_state_ask_is_due(&mut self, id: u64, fabric: &mut Fabric) {
-        let Some(Ask { request, .. }) = self.share_states.asks.get(&id) else { return };
+    pub(super) fn share_state_ask_is_due(&mut self, id: u64, env: &mut Environment) {
+        let Some(ShareStateAsk { request, .. }) = self.share_states.asks.get(&id) else { return };
         let request = request.clone();
         let topic = self.published.topic_by_name(ShareState::TOPIC);
         let leader = topic.and_then(|topic| {
             topic.partition(partition_for(&request.key.name(), topic.partitions.len() as i32))?.leader
         });
         match leader {
-            Some(leader) if leader.0 == self.setup.node => self.put_to_share_coordinator(AskedBy::Here(id), request),
+            Some(leader) if leader.0 == self.setup.node => {
+                self.put_to_share_coordinator(ShareStateCaller::Here(id), request)
+            }
             Some(leader) => {
                 let request = ClientRequest::ShareState(Box::new(request));
-                self.ask_peer(leader, request, PeerPurpose::ShareState(id), fabric);
+                self.ask_peer(leader, request, PeerPurpose::ShareState(id), env);
             }
-            None => self.share_state_answered(id, Err(ErrorCode::CoordinatorNotAvailable), fabric),
+            None => self.share_state_answered(id, Err(ErrorCode::CoordinatorNotAvailable), env),
         }
     }
 
     /// Handles a share coordinator's reply, or the error that stands for a missing one.
-    pub(super) fn share_state_answered(&mut self, id: u64, reply: Reply, fabric: &mut Fabric) {
+    pub(super) fn share_state_answered(&mut self, id: u64, reply: Reply, env: &mut Environment) {
         let Some(ask) = self.share_states.asks.get(&id) else { return };
         if matches!(&reply, Err(error) if is_temporary(*error)) && self.now() < ask.gives_up_at {
-            return self.set_timer(fabric, PAUSE, Timer::AskShareState(id));
+            return self.set_timer(env, PAUSE, NodeTimer::AskShareState(id));
         }
         self.share_states.asks.remove(&id);
-        self.share_state_told(id, reply, fabric);
+        self.share_state_told(id, reply, env);
     }
 
-    pub(super) fn put_to_share_coordinator(&mut self, asked_by: AskedBy, request: Request) {
+    pub(super) fn put_to_share_coordinator(&mut self, asked_by: ShareStateCaller, request: Request) {
         let states = &mut self.share_states;
         match states.coordinator.proof_of_leadership(&request, &self.replicas) {
             Some(proof) => states.unproven.push((asked_by, request, proof)),
@@ -128,7 +131,7 @@ impl BrokerProcess {
     }
 
     /// Processes the coordinator's queued work.
-    pub(super) fn tend_share_states(&mut self, fabric: &mut Fabric) {
+    pub(super) fn tend_share_states(&mut self, env: &mut Environment) {
         let now = self.now();
         let states = &mut self.share_states;
         let proven: Vec<_> = states.unproven.extract_if(.., |(.., proof)| proof.is_over()).collect();
@@ -144,32 +147,33 @@ impl BrokerProcess {
         });
         for (asked_by, reply) in answered {
             match asked_by {
-                AskedBy::Here(id) => self.share_state_answered(id, reply, fabric),
-                AskedBy::Peer(connection, correlation) => {
+                ShareStateCaller::Here(id) => self.share_state_answered(id, reply, env),
+                ShareStateCaller::Peer(connection, correlation) => {
                     let response = ClientResponse::ShareState(reply);
-                    fabric.send(connection, self.me(), Frame::Response { correlation, response });
+                    env.send(connection, self.me(), Frame::Response { correlation, response });
                 }
             }
         }
-        let ShareStates { coordinator, wakings, .. } = &mut self.share_states;
-        for (wait, timer) in wakings.missing(coordinator, now, (Timer::LoadShareStates, Timer::ShareStates), fabric) {
-            self.set_timer(fabric, wait, timer);
+        let ShareStates { coordinator, timers, .. } = &mut self.share_states;
+        for (wait, timer) in timers.missing(coordinator, now, (NodeTimer::LoadShareStates, NodeTimer::ShareStates), env)
+        {
+            self.set_timer(env, wait, timer);
         }
     }
 
     pub(super) fn load_share_states(&mut self) {
-        self.share_states.wakings.load_is_due = false;
+        self.share_states.timers.load_is_due = false;
         self.share_states.coordinator.load(&self.replicas);
     }
 
     pub(super) fn share_states_are_due(&mut self) {
-        self.share_states.wakings.wakes_at = None;
+        self.share_states.timers.wakes_at = None;
         self.share_states.coordinator.tick();
     }
 }
 
 impl ShareStates {
-    fn put(&mut self, asked_by: AskedBy, request: Request) {
+    fn put(&mut self, asked_by: ShareStateCaller, request: Request) {
         let asker = Asker { version: 0, client_id: Str::default(), client_host: Str::default() };
         let question = self.coordinator.ask(&asker, request);
         self.questions.push((asked_by, question));

@@ -5,8 +5,8 @@ use raftsman_rpc::replica as pb;
 use raftsman_types::{BrokerId, MonotonicTime};
 
 use super::BrokerProcess;
-use crate::simulation::environment::Fabric;
-use crate::simulation::environment::event::{ConnectionId, EndEvent, Endpoint, Frame, Timer};
+use crate::simulation::environment::Environment;
+use crate::simulation::environment::event::{ConnectionId, EndEvent, Endpoint, Frame, NodeTimer};
 use crate::simulation::environment::network::FIRST_PORT;
 
 const FIRST_BACKOFF: Duration = Duration::from_millis(2);
@@ -15,7 +15,7 @@ const BACKOFF_MAX: Duration = Duration::from_millis(50);
 const REPORT_INTERVAL: Duration = Duration::from_millis(500);
 
 /// The stream to one leader.
-pub(super) struct Outgoing {
+pub(super) struct LeaderConnection {
     connection: Option<ConnectionId>,
     stream: Option<FollowerStream>,
     stands: bool,
@@ -32,64 +32,64 @@ impl BrokerProcess {
 
     /// Dials the leaders that replicas need, closes superseded connections, and sends pending
     /// frames.
-    pub(super) fn tend_streams(&mut self, fabric: &mut Fabric) {
+    pub(super) fn tend_streams(&mut self, env: &mut Environment) {
         for wanted in self.replicas.wanted_streams() {
-            let out = self.streams.entry(wanted.leader).or_insert_with(Outgoing::new);
+            let out = self.streams.entry(wanted.leader).or_insert_with(LeaderConnection::new);
             if out.connection.is_none() && !out.waits {
-                self.dial_leader(wanted.leader, fabric);
+                self.dial_leader(wanted.leader, env);
             }
         }
         let leaders: Vec<BrokerId> = self.streams.keys().copied().collect();
         for leader in leaders {
-            self.tend_stream(leader, fabric);
+            self.tend_stream(leader, env);
         }
         let me = self.me();
         for (connection, stream) in &self.accepted {
             while let Some(frame) = stream.next_frame() {
-                fabric.send(*connection, me, Frame::ToFollower(frame));
+                env.send(*connection, me, Frame::ToFollower(frame));
             }
         }
     }
 
-    fn tend_stream(&mut self, leader: BrokerId, fabric: &mut Fabric) {
+    fn tend_stream(&mut self, leader: BrokerId, env: &mut Environment) {
         let me = self.me();
         let Some(out) = self.streams.get_mut(&leader) else { return };
         let (Some(stream), Some(connection)) = (&out.stream, out.connection) else { return };
         if stream.is_superseded() {
-            fabric.close(connection, me);
+            env.close(connection, me);
             out.ended();
-            return self.dial_leader(leader, fabric);
+            return self.dial_leader(leader, env);
         }
         if !out.says() {
             return;
         }
         while let Some(frame) = stream.next_frame() {
-            fabric.send(connection, me, Frame::ToLeader(frame));
+            env.send(connection, me, Frame::ToLeader(frame));
         }
         if let Some(at) = stream.retry_at()
             && !std::mem::replace(&mut out.retry_is_due, true)
         {
             let wait = at.since(self.now());
-            self.set_timer(fabric, wait, Timer::Retry(leader));
+            self.set_timer(env, wait, NodeTimer::Retry(leader));
         }
     }
 
-    pub(super) fn dial_is_due(&mut self, leader: BrokerId, fabric: &mut Fabric) {
+    pub(super) fn dial_is_due(&mut self, leader: BrokerId, env: &mut Environment) {
         if let Some(out) = self.streams.get_mut(&leader) {
             out.waits = false;
             if out.connection.is_none() {
-                self.dial_leader(leader, fabric);
+                self.dial_leader(leader, env);
             }
         }
     }
 
-    fn dial_leader(&mut self, leader: BrokerId, fabric: &mut Fabric) {
+    fn dial_leader(&mut self, leader: BrokerId, env: &mut Environment) {
         let Some(target) = self.replicas.wanted_streams().into_iter().find(|wanted| wanted.leader == leader) else {
             return;
         };
         let Some(stream) = self.replicas.dial(leader) else { return };
         let target = Endpoint::Broker(i32::from(target.port) - i32::from(FIRST_PORT));
-        let connection = fabric.dial(self.me(), self.setup.life, target);
+        let connection = env.dial(self.me(), self.setup.life, target);
         if let Some(out) = self.streams.get_mut(&leader) {
             out.stream = Some(stream);
             out.connection = Some(connection);
@@ -97,7 +97,7 @@ impl BrokerProcess {
         }
     }
 
-    pub(super) fn stream_event(&mut self, leader: BrokerId, what: EndEvent, fabric: &mut Fabric) {
+    pub(super) fn stream_event(&mut self, leader: BrokerId, what: EndEvent, env: &mut Environment) {
         let now = self.now();
         let me = self.me();
         let Some(out) = self.streams.get_mut(&leader) else { return };
@@ -106,7 +106,7 @@ impl BrokerProcess {
             EndEvent::Connected => {
                 // The hello goes out with the request that opens the stream.
                 if let (Some(connection), Some(frame)) = (out.connection, stream.next_frame()) {
-                    fabric.send(connection, me, Frame::ToLeader(frame));
+                    env.send(connection, me, Frame::ToLeader(frame));
                 }
             }
             EndEvent::Frame(Frame::Accepted) => {
@@ -125,12 +125,12 @@ impl BrokerProcess {
                 out.ended();
                 out.waits = true;
                 let backoff = out.backoff;
-                self.set_timer(fabric, backoff, Timer::DialLeader(leader));
+                self.set_timer(env, backoff, NodeTimer::DialLeader(leader));
             }
         }
     }
 
-    pub(super) fn retry(&mut self, leader: BrokerId, fabric: &mut Fabric) {
+    pub(super) fn retry(&mut self, leader: BrokerId, env: &mut Environment) {
         let now = self.now();
         let Some(out) = self.streams.get_mut(&leader) else { return };
         out.retry_is_due = false;
@@ -139,28 +139,28 @@ impl BrokerProcess {
         {
             stream.retry();
         }
-        self.tend_stream(leader, fabric);
+        self.tend_stream(leader, env);
     }
 
     /// Handles a frame from a follower.
-    pub(super) fn follower_says(&mut self, connection: ConnectionId, frame: pb::FollowerFrame, fabric: &mut Fabric) {
+    pub(super) fn follower_says(&mut self, connection: ConnectionId, frame: pb::FollowerFrame, env: &mut Environment) {
         if let Some(stream) = self.accepted.get(&connection) {
             stream.take_in(frame);
             return;
         }
         match self.replicas.accept(frame) {
             Ok(stream) => {
-                fabric.send(connection, self.me(), Frame::Accepted);
+                env.send(connection, self.me(), Frame::Accepted);
                 self.accepted.insert(connection, stream);
             }
-            Err(_) => fabric.close(connection, self.me()),
+            Err(_) => env.close(connection, self.me()),
         }
     }
 }
 
-impl Outgoing {
-    fn new() -> Outgoing {
-        Outgoing {
+impl LeaderConnection {
+    fn new() -> LeaderConnection {
+        LeaderConnection {
             connection: None,
             stream: None,
             stands: false,

@@ -13,11 +13,11 @@ use raftsman_replica::stepped::SteppedReplicas;
 use raftsman_replica::{Clock, ProofOfLeadership};
 use raftsman_types::{BrokerId, ErrorCode, ProducerId};
 
-use super::asks::{AskFailure, Purpose};
-use super::timers::Wakings;
+use super::asks::{AskFailure, AskPurpose};
+use super::timers::CoordinatorTimers;
 use super::{BrokerProcess, BrokerSetup};
-use crate::simulation::environment::Fabric;
-use crate::simulation::environment::event::{ClientResponse, ConnectionId, Frame, Timer};
+use crate::simulation::environment::Environment;
+use crate::simulation::environment::event::{ClientResponse, ConnectionId, Frame, NodeTimer};
 
 const ANSWER_TIMEOUT: Duration = Duration::from_millis(3000);
 const PRODUCER_ID_TIMEOUT: Duration = Duration::from_millis(3000);
@@ -26,19 +26,19 @@ const MAX_BATCH_BYTES: usize = 1_000_000;
 /// A broker's transaction coordinator, with the work that the product does in tasks.
 pub(super) struct TransactionCoordinator {
     pub coordinator: SteppedTransactions,
-    questions: Vec<(AskedBy, Question<Transactions>)>,
+    questions: Vec<(TransactionCaller, Question<Transactions>)>,
     /// Requests that wait for proof that this broker still leads.
-    unproven: Vec<(AskedBy, Asker, Request, ProofOfLeadership)>,
+    unproven: Vec<(TransactionCaller, Asker, Request, ProofOfLeadership)>,
     /// Answers that are sent next.
-    answered: Vec<(AskedBy, Reply)>,
+    answered: Vec<(TransactionCaller, Reply)>,
     /// Calls that wait for an unused producer id.
     producer_ids: BTreeMap<u64, PendingCall<Transactions>>,
-    wakings: Wakings,
+    timers: CoordinatorTimers,
 }
 
 /// Where the answer goes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum AskedBy {
+pub(super) enum TransactionCaller {
     /// A client or another broker.
     Connection(ConnectionId, u64),
     /// This broker, for a batch or offsets that may belong to a transaction.
@@ -62,13 +62,13 @@ impl TransactionCoordinator {
             unproven: Vec::new(),
             answered: Vec::new(),
             producer_ids: BTreeMap::new(),
-            wakings: Wakings::default(),
+            timers: CoordinatorTimers::default(),
         }
     }
 
     /// Drops the requests of a closed connection.
     pub fn closed(&mut self, connection: ConnectionId) {
-        let is_of = |asked_by: &AskedBy| matches!(asked_by, AskedBy::Connection(of, _) if *of == connection);
+        let is_of = |asked_by: &TransactionCaller| matches!(asked_by, TransactionCaller::Connection(of, _) if *of == connection);
         self.questions.retain(|(asked_by, _)| !is_of(asked_by));
         self.unproven.retain(|(asked_by, ..)| !is_of(asked_by));
     }
@@ -90,7 +90,7 @@ impl BrokerProcess {
     }
 
     /// Passes a request to this broker's coordinator.
-    pub(super) fn transaction_asks(&mut self, asked_by: AskedBy, version: i16, request: Request) {
+    pub(super) fn transaction_asks(&mut self, asked_by: TransactionCaller, version: i16, request: Request) {
         if let Request::AddPartitions(asked) = &request
             && !asked.partitions.iter().all(|partition| has_partition(&self.published, partition))
         {
@@ -109,7 +109,7 @@ impl BrokerProcess {
     }
 
     /// Processes the coordinator's queued work.
-    pub(super) fn tend_transactions(&mut self, fabric: &mut Fabric) {
+    pub(super) fn tend_transactions(&mut self, env: &mut Environment) {
         let now = self.now();
         let transactions = &mut self.transactions;
         for (asked_by, asker, request, _) in transactions.unproven.extract_if(.., |(.., proof)| proof.is_over()) {
@@ -117,7 +117,7 @@ impl BrokerProcess {
         }
         transactions.coordinator.take_up_commits(&self.replicas);
         for call in transactions.coordinator.take_calls() {
-            self.call_others(call, fabric);
+            self.call_others(call, env);
         }
         let mut answered = std::mem::take(&mut self.transactions.answered);
         self.transactions.questions.retain_mut(|(asked_by, question)| {
@@ -127,27 +127,29 @@ impl BrokerProcess {
         });
         for (asked_by, reply) in answered {
             match asked_by {
-                AskedBy::Join(join) => self.joined(join, Some(reply), fabric),
-                AskedBy::Connection(connection, correlation) => {
+                TransactionCaller::Join(join) => self.joined(join, Some(reply), env),
+                TransactionCaller::Connection(connection, correlation) => {
                     let response = ClientResponse::Transaction(Box::new(reply));
-                    fabric.send(connection, self.me(), Frame::Response { correlation, response });
+                    env.send(connection, self.me(), Frame::Response { correlation, response });
                 }
             }
         }
-        let TransactionCoordinator { coordinator, wakings, .. } = &mut self.transactions;
-        for (wait, timer) in wakings.missing(coordinator, now, (Timer::LoadTransactions, Timer::Transactions), fabric) {
-            self.set_timer(fabric, wait, timer);
+        let TransactionCoordinator { coordinator, timers, .. } = &mut self.transactions;
+        for (wait, timer) in
+            timers.missing(coordinator, now, (NodeTimer::LoadTransactions, NodeTimer::Transactions), env)
+        {
+            self.set_timer(env, wait, timer);
         }
     }
 
-    fn call_others(&mut self, call: PendingCall<Transactions>, fabric: &mut Fabric) {
+    fn call_others(&mut self, call: PendingCall<Transactions>, env: &mut Environment) {
         match call.call().clone() {
-            Call::Markers(markers) => self.write_markers(call, markers, fabric),
+            Call::Markers(markers) => self.write_markers(call, markers, env),
             Call::ProducerId(_) => {
-                let id = fabric.next_number();
+                let id = env.next_number();
                 self.transactions.producer_ids.insert(id, call);
                 let request = ControllerRequest::AllocateProducerIds(self.sender());
-                self.ask(request, Purpose::ProducerId(id), (PRODUCER_ID_TIMEOUT, true), fabric);
+                self.ask(request, AskPurpose::ProducerId(id), (PRODUCER_ID_TIMEOUT, true), env);
             }
         }
     }
@@ -164,12 +166,12 @@ impl BrokerProcess {
     }
 
     pub(super) fn load_transactions(&mut self) {
-        self.transactions.wakings.load_is_due = false;
+        self.transactions.timers.load_is_due = false;
         self.transactions.coordinator.load(&self.replicas);
     }
 
     pub(super) fn transactions_are_due(&mut self) {
-        self.transactions.wakings.wakes_at = None;
+        self.transactions.timers.wakes_at = None;
         self.transactions.coordinator.tick();
     }
 }

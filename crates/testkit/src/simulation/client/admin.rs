@@ -14,7 +14,7 @@ use raftsman_protocol::messages::incremental_alter_configs::{
 use raftsman_types::{BrokerEpoch, BrokerId};
 
 use super::ClientContext;
-use super::connections::{Heard, Links};
+use super::connections::{ClientConnections, ConnectionOutcome};
 use crate::simulation::environment::event::{
     ClientRequest, ClientResponse, ClientTimer, ConnectionId, EndEvent, Event,
 };
@@ -34,7 +34,7 @@ const BROKER: i8 = 4;
 pub(crate) struct Admin {
     id: i32,
     brokers: i32,
-    links: Links,
+    connections: ClientConnections,
     topics: Vec<TopicPlan>,
     /// The first this many topics may be deleted and changed.
     changeable: usize,
@@ -57,7 +57,7 @@ impl Admin {
         Admin {
             id,
             brokers: scenario.brokers,
-            links: Links::new(id, scenario.brokers),
+            connections: ClientConnections::new(id, scenario.brokers),
             topics,
             changeable,
             // Transactions and share groups need several topics before they can begin.
@@ -72,21 +72,21 @@ impl Admin {
     }
 
     pub fn is_done(&self) -> bool {
-        self.topics.iter().all(|plan| self.links.topics().any(|(known, _, _)| *known == plan.name))
+        self.topics.iter().all(|plan| self.connections.topics().any(|(known, _, _)| *known == plan.name))
     }
 
     pub fn timer(&mut self, timer: ClientTimer, context: &mut ClientContext<'_>) {
         match timer {
             ClientTimer::Work => {
-                let pause = context.fabric.millis(100, 700);
-                context.fabric.after(pause, Event::Client { client: self.id, what: ClientTimer::Work });
-                self.links.refresh(context.fabric);
+                let pause = context.env.millis(100, 700);
+                context.env.after(pause, Event::Client { client: self.id, what: ClientTimer::Work });
+                self.connections.refresh(context.env);
                 if self.asked.is_none() {
                     self.work(context);
                 }
             }
             ClientTimer::GivenUp(connection, correlation) => {
-                let lost = self.links.given_up(connection, correlation, context.fabric);
+                let lost = self.connections.given_up(connection, correlation, context.env);
                 self.lost(&lost);
             }
         }
@@ -99,45 +99,46 @@ impl Admin {
     }
 
     pub fn end_event(&mut self, connection: ConnectionId, what: EndEvent, context: &mut ClientContext<'_>) {
-        match self.links.end_event(connection, what) {
-            Heard::Answer { correlation, response } => {
+        match self.connections.end_event(connection, what) {
+            ConnectionOutcome::Answer { correlation, response } => {
                 if let ClientResponse::Administered(result) = response {
-                    context.fabric.trace.say(context.fabric.now(), || format!("admin {}: {result:?}", self.id));
+                    context.env.trace.say(context.env.now(), || format!("admin {}: {result:?}", self.id));
                 }
                 self.lost(&[correlation]);
             }
-            Heard::Lost(lost) => self.lost(&lost),
-            Heard::Nothing | Heard::GoOn => {}
+            ConnectionOutcome::Lost(lost) => self.lost(&lost),
+            ConnectionOutcome::Nothing | ConnectionOutcome::GoOn => {}
         }
     }
 
     fn work(&mut self, context: &mut ClientContext<'_>) {
-        let missing = self.topics.iter().filter(|plan| !self.links.topics().any(|(known, _, _)| *known == plan.name));
+        let missing =
+            self.topics.iter().filter(|plan| !self.connections.topics().any(|(known, _, _)| *known == plan.name));
         let missing: Vec<TopicPlan> = missing.take(self.creates_at_once).cloned().collect();
         let request = match missing.first() {
-            Some(_) if !self.links.view.brokers.is_empty() => create(missing, self.written),
-            None if self.churns && !context.calm && context.fabric.one_in(3) => match self.churn(context) {
+            Some(_) if !self.connections.view.brokers.is_empty() => create(missing, self.written),
+            None if self.churns && !context.faults_over && context.env.one_in(3) => match self.churn(context) {
                 Some(request) => request,
                 None => return,
             },
-            None if self.throttles && !context.calm && context.fabric.one_in(3) => match self.throttle(context) {
+            None if self.throttles && !context.faults_over && context.env.one_in(3) => match self.throttle(context) {
                 Some(request) => request,
                 None => return,
             },
-            None if self.moves && !context.calm && context.fabric.one_in(3) => match self.move_partition(context) {
+            None if self.moves && !context.faults_over && context.env.one_in(3) => match self.move_partition(context) {
                 Some(request) => request,
                 None => return,
             },
             _ => return,
         };
-        let broker = context.fabric.between(1, self.brokers as u64 + 1) as i32;
-        self.asked = self.links.ask(broker, ClientRequest::Administer(Box::new(request)), TIMEOUT, context.fabric);
+        let broker = context.env.between(1, self.brokers as u64 + 1) as i32;
+        self.asked = self.connections.ask(broker, ClientRequest::Administer(Box::new(request)), TIMEOUT, context.env);
     }
 
     fn churn(&mut self, context: &mut ClientContext<'_>) -> Option<Request> {
-        let TopicPlan { name, partitions, .. } = context.fabric.choose(&self.topics[..self.changeable]).cloned()?;
-        let known = self.links.topics().find(|(known, _, _)| **known == name).map(|(_, _, count)| count)?;
-        match context.fabric.between(0, 6) {
+        let TopicPlan { name, partitions, .. } = context.env.choose(&self.topics[..self.changeable]).cloned()?;
+        let known = self.connections.topics().find(|(known, _, _)| **known == name).map(|(_, _, count)| count)?;
+        match context.env.between(0, 6) {
             0 => {
                 let topics = vec![DeleteTopicState { name: Some(name.into()), ..Default::default() }];
                 let request = DeleteTopicsRequest { topics, ..Default::default() };
@@ -149,7 +150,7 @@ impl Admin {
                 Some(forwarded(3, KafkaRequest::CreatePartitions(request)))
             }
             2 if self.written => {
-                let value = if context.fabric.one_in(2) { "written" } else { "flushed" };
+                let value = if context.env.one_in(2) { "written" } else { "flushed" };
                 Some(configure(TOPIC, &name, "durability", value))
             }
             3 => {
@@ -166,16 +167,16 @@ impl Admin {
 
     /// Reassigns a partition, even one that is already moving, or cancels its move.
     fn move_partition(&self, context: &mut ClientContext<'_>) -> Option<Request> {
-        let name = context.fabric.choose(&self.topics)?.name.clone();
-        let count = self.links.topics().find(|(known, _, _)| **known == name).map(|(_, _, count)| count)?;
-        let partition_index = context.fabric.between(0, count as u64) as i32;
-        let mut others = self.links.view.brokers.clone();
+        let name = context.env.choose(&self.topics)?.name.clone();
+        let count = self.connections.topics().find(|(known, _, _)| **known == name).map(|(_, _, count)| count)?;
+        let partition_index = context.env.between(0, count as u64) as i32;
+        let mut others = self.connections.view.brokers.clone();
         let mut replicas = Vec::new();
         while replicas.len() < REPLICAS && !others.is_empty() {
-            let next = context.fabric.between(0, others.len() as u64) as usize;
+            let next = context.env.between(0, others.len() as u64) as usize;
             replicas.push(others.swap_remove(next));
         }
-        let replicas = Some(replicas).filter(|replicas| replicas.len() == REPLICAS && !context.fabric.one_in(4));
+        let replicas = Some(replicas).filter(|replicas| replicas.len() == REPLICAS && !context.env.one_in(4));
         let partitions = vec![ReassignablePartition { partition_index, replicas }];
         let topics = vec![ReassignableTopic { name: name.into(), partitions }];
         let request = AlterPartitionReassignmentsRequest { topics, ..Default::default() };
@@ -185,20 +186,20 @@ impl Admin {
     /// Throttles one more, all or none of a topic's replicas, or changes the rate of one or all
     /// brokers.
     fn throttle(&self, context: &mut ClientContext<'_>) -> Option<Request> {
-        let side = if context.fabric.one_in(2) { "leader" } else { "follower" };
-        if context.fabric.one_in(2) {
-            let broker = match context.fabric.between(0, self.brokers as u64 + 1) {
+        let side = if context.env.one_in(2) { "leader" } else { "follower" };
+        if context.env.one_in(2) {
+            let broker = match context.env.between(0, self.brokers as u64 + 1) {
                 0 => String::new(),
                 broker => broker.to_string(),
             };
             // Bytes per second. Any of these may be the last rate that is set, so each must let
             // followers catch up.
-            let rate = if context.fabric.one_in(5) { i64::MAX as u64 } else { context.fabric.between(5_000, 200_000) };
+            let rate = if context.env.one_in(5) { i64::MAX as u64 } else { context.env.between(5_000, 200_000) };
             return Some(configure(BROKER, &broker, &format!("{side}.replication.throttled.rate"), &rate.to_string()));
         }
-        let topic = context.fabric.choose(&self.topics)?.name.clone();
-        let replica = (context.fabric.between(0, 3), context.fabric.between(1, self.brokers as u64 + 1));
-        let replicas = match context.fabric.between(0, 4) {
+        let topic = context.env.choose(&self.topics)?.name.clone();
+        let replica = (context.env.between(0, 3), context.env.between(1, self.brokers as u64 + 1));
+        let replicas = match context.env.between(0, 4) {
             0 => String::new(),
             1 => format!("{}:{}", replica.0, replica.1),
             _ => "*".to_owned(),
@@ -207,7 +208,7 @@ impl Admin {
     }
 
     fn min_insync(&self, context: &mut ClientContext<'_>) -> String {
-        (1 + context.fabric.between(0, 3) as i32).max(self.min_insync_least).to_string()
+        (1 + context.env.between(0, 3) as i32).max(self.min_insync_least).to_string()
     }
 }
 

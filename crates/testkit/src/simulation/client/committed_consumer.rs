@@ -6,7 +6,7 @@ use raftsman_coordinator::runtime::TransactionEnd;
 use raftsman_types::{Offset, TopicIdPartition};
 
 use super::ClientContext;
-use super::connections::{Heard, Links};
+use super::connections::{ClientConnections, ConnectionOutcome};
 use super::isolation::committed;
 use crate::simulation::environment::event::{
     ClientRequest, ClientResponse, ClientTimer, ConnectionId, EndEvent, Event, FetchedData,
@@ -20,15 +20,15 @@ const TIMEOUT: Duration = Duration::from_millis(1500);
 pub(crate) struct CommittedConsumer {
     id: i32,
     topic: Arc<str>,
-    links: Links,
+    connections: ClientConnections,
     positions: BTreeMap<TopicIdPartition, Offset>,
     asked: BTreeMap<u64, TopicIdPartition>,
 }
 
 impl CommittedConsumer {
     pub fn new(id: i32, brokers: i32, topic: Arc<str>) -> CommittedConsumer {
-        let links = Links::new(id, brokers);
-        CommittedConsumer { id, topic, links, positions: BTreeMap::new(), asked: BTreeMap::new() }
+        let connections = ClientConnections::new(id, brokers);
+        CommittedConsumer { id, topic, connections, positions: BTreeMap::new(), asked: BTreeMap::new() }
     }
 
     /// Whether it has read every committed record.
@@ -45,30 +45,30 @@ impl CommittedConsumer {
     pub fn timer(&mut self, timer: ClientTimer, context: &mut ClientContext<'_>) {
         match timer {
             ClientTimer::Work => {
-                let pause = context.fabric.millis(2, 80);
-                context.fabric.after(pause, Event::Client { client: self.id, what: ClientTimer::Work });
-                let unknown = !self.links.topics().any(|(name, _, _)| *name == self.topic);
-                if unknown || context.fabric.one_in(12) {
-                    self.links.refresh(context.fabric);
+                let pause = context.env.millis(2, 80);
+                context.env.after(pause, Event::Client { client: self.id, what: ClientTimer::Work });
+                let unknown = !self.connections.topics().any(|(name, _, _)| *name == self.topic);
+                if unknown || context.env.one_in(12) {
+                    self.connections.refresh(context.env);
                 }
                 self.fetch(context);
             }
             ClientTimer::GivenUp(connection, correlation) => {
-                let lost = self.links.given_up(connection, correlation, context.fabric);
+                let lost = self.connections.given_up(connection, correlation, context.env);
                 self.asked.retain(|correlation, _| !lost.contains(correlation));
             }
         }
     }
 
     pub fn end_event(&mut self, connection: ConnectionId, what: EndEvent, context: &mut ClientContext<'_>) -> Checked {
-        match self.links.end_event(connection, what) {
-            Heard::Nothing | Heard::GoOn => {}
-            Heard::Lost(lost) => self.asked.retain(|correlation, _| !lost.contains(correlation)),
-            Heard::Answer { correlation, response } => {
+        match self.connections.end_event(connection, what) {
+            ConnectionOutcome::Nothing | ConnectionOutcome::GoOn => {}
+            ConnectionOutcome::Lost(lost) => self.asked.retain(|correlation, _| !lost.contains(correlation)),
+            ConnectionOutcome::Answer { correlation, response } => {
                 let Some(at) = self.asked.remove(&correlation) else { return Ok(()) };
                 match response {
                     ClientResponse::Fetched(Ok(data)) => self.read(at, &data, context)?,
-                    _ => self.links.refresh(context.fabric),
+                    _ => self.connections.refresh(context.env),
                 }
             }
         }
@@ -77,16 +77,16 @@ impl CommittedConsumer {
 
     fn fetch(&mut self, context: &mut ClientContext<'_>) {
         let topic = Arc::clone(&self.topic);
-        let count = self.links.topics().find(|(name, _, _)| **name == topic).map_or(0, |(_, _, count)| count);
+        let count = self.connections.topics().find(|(name, _, _)| **name == topic).map_or(0, |(_, _, count)| count);
         for partition in 0..count as i32 {
-            let Some((at, Some(leader), epoch)) = self.links.find(&topic, partition) else { continue };
+            let Some((at, Some(leader), epoch)) = self.connections.find(&topic, partition) else { continue };
             if self.asked.values().any(|asked| *asked == at) {
                 continue;
             }
             let offset = self.positions.get(&at).copied().unwrap_or(0);
-            let leader_epoch = context.fabric.one_in(2).then_some(epoch);
+            let leader_epoch = context.env.one_in(2).then_some(epoch);
             let request = ClientRequest::Fetch { at, offset, leader_epoch, committed_only: true };
-            if let Some(correlation) = self.links.ask(leader.0, request, TIMEOUT, context.fabric) {
+            if let Some(correlation) = self.connections.ask(leader.0, request, TIMEOUT, context.env) {
                 self.asked.insert(correlation, at);
             }
         }

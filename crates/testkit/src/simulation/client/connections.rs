@@ -4,14 +4,14 @@ use std::time::Duration;
 
 use raftsman_types::{BrokerId, LeaderEpoch, TopicId, TopicIdPartition};
 
-use crate::simulation::environment::Fabric;
+use crate::simulation::environment::Environment;
 use crate::simulation::environment::event::{
     ClientRequest, ClientResponse, ClientTimer, ClusterView, ConnectionId, EndEvent, Endpoint, Event, Frame,
 };
 
 /// A client's connections, its open requests, and its metadata.
 #[derive(Debug)]
-pub(super) struct Links {
+pub(super) struct ClientConnections {
     me: i32,
     brokers: i32,
     connections: BTreeMap<i32, (ConnectionId, bool)>,
@@ -25,7 +25,7 @@ pub(super) struct Links {
 
 /// What an event on a connection means for the client.
 #[derive(Debug)]
-pub(super) enum Heard {
+pub(super) enum ConnectionOutcome {
     Nothing,
     /// A connection is ready or the metadata is new, so the client can try again.
     GoOn,
@@ -37,9 +37,9 @@ pub(super) enum Heard {
     Lost(Vec<u64>),
 }
 
-impl Links {
-    pub fn new(me: i32, brokers: i32) -> Links {
-        Links {
+impl ClientConnections {
+    pub fn new(me: i32, brokers: i32) -> ClientConnections {
+        ClientConnections {
             me,
             brokers,
             connections: BTreeMap::new(),
@@ -66,26 +66,32 @@ impl Links {
     }
 
     /// Sends a request if the connection is established. Otherwise starts to connect, and the
-    /// caller tries again after [`Heard::GoOn`].
-    pub fn ask(&mut self, broker: i32, request: ClientRequest, timeout: Duration, fabric: &mut Fabric) -> Option<u64> {
-        let connection = self.connected(broker, fabric)?;
-        let correlation = fabric.next_number();
+    /// caller tries again after [`ConnectionOutcome::GoOn`].
+    pub fn ask(
+        &mut self,
+        broker: i32,
+        request: ClientRequest,
+        timeout: Duration,
+        env: &mut Environment,
+    ) -> Option<u64> {
+        let connection = self.connected(broker, env)?;
+        let correlation = env.next_number();
         let expects_answer = !matches!(request, ClientRequest::Produce { acks: raftsman_replica::Acks::None, .. });
-        fabric.send(connection, self.end(), Frame::Request { correlation, request });
+        env.send(connection, self.end(), Frame::Request { correlation, request });
         if expects_answer {
             self.asked.insert(correlation, broker);
             let what = ClientTimer::GivenUp(connection, correlation);
-            fabric.after(timeout, Event::Client { client: self.me, what });
+            env.after(timeout, Event::Client { client: self.me, what });
         }
         Some(correlation)
     }
 
-    fn connected(&mut self, broker: i32, fabric: &mut Fabric) -> Option<ConnectionId> {
+    fn connected(&mut self, broker: i32, env: &mut Environment) -> Option<ConnectionId> {
         match self.connections.get(&broker) {
             Some((connection, true)) => Some(*connection),
             Some(_) => None,
             None => {
-                let connection = fabric.dial(self.end(), 0, Endpoint::Broker(broker));
+                let connection = env.dial(self.end(), 0, Endpoint::Broker(broker));
                 self.connections.insert(broker, (connection, false));
                 None
             }
@@ -93,37 +99,37 @@ impl Links {
     }
 
     /// Requests metadata from some broker, unless such a request is open.
-    pub fn refresh(&mut self, fabric: &mut Fabric) {
+    pub fn refresh(&mut self, env: &mut Environment) {
         if self.metadata.is_some_and(|correlation| self.asked.contains_key(&correlation)) {
             return;
         }
         let standing: Vec<i32> = self.connections.iter().filter(|(_, (_, up))| *up).map(|(id, _)| *id).collect();
-        let any = fabric.between(1, self.brokers as u64 + 1) as i32;
-        let broker = if fabric.one_in(3) { any } else { fabric.choose(&standing).copied().unwrap_or(any) };
-        self.metadata = self.ask(broker, ClientRequest::Metadata, Duration::from_millis(1000), fabric);
+        let any = env.between(1, self.brokers as u64 + 1) as i32;
+        let broker = if env.one_in(3) { any } else { env.choose(&standing).copied().unwrap_or(any) };
+        self.metadata = self.ask(broker, ClientRequest::Metadata, Duration::from_millis(1000), env);
     }
 
-    pub fn end_event(&mut self, connection: ConnectionId, what: EndEvent) -> Heard {
+    pub fn end_event(&mut self, connection: ConnectionId, what: EndEvent) -> ConnectionOutcome {
         let Some(broker) = self.connections.iter().find(|(_, (id, _))| *id == connection).map(|(id, _)| *id) else {
-            return Heard::Nothing;
+            return ConnectionOutcome::Nothing;
         };
         match what {
             EndEvent::Connected => {
                 self.connections.insert(broker, (connection, true));
-                Heard::GoOn
+                ConnectionOutcome::GoOn
             }
-            EndEvent::NotConnected { .. } | EndEvent::Closed => Heard::Lost(self.lose(broker)),
+            EndEvent::NotConnected { .. } | EndEvent::Closed => ConnectionOutcome::Lost(self.lose(broker)),
             EndEvent::Frame(Frame::Response { correlation, response }) => {
                 if self.asked.remove(&correlation).is_none() {
-                    return Heard::Nothing;
+                    return ConnectionOutcome::Nothing;
                 }
                 if let ClientResponse::Metadata(view) = response {
                     self.take_view(*view);
-                    return Heard::GoOn;
+                    return ConnectionOutcome::GoOn;
                 }
-                Heard::Answer { correlation, response }
+                ConnectionOutcome::Answer { correlation, response }
             }
-            EndEvent::Frame(_) => Heard::Nothing,
+            EndEvent::Frame(_) => ConnectionOutcome::Nothing,
         }
     }
 
@@ -147,16 +153,16 @@ impl Links {
 
     /// Closes the connection of a request that has timed out, as librdkafka does. Returns the
     /// requests that are lost with it.
-    pub fn given_up(&mut self, connection: ConnectionId, correlation: u64, fabric: &mut Fabric) -> Vec<u64> {
+    pub fn given_up(&mut self, connection: ConnectionId, correlation: u64, env: &mut Environment) -> Vec<u64> {
         let Some(broker) = self.asked.get(&correlation).copied() else { return Vec::new() };
-        fabric.close(connection, self.end());
+        env.close(connection, self.end());
         self.lose(broker)
     }
 
     /// Closes all connections, as when the process dies.
-    pub fn close_all(&mut self, fabric: &mut Fabric) {
+    pub fn close_all(&mut self, env: &mut Environment) {
         for (connection, _) in std::mem::take(&mut self.connections).into_values() {
-            fabric.close(connection, self.end());
+            env.close(connection, self.end());
         }
         self.asked.clear();
     }

@@ -6,7 +6,7 @@ use raftsman_records::split_batches;
 use raftsman_types::{ErrorCode, LeaderEpoch, Offset, TopicIdPartition};
 
 use super::ClientContext;
-use super::connections::{Heard, Links};
+use super::connections::{ClientConnections, ConnectionOutcome};
 use crate::simulation::environment::event::{
     ClientRequest, ClientResponse, ClientTimer, ConnectionId, EndEvent, Event, FetchedData,
 };
@@ -19,7 +19,7 @@ const TIMEOUT: Duration = Duration::from_millis(1500);
 pub(crate) struct Consumer {
     id: i32,
     topic: Arc<str>,
-    links: Links,
+    connections: ClientConnections,
     positions: BTreeMap<TopicIdPartition, Offset>,
     asked: BTreeMap<u64, TopicIdPartition>,
     /// Partitions whose offset was out of range. It looks up their start, as with
@@ -30,7 +30,7 @@ pub(crate) struct Consumer {
 impl Consumer {
     pub fn new(id: i32, brokers: i32, topic: Arc<str>) -> Consumer {
         let (positions, asked, lost_place) = (BTreeMap::new(), BTreeMap::new(), BTreeSet::new());
-        Consumer { id, topic, links: Links::new(id, brokers), positions, asked, lost_place }
+        Consumer { id, topic, connections: ClientConnections::new(id, brokers), positions, asked, lost_place }
     }
 
     /// Whether it has read every record that the topic has now.
@@ -46,16 +46,16 @@ impl Consumer {
     pub fn timer(&mut self, timer: ClientTimer, context: &mut ClientContext<'_>) {
         match timer {
             ClientTimer::Work => {
-                let pause = context.fabric.millis(2, 80);
-                context.fabric.after(pause, Event::Client { client: self.id, what: ClientTimer::Work });
-                let unknown = !self.links.topics().any(|(name, _, _)| *name == self.topic);
-                if unknown || context.fabric.one_in(12) {
-                    self.links.refresh(context.fabric);
+                let pause = context.env.millis(2, 80);
+                context.env.after(pause, Event::Client { client: self.id, what: ClientTimer::Work });
+                let unknown = !self.connections.topics().any(|(name, _, _)| *name == self.topic);
+                if unknown || context.env.one_in(12) {
+                    self.connections.refresh(context.env);
                 }
                 self.fetch(context);
             }
             ClientTimer::GivenUp(connection, correlation) => {
-                let lost = self.links.given_up(connection, correlation, context.fabric);
+                let lost = self.connections.given_up(connection, correlation, context.env);
                 self.lost(&lost);
             }
         }
@@ -66,11 +66,11 @@ impl Consumer {
     }
 
     pub fn end_event(&mut self, connection: ConnectionId, what: EndEvent, context: &mut ClientContext<'_>) -> Checked {
-        match self.links.end_event(connection, what) {
-            Heard::Nothing => {}
-            Heard::GoOn => self.fetch(context),
-            Heard::Lost(lost) => self.lost(&lost),
-            Heard::Answer { correlation, response } => {
+        match self.connections.end_event(connection, what) {
+            ConnectionOutcome::Nothing => {}
+            ConnectionOutcome::GoOn => self.fetch(context),
+            ConnectionOutcome::Lost(lost) => self.lost(&lost),
+            ConnectionOutcome::Answer { correlation, response } => {
                 let Some(at) = self.asked.remove(&correlation) else { return Ok(()) };
                 let result = match response {
                     ClientResponse::Fetched(result) => result,
@@ -98,7 +98,7 @@ impl Consumer {
                         let what = format!("{at}: consumer {} at {position} is out of range", self.id);
                         return Err(Violation::new("ConsistentRead", what));
                     }
-                    Err(_) => self.links.refresh(context.fabric),
+                    Err(_) => self.connections.refresh(context.env),
                 }
             }
         }
@@ -106,29 +106,31 @@ impl Consumer {
     }
 
     fn fetch(&mut self, context: &mut ClientContext<'_>) {
-        let Some((_, topic_id, count)) = self.links.topics().find(|(name, _, _)| **name == self.topic) else {
+        let Some((_, topic_id, count)) = self.connections.topics().find(|(name, _, _)| **name == self.topic) else {
             return;
         };
         for partition in 0..count as i32 {
             let at = TopicIdPartition { topic_id, partition };
-            let Some((_, Some(leader), epoch)) = self.links.find(&self.topic.clone(), partition) else { continue };
+            let Some((_, Some(leader), epoch)) = self.connections.find(&self.topic.clone(), partition) else {
+                continue;
+            };
             if self.asked.values().any(|asked| *asked == at) {
                 continue;
             }
             let offset = self.positions.get(&at).copied().unwrap_or(0);
-            let leader_epoch: Option<LeaderEpoch> = context.fabric.one_in(2).then_some(epoch);
+            let leader_epoch: Option<LeaderEpoch> = context.env.one_in(2).then_some(epoch);
             let request = match self.lost_place.contains(&at) {
                 true => ClientRequest::LogStart { at },
                 false => ClientRequest::Fetch { at, offset, leader_epoch, committed_only: false },
             };
-            if let Some(correlation) = self.links.ask(leader.0, request, TIMEOUT, context.fabric) {
+            if let Some(correlation) = self.connections.ask(leader.0, request, TIMEOUT, context.env) {
                 self.asked.insert(correlation, at);
             }
         }
     }
 
     fn told_start(&mut self, at: TopicIdPartition, start: Result<Offset, ErrorCode>, context: &mut ClientContext<'_>) {
-        let Ok(start) = start else { return self.links.refresh(context.fabric) };
+        let Ok(start) = start else { return self.connections.refresh(context.env) };
         let position = self.positions.entry(at).or_insert(0);
         *position = start.max(*position);
         self.lost_place.remove(&at);

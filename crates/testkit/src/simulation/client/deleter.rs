@@ -4,11 +4,11 @@ use std::time::Duration;
 use raftsman_types::Offset;
 
 use super::ClientContext;
-use super::connections::{Heard, Links};
+use super::connections::{ClientConnections, ConnectionOutcome};
 use crate::simulation::environment::event::{
     ClientRequest, ClientResponse, ClientTimer, ConnectionId, EndEvent, Event,
 };
-use crate::simulation::scenario::topics::{Keeping, TopicPlan};
+use crate::simulation::scenario::topics::{Cleanup, TopicPlan};
 
 const TIMEOUT: Duration = Duration::from_millis(3000);
 /// The offset that means the high watermark in DeleteRecords.
@@ -18,44 +18,44 @@ const ALL: Offset = -1;
 #[derive(Debug)]
 pub(crate) struct Deleter {
     id: i32,
-    links: Links,
+    connections: ClientConnections,
     topics: Vec<Arc<str>>,
     asked: Option<u64>,
 }
 
 impl Deleter {
     pub fn new(id: i32, brokers: i32, topics: &[TopicPlan]) -> Deleter {
-        let topics = topics.iter().filter(|plan| plan.keeping != Keeping::Keys).map(|plan| Arc::clone(&plan.name));
-        Deleter { id, links: Links::new(id, brokers), topics: topics.collect(), asked: None }
+        let topics = topics.iter().filter(|plan| plan.cleanup != Cleanup::Keys).map(|plan| Arc::clone(&plan.name));
+        Deleter { id, connections: ClientConnections::new(id, brokers), topics: topics.collect(), asked: None }
     }
 
     pub fn timer(&mut self, timer: ClientTimer, context: &mut ClientContext<'_>) {
         match timer {
             ClientTimer::Work => {
-                let pause = context.fabric.millis(100, 1500);
-                context.fabric.after(pause, Event::Client { client: self.id, what: ClientTimer::Work });
-                self.links.refresh(context.fabric);
-                if self.asked.is_none() && !context.calm {
+                let pause = context.env.millis(100, 1500);
+                context.env.after(pause, Event::Client { client: self.id, what: ClientTimer::Work });
+                self.connections.refresh(context.env);
+                if self.asked.is_none() && !context.faults_over {
                     self.delete(context);
                 }
             }
             ClientTimer::GivenUp(connection, correlation) => {
-                let lost = self.links.given_up(connection, correlation, context.fabric);
+                let lost = self.connections.given_up(connection, correlation, context.env);
                 self.lost(&lost);
             }
         }
     }
 
     pub fn end_event(&mut self, connection: ConnectionId, what: EndEvent, context: &mut ClientContext<'_>) {
-        match self.links.end_event(connection, what) {
-            Heard::Answer { correlation, response } => {
+        match self.connections.end_event(connection, what) {
+            ConnectionOutcome::Answer { correlation, response } => {
                 if let ClientResponse::RecordsDeleted(result) = response {
-                    context.fabric.trace.say(context.fabric.now(), || format!("deleter {}: {result:?}", self.id));
+                    context.env.trace.say(context.env.now(), || format!("deleter {}: {result:?}", self.id));
                 }
                 self.lost(&[correlation]);
             }
-            Heard::Lost(lost) => self.lost(&lost),
-            Heard::Nothing | Heard::GoOn => {}
+            ConnectionOutcome::Lost(lost) => self.lost(&lost),
+            ConnectionOutcome::Nothing | ConnectionOutcome::GoOn => {}
         }
     }
 
@@ -66,17 +66,18 @@ impl Deleter {
     }
 
     fn delete(&mut self, context: &mut ClientContext<'_>) {
-        let Some(topic) = context.fabric.choose(&self.topics).cloned() else { return };
-        let Some(partitions) = self.links.topics().find(|(name, _, _)| **name == topic).map(|(_, _, count)| count)
+        let Some(topic) = context.env.choose(&self.topics).cloned() else { return };
+        let Some(partitions) =
+            self.connections.topics().find(|(name, _, _)| **name == topic).map(|(_, _, count)| count)
         else {
             return;
         };
-        let partition = context.fabric.between(0, partitions as u64) as i32;
-        let Some((at, Some(leader), _)) = self.links.find(&topic, partition) else { return };
+        let partition = context.env.between(0, partitions as u64) as i32;
+        let Some((at, Some(leader), _)) = self.connections.find(&topic, partition) else { return };
         let end = context.observer.truth.partition(at).end();
-        let some = context.fabric.between(0, end as u64 + 3) as Offset;
-        let offset = if context.fabric.one_in(6) { ALL } else { some };
-        context.fabric.trace.say(context.fabric.now(), || format!("deleter {}: {at} below {offset}", self.id));
-        self.asked = self.links.ask(leader.0, ClientRequest::DeleteRecords { at, offset }, TIMEOUT, context.fabric);
+        let some = context.env.between(0, end as u64 + 3) as Offset;
+        let offset = if context.env.one_in(6) { ALL } else { some };
+        context.env.trace.say(context.env.now(), || format!("deleter {}: {at} below {offset}", self.id));
+        self.asked = self.connections.ask(leader.0, ClientRequest::DeleteRecords { at, offset }, TIMEOUT, context.env);
     }
 }

@@ -7,7 +7,7 @@ use crate::simulation::environment::event::FetchedData;
 
 /// A fetch as a `read_committed` client sees it.
 #[derive(Debug, Default)]
-pub(super) struct Committed {
+pub(super) struct CommittedFetch {
     /// The records from the fetched offset on.
     pub records: Vec<Record>,
     /// The offsets of aborted records.
@@ -18,12 +18,12 @@ pub(super) struct Committed {
 
 /// Leaves out aborted records as Kafka's clients do: those of a producer from the first offset of
 /// its aborted transaction up to the marker.
-pub(super) fn committed(data: &FetchedData, from: Offset) -> Committed {
+pub(super) fn committed(data: &FetchedData, from: Offset) -> CommittedFetch {
     let mut aborted = data.aborted.clone();
     aborted.sort_by_key(|transaction| transaction.first_offset);
     let mut aborted = aborted.into_iter().peekable();
     let mut aborting: BTreeSet<ProducerId> = BTreeSet::new();
-    let mut read = Committed { next: from, ..Committed::default() };
+    let mut read = CommittedFetch { next: from, ..CommittedFetch::default() };
     for batch in data.chunks.iter().flat_map(|chunk| split_batches(chunk.clone(), false)).flatten() {
         while let Some(transaction) = aborted.next_if(|transaction| transaction.first_offset <= batch.last_offset()) {
             aborting.insert(transaction.producer_id);

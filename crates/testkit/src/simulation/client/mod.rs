@@ -11,9 +11,9 @@ mod producer;
 mod share_member;
 mod transactional;
 
-use super::environment::Fabric;
+use super::environment::Environment;
 use super::environment::event::{ClientTimer, ConnectionId, EndEvent};
-use super::history::History;
+use super::history::RunHistory;
 use super::invariants::{Checked, Observer};
 
 pub(crate) use admin::Admin;
@@ -39,12 +39,12 @@ pub(crate) enum Client {
 
 /// The parts of the simulation that a client can use while it handles an event.
 pub(crate) struct ClientContext<'a> {
-    pub fabric: &'a mut Fabric,
-    pub history: &'a mut History,
+    pub env: &'a mut Environment,
+    pub history: &'a mut RunHistory,
     /// For checks at the moment when an answer arrives.
     pub observer: &'a Observer,
     /// Whether the faults are over. Clients then start no new work.
-    pub calm: bool,
+    pub faults_over: bool,
     /// Whether producers go on writing although the faults are over, as they do during the final
     /// controller outage.
     pub writes_on: bool,

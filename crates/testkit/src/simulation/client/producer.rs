@@ -8,13 +8,13 @@ use raftsman_replica::Acks;
 use raftsman_types::{ErrorCode, LeaderEpoch, ProducerEpoch, ProducerId, TopicIdPartition};
 
 use super::ClientContext;
-use super::connections::{Heard, Links};
+use super::connections::{ClientConnections, ConnectionOutcome};
 use crate::simulation::environment::event::{
     ClientRequest, ClientResponse, ClientTimer, ConnectionId, EndEvent, Event,
 };
 use crate::simulation::environment::time::SimTime;
-use crate::simulation::history::Outcome;
-use crate::simulation::invariants::{Checked, Observer, Violation, is_dead};
+use crate::simulation::history::RecordOutcome;
+use crate::simulation::invariants::{Checked, Observer, Violation, is_leaderless_for_good};
 
 const QUEUE_MAX: usize = 10;
 const RECORDS_MAX: u64 = 4;
@@ -45,7 +45,7 @@ pub(crate) struct ProducerSetup {
 #[derive(Debug)]
 pub(crate) struct Producer {
     setup: ProducerSetup,
-    links: Links,
+    connections: ClientConnections,
     at: Option<TopicIdPartition>,
     producer_id: Option<i64>,
     /// The broker that batches in flight were sent to.
@@ -54,12 +54,12 @@ pub(crate) struct Producer {
     next_sequence: i32,
     next_value: u64,
     next_number: u64,
-    queue: VecDeque<Batch>,
+    queue: VecDeque<QueuedBatch>,
     last_acked: Option<SimTime>,
 }
 
 #[derive(Debug)]
-struct Batch {
+struct QueuedBatch {
     /// The batch's serial number in its producer.
     number: u64,
     sequence: i32,
@@ -73,7 +73,7 @@ struct Batch {
 impl Producer {
     pub fn new(setup: ProducerSetup) -> Producer {
         Producer {
-            links: Links::new(setup.id, setup.brokers),
+            connections: ClientConnections::new(setup.id, setup.brokers),
             setup,
             at: None,
             producer_id: None,
@@ -108,25 +108,25 @@ impl Producer {
     fn waits_in_vain(&self, observer: &Observer) -> bool {
         let image = observer.image();
         let topic = image.topics.values().find(|topic| topic.name == self.setup.topic);
-        topic.and_then(|topic| topic.partition(self.setup.partition)).is_none_or(|state| is_dead(state))
+        topic.and_then(|topic| topic.partition(self.setup.partition)).is_none_or(|state| is_leaderless_for_good(state))
     }
 
     pub fn timer(&mut self, timer: ClientTimer, context: &mut ClientContext<'_>) {
         match timer {
             ClientTimer::Work => {
-                let pause = context.fabric.millis(1, self.setup.pause_ms_max);
-                context.fabric.after(pause, Event::Client { client: self.setup.id, what: ClientTimer::Work });
+                let pause = context.env.millis(1, self.setup.pause_ms_max);
+                context.env.after(pause, Event::Client { client: self.setup.id, what: ClientTimer::Work });
                 self.expire(context);
-                if !context.calm || context.writes_on {
+                if !context.faults_over || context.writes_on {
                     self.make_batch(context);
                 }
-                let unknown = self.links.find(&self.setup.topic, self.setup.partition).is_none();
-                if unknown || context.fabric.one_in(8) {
-                    self.links.refresh(context.fabric);
+                let unknown = self.connections.find(&self.setup.topic, self.setup.partition).is_none();
+                if unknown || context.env.one_in(8) {
+                    self.connections.refresh(context.env);
                 }
             }
             ClientTimer::GivenUp(connection, correlation) => {
-                let lost = self.links.given_up(connection, correlation, context.fabric);
+                let lost = self.connections.given_up(connection, correlation, context.env);
                 self.lost(&lost);
             }
         }
@@ -134,13 +134,13 @@ impl Producer {
     }
 
     pub fn end_event(&mut self, connection: ConnectionId, what: EndEvent, context: &mut ClientContext<'_>) -> Checked {
-        let checked = match self.links.end_event(connection, what) {
-            Heard::Nothing | Heard::GoOn => Ok(()),
-            Heard::Lost(lost) => {
+        let checked = match self.connections.end_event(connection, what) {
+            ConnectionOutcome::Nothing | ConnectionOutcome::GoOn => Ok(()),
+            ConnectionOutcome::Lost(lost) => {
                 self.lost(&lost);
                 Ok(())
             }
-            Heard::Answer { correlation, response } => self.answered(correlation, response, context),
+            ConnectionOutcome::Answer { correlation, response } => self.answered(correlation, response, context),
         };
         self.send(context);
         checked
@@ -150,20 +150,28 @@ impl Producer {
         if self.queue.len() >= QUEUE_MAX {
             return;
         }
-        let count = 1 + context.fabric.between(0, RECORDS_MAX);
-        let expires = context.fabric.now() + self.setup.delivery_timeout;
+        let count = 1 + context.env.between(0, RECORDS_MAX);
+        let expires = context.env.now() + self.setup.delivery_timeout;
         let (number, sequence, first_value) = (self.next_number, self.next_sequence, self.next_value);
         self.next_number += 1;
         self.next_sequence += count as i32;
         self.next_value += count;
-        self.queue.push_back(Batch { number, sequence, first_value, count, expires, in_flight: None, was_sent: false });
+        self.queue.push_back(QueuedBatch {
+            number,
+            sequence,
+            first_value,
+            count,
+            expires,
+            in_flight: None,
+            was_sent: false,
+        });
     }
 
     /// Gives up expired batches, and with them all others that were sent, whose outcome is then
     /// unknown. Once the faults are over nothing expires, because every batch has to be answered.
     fn expire(&mut self, context: &mut ClientContext<'_>) {
-        let now = context.fabric.now();
-        if context.calm && !self.waits_in_vain(context.observer) {
+        let now = context.env.now();
+        if context.faults_over && !self.waits_in_vain(context.observer) {
             return;
         }
         if self.queue.front().is_some_and(|batch| now >= batch.expires) {
@@ -171,13 +179,13 @@ impl Producer {
         }
     }
 
-    fn give_up_sent(&mut self, context: &mut ClientContext<'_>, also: impl Fn(&Batch) -> bool) {
+    fn give_up_sent(&mut self, context: &mut ClientContext<'_>, also: impl Fn(&QueuedBatch) -> bool) {
         let first_sequence = self.queue.front().map_or(self.next_sequence, |batch| batch.sequence);
-        let (kept, ended): (VecDeque<Batch>, VecDeque<Batch>) =
+        let (kept, ended): (VecDeque<QueuedBatch>, VecDeque<QueuedBatch>) =
             self.queue.drain(..).partition(|batch| !batch.was_sent && !also(batch));
         let any_sent = ended.iter().any(|batch| batch.was_sent);
         for batch in ended {
-            let outcome = if batch.was_sent { Outcome::Unknown } else { Outcome::NotSent };
+            let outcome = if batch.was_sent { RecordOutcome::Unknown } else { RecordOutcome::NotSent };
             self.note(&batch, outcome, context);
         }
         self.queue = kept;
@@ -193,7 +201,7 @@ impl Producer {
         }
     }
 
-    fn note(&self, batch: &Batch, outcome: Outcome, context: &mut ClientContext<'_>) {
+    fn note(&self, batch: &QueuedBatch, outcome: RecordOutcome, context: &mut ClientContext<'_>) {
         let Some(at) = self.at else { return };
         for value in batch.first_value..batch.first_value + batch.count {
             context.history.ended(self.setup.id, at, value, outcome);
@@ -214,7 +222,7 @@ impl Producer {
     /// Sends batches in order. After an error or a change of leader, it first waits until none is
     /// in flight.
     fn send(&mut self, context: &mut ClientContext<'_>) {
-        let Some((at, leader, _)) = self.links.find(&self.setup.topic, self.setup.partition) else {
+        let Some((at, leader, _)) = self.connections.find(&self.setup.topic, self.setup.partition) else {
             return;
         };
         if self.at.is_some_and(|known| known != at) {
@@ -249,15 +257,15 @@ impl Producer {
         if self.setup.acks == Acks::None {
             let (sent, kept) = self.queue.drain(..).partition(|batch| batch.was_sent);
             self.queue = kept;
-            let sent: VecDeque<Batch> = sent;
-            sent.iter().for_each(|batch| self.note(batch, Outcome::Unknown, context));
+            let sent: VecDeque<QueuedBatch> = sent;
+            sent.iter().for_each(|batch| self.note(batch, RecordOutcome::Unknown, context));
         }
     }
 
     fn send_batch(&mut self, index: usize, at: TopicIdPartition, leader: i32, context: &mut ClientContext<'_>) -> bool {
         let bytes = self.encode(&self.queue[index], context);
         let request = ClientRequest::Produce { at, acks: self.setup.acks, batch: bytes, transaction: None };
-        let sent = self.links.ask(leader, request, self.setup.request_timeout, context.fabric);
+        let sent = self.connections.ask(leader, request, self.setup.request_timeout, context.env);
         let Some(correlation) = sent else { return false };
         let batch = &mut self.queue[index];
         batch.in_flight = Some(correlation);
@@ -269,7 +277,7 @@ impl Producer {
         true
     }
 
-    fn encode(&self, batch: &Batch, context: &mut ClientContext<'_>) -> Bytes {
+    fn encode(&self, batch: &QueuedBatch, context: &mut ClientContext<'_>) -> Bytes {
         let builder = BatchBuilder::new(Compression::None);
         let mut builder = match self.producer_id {
             Some(id) => builder.producer(ProducerId(id), ProducerEpoch(0), batch.sequence),
@@ -277,7 +285,7 @@ impl Producer {
         };
         // A retry must have the same bytes.
         let padding = (batch.first_value % 7) as usize * 12;
-        let timestamp = 1_767_225_600_000 + (context.fabric.now().0 / 1000) as i64;
+        let timestamp = 1_767_225_600_000 + (context.env.now().0 / 1000) as i64;
         for value in batch.first_value..batch.first_value + batch.count {
             let mut bytes = crate::simulation::history::value(self.setup.id, value);
             let key = format!("key {}", value % KEYS);
@@ -294,7 +302,7 @@ impl Producer {
     fn ask_for_id(&mut self, broker: i32, context: &mut ClientContext<'_>) {
         if self.asked_for_id.is_none() {
             let timeout = self.setup.request_timeout * 2;
-            self.asked_for_id = self.links.ask(broker, ClientRequest::InitProducerId, timeout, context.fabric);
+            self.asked_for_id = self.connections.ask(broker, ClientRequest::InitProducerId, timeout, context.env);
         }
     }
 
@@ -309,19 +317,16 @@ impl Producer {
         }
         let ClientResponse::Produced(result) = response else { return Ok(()) };
         let id = self.setup.id;
-        context
-            .fabric
-            .trace
-            .say(context.fabric.now(), || format!("producer {id}: {correlation} is answered {result:?}"));
+        context.env.trace.say(context.env.now(), || format!("producer {id}: {correlation} is answered {result:?}"));
         let Some(index) = self.queue.iter().position(|batch| batch.in_flight == Some(correlation)) else {
             return Ok(());
         };
         match result {
             Ok((base_offset, last_offset)) => {
-                self.last_acked = Some(context.fabric.now());
+                self.last_acked = Some(context.env.now());
                 let Some(batch) = self.queue.remove(index) else { return Ok(()) };
                 let Some(at) = self.at else { return Ok(()) };
-                self.note(&batch, Outcome::Acked { all: self.setup.acks == Acks::All }, context);
+                self.note(&batch, RecordOutcome::Acked { all: self.setup.acks == Acks::All }, context);
                 if self.setup.acks == Acks::All && context.observer.committed_end(at) <= last_offset {
                     let what = format!("{at}: {base_offset}..={last_offset} of producer {}", self.setup.id);
                     return Err(Violation::new("acks=all is answered after the commit", what));
@@ -350,7 +355,7 @@ impl Producer {
             | ErrorCode::NotEnoughReplicasAfterAppend
             | ErrorCode::UnknownTopicOrPartition
             | ErrorCode::KafkaStorageError
-            | ErrorCode::RequestTimedOut => self.links.refresh(context.fabric),
+            | ErrorCode::RequestTimedOut => self.connections.refresh(context.env),
             other => {
                 let what = format!("producer {}: {other} for {:?}", self.setup.id, self.queue[index]);
                 return Err(Violation::new("well-formed batches are taken", what));

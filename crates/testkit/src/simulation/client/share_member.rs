@@ -8,7 +8,7 @@ use raftsman_records::split_batches;
 use raftsman_types::{Offset, TopicIdPartition};
 
 use super::ClientContext;
-use super::connections::{Heard, Links};
+use super::connections::{ClientConnections, ConnectionOutcome};
 use crate::simulation::environment::event::{
     ClientRequest, ClientResponse, ClientTimer, ConnectionId, EndEvent, Event, ShareAnswer, SharePortion, ShareRequest,
 };
@@ -38,16 +38,16 @@ pub(crate) struct ShareMemberSetup {
 #[derive(Debug)]
 pub(crate) struct ShareMember {
     setup: ShareMemberSetup,
-    links: Links,
+    connections: ClientConnections,
     name: Str,
     /// How many member identities this client has had.
     members: u32,
-    sessions: BTreeMap<i32, Session>,
+    sessions: BTreeMap<i32, LeaderSession>,
     away_until: SimTime,
 }
 
 #[derive(Debug, Default)]
-struct Session {
+struct LeaderSession {
     /// The session epoch of the next request.
     epoch: i32,
     partitions: BTreeSet<TopicIdPartition>,
@@ -58,10 +58,10 @@ struct Session {
 
 impl ShareMember {
     pub fn new(setup: ShareMemberSetup) -> ShareMember {
-        let links = Links::new(setup.id, setup.brokers);
+        let connections = ClientConnections::new(setup.id, setup.brokers);
         let mut member = ShareMember {
             setup,
-            links,
+            connections,
             name: Str::default(),
             members: 0,
             sessions: BTreeMap::new(),
@@ -80,21 +80,22 @@ impl ShareMember {
     pub fn timer(&mut self, timer: ClientTimer, context: &mut ClientContext<'_>) {
         match timer {
             ClientTimer::Work => {
-                let pause = context.fabric.millis(3, 60);
-                context.fabric.after(pause, Event::Client { client: self.setup.id, what: ClientTimer::Work });
-                let unknown = !self.links.topics().any(|(name, _, _)| *name == self.setup.topic);
-                if unknown || context.fabric.one_in(20) {
-                    self.links.refresh(context.fabric);
+                let pause = context.env.millis(3, 60);
+                context.env.after(pause, Event::Client { client: self.setup.id, what: ClientTimer::Work });
+                let unknown = !self.connections.topics().any(|(name, _, _)| *name == self.setup.topic);
+                if unknown || context.env.one_in(20) {
+                    self.connections.refresh(context.env);
                 }
-                if !context.calm && context.fabric.now() >= self.away_until && context.fabric.one_in(self.setup.stays) {
+                if !context.faults_over && context.env.now() >= self.away_until && context.env.one_in(self.setup.stays)
+                {
                     self.go(context);
                 }
-                if context.calm || context.fabric.now() >= self.away_until {
+                if context.faults_over || context.env.now() >= self.away_until {
                     self.work(context);
                 }
             }
             ClientTimer::GivenUp(connection, correlation) => {
-                let lost = self.links.given_up(connection, correlation, context.fabric);
+                let lost = self.connections.given_up(connection, correlation, context.env);
                 self.lost(&lost);
             }
         }
@@ -102,22 +103,22 @@ impl ShareMember {
 
     /// Stays away for a while, and comes back as another member.
     fn go(&mut self, context: &mut ClientContext<'_>) {
-        match context.fabric.between(0, 3) {
+        match context.env.between(0, 3) {
             // Its process dies: others get its records when the brokers see that.
-            0 => self.links.close_all(context.fabric),
+            0 => self.connections.close_all(context.env),
             // It leaves cleanly.
             1 => {
                 let sessions: Vec<i32> = self.sessions.iter().filter(|(_, s)| s.epoch > 0).map(|(id, _)| *id).collect();
                 for broker in sessions {
                     let request = self.request(FINAL);
-                    self.links.ask(broker, ClientRequest::Share(Box::new(request)), TIMEOUT, context.fabric);
+                    self.connections.ask(broker, ClientRequest::Share(Box::new(request)), TIMEOUT, context.env);
                 }
             }
             // It hangs, so its locks expire.
             _ => {}
         }
         self.become_another();
-        self.away_until = context.fabric.now() + context.fabric.millis(50, 3000);
+        self.away_until = context.env.now() + context.env.millis(50, 3000);
     }
 
     fn request(&self, epoch: i32) -> ShareRequest {
@@ -135,10 +136,10 @@ impl ShareMember {
 
     fn work(&mut self, context: &mut ClientContext<'_>) {
         let count =
-            self.links.topics().find(|(name, _, _)| **name == self.setup.topic).map_or(0, |(_, _, count)| count);
+            self.connections.topics().find(|(name, _, _)| **name == self.setup.topic).map_or(0, |(_, _, count)| count);
         let mut led: BTreeMap<i32, BTreeSet<TopicIdPartition>> = BTreeMap::new();
         for partition in 0..count as i32 {
-            if let Some((at, Some(leader), _)) = self.links.find(&self.setup.topic, partition) {
+            if let Some((at, Some(leader), _)) = self.connections.find(&self.setup.topic, partition) {
                 led.entry(leader.0).or_default().insert(at);
             }
         }
@@ -150,16 +151,16 @@ impl ShareMember {
             let mut epoch = session.epoch;
             if session.partitions.iter().any(|at| !partitions.contains(at)) {
                 // A partition has moved to another broker. Start a new session without it.
-                (*session, epoch) = (Session::default(), FIRST);
+                (*session, epoch) = (LeaderSession::default(), FIRST);
             }
             let added = partitions.difference(&session.partitions).copied().collect();
             let said = if epoch == FIRST { Vec::new() } else { session.decide(context) };
             let renews =
                 said.iter().flat_map(|(_, batches)| batches).any(|b| b.kinds.contains(&Acknowledgement::Renew));
-            let records_max = if context.calm { 100 } else { context.fabric.between(1, 12) as i64 };
+            let records_max = if context.faults_over { 100 } else { context.env.between(1, 12) as i64 };
             let request = ShareRequest { added, said, renews, records_max, ..self.request(epoch) };
             let request = ClientRequest::Share(Box::new(request));
-            let asked = self.links.ask(broker, request, TIMEOUT, context.fabric);
+            let asked = self.connections.ask(broker, request, TIMEOUT, context.env);
             if let Some(session) = self.sessions.get_mut(&broker).filter(|_| asked.is_some()) {
                 (session.asked, session.partitions) = (asked, partitions);
             }
@@ -171,20 +172,20 @@ impl ShareMember {
     }
 
     pub fn end_event(&mut self, connection: ConnectionId, what: EndEvent, context: &mut ClientContext<'_>) -> Checked {
-        match self.links.end_event(connection, what) {
-            Heard::Nothing | Heard::GoOn => Ok(()),
-            Heard::Lost(lost) => {
+        match self.connections.end_event(connection, what) {
+            ConnectionOutcome::Nothing | ConnectionOutcome::GoOn => Ok(()),
+            ConnectionOutcome::Lost(lost) => {
                 self.lost(&lost);
                 Ok(())
             }
-            Heard::Answer { correlation, response } => {
-                let of_it = |(_, session): &(&i32, &Session)| session.asked == Some(correlation);
+            ConnectionOutcome::Answer { correlation, response } => {
+                let of_it = |(_, session): &(&i32, &LeaderSession)| session.asked == Some(correlation);
                 let Some(broker) = self.sessions.iter().find(of_it).map(|(broker, _)| *broker) else { return Ok(()) };
                 match response {
                     ClientResponse::Share(Ok(answer)) => self.answered(broker, answer, context),
                     _ => {
                         self.sessions.remove(&broker);
-                        self.links.refresh(context.fabric);
+                        self.connections.refresh(context.env);
                         Ok(())
                     }
                 }
@@ -197,13 +198,13 @@ impl ShareMember {
         (session.asked, session.epoch) = (None, session.epoch + 1);
         let acknowledged = answer.acknowledged.iter().map(|(_, outcome)| outcome.is_err());
         if acknowledged.chain(answer.portions.iter().map(|(_, portion)| portion.is_err())).any(|failed| failed) {
-            self.links.refresh(context.fabric);
+            self.connections.refresh(context.env);
         }
         for (at, portion) in answer.portions {
             let Ok(portion) = portion else { continue };
             has_records(at, &portion, context)?;
             for acquired in portion.acquired {
-                let done_at = context.fabric.now() + context.fabric.millis(0, self.setup.works_ms_max);
+                let done_at = context.env.now() + context.env.millis(0, self.setup.works_ms_max);
                 session.held.extend((acquired.first..=acquired.last).map(|offset| ((at, offset), done_at)));
             }
         }
@@ -211,11 +212,11 @@ impl ShareMember {
     }
 }
 
-impl Session {
+impl LeaderSession {
     /// Chooses the acknowledgements for the records that the member has processed.
     fn decide(&mut self, context: &mut ClientContext<'_>) -> Vec<(TopicIdPartition, Vec<AcknowledgedBatch>)> {
-        let now = context.fabric.now();
-        let done = self.held.extract_if(.., |_, done_at| *done_at <= now || context.calm);
+        let now = context.env.now();
+        let done = self.held.extract_if(.., |_, done_at| *done_at <= now || context.faults_over);
         let mut together: Vec<((TopicIdPartition, Offset), Offset, SimTime)> = Vec::new();
         for ((at, offset), done_at) in done {
             match together.last_mut() {
@@ -225,16 +226,16 @@ impl Session {
         }
         let mut said: BTreeMap<TopicIdPartition, Vec<AcknowledgedBatch>> = BTreeMap::new();
         for ((at, first), last, _) in together {
-            if !context.calm && context.fabric.one_in(25) {
+            if !context.faults_over && context.env.one_in(25) {
                 // These are never acknowledged.
                 continue;
             }
-            let count = if context.fabric.one_in(2) { 1 } else { last - first + 1 };
+            let count = if context.env.one_in(2) { 1 } else { last - first + 1 };
             let kinds: Vec<Acknowledgement> = (0..count).map(|_| kind(context)).collect();
             for offset in first..=last {
                 let kind = kinds.get((offset - first) as usize).or(kinds.first());
                 if kind == Some(&Acknowledgement::Renew) {
-                    self.held.insert((at, offset), now + context.fabric.millis(0, 300));
+                    self.held.insert((at, offset), now + context.env.millis(0, 300));
                 }
             }
             said.entry(at).or_default().push(AcknowledgedBatch { first, last, kinds });
@@ -244,8 +245,8 @@ impl Session {
 }
 
 fn kind(context: &mut ClientContext<'_>) -> Acknowledgement {
-    match context.fabric.between(0, 30) {
-        _ if context.calm => Acknowledgement::Accept,
+    match context.env.between(0, 30) {
+        _ if context.faults_over => Acknowledgement::Accept,
         0 => Acknowledgement::Reject,
         1..4 => Acknowledgement::Release,
         4..6 => Acknowledgement::Renew,

@@ -65,7 +65,7 @@ pub(crate) enum Event {
     Timer {
         node: i32,
         life: u64,
-        what: Timer,
+        what: NodeTimer,
     },
     Client {
         client: i32,
@@ -89,7 +89,7 @@ pub(crate) enum EndEvent {
 
 /// The timers of a node's process.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Timer {
+pub(crate) enum NodeTimer {
     /// The sync of the controller's log completes.
     RaftSynced,
     Controller,
@@ -133,10 +133,10 @@ pub(crate) enum Timer {
     JoinAgain(u64),
 }
 
-impl Timer {
+impl NodeTimer {
     /// Whether the timer belongs to the controller rather than the broker.
     pub fn is_controllers(self) -> bool {
-        matches!(self, Timer::RaftSynced | Timer::Controller | Timer::ProbeGivenUp(_))
+        matches!(self, NodeTimer::RaftSynced | NodeTimer::Controller | NodeTimer::ProbeGivenUp(_))
     }
 }
 

@@ -15,14 +15,14 @@ use rand::{Rng, RngExt, SeedableRng};
 use self::event::Event;
 use self::network::Network;
 use self::schedule::Schedule;
-use self::time::{Present, SimTime};
+use self::time::{SharedTime, SimTime};
 use self::trace::Trace;
 
 /// What all parts of a simulation share: the time, the random generator, the scheduled events and
 /// the network.
 #[derive(Debug)]
-pub(crate) struct Fabric {
-    pub present: Present,
+pub(crate) struct Environment {
+    pub present: SharedTime,
     pub rng: StdRng,
     pub network: Network,
     pub trace: Trace,
@@ -30,10 +30,10 @@ pub(crate) struct Fabric {
     next_number: u64,
 }
 
-impl Fabric {
-    pub fn new(seed: u64, trace: Trace) -> Fabric {
-        Fabric {
-            present: Present::default(),
+impl Environment {
+    pub fn new(seed: u64, trace: Trace) -> Environment {
+        Environment {
+            present: SharedTime::default(),
             rng: StdRng::seed_from_u64(seed),
             network: Network::default(),
             trace,

@@ -1,7 +1,7 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
-use super::Fabric;
+use super::Environment;
 use super::cuts::Cuts;
 use super::event::{ConnectionId, EndEvent, Endpoint, Event, Frame};
 use super::time::SimTime;
@@ -26,7 +26,7 @@ pub(crate) struct Network {
     /// The endpoints that accept connections, with the `life` of their process.
     pub listening: BTreeMap<Endpoint, u64>,
     /// Machines without power. A dial to them times out instead of being refused.
-    pub dark: BTreeSet<i32>,
+    pub powered_off: BTreeSet<i32>,
     /// Machines whose process is paused. The kernel accepts connections, but nothing answers.
     pub paused: BTreeSet<i32>,
     connections: BTreeMap<ConnectionId, Connection>,
@@ -40,34 +40,34 @@ pub(crate) struct Network {
 
 #[derive(Debug)]
 struct Connection {
-    ends: [End; 2],
+    ends: [ConnectionEnd; 2],
     /// The direction from the dialler, and the one to it.
-    ways: [Way; 2],
+    directions: [Direction; 2],
     stands: bool,
     dialled_at: SimTime,
 }
 
 #[derive(Debug)]
-struct End {
+struct ConnectionEnd {
     at: Endpoint,
     life: u64,
     closed: bool,
 }
 
 #[derive(Debug, Default)]
-struct Way {
+struct Direction {
     frames: VecDeque<(SimTime, Frame)>,
     arrival_is_due: bool,
 }
 
-impl Fabric {
+impl Environment {
     /// Begins to connect.
     pub fn dial(&mut self, from: Endpoint, life: u64, to: Endpoint) -> ConnectionId {
         let id = ConnectionId(self.next_number());
-        let end = |at, life| End { at, life, closed: false };
+        let end = |at, life| ConnectionEnd { at, life, closed: false };
         let connection = Connection {
             ends: [end(from, life), end(to, 0)],
-            ways: [Way::default(), Way::default()],
+            directions: [Direction::default(), Direction::default()],
             stands: false,
             dialled_at: self.now(),
         };
@@ -87,7 +87,7 @@ impl Fabric {
         let life = connection.ends[0].life;
         let blocked = &network.blocked;
         let cut = is_blocked(blocked, from, to) || is_blocked(blocked, to, from) || network.cuts.stop_dial(from, to);
-        let (what, wait) = if cut || network.dark.contains(&to.host()) {
+        let (what, wait) = if cut || network.powered_off.contains(&to.host()) {
             let wait = (connection.dialled_at + CONNECT_TIMEOUT) - now;
             (EndEvent::NotConnected { refused: false }, wait)
         } else if let Some(life) = network.listening.get(&to) {
@@ -112,7 +112,7 @@ impl Fabric {
         if connection.ends[side].closed {
             return;
         }
-        let way = &mut connection.ways[side];
+        let way = &mut connection.directions[side];
         let ready_at = way.frames.back().map_or(ready_at, |(last, _)| ready_at.max(*last));
         way.frames.push_back((ready_at, frame));
         if !way.arrival_is_due {
@@ -127,7 +127,7 @@ impl Fabric {
         let side = usize::from(!from_dialler);
         let connection = self.network.connections.get_mut(&id)?;
         let (from, to) = (connection.ends[side].at, connection.ends[1 - side].at);
-        let way = &mut connection.ways[side];
+        let way = &mut connection.directions[side];
         way.arrival_is_due = false;
         let (ready_at, frame) = way.frames.front()?;
         // A paused process reads nothing, so its frames wait in the kernel.
@@ -173,7 +173,7 @@ impl Fabric {
         if let Some(connection) = self.network.connections.get_mut(&id) {
             let side = connection.side(from);
             connection.ends[side].closed = true;
-            connection.ways[1 - side].frames.clear();
+            connection.directions[1 - side].frames.clear();
             if !connection.stands {
                 self.network.connections.remove(&id);
             }

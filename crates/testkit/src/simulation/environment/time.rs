@@ -29,9 +29,9 @@ impl Sub for SimTime {
 
 /// The present moment, shared by all clocks of a simulation.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Present(Arc<AtomicU64>);
+pub(crate) struct SharedTime(Arc<AtomicU64>);
 
-impl Present {
+impl SharedTime {
     pub fn now(&self) -> SimTime {
         SimTime(self.0.load(Ordering::Relaxed))
     }
@@ -48,7 +48,7 @@ const PPM: i64 = 1_000_000;
 /// The clocks of one node: they run fast or slow, and the wall clock jumps.
 #[derive(Debug)]
 pub(crate) struct NodeClock {
-    present: Present,
+    present: SharedTime,
     /// How much faster the monotonic clock runs, in parts per million.
     drift_ppm: AtomicI64,
     /// When the drift was set, and what the monotonic clock showed then, in microseconds.
@@ -58,7 +58,7 @@ pub(crate) struct NodeClock {
 }
 
 impl NodeClock {
-    pub fn new(present: &Present, drift_ppm: i64, wall_offset_ms: i64) -> Arc<NodeClock> {
+    pub fn new(present: &SharedTime, drift_ppm: i64, wall_offset_ms: i64) -> Arc<NodeClock> {
         Arc::new(NodeClock {
             present: present.clone(),
             drift_ppm: AtomicI64::new(drift_ppm),

@@ -132,7 +132,7 @@ impl GroupHistory {
     }
 
     /// Describes a group that has not committed all records yet, if there is one.
-    pub fn restlessness(&self, observer: &Observer) -> Option<String> {
+    pub fn unsettled(&self, observer: &Observer) -> Option<String> {
         let mut behind = self.committed(observer).map(|(group, at, offset)| {
             let end = observer.truth.partition(at).end();
             (offset.unwrap_or(0) < end).then(|| format!("group {group} has {offset:?} of {end} in {at}"))

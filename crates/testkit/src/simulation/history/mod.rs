@@ -15,7 +15,7 @@ use super::invariants::{Checked, OFFSETS_TOPIC, Observer, SHARE_STATE_TOPIC, TRA
 
 /// A record's outcome, as its producer knows it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Outcome {
+pub(crate) enum RecordOutcome {
     /// It was acknowledged, by all in-sync replicas or the leader alone.
     Acked { all: bool },
     /// It may or may not be in the log.
@@ -26,9 +26,9 @@ pub(crate) enum Outcome {
 
 /// What clients have sent, had acknowledged, and read.
 #[derive(Debug, Default)]
-pub(crate) struct History {
+pub(crate) struct RunHistory {
     /// By producer, partition and value, each value in the order of sending.
-    records: BTreeMap<(i32, TopicIdPartition), BTreeMap<u64, Option<Outcome>>>,
+    records: BTreeMap<(i32, TopicIdPartition), BTreeMap<u64, Option<RecordOutcome>>>,
     idempotent: BTreeMap<i32, bool>,
     reads: u64,
     pub groups: GroupHistory,
@@ -50,7 +50,7 @@ pub(crate) fn parse(value: &[u8]) -> Option<(i32, u64)> {
     Some((producer, number))
 }
 
-impl History {
+impl RunHistory {
     pub fn producer(&mut self, id: i32, idempotent: bool) {
         self.idempotent.insert(id, idempotent);
     }
@@ -59,7 +59,7 @@ impl History {
         self.records.entry((producer, at)).or_default().entry(value).or_insert(None);
     }
 
-    pub fn ended(&mut self, producer: i32, at: TopicIdPartition, value: u64, outcome: Outcome) {
+    pub fn ended(&mut self, producer: i32, at: TopicIdPartition, value: u64, outcome: RecordOutcome) {
         self.records.entry((producer, at)).or_default().insert(value, Some(outcome));
     }
 
@@ -69,7 +69,7 @@ impl History {
 
     /// How many records were acknowledged by all, and how many were read.
     pub fn counts(&self) -> (u64, u64) {
-        let acked = |outcome: &&Option<Outcome>| matches!(outcome, Some(Outcome::Acked { all: true }));
+        let acked = |outcome: &&Option<RecordOutcome>| matches!(outcome, Some(RecordOutcome::Acked { all: true }));
         let acked: u64 = self.records.values().map(|records| records.values().filter(acked).count() as u64).sum();
         (acked + self.transactions.committed(), self.reads)
     }
@@ -94,7 +94,7 @@ impl History {
         }
         for ((producer, at, number), offsets) in &places {
             let outcome = self.records.get(&(*producer, *at)).and_then(|records| records.get(number));
-            if matches!(outcome, None | Some(Some(Outcome::NotSent))) {
+            if matches!(outcome, None | Some(Some(RecordOutcome::NotSent))) {
                 let what = format!("{at}: value {number} of producer {producer} at {offsets:?}: {outcome:?}");
                 return Err(Violation::new("nothing is there that was not sent", what));
             }
@@ -115,13 +115,13 @@ impl History {
         &self,
         producer: i32,
         at: TopicIdPartition,
-        records: &BTreeMap<u64, Option<Outcome>>,
+        records: &BTreeMap<u64, Option<RecordOutcome>>,
         places: &BTreeMap<(i32, TopicIdPartition, u64), Vec<Offset>>,
     ) -> Checked {
         let in_order = self.idempotent.get(&producer).copied().unwrap_or(false);
         let mut furthest = -1;
         for (number, outcome) in records {
-            let Some(Outcome::Acked { all }) = outcome else { continue };
+            let Some(RecordOutcome::Acked { all }) = outcome else { continue };
             let offset = places.get(&(producer, at, *number)).and_then(|offsets| offsets.first());
             match offset {
                 None if *all => {

@@ -12,7 +12,7 @@ pub(crate) const DELIVERIES_MAX: i16 = 4;
 
 /// Identifies one leader's state machine for a share group and a partition.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Origin {
+pub(crate) struct ShareLeader {
     pub group: Str,
     pub at: TopicIdPartition,
     pub epoch: LeaderEpoch,
@@ -22,15 +22,15 @@ pub(crate) struct Origin {
 
 /// A leader's action for a member of a share group. Times are by the leader's clock.
 #[derive(Debug)]
-pub(crate) enum ShareNews {
+pub(crate) enum ShareEvent {
     /// The member holds the records until `until`.
-    Acquired { by: Origin, member: Str, records: Vec<Acquired>, now: MonotonicTime, until: MonotonicTime },
+    Acquired { by: ShareLeader, member: Str, records: Vec<Acquired>, now: MonotonicTime, until: MonotonicTime },
     /// The member's acknowledgements were applied. It holds renewed records until `until`.
-    Said { by: Origin, member: Str, batches: Vec<AcknowledgedBatch>, until: MonotonicTime },
+    Said { by: ShareLeader, member: Str, batches: Vec<AcknowledgedBatch>, until: MonotonicTime },
     /// The member was told that its acknowledgements are stored.
-    Told { by: Origin, batches: Vec<AcknowledgedBatch> },
+    Told { by: ShareLeader, batches: Vec<AcknowledgedBatch> },
     /// All of the member's records were released.
-    Released { by: Origin, member: Str },
+    Released { by: ShareLeader, member: Str },
 }
 
 /// What became of the records that share groups read.
@@ -39,11 +39,11 @@ pub(crate) struct ShareHistory {
     topics: BTreeMap<Str, Arc<str>>,
     /// For each state machine, the member that holds each record, and until when.
     held: BTreeMap<u64, BTreeMap<Offset, (Str, MonotonicTime)>>,
-    records: BTreeMap<(Str, TopicIdPartition), BTreeMap<Offset, Fate>>,
+    records: BTreeMap<(Str, TopicIdPartition), BTreeMap<Offset, RecordStatus>>,
 }
 
 #[derive(Debug, Clone, Default)]
-struct Fate {
+struct RecordStatus {
     deliveries: i16,
     /// The newest leader epoch in which it was delivered.
     delivered_in: Option<LeaderEpoch>,
@@ -72,14 +72,14 @@ impl ShareHistory {
     ///
     /// # Errors
     /// The leader delivered a record that another member holds, or that is finished.
-    pub fn happened(&mut self, news: ShareNews) -> Checked {
+    pub fn happened(&mut self, news: ShareEvent) -> Checked {
         match news {
-            ShareNews::Acquired { by, member, records, now, until } => {
+            ShareEvent::Acquired { by, member, records, now, until } => {
                 for offset in records.iter().flat_map(|acquired| acquired.first..=acquired.last) {
                     self.acquired(&by, &member, offset, (now, until))?;
                 }
             }
-            ShareNews::Said { by, member, batches, until } => {
+            ShareEvent::Said { by, member, batches, until } => {
                 let held = self.held.entry(by.number).or_default();
                 let records = self.records.entry((by.group, by.at)).or_default();
                 for (offset, kind) in batches.iter().flat_map(each) {
@@ -96,12 +96,12 @@ impl ShareHistory {
                     records.entry(offset).or_default().is_decided |= is_final(kind);
                 }
             }
-            ShareNews::Told { by, batches } => {
+            ShareEvent::Told { by, batches } => {
                 for (offset, _) in batches.iter().flat_map(each).filter(|(_, kind)| is_final(*kind)) {
                     self.finished(&by, offset)?;
                 }
             }
-            ShareNews::Released { by, member } => {
+            ShareEvent::Released { by, member } => {
                 self.held.entry(by.number).or_default().retain(|_, (holder, _)| *holder != member);
             }
         }
@@ -110,7 +110,7 @@ impl ShareHistory {
 
     fn acquired(
         &mut self,
-        by: &Origin,
+        by: &ShareLeader,
         member: &Str,
         offset: Offset,
         (now, until): (MonotonicTime, MonotonicTime),
@@ -120,28 +120,28 @@ impl ShareHistory {
             let what = format!("{offset} of {by:?}: {member} gets it at {now:?}, {holder} has it until {held_until:?}");
             return Err(Violation::new("a record is held by one member at a time", what));
         }
-        let fate = self.records.entry((by.group.clone(), by.at)).or_default().entry(offset).or_default();
-        fate.deliveries = fate.deliveries.saturating_add(1);
-        fate.delivered_in = fate.delivered_in.max(Some(by.epoch));
-        if fate.finished_in.is_some_and(|epoch| epoch <= by.epoch) {
-            return Err(delivered_again(by, offset, fate));
+        let status = self.records.entry((by.group.clone(), by.at)).or_default().entry(offset).or_default();
+        status.deliveries = status.deliveries.saturating_add(1);
+        status.delivered_in = status.delivered_in.max(Some(by.epoch));
+        if status.finished_in.is_some_and(|epoch| epoch <= by.epoch) {
+            return Err(delivered_again(by, offset, status));
         }
         Ok(())
     }
 
     /// Marks a record as finished. Later leaders must not deliver it. Earlier ones may for a while,
     /// but their members' acknowledgements are refused.
-    fn finished(&mut self, by: &Origin, offset: Offset) -> Checked {
-        let fate = self.records.entry((by.group.clone(), by.at)).or_default().entry(offset).or_default();
-        fate.finished_in = Some(fate.finished_in.map_or(by.epoch, |epoch| epoch.min(by.epoch)));
-        if fate.delivered_in > Some(by.epoch) {
-            return Err(delivered_again(by, offset, fate));
+    fn finished(&mut self, by: &ShareLeader, offset: Offset) -> Checked {
+        let status = self.records.entry((by.group.clone(), by.at)).or_default().entry(offset).or_default();
+        status.finished_in = Some(status.finished_in.map_or(by.epoch, |epoch| epoch.min(by.epoch)));
+        if status.delivered_in > Some(by.epoch) {
+            return Err(delivered_again(by, offset, status));
         }
         Ok(())
     }
 
     /// Describes a partition that a group has not finished, if there is one.
-    pub fn restlessness(&self, observer: &Observer) -> Option<String> {
+    pub fn unsettled(&self, observer: &Observer) -> Option<String> {
         self.partitions(observer).into_iter().find_map(|(group, at)| {
             let (start, end) =
                 (observer.share_states.start(observer.newest_image()?, group, at), observer.truth.partition(at).end());
@@ -163,9 +163,9 @@ impl ShareHistory {
         for (group, at) in self.partitions(observer) {
             let fates = self.records.get(&(group.clone(), at));
             for offset in observer.truth.partition(at).values.keys() {
-                let fate = fates.and_then(|fates| fates.get(offset)).cloned().unwrap_or_default();
-                if !fate.is_decided && fate.deliveries < DELIVERIES_MAX {
-                    let what = format!("{offset} of {at} for {group}: {fate:?}");
+                let status = fates.and_then(|fates| fates.get(offset)).cloned().unwrap_or_default();
+                if !status.is_decided && status.deliveries < DELIVERIES_MAX {
+                    let what = format!("{offset} of {at} for {group}: {status:?}");
                     return Err(Violation::new("no record is lost to a share group", what));
                 }
             }
@@ -174,7 +174,7 @@ impl ShareHistory {
     }
 }
 
-fn delivered_again(by: &Origin, offset: Offset, fate: &Fate) -> Violation {
-    let what = format!("{offset} of {by:?}: {fate:?}");
+fn delivered_again(by: &ShareLeader, offset: Offset, status: &RecordStatus) -> Violation {
+    let what = format!("{offset} of {by:?}: {status:?}");
     Violation::new("a record that a share group has finished is not delivered again", what)
 }

@@ -12,7 +12,7 @@ use super::coordinators::share_states::{SHARE_STATE_TOPIC, ShareStateTruth};
 use super::coordinators::transactions::{CoordinatorTruth, TRANSACTIONS_TOPIC};
 use super::logs::compaction::{KeyedRecord, records_of};
 use super::logs::log_matching::LogMatching;
-use super::logs::log_starts::{DeletionNews, LogStarts};
+use super::logs::log_starts::{DeletionEvent, LogStarts};
 use super::logs::one_leader::OneLeader;
 use super::logs::transactions::{LoggedMarker, TransactionTruth};
 use super::logs::truth::{BatchMark, Truth};
@@ -23,13 +23,13 @@ use super::metadata::metadata_log_matching::MetadataLogMatching;
 use super::violation::{Checked, Violation};
 use crate::simulation::environment::time::SimTime;
 use crate::simulation::raft::RaftStanding;
-use crate::simulation::scenario::topics::{Keeping, TopicPlan};
+use crate::simulation::scenario::topics::{Cleanup, TopicPlan};
 
 const READ_BYTES: usize = 1 << 20;
 
 /// A replica as it was at its last inspection.
 #[derive(Debug)]
-struct Seen {
+struct SeenReplica {
     inspection: ReplicaInspection,
     batches: Vec<BatchMark>,
     /// Its records, if its topic is compacted.
@@ -46,9 +46,9 @@ pub(crate) struct Observer {
     pub share_states: ShareStateTruth,
     pub log_starts: LogStarts,
     /// The cleanup of topics that do not keep all records: by name, and by id once they exist.
-    plans: BTreeMap<String, Keeping>,
-    keeping: BTreeMap<TopicId, Keeping>,
-    replicas: BTreeMap<(i32, TopicIdPartition), Seen>,
+    plans: BTreeMap<String, Cleanup>,
+    cleanup: BTreeMap<TopicId, Cleanup>,
+    replicas: BTreeMap<(i32, TopicIdPartition), SeenReplica>,
     /// The version of the image that each running controller has.
     versions: BTreeMap<i32, u64>,
     /// Nodes that have lost power and not registered since.
@@ -66,12 +66,12 @@ pub(crate) struct Observer {
 impl Observer {
     /// Registers the topics that clients are going to create.
     pub fn expect_topics<'a>(&mut self, plans: impl Iterator<Item = &'a TopicPlan>) {
-        self.plans.extend(plans.map(|plan| (plan.name.to_string(), plan.keeping)));
+        self.plans.extend(plans.map(|plan| (plan.name.to_string(), plan.cleanup)));
     }
 
     /// Which records the partition's topic keeps.
-    pub fn keeping(&self, at: TopicIdPartition) -> Keeping {
-        self.keeping.get(&at.topic_id).copied().unwrap_or(Keeping::All)
+    pub fn cleanup(&self, at: TopicIdPartition) -> Cleanup {
+        self.cleanup.get(&at.topic_id).copied().unwrap_or(Cleanup::All)
     }
 
     /// Forgets a node's state, so that its next process is not compared with the last.
@@ -118,8 +118,8 @@ impl Observer {
             return Ok(());
         }
         for topic in image.topics.values() {
-            let planned = || self.plans.get(&*topic.name).copied().unwrap_or(Keeping::All);
-            self.keeping.entry(topic.id).or_insert_with(planned);
+            let planned = || self.plans.get(&*topic.name).copied().unwrap_or(Cleanup::All);
+            self.cleanup.entry(topic.id).or_insert_with(planned);
         }
         if let Some(before) = self.metadata.check(node, image)? {
             image_rules::check(&before, image)?;
@@ -150,7 +150,7 @@ impl Observer {
                 continue;
             }
             offsets_in_order::check(node, at, before.map(|seen| &seen.inspection), &now)?;
-            self.log_starts.check(node, at, self.keeping.get(&at.topic_id).copied().unwrap_or(Keeping::All), &now)?;
+            self.log_starts.check(node, at, self.cleanup.get(&at.topic_id).copied().unwrap_or(Cleanup::All), &now)?;
             self.replica_changed(node, at, now, replicas)?;
         }
         Ok(())
@@ -189,15 +189,15 @@ impl Observer {
         }
         let mut seen = match self.replicas.remove(&(node, at)) {
             Some(seen) if (seen.inspection.cuts, seen.inspection.swaps) == (now.cuts, now.swaps) => seen,
-            _ => Seen { inspection: now.clone(), batches: Vec::new(), held: BTreeMap::new() },
+            _ => SeenReplica { inspection: now.clone(), batches: Vec::new(), held: BTreeMap::new() },
         };
-        let keeping = self.keeping(at);
+        let cleanup = self.cleanup(at);
         let from = seen.batches.last().map_or(now.log_start_offset, |batch| batch.last + 1);
         let (marks, chunks) = read(replicas, at, from, now.log_end_offset)?;
-        let compacted_upto = if keeping == Keeping::Keys { self.committed_end(at) } else { 0 };
+        let compacted_upto = if cleanup == Cleanup::Keys { self.committed_end(at) } else { 0 };
         self.matching.check(node, at, &marks, compacted_upto)?;
         seen.batches.extend_from_slice(&marks);
-        if keeping == Keeping::Keys {
+        if cleanup == Cleanup::Keys {
             seen.held.append(&mut records_of(at, &chunks)?);
         }
         let checked_to = if marks.is_empty() { seen.inspection.high_watermark } else { from.min(now.high_watermark) };
@@ -227,7 +227,7 @@ impl Observer {
         &mut self,
         node: i32,
         at: TopicIdPartition,
-        seen: &Seen,
+        seen: &SeenReplica,
         replicas: &SteppedReplicas,
         checked_to: Offset,
         mut chunks: Vec<Bytes>,
@@ -250,7 +250,7 @@ impl Observer {
         if marks.first().is_some_and(|mark| chunks.is_empty() || first_offset(&chunks) > mark.base) {
             chunks = read(replicas, at, end, high_watermark)?.1;
         }
-        self.truth.extend(at, marks, &chunks, self.keeping(at) == Keeping::Keys)?;
+        self.truth.extend(at, marks, &chunks, self.cleanup(at) == Cleanup::Keys)?;
         let topic = self.metadata.newest().and_then(|image| image.topic(at.topic_id));
         let (name, offsets) = (topic.map(|topic| &*topic.name), (end, high_watermark));
         match name {
@@ -271,28 +271,28 @@ impl Observer {
         &self,
         rule: &'static str,
         (node, at): (i32, TopicIdPartition),
-        seen: &Seen,
+        seen: &SeenReplica,
         (from, upto): (Offset, Offset),
     ) -> Checked {
         let truth = self.truth.partition(at);
         // Records below the log start are never served.
         let from = from.max(seen.inspection.log_start_offset);
-        match self.keeping(at) {
-            Keeping::Keys => compaction::check(node, at, (&seen.batches, &seen.held), truth, (from, upto)),
+        match self.cleanup(at) {
+            Cleanup::Keys => compaction::check(node, at, (&seen.batches, &seen.held), truth, (from, upto)),
             _ => leader_completeness::agree(rule, node, at, &seen.batches, truth, from, upto),
         }
     }
 
     /// Allows a log start to move. Must be called before the leader's log is inspected.
-    pub fn deletion_begun(&mut self, news: &DeletionNews) {
-        if let DeletionNews::Begun { at, before } = news {
+    pub fn deletion_begun(&mut self, news: &DeletionEvent) {
+        if let DeletionEvent::Begun { at, before } = news {
             self.log_starts.asked(*at, *before);
         }
     }
 
     /// Checks a leader's answer that records are deleted on all live replicas.
-    pub fn deletion_done(&mut self, news: &DeletionNews) -> Checked {
-        let DeletionNews::Done { at, low_watermark, live } = news else { return Ok(()) };
+    pub fn deletion_done(&mut self, news: &DeletionEvent) -> Checked {
+        let DeletionEvent::Done { at, low_watermark, live } = news else { return Ok(()) };
         let seen = |node: &i32| Some((*node, self.replicas.get(&(*node, *at))?.inspection.log_start_offset));
         let starts: Vec<(i32, Offset)> = live.iter().filter_map(seen).collect();
         self.log_starts.deleted(*at, *low_watermark, &starts)

@@ -20,7 +20,7 @@ pub(super) struct Snapshot {
 
 /// A message between nodes. The first field is always the sender's term.
 #[derive(Debug, Clone)]
-pub(super) enum Message {
+pub(super) enum StandInMessage {
     RequestVote { term: u64, last_index: u64, last_term: u64 },
     Vote { term: u64, granted: bool },
     Append { term: u64, previous_index: u64, previous_term: u64, entries: Vec<LogEntry>, committed: u64 },
@@ -28,24 +28,24 @@ pub(super) enum Message {
     Install { term: u64, snapshot: Snapshot },
 }
 
-impl Message {
+impl StandInMessage {
     pub fn term(&self) -> u64 {
         match self {
-            Message::RequestVote { term, .. }
-            | Message::Vote { term, .. }
-            | Message::Append { term, .. }
-            | Message::Appended { term, .. }
-            | Message::Install { term, .. } => *term,
+            StandInMessage::RequestVote { term, .. }
+            | StandInMessage::Vote { term, .. }
+            | StandInMessage::Append { term, .. }
+            | StandInMessage::Appended { term, .. }
+            | StandInMessage::Install { term, .. } => *term,
         }
     }
 
     pub fn label(&self) -> &'static str {
         match self {
-            Message::RequestVote { .. } => "request vote",
-            Message::Vote { .. } => "vote",
-            Message::Append { .. } => "append",
-            Message::Appended { .. } => "appended",
-            Message::Install { .. } => "install",
+            StandInMessage::RequestVote { .. } => "request vote",
+            StandInMessage::Vote { .. } => "vote",
+            StandInMessage::Append { .. } => "append",
+            StandInMessage::Appended { .. } => "appended",
+            StandInMessage::Install { .. } => "install",
         }
     }
 }

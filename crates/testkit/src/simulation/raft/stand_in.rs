@@ -11,7 +11,7 @@ use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 
 use super::disk::RaftDisk;
-use super::message::{LogEntry, Message, Snapshot};
+use super::message::{LogEntry, Snapshot, StandInMessage};
 use super::state::HardState;
 use super::{RaftMessage, RaftOutput, RaftStanding, SimRaft};
 
@@ -32,7 +32,7 @@ pub(crate) struct StandInRaft {
     voters: Vec<i32>,
     disk: RaftDisk,
     state: HardState,
-    role: Role,
+    role: RaftRole,
     committed: u64,
     applied: u64,
     image: MetadataImage,
@@ -48,14 +48,14 @@ pub(crate) struct StandInRaft {
 }
 
 #[derive(Debug)]
-enum Role {
+enum RaftRole {
     Follower,
     Candidate { votes: BTreeSet<i32> },
-    Leader { peers: BTreeMap<i32, Peer> },
+    Leader { peers: BTreeMap<i32, PeerProgress> },
 }
 
 #[derive(Debug)]
-struct Peer {
+struct PeerProgress {
     next: u64,
     matched: u64,
     heard: MonotonicTime,
@@ -81,7 +81,7 @@ impl StandInRaft {
             voters: voters.to_vec(),
             disk,
             state,
-            role: Role::Follower,
+            role: RaftRole::Follower,
             committed: index,
             applied: index,
             image,
@@ -122,7 +122,7 @@ impl StandInRaft {
         }
     }
 
-    fn send(&mut self, to: i32, message: Message) {
+    fn send(&mut self, to: i32, message: StandInMessage) {
         let (label, mark) = (message.label(), message.term() as i64);
         self.outputs.push(RaftOutput::Send { to, message: RaftMessage::new(label, mark, message) });
     }
@@ -134,14 +134,14 @@ impl StandInRaft {
     }
 
     fn step_down(&mut self, now: MonotonicTime) {
-        if matches!(self.role, Role::Leader { .. }) {
+        if matches!(self.role, RaftRole::Leader { .. }) {
             self.say_leads(None);
             // The next leader may still commit them.
             for (proposal, _) in std::mem::take(&mut self.open).into_values() {
                 self.outputs.push(RaftOutput::Proposed { proposal, outcome: ProposalOutcome::Unknown });
             }
         }
-        self.role = Role::Follower;
+        self.role = RaftRole::Follower;
         self.await_leader(now);
     }
 
@@ -154,23 +154,24 @@ impl StandInRaft {
 
     fn stand_for_election(&mut self, now: MonotonicTime) {
         self.enter_term(self.state.term + 1, Some(self.id));
-        self.role = Role::Candidate { votes: BTreeSet::from([self.id]) };
+        self.role = RaftRole::Candidate { votes: BTreeSet::from([self.id]) };
         self.await_leader(now);
         let (term, last_index, last_term) = (self.state.term, self.state.last_index(), self.state.last_term());
         for peer in self.peers() {
-            self.send(peer, Message::RequestVote { term, last_index, last_term });
+            self.send(peer, StandInMessage::RequestVote { term, last_index, last_term });
         }
         self.count_votes(now);
     }
 
     fn count_votes(&mut self, now: MonotonicTime) {
-        let Role::Candidate { votes } = &self.role else { return };
+        let RaftRole::Candidate { votes } = &self.role else { return };
         if votes.len() < self.majority() {
             return;
         }
         let next = self.state.last_index() + 1;
-        let peers = self.peers().into_iter().map(|peer| (peer, Peer { next, matched: 0, heard: now })).collect();
-        self.role = Role::Leader { peers };
+        let peers =
+            self.peers().into_iter().map(|peer| (peer, PeerProgress { next, matched: 0, heard: now })).collect();
+        self.role = RaftRole::Leader { peers };
         self.append(LogEntry { term: self.state.term, entry: None });
         self.replicate(now);
         self.say_leads(Some(self.state.term));
@@ -185,7 +186,7 @@ impl StandInRaft {
     /// Sends each peer the entries that it lacks, or else a heartbeat.
     fn replicate(&mut self, now: MonotonicTime) {
         let snapshot = self.snapshot_now();
-        let Role::Leader { peers } = &mut self.role else { return };
+        let RaftRole::Leader { peers } = &mut self.role else { return };
         let (term, committed) = (self.state.term, self.committed);
         let mut messages = Vec::new();
         for (id, peer) in peers.iter_mut() {
@@ -193,9 +194,9 @@ impl StandInRaft {
             let message = match self.state.term_at(previous_index) {
                 Some(previous_term) => {
                     let entries = self.state.entries_from(peer.next, ENTRIES_AT_ONCE);
-                    Message::Append { term, previous_index, previous_term, entries, committed }
+                    StandInMessage::Append { term, previous_index, previous_term, entries, committed }
                 }
-                None => Message::Install { term, snapshot: snapshot.clone() },
+                None => StandInMessage::Install { term, snapshot: snapshot.clone() },
             };
             messages.push((*id, message));
         }
@@ -210,7 +211,7 @@ impl StandInRaft {
     }
 
     fn advance_commit(&mut self) {
-        let Role::Leader { peers } = &self.role else { return };
+        let RaftRole::Leader { peers } = &self.role else { return };
         let mut matched: Vec<u64> = peers.values().map(|peer| peer.matched).chain([self.state.last_index()]).collect();
         matched.sort_unstable_by(|a, b| b.cmp(a));
         let index = matched[self.majority() - 1];
@@ -254,7 +255,7 @@ impl StandInRaft {
     }
 
     fn vote_requested(&mut self, now: MonotonicTime, from: i32, term: u64, last_index: u64, last_term: u64) {
-        let leased = matches!(self.role, Role::Leader { .. })
+        let leased = matches!(self.role, RaftRole::Leader { .. })
             || self.leader_heard.is_some_and(|at| now.since(at) < Duration::from_millis(ELECTION_MIN_MS));
         let up_to_date = (last_term, last_index) >= (self.state.last_term(), self.state.last_index());
         let free = term > self.state.term || self.state.voted_for.is_none_or(|voted| voted == from);
@@ -266,7 +267,7 @@ impl StandInRaft {
             }
         }
         let term = self.state.term;
-        self.send(from, Message::Vote { term, granted });
+        self.send(from, StandInMessage::Vote { term, granted });
     }
 
     fn leader_speaks(&mut self, now: MonotonicTime, term: u64) {
@@ -288,7 +289,7 @@ impl StandInRaft {
         let known = self.state.term_at(previous_index);
         if known.is_none() && previous_index > self.state.snapshot.index || known.is_some_and(|t| t != previous_term) {
             let hint = self.state.last_index().min(previous_index.saturating_sub(1)).max(self.committed);
-            return self.send(from, Message::Appended { term, matched: None, hint });
+            return self.send(from, StandInMessage::Appended { term, matched: None, hint });
         }
         for (index, entry) in (previous_index + 1..).zip(entries) {
             match self.state.term_at(index) {
@@ -310,7 +311,7 @@ impl StandInRaft {
             self.committed = committed.min(matched);
             self.apply();
         }
-        self.send(from, Message::Appended { term, matched: Some(matched), hint: 0 });
+        self.send(from, StandInMessage::Appended { term, matched: Some(matched), hint: 0 });
     }
 
     fn install_requested(&mut self, from: i32, snapshot: &Snapshot) {
@@ -326,12 +327,12 @@ impl StandInRaft {
             self.image = snapshot.image.clone();
             self.outputs.push(RaftOutput::Restored { image: self.image.clone() });
         }
-        self.send(from, Message::Appended { term, matched: Some(index), hint: 0 });
+        self.send(from, StandInMessage::Appended { term, matched: Some(index), hint: 0 });
     }
 
     fn appended(&mut self, now: MonotonicTime, from: i32, matched: Option<u64>, hint: u64) {
         let last = self.state.last_index();
-        let Role::Leader { peers } = &mut self.role else { return };
+        let RaftRole::Leader { peers } = &mut self.role else { return };
         let Some(peer) = peers.get_mut(&from) else { return };
         peer.heard = now;
         let behind = match matched {
@@ -353,7 +354,7 @@ impl StandInRaft {
     }
 
     fn is_silent(&self, now: MonotonicTime) -> bool {
-        let Role::Leader { peers } = &self.role else { return false };
+        let RaftRole::Leader { peers } = &self.role else { return false };
         let heard = peers.values().filter(|peer| now.since(peer.heard) <= QUORUM_SILENCE).count();
         heard + 1 < self.majority()
     }
@@ -361,44 +362,44 @@ impl StandInRaft {
 
 impl SimRaft for StandInRaft {
     fn receive(&mut self, now: MonotonicTime, from: i32, message: RaftMessage) {
-        let Some(message) = message.body::<Message>().cloned() else { return };
+        let Some(message) = message.body::<StandInMessage>().cloned() else { return };
         let term = message.term();
         match message {
-            Message::RequestVote { term, last_index, last_term } => {
+            StandInMessage::RequestVote { term, last_index, last_term } => {
                 self.vote_requested(now, from, term, last_index, last_term);
             }
-            Message::Vote { granted, .. } => {
+            StandInMessage::Vote { granted, .. } => {
                 if term > self.state.term {
                     self.enter_term(term, None);
                     self.step_down(now);
                 } else if term == self.state.term
                     && granted
-                    && let Role::Candidate { votes } = &mut self.role
+                    && let RaftRole::Candidate { votes } = &mut self.role
                 {
                     votes.insert(from);
                     self.count_votes(now);
                 }
             }
-            Message::Append { .. } | Message::Install { .. } if term < self.state.term => {
+            StandInMessage::Append { .. } | StandInMessage::Install { .. } if term < self.state.term => {
                 let term = self.state.term;
-                self.send(from, Message::Appended { term, matched: None, hint: 0 });
+                self.send(from, StandInMessage::Appended { term, matched: None, hint: 0 });
             }
-            Message::Append { previous_index, previous_term, entries, committed, .. } => {
+            StandInMessage::Append { previous_index, previous_term, entries, committed, .. } => {
                 self.leader_speaks(now, term);
                 self.append_requested(from, (previous_index, previous_term), &entries, committed);
             }
-            Message::Install { snapshot, .. } => {
+            StandInMessage::Install { snapshot, .. } => {
                 self.leader_speaks(now, term);
                 self.install_requested(from, &snapshot);
             }
-            Message::Appended { .. } if term > self.state.term => {
+            StandInMessage::Appended { .. } if term > self.state.term => {
                 self.enter_term(term, None);
                 self.step_down(now);
             }
-            Message::Appended { matched, hint, .. } if term == self.state.term => {
+            StandInMessage::Appended { matched, hint, .. } if term == self.state.term => {
                 self.appended(now, from, matched, hint);
             }
-            Message::Appended { .. } => {}
+            StandInMessage::Appended { .. } => {}
         }
     }
 
@@ -413,7 +414,7 @@ impl SimRaft for StandInRaft {
         if now < self.deadline {
             return;
         }
-        if matches!(self.role, Role::Leader { .. }) {
+        if matches!(self.role, RaftRole::Leader { .. }) {
             self.replicate(now);
             let leads = (!self.is_silent(now)).then_some(self.state.term);
             self.say_leads(leads);
@@ -427,7 +428,7 @@ impl SimRaft for StandInRaft {
     }
 
     fn propose(&mut self, now: MonotonicTime, proposal: ProposalId, entry: MetadataEntry) {
-        if !matches!(self.role, Role::Leader { .. }) {
+        if !matches!(self.role, RaftRole::Leader { .. }) {
             self.outputs.push(RaftOutput::Proposed { proposal, outcome: ProposalOutcome::NotProposed });
             return;
         }
@@ -453,6 +454,6 @@ impl SimRaft for StandInRaft {
     }
 
     fn standing(&self) -> RaftStanding {
-        RaftStanding { term: self.state.term, leads: matches!(self.role, Role::Leader { .. }) }
+        RaftStanding { term: self.state.term, leads: matches!(self.role, RaftRole::Leader { .. }) }
     }
 }

@@ -53,7 +53,7 @@ pub enum Fault {
 
 impl Fault {
     /// The faults that separate brokers from controllers.
-    pub const PARTINGS: &[Fault] =
+    pub const CONTROLLER_FAULTS: &[Fault] =
         &[Fault::StopControllers, Fault::CutFromControllers, Fault::Island, Fault::LoseHeartbeats, Fault::LoseMetadata];
 
     /// All others.
@@ -89,7 +89,7 @@ impl FromStr for Fault {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Fault, String> {
-        let all = [Fault::ALL, Fault::PARTINGS].concat();
+        let all = [Fault::ALL, Fault::CONTROLLER_FAULTS].concat();
         let found = all.iter().find(|fault| fault.to_string() == text);
         found.copied().ok_or_else(|| format!("{text} is no fault: one of {all:?}"))
     }

@@ -85,8 +85,8 @@ impl Scenario {
         let mut newest = StdRng::seed_from_u64(seed ^ 0x5eed_0000_0000_0004);
         let mut transactions = StdRng::seed_from_u64(seed ^ 0x5eed_0000_0000_0005);
         let mut shares = StdRng::seed_from_u64(seed ^ 0x5eed_0000_0000_0008);
-        let partings = newest.random_range(0..10);
-        faults.extend(Fault::PARTINGS.iter().filter(|_| newest.random_range(0..10) < partings));
+        let controller_share = newest.random_range(0..10);
+        faults.extend(Fault::CONTROLLER_FAULTS.iter().filter(|_| newest.random_range(0..10) < controller_share));
         let unclean = newest.random_range(0..16) == 0;
         let groups = if later.random_range(0..2) == 0 { later.random_range(1..3) } else { 0 };
         let transactional = if transactions.random_range(0..3) == 0 { transactions.random_range(1..5) } else { 0 };

@@ -10,10 +10,10 @@ use crate::simulation::scenario::Fault;
 
 impl World {
     /// Separates one broker, or all, from the controllers in the way that `fault` names.
-    pub(super) fn part(&mut self, fault: Fault, node: i32, other: i32) {
+    pub(super) fn separate_from_controllers(&mut self, fault: Fault, node: i32, other: i32) {
         let all: Vec<i32> = self.nodes.keys().copied().collect();
-        let wait = self.fabric.millis(500, 6000);
-        let struck = if self.fabric.one_in(3) { all.clone() } else { vec![node] };
+        let wait = self.env.millis(500, 6000);
+        let struck = if self.env.one_in(3) { all.clone() } else { vec![node] };
         match fault {
             Fault::StopControllers => {
                 self.stop_controllers();
@@ -23,8 +23,8 @@ impl World {
                 let island = [node, other];
                 let others = || all.iter().copied().filter(|id| !island.contains(id));
                 for id in island {
-                    self.fabric.network.cuts.cut_from_controllers(id, Traffic::All);
-                    others().for_each(|other| self.fabric.network.cuts.cut_apart(id, other));
+                    self.env.network.cuts.cut_from_controllers(id, Traffic::All);
+                    others().for_each(|other| self.env.network.cuts.cut_apart(id, other));
                     self.later(wait, NemesisEvent::Mend(id));
                 }
                 return;
@@ -37,7 +37,7 @@ impl World {
             _ => Traffic::All,
         };
         for id in struck {
-            self.fabric.network.cuts.cut_from_controllers(id, traffic);
+            self.env.network.cuts.cut_from_controllers(id, traffic);
             self.later(wait, NemesisEvent::Mend(id));
         }
     }
@@ -53,7 +53,7 @@ impl World {
     pub(super) fn resume_controllers(&mut self) {
         let backlogs = self.nodes.values_mut().filter_map(|node| node.controller_backlog.take());
         for event in backlogs.flatten().collect::<Vec<Event>>() {
-            self.fabric.after(Duration::from_micros(1), event);
+            self.env.after(Duration::from_micros(1), event);
         }
     }
 

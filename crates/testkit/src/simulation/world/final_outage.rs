@@ -14,7 +14,7 @@ const LASTS: Duration = Duration::from_millis(3600);
 const ANSWERED_WITHIN: Duration = Duration::from_millis(1000);
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(super) enum LastAct {
+pub(crate) enum FinalOutage {
     #[default]
     ToCome,
     Runs {
@@ -27,13 +27,13 @@ pub(super) enum LastAct {
 
 impl World {
     /// Starts the outage, if the scenario has one and it has not run yet.
-    pub(super) fn begin_last_act(&mut self) -> bool {
-        let begins = self.scenario.outlives_controllers && self.last_act == LastAct::ToCome;
+    pub(super) fn begin_final_outage(&mut self) -> bool {
+        let begins = self.scenario.outlives_controllers && self.final_outage == FinalOutage::ToCome;
         if begins {
-            let now = self.fabric.now();
-            self.fabric.trace.say(now, || "the controllers stand still".to_owned());
+            let now = self.env.now();
+            self.env.trace.say(now, || "the controllers stand still".to_owned());
             self.stop_controllers();
-            self.last_act = LastAct::Runs { until: now + LASTS, lives: self.lives() };
+            self.final_outage = FinalOutage::Runs { until: now + LASTS, lives: self.lives() };
         }
         begins
     }
@@ -42,16 +42,16 @@ impl World {
     ///
     /// # Errors
     /// A producer gets no acknowledgement in time.
-    pub(super) fn play_last_act(&mut self) -> Result<bool, Violation> {
-        let LastAct::Runs { until, lives } = self.last_act else { return Ok(false) };
-        let now = self.fabric.now();
+    pub(super) fn check_final_outage(&mut self) -> Result<bool, Violation> {
+        let FinalOutage::Runs { until, lives } = self.final_outage else { return Ok(false) };
+        let now = self.env.now();
         if now < until {
-            if now + ANSWERED_WITHIN < until && self.fabric.one_in(3) {
+            if now + ANSWERED_WITHIN < until && self.env.one_in(3) {
                 self.break_some_connections();
             }
             return Ok(true);
         }
-        self.last_act = LastAct::Over;
+        self.final_outage = FinalOutage::Over;
         // A late fault excuses the cluster: a restarted broker cannot register, and a failed disk
         // stalls its broker's partitions.
         let is_well = self.lives() == lives && self.failing_disks.iter().all(|(id, life)| self.life(*id) != *life);

@@ -16,35 +16,35 @@ use std::time::Duration;
 use raftsman_protocol::Str;
 use raftsman_replica::Acks;
 
-use self::final_outage::LastAct;
-use self::node::Node;
+use self::final_outage::FinalOutage;
+use self::node::SimNode;
 use super::client::{Admin, Client, ClientContext, Consumer, Deleter, Member, MemberSetup, Producer, ProducerSetup};
-use super::environment::Fabric;
-use super::environment::event::{ClientTimer, ConnectionId, EndEvent, Endpoint, Event, NemesisEvent, Timer};
+use super::environment::Environment;
+use super::environment::event::{ClientTimer, ConnectionId, EndEvent, Endpoint, Event, NemesisEvent, NodeTimer};
 use super::environment::time::SimTime;
 use super::environment::trace::Trace;
-use super::history::History;
+use super::history::RunHistory;
 use super::invariants::{Checked, OFFSETS_TOPIC, ONE_LEADER, Observer, Violation};
 use super::raft::RaftMessage;
 use super::scenario::Scenario;
-use super::scenario::topics::{Keeping, TopicPlan};
+use super::scenario::topics::{Cleanup, TopicPlan};
 
 /// How long the cluster may take to settle after the last fault.
-const CALM_MAX: Duration = Duration::from_secs(60);
+const SETTLE_MAX: Duration = Duration::from_secs(60);
 /// The interval between checks of whether it has settled.
-const REST_CHECK: Duration = Duration::from_millis(250);
+const SETTLE_CHECK: Duration = Duration::from_millis(250);
 
 /// A cluster, its clients, and what happens to them.
 pub(crate) struct World {
     pub scenario: Scenario,
-    pub fabric: Fabric,
-    pub nodes: BTreeMap<i32, Node>,
+    pub env: Environment,
+    pub nodes: BTreeMap<i32, SimNode>,
     pub clients: BTreeMap<i32, Client>,
     pub observer: Observer,
-    pub history: History,
+    pub history: RunHistory,
     /// Whether the faults are over.
-    pub calm: bool,
-    pub last_act: LastAct,
+    pub faults_over: bool,
+    pub final_outage: FinalOutage,
     pub faults_struck: u32,
     /// Nodes that lost power so far.
     pub power_cuts: BTreeSet<i32>,
@@ -59,16 +59,16 @@ pub(crate) struct World {
 
 impl World {
     pub fn new(scenario: Scenario, shows: bool) -> World {
-        let mut fabric = Fabric::new(scenario.seed, Trace::new(shows));
-        fabric.network.delay_us_max = 2000;
+        let mut env = Environment::new(scenario.seed, Trace::new(shows));
+        env.network.delay_us_max = 2000;
         let mut world = World {
-            fabric,
+            env,
             nodes: BTreeMap::new(),
             clients: BTreeMap::new(),
             observer: Observer::default(),
-            history: History::default(),
-            calm: false,
-            last_act: LastAct::default(),
+            history: RunHistory::default(),
+            faults_over: false,
+            final_outage: FinalOutage::default(),
             faults_struck: 0,
             power_cuts: BTreeSet::new(),
             unregistering: BTreeMap::new(),
@@ -78,7 +78,7 @@ impl World {
         };
         for id in 1..=world.scenario.brokers {
             world.add_node(id, id <= world.scenario.controllers);
-            let wait = world.fabric.millis(0, 300);
+            let wait = world.env.millis(0, 300);
             world.later(wait, NemesisEvent::Start { node: id, life: 1 });
         }
         world.add_clients();
@@ -91,14 +91,14 @@ impl World {
         let (brokers, count) = (self.scenario.brokers, self.scenario.topics);
         let least = self.scenario.min_insync_least();
         let plan = |n| {
-            let min_insync = if self.fabric.one_in(4) { least } else { 2 };
+            let min_insync = if self.env.one_in(4) { least } else { 2 };
             let plan = TopicPlan::new(format!("t{n}"), self.scenario.partitions, min_insync);
             if !self.scenario.living {
                 return plan;
             }
-            let kinds = [Keeping::All, Keeping::Newest, Keeping::Keys];
-            let keeping = self.fabric.choose(&kinds).copied().unwrap_or(Keeping::All);
-            plan.living(keeping, &mut self.fabric)
+            let kinds = [Cleanup::All, Cleanup::Newest, Cleanup::Keys];
+            let cleanup = self.env.choose(&kinds).copied().unwrap_or(Cleanup::All);
+            plan.living(cleanup, &mut self.env)
         };
         let topics: Vec<TopicPlan> = (0..count).map(plan).collect();
         let mut next = 1;
@@ -126,8 +126,8 @@ impl World {
         next = self.add_transactional(next);
         next = self.add_share_groups(next, &queues);
         for client in 1..=next {
-            let wait = self.fabric.millis(200, 900);
-            self.fabric.after(wait, Event::Client { client, what: ClientTimer::Work });
+            let wait = self.env.millis(200, 900);
+            self.env.after(wait, Event::Client { client, what: ClientTimer::Work });
         }
     }
 
@@ -137,18 +137,18 @@ impl World {
         if groups == 0 && self.scenario.copiers == 0 {
             return Vec::new();
         }
-        let mut offsets = TopicPlan::new(OFFSETS_TOPIC, self.fabric.between(1, 3) as i32, 2);
-        let own = (0..groups).map(|n| TopicPlan::new(format!("g{n}"), self.fabric.between(1, 4) as i32, 2));
+        let mut offsets = TopicPlan::new(OFFSETS_TOPIC, self.env.between(1, 3) as i32, 2);
+        let own = (0..groups).map(|n| TopicPlan::new(format!("g{n}"), self.env.between(1, 4) as i32, 2));
         let own: Vec<TopicPlan> = own.collect();
         if self.scenario.living {
-            offsets = offsets.living(Keeping::Keys, &mut self.fabric);
+            offsets = offsets.living(Cleanup::Keys, &mut self.env);
         }
         own.into_iter().chain([offsets]).collect()
     }
 
     /// Adds a producer that writes to one partition of a topic.
     pub(crate) fn add_producer_of(&mut self, client: i32, topic: &[TopicPlan]) {
-        let partition = self.fabric.between(0, topic[0].partitions as u64) as i32;
+        let partition = self.env.between(0, topic[0].partitions as u64) as i32;
         let setup = ProducerSetup { partition, ..self.producer_setup(client, topic) };
         self.history.producer(client, setup.idempotent);
         self.clients.insert(client, Client::Producer(Producer::new(setup)));
@@ -174,26 +174,26 @@ impl World {
     }
 
     fn member_setup(&mut self, id: i32, group: Str, topic: Arc<str>, has_epochs: bool) -> MemberSetup {
-        let fabric = &mut self.fabric;
+        let env = &mut self.env;
         MemberSetup {
             id,
             brokers: self.scenario.brokers,
             group,
             topic,
             has_epochs,
-            session_timeout: fabric.millis(400, 2500),
-            rebalance_timeout: fabric.millis(500, 2500),
-            commit_interval: fabric.millis(20, 500),
-            stays: fabric.between(30, 400) as u32,
+            session_timeout: env.millis(400, 2500),
+            rebalance_timeout: env.millis(500, 2500),
+            commit_interval: env.millis(20, 500),
+            stays: env.between(30, 400) as u32,
         }
     }
 
     pub(crate) fn producer_setup(&mut self, id: i32, topics: &[TopicPlan]) -> ProducerSetup {
-        let fabric = &mut self.fabric;
-        let plan = fabric.choose(topics);
+        let env = &mut self.env;
+        let plan = env.choose(topics);
         let topic = plan.map_or_else(|| "t0".into(), |plan| Arc::clone(&plan.name));
-        let keyed = plan.is_some_and(|plan| plan.keeping == Keeping::Keys);
-        let acks = match fabric.between(0, 8) {
+        let keyed = plan.is_some_and(|plan| plan.cleanup == Cleanup::Keys);
+        let acks = match env.between(0, 8) {
             0 => Acks::None,
             1 => Acks::Leader,
             _ => Acks::All,
@@ -203,13 +203,13 @@ impl World {
             brokers: self.scenario.brokers,
             topic,
             keyed,
-            partition: fabric.between(0, self.scenario.partitions as u64) as i32,
+            partition: env.between(0, self.scenario.partitions as u64) as i32,
             acks,
-            idempotent: acks == Acks::All && !fabric.one_in(4),
-            in_flight_max: fabric.between(1, 6) as usize,
-            request_timeout: fabric.millis(400, 3000),
-            delivery_timeout: if fabric.one_in(3) { fabric.millis(500, 3000) } else { Duration::from_secs(30) },
-            pause_ms_max: fabric.between(8, 120),
+            idempotent: acks == Acks::All && !env.one_in(4),
+            in_flight_max: env.between(1, 6) as usize,
+            request_timeout: env.millis(400, 3000),
+            delivery_timeout: if env.one_in(3) { env.millis(500, 3000) } else { Duration::from_secs(30) },
+            pause_ms_max: env.between(8, 120),
         }
     }
 
@@ -219,21 +219,21 @@ impl World {
     /// The first rule that is broken.
     pub fn run(&mut self) -> Checked {
         let stormy_until = SimTime::default() + self.scenario.stormy;
-        let mut calm_until = stormy_until + CALM_MAX;
+        let mut calm_until = stormy_until + SETTLE_MAX;
         let mut rest_check = stormy_until;
-        while let Some(event) = self.fabric.next() {
-            let now = self.fabric.now();
-            if !self.calm && now >= stormy_until {
-                self.calm_down();
+        while let Some(event) = self.env.next() {
+            let now = self.env.now();
+            if !self.faults_over && now >= stormy_until {
+                self.end_faults();
             }
-            if self.calm && now >= rest_check {
-                rest_check = now + REST_CHECK;
-                if self.play_last_act()? || self.restlessness().is_none() && self.begin_last_act() {
-                    calm_until = now + CALM_MAX;
-                } else if self.restlessness().is_none() {
+            if self.faults_over && now >= rest_check {
+                rest_check = now + SETTLE_CHECK;
+                if self.check_final_outage()? || self.unsettled().is_none() && self.begin_final_outage() {
+                    calm_until = now + SETTLE_MAX;
+                } else if self.unsettled().is_none() {
                     return self.judge();
                 } else if now >= calm_until {
-                    let why = self.restlessness().unwrap_or_default();
+                    let why = self.unsettled().unwrap_or_default();
                     return Err(Violation::new("liveness: everything comes to rest", why));
                 }
             }
@@ -249,11 +249,11 @@ impl World {
     }
 
     /// Ends the phase with faults, and repairs everything.
-    fn calm_down(&mut self) {
-        self.calm = true;
-        self.fabric.trace.say(self.fabric.now(), || "calm".to_owned());
-        self.fabric.network.blocked.clear();
-        self.fabric.network.cuts.mend_all();
+    fn end_faults(&mut self) {
+        self.faults_over = true;
+        self.env.trace.say(self.env.now(), || "calm".to_owned());
+        self.env.network.blocked.clear();
+        self.env.network.cuts.mend_all();
         self.network_well();
         self.resume_controllers();
         let nodes: Vec<i32> = self.nodes.keys().copied().collect();
@@ -269,7 +269,7 @@ impl World {
     pub fn seal(&mut self) {
         use std::fmt::Write;
         let image = self.observer.image();
-        let trace = &mut self.fabric.trace;
+        let trace = &mut self.env.trace;
         // Writing to a trace cannot fail.
         let _ = write!(trace, "{image:?}");
         for (id, node) in &self.nodes {
@@ -298,14 +298,14 @@ impl World {
 
     fn dispatch(&mut self, event: Event) -> Checked {
         match event {
-            Event::Dial(connection) => self.fabric.dialled(connection),
+            Event::Dial(connection) => self.env.dialled(connection),
             Event::Arrival { connection, from_dialler } => {
-                if let Some((at, life, what)) = self.fabric.arrive(connection, from_dialler) {
+                if let Some((at, life, what)) = self.env.arrive(connection, from_dialler) {
                     return self.end_event(at, life, connection, what);
                 }
             }
             Event::End { at, life, connection, what } => return self.end_event(at, life, connection, what),
-            Event::KeepAlive(one, other) => self.fabric.keep_alive(one, other),
+            Event::KeepAlive(one, other) => self.env.keep_alive(one, other),
             Event::Raft { to, from, message } => return self.raft_message(to, from, message),
             Event::Timer { node, life, what } => return self.timer(node, life, what),
             Event::Client { client, what } => {
@@ -328,11 +328,11 @@ impl World {
 
     fn client_context(&mut self) -> ClientContext<'_> {
         ClientContext {
-            fabric: &mut self.fabric,
+            env: &mut self.env,
             history: &mut self.history,
             observer: &self.observer,
-            calm: self.calm,
-            writes_on: matches!(self.last_act, LastAct::Runs { .. }),
+            faults_over: self.faults_over,
+            writes_on: matches!(self.final_outage, FinalOutage::Runs { .. }),
         }
     }
 
@@ -369,11 +369,11 @@ impl World {
         let Some(node) = self.nodes.get_mut(&id).filter(|node| node.life == life) else { return Ok(()) };
         let Some(process) = &mut node.process else { return Ok(()) };
         match (at, &mut process.controller) {
-            (Endpoint::Broker(_), _) => process.broker.end_event(connection, what, &mut self.fabric),
-            (Endpoint::Controller(_), Some(controller)) => controller.end_event(connection, what, &mut self.fabric),
+            (Endpoint::Broker(_), _) => process.broker.end_event(connection, what, &mut self.env),
+            (Endpoint::Controller(_), Some(controller)) => controller.end_event(connection, what, &mut self.env),
             _ => {}
         }
-        self.fabric.trace.note(self.fabric.now(), "end", &[id.into(), connection.0 as i64]);
+        self.env.trace.note(self.env.now(), "end", &[id.into(), connection.0 as i64]);
         if matches!(at, Endpoint::Broker(_)) { self.check_broker(id) } else { self.check_controller(id) }
     }
 
@@ -384,12 +384,12 @@ impl World {
         };
         let Some(process) = self.nodes.get_mut(&to).and_then(|node| node.process.as_mut()) else { return Ok(()) };
         let Some(controller) = &mut process.controller else { return Ok(()) };
-        self.fabric.trace.note(self.fabric.now(), message.label, &[from.into(), to.into(), message.mark]);
-        controller.raft_message(from, message, &mut self.fabric);
+        self.env.trace.note(self.env.now(), message.label, &[from.into(), to.into(), message.mark]);
+        controller.raft_message(from, message, &mut self.env);
         self.check_controller(to)
     }
 
-    fn timer(&mut self, id: i32, life: u64, what: Timer) -> Checked {
+    fn timer(&mut self, id: i32, life: u64, what: NodeTimer) -> Checked {
         let event = self.set_aside(id, Event::Timer { node: id, life, what });
         let for_controller =
             |event| if what.is_controllers() { self.set_aside_for_controller(id, event) } else { Some(event) };
@@ -402,14 +402,14 @@ impl World {
         let mut lives = true;
         if what.is_controllers() {
             if let Some(controller) = &mut process.controller {
-                lives = controller.timer(what, &mut self.fabric);
+                lives = controller.timer(what, &mut self.env);
             }
         } else {
-            process.broker.timer(what, &mut self.fabric);
+            process.broker.timer(what, &mut self.env);
         }
         if !lives {
             self.kill(id);
-            let (wait, life) = (self.fabric.millis(50, 500), self.life(id));
+            let (wait, life) = (self.env.millis(50, 500), self.life(id));
             self.later(wait, NemesisEvent::Start { node: id, life });
         }
         if what.is_controllers() { self.check_controller(id) } else { self.check_broker(id) }
@@ -425,16 +425,16 @@ impl World {
     /// Checks the invariants on a node's broker after a step.
     fn check_broker(&mut self, id: i32) -> Checked {
         let Some(process) = self.nodes.get_mut(&id).and_then(|node| node.process.as_mut()) else { return Ok(()) };
-        let news = process.broker.take_deletion_news();
+        let news = process.broker.take_deletion_events();
         for news in &news {
             self.observer.deletion_begun(news);
         }
-        self.observer.broker_stepped(id, process.broker.replicas(), self.fabric.now())?;
+        self.observer.broker_stepped(id, process.broker.replicas(), self.env.now())?;
         for news in &news {
             self.observer.deletion_done(news)?;
         }
-        for news in process.broker.take_share_news() {
-            self.fabric.trace.say(self.fabric.now(), || format!("broker {id}: {news:?}"));
+        for news in process.broker.take_share_events() {
+            self.env.trace.say(self.env.now(), || format!("broker {id}: {news:?}"));
             self.history.shares.happened(news)?;
         }
         let broker = &process.broker;

@@ -10,19 +10,19 @@ use crate::simulation::scenario::Fault;
 impl World {
     pub(super) fn strike_later(&mut self) {
         let mean = self.scenario.fault_interval.as_millis() as u64;
-        let wait = self.fabric.millis(mean / 4, mean * 7 / 4);
+        let wait = self.env.millis(mean / 4, mean * 7 / 4);
         self.later(wait, NemesisEvent::Strike);
     }
 
     pub(super) fn later(&mut self, wait: Duration, event: NemesisEvent) {
-        self.fabric.after(wait, Event::Nemesis(event));
+        self.env.after(wait, Event::Nemesis(event));
     }
 
     pub(super) fn nemesis(&mut self, event: NemesisEvent) {
         match event {
             NemesisEvent::Strike => {
-                if !self.calm && self.faults_struck < self.scenario.faults_max {
-                    let fault = self.fabric.choose(&self.scenario.faults).copied();
+                if !self.faults_over && self.faults_struck < self.scenario.faults_max {
+                    let fault = self.env.choose(&self.scenario.faults).copied();
                     if let Some(fault) = fault {
                         self.faults_struck += 1;
                         self.strike(fault);
@@ -33,9 +33,9 @@ impl World {
             NemesisEvent::Start { node, life } => self.start_if_down(node, life),
             NemesisEvent::Resume(node) => self.resume(node),
             NemesisEvent::Unblock(from, to) => {
-                self.fabric.network.blocked.remove(&(from, to));
+                self.env.network.blocked.remove(&(from, to));
             }
-            NemesisEvent::Mend(node) => self.fabric.network.cuts.mend(node),
+            NemesisEvent::Mend(node) => self.env.network.cuts.mend(node),
             NemesisEvent::ControllersGoOn => self.resume_controllers(),
             NemesisEvent::NetworkWell => self.network_well(),
             NemesisEvent::DiskWell(node) => self.stall(node, false),
@@ -46,7 +46,7 @@ impl World {
             NemesisEvent::Replace { node, life } | NemesisEvent::KillNow { node, life } => {
                 if self.is_up(node) && self.life(node) == life {
                     self.kill(node);
-                    let wait = self.fabric.millis(20, 800);
+                    let wait = self.env.millis(20, 800);
                     self.later(wait, NemesisEvent::Start { node, life: self.life(node) });
                 }
             }
@@ -55,11 +55,11 @@ impl World {
 
     fn strike(&mut self, fault: Fault) {
         let nodes: Vec<i32> = self.nodes.keys().copied().collect();
-        let Some(node) = self.fabric.choose(&nodes).copied() else { return };
-        let Some(other) = self.fabric.choose(&nodes).copied() else { return };
+        let Some(node) = self.env.choose(&nodes).copied() else { return };
+        let Some(other) = self.env.choose(&nodes).copied() else { return };
         let life = self.life(node);
-        self.fabric.trace.note(self.fabric.now(), "fault", &[fault as i64, node.into(), other.into()]);
-        self.fabric.trace.say(self.fabric.now(), || format!("fault {fault} node {node} other {other}"));
+        self.env.trace.note(self.env.now(), "fault", &[fault as i64, node.into(), other.into()]);
+        self.env.trace.say(self.env.now(), || format!("fault {fault} node {node} other {other}"));
         match fault {
             Fault::Kill if self.is_up(node) => {
                 self.kill(node);
@@ -80,13 +80,12 @@ impl World {
                 self.start_later(node);
             }
             Fault::CleanRestart => {
-                let until_ms = self.fabric.now().0 / 1000 + 3000;
+                let until_ms = self.env.now().0 / 1000 + 3000;
                 self.stop_when_allowed(node, life, until_ms);
             }
             Fault::RollingRestart => self.roll(1),
             Fault::Pause if self.is_up(node) => {
-                let wait =
-                    if self.fabric.one_in(3) { self.fabric.millis(1000, 5000) } else { self.fabric.millis(20, 900) };
+                let wait = if self.env.one_in(3) { self.env.millis(1000, 5000) } else { self.env.millis(20, 900) };
                 self.pause(node);
                 self.later(wait, NemesisEvent::Resume(node));
             }
@@ -95,45 +94,45 @@ impl World {
                 self.break_some_connections();
             }
             Fault::BadNetwork => {
-                self.fabric.network.lost_one_in = self.fabric.between(3, 30) as u32;
-                self.fabric.network.repeated_one_in = self.fabric.between(3, 30) as u32;
-                self.fabric.network.delay_us_max = self.fabric.between(5_000, 200_000);
-                let wait = self.fabric.millis(200, 3000);
+                self.env.network.lost_one_in = self.env.between(3, 30) as u32;
+                self.env.network.repeated_one_in = self.env.between(3, 30) as u32;
+                self.env.network.delay_us_max = self.env.between(5_000, 200_000);
+                let wait = self.env.millis(200, 3000);
                 self.later(wait, NemesisEvent::NetworkWell);
             }
             Fault::DiskStall => {
                 self.stall(node, true);
-                let wait = self.fabric.millis(50, 4000);
+                let wait = self.env.millis(50, 4000);
                 self.later(wait, NemesisEvent::DiskWell(node));
             }
             Fault::DiskFailure if self.is_up(node) => self.fail_disk(node, life),
             Fault::TornWrite if self.is_up(node) => self.tear_write(node, life),
             Fault::ClockDrift => {
-                let ppm = self.fabric.between(0, 100_000) as i64 - 50_000;
+                let ppm = self.env.between(0, 100_000) as i64 - 50_000;
                 self.set_drift(node, ppm);
             }
             Fault::ClockJump => {
                 // Less than the hour by which a client's timestamps may be off.
-                let by_ms = self.fabric.between(0, 7_000_000) as i64 - 3_500_000;
-                let leap = if self.fabric.one_in(4) { self.fabric.millis(0, 3000) } else { Duration::ZERO };
+                let by_ms = self.env.between(0, 7_000_000) as i64 - 3_500_000;
+                let leap = if self.env.one_in(4) { self.env.millis(0, 3000) } else { Duration::ZERO };
                 self.move_clocks(node, by_ms, leap);
             }
-            parting if Fault::PARTINGS.contains(&parting) => self.part(parting, node, other),
+            fault if Fault::CONTROLLER_FAULTS.contains(&fault) => self.separate_from_controllers(fault, node, other),
             _ => {}
         }
     }
 
     pub(super) fn break_some_connections(&mut self) {
-        for _ in 0..self.fabric.between(1, 5) {
-            let standing = self.fabric.standing_connections();
-            if let Some(connection) = self.fabric.choose(&standing).copied() {
-                self.fabric.break_connection(connection);
+        for _ in 0..self.env.between(1, 5) {
+            let standing = self.env.standing_connections();
+            if let Some(connection) = self.env.choose(&standing).copied() {
+                self.env.break_connection(connection);
             }
         }
     }
 
     fn start_later(&mut self, node: i32) {
-        let wait = if self.fabric.one_in(3) { self.fabric.millis(1000, 4000) } else { self.fabric.millis(5, 900) };
+        let wait = if self.env.one_in(3) { self.env.millis(1000, 4000) } else { self.env.millis(5, 900) };
         let life = self.life(node);
         self.later(wait, NemesisEvent::Start { node, life });
     }
@@ -149,39 +148,39 @@ impl World {
             Fault::CutOneWay if node != other => vec![(node, other)],
             _ => return,
         };
-        let wait = if self.fabric.one_in(3) { self.fabric.millis(2000, 6000) } else { self.fabric.millis(50, 2000) };
+        let wait = if self.env.one_in(3) { self.env.millis(2000, 6000) } else { self.env.millis(50, 2000) };
         for (from, to) in ways {
-            self.fabric.block(from, to);
+            self.env.block(from, to);
             self.later(wait, NemesisEvent::Unblock(from, to));
         }
     }
 
     fn fail_disk(&mut self, node: i32, life: u64) {
-        let target = if self.fabric.one_in(3) { FaultTarget::Write } else { FaultTarget::Sync };
-        let skip = self.fabric.between(0, 40);
+        let target = if self.env.one_in(3) { FaultTarget::Write } else { FaultTarget::Sync };
+        let skip = self.env.between(0, 40);
         let fault = raftsman_log::fs::Fault::Error(ErrorKind::Other);
         self.inject(node, FaultPlan { target, skip, fault });
-        let wait = self.fabric.millis(500, 4000);
+        let wait = self.env.millis(500, 4000);
         self.later(wait, NemesisEvent::Replace { node, life });
     }
 
     fn tear_write(&mut self, node: i32, life: u64) {
-        let kept = self.fabric.between(0, 300) as usize;
-        let skip = self.fabric.between(0, 30);
+        let kept = self.env.between(0, 300) as usize;
+        let skip = self.env.between(0, 30);
         let fault = raftsman_log::fs::Fault::TornWrite(kept);
         self.inject(node, FaultPlan { target: FaultTarget::Write, skip, fault });
-        let wait = self.fabric.millis(50, 1000);
+        let wait = self.env.millis(50, 1000);
         self.later(wait, NemesisEvent::KillNow { node, life });
     }
 
     fn roll(&mut self, node: i32) {
-        if self.calm || !self.nodes.contains_key(&node) {
+        if self.faults_over || !self.nodes.contains_key(&node) {
             return;
         }
-        let until_ms = self.fabric.now().0 / 1000 + 2000;
+        let until_ms = self.env.now().0 / 1000 + 2000;
         let life = self.life(node);
         self.stop_when_allowed(node, life, until_ms);
-        let wait = self.fabric.millis(1000, 2500);
+        let wait = self.env.millis(1000, 2500);
         self.later(wait, NemesisEvent::Roll { node: node + 1 });
     }
 }

@@ -23,7 +23,7 @@ const SYNC_US_MAX: u64 = 4000;
 const UNREGISTRATION_ARRIVES_WITHIN: Duration = Duration::from_secs(5);
 
 /// A machine: its disks, which outlive its processes, and the running process.
-pub(super) struct Node {
+pub(crate) struct SimNode {
     pub log_disk: MemoryFs,
     pub metadata_disk: MemoryFs,
     pub clock: Arc<NodeClock>,
@@ -40,7 +40,7 @@ pub(super) struct Node {
     pub stalled: bool,
 }
 
-pub(super) struct Process {
+pub(crate) struct Process {
     pub broker: BrokerProcess,
     pub controller: Option<ControllerProcess>,
 }
@@ -56,10 +56,10 @@ impl World {
 
     /// Adds a machine that does not run yet.
     pub(super) fn add_node(&mut self, id: i32, is_controller: bool) {
-        let drift = self.fabric.between(0, 2000) as i64 - 1000;
-        let wall = self.fabric.between(0, 4000) as i64 - 2000;
-        let clock = NodeClock::new(&self.fabric.present, drift, wall);
-        let node = Node {
+        let drift = self.env.between(0, 2000) as i64 - 1000;
+        let wall = self.env.between(0, 4000) as i64 - 2000;
+        let clock = NodeClock::new(&self.env.present, drift, wall);
+        let node = SimNode {
             log_disk: MemoryFs::new(),
             metadata_disk: MemoryFs::new(),
             clock,
@@ -79,16 +79,16 @@ impl World {
             return;
         }
         let controllers: Vec<i32> = self.nodes.iter().filter(|(_, n)| n.is_controller).map(|(id, _)| *id).collect();
-        let (seed, raft_seed) = (self.fabric.rng.random(), self.fabric.rng.random());
-        let entries_per_snapshot = self.fabric.between(20, 200) as usize;
-        let incarnation = IncarnationId(Uuid::from_random(self.fabric.random_bytes()));
-        let fresh_directory = DirectoryId(Uuid::from_random(self.fabric.random_bytes()));
+        let (seed, raft_seed) = (self.env.rng.random(), self.env.rng.random());
+        let entries_per_snapshot = self.env.between(20, 200) as usize;
+        let incarnation = IncarnationId(Uuid::from_random(self.env.random_bytes()));
+        let fresh_directory = DirectoryId(Uuid::from_random(self.env.random_bytes()));
         let Some(node) = self.nodes.get_mut(&id) else { return };
         node.life += 1;
         let life = node.life;
-        self.fabric.network.dark.remove(&id);
-        self.fabric.trace.note(self.fabric.now(), "start", &[id.into(), life as i64]);
-        self.fabric.trace.say(self.fabric.now(), || format!("node {id} starts"));
+        self.env.network.powered_off.remove(&id);
+        self.env.trace.note(self.env.now(), "start", &[id.into(), life as i64]);
+        self.env.trace.say(self.env.now(), || format!("node {id} starts"));
         let setup = BrokerSetup {
             node: id,
             life,
@@ -105,7 +105,7 @@ impl World {
             moves_until: self.scenario.directories.then(|| SimTime::default() + self.scenario.stormy),
         };
         node.log_disk.set_now(node.clock.wall());
-        let Ok(broker) = BrokerProcess::start(setup, &node.log_disk, &mut self.fabric) else {
+        let Ok(broker) = BrokerProcess::start(setup, &node.log_disk, &mut self.env) else {
             return self.failed_to_start(id);
         };
         let mut controller = None;
@@ -129,9 +129,9 @@ impl World {
                 settings,
                 sync_us_max: SYNC_US_MAX,
             };
-            controller = Some(ControllerProcess::start(setup, Box::new(raft), &mut self.fabric));
+            controller = Some(ControllerProcess::start(setup, Box::new(raft), &mut self.env));
         }
-        let listening = &mut self.fabric.network.listening;
+        let listening = &mut self.env.network.listening;
         listening.insert(Endpoint::Broker(id), life);
         if controller.is_some() {
             listening.insert(Endpoint::Controller(id), life);
@@ -145,13 +145,13 @@ impl World {
 
     /// Schedules another start of a process whose disk failed during its start.
     fn failed_to_start(&mut self, id: i32) {
-        self.fabric.trace.say(self.fabric.now(), || format!("node {id} cannot start"));
+        self.env.trace.say(self.env.now(), || format!("node {id} cannot start"));
         if let Some(node) = self.nodes.get_mut(&id) {
             node.life += 1;
             node.log_disk.kill();
             node.metadata_disk.kill();
         }
-        let wait = self.fabric.millis(50, 300);
+        let wait = self.env.millis(50, 300);
         let life = self.life(id);
         self.later(wait, NemesisEvent::Start { node: id, life });
     }
@@ -171,10 +171,10 @@ impl World {
             node.life += 1;
             (node.backlog, node.controller_backlog) = (None, None);
         }
-        self.fabric.network.paused.remove(&id);
-        self.fabric.process_ended(id, kernel_lives);
+        self.env.network.paused.remove(&id);
+        self.env.process_ended(id, kernel_lives);
         self.observer.process_ended(id);
-        self.fabric.trace.note(self.fabric.now(), "ended", &[id.into(), kernel_lives.into()]);
+        self.env.trace.note(self.env.now(), "ended", &[id.into(), kernel_lives.into()]);
     }
 
     /// Cuts the machine's power until its next start.
@@ -182,7 +182,7 @@ impl World {
         let Some(node) = self.nodes.get_mut(&id) else { return };
         node.process = None;
         node.boot += 1;
-        let rng = &mut self.fabric.rng;
+        let rng = &mut self.env.rng;
         let mut survival = |bytes: usize| match rng.random_range(0..6) {
             0 | 1 => Survival::Lost,
             2 => Survival::All,
@@ -191,7 +191,7 @@ impl World {
         };
         node.log_disk.crash_with(&mut survival);
         node.metadata_disk.crash_with(&mut survival);
-        self.fabric.network.dark.insert(id);
+        self.env.network.powered_off.insert(id);
         self.process_ended(id, false);
         self.power_cuts.insert(id);
         self.observer.lost_power(id);
@@ -228,7 +228,7 @@ impl World {
         let me = raftsman_types::BrokerId(id);
         let image = self.observer.image();
         // The request has no broker epoch, so a late one may end the broker's next registration.
-        let has_arrived = |at: &SimTime| self.fabric.now() - *at > UNREGISTRATION_ARRIVES_WITHIN;
+        let has_arrived = |at: &SimTime| self.env.now() - *at > UNREGISTRATION_ARRIVES_WITHIN;
         let stays = |member: &raftsman_types::BrokerId, epoch| {
             let asked = self.unregistering.get(&member.0);
             !self.scenario.written || asked.is_none_or(|(under, at)| *under != epoch && has_arrived(at))
@@ -272,15 +272,15 @@ impl World {
             && node.backlog.is_none()
         {
             node.backlog = Some(Vec::new());
-            self.fabric.paused(id);
+            self.env.paused(id);
         }
     }
 
     pub(super) fn resume(&mut self, id: i32) {
         let Some(backlog) = self.nodes.get_mut(&id).and_then(|node| node.backlog.take()) else { return };
-        self.fabric.network.paused.remove(&id);
+        self.env.network.paused.remove(&id);
         for event in backlog {
-            self.fabric.after(Duration::from_micros(1), event);
+            self.env.after(Duration::from_micros(1), event);
         }
     }
 
@@ -288,9 +288,9 @@ impl World {
         let Some(node) = self.nodes.get_mut(&id) else { return };
         node.stalled = stalled;
         let Some(process) = &mut node.process else { return };
-        process.broker.stall(stalled, &mut self.fabric);
+        process.broker.stall(stalled, &mut self.env);
         if let Some(controller) = &mut process.controller {
-            controller.stall(stalled, &mut self.fabric);
+            controller.stall(stalled, &mut self.env);
         }
     }
 
@@ -328,7 +328,7 @@ impl World {
     /// Asks a process to stop cleanly, and stops it once the controller agrees or `until_ms` has
     /// passed.
     pub(super) fn stop_when_allowed(&mut self, id: i32, life: u64, until_ms: u64) {
-        let overdue = self.fabric.now().0 / 1000 >= until_ms;
+        let overdue = self.env.now().0 / 1000 >= until_ms;
         let again = NemesisEvent::Stopping { node: id, life, until_ms };
         let Some(node) = self.nodes.get_mut(&id).filter(|node| node.life == life) else { return };
         if node.backlog.is_some() {
@@ -336,30 +336,34 @@ impl World {
             return self.later(Duration::from_millis(50), again);
         }
         let Some(process) = &mut node.process else { return };
-        if !process.broker.wants_shutdown(&mut self.fabric) && !overdue {
+        if !process.broker.wants_shutdown(&mut self.env) && !overdue {
             return self.later(Duration::from_millis(50), again);
         }
         if let Some(process) = node.process.take() {
             let clean = process.broker.stop();
-            self.fabric.trace.say(self.fabric.now(), || format!("node {id} stopped, clean: {clean}"));
+            self.env.trace.say(self.env.now(), || format!("node {id} stopped, clean: {clean}"));
         }
         self.kill(id);
-        let wait = self.fabric.millis(5, 800);
+        let wait = self.env.millis(5, 800);
         let life = self.life(id);
         self.later(wait, NemesisEvent::Start { node: id, life });
     }
 
     pub(super) fn network_well(&mut self) {
-        self.fabric.network.lost_one_in = 0;
-        self.fabric.network.repeated_one_in = 0;
-        self.fabric.network.delay_us_max = 2000;
+        self.env.network.lost_one_in = 0;
+        self.env.network.repeated_one_in = 0;
+        self.env.network.delay_us_max = 2000;
     }
 }
 
 /// Whether a broker runs with a directory that the cluster knows, and has all its replicas again.
 /// The image must have the broker's current registration; an older one could be from before the
 /// fault.
-fn has_recovered(node: Option<&Node>, id: raftsman_types::BrokerId, image: &raftsman_metadata::MetadataImage) -> bool {
+fn has_recovered(
+    node: Option<&SimNode>,
+    id: raftsman_types::BrokerId,
+    image: &raftsman_metadata::MetadataImage,
+) -> bool {
     let Some(process) = node.and_then(|node| node.process.as_ref()) else { return false };
     let directories = process.broker.directories();
     let broker_epoch = process.broker.replicas().broker_epoch();

@@ -4,13 +4,13 @@ use raftsman_metadata::MetadataImage;
 use raftsman_types::{BrokerId, Offset, TopicIdPartition};
 
 use super::World;
-use super::node::Node;
-use crate::simulation::invariants::is_dead;
+use super::node::SimNode;
+use crate::simulation::invariants::is_leaderless_for_good;
 use crate::simulation::scenario::Fault;
 
 impl World {
     /// Describes something that has not settled yet, if there is anything.
-    pub(super) fn restlessness(&self) -> Option<String> {
+    pub(super) fn unsettled(&self) -> Option<String> {
         let image = self.observer.image();
         for (id, node) in &self.nodes {
             let Some(process) = &node.process else { return Some(format!("node {id} is down")) };
@@ -26,14 +26,14 @@ impl World {
         {
             return Some(format!("broker {id} still moves replicas between log directories"));
         }
-        if let Some(why) = self.restless_partition(&image) {
+        if let Some(why) = self.unsettled_partition(&image) {
             return Some(why);
         }
         if self.scenario.unclean {
             return None;
         }
-        let any_dead =
-            self.may_be_dead() && image.topics.values().any(|topic| topic.partitions.values().any(|p| is_dead(p)));
+        let any_dead = self.may_be_dead()
+            && image.topics.values().any(|topic| topic.partitions.values().any(|p| is_leaderless_for_good(p)));
         let mut waiting = self.clients.iter().filter(|(_, client)| !client.is_done(&self.observer));
         if let Some((id, client)) = waiting.find(|(_, client)| !any_dead || client.knows_dead_partitions()) {
             return Some(format!("client {id} waits: {}", client.describe()));
@@ -43,15 +43,15 @@ impl World {
             // finish.
             return None;
         }
-        let groups = self.history.groups.restlessness(&self.observer);
-        groups.or_else(|| self.history.shares.restlessness(&self.observer)).or_else(|| self.open_transaction())
+        let groups = self.history.groups.unsettled(&self.observer);
+        groups.or_else(|| self.history.shares.unsettled(&self.observer)).or_else(|| self.open_transaction())
     }
 
-    fn restless_partition(&self, image: &MetadataImage) -> Option<String> {
+    fn unsettled_partition(&self, image: &MetadataImage) -> Option<String> {
         for topic in image.topics.values() {
             for (partition, state) in &topic.partitions {
                 let at = TopicIdPartition { topic_id: topic.id, partition: *partition };
-                if self.may_be_dead() && is_dead(state) {
+                if self.may_be_dead() && is_leaderless_for_good(state) {
                     continue;
                 }
                 if state.leader.is_none() || state.isr.len() != state.replicas.len() {
@@ -85,7 +85,7 @@ impl World {
     }
 
     fn describe_replicas(&self, at: TopicIdPartition) -> String {
-        let inspect = |node: &Node| node.process.as_ref().and_then(|process| process.broker.replicas().inspect(at));
+        let inspect = |node: &SimNode| node.process.as_ref().and_then(|process| process.broker.replicas().inspect(at));
         self.nodes.iter().map(|(id, node)| format!("\n  broker {id}: {:?}", inspect(node))).collect()
     }
 

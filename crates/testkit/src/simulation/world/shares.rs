@@ -10,7 +10,7 @@ use super::World;
 use crate::simulation::client::{Client, ShareMember, ShareMemberSetup};
 use crate::simulation::history::shares::DELIVERIES_MAX;
 use crate::simulation::invariants::SHARE_STATE_TOPIC;
-use crate::simulation::scenario::topics::{Keeping, TopicPlan};
+use crate::simulation::scenario::topics::{Cleanup, TopicPlan};
 
 /// Members of one group.
 const MEMBERS_MAX: u64 = 3;
@@ -22,11 +22,11 @@ impl World {
         if groups == 0 {
             return Vec::new();
         }
-        let own = (0..groups).map(|n| TopicPlan::new(format!("q{n}"), self.fabric.between(1, 3) as i32, 2));
+        let own = (0..groups).map(|n| TopicPlan::new(format!("q{n}"), self.env.between(1, 3) as i32, 2));
         let mut topics: Vec<TopicPlan> = own.collect();
-        let mut states = TopicPlan::new(SHARE_STATE_TOPIC, self.fabric.between(1, 4) as i32, 2);
+        let mut states = TopicPlan::new(SHARE_STATE_TOPIC, self.env.between(1, 4) as i32, 2);
         if self.scenario.living {
-            states = states.living(Keeping::Keys, &mut self.fabric);
+            states = states.living(Cleanup::Keys, &mut self.env);
         }
         topics.push(states);
         topics
@@ -42,12 +42,12 @@ impl World {
             next += 1;
             self.add_producer_of(next, topic);
             let limits = Limits {
-                lock: self.fabric.millis(200, 1500),
+                lock: self.env.millis(200, 1500),
                 deliveries: DELIVERIES_MAX,
-                records: self.fabric.between(10, 100) as i64,
+                records: self.env.between(10, 100) as i64,
                 keeps_dead_letters: false,
             };
-            for _ in 0..self.fabric.between(1, MEMBERS_MAX + 1) {
+            for _ in 0..self.env.between(1, MEMBERS_MAX + 1) {
                 next += 1;
                 let lock_ms = Duration::as_millis(&limits.lock) as u64;
                 let setup = ShareMemberSetup {
@@ -57,8 +57,8 @@ impl World {
                     topic: Arc::clone(&topic[0].name),
                     limits,
                     // Some records take longer than their lock lasts.
-                    works_ms_max: self.fabric.between(5, lock_ms * 5 / 4),
-                    stays: self.fabric.between(30, 400) as u32,
+                    works_ms_max: self.env.between(5, lock_ms * 5 / 4),
+                    stays: self.env.between(30, 400) as u32,
                 };
                 self.clients.insert(next, Client::ShareMember(Box::new(ShareMember::new(setup))));
             }

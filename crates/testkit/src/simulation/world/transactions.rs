@@ -9,7 +9,7 @@ use raftsman_replica::Isolation;
 use super::World;
 use crate::simulation::client::{Client, CommittedConsumer, Transactional, TransactionalSetup};
 use crate::simulation::invariants::TRANSACTIONS_TOPIC;
-use crate::simulation::scenario::topics::{Keeping, TopicPlan};
+use crate::simulation::scenario::topics::{Cleanup, TopicPlan};
 
 /// The topic that clients with transactional ids write to.
 const TOPIC: &str = "transactions";
@@ -25,13 +25,13 @@ impl World {
         if self.scenario.transactional == 0 {
             return Vec::new();
         }
-        let mut states = TopicPlan::new(TRANSACTIONS_TOPIC, self.fabric.between(1, 4) as i32, 2);
+        let mut states = TopicPlan::new(TRANSACTIONS_TOPIC, self.env.between(1, 4) as i32, 2);
         if self.scenario.living {
-            states = states.living(Keeping::Keys, &mut self.fabric);
+            states = states.living(Cleanup::Keys, &mut self.env);
         }
-        let mut topics = vec![TopicPlan::new(TOPIC, self.fabric.between(1, 5) as i32, 2), states];
+        let mut topics = vec![TopicPlan::new(TOPIC, self.env.between(1, 5) as i32, 2), states];
         if self.scenario.copiers > 0 {
-            topics.push(TopicPlan::new(COPIES, self.fabric.between(1, 4) as i32, 2));
+            topics.push(TopicPlan::new(COPIES, self.env.between(1, 4) as i32, 2));
         }
         topics
     }
@@ -46,17 +46,17 @@ impl World {
         self.history.transactions.topic(Arc::clone(&topic));
         for n in 0..self.scenario.transactional {
             next += 1;
-            let fabric = &mut self.fabric;
+            let env = &mut self.env;
             // Two clients with one transactional id fence each other.
-            let id = if n > 0 && fabric.one_in(5) { n - 1 } else { n };
+            let id = if n > 0 && env.one_in(5) { n - 1 } else { n };
             let setup = TransactionalSetup {
                 id: next,
                 brokers: self.scenario.brokers,
                 transactional_id: Str::from(format!("transactional-{id}")),
                 topic: Arc::clone(&topic),
-                bumps_epoch: !fabric.one_in(3),
-                transaction_timeout: if fabric.one_in(3) { fabric.millis(300, 1500) } else { Duration::from_secs(6) },
-                pause_ms_max: fabric.between(8, 120),
+                bumps_epoch: !env.one_in(3),
+                transaction_timeout: if env.one_in(3) { env.millis(300, 1500) } else { Duration::from_secs(6) },
+                pause_ms_max: env.between(8, 120),
                 source: None,
             };
             self.clients.insert(next, Client::Transactional(Box::new(Transactional::new(setup))));
@@ -78,7 +78,7 @@ impl World {
     /// others take over.
     fn add_copiers(&mut self, mut next: i32, source: &Arc<str>) -> i32 {
         self.history.transactions.copies(Arc::clone(source), COPIES.into(), GROUP.into());
-        let bumps_epoch = !self.fabric.one_in(3);
+        let bumps_epoch = !self.env.one_in(3);
         for _ in 0..self.scenario.copiers {
             next += 1;
             let setup = TransactionalSetup {
@@ -87,8 +87,8 @@ impl World {
                 transactional_id: GROUP.into(),
                 topic: COPIES.into(),
                 bumps_epoch,
-                transaction_timeout: self.fabric.millis(1000, 6000),
-                pause_ms_max: self.fabric.between(8, 60),
+                transaction_timeout: self.env.millis(1000, 6000),
+                pause_ms_max: self.env.between(8, 60),
                 source: Some((Arc::clone(source), GROUP.into())),
             };
             self.clients.insert(next, Client::Transactional(Box::new(Transactional::new(setup))));
@@ -98,7 +98,7 @@ impl World {
 
     /// Describes a transaction that has not ended everywhere, if there is one.
     pub(super) fn open_transaction(&self) -> Option<String> {
-        let open = self.observer.coordinators.restlessness().or_else(|| self.observer.transactions.restlessness());
+        let open = self.observer.coordinators.unsettled().or_else(|| self.observer.transactions.unsettled());
         open.or_else(|| {
             self.history.transactions.partitions(&self.observer).into_iter().find_map(|at| {
                 let leader = self.observer.newest_image()?.partition(at)?.leader?;

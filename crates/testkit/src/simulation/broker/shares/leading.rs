@@ -7,9 +7,9 @@ use raftsman_replica::{FetchError, FetchRead, Isolation, ReplicaRole};
 use raftsman_types::{ErrorCode, LeaderEpoch, Offset, TopicIdPartition};
 
 use super::BrokerProcess;
-use crate::simulation::environment::Fabric;
+use crate::simulation::environment::Environment;
 use crate::simulation::environment::event::{SharePortion, ShareRequest};
-use crate::simulation::history::shares::{Origin, ShareNews};
+use crate::simulation::history::shares::{ShareEvent, ShareLeader};
 
 /// Special timestamps of ListOffsets.
 const LATEST: i64 = -1;
@@ -19,14 +19,14 @@ const FETCH_BYTES: usize = 1000;
 const TRIES: usize = 10;
 
 /// A share group's state in a partition that this broker leads, for one leader epoch.
-pub(super) struct Led {
-    origin: Origin,
+pub(super) struct LedPartition {
+    origin: ShareLeader,
     limits: Limits,
-    stage: Stage,
+    stage: LeadingStage,
 }
 
 /// The first number of each variant is the id of a request to the share coordinator.
-enum Stage {
+enum LeadingStage {
     /// Reading what the previous leader stored.
     Reads(u64),
     /// Storing the group's start offset.
@@ -38,56 +38,56 @@ enum Stage {
     Lost(ErrorCode),
 }
 
-impl Led {
-    pub fn origin(&self) -> Origin {
+impl LedPartition {
+    pub fn origin(&self) -> ShareLeader {
         self.origin.clone()
     }
 
     pub fn is_loading(&self) -> bool {
-        matches!(self.stage, Stage::Reads(_) | Stage::Begins(..))
+        matches!(self.stage, LeadingStage::Reads(_) | LeadingStage::Begins(..))
     }
 
     pub fn is_writing(&self) -> bool {
-        matches!(self.stage, Stage::Leads(_, Some(_))) || self.is_loading()
+        matches!(self.stage, LeadingStage::Leads(_, Some(_))) || self.is_loading()
     }
 
     pub fn is_busy(&self) -> bool {
-        self.is_writing() || matches!(&self.stage, Stage::Leads(kept, _) if kept.machine().is_held())
+        self.is_writing() || matches!(&self.stage, LeadingStage::Leads(kept, _) if kept.machine().is_held())
     }
 
     /// Whether the share coordinator has stored a change; `None` while that is not known.
     pub fn stored(&self, change: u64) -> Option<Result<(), ErrorCode>> {
         match &self.stage {
-            Stage::Leads(kept, _) => kept.has_stored(change).then_some(Ok(())),
-            Stage::Lost(error) => Some(Err(*error)),
-            Stage::Reads(_) | Stage::Begins(..) => None,
+            LeadingStage::Leads(kept, _) => kept.has_stored(change).then_some(Ok(())),
+            LeadingStage::Lost(error) => Some(Err(*error)),
+            LeadingStage::Reads(_) | LeadingStage::Begins(..) => None,
         }
     }
 
     fn waits_for(&self, ask: u64) -> bool {
         match &self.stage {
-            Stage::Reads(of) | Stage::Begins(of, _) | Stage::Leads(_, Some((of, _))) => *of == ask,
-            Stage::Leads(_, None) | Stage::Lost(_) => false,
+            LeadingStage::Reads(of) | LeadingStage::Begins(of, _) | LeadingStage::Leads(_, Some((of, _))) => *of == ask,
+            LeadingStage::Leads(_, None) | LeadingStage::Lost(_) => false,
         }
     }
 }
 
 impl BrokerProcess {
     /// Starts to load a group's state in a partition that this broker leads, unless it is there.
-    pub(super) fn lead(&mut self, group: &Str, at: TopicIdPartition, limits: Limits, fabric: &mut Fabric) {
+    pub(super) fn lead(&mut self, group: &Str, at: TopicIdPartition, limits: Limits, env: &mut Environment) {
         let Some(epoch) = self.leader_epoch_of(at) else {
             self.shares.current.remove(&(group.clone(), at));
             return;
         };
         let known = self.shares.led_now(group, at);
-        if known.is_some_and(|(_, led)| led.origin.epoch == epoch && !matches!(led.stage, Stage::Lost(_))) {
+        if known.is_some_and(|(_, led)| led.origin.epoch == epoch && !matches!(led.stage, LeadingStage::Lost(_))) {
             return;
         }
-        let origin = Origin { group: group.clone(), at, epoch, number: fabric.next_number() };
+        let origin = ShareLeader { group: group.clone(), at, epoch, number: env.next_number() };
         let request = Request { key: key(&origin), action: Action::Read { leader_epoch: epoch.0 } };
-        let ask = self.ask_share_state(request, fabric);
+        let ask = self.ask_share_state(request, env);
         self.shares.current.insert((group.clone(), at), origin.number);
-        self.shares.led.insert(origin.number, Led { origin, limits, stage: Stage::Reads(ask) });
+        self.shares.led.insert(origin.number, LedPartition { origin, limits, stage: LeadingStage::Reads(ask) });
     }
 
     fn leader_epoch_of(&self, at: TopicIdPartition) -> Option<LeaderEpoch> {
@@ -96,67 +96,69 @@ impl BrokerProcess {
     }
 
     /// Advances the partition that waits for this reply of the share coordinator.
-    pub(in crate::simulation::broker) fn share_state_told(&mut self, ask: u64, reply: Reply, fabric: &mut Fabric) {
+    pub(in crate::simulation::broker) fn share_state_told(&mut self, ask: u64, reply: Reply, env: &mut Environment) {
         let number = self.shares.led.iter().find(|(_, led)| led.waits_for(ask)).map(|(number, _)| *number);
         let Some((number, led)) = number.and_then(|number| self.shares.led.remove_entry(&number)) else { return };
-        let Led { origin, limits, stage } = led;
+        let LedPartition { origin, limits, stage } = led;
         let is_leader = self.leader_epoch_of(origin.at) == Some(origin.epoch);
         let stage = match (stage, reply) {
-            (Stage::Reads(_), Ok(Some(stored))) => self.begin(&origin, &limits, &stored, fabric),
-            (Stage::Reads(_), Ok(None)) => Stage::Lost(ErrorCode::UnknownServerError),
-            (Stage::Begins(_, kept), Ok(_)) => Stage::Leads(kept, None),
-            (Stage::Leads(mut kept, Some((_, changes))), Ok(_)) => {
+            (LeadingStage::Reads(_), Ok(Some(stored))) => self.begin(&origin, &limits, &stored, env),
+            (LeadingStage::Reads(_), Ok(None)) => LeadingStage::Lost(ErrorCode::UnknownServerError),
+            (LeadingStage::Begins(_, kept), Ok(_)) => LeadingStage::Leads(kept, None),
+            (LeadingStage::Leads(mut kept, Some((_, changes))), Ok(_)) => {
                 kept.written(changes);
-                self.write(&origin, kept, fabric)
+                self.write(&origin, kept, env)
             }
             // The write may or may not have been stored, so it is repeated.
-            (Stage::Leads(kept, _), Err(error)) if is_temporary(error) && is_leader => {
-                self.write(&origin, kept, fabric)
+            (LeadingStage::Leads(kept, _), Err(error)) if is_temporary(error) && is_leader => {
+                self.write(&origin, kept, env)
             }
-            (_, Err(error)) => Stage::Lost(if is_temporary(error) { ErrorCode::NotLeaderOrFollower } else { error }),
+            (_, Err(error)) => {
+                LeadingStage::Lost(if is_temporary(error) { ErrorCode::NotLeaderOrFollower } else { error })
+            }
             (stage, Ok(_)) => stage,
         };
-        self.shares.led.insert(number, Led { origin, limits, stage });
+        self.shares.led.insert(number, LedPartition { origin, limits, stage });
     }
 
     /// Continues from the state that the previous leader stored.
-    fn begin(&mut self, origin: &Origin, limits: &Limits, stored: &Stored, fabric: &mut Fabric) -> Stage {
+    fn begin(&mut self, origin: &ShareLeader, limits: &Limits, stored: &Stored, env: &mut Environment) -> LeadingStage {
         let offset = |timestamp| {
-            let (manager, Origin { at, epoch, .. }) = (self.replicas.manager(), origin);
+            let (manager, ShareLeader { at, epoch, .. }) = (self.replicas.manager(), origin);
             let listed = manager.list_offset(*at, timestamp, Isolation::ReadUncommitted, Some(*epoch));
             listed.map(|listed| listed.offset).map_err(|error| error.error_code())
         };
         let bounds = offset(LATEST).and_then(|latest| Ok((offset(EARLIEST)?, latest)));
         match bounds.and_then(|bounds| KeptPartition::load(stored, origin.epoch.0, bounds, limits)) {
-            Err(error) => Stage::Lost(error),
-            Ok((kept, None)) => Stage::Leads(kept, None),
+            Err(error) => LeadingStage::Lost(error),
+            Ok((kept, None)) => LeadingStage::Leads(kept, None),
             Ok((kept, Some(first))) => {
                 let request = Request { key: key(origin), action: Action::Write(first) };
-                Stage::Begins(self.ask_share_state(request, fabric), kept)
+                LeadingStage::Begins(self.ask_share_state(request, env), kept)
             }
         }
     }
 
     /// Sends the unstored changes to the share coordinator.
-    fn write(&mut self, origin: &Origin, mut kept: KeptPartition, fabric: &mut Fabric) -> Stage {
+    fn write(&mut self, origin: &ShareLeader, mut kept: KeptPartition, env: &mut Environment) -> LeadingStage {
         let write = kept.next_write().map(|(changes, change)| {
             let request = Request { key: key(origin), action: Action::Write(change) };
-            (self.ask_share_state(request, fabric), changes)
+            (self.ask_share_state(request, env), changes)
         });
-        Stage::Leads(kept, write)
+        LeadingStage::Leads(kept, write)
     }
 
     /// Starts a write of the unstored changes, unless one is under way.
-    fn store(&mut self, number: u64, fabric: &mut Fabric) {
-        let Some(Led { origin, limits, stage }) = self.shares.led.remove(&number) else { return };
+    fn store(&mut self, number: u64, env: &mut Environment) {
+        let Some(LedPartition { origin, limits, stage }) = self.shares.led.remove(&number) else { return };
         let stage = match stage {
-            Stage::Leads(mut kept, None) => match kept.begin_writing() {
-                true => self.write(&origin, kept, fabric),
-                false => Stage::Leads(kept, None),
+            LeadingStage::Leads(mut kept, None) => match kept.begin_writing() {
+                true => self.write(&origin, kept, env),
+                false => LeadingStage::Leads(kept, None),
             },
             stage => stage,
         };
-        self.shares.led.insert(number, Led { origin, limits, stage });
+        self.shares.led.insert(number, LedPartition { origin, limits, stage });
     }
 
     /// Applies a member's acknowledgements. Returns the number of the change.
@@ -166,35 +168,35 @@ impl BrokerProcess {
         member: &Str,
         limits: &Limits,
         batches: &[AcknowledgedBatch],
-        fabric: &mut Fabric,
+        env: &mut Environment,
     ) -> Result<u64, ErrorCode> {
         let now = self.now();
         let led = self.shares.led.get_mut(&number).ok_or(ErrorCode::NotLeaderOrFollower)?;
         let origin = led.origin.clone();
         let kept = match &mut led.stage {
-            Stage::Leads(kept, _) => kept,
-            Stage::Lost(error) => return Err(*error),
-            Stage::Reads(_) | Stage::Begins(..) => return Err(ErrorCode::NotLeaderOrFollower),
+            LeadingStage::Leads(kept, _) => kept,
+            LeadingStage::Lost(error) => return Err(*error),
+            LeadingStage::Reads(_) | LeadingStage::Begins(..) => return Err(ErrorCode::NotLeaderOrFollower),
         };
         kept.machine_mut().expire(now, limits);
         let noted = kept.machine_mut().acknowledge(now, limits, member, batches);
         let change = kept.machine().changes();
         if noted.is_ok() {
             let until = now + limits.lock;
-            let news = ShareNews::Said { by: origin, member: member.clone(), batches: batches.to_vec(), until };
+            let news = ShareEvent::Said { by: origin, member: member.clone(), batches: batches.to_vec(), until };
             self.shares.news.push(news);
         }
-        self.store(number, fabric);
+        self.store(number, env);
         noted.map(|()| change)
     }
 
-    pub(super) fn release(&mut self, number: u64, member: &Str, limits: &Limits, fabric: &mut Fabric) {
+    pub(super) fn release(&mut self, number: u64, member: &Str, limits: &Limits, env: &mut Environment) {
         let Some(led) = self.shares.led.get_mut(&number) else { return };
-        if let Stage::Leads(kept, _) = &mut led.stage {
+        if let LeadingStage::Leads(kept, _) = &mut led.stage {
             kept.machine_mut().release(member, limits);
-            let news = ShareNews::Released { by: led.origin.clone(), member: member.clone() };
+            let news = ShareEvent::Released { by: led.origin.clone(), member: member.clone() };
             self.shares.news.push(news);
-            self.store(number, fabric);
+            self.store(number, env);
         }
     }
 
@@ -203,10 +205,10 @@ impl BrokerProcess {
         &mut self,
         number: u64,
         request: &ShareRequest,
-        fabric: &mut Fabric,
+        env: &mut Environment,
     ) -> Result<SharePortion, ErrorCode> {
         let portion = self.try_to_acquire(number, request);
-        self.store(number, fabric);
+        self.store(number, env);
         portion
     }
 
@@ -216,9 +218,9 @@ impl BrokerProcess {
             let led = self.shares.led.get_mut(&number).ok_or(ErrorCode::NotLeaderOrFollower)?;
             let origin = led.origin.clone();
             let machine = match &mut led.stage {
-                Stage::Leads(kept, _) => kept.machine_mut(),
-                Stage::Lost(error) => return Err(*error),
-                Stage::Reads(_) | Stage::Begins(..) => return Err(ErrorCode::NotLeaderOrFollower),
+                LeadingStage::Leads(kept, _) => kept.machine_mut(),
+                LeadingStage::Lost(error) => return Err(*error),
+                LeadingStage::Reads(_) | LeadingStage::Begins(..) => return Err(ErrorCode::NotLeaderOrFollower),
             };
             machine.expire(now, limits);
             let Some(from) = machine.next_offset(limits) else { return Ok(SharePortion::default()) };
@@ -241,7 +243,7 @@ impl BrokerProcess {
             let acquired = machine.acquire(now, limits, wish, from, &found);
             if !acquired.is_empty() {
                 let (member, until) = (request.member.clone(), now + limits.lock);
-                let news = ShareNews::Acquired { by: origin, member, records: acquired.clone(), now, until };
+                let news = ShareEvent::Acquired { by: origin, member, records: acquired.clone(), now, until };
                 self.shares.news.push(news);
                 return Ok(SharePortion { records: with_any(batches, &acquired), acquired });
             }
@@ -250,7 +252,7 @@ impl BrokerProcess {
     }
 }
 
-fn key(origin: &Origin) -> Key {
+fn key(origin: &ShareLeader) -> Key {
     Key { group: origin.group.clone(), topic: origin.at.topic_id.0, partition: origin.at.partition }
 }
 

@@ -9,13 +9,13 @@ use raftsman_broker::share::stepped::{FINAL, FIRST, Member, Sessions};
 use raftsman_protocol::Str;
 use raftsman_types::{ErrorCode, TopicIdPartition};
 
-use self::leading::Led;
+use self::leading::LedPartition;
 use super::BrokerProcess;
-use crate::simulation::environment::Fabric;
+use crate::simulation::environment::Environment;
 use crate::simulation::environment::event::{
     ClientResponse, ConnectionId, Frame, ShareAnswer, SharePortion, ShareRequest,
 };
-use crate::simulation::history::shares::ShareNews;
+use crate::simulation::history::shares::ShareEvent;
 
 /// `group.share.max.share.sessions`
 const SESSIONS_MAX: usize = 1000;
@@ -26,10 +26,10 @@ pub(super) struct Shares {
     /// The sessions that use a connection. They end with it.
     connections: BTreeMap<ConnectionId, Vec<(Member, u64)>>,
     /// The state machines by number. Replaced ones stay until their changes are stored.
-    led: BTreeMap<u64, Led>,
+    led: BTreeMap<u64, LedPartition>,
     current: BTreeMap<(Str, TopicIdPartition), u64>,
     requests: Vec<PendingRequest>,
-    news: Vec<ShareNews>,
+    news: Vec<ShareEvent>,
 }
 
 struct PendingRequest {
@@ -38,19 +38,22 @@ struct PendingRequest {
     request: ShareRequest,
     /// The session's partitions in the order in which they are read.
     partitions: Vec<TopicIdPartition>,
-    stage: Stage,
+    stage: ShareRequestStage,
 }
 
-enum Stage {
+enum ShareRequestStage {
     /// The request's partitions are being loaded.
     Loads,
     /// The member's acknowledgements are being stored.
-    Stores { noted: Vec<(TopicIdPartition, Noted)>, portions: Vec<(TopicIdPartition, Result<SharePortion, ErrorCode>)> },
+    Stores {
+        noted: Vec<(TopicIdPartition, AppliedChange)>,
+        portions: Vec<(TopicIdPartition, Result<SharePortion, ErrorCode>)>,
+    },
 }
 
 /// The number of the state machine that applied a member's acknowledgements, and that of the
 /// change.
-type Noted = Result<(u64, u64), ErrorCode>;
+type AppliedChange = Result<(u64, u64), ErrorCode>;
 
 impl Default for Shares {
     fn default() -> Shares {
@@ -67,7 +70,7 @@ impl Default for Shares {
 
 impl BrokerProcess {
     /// Returns the events since the last call.
-    pub fn take_share_news(&mut self) -> Vec<ShareNews> {
+    pub fn take_share_events(&mut self) -> Vec<ShareEvent> {
         std::mem::take(&mut self.shares.news)
     }
 
@@ -77,12 +80,12 @@ impl BrokerProcess {
         connection: ConnectionId,
         correlation: u64,
         request: ShareRequest,
-        fabric: &mut Fabric,
+        env: &mut Environment,
     ) {
         let member = Member { group: request.group.clone(), member: request.member.clone() };
         if request.epoch == FIRST {
-            self.end_share_session(&member, None, fabric);
-            self.forget_rested(&member.group);
+            self.end_share_session(&member, None, env);
+            self.forget_idle(&member.group);
         }
         let in_turn = |partitions: &mut Vec<TopicIdPartition>| {
             let new: Vec<_> = request.added.iter().filter(|at| !partitions.contains(at)).collect();
@@ -92,7 +95,7 @@ impl BrokerProcess {
             partitions.clone()
         };
         match self.shares.sessions.advance(&member, request.epoch, request.limits, in_turn) {
-            Err(error) => self.answer_share(connection, correlation, Err(error), fabric),
+            Err(error) => self.answer_share(connection, correlation, Err(error), env),
             Ok((id, partitions)) => {
                 let sessions = self.shares.connections.entry(connection).or_default();
                 sessions.retain(|(known, _)| *known != member);
@@ -100,9 +103,10 @@ impl BrokerProcess {
                 let said = request.said.iter().map(|(at, _)| *at);
                 let needed: BTreeSet<TopicIdPartition> = partitions.iter().copied().chain(said).collect();
                 for at in needed {
-                    self.lead(&request.group, at, request.limits, fabric);
+                    self.lead(&request.group, at, request.limits, env);
                 }
-                let pending = PendingRequest { connection, correlation, request, partitions, stage: Stage::Loads };
+                let pending =
+                    PendingRequest { connection, correlation, request, partitions, stage: ShareRequestStage::Loads };
                 self.shares.requests.push(pending);
             }
         }
@@ -113,54 +117,54 @@ impl BrokerProcess {
         connection: ConnectionId,
         correlation: u64,
         answer: Result<ShareAnswer, ErrorCode>,
-        fabric: &mut Fabric,
+        env: &mut Environment,
     ) {
         let response = ClientResponse::Share(answer);
-        fabric.send(connection, self.me(), Frame::Response { correlation, response });
+        env.send(connection, self.me(), Frame::Response { correlation, response });
     }
 
     /// Releases the records of the members on a closed connection.
-    pub(super) fn share_connection_closed(&mut self, connection: ConnectionId, fabric: &mut Fabric) {
+    pub(super) fn share_connection_closed(&mut self, connection: ConnectionId, env: &mut Environment) {
         self.shares.requests.retain(|pending| pending.connection != connection);
         for (member, id) in self.shares.connections.remove(&connection).unwrap_or_default() {
-            self.end_share_session(&member, Some(id), fabric);
+            self.end_share_session(&member, Some(id), env);
         }
     }
 
-    fn end_share_session(&mut self, member: &Member, id: Option<u64>, fabric: &mut Fabric) {
+    fn end_share_session(&mut self, member: &Member, id: Option<u64>, env: &mut Environment) {
         let Some(limits) = self.shares.sessions.remove(member, id) else { return };
         for number in self.shares.numbers_of(&member.group) {
-            self.release(number, &member.member, &limits, fabric);
+            self.release(number, &member.member, &limits, env);
         }
     }
 
     /// Drops the idle state machines of a group without sessions, so that they are loaded again
     /// when the group next reads.
-    fn forget_rested(&mut self, group: &Str) {
+    fn forget_idle(&mut self, group: &Str) {
         if self.shares.sessions.has(group) {
             return;
         }
         let Shares { led, current, .. } = &mut self.shares;
-        current.retain(|(of, _), number| of != group || led.get(number).is_some_and(Led::is_busy));
+        current.retain(|(of, _), number| of != group || led.get(number).is_some_and(LedPartition::is_busy));
     }
 
     /// Advances the pending requests of members.
-    pub(super) fn tend_shares(&mut self, fabric: &mut Fabric) {
+    pub(super) fn tend_shares(&mut self, env: &mut Environment) {
         let mut waiting = Vec::new();
         for mut pending in std::mem::take(&mut self.shares.requests) {
-            if matches!(pending.stage, Stage::Loads) && !self.is_loading(&pending) {
-                pending.stage = self.serve(&pending, fabric);
+            if matches!(pending.stage, ShareRequestStage::Loads) && !self.is_loading(&pending) {
+                pending.stage = self.serve(&pending, env);
             }
             match self.outcome(&pending) {
                 None => waiting.push(pending),
-                Some(answer) => self.answer_share(pending.connection, pending.correlation, Ok(answer), fabric),
+                Some(answer) => self.answer_share(pending.connection, pending.correlation, Ok(answer), env),
             }
         }
         self.shares.requests.append(&mut waiting);
         let is_used = |number: &u64| {
             let noted = self.shares.requests.iter().flat_map(|pending| match &pending.stage {
-                Stage::Loads => &[][..],
-                Stage::Stores { noted, .. } => &noted[..],
+                ShareRequestStage::Loads => &[][..],
+                ShareRequestStage::Stores { noted, .. } => &noted[..],
             });
             self.shares.current.values().any(|current| current == number)
                 || noted.into_iter().any(|(_, noted)| matches!(noted, Ok((by, _)) if by == number))
@@ -177,34 +181,34 @@ impl BrokerProcess {
     }
 
     /// Applies a member's acknowledgements, and acquires records for it.
-    fn serve(&mut self, pending: &PendingRequest, fabric: &mut Fabric) -> Stage {
+    fn serve(&mut self, pending: &PendingRequest, env: &mut Environment) -> ShareRequestStage {
         let ShareRequest { group, member, epoch, said, renews, limits, .. } = &pending.request;
         let mut noted = Vec::new();
         for (at, batches) in said {
             let outcome = match self.shares.led_now(group, *at).map(|(number, _)| number) {
-                Some(number) => self.note(number, member, limits, batches, fabric).map(|change| (number, change)),
+                Some(number) => self.note(number, member, limits, batches, env).map(|change| (number, change)),
                 None => Err(ErrorCode::NotLeaderOrFollower),
             };
             noted.push((*at, outcome));
         }
         let mut portions = Vec::new();
         if *epoch == FINAL {
-            self.end_share_session(&Member { group: group.clone(), member: member.clone() }, None, fabric);
+            self.end_share_session(&Member { group: group.clone(), member: member.clone() }, None, env);
         } else if !renews {
             for at in &pending.partitions {
                 let portion = match self.shares.led_now(group, *at).map(|(number, _)| number) {
-                    Some(number) => self.acquire(number, &pending.request, fabric),
+                    Some(number) => self.acquire(number, &pending.request, env),
                     None => Err(ErrorCode::NotLeaderOrFollower),
                 };
                 portions.push((*at, portion));
             }
         }
-        Stage::Stores { noted, portions }
+        ShareRequestStage::Stores { noted, portions }
     }
 
     /// The answer, once everything is stored or refused.
     fn outcome(&mut self, pending: &PendingRequest) -> Option<ShareAnswer> {
-        let Stage::Stores { noted, portions } = &pending.stage else { return None };
+        let ShareRequestStage::Stores { noted, portions } = &pending.stage else { return None };
         let mut acknowledged = Vec::new();
         for (at, noted) in noted {
             let outcome = match noted {
@@ -216,7 +220,7 @@ impl BrokerProcess {
         for ((at, batches), (_, outcome)) in pending.request.said.iter().zip(&acknowledged) {
             let by = noted.iter().find(|(of, _)| of == at).and_then(|(_, noted)| noted.ok());
             if let (Ok(()), Some(led)) = (outcome, by.and_then(|(number, _)| self.shares.led.get(&number))) {
-                self.shares.news.push(ShareNews::Told { by: led.origin(), batches: batches.clone() });
+                self.shares.news.push(ShareEvent::Told { by: led.origin(), batches: batches.clone() });
             }
         }
         Some(ShareAnswer { acknowledged, portions: portions.clone() })
@@ -224,7 +228,7 @@ impl BrokerProcess {
 }
 
 impl Shares {
-    fn led_now(&self, group: &Str, at: TopicIdPartition) -> Option<(u64, &Led)> {
+    fn led_now(&self, group: &Str, at: TopicIdPartition) -> Option<(u64, &LedPartition)> {
         let number = self.current.get(&(group.clone(), at))?;
         self.led.get(number).map(|led| (*number, led))
     }

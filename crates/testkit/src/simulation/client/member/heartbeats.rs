@@ -8,7 +8,7 @@ use raftsman_protocol::messages::consumer_group_heartbeat::{
 };
 use raftsman_types::ErrorCode;
 
-use super::{Asked, Member, Stage, TIMEOUT};
+use super::{Member, MemberRequest, MemberStage, TIMEOUT};
 use crate::simulation::client::ClientContext;
 use crate::simulation::invariants::{Checked, Violation};
 
@@ -18,9 +18,9 @@ const LEAVES: i32 = -1;
 impl Member {
     /// Sends the next heartbeat if it is due. The first one joins the group.
     pub(super) fn beat_in_epoch(&mut self, context: &mut ClientContext<'_>) {
-        let now = context.fabric.now();
-        let joins = self.stage == Stage::Joining;
-        let waits = self.waits_for(|asked| matches!(asked, Asked::Beat | Asked::Leave));
+        let now = context.env.now();
+        let joins = self.stage == MemberStage::Joining;
+        let waits = self.waits_for(|asked| matches!(asked, MemberRequest::Beat | MemberRequest::Leave));
         if waits || !joins && now < self.heartbeat_at {
             return;
         }
@@ -29,7 +29,7 @@ impl Member {
             self.member_id = Str::from(format!("m{}-{}", self.setup.id, self.members));
         }
         let request = self.heartbeat(if joins { 0 } else { self.generation });
-        if self.ask_coordinator(request, TIMEOUT, Asked::Beat, context) {
+        if self.ask_coordinator(request, TIMEOUT, MemberRequest::Beat, context) {
             self.heartbeat_at = now + self.setup.session_timeout / 4;
             self.says_all = false;
         }
@@ -55,7 +55,7 @@ impl Member {
         answer: &ConsumerGroupHeartbeatResponse,
         context: &mut ClientContext<'_>,
     ) -> Checked {
-        if matches!(self.stage, Stage::Away(_)) {
+        if matches!(self.stage, MemberStage::Away(_)) {
             return Ok(());
         }
         match ErrorCode::from_code(answer.error_code) {
@@ -75,16 +75,16 @@ impl Member {
                 return Err(Violation::new("well-formed members are taken in", what));
             }
         }
-        self.stage = Stage::Member;
+        self.stage = MemberStage::Member;
         self.generation = answer.member_epoch;
         let interval = std::time::Duration::from_millis(u64::try_from(answer.heartbeat_interval_ms).unwrap_or(0));
-        self.heartbeat_at = self.heartbeat_at.min(context.fabric.now() + interval);
+        self.heartbeat_at = self.heartbeat_at.min(context.env.now() + interval);
         let Some(assignment) = &answer.assignment else { return Ok(()) };
         let given: Vec<i32> = assignment.topic_partitions.iter().flat_map(|topic| topic.partitions.clone()).collect();
         let has_changed = self.owned.len() != given.len() || given.iter().any(|index| !self.owned.contains_key(index));
         if has_changed {
             // Some applications commit before they give up partitions.
-            if context.fabric.one_in(2) {
+            if context.env.one_in(2) {
                 self.commit(context);
             }
             self.owned.retain(|index, _| given.contains(index));
@@ -92,7 +92,7 @@ impl Member {
                 self.owned.entry(*index).or_default();
             }
             self.says_all = true;
-            self.heartbeat_at = context.fabric.now();
+            self.heartbeat_at = context.env.now();
         }
         context.history.groups.owns(&self.setup.group, self.generation, &self.member_id, &given)
     }
@@ -100,6 +100,6 @@ impl Member {
     /// Sends the heartbeat with which a member leaves.
     pub(super) fn leave_epoch(&mut self, context: &mut ClientContext<'_>) {
         let request = self.heartbeat(LEAVES);
-        self.ask_coordinator(request, TIMEOUT, Asked::Leave, context);
+        self.ask_coordinator(request, TIMEOUT, MemberRequest::Leave, context);
     }
 }

@@ -7,7 +7,7 @@ use raftsman_protocol::messages::sync_group::{SyncGroupRequest, SyncGroupRequest
 use raftsman_protocol::{Message, Str, Writer};
 use raftsman_types::ErrorCode;
 
-use super::{Asked, Member, Stage, TIMEOUT};
+use super::{Member, MemberRequest, MemberStage, TIMEOUT};
 use crate::simulation::client::ClientContext;
 use crate::simulation::invariants::{Checked, Violation, assigned, assignment};
 
@@ -17,8 +17,10 @@ const PROTOCOL: &str = "range";
 impl Member {
     /// Sends JoinGroup, unless a join or a sync is under way.
     pub(super) fn join(&mut self, context: &mut ClientContext<'_>) {
-        let knows_topic = self.links.topics().any(|(name, _, _)| *name == self.setup.topic);
-        if !knows_topic || self.waits_for(|asked| matches!(asked, Asked::Join | Asked::Sync | Asked::Leave)) {
+        let knows_topic = self.connections.topics().any(|(name, _, _)| *name == self.setup.topic);
+        if !knows_topic
+            || self.waits_for(|asked| matches!(asked, MemberRequest::Join | MemberRequest::Sync | MemberRequest::Leave))
+        {
             return;
         }
         let request = JoinGroupRequest {
@@ -33,7 +35,7 @@ impl Member {
         };
         // The join phase may take as long as the slowest member.
         let timeout = self.setup.rebalance_timeout + TIMEOUT;
-        self.ask_coordinator(Request::JoinGroup(request), timeout, Asked::Join, context);
+        self.ask_coordinator(Request::JoinGroup(request), timeout, MemberRequest::Join, context);
     }
 
     fn subscription(&self) -> bytes::Bytes {
@@ -46,7 +48,7 @@ impl Member {
     }
 
     pub(super) fn joined(&mut self, joined: &JoinGroupResponse, context: &mut ClientContext<'_>) -> Checked {
-        if self.stage != Stage::Joining {
+        if self.stage != MemberStage::Joining {
             return Ok(());
         }
         match ErrorCode::from_code(joined.error_code) {
@@ -66,7 +68,7 @@ impl Member {
                     assignments,
                 };
                 let timeout = self.setup.rebalance_timeout + TIMEOUT;
-                self.ask_coordinator(Request::SyncGroup(request), timeout, Asked::Sync, context);
+                self.ask_coordinator(Request::SyncGroup(request), timeout, MemberRequest::Sync, context);
                 Ok(())
             }
             ErrorCode::MemberIdRequired => {
@@ -94,7 +96,7 @@ impl Member {
     /// The topic's number of partitions in the latest metadata. It is 0 if that came from a broker
     /// that does not know the topic yet.
     fn partition_count(&self) -> usize {
-        self.links.topics().find(|(name, _, _)| **name == self.setup.topic).map_or(0, |(_, _, count)| count)
+        self.connections.topics().find(|(name, _, _)| **name == self.setup.topic).map_or(0, |(_, _, count)| count)
     }
 
     /// Makes the group's leader rejoin if the number of partitions has changed since it assigned
@@ -108,16 +110,16 @@ impl Member {
     }
 
     pub(super) fn synced(&mut self, synced: &SyncGroupResponse, context: &mut ClientContext<'_>) -> Checked {
-        if self.stage != Stage::Joining {
+        if self.stage != MemberStage::Joining {
             return Ok(());
         }
         match ErrorCode::from_code(synced.error_code) {
             ErrorCode::None => {
                 let partitions = assigned(&synced.assignment);
-                self.stage = Stage::Member;
+                self.stage = MemberStage::Member;
                 self.owned = partitions.iter().map(|partition| (*partition, Default::default())).collect();
-                self.heartbeat_at = context.fabric.now() + self.setup.session_timeout / 4;
-                self.commit_at = context.fabric.now() + self.setup.commit_interval;
+                self.heartbeat_at = context.env.now() + self.setup.session_timeout / 4;
+                self.commit_at = context.env.now() + self.setup.commit_interval;
                 self.rejoins = false;
                 context.history.groups.owns(&self.setup.group, self.generation, &self.member_id, &partitions)
             }
@@ -145,8 +147,8 @@ impl Member {
 
     /// Sends a heartbeat if one is due.
     pub(super) fn beat(&mut self, context: &mut ClientContext<'_>) {
-        let now = context.fabric.now();
-        if now < self.heartbeat_at || self.waits_for(|asked| matches!(asked, Asked::Heartbeat)) {
+        let now = context.env.now();
+        if now < self.heartbeat_at || self.waits_for(|asked| matches!(asked, MemberRequest::Heartbeat)) {
             return;
         }
         let request = HeartbeatRequest {
@@ -155,20 +157,20 @@ impl Member {
             member_id: self.member_id.clone(),
             group_instance_id: None,
         };
-        if self.ask_coordinator(Request::Heartbeat(request), TIMEOUT, Asked::Heartbeat, context) {
+        if self.ask_coordinator(Request::Heartbeat(request), TIMEOUT, MemberRequest::Heartbeat, context) {
             self.heartbeat_at = now + self.setup.session_timeout / 4;
         }
     }
 
     /// Handles the error code of a heartbeat or a commit.
-    pub(super) fn heed(&mut self, error: ErrorCode, context: &mut ClientContext<'_>) {
-        if self.stage != Stage::Member {
+    pub(super) fn handle_group_error(&mut self, error: ErrorCode, context: &mut ClientContext<'_>) {
+        if self.stage != MemberStage::Member {
             return;
         }
         match error {
             ErrorCode::RebalanceInProgress => {
                 // Some applications commit before they give up partitions.
-                if context.fabric.one_in(2) {
+                if context.env.one_in(2) {
                     self.commit(context);
                 }
                 self.rejoins = true;
@@ -190,14 +192,16 @@ impl Member {
     pub(super) fn give_back(&mut self) {
         self.owned.clear();
         // Fetches in flight belong to the old generation, but commits may still be acknowledged.
-        self.asked.retain(|_, asked| !matches!(asked, Asked::Fetch { .. } | Asked::Heartbeat | Asked::Beat));
+        self.asked.retain(|_, asked| {
+            !matches!(asked, MemberRequest::Fetch { .. } | MemberRequest::Heartbeat | MemberRequest::Beat)
+        });
         self.rejoins = false;
-        self.stage = Stage::Joining;
+        self.stage = MemberStage::Joining;
     }
 
     /// Leaves the group, with or without telling the coordinator.
     pub(super) fn go(&mut self, context: &mut ClientContext<'_>) {
-        let says_so = context.fabric.one_in(2);
+        let says_so = context.env.one_in(2);
         if says_so && self.setup.has_epochs {
             self.leave_epoch(context);
         } else if says_so {
@@ -206,11 +210,11 @@ impl Member {
                 members: vec![MemberIdentity { member_id: self.member_id.clone(), ..MemberIdentity::default() }],
                 ..LeaveGroupRequest::default()
             };
-            self.ask_coordinator(Request::LeaveGroup(request), TIMEOUT, Asked::Leave, context);
+            self.ask_coordinator(Request::LeaveGroup(request), TIMEOUT, MemberRequest::Leave, context);
         }
         self.give_back();
         self.member_id = Str::default();
-        let away = context.fabric.millis(10, 2500);
-        self.stage = Stage::Away(context.fabric.now() + away);
+        let away = context.env.millis(10, 2500);
+        self.stage = MemberStage::Away(context.env.now() + away);
     }
 }

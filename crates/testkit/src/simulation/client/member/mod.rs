@@ -15,7 +15,7 @@ use raftsman_protocol::Str;
 use raftsman_types::{ErrorCode, LeaderEpoch, Offset};
 
 use super::ClientContext;
-use super::connections::{Heard, Links};
+use super::connections::{ClientConnections, ConnectionOutcome};
 use crate::simulation::environment::event::{
     ClientRequest, ClientResponse, ClientTimer, ConnectionId, EndEvent, Event,
 };
@@ -43,9 +43,9 @@ pub(crate) struct MemberSetup {
 #[derive(Debug)]
 pub(crate) struct Member {
     setup: MemberSetup,
-    links: Links,
+    connections: ClientConnections,
     coordinator: Option<i32>,
-    stage: Stage,
+    stage: MemberStage,
     member_id: Str,
     /// The generation, or the member's epoch.
     generation: i32,
@@ -55,8 +55,8 @@ pub(crate) struct Member {
     members: u32,
     /// If it leads its generation, the number of partitions that it assigned.
     assigned_of: Option<usize>,
-    owned: BTreeMap<i32, Position>,
-    asked: BTreeMap<u64, Asked>,
+    owned: BTreeMap<i32, ReadPosition>,
+    asked: BTreeMap<u64, MemberRequest>,
     heartbeat_at: SimTime,
     commit_at: SimTime,
     /// After a failure, it sends the coordinator nothing until this time.
@@ -70,7 +70,7 @@ pub(crate) struct Member {
 
 /// A member's progress in joining its group.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Stage {
+enum MemberStage {
     /// It stays out of the group until this time.
     Away(SimTime),
     /// It is about to join, or waits for the answer to JoinGroup or SyncGroup.
@@ -80,7 +80,7 @@ enum Stage {
 
 /// A member's position in a partition that it owns.
 #[derive(Debug, Clone, Copy, Default)]
-struct Position {
+struct ReadPosition {
     /// The next offset to read, once it is known.
     next: Option<Offset>,
     committed: Option<Offset>,
@@ -92,7 +92,7 @@ struct Position {
 
 /// A request that has not been answered yet.
 #[derive(Debug)]
-enum Asked {
+enum MemberRequest {
     Coordinator,
     Join,
     Sync,
@@ -120,10 +120,10 @@ enum Asked {
 impl Member {
     pub fn new(setup: MemberSetup) -> Member {
         Member {
-            links: Links::new(setup.id, setup.brokers),
+            connections: ClientConnections::new(setup.id, setup.brokers),
             setup,
             coordinator: None,
-            stage: Stage::Joining,
+            stage: MemberStage::Joining,
             member_id: Str::default(),
             generation: -1,
             says_all: false,
@@ -143,23 +143,23 @@ impl Member {
     pub fn timer(&mut self, timer: ClientTimer, context: &mut ClientContext<'_>) {
         match timer {
             ClientTimer::Work => {
-                self.looks_again |= context.fabric.one_in(40);
+                self.looks_again |= context.env.one_in(40);
                 self.owned.values_mut().for_each(|position| position.is_at_end = false);
-                let pause = context.fabric.millis(5, 90);
-                context.fabric.after(pause, Event::Client { client: self.setup.id, what: ClientTimer::Work });
-                let unknown = !self.links.topics().any(|(name, _, _)| *name == self.setup.topic);
-                if unknown || context.fabric.one_in(20) {
-                    self.links.refresh(context.fabric);
+                let pause = context.env.millis(5, 90);
+                context.env.after(pause, Event::Client { client: self.setup.id, what: ClientTimer::Work });
+                let unknown = !self.connections.topics().any(|(name, _, _)| *name == self.setup.topic);
+                if unknown || context.env.one_in(20) {
+                    self.connections.refresh(context.env);
                 }
-                if self.stage == Stage::Member {
+                if self.stage == MemberStage::Member {
                     self.look_at_topic();
                 }
-                if !context.calm && self.stage == Stage::Member && context.fabric.one_in(self.setup.stays) {
+                if !context.faults_over && self.stage == MemberStage::Member && context.env.one_in(self.setup.stays) {
                     self.go(context);
                 }
             }
             ClientTimer::GivenUp(connection, correlation) => {
-                let lost = self.links.given_up(connection, correlation, context.fabric);
+                let lost = self.connections.given_up(connection, correlation, context.env);
                 self.lost(&lost);
             }
         }
@@ -167,13 +167,13 @@ impl Member {
     }
 
     pub fn end_event(&mut self, connection: ConnectionId, what: EndEvent, context: &mut ClientContext<'_>) -> Checked {
-        let checked = match self.links.end_event(connection, what) {
-            Heard::Nothing | Heard::GoOn => Ok(()),
-            Heard::Lost(lost) => {
+        let checked = match self.connections.end_event(connection, what) {
+            ConnectionOutcome::Nothing | ConnectionOutcome::GoOn => Ok(()),
+            ConnectionOutcome::Lost(lost) => {
                 self.lost(&lost);
                 Ok(())
             }
-            Heard::Answer { correlation, response } => match self.asked.remove(&correlation) {
+            ConnectionOutcome::Answer { correlation, response } => match self.asked.remove(&correlation) {
                 Some(asked) => self.answered(asked, response, context),
                 None => Ok(()),
             },
@@ -184,26 +184,29 @@ impl Member {
 
     fn work(&mut self, context: &mut ClientContext<'_>) {
         match self.stage {
-            Stage::Away(until) if context.fabric.now() < until && !context.calm => return,
-            Stage::Away(_) => self.stage = Stage::Joining,
-            Stage::Joining | Stage::Member => {}
+            MemberStage::Away(until) if context.env.now() < until && !context.faults_over => return,
+            MemberStage::Away(_) => self.stage = MemberStage::Joining,
+            MemberStage::Joining | MemberStage::Member => {}
         }
-        let is_patient = context.fabric.now() < self.patient_until;
-        if self.coordinator.is_none() && !is_patient && !self.waits_for(|asked| matches!(asked, Asked::Coordinator)) {
-            let broker = context.fabric.between(1, self.setup.brokers as u64 + 1) as i32;
+        let is_patient = context.env.now() < self.patient_until;
+        if self.coordinator.is_none()
+            && !is_patient
+            && !self.waits_for(|asked| matches!(asked, MemberRequest::Coordinator))
+        {
+            let broker = context.env.between(1, self.setup.brokers as u64 + 1) as i32;
             let request = ClientRequest::FindCoordinator(self.setup.group.clone());
-            self.ask(broker, request, TIMEOUT, Asked::Coordinator, context);
+            self.ask(broker, request, TIMEOUT, MemberRequest::Coordinator, context);
         }
         match self.stage {
-            Stage::Away(_) => {}
-            Stage::Joining if is_patient => {}
-            Stage::Joining if self.setup.has_epochs => self.beat_in_epoch(context),
-            Stage::Joining => self.join(context),
-            Stage::Member => self.stay(context),
+            MemberStage::Away(_) => {}
+            MemberStage::Joining if is_patient => {}
+            MemberStage::Joining if self.setup.has_epochs => self.beat_in_epoch(context),
+            MemberStage::Joining => self.join(context),
+            MemberStage::Member => self.stay(context),
         }
     }
 
-    fn waits_for(&self, is_it: impl Fn(&Asked) -> bool) -> bool {
+    fn waits_for(&self, is_it: impl Fn(&MemberRequest) -> bool) -> bool {
         self.asked.values().any(is_it)
     }
 
@@ -212,10 +215,10 @@ impl Member {
         broker: i32,
         request: ClientRequest,
         timeout: Duration,
-        asked: Asked,
+        asked: MemberRequest,
         context: &mut ClientContext<'_>,
     ) -> bool {
-        let correlation = self.links.ask(broker, request, timeout, context.fabric);
+        let correlation = self.connections.ask(broker, request, timeout, context.env);
         correlation.map(|correlation| self.asked.insert(correlation, asked)).is_some()
     }
 
@@ -224,7 +227,7 @@ impl Member {
         &mut self,
         request: Request,
         timeout: Duration,
-        asked: Asked,
+        asked: MemberRequest,
         context: &mut ClientContext<'_>,
     ) -> bool {
         let Some(coordinator) = self.coordinator else { return false };
@@ -234,7 +237,7 @@ impl Member {
     fn lost(&mut self, correlations: &[u64]) {
         for correlation in correlations {
             match self.asked.remove(correlation) {
-                None | Some(Asked::Coordinator | Asked::Fetch { .. }) => {}
+                None | Some(MemberRequest::Coordinator | MemberRequest::Fetch { .. }) => {}
                 Some(_) => {
                     self.coordinator = None;
                     self.says_all = true;
@@ -244,10 +247,10 @@ impl Member {
     }
 
     fn back_off(&mut self, context: &mut ClientContext<'_>) {
-        self.patient_until = context.fabric.now() + context.fabric.millis(20, 150);
+        self.patient_until = context.env.now() + context.env.millis(20, 150);
     }
 
-    fn answered(&mut self, asked: Asked, response: ClientResponse, context: &mut ClientContext<'_>) -> Checked {
+    fn answered(&mut self, asked: MemberRequest, response: ClientResponse, context: &mut ClientContext<'_>) -> Checked {
         let id = self.setup.id;
         match response {
             ClientResponse::Coordinator(coordinator) => {
@@ -258,32 +261,32 @@ impl Member {
                 Ok(())
             }
             ClientResponse::Fetched(result) => {
-                if let Asked::Fetch { partition, epoch } = asked {
+                if let MemberRequest::Fetch { partition, epoch } = asked {
                     self.fetched(partition, epoch, result, context);
                 }
                 Ok(())
             }
             ClientResponse::Group(reply) => {
-                context.fabric.trace.say(context.fabric.now(), || format!("member {id}: {asked:?} got {reply:?}"));
+                context.env.trace.say(context.env.now(), || format!("member {id}: {asked:?} got {reply:?}"));
                 self.coordinator_says(asked, *reply, context)
             }
             _ => Ok(()),
         }
     }
 
-    fn coordinator_says(&mut self, asked: Asked, reply: Reply, context: &mut ClientContext<'_>) -> Checked {
+    fn coordinator_says(&mut self, asked: MemberRequest, reply: Reply, context: &mut ClientContext<'_>) -> Checked {
         match (asked, reply) {
-            (Asked::Join, Reply::JoinGroup(joined)) => self.joined(&joined, context),
-            (Asked::Sync, Reply::SyncGroup(synced)) => self.synced(&synced, context),
-            (Asked::Heartbeat, Reply::Heartbeat(answer)) => {
-                self.heed(ErrorCode::from_code(answer.error_code), context);
+            (MemberRequest::Join, Reply::JoinGroup(joined)) => self.joined(&joined, context),
+            (MemberRequest::Sync, Reply::SyncGroup(synced)) => self.synced(&synced, context),
+            (MemberRequest::Heartbeat, Reply::Heartbeat(answer)) => {
+                self.handle_group_error(ErrorCode::from_code(answer.error_code), context);
                 Ok(())
             }
-            (Asked::Beat, Reply::ConsumerGroupHeartbeat(answer)) => self.told_partitions(&answer, context),
-            (Asked::Commit { generation, text, positions }, Reply::OffsetCommit(answer)) => {
+            (MemberRequest::Beat, Reply::ConsumerGroupHeartbeat(answer)) => self.told_partitions(&answer, context),
+            (MemberRequest::Commit { generation, text, positions }, Reply::OffsetCommit(answer)) => {
                 self.committed(generation, &text, &positions, &answer, context)
             }
-            (Asked::Offsets { generation, known }, Reply::OffsetFetch(answer)) => {
+            (MemberRequest::Offsets { generation, known }, Reply::OffsetFetch(answer)) => {
                 self.told_offsets(generation, &known, &answer, context)
             }
             _ => Ok(()),

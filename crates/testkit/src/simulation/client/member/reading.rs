@@ -9,7 +9,7 @@ use raftsman_protocol::messages::offset_fetch::{
 use raftsman_records::split_batches;
 use raftsman_types::{ErrorCode, LeaderEpoch, Offset, Uuid};
 
-use super::{Asked, Member, Stage, TIMEOUT};
+use super::{Member, MemberRequest, MemberStage, TIMEOUT};
 use crate::simulation::client::ClientContext;
 use crate::simulation::environment::event::{ClientRequest, FetchedData};
 use crate::simulation::invariants::{Checked, LoggedCommit, Violation, commit_text};
@@ -17,7 +17,7 @@ use crate::simulation::invariants::{Checked, LoggedCommit, Violation, commit_tex
 impl Member {
     /// One step of a member that is in its group.
     pub(super) fn stay(&mut self, context: &mut ClientContext<'_>) {
-        if self.rejoins && !self.waits_for(|asked| matches!(asked, Asked::Commit { .. })) {
+        if self.rejoins && !self.waits_for(|asked| matches!(asked, MemberRequest::Commit { .. })) {
             self.give_back();
             return self.join(context);
         }
@@ -26,7 +26,7 @@ impl Member {
         } else {
             self.beat(context);
         }
-        if context.fabric.now() >= self.commit_at {
+        if context.env.now() >= self.commit_at {
             self.commit(context);
         }
         self.ask_for_offsets(context);
@@ -34,13 +34,13 @@ impl Member {
     }
 
     pub(super) fn topic_id(&self) -> Uuid {
-        let known = self.links.topics().find(|(name, _, _)| **name == self.setup.topic);
+        let known = self.connections.topics().find(|(name, _, _)| **name == self.setup.topic);
         known.map(|(_, id, _)| id.0).unwrap_or_default()
     }
 
     /// Fetches the committed offsets of partitions without a position, and now and then of all.
     fn ask_for_offsets(&mut self, context: &mut ClientContext<'_>) {
-        if self.owned.is_empty() || self.waits_for(|asked| matches!(asked, Asked::Offsets { .. })) {
+        if self.owned.is_empty() || self.waits_for(|asked| matches!(asked, MemberRequest::Offsets { .. })) {
             return;
         }
         let all = std::mem::take(&mut self.looks_again);
@@ -61,7 +61,7 @@ impl Member {
                 partition_indexes: indexes,
             }]),
         };
-        let asked = Asked::Offsets { generation: self.generation, known };
+        let asked = MemberRequest::Offsets { generation: self.generation, known };
         self.ask_coordinator(Request::OffsetFetch(request), TIMEOUT, asked, context);
     }
 
@@ -74,7 +74,7 @@ impl Member {
     ) -> Checked {
         let error = ErrorCode::from_code(answer.error_code);
         if error != ErrorCode::None {
-            self.heed(error, context);
+            self.handle_group_error(error, context);
             return Ok(());
         }
         for told in answer.topics.iter().flat_map(|topic| &topic.partitions) {
@@ -82,7 +82,7 @@ impl Member {
             let text = told.metadata.clone().unwrap_or_default();
             let which = (&self.setup.group, told.partition_index);
             context.history.groups.fetched(context.observer, which, *before, (told.committed_offset, &text))?;
-            let is_current = self.stage == Stage::Member && self.generation == generation;
+            let is_current = self.stage == MemberStage::Member && self.generation == generation;
             if let Some(position) = self.owned.get_mut(&told.partition_index).filter(|_| is_current)
                 && position.next.is_none()
             {
@@ -99,15 +99,17 @@ impl Member {
         let partitions: Vec<i32> = self.owned.keys().copied().collect();
         for partition in partitions {
             let Some(position) = self.owned.get(&partition) else { continue };
-            let Some((at, Some(leader), epoch)) = self.links.find(&self.setup.topic, partition) else { continue };
+            let Some((at, Some(leader), epoch)) = self.connections.find(&self.setup.topic, partition) else { continue };
             let wants = epoch.0 >= position.epoch && !position.is_at_end;
             let Some(offset) = position.next.filter(|_| wants) else { continue };
-            if self.waits_for(|asked| matches!(asked, Asked::Fetch { partition: waits, .. } if *waits == partition)) {
+            if self.waits_for(
+                |asked| matches!(asked, MemberRequest::Fetch { partition: waits, .. } if *waits == partition),
+            ) {
                 continue;
             }
-            let leader_epoch = context.fabric.one_in(2).then_some(epoch);
+            let leader_epoch = context.env.one_in(2).then_some(epoch);
             let request = ClientRequest::Fetch { at, offset, leader_epoch, committed_only: false };
-            self.ask(leader.0, request, TIMEOUT, Asked::Fetch { partition, epoch }, context);
+            self.ask(leader.0, request, TIMEOUT, MemberRequest::Fetch { partition, epoch }, context);
         }
     }
 
@@ -122,8 +124,8 @@ impl Member {
         if let Some(position) = self.owned.get_mut(&partition) {
             position.is_at_end = is_at_end;
         }
-        let Ok(data) = result else { return self.links.refresh(context.fabric) };
-        let Some((at, _, _)) = self.links.find(&self.setup.topic, partition) else { return };
+        let Ok(data) = result else { return self.connections.refresh(context.env) };
+        let Some((at, _, _)) = self.connections.find(&self.setup.topic, partition) else { return };
         let Some(position) = self.owned.get_mut(&partition) else { return };
         let Some(next) = &mut position.next else { return };
         // The records are not checked here; the consumers without a group do that.
@@ -138,11 +140,11 @@ impl Member {
 
     /// Commits the positions that are ahead of their last commit.
     pub(super) fn commit(&mut self, context: &mut ClientContext<'_>) {
-        if self.waits_for(|asked| matches!(asked, Asked::Commit { .. })) {
+        if self.waits_for(|asked| matches!(asked, MemberRequest::Commit { .. })) {
             return;
         }
-        self.commit_at = context.fabric.now() + self.setup.commit_interval;
-        let further = |(partition, position): (&i32, &super::Position)| {
+        self.commit_at = context.env.now() + self.setup.commit_interval;
+        let further = |(partition, position): (&i32, &super::ReadPosition)| {
             let next = position.next.filter(|next| *next > position.committed.unwrap_or(0))?;
             Some((*partition, next, position.epoch))
         };
@@ -172,7 +174,7 @@ impl Member {
             }],
         };
         let positions = positions.iter().map(|(partition, offset, _)| (*partition, *offset)).collect();
-        let asked = Asked::Commit { generation: self.generation, text, positions };
+        let asked = MemberRequest::Commit { generation: self.generation, text, positions };
         self.ask_coordinator(Request::OffsetCommit(request), TIMEOUT, asked, context);
     }
 
@@ -185,7 +187,7 @@ impl Member {
         context: &mut ClientContext<'_>,
     ) -> Checked {
         let results = answer.topics.iter().flat_map(|topic| &topic.partitions);
-        let is_current = self.stage == Stage::Member && self.generation == generation;
+        let is_current = self.stage == MemberStage::Member && self.generation == generation;
         for (result, (partition, offset)) in results.zip(positions) {
             let error = ErrorCode::from_code(result.error_code);
             if error != ErrorCode::None {
@@ -194,7 +196,7 @@ impl Member {
                     return Err(Violation::new("well-formed commits of offsets are taken", what));
                 }
                 if is_current {
-                    self.heed(error, context);
+                    self.handle_group_error(error, context);
                 }
                 return Ok(());
             }

@@ -6,7 +6,7 @@ use raftsman_protocol::messages::end_txn::{EndTxnRequest, EndTxnResponse};
 use raftsman_protocol::messages::init_producer_id::{InitProducerIdRequest, InitProducerIdResponse};
 use raftsman_types::{ErrorCode, ProducerEpoch, ProducerId};
 
-use super::{Asked, Stage, Transactional};
+use super::{TransactionStage, Transactional, TransactionalRequest};
 use crate::simulation::client::ClientContext;
 use crate::simulation::environment::event::ClientRequest;
 use crate::simulation::history::transactions::TransactionOutcome;
@@ -19,14 +19,20 @@ const END: i16 = 4;
 const VERSION: i16 = 3;
 
 impl Transactional {
-    fn ask_coordinator(&mut self, version: i16, request: Request, asked: Asked, context: &mut ClientContext<'_>) {
+    fn ask_coordinator(
+        &mut self,
+        version: i16,
+        request: Request,
+        asked: TransactionalRequest,
+        context: &mut ClientContext<'_>,
+    ) {
         if let Some(coordinator) = self.coordinator {
             self.ask(coordinator, ClientRequest::Transaction(version, Box::new(request)), asked, context);
         }
     }
 
     pub(super) fn ask_for_epoch(&mut self, context: &mut ClientContext<'_>) {
-        if self.waits_for(|asked| matches!(asked, Asked::Epoch)) {
+        if self.waits_for(|asked| matches!(asked, TransactionalRequest::Epoch)) {
             return;
         }
         let request = InitProducerIdRequest {
@@ -36,7 +42,7 @@ impl Transactional {
             producer_epoch: self.producer.map_or(-1, |producer| producer.epoch.0),
             ..InitProducerIdRequest::default()
         };
-        self.ask_coordinator(VERSION, Request::InitProducerId(request), Asked::Epoch, context);
+        self.ask_coordinator(VERSION, Request::InitProducerId(request), TransactionalRequest::Epoch, context);
     }
 
     /// Adds the transaction's partitions, as clients of the older protocol do. Returns whether all
@@ -47,7 +53,7 @@ impl Transactional {
             return true;
         }
         if let Some(producer) = self.producer.filter(|_| !is_patient)
-            && !self.waits_for(|asked| matches!(asked, Asked::AddPartitions(_)))
+            && !self.waits_for(|asked| matches!(asked, TransactionalRequest::AddPartitions(_)))
         {
             let request = Request::AddPartitions(AddPartitions {
                 transactional_id: self.setup.transactional_id.clone(),
@@ -56,13 +62,13 @@ impl Transactional {
                 verify_only: false,
                 bumps_epoch: false,
             });
-            self.ask_coordinator(VERSION, request, Asked::AddPartitions(missing), context);
+            self.ask_coordinator(VERSION, request, TransactionalRequest::AddPartitions(missing), context);
         }
         false
     }
 
     pub(super) fn end(&mut self, commits: bool, context: &mut ClientContext<'_>) {
-        if self.waits_for(|asked| matches!(asked, Asked::End { .. })) {
+        if self.waits_for(|asked| matches!(asked, TransactionalRequest::End { .. })) {
             return;
         }
         let Some(producer) = self.producer else { return };
@@ -77,13 +83,18 @@ impl Transactional {
             committed: commits,
         };
         let version = if self.setup.bumps_epoch { END_WITH_EPOCH } else { END };
-        self.ask_coordinator(version, Request::EndTransaction(request), Asked::End { commits }, context);
+        self.ask_coordinator(version, Request::EndTransaction(request), TransactionalRequest::End { commits }, context);
     }
 
-    pub(super) fn coordinator_says(&mut self, asked: &Asked, reply: Reply, context: &mut ClientContext<'_>) -> Checked {
+    pub(super) fn coordinator_says(
+        &mut self,
+        asked: &TransactionalRequest,
+        reply: Reply,
+        context: &mut ClientContext<'_>,
+    ) -> Checked {
         match (asked, reply) {
-            (Asked::Epoch, Reply::InitProducerId(response)) => self.given_epoch(&response, context),
-            (Asked::AddPartitions(partitions), Reply::AddPartitions(outcomes)) => {
+            (TransactionalRequest::Epoch, Reply::InitProducerId(response)) => self.given_epoch(&response, context),
+            (TransactionalRequest::AddPartitions(partitions), Reply::AddPartitions(outcomes)) => {
                 let refused = outcomes.iter().map(|(_, error)| *error).find(|error| *error != ErrorCode::None);
                 match refused {
                     None => self.added.extend(partitions.iter().cloned()),
@@ -91,7 +102,9 @@ impl Transactional {
                 }
                 Ok(())
             }
-            (Asked::End { commits }, Reply::EndTransaction(response)) => self.told_end(*commits, &response, context),
+            (TransactionalRequest::End { commits }, Reply::EndTransaction(response)) => {
+                self.told_end(*commits, &response, context)
+            }
             _ => Ok(()),
         }
     }
@@ -104,7 +117,7 @@ impl Transactional {
                     epoch: ProducerEpoch(response.producer_epoch),
                 });
                 self.sequences.clear();
-                self.stage = Stage::Idle;
+                self.stage = TransactionStage::Idle;
                 if let Some(source) = &mut self.source {
                     source.forget_positions();
                 }
@@ -145,7 +158,7 @@ impl Transactional {
             self.producer = next;
             self.sequences.clear();
         }
-        self.stage = if next.is_none() && self.is_unsure { Stage::Starting } else { Stage::Idle };
+        self.stage = if next.is_none() && self.is_unsure { TransactionStage::Starting } else { TransactionStage::Idle };
     }
 
     /// Handles an error from the coordinator.

@@ -16,7 +16,7 @@ use raftsman_protocol::messages::offset_fetch::{
 };
 use raftsman_types::{ErrorCode, Offset, TopicIdPartition};
 
-use super::{Asked, Stage, Transactional};
+use super::{TransactionStage, Transactional, TransactionalRequest};
 use crate::simulation::client::ClientContext;
 use crate::simulation::client::isolation::committed;
 use crate::simulation::environment::event::{ClientRequest, FetchedData, TransactionalClient};
@@ -27,7 +27,7 @@ const COPIES_MAX: usize = 12;
 
 /// The topic that a client copies, and its progress.
 #[derive(Debug)]
-pub(super) struct Source {
+pub(super) struct CopySource {
     topic: Arc<str>,
     group: Str,
     group_coordinator: Option<i32>,
@@ -39,9 +39,9 @@ pub(super) struct Source {
     pub is_stored: bool,
 }
 
-impl Source {
-    pub fn new(topic: Arc<str>, group: Str) -> Source {
-        Source { topic, group, group_coordinator: None, positions: None, copied: None, is_stored: false }
+impl CopySource {
+    pub fn new(topic: Arc<str>, group: Str) -> CopySource {
+        CopySource { topic, group, group_coordinator: None, positions: None, copied: None, is_stored: false }
     }
 
     /// Makes the client fetch its positions from the group again.
@@ -73,7 +73,7 @@ impl Source {
 
 impl Transactional {
     fn partition_count(&self, topic: &str) -> i32 {
-        self.links.topics().find(|(name, _, _)| ***name == *topic).map_or(0, |(_, _, count)| count as i32)
+        self.connections.topics().find(|(name, _, _)| ***name == *topic).map_or(0, |(_, _, count)| count as i32)
     }
 
     /// The partition that keeps the group's offsets.
@@ -86,10 +86,12 @@ impl Transactional {
     /// Runs between two transactions: fetches the group's offsets if necessary, then the next
     /// records.
     pub(super) fn read_source(&mut self, context: &mut ClientContext<'_>) {
-        if context.fabric.now() < self.patient_until || self.waits_for(|asked| !matches!(asked, Asked::Coordinator)) {
+        if context.env.now() < self.patient_until
+            || self.waits_for(|asked| !matches!(asked, TransactionalRequest::Coordinator))
+        {
             return;
         }
-        let Some(Source { topic, group, group_coordinator, positions, .. }) = &self.source else { return };
+        let Some(CopySource { topic, group, group_coordinator, positions, .. }) = &self.source else { return };
         let (topic, group) = (Arc::clone(topic), group.clone());
         let count = self.partition_count(&topic);
         if count == 0 {
@@ -97,8 +99,13 @@ impl Transactional {
         }
         match (*group_coordinator, positions) {
             (None, _) => {
-                let broker = context.fabric.between(1, self.setup.brokers as u64 + 1) as i32;
-                self.ask(broker, ClientRequest::FindCoordinator(group), Asked::GroupCoordinator, context);
+                let broker = context.env.between(1, self.setup.brokers as u64 + 1) as i32;
+                self.ask(
+                    broker,
+                    ClientRequest::FindCoordinator(group),
+                    TransactionalRequest::GroupCoordinator,
+                    context,
+                );
             }
             (Some(coordinator), None) => {
                 let request = OffsetFetchRequestGroup {
@@ -111,14 +118,14 @@ impl Transactional {
                     ..OffsetFetchRequestGroup::default()
                 };
                 let request = ClientRequest::Group(Box::new(Request::StableOffsetFetch(request)));
-                self.ask(coordinator, request, Asked::Offsets, context);
+                self.ask(coordinator, request, TransactionalRequest::Offsets, context);
             }
             (Some(_), Some(positions)) => {
-                let partition = context.fabric.between(0, count as u64) as i32;
+                let partition = context.env.between(0, count as u64) as i32;
                 let offset = positions.get(&partition).copied().unwrap_or(0);
-                let Some((at, Some(leader), _)) = self.links.find(&topic, partition) else { return };
+                let Some((at, Some(leader), _)) = self.connections.find(&topic, partition) else { return };
                 let request = ClientRequest::Fetch { at, offset, leader_epoch: None, committed_only: true };
-                self.ask(leader.0, request, Asked::Source { partition, offset }, context);
+                self.ask(leader.0, request, TransactionalRequest::Source { partition, offset }, context);
             }
         }
     }
@@ -144,14 +151,14 @@ impl Transactional {
         result: Result<FetchedData, ErrorCode>,
         context: &mut ClientContext<'_>,
     ) {
-        let Ok(data) = result else { return self.links.refresh(context.fabric) };
+        let Ok(data) = result else { return self.connections.refresh(context.env) };
         let mut read = committed(&data, offset);
         if read.records.len() > COPIES_MAX {
             read.records.truncate(COPIES_MAX);
             read.next = read.records.last().map_or(offset, |record| record.offset + 1);
         }
         let copies: Vec<(i32, Offset)> = read.records.iter().map(|record| (partition, record.offset)).collect();
-        let Some(source) = self.source.as_mut().filter(|_| self.stage == Stage::Idle) else { return };
+        let Some(source) = self.source.as_mut().filter(|_| self.stage == TransactionStage::Idle) else { return };
         if copies.is_empty() {
             if let Some(positions) = &mut source.positions {
                 positions.insert(partition, read.next);
@@ -164,14 +171,18 @@ impl Transactional {
 
     /// Adds the read offset to the transaction, once its copies are acknowledged.
     pub(super) fn store_offsets(&mut self, is_patient: bool, context: &mut ClientContext<'_>) {
-        if is_patient || self.waits_for(|asked| matches!(asked, Asked::StoreOffsets | Asked::GroupCoordinator)) {
+        if is_patient
+            || self.waits_for(|asked| {
+                matches!(asked, TransactionalRequest::StoreOffsets | TransactionalRequest::GroupCoordinator)
+            })
+        {
             return;
         }
         let (Some(producer), Some(source)) = (self.producer, &self.source) else { return };
         let Some(coordinator) = source.group_coordinator else {
-            let broker = context.fabric.between(1, self.setup.brokers as u64 + 1) as i32;
+            let broker = context.env.between(1, self.setup.brokers as u64 + 1) as i32;
             let request = ClientRequest::FindCoordinator(source.group.clone());
-            self.ask(broker, request, Asked::GroupCoordinator, context);
+            self.ask(broker, request, TransactionalRequest::GroupCoordinator, context);
             return;
         };
         let Some((partition_index, committed_offset)) = source.copied else { return };
@@ -193,7 +204,7 @@ impl Transactional {
         let client =
             TransactionalClient { id: self.setup.transactional_id.clone(), bumps_epoch: self.setup.bumps_epoch };
         let request = ClientRequest::TxnOffsetCommit { client, producer, offsets };
-        self.ask(coordinator, request, Asked::StoreOffsets, context);
+        self.ask(coordinator, request, TransactionalRequest::StoreOffsets, context);
     }
 
     pub(super) fn group_says(&mut self, reply: Reply, context: &mut ClientContext<'_>) -> Checked {
@@ -224,7 +235,7 @@ impl Transactional {
     fn told_positions(&mut self, answer: &OffsetFetchResponseGroup) {
         let partitions = answer.topics.iter().flat_map(|topic| &topic.partitions);
         let positions = partitions.map(|told| (told.partition_index, told.committed_offset.max(0))).collect();
-        if let Some(source) = self.source.as_mut().filter(|_| self.stage == Stage::Idle) {
+        if let Some(source) = self.source.as_mut().filter(|_| self.stage == TransactionStage::Idle) {
             source.positions = Some(positions);
         }
     }

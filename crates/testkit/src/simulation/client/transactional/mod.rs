@@ -15,10 +15,10 @@ use raftsman_coordinator::transactions::Partition;
 use raftsman_protocol::Str;
 use raftsman_types::Offset;
 
-use self::copying::Source;
-use self::writing::Batch;
+use self::copying::CopySource;
+use self::writing::TransactionBatch;
 use super::ClientContext;
-use super::connections::{Heard, Links};
+use super::connections::{ClientConnections, ConnectionOutcome};
 use crate::simulation::environment::event::{
     ClientRequest, ClientResponse, ClientTimer, ConnectionId, EndEvent, Event,
 };
@@ -48,30 +48,30 @@ pub(crate) struct TransactionalSetup {
 #[derive(Debug)]
 pub(crate) struct Transactional {
     setup: TransactionalSetup,
-    links: Links,
+    connections: ClientConnections,
     coordinator: Option<i32>,
     producer: Option<TransactionalProducer>,
     /// The next sequence number of each partition.
     sequences: BTreeMap<i32, i32>,
-    stage: Stage,
+    stage: TransactionStage,
     /// The transaction's serial number in this client.
     number: u64,
-    plan: Plan,
-    batches: Vec<Batch>,
-    source: Option<Source>,
+    plan: PlannedEnd,
+    batches: Vec<TransactionBatch>,
+    source: Option<CopySource>,
     /// Partitions that belong to the transaction, for a client that has to add them.
     added: BTreeSet<Partition>,
     /// Whether a request of this transaction may still arrive. In the older protocol a broker would
     /// take it for one of the next transaction.
     is_unsure: bool,
     next_value: u64,
-    asked: BTreeMap<u64, Asked>,
+    asked: BTreeMap<u64, TransactionalRequest>,
     /// After a failure, it sends the coordinator nothing until this time.
     patient_until: SimTime,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Stage {
+enum TransactionStage {
     /// Its process is down until this time.
     Away(SimTime),
     /// Its process is down for good.
@@ -88,7 +88,7 @@ enum Stage {
 
 /// How a transaction is meant to end.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Plan {
+enum PlannedEnd {
     Commit,
     Abort,
     /// It aborts while batches are in flight.
@@ -99,7 +99,7 @@ enum Plan {
 
 /// A request that has not been answered yet.
 #[derive(Debug, Clone)]
-enum Asked {
+enum TransactionalRequest {
     Coordinator,
     Epoch,
     AddPartitions(BTreeSet<Partition>),
@@ -120,15 +120,15 @@ enum Asked {
 impl Transactional {
     pub fn new(setup: TransactionalSetup) -> Transactional {
         Transactional {
-            links: Links::new(setup.id, setup.brokers),
-            source: setup.source.clone().map(|(topic, group)| Source::new(topic, group)),
+            connections: ClientConnections::new(setup.id, setup.brokers),
+            source: setup.source.clone().map(|(topic, group)| CopySource::new(topic, group)),
             setup,
             coordinator: None,
             producer: None,
             sequences: BTreeMap::new(),
-            stage: Stage::Starting,
+            stage: TransactionStage::Starting,
             number: 0,
-            plan: Plan::Commit,
+            plan: PlannedEnd::Commit,
             batches: Vec::new(),
             added: BTreeSet::new(),
             is_unsure: false,
@@ -141,8 +141,8 @@ impl Transactional {
     /// Whether no transaction of this client is under way, as far as it knows.
     pub fn is_done(&self, observer: &Observer) -> bool {
         match self.stage {
-            Stage::Gone => true,
-            Stage::Idle => self.source.as_ref().is_none_or(|source| source.is_done(observer)),
+            TransactionStage::Gone => true,
+            TransactionStage::Idle => self.source.as_ref().is_none_or(|source| source.is_done(observer)),
             _ => false,
         }
     }
@@ -150,20 +150,20 @@ impl Transactional {
     pub fn timer(&mut self, timer: ClientTimer, context: &mut ClientContext<'_>) {
         match timer {
             ClientTimer::Work => {
-                let pause = context.fabric.millis(2, self.setup.pause_ms_max);
-                context.fabric.after(pause, Event::Client { client: self.setup.id, what: ClientTimer::Work });
-                let unknown = !self.links.topics().any(|(name, _, _)| *name == self.setup.topic);
-                if unknown || context.fabric.one_in(20) {
-                    self.links.refresh(context.fabric);
+                let pause = context.env.millis(2, self.setup.pause_ms_max);
+                context.env.after(pause, Event::Client { client: self.setup.id, what: ClientTimer::Work });
+                let unknown = !self.connections.topics().any(|(name, _, _)| *name == self.setup.topic);
+                if unknown || context.env.one_in(20) {
+                    self.connections.refresh(context.env);
                 }
                 match self.stage {
-                    Stage::Idle if self.source.is_some() => self.read_source(context),
-                    Stage::Idle if !context.calm => self.begin(Vec::new(), context),
+                    TransactionStage::Idle if self.source.is_some() => self.read_source(context),
+                    TransactionStage::Idle if !context.faults_over => self.begin(Vec::new(), context),
                     _ => {}
                 }
             }
             ClientTimer::GivenUp(connection, correlation) => {
-                let lost = self.links.given_up(connection, correlation, context.fabric);
+                let lost = self.connections.given_up(connection, correlation, context.env);
                 self.lost(&lost);
             }
         }
@@ -171,13 +171,13 @@ impl Transactional {
     }
 
     pub fn end_event(&mut self, connection: ConnectionId, what: EndEvent, context: &mut ClientContext<'_>) -> Checked {
-        let checked = match self.links.end_event(connection, what) {
-            Heard::Nothing | Heard::GoOn => Ok(()),
-            Heard::Lost(lost) => {
+        let checked = match self.connections.end_event(connection, what) {
+            ConnectionOutcome::Nothing | ConnectionOutcome::GoOn => Ok(()),
+            ConnectionOutcome::Lost(lost) => {
                 self.lost(&lost);
                 Ok(())
             }
-            Heard::Answer { correlation, response } => match self.asked.remove(&correlation) {
+            ConnectionOutcome::Answer { correlation, response } => match self.asked.remove(&correlation) {
                 Some(asked) => self.answered(correlation, asked, response, context),
                 None => Ok(()),
             },
@@ -188,26 +188,29 @@ impl Transactional {
 
     fn work(&mut self, context: &mut ClientContext<'_>) {
         match self.stage {
-            Stage::Gone | Stage::Idle => return,
-            Stage::Away(until) if context.fabric.now() < until => return,
-            Stage::Away(_) => self.stage = Stage::Starting,
-            Stage::Starting | Stage::Writing | Stage::Ending { .. } => {}
+            TransactionStage::Gone | TransactionStage::Idle => return,
+            TransactionStage::Away(until) if context.env.now() < until => return,
+            TransactionStage::Away(_) => self.stage = TransactionStage::Starting,
+            TransactionStage::Starting | TransactionStage::Writing | TransactionStage::Ending { .. } => {}
         }
-        let is_patient = context.fabric.now() < self.patient_until;
-        if self.coordinator.is_none() && !is_patient && !self.waits_for(|asked| matches!(asked, Asked::Coordinator)) {
-            let broker = context.fabric.between(1, self.setup.brokers as u64 + 1) as i32;
+        let is_patient = context.env.now() < self.patient_until;
+        if self.coordinator.is_none()
+            && !is_patient
+            && !self.waits_for(|asked| matches!(asked, TransactionalRequest::Coordinator))
+        {
+            let broker = context.env.between(1, self.setup.brokers as u64 + 1) as i32;
             let request = ClientRequest::FindTransactionCoordinator(self.setup.transactional_id.clone());
-            self.ask(broker, request, Asked::Coordinator, context);
+            self.ask(broker, request, TransactionalRequest::Coordinator, context);
         }
         match self.stage {
-            Stage::Starting if !is_patient => self.ask_for_epoch(context),
-            Stage::Writing => self.write(is_patient, context),
-            Stage::Ending { commits } if !is_patient => self.end(commits, context),
+            TransactionStage::Starting if !is_patient => self.ask_for_epoch(context),
+            TransactionStage::Writing => self.write(is_patient, context),
+            TransactionStage::Ending { commits } if !is_patient => self.end(commits, context),
             _ => {}
         }
     }
 
-    fn waits_for(&self, is_it: impl Fn(&Asked) -> bool) -> bool {
+    fn waits_for(&self, is_it: impl Fn(&TransactionalRequest) -> bool) -> bool {
         self.asked.values().any(is_it)
     }
 
@@ -215,10 +218,10 @@ impl Transactional {
         &mut self,
         broker: i32,
         request: ClientRequest,
-        asked: Asked,
+        asked: TransactionalRequest,
         context: &mut ClientContext<'_>,
     ) -> Option<u64> {
-        let correlation = self.links.ask(broker, request, TIMEOUT, context.fabric)?;
+        let correlation = self.connections.ask(broker, request, TIMEOUT, context.env)?;
         self.asked.insert(correlation, asked);
         Some(correlation)
     }
@@ -226,15 +229,20 @@ impl Transactional {
     fn lost(&mut self, correlations: &[u64]) {
         for correlation in correlations {
             match self.asked.remove(correlation) {
-                None | Some(Asked::Coordinator | Asked::GroupCoordinator | Asked::Source { .. }) => {}
-                Some(Asked::Produce) => self.batch_lost(*correlation),
-                Some(Asked::Epoch) => self.coordinator = None,
-                Some(Asked::Offsets) => self.forget_group_coordinator(),
-                Some(Asked::StoreOffsets) => {
+                None
+                | Some(
+                    TransactionalRequest::Coordinator
+                    | TransactionalRequest::GroupCoordinator
+                    | TransactionalRequest::Source { .. },
+                ) => {}
+                Some(TransactionalRequest::Produce) => self.batch_lost(*correlation),
+                Some(TransactionalRequest::Epoch) => self.coordinator = None,
+                Some(TransactionalRequest::Offsets) => self.forget_group_coordinator(),
+                Some(TransactionalRequest::StoreOffsets) => {
                     self.forget_group_coordinator();
                     self.is_unsure = true;
                 }
-                Some(Asked::AddPartitions(_) | Asked::End { .. }) => {
+                Some(TransactionalRequest::AddPartitions(_) | TransactionalRequest::End { .. }) => {
                     self.coordinator = None;
                     self.is_unsure = true;
                 }
@@ -243,25 +251,25 @@ impl Transactional {
     }
 
     fn back_off(&mut self, context: &mut ClientContext<'_>) {
-        self.patient_until = context.fabric.now() + context.fabric.millis(10, 100);
+        self.patient_until = context.env.now() + context.env.millis(10, 100);
     }
 
     fn answered(
         &mut self,
         correlation: u64,
-        asked: Asked,
+        asked: TransactionalRequest,
         response: ClientResponse,
         context: &mut ClientContext<'_>,
     ) -> Checked {
         let id = self.setup.id;
-        context.fabric.trace.say(context.fabric.now(), || format!("transactional {id}: {asked:?} got {response:?}"));
+        context.env.trace.say(context.env.now(), || format!("transactional {id}: {asked:?} got {response:?}"));
         match response {
-            ClientResponse::Coordinator(coordinator) if matches!(asked, Asked::GroupCoordinator) => {
+            ClientResponse::Coordinator(coordinator) if matches!(asked, TransactionalRequest::GroupCoordinator) => {
                 self.told_group_coordinator(coordinator, context);
                 Ok(())
             }
             ClientResponse::Fetched(result) => {
-                if let Asked::Source { partition, offset } = asked {
+                if let TransactionalRequest::Source { partition, offset } = asked {
                     self.source_read((partition, offset), result, context);
                 }
                 Ok(())
@@ -283,8 +291,8 @@ impl Transactional {
     /// Records the transaction's outcome, and forgets its open requests.
     fn transaction_over(&mut self, outcome: TransactionOutcome, context: &mut ClientContext<'_>) {
         context.history.transactions.ended(self.setup.id, self.number, outcome);
-        self.is_unsure |= self.waits_for(|asked| !matches!(asked, Asked::Coordinator));
-        self.asked.retain(|_, asked| matches!(asked, Asked::Coordinator));
+        self.is_unsure |= self.waits_for(|asked| !matches!(asked, TransactionalRequest::Coordinator));
+        self.asked.retain(|_, asked| matches!(asked, TransactionalRequest::Coordinator));
         self.batches.clear();
         self.added.clear();
     }
@@ -292,23 +300,23 @@ impl Transactional {
     /// Aborts after an error. The coordinator's answer tells whether this client may go on.
     fn abort(&mut self) {
         self.is_unsure = true;
-        if self.stage == Stage::Writing {
-            self.stage = Stage::Ending { commits: false };
+        if self.stage == TransactionStage::Writing {
+            self.stage = TransactionStage::Ending { commits: false };
         }
     }
 
     /// Ends the process, because it crashes in a transaction or was fenced. It restarts without its
     /// state, or never; then its transaction times out.
     fn die(&mut self, context: &mut ClientContext<'_>) {
-        let asked_to_commit = matches!(self.stage, Stage::Ending { commits: true });
+        let asked_to_commit = matches!(self.stage, TransactionStage::Ending { commits: true });
         let outcome = if asked_to_commit { TransactionOutcome::Unknown } else { TransactionOutcome::Aborted };
         self.transaction_over(outcome, context);
         (self.producer, self.coordinator) = (None, None);
         if let Some(source) = &mut self.source {
             source.forget_positions();
         }
-        let is_gone = context.calm || context.fabric.one_in(12);
-        let until = context.fabric.now() + context.fabric.millis(50, 3000);
-        self.stage = if is_gone { Stage::Gone } else { Stage::Away(until) };
+        let is_gone = context.faults_over || context.env.one_in(12);
+        let until = context.env.now() + context.env.millis(50, 3000);
+        self.stage = if is_gone { TransactionStage::Gone } else { TransactionStage::Away(until) };
     }
 }

@@ -7,7 +7,7 @@ use raftsman_records::{BatchBuilder, Compression};
 use raftsman_replica::Acks;
 use raftsman_types::{ErrorCode, LeaderEpoch, Offset};
 
-use super::{Asked, Plan, Stage, Transactional};
+use super::{PlannedEnd, TransactionStage, Transactional, TransactionalRequest};
 use crate::simulation::client::ClientContext;
 use crate::simulation::environment::event::{ClientRequest, TransactionalClient};
 use crate::simulation::history::value;
@@ -18,7 +18,7 @@ const RECORDS_MAX: u64 = 4;
 
 /// A batch of the transaction.
 #[derive(Debug)]
-pub(super) struct Batch {
+pub(super) struct TransactionBatch {
     partition: i32,
     sequence: i32,
     first_value: u64,
@@ -34,25 +34,25 @@ impl Transactional {
     /// Begins a transaction with a few batches for some of the partitions. They hold `copies`, or
     /// new records if there are none.
     pub(super) fn begin(&mut self, mut copies: Vec<(i32, Offset)>, context: &mut ClientContext<'_>) {
-        let topic = self.links.topics().find(|(name, _, _)| **name == self.setup.topic);
+        let topic = self.connections.topics().find(|(name, _, _)| **name == self.setup.topic);
         let Some(count) = topic.map(|(_, _, count)| count as u64) else { return };
         self.number += 1;
-        self.plan = match context.fabric.between(0, 20) {
-            0..=3 => Plan::Abort,
-            4 => Plan::AbortEarly,
-            5 => Plan::Crash,
-            _ => Plan::Commit,
+        self.plan = match context.env.between(0, 20) {
+            0..=3 => PlannedEnd::Abort,
+            4 => PlannedEnd::AbortEarly,
+            5 => PlannedEnd::Crash,
+            _ => PlannedEnd::Commit,
         };
         let is_copying = !copies.is_empty();
-        let mut left = 1 + context.fabric.between(0, BATCHES_MAX);
+        let mut left = 1 + context.env.between(0, BATCHES_MAX);
         while if is_copying { !copies.is_empty() } else { left > 0 } {
             left = left.saturating_sub(1);
-            let partition = context.fabric.between(0, count) as i32;
-            let records = 1 + context.fabric.between(0, RECORDS_MAX);
+            let partition = context.env.between(0, count) as i32;
+            let records = 1 + context.env.between(0, RECORDS_MAX);
             let copied: Vec<(i32, Offset)> = copies.drain(..copies.len().min(records as usize)).collect();
             let records = if is_copying { copied.len() as u64 } else { records };
             let sequence = self.sequences.entry(partition).or_default();
-            self.batches.push(Batch {
+            self.batches.push(TransactionBatch {
                 partition,
                 sequence: *sequence,
                 first_value: self.next_value,
@@ -66,7 +66,7 @@ impl Transactional {
             self.next_value += records;
         }
         self.is_unsure = false;
-        self.stage = Stage::Writing;
+        self.stage = TransactionStage::Writing;
     }
 
     /// Sends the batches that can be sent, and ends the transaction once all are acknowledged.
@@ -84,14 +84,14 @@ impl Transactional {
         }
         let any_sent = self.batches.iter().any(|batch| batch.was_sent);
         match self.plan {
-            Plan::Crash if any_sent && context.fabric.one_in(3) => self.die(context),
-            Plan::AbortEarly if any_sent => self.stage = Stage::Ending { commits: false },
+            PlannedEnd::Crash if any_sent && context.env.one_in(3) => self.die(context),
+            PlannedEnd::AbortEarly if any_sent => self.stage = TransactionStage::Ending { commits: false },
             _ if !self.batches.iter().all(|batch| batch.is_acked) => {}
-            Plan::Commit if self.source.as_ref().is_some_and(|source| !source.is_stored) => {
+            PlannedEnd::Commit if self.source.as_ref().is_some_and(|source| !source.is_stored) => {
                 self.store_offsets(is_patient, context);
             }
             _ => {
-                self.stage = Stage::Ending { commits: self.plan == Plan::Commit };
+                self.stage = TransactionStage::Ending { commits: self.plan == PlannedEnd::Commit };
             }
         }
     }
@@ -104,12 +104,12 @@ impl Transactional {
 
     fn send(&mut self, index: usize, context: &mut ClientContext<'_>) {
         let partition = self.batches[index].partition;
-        let Some((at, Some(leader), _)) = self.links.find(&self.setup.topic, partition) else { return };
+        let Some((at, Some(leader), _)) = self.connections.find(&self.setup.topic, partition) else { return };
         let Some(bytes) = self.encode(&self.batches[index]) else { return };
         let client =
             TransactionalClient { id: self.setup.transactional_id.clone(), bumps_epoch: self.setup.bumps_epoch };
         let request = ClientRequest::Produce { at, acks: Acks::All, batch: bytes, transaction: Some(client) };
-        let Some(correlation) = self.ask(leader.0, request, Asked::Produce, context) else { return };
+        let Some(correlation) = self.ask(leader.0, request, TransactionalRequest::Produce, context) else { return };
         let (id, number) = (self.setup.id, self.number);
         let batch = &mut self.batches[index];
         batch.in_flight = Some(correlation);
@@ -120,7 +120,7 @@ impl Transactional {
         }
     }
 
-    fn encode(&self, batch: &Batch) -> Option<Bytes> {
+    fn encode(&self, batch: &TransactionBatch) -> Option<Bytes> {
         let producer = self.producer?;
         let builder = BatchBuilder::new(Compression::None);
         let mut builder = builder.producer(producer.id, producer.epoch, batch.sequence).transactional(true);
@@ -163,7 +163,7 @@ impl Transactional {
             | ErrorCode::NotEnoughReplicasAfterAppend
             | ErrorCode::UnknownTopicOrPartition
             | ErrorCode::KafkaStorageError
-            | ErrorCode::RequestTimedOut => self.links.refresh(context.fabric),
+            | ErrorCode::RequestTimedOut => self.connections.refresh(context.env),
             // The transaction has timed out, or this client was fenced. The coordinator's answer
             // tells which.
             ErrorCode::InvalidProducerEpoch

@@ -46,7 +46,7 @@ impl CoordinatorTruth {
     }
 
     /// Describes an open transaction, if there is one.
-    pub fn restlessness(&self) -> Option<String> {
+    pub fn unsettled(&self) -> Option<String> {
         let mut transactions = self.states.all().flatten();
         let (id, open) = transactions.find(|(_, transaction)| transaction.status.is_open())?;
         Some(format!("the transaction of {id} is open: {open:?}"))

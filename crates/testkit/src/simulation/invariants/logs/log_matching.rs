@@ -7,13 +7,13 @@ use crate::simulation::invariants::violation::{Checked, Violation};
 
 /// The last offset and checksum of every batch that was seen, by partition, first offset and leader
 /// epoch.
-type Seen = BTreeMap<(TopicIdPartition, i64, i32), (i64, u32)>;
+type SeenBatches = BTreeMap<(TopicIdPartition, i64, i32), (i64, u32)>;
 
 /// LogMatching: batches with the same offset and leader epoch are identical on every replica, at
 /// all times.
 #[derive(Debug, Default)]
 pub(crate) struct LogMatching {
-    seen: Seen,
+    seen: SeenBatches,
 }
 
 impl LogMatching {

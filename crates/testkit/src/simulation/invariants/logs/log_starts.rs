@@ -4,11 +4,11 @@ use raftsman_replica::stepped::ReplicaInspection;
 use raftsman_types::{Offset, TopicIdPartition};
 
 use crate::simulation::invariants::violation::{Checked, Violation};
-use crate::simulation::scenario::topics::Keeping;
+use crate::simulation::scenario::topics::Cleanup;
 
 /// A leader's progress with a DeleteRecords request.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum DeletionNews {
+pub(crate) enum DeletionEvent {
     /// The leader's log start has reached `before`.
     Begun { at: TopicIdPartition, before: Offset },
     /// The leader has answered that nothing below `low_watermark` is left on the `live` brokers,
@@ -65,14 +65,14 @@ impl LogStarts {
         &mut self,
         node: i32,
         at: TopicIdPartition,
-        keeping: Keeping,
+        cleanup: Cleanup,
         now: &ReplicaInspection,
     ) -> Checked {
         let start = now.log_start_offset;
         let furthest = self.furthest.entry(at).or_default();
         *furthest = start.max(*furthest);
         let asked = self.asked.get(&at).copied().unwrap_or_default();
-        if keeping != Keeping::Newest && start > asked {
+        if cleanup != Cleanup::Newest && start > asked {
             let what = format!("{at}: broker {node} starts at {start}; records were deleted below {asked}");
             return Err(Violation::new("nothing goes that nobody deleted", what));
         }
@@ -112,12 +112,12 @@ mod tests {
     #[test]
     fn records_go_where_somebody_asked_or_retention_takes_them() {
         let mut starts = LogStarts::default();
-        assert!(starts.check(1, AT, Keeping::All, &replica(5)).is_err(), "nobody asked");
-        assert!(starts.check(1, AT, Keeping::Keys, &replica(5)).is_err(), "compaction moves no start");
-        assert_eq!(starts.check(1, AT, Keeping::Newest, &replica(5)), Ok(()));
+        assert!(starts.check(1, AT, Cleanup::All, &replica(5)).is_err(), "nobody asked");
+        assert!(starts.check(1, AT, Cleanup::Keys, &replica(5)).is_err(), "compaction moves no start");
+        assert_eq!(starts.check(1, AT, Cleanup::Newest, &replica(5)), Ok(()));
         starts.asked(AT, 5);
-        assert_eq!(starts.check(1, AT, Keeping::All, &replica(5)), Ok(()));
-        assert!(starts.check(1, AT, Keeping::All, &replica(6)).is_err(), "more than was asked");
+        assert_eq!(starts.check(1, AT, Cleanup::All, &replica(5)), Ok(()));
+        assert!(starts.check(1, AT, Cleanup::All, &replica(6)).is_err(), "more than was asked");
         assert_eq!(starts.furthest(AT), 6);
     }
 
@@ -127,11 +127,11 @@ mod tests {
         assert!(starts.deleted(AT, 5, &[(1, 5), (2, 4)]).is_err(), "broker 2 has it still");
         assert_eq!(starts.deleted(AT, 5, &[(1, 5), (2, 7)]), Ok(()));
         starts.asked(AT, 7);
-        assert!(starts.check(1, AT, Keeping::All, &replica(4)).is_err(), "back after a crash");
-        assert_eq!(starts.check(2, AT, Keeping::All, &replica(5)), Ok(()), "it was asked about 5 only");
+        assert!(starts.check(1, AT, Cleanup::All, &replica(4)).is_err(), "back after a crash");
+        assert_eq!(starts.check(2, AT, Cleanup::All, &replica(5)), Ok(()), "it was asked about 5 only");
         let empty = ReplicaInspection { log_end_offset: 0, ..replica(0) };
-        assert_eq!(starts.check(1, AT, Keeping::All, &empty), Ok(()), "it has no records to be back");
+        assert_eq!(starts.check(1, AT, Cleanup::All, &empty), Ok(()), "it has no records to be back");
         starts.wiped(1);
-        assert_eq!(starts.check(1, AT, Keeping::All, &replica(4)), Ok(()));
+        assert_eq!(starts.check(1, AT, Cleanup::All, &replica(4)), Ok(()));
     }
 }

@@ -90,7 +90,7 @@ impl TransactionTruth {
     }
 
     /// Describes a transaction that is open in some partition, if there is one.
-    pub fn restlessness(&self) -> Option<String> {
+    pub fn unsettled(&self) -> Option<String> {
         self.partitions.iter().find_map(|(at, partition)| {
             let (producer, offsets) = partition.open.first_key_value()?;
             Some(format!("{at}: a transaction of producer {producer:?} is open at {offsets:?}"))

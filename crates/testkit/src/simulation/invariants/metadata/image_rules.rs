@@ -44,7 +44,7 @@ fn check_partition(image: &MetadataImage, topic: &TopicImage, at: TopicIdPartiti
 }
 
 /// Whether no broker may lead a partition any more, short of an unclean election.
-pub(crate) fn is_dead(state: &PartitionImage) -> bool {
+pub(crate) fn is_leaderless_for_good(state: &PartitionImage) -> bool {
     let nobody = state.leader.is_none() && state.last_known_leader.is_none();
     nobody && state.isr.is_empty() && state.elr.is_empty()
 }

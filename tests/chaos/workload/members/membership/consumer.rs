@@ -2,18 +2,19 @@ use raftsman_client::{ClientError, Connection};
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::consumer_group_heartbeat::{ConsumerGroupHeartbeatRequest, TopicPartitions};
 
-use super::{Place, check, exchange, session_ms};
+use super::{Membership, check, exchange, session_ms};
 use crate::chaos::workload::{GROUP, TOPIC};
 
 /// The version with ids that members choose.
 const VERSION: i16 = 1;
 
-pub async fn renew(place: &Place, coordinator: &Connection) -> Result<Place, ClientError> {
-    let owned = TopicPartitions { topic_id: place.topic_id, partitions: place.partitions.iter().copied().collect() };
+pub async fn renew(membership: &Membership, coordinator: &Connection) -> Result<Membership, ClientError> {
+    let owned =
+        TopicPartitions { topic_id: membership.topic_id, partitions: membership.partitions.iter().copied().collect() };
     let request = ConsumerGroupHeartbeatRequest {
         group_id: GROUP.into(),
-        member_id: Str::copy_from(&place.member_id),
-        member_epoch: place.epoch,
+        member_id: Str::copy_from(&membership.member_id),
+        member_epoch: membership.epoch,
         rebalance_timeout_ms: session_ms(),
         subscribed_topic_names: Some(vec![TOPIC.into()]),
         topic_partitions: Some(if owned.partitions.is_empty() { Vec::new() } else { vec![owned] }),
@@ -21,7 +22,7 @@ pub async fn renew(place: &Place, coordinator: &Connection) -> Result<Place, Cli
     };
     let answer = exchange(coordinator, &request, VERSION).await?;
     check(answer.error_code)?;
-    let mut next = Place { epoch: answer.member_epoch, ..place.clone() };
+    let mut next = Membership { epoch: answer.member_epoch, ..membership.clone() };
     // Without an assignment in the answer, the old one stays.
     if let Some(assignment) = answer.assignment {
         next.partitions.clear();

@@ -11,7 +11,7 @@ use raftsman_protocol::messages::sync_group::{SyncGroupRequest, SyncGroupRequest
 use raftsman_protocol::{Message, Reader, Str, Writer};
 use raftsman_types::ErrorCode;
 
-use super::{PARTITIONS, PATIENCE, Place, check, exchange, exchange_within, session_ms};
+use super::{Membership, PARTITIONS, PATIENCE, check, exchange, exchange_within, session_ms};
 use crate::chaos::workload::hazards::SESSION;
 use crate::chaos::workload::{GROUP, TOPIC};
 
@@ -22,27 +22,27 @@ const HEARTBEAT_VERSION: i16 = 4;
 const BLOB_VERSION: i16 = 0;
 const PROTOCOL_TYPE: &str = "consumer";
 
-pub async fn renew(place: &Place, coordinator: &Connection) -> Result<Place, ClientError> {
-    if place.epoch == 0 {
-        return join(place, coordinator).await;
+pub async fn renew(membership: &Membership, coordinator: &Connection) -> Result<Membership, ClientError> {
+    if membership.epoch == 0 {
+        return join(membership, coordinator).await;
     }
     let request = HeartbeatRequest {
         group_id: GROUP.into(),
-        generation_id: place.epoch,
-        member_id: Str::copy_from(&place.member_id),
+        generation_id: membership.epoch,
+        member_id: Str::copy_from(&membership.member_id),
         group_instance_id: None,
     };
     check(exchange(coordinator, &request, HEARTBEAT_VERSION).await?.error_code)?;
-    Ok(place.clone())
+    Ok(membership.clone())
 }
 
-async fn join(place: &Place, coordinator: &Connection) -> Result<Place, ClientError> {
+async fn join(membership: &Membership, coordinator: &Connection) -> Result<Membership, ClientError> {
     let subscription = ConsumerProtocolSubscription { topics: vec![TOPIC.into()], ..Default::default() };
     let mut request = JoinGroupRequest {
         group_id: GROUP.into(),
         session_timeout_ms: session_ms(),
         rebalance_timeout_ms: session_ms(),
-        member_id: Str::copy_from(&place.member_id),
+        member_id: Str::copy_from(&membership.member_id),
         group_instance_id: None,
         protocol_type: PROTOCOL_TYPE.into(),
         protocols: vec![JoinGroupRequestProtocol { name: "in-turn".into(), metadata: blob(&subscription)? }],
@@ -69,7 +69,7 @@ async fn join(place: &Place, coordinator: &Connection) -> Result<Place, ClientEr
     let synced = exchange_within(coordinator, &request, SYNC_GROUP_VERSION, patience).await?;
     check(synced.error_code)?;
     let (member_id, epoch) = (joined.member_id.to_string(), joined.generation_id);
-    Ok(Place { member_id, epoch, partitions: partitions_in(synced.assignment)?, ..Place::default() })
+    Ok(Membership { member_id, epoch, partitions: partitions_in(synced.assignment)?, ..Membership::default() })
 }
 
 /// The leader's task: gives each partition to the next member.

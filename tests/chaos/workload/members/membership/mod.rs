@@ -21,7 +21,7 @@ const PATIENCE: Duration = Duration::from_secs(3);
 
 /// The kinds of members that own partitions. The first two can be in one group.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Kind {
+pub enum MemberKind {
     /// The members' leader assigns all partitions in each generation.
     Classic,
     /// KIP-848: the coordinator moves partitions from member to member.
@@ -32,7 +32,7 @@ pub enum Kind {
 
 /// A member's id, epoch and partitions.
 #[derive(Debug, Clone, Default)]
-pub struct Place {
+pub struct Membership {
     pub member_id: String,
     /// The group's generation or the member's epoch.
     pub epoch: i32,
@@ -41,35 +41,35 @@ pub struct Place {
     pub topic_id: Uuid,
 }
 
-impl Place {
+impl Membership {
     /// The state of a member that has not joined yet.
-    pub fn outside(kind: Kind) -> Place {
+    pub fn outside(kind: MemberKind) -> Membership {
         let member_id = match kind {
-            Kind::Classic => String::new(),
-            Kind::Consumer | Kind::Streams => Uuid::from_random(rand::random()).to_string(),
+            MemberKind::Classic => String::new(),
+            MemberKind::Consumer | MemberKind::Streams => Uuid::from_random(rand::random()).to_string(),
         };
-        Place { member_id, ..Place::default() }
+        Membership { member_id, ..Membership::default() }
     }
 
     /// Joins the group, or sends a heartbeat. Returns the new membership.
     ///
     /// # Errors
     /// [`is_lost`] tells whether the member has to join again.
-    pub async fn renew(&self, kind: Kind, coordinator: &Connection) -> Result<Place, ClientError> {
+    pub async fn renew(&self, kind: MemberKind, coordinator: &Connection) -> Result<Membership, ClientError> {
         match kind {
-            Kind::Classic => classic::renew(self, coordinator).await,
-            Kind::Consumer => consumer::renew(self, coordinator).await,
-            Kind::Streams => streams::renew(self, coordinator).await,
+            MemberKind::Classic => classic::renew(self, coordinator).await,
+            MemberKind::Consumer => consumer::renew(self, coordinator).await,
+            MemberKind::Streams => streams::renew(self, coordinator).await,
         }
     }
 
     /// Resets the membership after an error that [`is_lost`]. The member keeps its id if the group
     /// still knows it.
-    pub fn lose(&mut self, kind: Kind, error: &ClientError) {
-        let outside = Place::outside(kind);
+    pub fn lose(&mut self, kind: MemberKind, error: &ClientError) {
+        let outside = Membership::outside(kind);
         let is_known = error.code() != Some(ErrorCode::UnknownMemberId);
         let member_id = if is_known { std::mem::take(&mut self.member_id) } else { outside.member_id };
-        *self = Place { member_id, ..Place::default() };
+        *self = Membership { member_id, ..Membership::default() };
     }
 }
 
