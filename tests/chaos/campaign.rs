@@ -7,7 +7,7 @@ use std::time::Instant;
 use crate::chaos::fault::{FAULTS, Fault};
 use crate::chaos::run::Run;
 use crate::chaos::table::Table;
-use crate::chaos::workload::{WORKLOADS, suits_released_programs};
+use crate::chaos::workload::catalog::{WORKLOADS, suits_released_programs};
 
 /// A number from an environment variable, or `otherwise` if that is not set.
 pub fn number(variable: &str, otherwise: u64) -> u64 {
@@ -47,7 +47,7 @@ fn campaign() {
         let outcome = match &result {
             Ok(report) => {
                 let story = report.story.join("; ");
-                format!("ok, {} acked, waits {:?}: {story}", report.judgement.acked, report.waits)
+                format!("ok, {} acked, waits {:?}: {story}", report.outcome.acked, report.waits)
             }
             Err(error) => format!("FAILED: {}", error.chars().take(400).collect::<String>()),
         };

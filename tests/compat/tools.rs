@@ -37,14 +37,14 @@ enum Same {
     Lines,
     /// Every word of each line, in any order: Kafka prints settings in the order of a hash table.
     Words,
-    /// The exit code alone: an error, which Kafka's tools tell with a stack trace.
+    /// Only the exit code. This is for errors, which Kafka's tools report with a stack trace.
     Code,
 }
 
 use Same::{Code, Lines, Words};
 
-/// The lines that CI runs. `@` is `ours` for our tool and `java` for Kafka's, so that both can
-/// change something of their own; the later lines show what it came to.
+/// The lines that CI runs. `@` becomes `ours` for our tool and `java` for Kafka's, so that each
+/// changes its own resource; later lines compare the results.
 const QUICK: &[(&str, Same)] = &[
     ("kafka-topics --create --topic new.@ --partitions 3 --config retention.ms=1000", Lines),
     ("kafka-topics --describe --topic orders|new.ours", Words),
@@ -201,7 +201,7 @@ fn command(line: &str, who: &str, bootstrap: &str) -> Command {
 
 /// Creates a topic with records, a group that has read some of them, one that reads, and files for
 /// the tools.
-fn prepare(bootstrap: &str, files: &Path) -> Live {
+fn prepare(bootstrap: &str, files: &Path) -> RunningConsumer {
     let own = |line: &str| {
         let mut command = command(line, "ours", bootstrap);
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
@@ -221,7 +221,7 @@ fn prepare(bootstrap: &str, files: &Path) -> Live {
     succeed(&format!("kafka-console-producer --topic orders {keys}"), &records);
     succeed("kafka-consumer-groups --reset-offsets --group done --topic orders --to-offset 5 --execute", "");
     let live = own("kafka-console-consumer --topic orders --group live --from-beginning").spawn();
-    let live = Live(live.expect("a consumer can be started"));
+    let live = RunningConsumer(live.expect("a consumer can be started"));
     // It must have committed, or the tools would see different offsets.
     let has_no_lag = |line: &&str| line.split_whitespace().nth(5) == Some("0");
     wait_until("the consumer to commit", PATIENCE, || {
@@ -239,9 +239,9 @@ fn prepare(bootstrap: &str, files: &Path) -> Live {
 }
 
 /// A consumer that runs until the test ends.
-struct Live(Child);
+struct RunningConsumer(Child);
 
-impl Drop for Live {
+impl Drop for RunningConsumer {
     fn drop(&mut self) {
         // It may have ended by itself, which the comparison has shown then.
         let _ = self.0.kill();
@@ -249,7 +249,7 @@ impl Drop for Live {
     }
 }
 
-/// What is not the same, `None` if all is.
+/// Describes the difference, if there is one.
 fn difference(ours: &Output, theirs: &Output, same: Same) -> Option<String> {
     let (our_text, their_text) = (text(ours, same), text(theirs, same));
     let codes = (ours.status.code(), theirs.status.code());
@@ -284,7 +284,7 @@ fn text(output: &Output, same: Same) -> Vec<String> {
         words.join(" ")
     };
     let mut lines: Vec<String> = text.lines().map(str::trim_end).filter(|line| !line.is_empty()).map(line).collect();
-    // Errors and warnings go to standard error here, as far as Kafka's tools print them among the
+    // Our tools print errors and warnings on standard error, while Kafka's print some among the
     // results.
     lines.retain(|line| !line.starts_with("Warn: ") && !line.starts_with("Error: "));
     lines.sort_unstable();

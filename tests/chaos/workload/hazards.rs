@@ -1,4 +1,4 @@
-//! What happens to the members of a group while the cluster has a fault.
+//! Kills, pauses and adds members of a group while the cluster has a fault.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -16,7 +16,7 @@ const AT_A_TIME: usize = 3;
 pub const SESSION: Duration = Duration::from_secs(6);
 /// Longer than the session, so that the group goes on without the member.
 const PAUSE: Duration = Duration::from_secs(7);
-/// The longest time between what happens to one member and to the next.
+/// The longest time between two hazards.
 const APART_MS: u64 = 1_000;
 
 /// Settings that let the members of a kind of group have short sessions.
@@ -25,7 +25,7 @@ pub fn sessions_of(kind: &str) -> Vec<(String, String)> {
     names.map(|name| (format!("group.{kind}.{name}"), SESSION.as_millis().to_string())).into()
 }
 
-/// A pause that a member has to make as soon as it can. Clones share it.
+/// A pause that a member takes at its next opportunity. Clones share it.
 #[derive(Debug, Clone, Default)]
 pub struct Pause(Arc<Mutex<Duration>>);
 
@@ -34,7 +34,7 @@ impl Pause {
         *lock(&self.0) = pause;
     }
 
-    /// Does nothing for as long as the member has to, not even heartbeats.
+    /// Sleeps for the requested pause, if any. The member sends no heartbeats meanwhile.
     pub async fn take(&self) {
         let pause = std::mem::take(&mut *lock(&self.0));
         if !pause.is_zero() {
@@ -44,25 +44,26 @@ impl Pause {
 }
 
 /// A member's task. Without a fault it ends when the workload does.
-pub type Running = JoinHandle<Result<(), String>>;
-type Start = dyn Fn(Pause) -> Running + Send + Sync;
+pub type MemberTask = JoinHandle<Result<(), String>>;
+type StartMember = dyn Fn(Pause) -> MemberTask + Send + Sync;
 
 /// The members of a group.
 pub struct RunningMembers {
     runtime: Handle,
-    start: Arc<Start>,
-    running: Arc<Mutex<Vec<(Running, Pause)>>>,
+    start: Arc<StartMember>,
+    running: Arc<Mutex<Vec<(MemberTask, Pause)>>>,
     random: Mutex<StdRng>,
     hazards: Mutex<Vec<JoinHandle<()>>>,
 }
 
 impl RunningMembers {
-    /// Starts members with `start`. The seed is for the choices of [`endanger`](RunningMembers::endanger).
+    /// Starts members with `start`. The seed is for the choices of
+    /// [`start_hazards`](RunningMembers::start_hazards).
     pub fn start(
         runtime: &Handle,
         count: usize,
         seed: u64,
-        start: impl Fn(Pause) -> Running + Send + Sync + 'static,
+        start: impl Fn(Pause) -> MemberTask + Send + Sync + 'static,
     ) -> RunningMembers {
         let members = RunningMembers {
             runtime: runtime.clone(),
@@ -76,7 +77,7 @@ impl RunningMembers {
     }
 
     /// Begins to kill, pause and add members. A killed member does not leave the group.
-    pub fn endanger(&self) {
+    pub fn start_hazards(&self) {
         for _ in 0..AT_A_TIME {
             let (running, start) = (Arc::clone(&self.running), Arc::clone(&self.start));
             let mut random = StdRng::seed_from_u64(lock(&self.random).random());
@@ -102,7 +103,7 @@ impl RunningMembers {
     ///
     /// # Errors
     /// A hazard failed.
-    pub fn finish(self) -> Result<Vec<Running>, String> {
+    pub fn finish(self) -> Result<Vec<MemberTask>, String> {
         for hazard in std::mem::take(&mut *lock(&self.hazards)) {
             self.runtime.block_on(hazard).map_err(|error| error.to_string())?;
         }
@@ -110,7 +111,7 @@ impl RunningMembers {
     }
 }
 
-fn add(running: &Mutex<Vec<(Running, Pause)>>, start: &Start) {
+fn add(running: &Mutex<Vec<(MemberTask, Pause)>>, start: &StartMember) {
     let pause = Pause::default();
     lock(running).push((start(pause.clone()), pause));
 }

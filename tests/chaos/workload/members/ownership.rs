@@ -1,28 +1,28 @@
-//! What the members of a group were told: who had which partition, in which epoch, from when to when, and which offsets were
-//! committed. All times are counted from one start.
+//! The history of a group as its members saw it: which member owned which partition, in which epoch
+//! and for how long, and which offsets were committed. All times are measured from one start.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use super::place::Place;
+use super::membership::Membership;
 
-/// A member had a partition.
+/// A period in which a member owned a partition.
 #[derive(Debug, Clone)]
-struct Hold {
+struct OwnedPeriod {
     member: String,
     partition: i32,
     /// The group's generation or the member's epoch.
     epoch: i32,
-    /// When the member learnt it.
+    /// When the member received the assignment.
     from: Duration,
-    /// When it sent its last request that was answered as that of the partition's owner. The member certainly had the
-    /// partition until then, whatever happened to it later.
+    /// When the member sent the last request whose answer confirmed its ownership. It certainly
+    /// owned the partition until then.
     until: Duration,
 }
 
 /// A committed offset, as a member stored it or found it.
 #[derive(Debug, Clone, Copy)]
-struct Committed {
+struct SeenCommit {
     partition: i32,
     offset: i64,
     asked: Duration,
@@ -32,16 +32,16 @@ struct Committed {
 /// The history of a group.
 #[derive(Debug, Default)]
 pub struct Ownership {
-    holds: Vec<Hold>,
-    stored: Vec<Committed>,
-    found: Vec<Committed>,
+    holds: Vec<OwnedPeriod>,
+    stored: Vec<SeenCommit>,
+    found: Vec<SeenCommit>,
 }
 
 impl Ownership {
-    /// A member asked for its place and got an answer.
-    pub fn renewed(&mut self, before: &Place, after: &Place, asked: Duration, answered: Duration) {
+    /// Records the answer to a member's join or heartbeat.
+    pub fn renewed(&mut self, before: &Membership, after: &Membership, asked: Duration, answered: Duration) {
         for partition in &before.partitions {
-            let is_its = |hold: &&mut Hold| hold.member == before.member_id && hold.partition == *partition;
+            let is_its = |hold: &&mut OwnedPeriod| hold.member == before.member_id && hold.partition == *partition;
             if let Some(hold) = self.holds.iter_mut().rev().find(is_its) {
                 hold.until = asked;
             }
@@ -53,18 +53,18 @@ impl Ownership {
             }
             let from = if had_it { asked } else { answered };
             let (member, partition) = (after.member_id.clone(), *partition);
-            self.holds.push(Hold { member, partition, epoch: after.epoch, from, until: from });
+            self.holds.push(OwnedPeriod { member, partition, epoch: after.epoch, from, until: from });
         }
     }
 
     /// An offset was committed.
     pub fn stored(&mut self, partition: i32, offset: i64, asked: Duration, answered: Duration) {
-        self.stored.push(Committed { partition, offset, asked, answered });
+        self.stored.push(SeenCommit { partition, offset, asked, answered });
     }
 
     /// A committed offset was read back; 0 if there was none.
     pub fn found(&mut self, partition: i32, offset: i64, asked: Duration, answered: Duration) {
-        self.found.push(Committed { partition, offset, asked, answered });
+        self.found.push(SeenCommit { partition, offset, asked, answered });
     }
 
     /// The members that had partitions.
@@ -72,7 +72,7 @@ impl Ownership {
         self.holds.iter().map(|hold| &hold.member).collect::<BTreeSet<_>>().len()
     }
 
-    /// What must not happen in any group, one line each.
+    /// The violations of the group's rules, one line each.
     pub fn faults(&self) -> Vec<String> {
         let mut faults = self.owned_twice_in_an_epoch();
         faults.extend(self.owned_twice_at_a_time());
@@ -92,8 +92,8 @@ impl Ownership {
 
     fn owned_twice_at_a_time(&self) -> Vec<String> {
         let mut faults = Vec::new();
-        for (place, one) in self.holds.iter().enumerate() {
-            let others = self.holds[place + 1..].iter().filter(|other| {
+        for (membership, one) in self.holds.iter().enumerate() {
+            let others = self.holds[membership + 1..].iter().filter(|other| {
                 other.partition == one.partition
                     && other.member != one.member
                     && other.from.max(one.from) < other.until.min(one.until)
@@ -128,20 +128,21 @@ mod tests {
         Duration::from_secs(seconds)
     }
 
-    fn place(member: &str, epoch: i32, partitions: &[i32]) -> Place {
-        Place {
+    fn membership(member: &str, epoch: i32, partitions: &[i32]) -> Membership {
+        Membership {
             member_id: member.to_owned(),
             epoch,
             partitions: partitions.iter().copied().collect(),
-            ..Place::default()
+            ..Membership::default()
         }
     }
 
-    /// Members renew their places one after the other, each a second after the last. A line has the member, its epoch and its
-    /// partitions, as in `a 3 0,1`, or says that it has lost its place; answers arrive after half a second.
+    /// Builds a history in which members renew their memberships one second apart, with answers
+    /// after half a second. A line has the member, its epoch and its partitions, as in `a 3 0,1`,
+    /// or says that it was removed.
     fn history(lines: &[&str]) -> Ownership {
         let mut history = Ownership::default();
-        let mut places: BTreeMap<&str, Place> = BTreeMap::new();
+        let mut places: BTreeMap<&str, Membership> = BTreeMap::new();
         for (line, second) in lines.iter().zip(1..) {
             let words: Vec<&str> = line.split(' ').collect();
             if words[1] == "lost" {
@@ -149,7 +150,7 @@ mod tests {
                 continue;
             }
             let partitions: Vec<i32> = words[2].split(',').filter_map(|partition| partition.parse().ok()).collect();
-            let after = place(words[0], words[1].parse().unwrap(), &partitions);
+            let after = membership(words[0], words[1].parse().unwrap(), &partitions);
             let before = places.insert(words[0], after.clone()).unwrap_or_default();
             history.renewed(&before, &after, at(second), at(second) + Duration::from_millis(500));
         }
@@ -163,7 +164,7 @@ mod tests {
             vec!["a 1 0,1", "a 1 0,1", "a 2 0", "b 2 1", "a 2 0", "b 2 1"],
             // After the old owner has given one up, in its old epoch.
             vec!["a 1 0,1", "a 1 0", "a 2 0", "b 2 1", "b 2 1"],
-            // The old owner has said nothing since.
+            // The old owner has been silent since.
             vec!["a 1 0", "a 1 0", "b 2 0", "b 2 0"],
             // It comes back later.
             vec!["a 1 0", "a 1 0", "b 2 0", "b 2 0", "a lost -", "b 3 -", "a 3 0", "a 3 0", "b 3 -"],
@@ -177,7 +178,7 @@ mod tests {
     fn an_answer_that_was_read_late_proves_nothing() {
         let mut history = history(&["b 2 0", "b 2 0", "b 2 0"]);
         // Read by a member that had been removed before `b` got the partition.
-        history.renewed(&Place::default(), &place("a", 1, &[0]), at(0), at(2));
+        history.renewed(&Membership::default(), &membership("a", 1, &[0]), at(0), at(2));
         assert_eq!(history.faults(), Vec::<String>::new());
     }
 
@@ -209,7 +210,7 @@ mod tests {
         assert_eq!(history.faults(), Vec::<String>::new());
         history.found(0, 19, at(6), at(7));
         assert_eq!(history.faults().len(), 1, "{:?}", history.faults());
-        // What was found once is committed, too.
+        // An offset that was read back counts as committed, too.
         history.found(1, 5, at(8), at(9));
         history.found(1, 4, at(9), at(10));
         assert_eq!(history.faults().len(), 2, "{:?}", history.faults());

@@ -1,5 +1,5 @@
-//! Producers, and a share group with members that process their records. No record may be left out, held by two members at the
-//! same time, or accepted twice.
+//! Producers, and a share group with members that process their records. No record may be left out,
+//! held by two members at the same time, or accepted twice.
 
 mod ledger;
 
@@ -18,21 +18,20 @@ use tokio::runtime::Handle;
 use raftsman_testkit::try_wait_until;
 
 use super::hazards::{self, Pause, RunningMembers, sessions_of};
-use super::produce::{PACE, Writers, Written};
+use super::produce::{PACE, SentRecords, Writers};
 use super::{
-    Coordinated, Judgement, PARTITIONS, TOPIC, Waits, Workload, ended, impatient, judge, read_back, until_stopped,
+    Coordinated, PARTITIONS, TOPIC, Waits, Workload, WorkloadResult, ended, impatient, judge, read_back, until_stopped,
 };
-use ledger::{Hold, Ledger, Place};
+use ledger::{HeldPeriod, Ledger, RecordId};
 
-/// The share group.
 const GROUP: &str = "workers";
 /// How many members there are without hazards.
 const MEMBERS: usize = 6;
 const POLL: Duration = Duration::from_millis(100);
 const PATIENCE: Duration = Duration::from_secs(90);
-/// After so many polls a member leaves and joins again, without a word about its last records.
+/// After this many polls a member leaves and rejoins, without acknowledging its last records.
 const POLLS: usize = 40;
-/// How long a member may have a record, if members are paused: shorter than that.
+/// The lock duration if members are paused. It is shorter than a pause.
 const LOCK_MS: &str = "5000";
 
 /// Settings that the nodes need if members are killed and paused.
@@ -42,8 +41,7 @@ pub fn settings() -> Vec<(String, String)> {
     sessions_of("share").into_iter().chain(locks).collect()
 }
 
-/// The workload.
-pub struct Queue {
+pub struct QueueWorkload {
     bootstrap: String,
     runtime: Handle,
     writers: Writers,
@@ -54,19 +52,20 @@ pub struct Queue {
     waits: Waits,
 }
 
-impl Queue {
-    /// Starts writers and members. With `hazards`, the seed of their choices, members are killed, paused and added.
+impl QueueWorkload {
+    /// Starts writers and members. With `hazards`, the seed of their choices, members are killed,
+    /// paused and added.
     ///
     /// # Errors
     /// The group cannot be told to begin with the first record.
-    pub fn start(bootstrap: &str, runtime: &Handle, hazards: Option<u64>) -> Result<Queue, String> {
+    pub fn start(bootstrap: &str, runtime: &Handle, hazards: Option<u64>) -> Result<QueueWorkload, String> {
         runtime.block_on(configure(bootstrap)).map_err(|error| error.to_string())?;
         // The time from sending a record until a member gets it.
         let waits = Waits::of(PARTITIONS as usize);
         // Each acknowledgement is stored by three brokers, too.
         let writers = Writers::start(bootstrap, runtime, PARTITIONS, PACE * 3, None);
         let (stop, ledger) = (Arc::new(AtomicBool::new(false)), Arc::<Mutex<Ledger>>::default());
-        let member = Member {
+        let member = QueueWorker {
             bootstrap: bootstrap.to_owned(),
             written: writers.written.clone(),
             ledger: Arc::clone(&ledger),
@@ -76,11 +75,11 @@ impl Queue {
             started: Instant::now(),
         };
         let spawner = runtime.clone();
-        let start = move |pause| spawner.spawn(Member { pause, ..member.clone() }.run());
+        let start = move |pause| spawner.spawn(QueueWorker { pause, ..member.clone() }.run());
         let count = if hazards.is_some() { hazards::MEMBERS } else { MEMBERS };
         let members = RunningMembers::start(runtime, count, hazards.unwrap_or_default(), start);
         let (bootstrap, runtime, has_hazards) = (bootstrap.to_owned(), runtime.clone(), hazards.is_some());
-        Ok(Queue { bootstrap, runtime, writers, members, has_hazards, ledger, stop, waits })
+        Ok(QueueWorkload { bootstrap, runtime, writers, members, has_hazards, ledger, stop, waits })
     }
 }
 
@@ -101,12 +100,12 @@ async fn configure(bootstrap: &str) -> Result<(), ClientError> {
     let client = Client::unconnected(bootstrap, ClientOptions::default())?;
     let group = ConfigResource { kind: ResourceKind::Group, name: GROUP.to_owned() };
     let set = |name: &str, value: &str| ConfigChange::Set(name.to_owned(), value.to_owned());
-    // Records that faults deliver again and again are not given up.
+    // A high limit, so that records which faults cause to be redelivered are not given up.
     let changes = [set("share.auto.offset.reset", "earliest"), set("share.delivery.count.limit", "10")];
     client.alter_configs(&group, &changes).await
 }
 
-impl Workload for Queue {
+impl Workload for QueueWorkload {
     fn waits(&self) -> &Waits {
         &self.waits
     }
@@ -115,13 +114,13 @@ impl Workload for Queue {
         &[Coordinated::Group(GROUP)]
     }
 
-    fn endanger(&self) {
+    fn start_hazards(&self) {
         if self.has_hazards {
-            self.members.endanger();
+            self.members.start_hazards();
         }
     }
 
-    fn finish(self: Box<Self>) -> Result<Judgement, String> {
+    fn finish(self: Box<Self>) -> Result<WorkloadResult, String> {
         let written = self.writers.finish(&self.runtime)?;
         let members = self.members.finish()?;
         let log = read_back(&self.runtime, &self.bootstrap, PARTITIONS)?;
@@ -140,7 +139,7 @@ impl Workload for Queue {
         faults.extend(ledger.faults().into_iter().take(5));
         let judged = judge(&self.runtime, &self.bootstrap, PARTITIONS, &written.history())?;
         let evidence = if faults.is_empty() { judged.evidence } else { format!("{ledger:#?}\n{}", judged.evidence) };
-        Ok(Judgement { faults, evidence, ..judged })
+        Ok(WorkloadResult { faults, evidence, ..judged })
     }
 }
 
@@ -149,9 +148,9 @@ fn lock(ledger: &Mutex<Ledger>) -> MutexGuard<'_, Ledger> {
 }
 
 #[derive(Clone)]
-struct Member {
+struct QueueWorker {
     bootstrap: String,
-    written: Written,
+    written: SentRecords,
     ledger: Arc<Mutex<Ledger>>,
     stop: Arc<AtomicBool>,
     waits: Waits,
@@ -160,7 +159,7 @@ struct Member {
     started: Instant,
 }
 
-impl Member {
+impl QueueWorker {
     /// Joins again and again until it is stopped.
     async fn run(self) -> Result<(), String> {
         until_stopped(&self.stop, || self.process()).await
@@ -186,44 +185,44 @@ impl Member {
             let from = self.started.elapsed();
             for record in &records {
                 let Some(said) = self.process_one(record) else { continue };
-                let place = (record.record.partition, record.record.offset);
-                let hold = Hold { member: number, from, until: self.started.elapsed(), said };
-                lock(&self.ledger).said(place, &hold);
-                held.insert(place, hold);
+                let record_id = (record.record.partition, record.record.offset);
+                let hold = HeldPeriod { member: number, from, until: self.started.elapsed(), said };
+                lock(&self.ledger).said(record_id, &hold);
+                held.insert(record_id, hold);
                 consumer.acknowledge(record, said);
             }
             if self.stop.load(Ordering::Relaxed) {
                 break;
             }
-            // Others get the records while this member believes to have them.
+            // Other members get the records while this one still believes that it holds them.
             self.pause.take().await;
         }
         self.settle(&mut held, consumer.close().await);
         result
     }
 
-    /// Notes what has become of records.
-    fn settle(&self, held: &mut BTreeMap<Place, Hold>, settled: Vec<Settled>) {
+    /// Enters the outcomes of acknowledgements in the ledger.
+    fn settle(&self, held: &mut BTreeMap<RecordId, HeldPeriod>, settled: Vec<Settled>) {
         let mut ledger = lock(&self.ledger);
         for settled in settled {
-            let place = (settled.partition.partition, settled.offset);
-            let Some(hold) = held.remove(&place) else { continue };
+            let record_id = (settled.partition.partition, settled.offset);
+            let Some(hold) = held.remove(&record_id) else { continue };
             match settled.error {
-                None => ledger.stored(place, hold),
+                None => ledger.stored(record_id, hold),
                 // Others have the record.
-                Some(error) if error.code() == Some(ErrorCode::InvalidRecordState) => ledger.refused(place, &hold),
+                Some(error) if error.code() == Some(ErrorCode::InvalidRecordState) => ledger.refused(record_id, &hold),
                 Some(_) => {}
             }
         }
     }
 
-    /// Returns what to say about a record, if anything.
+    /// Chooses the acknowledgement for a record, if any.
     fn process_one(&self, record: &ShareRecord) -> Option<Acknowledgement> {
         let name = String::from_utf8_lossy(record.record.value.as_deref().unwrap_or_default()).into_owned();
         if let Some(begun) = self.written.begun(&name) {
             self.waits.done(record.record.partition as usize, begun);
         }
-        // Some are for others the first time, and of some nothing is said.
+        // On their first delivery some records are released, and some are not acknowledged.
         match (record.deliveries, record.record.offset % 10) {
             (1, 3) => Some(Acknowledgement::Release),
             (1, 7) if self.stop.load(Ordering::Relaxed) => None,

@@ -4,14 +4,16 @@ use raftsman_replica::stepped::DeletionWait;
 use raftsman_types::{BrokerEpoch, ErrorCode, Offset, TopicIdPartition};
 
 use super::BrokerProcess;
-use crate::simulation::event::{ClientResponse, ConnectionId, Frame};
-use crate::simulation::fabric::Fabric;
+use crate::simulation::environment::Environment;
+use crate::simulation::environment::event::{ClientResponse, ConnectionId, Frame};
+use crate::simulation::invariants::DeletionEvent;
 
-/// Requests that wait until deleted records are gone everywhere, and what there is to tell whoever checks them.
+/// DeleteRecords requests that wait for all live replicas, and the events that the invariants have
+/// not seen yet.
 #[derive(Default)]
 pub(super) struct Deletions {
     waiting: Vec<PendingDeletion>,
-    news: Vec<DeletionNews>,
+    news: Vec<DeletionEvent>,
 }
 
 struct PendingDeletion {
@@ -19,36 +21,27 @@ struct PendingDeletion {
     correlation: u64,
     at: TopicIdPartition,
     wait: DeletionWait,
-    /// Who was live when it began.
+    /// The replicas that were live when the deletion began.
     live: Vec<LiveReplica>,
 }
 
-/// A broker with a replica, and the epoch it is live in.
+/// The node id and broker epoch of a live replica.
 type LiveReplica = (i32, BrokerEpoch);
 
-/// What a leader did or said about deleted records.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(in crate::simulation) enum DeletionNews {
-    /// It has moved its log's start up to this offset, or found it there.
-    Begun { at: TopicIdPartition, before: Offset },
-    /// It says that nothing below is left on these brokers, which were live all the time.
-    Done { at: TopicIdPartition, low_watermark: Offset, live: Vec<i32> },
-}
-
 impl Deletions {
-    /// Nobody waits for answers on this connection any more.
+    /// Drops the requests of a closed connection.
     pub fn closed(&mut self, connection: ConnectionId) {
         self.waiting.retain(|pending| pending.connection != connection);
     }
 }
 
 impl BrokerProcess {
-    /// What became known of deletions since this was asked last.
-    pub fn take_deletion_news(&mut self) -> Vec<DeletionNews> {
+    /// Returns the events since the last call.
+    pub fn take_deletion_events(&mut self) -> Vec<DeletionEvent> {
         std::mem::take(&mut self.deletions.news)
     }
 
-    /// Deletes records as a client asks. The answer, unless it has to wait for others.
+    /// Handles DeleteRecords. Returns `None` if the answer has to wait for other replicas.
     pub(super) fn delete_records(
         &mut self,
         connection: ConnectionId,
@@ -71,31 +64,32 @@ impl BrokerProcess {
         let high_watermark = self.replicas.inspect(at).map_or(0, |replica| replica.high_watermark);
         let deleted = self.replicas.manager().delete_records(at, offset);
         match &deleted {
-            Ok(deleted) => self.deletions.news.push(DeletionNews::Begun { at, before: deleted.before }),
-            // The disk failed after the start had moved, or before.
+            Ok(deleted) => self.deletions.news.push(DeletionEvent::Begun { at, before: deleted.before }),
+            // The disk failed, either before or after the log start moved.
             Err(DeleteRecordsError::Storage) => {
                 let before = if offset < 0 { high_watermark } else { offset.min(high_watermark) };
-                self.deletions.news.push(DeletionNews::Begun { at, before });
+                self.deletions.news.push(DeletionEvent::Begun { at, before });
             }
             Err(_) => {}
         }
         self.replicas.wait_for_deletion(at, deleted.map_err(code)?).map_err(code)
     }
 
-    pub(super) fn answer_deletions(&mut self, fabric: &mut Fabric) {
+    pub(super) fn answer_deletions(&mut self, env: &mut Environment) {
         let (me, image) = (self.me(), &self.published);
         let Deletions { waiting, news } = &mut self.deletions;
         waiting.retain_mut(|pending| {
             let Some(result) = pending.wait.state() else { return true };
             if let Ok(low_watermark) = result {
-                // A broker that has just returned may have what was deleted in its absence, and is not counted on.
+                // A broker that has just returned may still have the deleted records, so it is left
+                // out.
                 let now = live_replicas(image, pending.at);
                 let live = pending.live.iter().filter(|replica| now.contains(replica)).map(|(id, _)| *id).collect();
-                news.push(DeletionNews::Done { at: pending.at, low_watermark, live });
+                news.push(DeletionEvent::Done { at: pending.at, low_watermark, live });
             }
             let response = ClientResponse::RecordsDeleted(result.map_err(|error| error.error_code()));
             let correlation = pending.correlation;
-            fabric.send(pending.connection, me, Frame::Response { correlation, response });
+            env.send(pending.connection, me, Frame::Response { correlation, response });
             false
         });
     }

@@ -9,13 +9,13 @@ use raftsman_log::fs::{FileSystem, MemoryFs};
 use raftsman_replica::DirectoryDescription;
 use raftsman_types::{BrokerId, DirectoryId, TopicPartition, Uuid};
 
-use super::super::event::Timer;
-use super::super::fabric::Fabric;
 use super::{BrokerProcess, BrokerSetup};
+use crate::simulation::environment::Environment;
+use crate::simulation::environment::event::NodeTimer;
 
 const PATHS: [&str; 2] = ["/logs", "/more-logs"];
 
-/// Opens the log directories on a disk, formatted if they are empty.
+/// Opens the log directories on a disk, and formats those that are empty.
 pub(super) fn open(setup: &BrokerSetup, disk: &MemoryFs) -> Result<Vec<(DirectoryId, LogDirectory)>, DirectoryError> {
     let count = if setup.moves_until.is_some() { 2 } else { 1 };
     let directory = |(index, path): (usize, &&str)| -> Result<(DirectoryId, LogDirectory), DirectoryError> {
@@ -42,33 +42,32 @@ pub(super) fn open(setup: &BrokerSetup, disk: &MemoryFs) -> Result<Vec<(Director
 }
 
 impl BrokerProcess {
-    /// The ids of its log directories.
     pub fn directories(&self) -> &[DirectoryId] {
         &self.directories
     }
 
-    /// Whether a replica is on its way to another log directory.
+    /// Whether a replica is being moved to another log directory.
     pub fn moves_replicas(&self) -> bool {
         let described = self.replicas.manager().describe_directories();
         described.iter().flat_map(|directory| &directory.replicas).any(|replica| replica.is_future)
     }
 
-    /// One step of a replica that moves, or a new move, or the end of one.
-    pub(super) fn move_replicas(&mut self, fabric: &mut Fabric) {
+    /// Starts, advances or ends the move of a replica.
+    pub(super) fn move_replicas(&mut self, env: &mut Environment) {
         let Some(until) = self.setup.moves_until else { return };
         let mut moved = false;
-        // While the disk completes no sync a move waits, too.
+        // A stalled disk also stalls the move.
         if !self.stalled {
-            if fabric.now() < until && fabric.one_in(40) {
-                self.ask_for_move(fabric);
+            if env.now() < until && env.one_in(40) {
+                self.ask_for_move(env);
             }
             moved = self.replicas.step_move();
         }
-        let wait = if moved { Duration::from_micros(fabric.between(50, 5000)) } else { fabric.millis(5, 60) };
-        self.set_timer(fabric, wait, Timer::MoveReplicas);
+        let wait = if moved { Duration::from_micros(env.between(50, 5000)) } else { env.millis(5, 60) };
+        self.set_timer(env, wait, NodeTimer::MoveReplicas);
     }
 
-    fn ask_for_move(&self, fabric: &mut Fabric) {
+    fn ask_for_move(&self, env: &mut Environment) {
         let described = self.replicas.manager().describe_directories();
         let named = |directory: &DirectoryDescription| {
             let name = |r: &raftsman_replica::ReplicaDescription| TopicPartition {
@@ -78,8 +77,8 @@ impl BrokerProcess {
             directory.replicas.iter().map(name).collect::<Vec<_>>()
         };
         let all: Vec<TopicPartition> = described.iter().flat_map(named).collect();
-        let (Some(replica), Some(to)) = (fabric.choose(&all), fabric.choose(&PATHS)) else { return };
+        let (Some(replica), Some(to)) = (env.choose(&all), env.choose(&PATHS)) else { return };
         let outcome = self.replicas.manager().move_replica(replica, to);
-        fabric.trace.say(fabric.now(), || format!("broker {} moves {replica} to {to}: {outcome:?}", self.setup.node));
+        env.trace.say(env.now(), || format!("broker {} moves {replica} to {to}: {outcome:?}", self.setup.node));
     }
 }

@@ -1,5 +1,5 @@
-//! Batches and offsets that belong to transactions: before a log takes the first, the transaction's coordinator is asked
-//! whether it knows of the partition, or has to add it (KIP-890).
+//! Transactional batches and offsets. Before a log takes the first of a transaction, the broker
+//! asks the transaction's coordinator to verify or add the partition (KIP-890).
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -18,14 +18,16 @@ use super::BrokerProcess;
 use super::groups::VERSION;
 use super::peers::PeerPurpose;
 use super::requests::ProduceRequest;
-use super::transactions::{AskedBy, coordinator_of};
-use crate::simulation::event::{ClientRequest, ClientResponse, ConnectionId, Frame, Timer, TransactionalClient};
-use crate::simulation::fabric::Fabric;
+use super::transactions::{TransactionCaller, coordinator_of};
+use crate::simulation::environment::Environment;
+use crate::simulation::environment::event::{
+    ClientRequest, ClientResponse, ConnectionId, Frame, NodeTimer, TransactionalClient,
+};
 use crate::simulation::invariants::OFFSETS_TOPIC;
 
-/// How long a coordinator that moves is waited for.
+/// How long to retry while the coordinator is moving.
 const MOVING: Duration = Duration::from_millis(3000);
-/// The version in which brokers ask.
+/// The version of AddPartitionsToTxn that brokers send.
 const JOIN_VERSION: i16 = 5;
 
 #[derive(Default)]
@@ -35,18 +37,18 @@ pub(super) struct Joins {
     produces: VecDeque<QueuedProduce>,
 }
 
-/// A question to a transaction's coordinator.
+/// A request to a transaction's coordinator to verify or add a partition.
 struct Join {
     asked: AddPartitions,
-    then: Then,
+    then: AfterJoin,
     gives_up_at: MonotonicTime,
 }
 
-/// What follows when it is answered.
-enum Then {
-    /// The batch of this request is appended.
+/// What to do once the coordinator has answered.
+enum AfterJoin {
+    /// Append the batch of this produce request.
     Produce(ConnectionId, u64),
-    /// The offsets are stored.
+    /// Store the offsets.
     Offsets {
         connection: ConnectionId,
         correlation: u64,
@@ -57,12 +59,12 @@ enum Then {
 
 struct QueuedProduce {
     request: ProduceRequest,
-    /// What the log knew when the coordinator was asked.
+    /// The transaction's status in the log when the coordinator was asked.
     asked: Option<TransactionStatus>,
 }
 
 impl Joins {
-    /// Nobody waits for answers on this connection any more. What was asked of a coordinator is asked.
+    /// Drops the produce requests of a closed connection. Requests to coordinators go on.
     pub fn closed(&mut self, connection: ConnectionId) {
         self.produces.retain(|queued| queued.request.connection != connection);
     }
@@ -74,21 +76,22 @@ impl Joins {
 }
 
 impl BrokerProcess {
-    /// Queues a produce request whose turn comes later, or that needs an answer of a coordinator.
-    pub(super) fn queue_produce(&mut self, request: ProduceRequest, fabric: &mut Fabric) {
+    /// Queues a produce request that has to wait for an earlier one, or for a coordinator.
+    pub(super) fn queue_produce(&mut self, request: ProduceRequest, env: &mut Environment) {
         self.joins.produces.push_back(QueuedProduce { request, asked: None });
-        self.take_turns(fabric);
+        self.take_turns(env);
     }
 
-    /// Whether the log knows that a batch belongs to a transaction, or needs not.
+    /// The status of the batch's transaction in the partition's log.
     pub(super) fn transaction_status(&self, request: &ProduceRequest) -> Result<TransactionStatus, ErrorCode> {
         let header = BatchHeader::parse(&request.batch).map_err(|_| ErrorCode::CorruptMessage)?;
         let status = self.replicas.manager().transaction_status(request.at, header.producer_id, header.producer_epoch);
         status.map_err(|error| error.error_code())
     }
 
-    /// Appends the batches whose turn has come, and asks coordinators about the others.
-    fn take_turns(&mut self, fabric: &mut Fabric) {
+    /// Appends the queued batches that no longer have to wait, and asks coordinators about the
+    /// others.
+    fn take_turns(&mut self, env: &mut Environment) {
         let is_first = |queue: &VecDeque<QueuedProduce>, index: usize| {
             let connection = queue[index].request.connection;
             !queue.iter().take(index).any(|earlier| earlier.request.connection == connection)
@@ -104,48 +107,49 @@ impl BrokerProcess {
             match (status, &request.transaction) {
                 (Some(Ok(status @ TransactionStatus::Unknown(_))), Some(client)) => {
                     self.joins.produces[index].asked = Some(status);
-                    self.join_for_produce(&request, client, fabric);
+                    self.join_for_produce(&request, client, env);
                     index += 1;
                 }
                 (status, _) => {
                     self.joins.produces.remove(index);
-                    self.produce_now(request, status, fabric);
+                    self.produce_now(request, status, env);
                 }
             }
         }
     }
 
-    fn join_for_produce(&mut self, request: &ProduceRequest, client: &TransactionalClient, fabric: &mut Fabric) {
+    fn join_for_produce(&mut self, request: &ProduceRequest, client: &TransactionalClient, env: &mut Environment) {
         let Ok(header) = BatchHeader::parse(&request.batch) else { return };
         let producer = TransactionalProducer { id: header.producer_id, epoch: header.producer_epoch };
         let topic = self.published.topic(request.at.topic_id).map(|topic| Str::copy_from(&topic.name));
         let partition = (topic.unwrap_or_default(), request.at.partition);
-        self.join(client, producer, partition, Then::Produce(request.connection, request.correlation), fabric);
+        self.join(client, producer, partition, AfterJoin::Produce(request.connection, request.correlation), env);
     }
 
-    /// Stores offsets in a transaction, once its coordinator knows of the group's partition.
+    /// Stores offsets in a transaction, once its coordinator has confirmed the group's partition.
     pub(super) fn commit_in_transaction(
         &mut self,
         (connection, correlation): (ConnectionId, u64),
         client: &TransactionalClient,
         producer: TransactionalProducer,
         offsets: OffsetCommitRequest,
-        fabric: &mut Fabric,
+        env: &mut Environment,
     ) {
         let group = offsets.group_id.clone();
         let request = groups::Request::TxnOffsetCommit(producer, offsets);
         let verification = match self.groups.coordinator.begin_verification(&request, producer.id) {
-            // A marker that comes meanwhile may belong to the transaction before, if each has its epoch.
+            // With an epoch for each transaction, a marker that arrives meanwhile may belong to the
+            // previous one, so it must not fail the verification.
             Ok(verification) => Some(verification).filter(|_| !client.bumps_epoch),
             Err(error) => {
                 let response = ClientResponse::Group(Box::new(request.refusal(VERSION, error)));
-                return fabric.send(connection, self.me(), Frame::Response { correlation, response });
+                return env.send(connection, self.me(), Frame::Response { correlation, response });
             }
         };
         let count = self.published.topic_by_name(OFFSETS_TOPIC).map_or(1, |topic| topic.partitions.len() as i32);
         let partition = (OFFSETS_TOPIC.into(), partition_for(&group, count));
-        let then = Then::Offsets { connection, correlation, request: Box::new(request), verification };
-        self.join(client, producer, partition, then, fabric);
+        let then = AfterJoin::Offsets { connection, correlation, request: Box::new(request), verification };
+        self.join(client, producer, partition, then, env);
     }
 
     fn join(
@@ -153,8 +157,8 @@ impl BrokerProcess {
         client: &TransactionalClient,
         producer: TransactionalProducer,
         partition: Partition,
-        then: Then,
-        fabric: &mut Fabric,
+        then: AfterJoin,
+        env: &mut Environment,
     ) {
         let asked = AddPartitions {
             transactional_id: client.id.clone(),
@@ -163,29 +167,30 @@ impl BrokerProcess {
             verify_only: !client.bumps_epoch,
             bumps_epoch: client.bumps_epoch,
         };
-        let id = fabric.next_number();
+        let id = env.next_number();
         self.joins.open.insert(id, Join { asked, then, gives_up_at: self.now() + MOVING });
-        self.ask_to_join(id, fabric);
+        self.ask_to_join(id, env);
     }
 
-    /// Asks the transaction's coordinator, here or elsewhere.
-    pub(super) fn ask_to_join(&mut self, id: u64, fabric: &mut Fabric) {
+    /// Sends the request to the transaction's coordinator, on this broker or another.
+    pub(super) fn ask_to_join(&mut self, id: u64, env: &mut Environment) {
         let Some(Join { asked, .. }) = self.joins.open.get(&id) else { return };
         let request = Request::AddPartitions(asked.clone());
         match coordinator_of(&self.groups.told, &asked.transactional_id) {
             Some(leader) if leader == BrokerId(self.setup.node) => {
-                self.transaction_asks(AskedBy::Join(id), JOIN_VERSION, request);
+                self.transaction_asks(TransactionCaller::Join(id), JOIN_VERSION, request);
             }
             Some(leader) => {
                 let request = ClientRequest::Transaction(JOIN_VERSION, Box::new(request));
-                self.ask_peer(leader, request, PeerPurpose::Join(id), fabric);
+                self.ask_peer(leader, request, PeerPurpose::Join(id), env);
             }
-            None => self.joined(id, None, fabric),
+            None => self.joined(id, None, env),
         }
     }
 
-    /// The coordinator has answered, or could not be asked. One that moves is asked again for a while.
-    pub(super) fn joined(&mut self, id: u64, reply: Option<Reply>, fabric: &mut Fabric) {
+    /// Handles the coordinator's reply; `None` if there was none. Retries for a while if the
+    /// coordinator is moving.
+    pub(super) fn joined(&mut self, id: u64, reply: Option<Reply>, env: &mut Environment) {
         let error = match reply {
             Some(Reply::AddPartitions(outcomes)) => outcomes.first().map_or(ErrorCode::None, |(_, error)| *error),
             _ => ErrorCode::NetworkException,
@@ -199,34 +204,34 @@ impl BrokerProcess {
                 | ErrorCode::NetworkException
         );
         if is_moving && self.now() < join.gives_up_at {
-            let pause = fabric.millis(5, 20);
-            return self.set_timer(fabric, pause, Timer::JoinAgain(id));
+            let pause = env.millis(5, 20);
+            return self.set_timer(env, pause, NodeTimer::JoinAgain(id));
         }
         let Some(Join { then, .. }) = self.joins.open.remove(&id) else { return };
         match then {
-            Then::Produce(connection, correlation) => {
+            AfterJoin::Produce(connection, correlation) => {
                 let is_it = |queued: &QueuedProduce| {
                     (queued.request.connection, queued.request.correlation) == (connection, correlation)
                 };
                 let Some(index) = self.joins.produces.iter().position(is_it) else { return };
                 if let Some(QueuedProduce { request, asked: Some(status) }) = self.joins.produces.remove(index) {
                     let status = if error == ErrorCode::None { Ok(status) } else { Err(known_to_producers(error)) };
-                    self.produce_now(request, Some(status), fabric);
+                    self.produce_now(request, Some(status), env);
                 }
-                self.take_turns(fabric);
+                self.take_turns(env);
             }
-            Then::Offsets { connection, correlation, request, verification } => {
+            AfterJoin::Offsets { connection, correlation, request, verification } => {
                 if error == ErrorCode::None {
-                    return self.group_asks(connection, correlation, *request, verification, fabric);
+                    return self.group_asks(connection, correlation, *request, verification, env);
                 }
                 let response = ClientResponse::Group(Box::new(request.refusal(VERSION, error)));
-                fabric.send(connection, self.me(), Frame::Response { correlation, response });
+                env.send(connection, self.me(), Frame::Response { correlation, response });
             }
         }
     }
 }
 
-/// A coordinator's error as producers are told it.
+/// Maps a coordinator's error to the one that producers get.
 fn known_to_producers(error: ErrorCode) -> ErrorCode {
     match error {
         ErrorCode::ProducerFenced => ErrorCode::InvalidProducerEpoch,

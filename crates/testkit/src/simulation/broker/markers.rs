@@ -10,73 +10,73 @@ use raftsman_types::{BrokerId, ErrorCode, LeaderEpoch, MonotonicTime, TopicIdPar
 
 use super::BrokerProcess;
 use super::peers::PeerPurpose;
-use crate::simulation::event::{ClientRequest, ClientResponse, ConnectionId, Frame};
-use crate::simulation::fabric::Fabric;
+use crate::simulation::environment::Environment;
+use crate::simulation::environment::event::{ClientRequest, ClientResponse, ConnectionId, Frame};
 use crate::simulation::invariants::OFFSETS_TOPIC;
 
-/// How long a marker may take to be committed here. Then the coordinator asks again.
+/// How long a leader waits for a marker to be committed. After that the coordinator asks again.
 const COMMIT_TIMEOUT: Duration = Duration::from_millis(1400);
 
-/// Markers that end transactions, until they are committed everywhere.
+/// Transaction markers that are not committed in all their partitions yet.
 #[derive(Default)]
 pub(super) struct MarkerWrites {
     calls: BTreeMap<u64, MarkerCall>,
     local: Vec<LocalMarkers>,
 }
 
-/// What the coordinator on this broker asked for.
+/// A request of this broker's coordinator to write markers.
 struct MarkerCall {
     call: PendingCall<Transactions>,
     asked: Markers,
-    /// Who has not answered yet, and for which partitions.
+    /// The leaders that have not answered yet, with their partitions.
     open: BTreeMap<BrokerId, Vec<Partition>>,
     outcomes: Vec<(Partition, ErrorCode)>,
 }
 
 /// Markers in partitions that this broker leads.
 struct LocalMarkers {
-    for_whom: ForWhom,
-    writes: Vec<(Partition, Write)>,
+    for_whom: MarkerRequester,
+    writes: Vec<(Partition, MarkerWrite)>,
     gives_up_at: MonotonicTime,
 }
 
 #[derive(Debug, Clone, Copy)]
-enum ForWhom {
+enum MarkerRequester {
     /// The coordinator on this broker.
     Here(u64),
-    /// Another broker's.
+    /// The coordinator on another broker.
     Peer(ConnectionId, u64),
 }
 
-enum Write {
+enum MarkerWrite {
     Waits(CommitWait),
     Ended(ErrorCode),
 }
 
 impl BrokerProcess {
-    /// Has the leaders of the partitions write markers, as `MarkerWriter` does in the product.
-    pub(super) fn write_markers(&mut self, call: PendingCall<Transactions>, asked: Markers, fabric: &mut Fabric) {
+    /// Asks the partitions' leaders to write markers, as `MarkerWriter` does in the product.
+    pub(super) fn write_markers(&mut self, call: PendingCall<Transactions>, asked: Markers, env: &mut Environment) {
         let me = BrokerId(self.setup.node);
         let (mut open, mut outcomes) = (BTreeMap::<BrokerId, Vec<Partition>>::new(), Vec::new());
         for (topic, index) in asked.partitions.iter().cloned() {
             let found = self.groups.told.topic_by_name(&topic).and_then(|topic| topic.partition(index));
             match found.map(|found| found.leader) {
-                // It was deleted, so there is nothing to end.
+                // The partition was deleted and needs no marker.
                 None => outcomes.push(((topic, index), ErrorCode::None)),
                 Some(None) => outcomes.push(((topic, index), ErrorCode::LeaderNotAvailable)),
                 Some(Some(leader)) => open.entry(leader).or_default().push((topic, index)),
             }
         }
-        let (id, coordinator_epoch) = (fabric.next_number(), call.coordinator_epoch());
+        let (id, coordinator_epoch) = (env.next_number(), call.coordinator_epoch());
         let by_leader = open.clone();
         self.markers.calls.insert(id, MarkerCall { call, asked: asked.clone(), open, outcomes });
         for (leader, partitions) in by_leader {
             let markers = Markers { partitions, ..asked.clone() };
             if leader == me {
-                self.write_markers_here(&markers, coordinator_epoch, ForWhom::Here(id), fabric);
+                self.write_markers_here(&markers, coordinator_epoch, MarkerRequester::Here(id), env);
             } else {
                 let request = ClientRequest::WriteTxnMarkers { markers, coordinator_epoch };
-                self.ask_peer(leader, request, PeerPurpose::Markers(id), fabric);
+                self.ask_peer(leader, request, PeerPurpose::Markers(id), env);
             }
         }
         self.answer_marker_call(id);
@@ -88,28 +88,28 @@ impl BrokerProcess {
         (connection, correlation): (ConnectionId, u64),
         markers: &Markers,
         coordinator_epoch: LeaderEpoch,
-        fabric: &mut Fabric,
+        env: &mut Environment,
     ) {
-        self.write_markers_here(markers, coordinator_epoch, ForWhom::Peer(connection, correlation), fabric);
+        self.write_markers_here(markers, coordinator_epoch, MarkerRequester::Peer(connection, correlation), env);
     }
 
     fn write_markers_here(
         &mut self,
         markers: &Markers,
         coordinator_epoch: LeaderEpoch,
-        for_whom: ForWhom,
-        fabric: &mut Fabric,
+        for_whom: MarkerRequester,
+        env: &mut Environment,
     ) {
         let mut writes = Vec::new();
         for partition in &markers.partitions {
             let written = self.write_marker(markers, partition, coordinator_epoch);
             let node = self.setup.node;
-            fabric.trace.say(fabric.now(), || {
+            env.trace.say(env.now(), || {
                 let Markers { transactional_id, producer, end, .. } = markers;
                 let outcome = written.as_ref().err();
                 format!("broker {node} ends {transactional_id} {producer:?} in {partition:?}: {end:?}, {outcome:?}")
             });
-            writes.push((partition.clone(), written.map_or_else(Write::Ended, Write::Waits)));
+            writes.push((partition.clone(), written.map_or_else(MarkerWrite::Ended, MarkerWrite::Waits)));
         }
         let gives_up_at = self.now() + COMMIT_TIMEOUT;
         self.markers.local.push(LocalMarkers { for_whom, writes, gives_up_at });
@@ -132,46 +132,46 @@ impl BrokerProcess {
             bumps_epoch,
         };
         if **topic == *OFFSETS_TOPIC {
-            // The groups hear of the end, because their offsets depend on it.
+            // The group coordinator writes this marker, because it decides the pending offsets.
             return self.groups.coordinator.end_transaction(at, &marker, &self.replicas);
         }
         self.replicas.end_transaction(at, &marker).map_err(|error| error.error_code())
     }
 
-    /// Looks which markers are committed by now.
-    pub(super) fn answer_markers(&mut self, fabric: &mut Fabric) {
+    /// Answers the requests whose markers are committed by now.
+    pub(super) fn answer_markers(&mut self, env: &mut Environment) {
         let (now, me) = (self.now(), self.me());
         let mut written = Vec::new();
         self.markers.local.retain_mut(|local| {
             let is_late = now >= local.gives_up_at;
             for (_, write) in &mut local.writes {
-                let Write::Waits(wait) = write else { continue };
+                let MarkerWrite::Waits(wait) = write else { continue };
                 *write = match wait.state() {
-                    CommitState::Waiting if is_late => Write::Ended(ErrorCode::RequestTimedOut),
+                    CommitState::Waiting if is_late => MarkerWrite::Ended(ErrorCode::RequestTimedOut),
                     CommitState::Waiting => continue,
-                    CommitState::Committed => Write::Ended(ErrorCode::None),
-                    CommitState::Failed(error) => Write::Ended(error.error_code()),
+                    CommitState::Committed => MarkerWrite::Ended(ErrorCode::None),
+                    CommitState::Failed(error) => MarkerWrite::Ended(error.error_code()),
                 };
             }
-            let outcome = |(partition, write): &(Partition, Write)| match write {
-                Write::Waits(_) => None,
-                Write::Ended(error) => Some((partition.clone(), *error)),
+            let outcome = |(partition, write): &(Partition, MarkerWrite)| match write {
+                MarkerWrite::Waits(_) => None,
+                MarkerWrite::Ended(error) => Some((partition.clone(), *error)),
             };
             let outcomes: Option<Vec<(Partition, ErrorCode)>> = local.writes.iter().map(outcome).collect();
             outcomes.map(|outcomes| written.push((local.for_whom, outcomes))).is_none()
         });
         for (for_whom, outcomes) in written {
             match for_whom {
-                ForWhom::Here(call) => self.markers_written(call, BrokerId(self.setup.node), outcomes),
-                ForWhom::Peer(connection, correlation) => {
+                MarkerRequester::Here(call) => self.markers_written(call, BrokerId(self.setup.node), outcomes),
+                MarkerRequester::Peer(connection, correlation) => {
                     let response = ClientResponse::TxnMarkersWritten(outcomes);
-                    fabric.send(connection, me, Frame::Response { correlation, response });
+                    env.send(connection, me, Frame::Response { correlation, response });
                 }
             }
         }
     }
 
-    /// A leader has answered, or did not: then it says nothing of its partitions.
+    /// Records a leader's answer. `outcomes` is empty if the leader did not answer.
     pub(super) fn markers_written(&mut self, id: u64, leader: BrokerId, outcomes: Vec<(Partition, ErrorCode)>) {
         let Some(call) = self.markers.calls.get_mut(&id) else { return };
         for partition in call.open.remove(&leader).unwrap_or_default() {

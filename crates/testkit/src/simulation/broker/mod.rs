@@ -1,4 +1,5 @@
-//! A simulated broker: the shipped replicas and coordinators, and around them what tasks and threads do in a process.
+//! A simulated broker: the product's replicas and coordinators, with the work that tasks and
+//! threads do around them in a real process.
 
 mod asks;
 mod deletions;
@@ -14,8 +15,8 @@ mod requests;
 mod share_states;
 mod shares;
 mod streams;
+mod timers;
 mod transactions;
-mod wakings;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -29,49 +30,46 @@ use raftsman_replica::stepped::{AcceptedStream, Cleaning, Flush, IsrRequest, Ste
 use raftsman_replica::{Clock, OpenError, RefusedBatches, ReplicaConfig};
 use raftsman_types::{BrokerId, DirectoryId, IncarnationId, MonotonicTime, TopicIdPartition};
 
-use self::asks::{Asks, Purpose};
+use self::asks::{AskPurpose, Asks};
 use self::deletions::Deletions;
-use self::groups::Groups;
+use self::groups::GroupCoordinator;
 use self::joins::Joins;
 use self::lifecycle::Lifecycle;
-use self::link::Link;
+use self::link::ControllerOutbox;
 use self::markers::MarkerWrites;
 use self::peers::Peers;
 use self::requests::PendingProduce;
 use self::share_states::ShareStates;
 use self::shares::Shares;
-use self::streams::Outgoing;
+use self::streams::LeaderConnection;
 use self::transactions::TransactionCoordinator;
-use super::event::{ClientRequest, ConnectionId, EndEvent, Endpoint, Event, Frame, Timer};
-use super::fabric::Fabric;
-use super::time::{NodeClock, SimTime};
+use super::environment::Environment;
+use super::environment::event::{ClientRequest, ConnectionId, EndEvent, Endpoint, Event, Frame, NodeTimer};
+use super::environment::time::{NodeClock, SimTime};
 use rand::SeedableRng;
 use rand::rngs::StdRng;
-
-pub(super) use self::deletions::DeletionNews;
 
 const HOUSEKEEPING: Duration = Duration::from_millis(100);
 const UNREGISTER_TIMEOUT: Duration = Duration::from_millis(2000);
 
-/// What a node's broker is made with.
 #[derive(Debug, Clone)]
-pub(super) struct BrokerSetup {
+pub(crate) struct BrokerSetup {
     pub node: i32,
     pub life: u64,
     pub clock: Arc<NodeClock>,
     pub incarnation: IncarnationId,
-    /// The id a directory that is empty gets.
+    /// The id for an empty log directory.
     pub fresh_directory: DirectoryId,
     pub boot_id: Arc<str>,
     pub session_timeout: Duration,
     pub replica_lag_time_max: Duration,
     pub controllers: Vec<i32>,
     pub durability: Durability,
-    /// How slow the disk is to sync, in microseconds at most.
+    /// The longest time that a sync takes, in microseconds.
     pub sync_us_max: u64,
-    /// Whether logs are compacted, and retention is busy.
+    /// Whether compaction and retention run often.
     pub living: bool,
-    /// Set if it has two log directories: until then new moves of replicas between them begin.
+    /// Set if the broker has two log directories. Moves between them start until this time.
     pub moves_until: Option<SimTime>,
 }
 
@@ -84,33 +82,32 @@ impl BrokerSetup {
     }
 }
 
-/// A broker's process.
-pub(super) struct BrokerProcess {
+pub(crate) struct BrokerProcess {
     setup: BrokerSetup,
     replicas: SteppedReplicas,
-    link: Arc<Link>,
+    link: Arc<ControllerOutbox>,
     directories: Vec<DirectoryId>,
-    /// The metadata as it was received, and as it was published to the replicas.
+    /// The metadata as received from a controller. Replicas see it only once it is published.
     watched: MetadataImage,
     published: Arc<MetadataImage>,
     watch: Option<ConnectionId>,
     lifecycle: Lifecycle,
     asks: Asks,
     isr: Option<IsrRequest>,
-    /// Places of replicas that the controller is being told.
+    /// The log directories of replicas that are being reported to the controller.
     places: Option<BTreeMap<TopicIdPartition, DirectoryId>>,
     /// A group commit in each log directory.
     flushes: Vec<Flush>,
     cleaning: Option<Cleaning>,
     stalled: bool,
-    streams: BTreeMap<BrokerId, Outgoing>,
+    streams: BTreeMap<BrokerId, LeaderConnection>,
     accepted: BTreeMap<ConnectionId, AcceptedStream>,
     produces: Vec<PendingProduce>,
     refused: BTreeMap<ConnectionId, RefusedBatches>,
-    /// Requests that came while it is not known whether leaders here were replaced in a pause.
+    /// Requests that are held after a pause, until the broker knows whether it still leads.
     held: Vec<(ConnectionId, u64, ClientRequest)>,
     deletions: Deletions,
-    groups: Groups,
+    groups: GroupCoordinator,
     transactions: TransactionCoordinator,
     share_states: ShareStates,
     shares: Shares,
@@ -122,20 +119,20 @@ pub(super) struct BrokerProcess {
 }
 
 impl BrokerProcess {
-    /// Opens the replicas on a disk, formatted if it is empty, and begins to join the cluster.
+    /// Opens the replicas on a disk, formats it if it is empty, and starts to join the cluster.
     ///
     /// # Errors
-    /// If the disk does not open: the process ends at once.
-    pub fn start(setup: BrokerSetup, disk: &MemoryFs, fabric: &mut Fabric) -> Result<BrokerProcess, OpenError> {
+    /// The disk cannot be opened. The process then ends at once.
+    pub fn start(setup: BrokerSetup, disk: &MemoryFs, env: &mut Environment) -> Result<BrokerProcess, OpenError> {
         let (directories, files): (Vec<_>, Vec<_>) = directories::open(&setup, disk)?.into_iter().unzip();
-        let link = Arc::new(Link::default());
+        let link = Arc::new(ControllerOutbox::default());
         let config = ReplicaConfig {
             session_timeout: setup.session_timeout,
             replica_lag_time_max: setup.replica_lag_time_max,
             checkpoint_interval: if setup.living { Duration::from_millis(300) } else { Duration::from_secs(2) },
             retention_check_interval: if setup.living { Duration::from_millis(700) } else { Duration::from_secs(7) },
             tail_cache_bytes: 1 << 20,
-            // More would take turns that no seed repeats.
+            // More threads would make runs nondeterministic.
             recovery_threads: 1,
             frame_bytes: 2000,
             // On every other node all writes wait for the flush.
@@ -146,7 +143,7 @@ impl BrokerProcess {
         let clock: Arc<dyn Clock> = Arc::clone(&setup.clock) as Arc<dyn Clock>;
         let replicas = SteppedReplicas::open(config, files, Arc::clone(&link) as Arc<_>, clock)?;
         let lifecycle = Lifecycle::new(replicas.manager().clean_shutdown_epoch(), replicas.manager().damaged());
-        let groups = Groups::new(&setup, &replicas);
+        let groups = GroupCoordinator::new(&setup, &replicas);
         let transactions = TransactionCoordinator::new(&setup, &replicas);
         let share_states = ShareStates::new(&setup, &replicas);
         let mut broker = BrokerProcess {
@@ -180,13 +177,13 @@ impl BrokerProcess {
             drain_is_due: false,
             publish_is_due: false,
         };
-        broker.set_timer(fabric, HOUSEKEEPING, Timer::Housekeeping);
+        broker.set_timer(env, HOUSEKEEPING, NodeTimer::Housekeeping);
         if broker.setup.living {
-            broker.clean(fabric);
+            broker.clean(env);
         }
-        broker.move_replicas(fabric);
-        broker.follow_metadata(fabric);
-        broker.register(fabric);
+        broker.move_replicas(env);
+        broker.follow_metadata(env);
+        broker.register(env);
         Ok(broker)
     }
 
@@ -194,27 +191,27 @@ impl BrokerProcess {
         &self.replicas
     }
 
-    /// The metadata as its replicas know it.
+    /// The metadata that the replicas have.
     pub fn published(&self) -> &Arc<MetadataImage> {
         &self.published
     }
 
-    /// While stalled its disk completes no sync.
-    pub fn stall(&mut self, stalled: bool, fabric: &mut Fabric) {
+    /// A stalled disk completes no sync.
+    pub fn stall(&mut self, stalled: bool, env: &mut Environment) {
         if std::mem::replace(&mut self.stalled, stalled) && !stalled && !self.flushes.is_empty() {
-            self.set_timer(fabric, Duration::from_micros(100), Timer::Flushed);
+            self.set_timer(env, Duration::from_micros(100), NodeTimer::Flushed);
         }
     }
 
-    /// Asks the controller to forget a broker, as an administrator would; nobody waits for the answer.
-    pub fn unregister(&mut self, broker: BrokerId, fabric: &mut Fabric) {
+    /// Asks the controller to unregister a broker, as an administrator would. Ignores the answer.
+    pub fn unregister(&mut self, broker: BrokerId, env: &mut Environment) {
         let request = KafkaRequest::UnregisterBroker(UnregisterBrokerRequest { broker_id: broker.0 });
         let (sender, client) = (self.sender(), Client::broker());
         let request = Request::Forwarded(Box::new(Forwarded { sender, client, version: 0, request }));
-        self.ask(request, Purpose::Unregister, (UNREGISTER_TIMEOUT, false), fabric);
+        self.ask(request, AskPurpose::Unregister, (UNREGISTER_TIMEOUT, false), env);
     }
 
-    /// Stops in order: everything is flushed and the directory marked clean.
+    /// Stops cleanly: flushes everything and marks the directories as clean.
     pub fn stop(self) -> bool {
         self.replicas.manager().shutdown()
     }
@@ -227,67 +224,65 @@ impl BrokerProcess {
         self.setup.clock.monotonic()
     }
 
-    fn set_timer(&self, fabric: &mut Fabric, wait: Duration, what: Timer) {
-        fabric.after(wait, Event::Timer { node: self.setup.node, life: self.setup.life, what });
+    fn set_timer(&self, env: &mut Environment, wait: Duration, what: NodeTimer) {
+        env.after(wait, Event::Timer { node: self.setup.node, life: self.setup.life, what });
     }
 
-    /// Time has come for something.
-    pub fn timer(&mut self, timer: Timer, fabric: &mut Fabric) {
+    pub fn timer(&mut self, timer: NodeTimer, env: &mut Environment) {
         match timer {
-            Timer::Drain => {
+            NodeTimer::Drain => {
                 self.drain_is_due = false;
-                self.drain(fabric);
+                self.drain(env);
                 return;
             }
-            Timer::Housekeeping => {
+            NodeTimer::Housekeeping => {
                 self.replicas.run_housekeeping();
-                self.say_places(fabric);
-                self.set_timer(fabric, HOUSEKEEPING, Timer::Housekeeping);
+                self.report_directories(env);
+                self.set_timer(env, HOUSEKEEPING, NodeTimer::Housekeeping);
             }
-            Timer::Flushed if self.stalled => {}
-            Timer::Flushed => self.flushes.drain(..).for_each(Flush::complete),
-            Timer::Clean => self.clean(fabric),
-            Timer::MoveReplicas => self.move_replicas(fabric),
-            Timer::Heartbeat => self.heartbeat_is_due(fabric),
-            Timer::Register => self.register(fabric),
-            Timer::Publish => self.publish(fabric),
-            Timer::FollowMetadata => self.follow_metadata(fabric),
-            Timer::DialLeader(leader) => self.dial_is_due(leader, fabric),
-            Timer::Retry(leader) => self.retry(leader, fabric),
-            Timer::AskAgain(ask) => self.attempt(ask, fabric),
-            Timer::AskGivenUp(ask) => self.give_up(ask, fabric),
-            Timer::TellCoordinators => self.tell_coordinators(),
-            Timer::LoadGroups => self.load_groups(),
-            Timer::Groups => self.groups_are_due(),
-            Timer::LoadTransactions => self.load_transactions(),
-            Timer::Transactions => self.transactions_are_due(),
-            Timer::AskShareState(id) => self.share_state_ask_is_due(id, fabric),
-            Timer::LoadShareStates => self.load_share_states(),
-            Timer::ShareStates => self.share_states_are_due(),
-            Timer::PeerGivenUp(connection) => self.end_peer(connection, None, fabric),
-            Timer::JoinAgain(join) => self.ask_to_join(join, fabric),
+            NodeTimer::Flushed if self.stalled => {}
+            NodeTimer::Flushed => self.flushes.drain(..).for_each(Flush::complete),
+            NodeTimer::Clean => self.clean(env),
+            NodeTimer::MoveReplicas => self.move_replicas(env),
+            NodeTimer::Heartbeat => self.heartbeat_is_due(env),
+            NodeTimer::Register => self.register(env),
+            NodeTimer::Publish => self.publish(env),
+            NodeTimer::FollowMetadata => self.follow_metadata(env),
+            NodeTimer::DialLeader(leader) => self.dial_is_due(leader, env),
+            NodeTimer::Retry(leader) => self.retry(leader, env),
+            NodeTimer::AskAgain(ask) => self.attempt(ask, env),
+            NodeTimer::AskGivenUp(ask) => self.give_up(ask, env),
+            NodeTimer::TellCoordinators => self.tell_coordinators(),
+            NodeTimer::LoadGroups => self.load_groups(),
+            NodeTimer::Groups => self.groups_are_due(),
+            NodeTimer::LoadTransactions => self.load_transactions(),
+            NodeTimer::Transactions => self.transactions_are_due(),
+            NodeTimer::AskShareState(id) => self.share_state_ask_is_due(id, env),
+            NodeTimer::LoadShareStates => self.load_share_states(),
+            NodeTimer::ShareStates => self.share_states_are_due(),
+            NodeTimer::PeerGivenUp(connection) => self.end_peer(connection, None, env),
+            NodeTimer::JoinAgain(join) => self.ask_to_join(join, env),
             _ => {}
         }
-        self.drain_soon(fabric);
+        self.drain_soon(env);
     }
 
-    /// Something happened to a connection.
-    pub fn end_event(&mut self, connection: ConnectionId, what: EndEvent, fabric: &mut Fabric) {
+    pub fn end_event(&mut self, connection: ConnectionId, what: EndEvent, env: &mut Environment) {
         if self.asks.is_of(connection) {
-            self.ask_event(connection, what, fabric);
+            self.ask_event(connection, what, env);
         } else if self.lifecycle.is_session(connection) {
-            self.session_event(what, fabric);
+            self.session_event(what, env);
         } else if self.peers.is_of(connection) {
-            self.peer_event(connection, what, fabric);
+            self.peer_event(connection, what, env);
         } else if self.watch == Some(connection) {
-            self.watch_event(what, fabric);
+            self.watch_event(what, env);
         } else if let Some(leader) = self.leader_of(connection) {
-            self.stream_event(leader, what, fabric);
+            self.stream_event(leader, what, env);
         } else if let EndEvent::Frame(Frame::ToLeader(frame)) = what {
-            self.follower_says(connection, frame, fabric);
+            self.follower_says(connection, frame, env);
         } else if let EndEvent::Frame(Frame::Request { correlation, request }) = what {
             self.held.push((connection, correlation, request));
-            self.take_up_requests(fabric);
+            self.take_up_requests(env);
         } else if let EndEvent::Closed = what {
             if let Some(stream) = self.accepted.remove(&connection) {
                 stream.ended();
@@ -298,16 +293,17 @@ impl BrokerProcess {
             self.groups.closed(connection);
             self.transactions.closed(connection);
             self.share_states.closed(connection);
-            self.share_connection_closed(connection, fabric);
+            self.share_connection_closed(connection, env);
             self.joins.closed(connection);
             self.deletions.closed(connection);
         }
-        self.drain_soon(fabric);
+        self.drain_soon(env);
     }
 
-    /// One step of the cleaner: what it moves takes a while, so that others come between two of them.
-    fn clean(&mut self, fabric: &mut Fabric) {
-        // While the disk completes no sync a compaction waits, too.
+    /// Runs one step of the cleaner. Steps are apart in time, so that other events come between
+    /// them.
+    fn clean(&mut self, env: &mut Environment) {
+        // A stalled disk also stalls compaction.
         if !self.stalled {
             let began = self.cleaning.is_some();
             self.cleaning = match self.cleaning.take() {
@@ -316,43 +312,44 @@ impl BrokerProcess {
             };
             if began && self.cleaning.is_none() {
                 let node = self.setup.node;
-                fabric.trace.say(fabric.now(), || format!("broker {node} ends a compaction"));
+                env.trace.say(env.now(), || format!("broker {node} ends a compaction"));
             }
         }
-        let works = self.cleaning.is_some() && !fabric.one_in(12);
-        let wait = if works { Duration::from_micros(fabric.between(50, 5000)) } else { fabric.millis(30, 300) };
-        self.set_timer(fabric, wait, Timer::Clean);
+        let works = self.cleaning.is_some() && !env.one_in(12);
+        let wait = if works { Duration::from_micros(env.between(50, 5000)) } else { env.millis(30, 300) };
+        self.set_timer(env, wait, NodeTimer::Clean);
     }
 
-    /// What the parts of the broker have put in line is looked at in a moment, as other threads would.
-    fn drain_soon(&mut self, fabric: &mut Fabric) {
+    /// Schedules the processing of queued work after a short random delay, as if another thread did
+    /// it.
+    fn drain_soon(&mut self, env: &mut Environment) {
         if !std::mem::replace(&mut self.drain_is_due, true) {
-            let us = if fabric.one_in(20) { fabric.between(200, 4000) } else { fabric.between(1, 60) };
-            self.set_timer(fabric, Duration::from_micros(us), Timer::Drain);
+            let us = if env.one_in(20) { env.between(200, 4000) } else { env.between(1, 60) };
+            self.set_timer(env, Duration::from_micros(us), NodeTimer::Drain);
         }
     }
 
-    fn drain(&mut self, fabric: &mut Fabric) {
+    fn drain(&mut self, env: &mut Environment) {
         if self.replicas.is_urgent() {
             self.replicas.run_housekeeping();
         }
         if self.flushes.is_empty() {
             self.flushes = self.replicas.begin_flush();
             if !self.flushes.is_empty() && !self.stalled {
-                let us = fabric.between(40, self.setup.sync_us_max.max(41));
-                self.set_timer(fabric, Duration::from_micros(us), Timer::Flushed);
+                let us = env.between(40, self.setup.sync_us_max.max(41));
+                self.set_timer(env, Duration::from_micros(us), NodeTimer::Flushed);
             }
         }
-        self.take_up_requests(fabric);
-        self.ask_for_isr(fabric);
-        self.send_reports(fabric);
-        self.tend_streams(fabric);
-        self.answer_produces(fabric);
-        self.answer_deletions(fabric);
-        self.tend_groups(fabric);
-        self.tend_transactions(fabric);
-        self.answer_markers(fabric);
-        self.tend_share_states(fabric);
-        self.tend_shares(fabric);
+        self.take_up_requests(env);
+        self.ask_for_isr(env);
+        self.send_reports(env);
+        self.tend_streams(env);
+        self.answer_produces(env);
+        self.answer_deletions(env);
+        self.tend_groups(env);
+        self.tend_transactions(env);
+        self.answer_markers(env);
+        self.tend_share_states(env);
+        self.tend_shares(env);
     }
 }

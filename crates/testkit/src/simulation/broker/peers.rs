@@ -4,24 +4,25 @@ use std::time::Duration;
 use raftsman_types::{BrokerId, ErrorCode};
 
 use super::BrokerProcess;
-use crate::simulation::event::{ClientRequest, ClientResponse, ConnectionId, EndEvent, Endpoint, Frame, Timer};
-use crate::simulation::fabric::Fabric;
+use crate::simulation::environment::Environment;
+use crate::simulation::environment::event::{
+    ClientRequest, ClientResponse, ConnectionId, EndEvent, Endpoint, Frame, NodeTimer,
+};
 
 const TIMEOUT: Duration = Duration::from_millis(1500);
 
-/// What a request to another broker is for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum PeerPurpose {
-    /// A transaction's coordinator is asked about its partitions.
+    /// Asks a transaction's coordinator to verify or add a partition.
     Join(u64),
-    /// A share coordinator is asked.
+    /// Reads or writes at a share coordinator.
     ShareState(u64),
-    /// A leader writes markers that this broker's coordinator asked for.
+    /// Asks a leader to write markers for this broker's coordinator.
     Markers(u64),
 }
 
-/// Requests to other brokers, each over a connection of its own. In the product requests to one broker share connections
-/// and frames.
+/// Requests to other brokers, each over a connection of its own. In the product requests to one
+/// broker share connections and frames.
 #[derive(Default)]
 pub(super) struct Peers {
     open: BTreeMap<ConnectionId, (PeerPurpose, BrokerId, Option<ClientRequest>)>,
@@ -40,45 +41,48 @@ impl BrokerProcess {
         peer: BrokerId,
         request: ClientRequest,
         purpose: PeerPurpose,
-        fabric: &mut Fabric,
+        env: &mut Environment,
     ) {
-        let connection = fabric.dial(self.me(), self.setup.life, Endpoint::Broker(peer.0));
+        let connection = env.dial(self.me(), self.setup.life, Endpoint::Broker(peer.0));
         self.peers.open.insert(connection, (purpose, peer, Some(request)));
-        self.set_timer(fabric, TIMEOUT, Timer::PeerGivenUp(connection));
+        self.set_timer(env, TIMEOUT, NodeTimer::PeerGivenUp(connection));
     }
 
-    pub(super) fn peer_event(&mut self, connection: ConnectionId, what: EndEvent, fabric: &mut Fabric) {
+    pub(super) fn peer_event(&mut self, connection: ConnectionId, what: EndEvent, env: &mut Environment) {
         let me = self.me();
         match what {
             EndEvent::Connected => {
                 let request = self.peers.open.get_mut(&connection).and_then(|(_, _, request)| request.take());
                 if let Some(request) = request {
-                    fabric.send(connection, me, Frame::Request { correlation: 0, request });
+                    env.send(connection, me, Frame::Request { correlation: 0, request });
                 }
             }
-            EndEvent::Frame(Frame::Response { response, .. }) => self.end_peer(connection, Some(response), fabric),
+            EndEvent::Frame(Frame::Response { response, .. }) => self.end_peer(connection, Some(response), env),
             EndEvent::Frame(_) => {}
-            EndEvent::NotConnected { .. } | EndEvent::Closed => self.end_peer(connection, None, fabric),
+            EndEvent::NotConnected { .. } | EndEvent::Closed => self.end_peer(connection, None, env),
         }
     }
 
-    /// The other broker has answered, or nobody waits for it any more.
-    pub(super) fn end_peer(&mut self, connection: ConnectionId, response: Option<ClientResponse>, fabric: &mut Fabric) {
+    /// Ends a request to another broker. `response` is `None` if it failed or timed out.
+    pub(super) fn end_peer(
+        &mut self,
+        connection: ConnectionId,
+        response: Option<ClientResponse>,
+        env: &mut Environment,
+    ) {
         let Some((purpose, peer, _)) = self.peers.open.remove(&connection) else { return };
-        fabric.close(connection, self.me());
+        env.close(connection, self.me());
         match (purpose, response) {
-            (PeerPurpose::Join(join), Some(ClientResponse::Transaction(reply))) => {
-                self.joined(join, Some(*reply), fabric)
-            }
-            (PeerPurpose::Join(join), _) => self.joined(join, None, fabric),
+            (PeerPurpose::Join(join), Some(ClientResponse::Transaction(reply))) => self.joined(join, Some(*reply), env),
+            (PeerPurpose::Join(join), _) => self.joined(join, None, env),
             (PeerPurpose::Markers(call), Some(ClientResponse::TxnMarkersWritten(outcomes))) => {
                 self.markers_written(call, peer, outcomes);
             }
             (PeerPurpose::ShareState(ask), Some(ClientResponse::ShareState(reply))) => {
-                self.share_state_answered(ask, reply, fabric);
+                self.share_state_answered(ask, reply, env);
             }
             (PeerPurpose::ShareState(ask), _) => {
-                self.share_state_answered(ask, Err(ErrorCode::NetworkException), fabric);
+                self.share_state_answered(ask, Err(ErrorCode::NetworkException), env);
             }
             (PeerPurpose::Markers(call), _) => self.markers_written(call, peer, Vec::new()),
         }

@@ -6,17 +6,16 @@ use raftsman_replica::stepped::{CommitState, CommitWait};
 use raftsman_replica::{Acks, AppendOrigin, Appended, FetchRead, Isolation, TransactionStatus, TransactionalBatch};
 use raftsman_types::{ErrorCode, LeaderEpoch, Offset, TopicIdPartition};
 
-use super::BrokerProcess;
-use super::asks::{AskFailure, Purpose};
-use super::share_states;
-use super::transactions::{AskedBy, coordinator_of};
-use crate::simulation::event::{
+use super::asks::{AskFailure, AskPurpose};
+use super::transactions::{TransactionCaller, coordinator_of};
+use super::{BrokerProcess, share_states};
+use crate::simulation::environment::Environment;
+use crate::simulation::environment::event::{
     ClientRequest, ClientResponse, ClusterView, ConnectionId, FetchedData, Frame, TransactionalClient,
 };
-use crate::simulation::fabric::Fabric;
 
 const FETCH_BYTES: usize = 4000;
-/// In ListOffsets it stands for the log's start.
+/// The timestamp that asks ListOffsets for the log start.
 const EARLIEST: i64 = -2;
 const ADMINISTER_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(5);
 
@@ -38,23 +37,30 @@ pub(super) struct ProduceRequest {
     pub at: TopicIdPartition,
     pub acks: Acks,
     pub batch: bytes::Bytes,
-    /// For a transactional batch.
+    /// Set for a transactional batch.
     pub transaction: Option<TransactionalClient>,
 }
 
 impl BrokerProcess {
-    /// After a pause requests wait until it is known whether this broker was replaced meanwhile.
-    pub(super) fn take_up_requests(&mut self, fabric: &mut Fabric) {
+    /// Handles the requests that were held after a pause, once the broker knows whether it still
+    /// leads.
+    pub(super) fn take_up_requests(&mut self, env: &mut Environment) {
         if self.held.is_empty() || self.replicas.is_listening() {
             return;
         }
         for (connection, correlation, request) in std::mem::take(&mut self.held) {
-            self.client_asks(connection, correlation, request, fabric);
+            self.client_asks(connection, correlation, request, env);
         }
     }
 
-    /// A client's request came: what the handlers of the API do, over the same replicas.
-    fn client_asks(&mut self, connection: ConnectionId, correlation: u64, request: ClientRequest, fabric: &mut Fabric) {
+    /// Handles a client's request as the product's handlers do, on the same replicas.
+    fn client_asks(
+        &mut self,
+        connection: ConnectionId,
+        correlation: u64,
+        request: ClientRequest,
+        env: &mut Environment,
+    ) {
         let response = match request {
             ClientRequest::Metadata => ClientResponse::Metadata(Box::new(self.cluster_view())),
             ClientRequest::Fetch { at, offset, leader_epoch, committed_only } => {
@@ -63,8 +69,8 @@ impl BrokerProcess {
             ClientRequest::Produce { at, acks, batch, transaction } => {
                 let request = ProduceRequest { connection, correlation, at, acks, batch, transaction };
                 return match request.transaction.is_some() || self.joins.has_produce_of(connection) {
-                    true => self.queue_produce(request, fabric),
-                    false => self.produce_now(request, None, fabric),
+                    true => self.queue_produce(request, env),
+                    false => self.produce_now(request, None, env),
                 };
             }
             ClientRequest::DeleteRecords { at, offset } => {
@@ -78,39 +84,44 @@ impl BrokerProcess {
                 ClientResponse::LogStart(listed.map(|listed| listed.offset).map_err(|error| error.error_code()))
             }
             ClientRequest::FindCoordinator(group) => ClientResponse::Coordinator(self.coordinator_of(&group)),
-            ClientRequest::Group(request) => return self.group_asks(connection, correlation, *request, None, fabric),
+            ClientRequest::Group(request) => return self.group_asks(connection, correlation, *request, None, env),
             ClientRequest::TxnOffsetCommit { client, producer, offsets } => {
-                return self.commit_in_transaction((connection, correlation), &client, producer, offsets, fabric);
+                return self.commit_in_transaction((connection, correlation), &client, producer, offsets, env);
             }
             ClientRequest::FindTransactionCoordinator(id) => {
                 ClientResponse::Coordinator(coordinator_of(&self.published, &id).map(|leader| leader.0))
             }
             ClientRequest::Transaction(version, request) => {
-                return self.transaction_asks(AskedBy::Connection(connection, correlation), version, *request);
+                return self.transaction_asks(
+                    TransactionCaller::Connection(connection, correlation),
+                    version,
+                    *request,
+                );
             }
             ClientRequest::WriteTxnMarkers { markers, coordinator_epoch } => {
                 let from = (connection, correlation);
-                return self.write_markers_for_peer(from, &markers, coordinator_epoch, fabric);
+                return self.write_markers_for_peer(from, &markers, coordinator_epoch, env);
             }
-            ClientRequest::Share(request) => return self.share_asks(connection, correlation, *request, fabric),
+            ClientRequest::Share(request) => return self.share_asks(connection, correlation, *request, env),
             ClientRequest::ShareState(request) => {
-                return self.put_to_share_coordinator(share_states::AskedBy::Peer(connection, correlation), *request);
+                return self
+                    .put_to_share_coordinator(share_states::ShareStateCaller::Peer(connection, correlation), *request);
             }
             ClientRequest::InitProducerId => {
                 let request = Request::AllocateProducerIds(self.sender());
-                let purpose = Purpose::Forwarded { connection, correlation };
-                return self.ask(request, purpose, (ADMINISTER_TIMEOUT, true), fabric);
+                let purpose = AskPurpose::Forwarded { connection, correlation };
+                return self.ask(request, purpose, (ADMINISTER_TIMEOUT, true), env);
             }
             ClientRequest::Administer(request) => {
-                let purpose = Purpose::Forwarded { connection, correlation };
+                let purpose = AskPurpose::Forwarded { connection, correlation };
                 let request = self.in_own_name(*request);
-                return self.ask(request, purpose, (ADMINISTER_TIMEOUT, false), fabric);
+                return self.ask(request, purpose, (ADMINISTER_TIMEOUT, false), env);
             }
         };
-        fabric.send(connection, self.me(), Frame::Response { correlation, response });
+        env.send(connection, self.me(), Frame::Response { correlation, response });
     }
 
-    /// A request for the controller goes out under this broker's epoch.
+    /// Puts this broker's id and epoch into a request for the controller.
     fn in_own_name(&self, mut request: Request) -> Request {
         if let Request::Forwarded(forwarded) = &mut request {
             forwarded.sender = self.sender();
@@ -149,23 +160,24 @@ impl BrokerProcess {
         Ok(FetchedData { chunks: fetched.chunks, aborted: fetched.aborted.unwrap_or_default() })
     }
 
-    /// Appends a batch and answers, at once or when it is committed. `status` is what is known of its transaction.
+    /// Appends a batch and answers, at once or when it is committed. `status` is that of its
+    /// transaction.
     pub(super) fn produce_now(
         &mut self,
         request: ProduceRequest,
         status: Option<Result<TransactionStatus, ErrorCode>>,
-        fabric: &mut Fabric,
+        env: &mut Environment,
     ) {
         let (node, at) = (self.setup.node, request.at);
         let (connection, correlation) = (request.connection, request.correlation);
         let sequence = BatchHeader::parse(&request.batch).map_or(-1, |header| header.base_sequence);
         let response = self.produce(request, status);
         let end = self.replicas.inspect(at).map(|r| (r.leader_epoch, r.high_watermark, r.log_end_offset));
-        fabric.trace.say(fabric.now(), || {
+        env.trace.say(env.now(), || {
             format!("broker {node} appends {correlation} (sequence {sequence}) to {at}: {response:?}, now {end:?}")
         });
         if let Some(response) = response {
-            fabric.send(connection, self.me(), Frame::Response { correlation, response });
+            env.send(connection, self.me(), Frame::Response { correlation, response });
         }
     }
 
@@ -198,7 +210,8 @@ impl BrokerProcess {
         }
     }
 
-    /// Appends a batch, unless one before it was refused on the connection and is still to come again.
+    /// Appends a batch, unless an earlier one on this connection was refused and has not been
+    /// retried yet.
     fn append(
         &mut self,
         request: ProduceRequest,
@@ -232,7 +245,7 @@ impl BrokerProcess {
         appended
     }
 
-    pub(super) fn answer_produces(&mut self, fabric: &mut Fabric) {
+    pub(super) fn answer_produces(&mut self, env: &mut Environment) {
         let me = self.me();
         self.produces.retain_mut(|produce| {
             let response = match produce.wait.state() {
@@ -245,18 +258,18 @@ impl BrokerProcess {
                 }
             };
             let correlation = produce.correlation;
-            fabric.send(produce.connection, me, Frame::Response { correlation, response });
+            env.send(produce.connection, me, Frame::Response { correlation, response });
             false
         });
     }
 
-    /// The controller's answer to what was forwarded.
+    /// Passes the controller's answer to a forwarded request on to the client.
     pub(super) fn forwarded(
         &mut self,
         connection: ConnectionId,
         correlation: u64,
         answer: Result<Reply, AskFailure>,
-        fabric: &mut Fabric,
+        env: &mut Environment,
     ) {
         let response = match answer {
             Ok(Reply::AllocateProducerIds(block)) => {
@@ -267,7 +280,7 @@ impl BrokerProcess {
             Err(AskFailure::NotTaken) => ClientResponse::Administered(Err(ErrorCode::NotController)),
             Err(AskFailure::Unknown) => ClientResponse::Administered(Err(ErrorCode::RequestTimedOut)),
         };
-        fabric.send(connection, self.me(), Frame::Response { correlation, response });
+        env.send(connection, self.me(), Frame::Response { correlation, response });
     }
 }
 

@@ -15,32 +15,32 @@ use raftsman_replica::stepped::SteppedReplicas;
 use raftsman_replica::{Clock, ProofOfLeadership};
 use raftsman_types::{BrokerId, ErrorCode, ProducerId};
 
-use super::asks::{AskFailure, Purpose};
-use super::wakings::Wakings;
+use super::asks::{AskFailure, AskPurpose};
+use super::timers::CoordinatorTimers;
 use super::{BrokerProcess, BrokerSetup};
-use crate::simulation::event::{ClientResponse, ConnectionId, Frame, Timer};
-use crate::simulation::fabric::Fabric;
+use crate::simulation::environment::Environment;
+use crate::simulation::environment::event::{ClientResponse, ConnectionId, Frame, NodeTimer};
 
 const ANSWER_TIMEOUT: Duration = Duration::from_millis(3000);
 const PRODUCER_ID_TIMEOUT: Duration = Duration::from_millis(3000);
 const MAX_BATCH_BYTES: usize = 1_000_000;
 
-/// A broker's transaction coordinator, and what tasks do around it in a process.
+/// A broker's transaction coordinator, with the work that the product does in tasks.
 pub(super) struct TransactionCoordinator {
     pub coordinator: SteppedTransactions,
-    questions: Vec<(AskedBy, PendingRequest<Transactions>)>,
-    /// Requests that wait until it is known that this broker was not replaced.
-    unproven: Vec<(AskedBy, Asker, Request, ProofOfLeadership)>,
+    questions: Vec<(TransactionCaller, PendingRequest<Transactions>)>,
+    /// Requests that wait for proof that this broker still leads.
+    unproven: Vec<(TransactionCaller, Asker, Request, ProofOfLeadership)>,
     /// Answers that are sent next.
-    answered: Vec<(AskedBy, Reply)>,
+    answered: Vec<(TransactionCaller, Reply)>,
     /// Calls that wait for an unused producer id.
     producer_ids: BTreeMap<u64, PendingCall<Transactions>>,
-    wakings: Wakings,
+    timers: CoordinatorTimers,
 }
 
-/// Who gets an answer.
+/// Where the answer goes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum AskedBy {
+pub(super) enum TransactionCaller {
     /// A client or another broker.
     Connection(ConnectionId, u64),
     /// This broker, for a batch or offsets that may belong to a transaction.
@@ -64,13 +64,13 @@ impl TransactionCoordinator {
             unproven: Vec::new(),
             answered: Vec::new(),
             producer_ids: BTreeMap::new(),
-            wakings: Wakings::default(),
+            timers: CoordinatorTimers::default(),
         }
     }
 
-    /// Nobody waits for answers on this connection any more.
+    /// Drops the requests of a closed connection.
     pub fn closed(&mut self, connection: ConnectionId) {
-        let is_of = |asked_by: &AskedBy| matches!(asked_by, AskedBy::Connection(of, _) if *of == connection);
+        let is_of = |asked_by: &TransactionCaller| matches!(asked_by, TransactionCaller::Connection(of, _) if *of == connection);
         self.questions.retain(|(asked_by, _)| !is_of(asked_by));
         self.unproven.retain(|(asked_by, ..)| !is_of(asked_by));
     }
@@ -87,13 +87,12 @@ pub(super) fn has_partition(image: &MetadataImage, (topic, index): &Partition) -
 }
 
 impl BrokerProcess {
-    /// The broker's transaction coordinator, for the checks of the rules.
     pub fn transaction_coordinator(&self) -> &SteppedTransactions {
         &self.transactions.coordinator
     }
 
-    /// Puts a request to the coordinator here, in a version of its API.
-    pub(super) fn transaction_asks(&mut self, asked_by: AskedBy, version: i16, request: Request) {
+    /// Passes a request to this broker's coordinator.
+    pub(super) fn transaction_asks(&mut self, asked_by: TransactionCaller, version: i16, request: Request) {
         if let Request::AddPartitions(asked) = &request
             && !asked.partitions.iter().all(|partition| has_partition(&self.published, partition))
         {
@@ -111,8 +110,8 @@ impl BrokerProcess {
         }
     }
 
-    /// What the coordinator has in line is looked at.
-    pub(super) fn tend_transactions(&mut self, fabric: &mut Fabric) {
+    /// Processes the coordinator's queued work.
+    pub(super) fn tend_transactions(&mut self, env: &mut Environment) {
         let now = self.now();
         let transactions = &mut self.transactions;
         for (asked_by, asker, request, _) in transactions.unproven.extract_if(.., |(.., proof)| proof.is_over()) {
@@ -120,7 +119,7 @@ impl BrokerProcess {
         }
         transactions.coordinator.take_up_commits(&self.replicas);
         for call in transactions.coordinator.take_calls() {
-            self.call_others(call, fabric);
+            self.call_others(call, env);
         }
         let mut answered = std::mem::take(&mut self.transactions.answered);
         self.transactions.questions.retain_mut(|(asked_by, question)| {
@@ -130,32 +129,34 @@ impl BrokerProcess {
         });
         for (asked_by, reply) in answered {
             match asked_by {
-                AskedBy::Join(join) => self.joined(join, Some(reply), fabric),
-                AskedBy::Connection(connection, correlation) => {
+                TransactionCaller::Join(join) => self.joined(join, Some(reply), env),
+                TransactionCaller::Connection(connection, correlation) => {
                     let response = ClientResponse::Transaction(Box::new(reply));
-                    fabric.send(connection, self.me(), Frame::Response { correlation, response });
+                    env.send(connection, self.me(), Frame::Response { correlation, response });
                 }
             }
         }
-        let TransactionCoordinator { coordinator, wakings, .. } = &mut self.transactions;
-        for (wait, timer) in wakings.missing(coordinator, now, (Timer::LoadTransactions, Timer::Transactions), fabric) {
-            self.set_timer(fabric, wait, timer);
+        let TransactionCoordinator { coordinator, timers, .. } = &mut self.transactions;
+        for (wait, timer) in
+            timers.missing(coordinator, now, (NodeTimer::LoadTransactions, NodeTimer::Transactions), env)
+        {
+            self.set_timer(env, wait, timer);
         }
     }
 
-    fn call_others(&mut self, call: PendingCall<Transactions>, fabric: &mut Fabric) {
+    fn call_others(&mut self, call: PendingCall<Transactions>, env: &mut Environment) {
         match call.call().clone() {
-            Call::Markers(markers) => self.write_markers(call, markers, fabric),
+            Call::Markers(markers) => self.write_markers(call, markers, env),
             Call::ProducerId(_) => {
-                let id = fabric.next_number();
+                let id = env.next_number();
                 self.transactions.producer_ids.insert(id, call);
                 let request = ControllerRequest::AllocateProducerIds(self.sender());
-                self.ask(request, Purpose::ProducerId(id), (PRODUCER_ID_TIMEOUT, true), fabric);
+                self.ask(request, AskPurpose::ProducerId(id), (PRODUCER_ID_TIMEOUT, true), env);
             }
         }
     }
 
-    /// The controller has answered, or nobody.
+    /// Handles the outcome of a request to the controller for a producer id.
     pub(super) fn producer_id_given(&mut self, id: u64, answer: Result<ControllerReply, AskFailure>) {
         let Some(call) = self.transactions.producer_ids.remove(&id) else { return };
         let Call::ProducerId(transactional_id) = call.call().clone() else { return };
@@ -167,12 +168,12 @@ impl BrokerProcess {
     }
 
     pub(super) fn load_transactions(&mut self) {
-        self.transactions.wakings.load_is_due = false;
+        self.transactions.timers.load_is_due = false;
         self.transactions.coordinator.load(&self.replicas);
     }
 
     pub(super) fn transactions_are_due(&mut self) {
-        self.transactions.wakings.wakes_at = None;
+        self.transactions.timers.wakes_at = None;
         self.transactions.coordinator.tick();
     }
 }

@@ -3,27 +3,27 @@ use std::collections::BTreeSet;
 use raftsman_records::{ControlRecordType, Record, split_batches};
 use raftsman_types::{Offset, ProducerId};
 
-use crate::simulation::event::FetchedData;
+use crate::simulation::environment::event::FetchedData;
 
-/// What a client that reads committed records only makes of a fetch.
+/// A fetch as a `read_committed` client sees it.
 #[derive(Debug, Default)]
-pub(super) struct Committed {
+pub(super) struct CommittedFetch {
     /// The records from the fetched offset on.
     pub records: Vec<Record>,
     /// The offsets of aborted records.
     pub left_out: Vec<Offset>,
-    /// Where to go on.
+    /// The next offset to fetch.
     pub next: Offset,
 }
 
-/// Leaves out the records of aborted transactions as Kafka's clients do: those of a producer, from the first offset of its
-/// transaction on up to its marker.
-pub(super) fn committed(data: &FetchedData, from: Offset) -> Committed {
+/// Leaves out aborted records as Kafka's clients do: those of a producer from the first offset of
+/// its aborted transaction up to the marker.
+pub(super) fn committed(data: &FetchedData, from: Offset) -> CommittedFetch {
     let mut aborted = data.aborted.clone();
     aborted.sort_by_key(|transaction| transaction.first_offset);
     let mut aborted = aborted.into_iter().peekable();
     let mut aborting: BTreeSet<ProducerId> = BTreeSet::new();
-    let mut read = Committed { next: from, ..Committed::default() };
+    let mut read = CommittedFetch { next: from, ..CommittedFetch::default() };
     for batch in data.chunks.iter().flat_map(|chunk| split_batches(chunk.clone(), false)).flatten() {
         while let Some(transaction) = aborted.next_if(|transaction| transaction.first_offset <= batch.last_offset()) {
             aborting.insert(transaction.producer_id);

@@ -1,60 +1,61 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
+use raftsman_broker::coordinator::stepped::{SteppedGroups, SteppedShareStates, SteppedTransactions};
 use raftsman_metadata::{Durability, MetadataImage};
 use raftsman_records::split_batches;
 use raftsman_replica::stepped::{LeaderInspection, ReplicaInspection, SteppedReplicas};
 use raftsman_types::{BrokerEpoch, LeaderEpoch, Offset, TopicId, TopicIdPartition};
 
-use super::compaction::{self, KeyedRecord, records_of};
-use super::coordinated::{CoordinatorTruth, TRANSACTIONS_TOPIC};
-use super::election_safety::ElectionSafety;
-use super::groups::{GroupTruth, OFFSETS_TOPIC};
-use super::log_matching::LogMatching;
-use super::log_starts::LogStarts;
-use super::metadata_log_matching::MetadataLogMatching;
-use super::one_leader::OneLeader;
-use super::share_states::{SHARE_STATE_TOPIC, ShareStateTruth};
-use super::transactions::{LoggedMarker, TransactionTruth};
-use super::{
-    BatchMark, Checked, Truth, Violation, candidate_completeness, image_rules, leader_completeness, offsets_in_order,
-    quorum_superset,
-};
-use crate::simulation::broker::{BrokerProcess, DeletionNews};
+use super::coordinators::groups::{GroupTruth, OFFSETS_TOPIC};
+use super::coordinators::share_states::{SHARE_STATE_TOPIC, ShareStateTruth};
+use super::coordinators::transactions::{CoordinatorTruth, TRANSACTIONS_TOPIC};
+use super::logs::compaction::{KeyedRecord, records_of};
+use super::logs::log_matching::LogMatching;
+use super::logs::log_starts::{DeletionEvent, LogStarts};
+use super::logs::one_leader::OneLeader;
+use super::logs::transactions::{LoggedMarker, TransactionTruth};
+use super::logs::truth::{BatchMark, Truth};
+use super::logs::{candidate_completeness, compaction, leader_completeness, offsets_in_order, quorum_superset};
+use super::metadata::election_safety::ElectionSafety;
+use super::metadata::image_rules;
+use super::metadata::metadata_log_matching::MetadataLogMatching;
+use super::violation::{Checked, Violation};
+use crate::simulation::environment::time::SimTime;
 use crate::simulation::raft::RaftStanding;
-use crate::simulation::time::SimTime;
-use crate::simulation::topics::{Keeping, TopicPlan};
+use crate::simulation::scenario::topics::{Cleanup, TopicPlan};
 
 const READ_BYTES: usize = 1 << 20;
 
-/// What was last seen of one replica.
+/// A replica as it was at its last inspection.
 #[derive(Debug)]
-struct Seen {
+struct SeenReplica {
     inspection: ReplicaInspection,
     batches: Vec<BatchMark>,
     /// Its records, if its topic is compacted.
     held: BTreeMap<Offset, KeyedRecord>,
 }
 
-/// Looks at nodes after each step, and at what changed there asks the rules.
+/// Inspects a node after each of its steps, and checks the rules against what has changed.
 #[derive(Debug, Default)]
-pub(in crate::simulation) struct Observer {
+pub(crate) struct Observer {
     pub truth: Truth,
     pub groups: GroupTruth,
     pub transactions: TransactionTruth,
     pub coordinators: CoordinatorTruth,
     pub share_states: ShareStateTruth,
     pub log_starts: LogStarts,
-    /// What topics keep that do not keep all, by name, and by id once they are there.
-    plans: BTreeMap<String, Keeping>,
-    keeping: BTreeMap<TopicId, Keeping>,
-    replicas: BTreeMap<(i32, TopicIdPartition), Seen>,
+    /// The cleanup of topics that do not keep all records: by name, and by id once they exist.
+    plans: BTreeMap<String, Cleanup>,
+    cleanup: BTreeMap<TopicId, Cleanup>,
+    replicas: BTreeMap<(i32, TopicIdPartition), SeenReplica>,
     /// The version of the image that each running controller has.
     versions: BTreeMap<i32, u64>,
-    /// Who lost power and did not register since.
+    /// Nodes that have lost power and not registered since.
     without_power: BTreeSet<i32>,
     newest_leader_epochs: BTreeMap<TopicIdPartition, LeaderEpoch>,
-    /// Up to where leaders had committed whose disk failed in the same step: it could not be read there.
+    /// The committed ends that could not be read, because the leader's disk failed in the step that
+    /// committed them.
     unread_commits: BTreeMap<TopicIdPartition, Offset>,
     matching: LogMatching,
     metadata: MetadataLogMatching,
@@ -63,17 +64,17 @@ pub(in crate::simulation) struct Observer {
 }
 
 impl Observer {
-    /// Clients are going to make these topics.
+    /// Registers the topics that clients are going to create.
     pub fn expect_topics<'a>(&mut self, plans: impl Iterator<Item = &'a TopicPlan>) {
-        self.plans.extend(plans.map(|plan| (plan.name.to_string(), plan.keeping)));
+        self.plans.extend(plans.map(|plan| (plan.name.to_string(), plan.cleanup)));
     }
 
-    /// What a partition's topic keeps of its records.
-    pub fn keeping(&self, at: TopicIdPartition) -> Keeping {
-        self.keeping.get(&at.topic_id).copied().unwrap_or(Keeping::All)
+    /// Which records the partition's topic keeps.
+    pub fn cleanup(&self, at: TopicIdPartition) -> Cleanup {
+        self.cleanup.get(&at.topic_id).copied().unwrap_or(Cleanup::All)
     }
 
-    /// A process has ended. Its next state is not compared with the last one.
+    /// Forgets a node's state, so that its next process is not compared with the last.
     pub fn process_ended(&mut self, node: i32) {
         self.replicas.retain(|(of, _), _| *of != node);
         self.versions.remove(&node);
@@ -82,7 +83,7 @@ impl Observer {
         self.share_states.process_ended(node);
     }
 
-    /// A node lost power: nobody else can know before it registers again.
+    /// Records a power cut. The cluster cannot know of it until the node registers again.
     pub fn lost_power(&mut self, node: i32) {
         self.without_power.insert(node);
     }
@@ -93,7 +94,8 @@ impl Observer {
         self.truth.partition(at).end().max(unread)
     }
 
-    /// Whether all that is committed of a partition was read: not if the disk of its leader failed in the same step.
+    /// Whether the observer has read all committed records of a partition. It cannot if the
+    /// leader's disk failed in the step that committed them.
     pub fn is_read(&self, at: TopicIdPartition) -> bool {
         self.committed_end(at) == self.truth.partition(at).end()
     }
@@ -108,15 +110,16 @@ impl Observer {
         self.metadata.newest().cloned().unwrap_or_default()
     }
 
-    /// A controller may have changed. An image of one version is the same as long as its controller runs: each is looked at once.
+    /// Checks a controller after a step. Each version of its image is checked once, because it
+    /// cannot change while the process runs.
     pub fn controller_stepped(&mut self, node: i32, standing: RaftStanding, image: &MetadataImage) -> Checked {
         self.elections.check(node, standing)?;
         if image.version == 0 || self.versions.insert(node, image.version) == Some(image.version) {
             return Ok(());
         }
         for topic in image.topics.values() {
-            let planned = || self.plans.get(&*topic.name).copied().unwrap_or(Keeping::All);
-            self.keeping.entry(topic.id).or_insert_with(planned);
+            let planned = || self.plans.get(&*topic.name).copied().unwrap_or(Cleanup::All);
+            self.cleanup.entry(topic.id).or_insert_with(planned);
         }
         if let Some(before) = self.metadata.check(node, image)? {
             image_rules::check(&before, image)?;
@@ -128,7 +131,7 @@ impl Observer {
         Ok(())
     }
 
-    /// A broker may have changed.
+    /// Checks a broker's replicas after a step.
     pub fn broker_stepped(&mut self, node: i32, replicas: &SteppedReplicas, time: SimTime) -> Checked {
         if !self.without_power.is_empty() && replicas.broker_epoch() != BrokerEpoch::NONE {
             self.without_power.remove(&node);
@@ -147,20 +150,26 @@ impl Observer {
                 continue;
             }
             offsets_in_order::check(node, at, before.map(|seen| &seen.inspection), &now)?;
-            self.log_starts.check(node, at, self.keeping.get(&at.topic_id).copied().unwrap_or(Keeping::All), &now)?;
+            self.log_starts.check(node, at, self.cleanup.get(&at.topic_id).copied().unwrap_or(Cleanup::All), &now)?;
             self.replica_changed(node, at, now, replicas)?;
         }
         Ok(())
     }
 
-    /// A broker's coordinators may have changed.
-    pub fn coordinators_stepped(&mut self, node: i32, broker: &BrokerProcess) -> Checked {
+    /// Checks a broker's coordinators after a step.
+    pub fn coordinators_stepped(
+        &mut self,
+        node: i32,
+        groups: &SteppedGroups,
+        transactions: &SteppedTransactions,
+        share_states: &SteppedShareStates,
+    ) -> Checked {
         let Some(image) = self.metadata.newest() else { return Ok(()) };
         let (truth, unread) = (&self.truth, &self.unread_commits);
         let is_read = |at| unread.get(&at).copied().unwrap_or_default() <= truth.partition(at).end();
-        self.groups.coordinator_stepped(node, broker.coordinator(), image, is_read)?;
-        self.coordinators.coordinator_stepped(node, broker.transaction_coordinator(), image, is_read)?;
-        self.share_states.coordinator_stepped(node, broker.share_coordinator(), image, is_read)
+        self.groups.coordinator_stepped(node, groups, image, is_read)?;
+        self.coordinators.coordinator_stepped(node, transactions, image, is_read)?;
+        self.share_states.coordinator_stepped(node, share_states, image, is_read)
     }
 
     fn replica_changed(
@@ -171,7 +180,7 @@ impl Observer {
         replicas: &SteppedReplicas,
     ) -> Checked {
         if now.is_offline {
-            // Nobody reads it before it is opened anew.
+            // An offline replica serves nothing until it is opened again.
             self.replicas.remove(&(node, at));
             if now.leader.is_some() && now.high_watermark > self.committed_end(at) {
                 self.unread_commits.insert(at, now.high_watermark);
@@ -180,15 +189,15 @@ impl Observer {
         }
         let mut seen = match self.replicas.remove(&(node, at)) {
             Some(seen) if (seen.inspection.cuts, seen.inspection.swaps) == (now.cuts, now.swaps) => seen,
-            _ => Seen { inspection: now.clone(), batches: Vec::new(), held: BTreeMap::new() },
+            _ => SeenReplica { inspection: now.clone(), batches: Vec::new(), held: BTreeMap::new() },
         };
-        let keeping = self.keeping(at);
+        let cleanup = self.cleanup(at);
         let from = seen.batches.last().map_or(now.log_start_offset, |batch| batch.last + 1);
         let (marks, chunks) = read(replicas, at, from, now.log_end_offset)?;
-        let compacted_upto = if keeping == Keeping::Keys { self.committed_end(at) } else { 0 };
+        let compacted_upto = if cleanup == Cleanup::Keys { self.committed_end(at) } else { 0 };
         self.matching.check(node, at, &marks, compacted_upto)?;
         seen.batches.extend_from_slice(&marks);
-        if keeping == Keeping::Keys {
+        if cleanup == Cleanup::Keys {
             seen.held.append(&mut records_of(at, &chunks)?);
         }
         let checked_to = if marks.is_empty() { seen.inspection.high_watermark } else { from.min(now.high_watermark) };
@@ -213,12 +222,12 @@ impl Observer {
         self.check_candidates(at)
     }
 
-    /// What the replica holds for committed has to be the committed truth; a leader may add to it.
+    /// Checks a replica's committed records against the truth. A leader may extend the truth.
     fn committed_by(
         &mut self,
         node: i32,
         at: TopicIdPartition,
-        seen: &Seen,
+        seen: &SeenReplica,
         replicas: &SteppedReplicas,
         checked_to: Offset,
         mut chunks: Vec<Bytes>,
@@ -241,7 +250,7 @@ impl Observer {
         if marks.first().is_some_and(|mark| chunks.is_empty() || first_offset(&chunks) > mark.base) {
             chunks = read(replicas, at, end, high_watermark)?.1;
         }
-        self.truth.extend(at, marks, &chunks, self.keeping(at) == Keeping::Keys)?;
+        self.truth.extend(at, marks, &chunks, self.cleanup(at) == Cleanup::Keys)?;
         let topic = self.metadata.newest().and_then(|image| image.topic(at.topic_id));
         let (name, offsets) = (topic.map(|topic| &*topic.name), (end, high_watermark));
         match name {
@@ -251,39 +260,39 @@ impl Observer {
             _ => {}
         }
         let (coordinators, unread) = (&self.coordinators, &self.unread_commits);
-        // What a failed disk has committed in the same step nobody has read.
+        // The decision may be among the records that a failed disk kept the observer from reading.
         let is_decided = |marker: &LoggedMarker| !unread.is_empty() || coordinators.has_decided(marker);
         self.transactions.committed(at, offsets, &chunks, is_decided)
     }
 
-    /// What a replica holds between two offsets are the committed records: all of them from its log's start on, or what compaction has
-    /// to leave of them.
+    /// Checks that a replica has the committed records between two offsets: all from its log start
+    /// on, or those that compaction must keep.
     fn agree(
         &self,
         rule: &'static str,
         (node, at): (i32, TopicIdPartition),
-        seen: &Seen,
+        seen: &SeenReplica,
         (from, upto): (Offset, Offset),
     ) -> Checked {
         let truth = self.truth.partition(at);
-        // What is below its start nobody reads, whatever it was.
+        // Records below the log start are never served.
         let from = from.max(seen.inspection.log_start_offset);
-        match self.keeping(at) {
-            Keeping::Keys => compaction::check(node, at, (&seen.batches, &seen.held), truth, (from, upto)),
+        match self.cleanup(at) {
+            Cleanup::Keys => compaction::check(node, at, (&seen.batches, &seen.held), truth, (from, upto)),
             _ => leader_completeness::agree(rule, node, at, &seen.batches, truth, from, upto),
         }
     }
 
-    /// A leader may have moved a log's start: that it may is known before its log is looked at.
-    pub fn deletion_begun(&mut self, news: &DeletionNews) {
-        if let DeletionNews::Begun { at, before } = news {
+    /// Allows a log start to move. Must be called before the leader's log is inspected.
+    pub fn deletion_begun(&mut self, news: &DeletionEvent) {
+        if let DeletionEvent::Begun { at, before } = news {
             self.log_starts.asked(*at, *before);
         }
     }
 
-    /// A leader may have said that records are gone everywhere.
-    pub fn deletion_done(&mut self, news: &DeletionNews) -> Checked {
-        let DeletionNews::Done { at, low_watermark, live } = news else { return Ok(()) };
+    /// Checks a leader's answer that records are deleted on all live replicas.
+    pub fn deletion_done(&mut self, news: &DeletionEvent) -> Checked {
+        let DeletionEvent::Done { at, low_watermark, live } = news else { return Ok(()) };
         let seen = |node: &i32| Some((*node, self.replicas.get(&(*node, *at))?.inspection.log_start_offset));
         let starts: Vec<(i32, Offset)> = live.iter().filter_map(seen).collect();
         self.log_starts.deleted(*at, *low_watermark, &starts)
@@ -293,8 +302,8 @@ impl Observer {
         let Some(image) = self.metadata.newest() else { return Ok(()) };
         let Some(state) = image.partition(at) else { return Ok(()) };
         let end_of = |node: i32| {
-            // What was only written is lost with the power. The controllers learn of it when the broker registers again, and take
-            // the replica out in the same entry: until then it only seems to be a candidate.
+            // A power cut loses unflushed records. The controllers remove the replica from ISR and
+            // ELR when the broker registers again; until then it only seems to be a candidate.
             let seems = state.durability == Durability::Written && self.without_power.contains(&node);
             self.replicas.get(&(node, at)).filter(|_| !seems).map(|seen| seen.inspection.log_end_offset)
         };

@@ -6,7 +6,7 @@ use raftsman_metadata::{MetadataEntry, MetadataImage};
 #[derive(Debug, Clone, PartialEq)]
 pub(super) struct LogEntry {
     pub term: u64,
-    /// Nothing in the entry that a new leader begins its term with.
+    /// `None` in the entry with which a leader begins its term.
     pub entry: Option<Arc<MetadataEntry>>,
 }
 
@@ -18,9 +18,9 @@ pub(super) struct Snapshot {
     pub image: MetadataImage,
 }
 
-/// What nodes say to each other. The first field is always the sender's term.
+/// A message between nodes. The first field is always the sender's term.
 #[derive(Debug, Clone)]
-pub(super) enum Message {
+pub(super) enum StandInMessage {
     RequestVote { term: u64, last_index: u64, last_term: u64 },
     Vote { term: u64, granted: bool },
     Append { term: u64, previous_index: u64, previous_term: u64, entries: Vec<LogEntry>, committed: u64 },
@@ -28,24 +28,24 @@ pub(super) enum Message {
     Install { term: u64, snapshot: Snapshot },
 }
 
-impl Message {
+impl StandInMessage {
     pub fn term(&self) -> u64 {
         match self {
-            Message::RequestVote { term, .. }
-            | Message::Vote { term, .. }
-            | Message::Append { term, .. }
-            | Message::Appended { term, .. }
-            | Message::Install { term, .. } => *term,
+            StandInMessage::RequestVote { term, .. }
+            | StandInMessage::Vote { term, .. }
+            | StandInMessage::Append { term, .. }
+            | StandInMessage::Appended { term, .. }
+            | StandInMessage::Install { term, .. } => *term,
         }
     }
 
     pub fn label(&self) -> &'static str {
         match self {
-            Message::RequestVote { .. } => "request vote",
-            Message::Vote { .. } => "vote",
-            Message::Append { .. } => "append",
-            Message::Appended { .. } => "appended",
-            Message::Install { .. } => "install",
+            StandInMessage::RequestVote { .. } => "request vote",
+            StandInMessage::Vote { .. } => "vote",
+            StandInMessage::Append { .. } => "append",
+            StandInMessage::Appended { .. } => "appended",
+            StandInMessage::Install { .. } => "install",
         }
     }
 }

@@ -7,19 +7,20 @@ use raftsman_protocol::messages::sync_group::{SyncGroupRequest, SyncGroupRequest
 use raftsman_protocol::{Message, Str, Writer};
 use raftsman_types::ErrorCode;
 
-use super::{Asked, Member, Stage, TIMEOUT};
+use super::{Member, MemberRequest, MemberStage, TIMEOUT};
 use crate::simulation::client::ClientContext;
-use crate::simulation::group_history::{assigned, assignment};
-use crate::simulation::invariants::{Checked, Violation};
+use crate::simulation::invariants::{Checked, Violation, assigned, assignment};
 
 const PROTOCOL_TYPE: &str = "consumer";
 const PROTOCOL: &str = "range";
 
 impl Member {
-    /// Asks to join, unless that or the assignment is waited for.
+    /// Sends JoinGroup, unless a join or a sync is under way.
     pub(super) fn join(&mut self, context: &mut ClientContext<'_>) {
-        let knows_topic = self.links.topics().any(|(name, _, _)| *name == self.setup.topic);
-        if !knows_topic || self.waits_for(|asked| matches!(asked, Asked::Join | Asked::Sync | Asked::Leave)) {
+        let knows_topic = self.connections.topics().any(|(name, _, _)| *name == self.setup.topic);
+        if !knows_topic
+            || self.waits_for(|asked| matches!(asked, MemberRequest::Join | MemberRequest::Sync | MemberRequest::Leave))
+        {
             return;
         }
         let request = JoinGroupRequest {
@@ -34,7 +35,7 @@ impl Member {
         };
         // The join phase may take as long as the slowest member.
         let timeout = self.setup.rebalance_timeout + TIMEOUT;
-        self.ask_coordinator(Request::JoinGroup(request), timeout, Asked::Join, context);
+        self.ask_coordinator(Request::JoinGroup(request), timeout, MemberRequest::Join, context);
     }
 
     fn subscription(&self) -> bytes::Bytes {
@@ -42,12 +43,12 @@ impl Member {
         let subscription = ConsumerProtocolSubscription { topics, ..Default::default() };
         let mut writer = Writer::new();
         writer.i16(0);
-        // A name this short is no text that cannot be written; were it one, nobody would be subscribed to anything.
+        // Encoding cannot fail for a name this short.
         subscription.encode(&mut writer, 0).map(|()| writer.into_bytes()).unwrap_or_default()
     }
 
     pub(super) fn joined(&mut self, joined: &JoinGroupResponse, context: &mut ClientContext<'_>) -> Checked {
-        if self.stage != Stage::Joining {
+        if self.stage != MemberStage::Joining {
             return Ok(());
         }
         match ErrorCode::from_code(joined.error_code) {
@@ -67,7 +68,7 @@ impl Member {
                     assignments,
                 };
                 let timeout = self.setup.rebalance_timeout + TIMEOUT;
-                self.ask_coordinator(Request::SyncGroup(request), timeout, Asked::Sync, context);
+                self.ask_coordinator(Request::SyncGroup(request), timeout, MemberRequest::Sync, context);
                 Ok(())
             }
             ErrorCode::MemberIdRequired => {
@@ -78,7 +79,7 @@ impl Member {
         }
     }
 
-    /// The leader's part: each member a run of partitions.
+    /// The group leader's assignment: a range of partitions for each member.
     fn assignments(&self, joined: &JoinGroupResponse) -> Vec<SyncGroupRequestAssignment> {
         let count = self.partition_count();
         let members = joined.members.len();
@@ -92,12 +93,14 @@ impl Member {
             .collect()
     }
 
-    /// How many partitions the topic has, by the metadata it got last: none when that came from a broker that lags.
+    /// The topic's number of partitions in the latest metadata. It is 0 if that came from a broker
+    /// that does not know the topic yet.
     fn partition_count(&self) -> usize {
-        self.links.topics().find(|(name, _, _)| **name == self.setup.topic).map_or(0, |(_, _, count)| count)
+        self.connections.topics().find(|(name, _, _)| **name == self.setup.topic).map_or(0, |(_, _, count)| count)
     }
 
-    /// The leader joins again when the topic is not what it shared out.
+    /// Makes the group's leader rejoin if the number of partitions has changed since it assigned
+    /// them.
     pub(super) fn look_at_topic(&mut self) {
         if self.setup.has_epochs {
             return;
@@ -107,16 +110,16 @@ impl Member {
     }
 
     pub(super) fn synced(&mut self, synced: &SyncGroupResponse, context: &mut ClientContext<'_>) -> Checked {
-        if self.stage != Stage::Joining {
+        if self.stage != MemberStage::Joining {
             return Ok(());
         }
         match ErrorCode::from_code(synced.error_code) {
             ErrorCode::None => {
                 let partitions = assigned(&synced.assignment);
-                self.stage = Stage::Member;
+                self.stage = MemberStage::Member;
                 self.owned = partitions.iter().map(|partition| (*partition, Default::default())).collect();
-                self.heartbeat_at = context.fabric.now() + self.setup.session_timeout / 4;
-                self.commit_at = context.fabric.now() + self.setup.commit_interval;
+                self.heartbeat_at = context.env.now() + self.setup.session_timeout / 4;
+                self.commit_at = context.env.now() + self.setup.commit_interval;
                 self.rejoins = false;
                 context.history.groups.owns(&self.setup.group, self.generation, &self.member_id, &partitions)
             }
@@ -124,7 +127,8 @@ impl Member {
         }
     }
 
-    /// A join or a sync was refused: it is tried again, but for what no member of this kind should meet.
+    /// Handles a refused JoinGroup or SyncGroup. Retries, unless the error is one that this kind of
+    /// member must never get.
     fn refused(&mut self, what: &str, error: ErrorCode, context: &mut ClientContext<'_>) -> Checked {
         self.back_off(context);
         match error {
@@ -141,10 +145,10 @@ impl Member {
         Ok(())
     }
 
-    /// Says that it is alive, when it is time.
+    /// Sends a heartbeat if one is due.
     pub(super) fn beat(&mut self, context: &mut ClientContext<'_>) {
-        let now = context.fabric.now();
-        if now < self.heartbeat_at || self.waits_for(|asked| matches!(asked, Asked::Heartbeat)) {
+        let now = context.env.now();
+        if now < self.heartbeat_at || self.waits_for(|asked| matches!(asked, MemberRequest::Heartbeat)) {
             return;
         }
         let request = HeartbeatRequest {
@@ -153,20 +157,20 @@ impl Member {
             member_id: self.member_id.clone(),
             group_instance_id: None,
         };
-        if self.ask_coordinator(Request::Heartbeat(request), TIMEOUT, Asked::Heartbeat, context) {
+        if self.ask_coordinator(Request::Heartbeat(request), TIMEOUT, MemberRequest::Heartbeat, context) {
             self.heartbeat_at = now + self.setup.session_timeout / 4;
         }
     }
 
-    /// What an answer to a heartbeat or a commit says of its place in the group.
-    pub(super) fn heed(&mut self, error: ErrorCode, context: &mut ClientContext<'_>) {
-        if self.stage != Stage::Member {
+    /// Handles the error code of a heartbeat or a commit.
+    pub(super) fn handle_group_error(&mut self, error: ErrorCode, context: &mut ClientContext<'_>) {
+        if self.stage != MemberStage::Member {
             return;
         }
         match error {
             ErrorCode::RebalanceInProgress => {
-                // What was read is committed before the partitions are given back, where the application does so.
-                if context.fabric.one_in(2) {
+                // Some applications commit before they give up partitions.
+                if context.env.one_in(2) {
                     self.commit(context);
                 }
                 self.rejoins = true;
@@ -184,18 +188,20 @@ impl Member {
         }
     }
 
-    /// It owns nothing any more, and joins.
+    /// Gives up all partitions and starts to rejoin.
     pub(super) fn give_back(&mut self) {
         self.owned.clear();
-        // Records that come yet are not for this generation; commits may be acknowledged yet.
-        self.asked.retain(|_, asked| !matches!(asked, Asked::Fetch { .. } | Asked::Heartbeat | Asked::Beat));
+        // Fetches in flight belong to the old generation, but commits may still be acknowledged.
+        self.asked.retain(|_, asked| {
+            !matches!(asked, MemberRequest::Fetch { .. } | MemberRequest::Heartbeat | MemberRequest::Beat)
+        });
         self.rejoins = false;
-        self.stage = Stage::Joining;
+        self.stage = MemberStage::Joining;
     }
 
-    /// Leaves, or vanishes without a word.
+    /// Leaves the group, with or without telling the coordinator.
     pub(super) fn go(&mut self, context: &mut ClientContext<'_>) {
-        let says_so = context.fabric.one_in(2);
+        let says_so = context.env.one_in(2);
         if says_so && self.setup.has_epochs {
             self.leave_epoch(context);
         } else if says_so {
@@ -204,11 +210,11 @@ impl Member {
                 members: vec![MemberIdentity { member_id: self.member_id.clone(), ..MemberIdentity::default() }],
                 ..LeaveGroupRequest::default()
             };
-            self.ask_coordinator(Request::LeaveGroup(request), TIMEOUT, Asked::Leave, context);
+            self.ask_coordinator(Request::LeaveGroup(request), TIMEOUT, MemberRequest::Leave, context);
         }
         self.give_back();
         self.member_id = Str::default();
-        let away = context.fabric.millis(10, 2500);
-        self.stage = Stage::Away(context.fabric.now() + away);
+        let away = context.env.millis(10, 2500);
+        self.stage = MemberStage::Away(context.env.now() + away);
     }
 }
