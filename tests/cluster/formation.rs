@@ -68,7 +68,7 @@ fn the_third_node_can_start_last() {
 }
 
 /// Starts three nodes in this order, each after the ones before it have worked for a while.
-/// (`raft::majority` tests that nodes wait for the others without a limit.)
+/// (`raft::membership::majority` tests that nodes wait for the others without a limit.)
 fn start_apart(order: [usize; 3]) {
     let [first, second, last] = order;
     let mut cluster = ProcessCluster::prepare(&ClusterOptions::default());

@@ -43,8 +43,8 @@ pub struct ControllerConfig {
     pub joins_as_voter: bool,
 }
 
-/// Who serves the connections of Kafka's clients to the controllers' listener. They have their own
-/// thread, so that no vote waits for them.
+/// The threads that serve Kafka's clients on the controllers' listener, so that no vote waits for a
+/// client.
 #[derive(Clone)]
 pub struct KafkaClients {
     /// The listener's name.
@@ -66,7 +66,8 @@ pub struct ListenerLimits {
 }
 
 impl ListenerLimits {
-    /// The default of [`ListenerLimits::max_connections`] if the number of open files is not limited.
+    /// The default of [`ListenerLimits::max_connections`] if the number of open files is not
+    /// limited.
     pub const MAX_CONNECTIONS: usize = 4096;
 }
 
@@ -90,8 +91,8 @@ pub struct RaftTimings {
     /// The interval of the leader's heartbeats. It is also the deadline of one AppendEntries
     /// request.
     pub heartbeat_ms: u64,
-    /// The shortest time that a follower waits for a silent leader. Only needed if nobody noticed
-    /// the leader's death earlier.
+    /// The shortest time that a follower waits for a silent leader. It matters only if no broken
+    /// connection revealed the failure earlier.
     pub election_timeout_min_ms: u64,
     /// The longest time that a follower waits for a silent leader. It is also the leader's lease.
     pub election_timeout_max_ms: u64,

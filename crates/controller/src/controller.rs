@@ -182,7 +182,7 @@ fn actor_config(config: &ControllerConfig) -> ActorConfig {
     }
 }
 
-/// What the thread of Raft and the connections needs.
+/// The inputs of the thread that runs Raft and the connections.
 struct RaftThread {
     config: ControllerConfig,
     listener: TcpListener,
@@ -221,10 +221,10 @@ impl RaftThread {
         let heartbeat = Duration::from_millis(self.config.raft.heartbeat_ms);
         tasks.spawn(quorum.clone().send_heartbeats(heartbeat * 3 / 2));
         tasks.spawn(quorum.clone().measure_distances(heartbeat));
-        tasks.spawn(quorum.clone().stand_again_when_deposed());
-        tasks.spawn(quorum.clone().keep_membership());
-        tasks.spawn(quorum.clone().speak_while_leaderless());
-        tasks.spawn(quorum.clone().keep_log_short(self.config.raft.snapshot_after_bytes));
+        tasks.spawn(quorum.clone().elect_after_lost_leadership());
+        tasks.spawn(quorum.clone().maintain_membership());
+        tasks.spawn(quorum.clone().log_while_leaderless());
+        tasks.spawn(quorum.clone().snapshot_by_size(self.config.raft.snapshot_after_bytes));
         tasks.spawn(quorum.clone().become_member(self.config.cluster_id.clone()));
         let limiter = Arc::new(ConnectionLimiter::new(&self.config.listener_limits));
         tasks.spawn(know_members(quorum.clone(), limiter.clone()));

@@ -1,13 +1,13 @@
 use std::sync::Weak;
 use std::time::Duration;
 
-use raftsman_metadata::{BrokerState, MetadataEntry, MetadataImage, MetadataRecord, RecoveryState};
+use raftsman_metadata::{BrokerState, MetadataImage};
 use tokio::sync::watch;
 
-use crate::ControllerHealth;
+use crate::health::ControllerHealth;
 use crate::raft::{Quorum, RaftMeasures};
 
-/// How long Raft may take to say how far it is. It does not answer while its disk hangs.
+/// How long Raft may take to report its position. It does not answer while its disk hangs.
 const RAFT_TIMEOUT: Duration = Duration::from_millis(100);
 
 /// Measures a running controller. Does not keep it from stopping.
@@ -17,7 +17,6 @@ pub struct ControllerMetrics {
     health: watch::Receiver<ControllerHealth>,
 }
 
-/// A controller at the moment.
 #[derive(Debug, Clone)]
 pub struct ControllerMeasures {
     pub health: ControllerHealth,
@@ -36,7 +35,7 @@ pub struct ClusterMeasures {
     pub partitions: usize,
     /// Partitions without a leader.
     pub offline_partitions: usize,
-    /// Partitions that another replica leads than the preferred one.
+    /// Partitions that are not led by their preferred replica.
     pub imbalanced_partitions: usize,
 }
 
@@ -75,15 +74,6 @@ impl ClusterMeasures {
         }
         measures
     }
-}
-
-/// How many partitions this entry gives a leader that may lack committed records.
-pub(crate) fn unclean_elections(entry: &MetadataEntry) -> u64 {
-    let is_unclean = |record: &&MetadataRecord| match record {
-        MetadataRecord::ChangePartition(change) => change.recovery_state == Some(RecoveryState::Recovering),
-        _ => false,
-    };
-    entry.records.iter().filter(is_unclean).count() as u64
 }
 
 #[cfg(test)]

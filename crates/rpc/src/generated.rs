@@ -1,5 +1,6 @@
-//! The generated modules, nested as their packages are, because the generated code names types of other packages
-//! by path. Included rather than declared, so that the formatter leaves them as the generator wrote them.
+//! The generated modules, nested as their packages are, because the generated code names types of
+//! other packages by path. Included rather than declared, so that the formatter leaves them as the
+//! generator wrote them.
 #![allow(missing_docs, clippy::all, clippy::pedantic, clippy::unwrap_used)]
 
 pub mod metadata {

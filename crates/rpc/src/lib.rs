@@ -14,7 +14,8 @@ pub use generated::metadata::v1 as metadata;
 pub use generated::raft::v1 as raft;
 pub use generated::replica::v1 as replica;
 
-/// The gRPC metadata key under which a controller that is not active names the active one (`host:port`).
+/// The gRPC metadata key under which a controller that is not active names the active one
+/// (`host:port`).
 pub const ACTIVE_CONTROLLER_KEY: &str = "raftsman-controller";
 
 /// The largest message that a controller takes from a broker, in bytes.

@@ -10,7 +10,7 @@ const BETWEEN_STEPS: Duration = Duration::from_secs(1);
 /// The pause after a plan that found nothing to move.
 const BETWEEN_PLANS: Duration = Duration::from_secs(10);
 
-/// When the active controller balances the cluster. What it moves is decided elsewhere.
+/// Schedules the balancer's steps. `decide` chooses the moves.
 #[derive(Debug, Default)]
 pub(super) struct Balancer {
     next: Option<MonotonicTime>,
@@ -20,10 +20,11 @@ pub(super) struct Balancer {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum BalancerStep {
     Wait,
-    /// Have the next moves planned.
+    /// Plan the next moves.
     Plan,
-    /// Let `decide` clean up: the balancer was switched off, or the file has settings that the cluster lacks.
-    Settle,
+    /// Let `decide` clean up: the balancer was switched off, or the file has settings that the
+    /// cluster lacks.
+    CleanUp,
 }
 
 impl Balancer {
@@ -31,11 +32,11 @@ impl Balancer {
     pub fn step(&mut self, now: MonotonicTime, image: &MetadataImage, file: &StaticSettings) -> BalancerStep {
         let settings = image.balancer();
         if settings_to_adopt(image, file).next().is_some() {
-            return BalancerStep::Settle;
+            return BalancerStep::CleanUp;
         }
         if !settings.is_enabled {
             self.next = None;
-            return if settings.moves.is_empty() { BalancerStep::Wait } else { BalancerStep::Settle };
+            return if settings.moves.is_empty() { BalancerStep::Wait } else { BalancerStep::CleanUp };
         }
         let due = *self.next.get_or_insert(now + BETWEEN_STEPS);
         if self.is_planning || now < due {

@@ -19,7 +19,7 @@ fn switch_balancer(bench: &mut Bench, value: &str) {
     bench.commit_all();
 }
 
-/// Lets time pass, in which brokers 1 and 2 show that they live. Returns the plans that are asked for.
+/// Lets time pass while brokers 1 and 2 send heartbeats. Returns the plans that are asked for.
 fn plans_within(bench: &mut Bench, ms: u64) -> Vec<MetadataImage> {
     for _ in 0..ms / 500 {
         bench.now += 500;

@@ -24,11 +24,11 @@ impl<R: Rng> Actor<R> {
             return;
         }
         while !self.pipeline.is_full() {
-            if let Some(own) = self.urgent.pop_front() {
-                let request = own.request();
-                self.decide(now, Origin::Own(own), request, effects);
+            if let Some(internal) = self.urgent.pop_front() {
+                let request = internal.request();
+                self.decide(now, Origin::Internal(internal), request, effects);
             } else if let Some((id, request)) = self.queue.pop_front() {
-                self.decide(now, Origin::Asked(id), Some(request), effects);
+                self.decide(now, Origin::External(id), Some(request), effects);
             } else {
                 break;
             }

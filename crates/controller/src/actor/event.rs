@@ -14,19 +14,24 @@ pub struct RequestId(pub u64);
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ProposalId(pub u64);
 
-/// What the driver tells the actor.
+/// The actor's inputs.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Event {
     /// A request arrived. Exactly one `Effect::Reply` answers it.
-    Request { id: RequestId, request: Request },
-    /// Something about broker sessions.
+    Request {
+        id: RequestId,
+        request: Request,
+    },
     Session(SessionEvent),
     /// The state machine applied entries or installed a snapshot, and this is the image now. Sent
     /// on every node, active or not, and always before the `Proposed` event of an entry it
     /// contains. The actor ignores a version that is not above the last one.
     ImageAdvanced(MetadataImage),
     /// The outcome of a proposal is known.
-    Proposed { proposal: ProposalId, outcome: ProposalOutcome },
+    Proposed {
+        proposal: ProposalId,
+        outcome: ProposalOutcome,
+    },
     /// The moves that `Effect::PlanMoves` asked for.
     MovesPlanned(Vec<ProposedMove>),
     /// Raft made this node its leader.
@@ -53,7 +58,7 @@ pub enum ProposalOutcome {
     Unknown,
 }
 
-/// What the actor wants done, in this order.
+/// The actor's outputs. The driver carries them out in order.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Effect {
     /// Propose an entry to Raft and report `Event::Proposed`. At most one entry is open at a time.

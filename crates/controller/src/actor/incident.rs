@@ -8,7 +8,7 @@ use std::time::Duration;
 use raftsman_metadata::{BrokerState, MetadataImage, MetadataRecord, PartitionChange};
 use raftsman_types::{BrokerId, MonotonicTime};
 
-use super::pipeline::{Origin, Own};
+use super::pipeline::{Internal, Origin};
 use crate::decide::{Forwarded, KafkaRequest, Outcome, RegisterBroker, Request};
 use crate::heartbeat::Expiry;
 
@@ -16,7 +16,7 @@ use crate::heartbeat::Expiry;
 const NAMED: usize = 3;
 const REPEAT_AFTER: Duration = Duration::from_secs(60);
 
-/// A line of the log.
+/// A line for the log.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Incident {
     pub severity: Severity,
@@ -49,7 +49,7 @@ impl Incidents {
         Some(Incident { severity: Severity::Error, text: text.to_owned() })
     }
 
-    /// The line for an outcome that was decided on `image`, if it is worth one.
+    /// The line for an outcome that was decided on `image`, if it should be logged.
     pub(super) fn describe(
         &mut self,
         origin: &Origin,
@@ -92,11 +92,13 @@ fn cause(origin: &Origin, request: &Request, image: &MetadataImage, changes: &Ch
                 return info(format!("broker {id} has stopped"));
             }
             warning(match origin {
-                Origin::Own(Own::Fence(_, expiry)) => format!("broker {id} is fenced, because {}", reason(*expiry)),
+                Origin::Internal(Internal::Fence(_, expiry)) => {
+                    format!("broker {id} is fenced, because {}", reason(*expiry))
+                }
                 _ => format!("broker {id} is fenced"),
             })
         }
-        Request::StandAside(broker) => {
+        Request::FenceStalled(broker) => {
             warning(format!("broker {} is fenced, because it reports a disk that does not respond", broker.broker))
         }
         Request::UnfenceBroker(broker) => info(format!("broker {} is in service", broker.broker)),

@@ -73,7 +73,7 @@ pub use event::{Effect, Event, NotDecided, ProposalId, ProposalOutcome, RequestI
 use incident::Incidents;
 pub use incident::{Incident, Severity};
 use pacing::Pacing;
-use pipeline::{Origin, Own, Parked, Pipeline};
+use pipeline::{Internal, Origin, Parked, Pipeline};
 use returns::Returns;
 
 /// How long a failed activation waits for the next attempt while this node still leads.
@@ -81,7 +81,6 @@ const ACTIVATION_RETRY: Duration = Duration::from_millis(100);
 
 #[derive(Debug, Clone)]
 pub struct ActorConfig {
-    /// `node.id`.
     pub node_id: BrokerId,
     /// The cluster id to use if this node forms the cluster: from `meta.properties`, or random.
     pub cluster_id: Arc<str>,
@@ -114,7 +113,6 @@ struct InFlight {
     applied_as: Option<u64>,
 }
 
-/// The active controller's rules. See the module's comment.
 #[derive(Debug)]
 pub struct Actor<R> {
     config: ActorConfig,
@@ -123,10 +121,10 @@ pub struct Actor<R> {
     applied: MetadataImage,
     pipeline: Pipeline,
     /// The controller's own requests, which are decided first.
-    urgent: VecDeque<Own>,
+    urgent: VecDeque<Internal>,
     queue: VecDeque<(RequestId, Request)>,
     /// The controller's own requests under way. Each is made once at a time.
-    own: BTreeSet<Own>,
+    internal: BTreeSet<Internal>,
     in_flight: Option<InFlight>,
     /// Replies that depend on proposals of earlier leaderships whose outcome is unknown.
     orphans: BTreeMap<ProposalId, Vec<Parked>>,
@@ -152,7 +150,7 @@ impl<R: Rng> Actor<R> {
             pipeline: Pipeline::default(),
             urgent: VecDeque::new(),
             queue: VecDeque::new(),
-            own: BTreeSet::new(),
+            internal: BTreeSet::new(),
             in_flight: None,
             orphans: BTreeMap::new(),
             next_proposal: 0,
@@ -166,7 +164,7 @@ impl<R: Rng> Actor<R> {
         }
     }
 
-    /// The committed image, as far as the actor has been told.
+    /// The last committed image that the actor has received.
     pub fn image(&self) -> &MetadataImage {
         &self.applied
     }
@@ -175,7 +173,7 @@ impl<R: Rng> Actor<R> {
         matches!(self.phase, Phase::Active(_))
     }
 
-    /// How far the metadata of the connected brokers is.
+    /// The metadata versions of the connected brokers.
     pub fn broker_positions(&self, now: MonotonicTime) -> Vec<BrokerPosition> {
         self.sessions.positions(now)
     }
@@ -193,10 +191,10 @@ impl<R: Rng> Actor<R> {
             Event::Proposed { proposal, outcome } => self.proposed(now, proposal, outcome, effects),
             Event::LeadershipGained if self.phase == Phase::Inactive => self.phase = Phase::Waiting(now),
             Event::LeadershipGained => {}
-            Event::LeadershipLost => self.stand_down(now, effects),
+            Event::LeadershipLost => self.deactivate(now, effects),
             Event::MovesPlanned(moves) => {
                 if self.is_active() && self.balancer.planned(now, &self.applied, &moves) {
-                    self.ask_oneself(Own::Balance(moves));
+                    self.request_internally(Internal::Balance(moves));
                 }
             }
             Event::Tick => self.tick(now, effects),
@@ -237,7 +235,7 @@ impl<R: Rng> Actor<R> {
         if self.rebalance_at.is_some_and(|at| now >= at) {
             if self.pacing.may_step(now, (&self.sessions, &self.applied), effects) {
                 self.rebalance_at = None;
-                self.ask_oneself(Own::Rebalance);
+                self.request_internally(Internal::Rebalance);
             } else {
                 self.rebalance_at = Some(now + HEARTBEAT_INTERVAL / 2);
             }
@@ -251,7 +249,7 @@ impl<R: Rng> Actor<R> {
         match self.balancer.step(now, &self.applied, &self.config.settings.file) {
             BalancerStep::Wait => {}
             BalancerStep::Plan => effects.push(Effect::PlanMoves(self.applied.clone())),
-            BalancerStep::Settle => self.ask_oneself(Own::Balance(Vec::new())),
+            BalancerStep::CleanUp => self.request_internally(Internal::Balance(Vec::new())),
         }
     }
 
@@ -261,25 +259,25 @@ impl<R: Rng> Actor<R> {
                 SessionEffect::Answer { stream, reply } => effects.push(Effect::AnswerHeartbeat { stream, reply }),
                 SessionEffect::Close { stream } => effects.push(Effect::CloseStream { stream }),
                 SessionEffect::Probe { probe, host, port } => effects.push(Effect::Probe { probe, host, port }),
-                SessionEffect::Expire(broker, expiry) => self.ask_oneself(Own::Fence(broker, expiry)),
-                SessionEffect::StandAside(broker) => self.ask_oneself(Own::StandAside(broker)),
-                SessionEffect::Unfence(broker) => self.ask_oneself(Own::Unfence(broker)),
+                SessionEffect::Expire(broker, expiry) => self.request_internally(Internal::Fence(broker, expiry)),
+                SessionEffect::FenceStalled(broker) => self.request_internally(Internal::FenceStalled(broker)),
+                SessionEffect::Unfence(broker) => self.request_internally(Internal::Unfence(broker)),
                 SessionEffect::StartShutdown(broker) => {
                     // Otherwise the broker asks again with its next heartbeat.
                     if self.pacing.may_step(now, (&self.sessions, &self.applied), effects) {
-                        self.ask_oneself(Own::Shutdown(broker));
+                        self.request_internally(Internal::Shutdown(broker));
                     }
                 }
                 SessionEffect::DirectoriesOffline(broker, directories) => {
-                    self.ask_oneself(Own::DirectoriesOffline(broker, directories));
+                    self.request_internally(Internal::DirectoriesOffline(broker, directories));
                 }
             }
         }
     }
 
-    fn ask_oneself(&mut self, own: Own) {
-        if self.is_active() && self.own.insert(own.clone()) {
-            self.urgent.push_back(own);
+    fn request_internally(&mut self, internal: Internal) {
+        if self.is_active() && self.internal.insert(internal.clone()) {
+            self.urgent.push_back(internal);
         }
     }
 
@@ -359,7 +357,7 @@ impl<R: Rng> Actor<R> {
         self.sessions.activate(now, &self.applied, &mut wanted);
         self.carry_out(now, wanted, effects);
         if self.applied.cluster_id.is_none() {
-            self.ask_oneself(Own::FormCluster);
+            self.request_internally(Internal::FormCluster);
         }
         self.rebalance_soon(now);
     }
@@ -383,7 +381,7 @@ impl<R: Rng> Actor<R> {
         self.phase = Phase::Waiting(retry);
     }
 
-    fn stand_down(&mut self, now: MonotonicTime, effects: &mut Vec<Effect>) {
+    fn deactivate(&mut self, now: MonotonicTime, effects: &mut Vec<Effect>) {
         if self.phase == Phase::Inactive {
             return;
         }
@@ -416,7 +414,7 @@ impl<R: Rng> Actor<R> {
             self.release(parked, Some(NotDecided::NotActive), version, effects);
         }
         self.urgent.clear();
-        self.own.clear();
+        self.internal.clear();
         self.rebalance_at = None;
         self.balancer = Balancer::default();
         self.incidents = Incidents::default();
@@ -427,13 +425,13 @@ impl<R: Rng> Actor<R> {
         self.parked = self.parked.saturating_sub(1);
         effects.extend(parked.incident.filter(|_| failure.is_none()).map(Effect::Report));
         match parked.origin {
-            Origin::Asked(id) => {
+            Origin::External(id) => {
                 let failure = failure.map(|failure| if parked.is_split { NotDecided::Unknown } else { failure });
                 let reply = failure.map_or(Ok(parked.reply), Err);
                 effects.push(Effect::Reply { id, reply, version });
             }
-            Origin::Own(own) => {
-                self.own.remove(&own);
+            Origin::Internal(internal) => {
+                self.internal.remove(&internal);
             }
         }
     }

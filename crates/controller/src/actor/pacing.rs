@@ -1,4 +1,4 @@
-//! When the next step may move leaderships away from brokers that still serve.
+//! Decides when the next step may move leaderships away from brokers that still serve.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use super::{Effect, Incident, Severity};
 use crate::heartbeat::Sessions;
 
 /// How long a broker that lags may delay the next step.
-const PATIENCE: Duration = Duration::from_secs(5);
+const LAG_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The last step of a large handover, until all brokers have applied it.
 #[derive(Debug, Default)]
@@ -35,12 +35,13 @@ impl Pacing {
     ) -> bool {
         let Some(step) = &self.0 else { return true };
         let lagging = sessions.lagging(image, step.version);
-        if image.version < step.version || (lagging.is_some() && now < step.decided_at + PATIENCE) {
+        if image.version < step.version || (lagging.is_some() && now < step.decided_at + LAG_TIMEOUT) {
             return false;
         }
         effects.extend(lagging.map(|id| {
-            let text =
-                format!("broker {id} has not applied new leaders for {PATIENCE:?}: more leaderships move without it");
+            let text = format!(
+                "broker {id} has not applied new leaders for {LAG_TIMEOUT:?}: more leaderships move without it"
+            );
             Effect::Report(Incident { severity: Severity::Warning, text })
         }));
         self.0 = None;

@@ -13,18 +13,17 @@ const JOIN_BYTES: usize = 64 * 1024;
 /// The most entries that may wait behind the open one. After that, requests wait undecided.
 const MAX_WAITING_ENTRIES: usize = 4;
 
-/// Who made a request.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Origin {
-    Asked(RequestId),
-    Own(Own),
+    External(RequestId),
+    Internal(Internal),
 }
 
-/// What the controller asks of itself, each at most once at a time.
+/// A request that the controller makes itself. Equal ones are not queued twice.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Own {
+pub(super) enum Internal {
     Fence(BrokerReference, Expiry),
-    StandAside(BrokerReference),
+    FenceStalled(BrokerReference),
     Unfence(BrokerReference),
     Shutdown(BrokerReference),
     DirectoriesOffline(BrokerReference, Vec<raftsman_types::DirectoryId>),
@@ -33,20 +32,20 @@ pub(super) enum Own {
     FormCluster,
 }
 
-impl Own {
+impl Internal {
     /// The request for `decide`. Forming the cluster is decided elsewhere.
     pub(super) fn request(&self) -> Option<Request> {
         Some(match self {
-            Own::Fence(broker, _) => Request::FenceBroker(*broker),
-            Own::StandAside(broker) => Request::StandAside(*broker),
-            Own::Unfence(broker) => Request::UnfenceBroker(*broker),
-            Own::Shutdown(broker) => Request::ControlledShutdown(*broker),
-            Own::DirectoriesOffline(broker, directories) => {
+            Internal::Fence(broker, _) => Request::FenceBroker(*broker),
+            Internal::FenceStalled(broker) => Request::FenceStalled(*broker),
+            Internal::Unfence(broker) => Request::UnfenceBroker(*broker),
+            Internal::Shutdown(broker) => Request::ControlledShutdown(*broker),
+            Internal::DirectoriesOffline(broker, directories) => {
                 Request::DirectoriesOffline { broker: *broker, directories: directories.clone() }
             }
-            Own::Rebalance => Request::RebalanceLeaders,
-            Own::Balance(proposed) => Request::Balance(proposed.clone()),
-            Own::FormCluster => return None,
+            Internal::Rebalance => Request::RebalanceLeaders,
+            Internal::Balance(proposed) => Request::Balance(proposed.clone()),
+            Internal::FormCluster => return None,
         })
     }
 }

@@ -9,7 +9,7 @@ use raftsman_types::{BrokerId, MonotonicTime};
 /// How long a client may avoid a broker that was down: `reconnect.backoff.max.ms` of librdkafka.
 const AVOIDED_FOR: Duration = Duration::from_secs(10);
 
-/// Learns from the images. Every controller does, so that the next active one knows it too.
+/// Derived from the images on every controller, so that the next active one has it too.
 #[derive(Debug, Default)]
 pub(super) struct Returns {
     /// When each broker that has ever been away was last seen to leave or to return.

@@ -228,7 +228,7 @@ fn nothing_is_decided_before_the_activation_is_applied() {
 }
 
 #[test]
-fn requests_are_decided_in_turn_and_their_errors_wait_for_what_they_rest_on() {
+fn an_error_waits_for_the_commit_that_it_depends_on() {
     let mut bench = Bench::with_broker();
     let first = bench.ask(create(&bench, "a"));
     let again = bench.ask(create(&bench, "a"));
@@ -248,7 +248,7 @@ fn requests_are_decided_in_turn_and_their_errors_wait_for_what_they_rest_on() {
 }
 
 #[test]
-fn what_waits_goes_out_as_one_entry() {
+fn waiting_decisions_are_proposed_as_one_entry() {
     let mut bench = Bench::with_broker();
     let ids: Vec<u64> = ["a", "b", "c", "d"].map(|name| bench.ask(create(&bench, name))).into();
     bench.commit();
@@ -260,7 +260,7 @@ fn what_waits_goes_out_as_one_entry() {
 }
 
 #[test]
-fn a_stale_entry_takes_all_that_rests_on_it_along_and_says_a_definite_no() {
+fn a_stale_entry_fails_all_dependent_requests_as_not_done() {
     let mut bench = Bench::with_broker();
     let first = bench.ask(create(&bench, "a"));
     let again = bench.ask(create(&bench, "a"));
@@ -272,7 +272,7 @@ fn a_stale_entry_takes_all_that_rests_on_it_along_and_says_a_definite_no() {
     assert_eq!(bench.reply(first).0, Err(NotDecided::NotActive));
     assert_eq!(bench.reply(again).0, Err(NotDecided::NotActive));
     assert!(!bench.actor.is_active());
-    // Raft still lets it lead: it activates itself anew, and decides against the image as it is.
+    // Raft still lets it lead: it activates itself again, and decides against the image as it is.
     let waiting = bench.ask(create(&bench, "a"));
     bench.tell_image();
     bench.now = 200;
@@ -304,7 +304,7 @@ fn leadership_lost_with_replies_parked_leaves_their_outcome_to_the_log() {
 }
 
 #[test]
-fn after_an_unknown_outcome_it_activates_itself_anew_before_it_decides_again() {
+fn an_unknown_outcome_causes_a_new_activation() {
     let mut bench = Bench::with_broker();
     let unknown = bench.ask(create(&bench, "a"));
     let behind = bench.ask(create(&bench, "b"));
@@ -442,7 +442,7 @@ fn a_preferred_replica_leads_again_once_clients_have_had_time_to_dial_it() {
     };
     bench.ask(Request::AlterPartition(alter));
     bench.commit_all();
-    // Nobody else makes anything happen: only the time that passes.
+    // Only time passes; there are no other events.
     let back_at = bench.now;
     while bench.now < back_at + 10_500 {
         let early = bench.now < back_at + 9_900;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use raftsman_metadata::{ConfigResource, MetadataRecord, features};
 use raftsman_types::BrokerId;
 
-use super::ClusterSettings;
+use super::context::ClusterSettings;
 
 /// The record that a controller writes before it decides anything.
 pub fn activate(controller: BrokerId) -> Vec<MetadataRecord> {

@@ -1,9 +1,8 @@
-use std::sync::Arc;
-
-use raftsman_metadata::PartitionImage;
-use raftsman_types::{BrokerEpoch, ErrorCode, TopicIdPartition};
-
-use super::KafkaResponse;
+use super::admin::forwarded::KafkaResponse;
+use super::brokers::producer_ids::ProducerIdBlock;
+use super::brokers::registration::Registered;
+use super::context::RequestError;
+use super::partitions::alter_partition::PartitionIsrResult;
 
 /// The answer to a request. It is sent once the state that it is based on is committed.
 #[derive(Debug, Clone, PartialEq)]
@@ -16,36 +15,4 @@ pub enum Reply {
     Forwarded(Result<KafkaResponse, RequestError>),
     /// The answer to `AssignDirectories` and to the controller's own requests.
     Done(Result<(), RequestError>),
-}
-
-/// An error. Nothing was changed.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{code}: {message}")]
-pub struct RequestError {
-    pub code: ErrorCode,
-    /// What happened to what, and what to do about it.
-    pub message: String,
-}
-
-/// A successful registration.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Registered {
-    pub broker_epoch: BrokerEpoch,
-    pub cluster_id: Arc<str>,
-}
-
-/// The result for one partition of an `AlterPartition` request.
-#[derive(Debug, Clone, PartialEq)]
-pub struct PartitionIsrResult {
-    pub at: TopicIdPartition,
-    pub error: ErrorCode,
-    /// The partition's state now, if it exists.
-    pub state: Option<Arc<PartitionImage>>,
-}
-
-/// A block of producer ids for one broker.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct ProducerIdBlock {
-    pub first_producer_id: i64,
-    pub count: i32,
 }

@@ -1,11 +1,12 @@
-use std::sync::Arc;
+use raftsman_types::DirectoryId;
 
-use raftsman_metadata::{Durability, Listener};
-use raftsman_types::{
-    BrokerEpoch, BrokerId, DirectoryId, IncarnationId, LeaderEpoch, PartitionEpoch, TopicIdPartition,
-};
-
-use super::{Forwarded, ProposedMove, Reply, RequestError};
+use super::admin::forwarded::Forwarded;
+use super::brokers::directories::AssignDirectories;
+use super::brokers::registration::RegisterBroker;
+use super::context::{BrokerReference, RequestError};
+use super::partitions::alter_partition::AlterPartition;
+use super::partitions::balance::ProposedMove;
+use super::reply::Reply;
 
 /// A request to the active controller, from a broker or from the controller itself.
 #[derive(Debug, Clone, PartialEq)]
@@ -18,7 +19,7 @@ pub enum Request {
     FenceBroker(BrokerReference),
     /// A broker asks to be fenced because its disk does not respond. Requested by the controller's
     /// sessions.
-    StandAside(BrokerReference),
+    FenceStalled(BrokerReference),
     /// A broker wants to stop, so its leaderships have to move. Requested by the controller's
     /// sessions.
     ControlledShutdown(BrokerReference),
@@ -51,7 +52,7 @@ impl Request {
             Request::Forwarded(_) => Reply::Forwarded(Err(error)),
             Request::UnfenceBroker(_)
             | Request::FenceBroker(_)
-            | Request::StandAside(_)
+            | Request::FenceStalled(_)
             | Request::ControlledShutdown(_)
             | Request::DirectoriesOffline { .. }
             | Request::AssignDirectories(_)
@@ -59,81 +60,4 @@ impl Request {
             | Request::Balance(_) => Reply::Done(Err(error)),
         }
     }
-}
-
-/// One registration of a broker. Messages of an older one are refused.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct BrokerReference {
-    pub broker: BrokerId,
-    pub broker_epoch: BrokerEpoch,
-}
-
-/// The data with which a broker registers.
-#[derive(Debug, Clone, PartialEq)]
-pub struct RegisterBroker {
-    pub broker: BrokerId,
-    /// Identifies this start of the process.
-    pub incarnation: IncarnationId,
-    pub listeners: Vec<Listener>,
-    /// The name of the listener for other brokers.
-    pub inter_broker_listener: Arc<str>,
-    pub rack: Option<Arc<str>>,
-    /// Its online log directories.
-    pub directories: Vec<DirectoryId>,
-    /// The number of log directories that cannot be used. If it is not zero, a known directory that
-    /// is not online has failed and is not lost.
-    pub offline_directories: usize,
-    /// The supported features, each with its lowest and highest level.
-    pub features: Vec<(Arc<str>, i16, i16)>,
-    pub boot_id: Arc<str>,
-    /// The broker epoch in its clean-shutdown marker. `BrokerEpoch::NONE` after an unclean stop.
-    pub clean_shutdown_epoch: BrokerEpoch,
-    /// `min.insync.replicas` of its file, if given. Only used while the cluster has no value.
-    pub min_insync_replicas: Option<i32>,
-    /// Replicas with damage below the recovery point, and replicas that existed and are gone.
-    pub damaged: Vec<TopicIdPartition>,
-    /// Replicas of which it found nothing. They may never have been created.
-    pub missing: Vec<TopicIdPartition>,
-    pub log_durability: Durability,
-    /// Whether its file cordons all its log directories.
-    pub is_cordoned: bool,
-}
-
-/// Reports in which log directories a broker has its replicas.
-#[derive(Debug, Clone, PartialEq)]
-pub struct AssignDirectories {
-    pub sender: BrokerReference,
-    pub assignments: Vec<DirectoryAssignment>,
-}
-
-#[derive(Debug, Clone, PartialEq)]
-pub struct DirectoryAssignment {
-    pub directory: DirectoryId,
-    pub partitions: Vec<TopicIdPartition>,
-    /// Whether the directory has failed since the broker registered.
-    pub failed: bool,
-}
-
-/// A leader's request to change the ISR of its partitions.
-#[derive(Debug, Clone, PartialEq)]
-pub struct AlterPartition {
-    /// The leader.
-    pub sender: BrokerReference,
-    pub partitions: Vec<PartitionIsr>,
-}
-
-#[derive(Debug, Clone, PartialEq)]
-pub struct PartitionIsr {
-    pub at: TopicIdPartition,
-    /// The leader epoch that the sender knows.
-    pub leader_epoch: LeaderEpoch,
-    /// The partition epoch that the sender knows. The request is refused on any other.
-    pub partition_epoch: PartitionEpoch,
-    /// The new ISR. Each member has the broker epoch that the leader knows (KIP-903).
-    pub new_isr: Vec<BrokerReference>,
-    /// Whether the leader has recovered from an unclean election.
-    pub recovered: bool,
-    /// The last epoch in the sender's log, if it asks for a higher one instead of another ISR.
-    /// Followers may ask that, too.
-    pub log_epoch: Option<LeaderEpoch>,
 }

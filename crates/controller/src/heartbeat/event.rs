@@ -83,7 +83,6 @@ pub enum Expiry {
     Unanswered,
 }
 
-/// What the sessions want done.
 #[derive(Debug, Clone, PartialEq)]
 pub enum SessionEffect {
     Answer {
@@ -102,7 +101,7 @@ pub enum SessionEffect {
     },
     Expire(BrokerReference, Expiry),
     /// The broker asks to be fenced because its disk does not respond.
-    StandAside(BrokerReference),
+    FenceStalled(BrokerReference),
     /// The broker may be unfenced.
     Unfence(BrokerReference),
     StartShutdown(BrokerReference),

@@ -14,7 +14,7 @@ use crate::decide::{BrokerReference, Liveness};
 const PROBE_GIVEN_UP: Duration = Duration::from_millis(5 * PROBE_TIMEOUT.as_millis() as u64);
 
 /// How long a broker that leads nothing any more waits for a broker that lags.
-const STOP_PATIENCE: Duration = Duration::from_secs(20);
+const SHUTDOWN_LAG_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// The sessions of all brokers, on the active controller. Each step gets the committed image.
 #[derive(Debug)]
@@ -29,7 +29,7 @@ pub struct Sessions {
     next_probe: u64,
 }
 
-/// How far a broker's metadata is, according to its last heartbeat.
+/// A broker's metadata version, according to its last heartbeat.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct BrokerPosition {
     pub broker: BrokerId,
@@ -141,8 +141,8 @@ impl Sessions {
         let mut kept = std::mem::take(&mut self.by_broker);
         for broker in image.brokers.values() {
             let reference = reference_of(broker);
-            let stands = kept.remove(&broker.id).filter(|session| session.reference == reference);
-            let stream = stands.and_then(|session| session.stream);
+            let current = kept.remove(&broker.id).filter(|session| session.reference == reference);
+            let stream = current.and_then(|session| session.stream);
             if broker.state == BrokerState::Fenced && stream.is_none() {
                 continue;
             }
@@ -152,11 +152,11 @@ impl Sessions {
             }
         }
         self.streams.retain(|stream, broker| {
-            let stands = self.by_broker.get(broker).is_some_and(|session| session.stream == Some(*stream));
-            if !stands {
+            let current = self.by_broker.get(broker).is_some_and(|session| session.stream == Some(*stream));
+            if !current {
                 effects.push(SessionEffect::Close { stream: *stream });
             }
-            stands
+            current
         });
     }
 
@@ -176,10 +176,10 @@ impl Sessions {
         event: SessionEvent,
         effects: &mut Vec<SessionEffect>,
     ) {
-        self.look_for_pause(now);
+        self.discount_pause(now);
         match event {
             SessionEvent::Heartbeat { stream, .. } if !self.is_active => effects.push(SessionEffect::Close { stream }),
-            SessionEvent::Heartbeat { stream, heartbeat } => self.hear(now, image, stream, heartbeat, effects),
+            SessionEvent::Heartbeat { stream, heartbeat } => self.heartbeat(now, image, stream, heartbeat, effects),
             SessionEvent::StreamBroken { stream } => self.stream_broken(now, image, stream, effects),
             SessionEvent::PeerReport { unreachable } => self.peer_report(now, image, unreachable, effects),
             SessionEvent::ProbeResult { probe, result } => {
@@ -192,7 +192,7 @@ impl Sessions {
 
     /// Time has passed: expires the sessions of silent brokers.
     pub fn tick(&mut self, now: MonotonicTime, image: &MetadataImage, effects: &mut Vec<SessionEffect>) {
-        self.look_for_pause(now);
+        self.discount_pause(now);
         let given_up: Vec<ProbeId> =
             self.probes.iter().filter(|(_, p)| now >= p.started + PROBE_GIVEN_UP).map(|(id, _)| *id).collect();
         for probe in given_up {
@@ -242,7 +242,7 @@ impl Sessions {
 
     /// A paused controller receives nothing. So the time of a pause does not count against sessions
     /// and probes.
-    pub(super) fn look_for_pause(&mut self, now: MonotonicTime) {
+    pub(super) fn discount_pause(&mut self, now: MonotonicTime) {
         let Some(gap) = self.pauses.look(now) else { return };
         for session in self.by_broker.values_mut() {
             session.last_heard = session.last_heard + gap;
@@ -252,7 +252,7 @@ impl Sessions {
         }
     }
 
-    fn hear(
+    fn heartbeat(
         &mut self,
         now: MonotonicTime,
         image: &MetadataImage,
@@ -293,7 +293,7 @@ impl Sessions {
         if broker.state == BrokerState::Fenced && !has_caught_up {
             session.unfenced_from = Some(unfenced_from);
         }
-        wishes(&broker, &heartbeat, has_caught_up, effects);
+        request_state_change(&broker, &heartbeat, has_caught_up, effects);
         let may_shut_down = heartbeat.wants_shutdown && self.may_shut_down(now, image, &broker);
         let fenced = broker.state == BrokerState::Fenced;
         let reply = self.reply(image, ErrorCode::None, fenced, may_shut_down);
@@ -317,10 +317,10 @@ impl Sessions {
         }
         let Some((version, since)) = session.leads_nothing_at else { return false };
         let Some(lagging) = self.lagging(image, version) else { return true };
-        let is_overdue = now >= since + STOP_PATIENCE;
+        let is_overdue = now >= since + SHUTDOWN_LAG_TIMEOUT;
         if is_overdue {
             tracing::warn!(
-                "broker {} stops although broker {lagging} has not applied the new leaders in {STOP_PATIENCE:?}",
+                "broker {} stops although broker {lagging} has not applied the new leaders in {SHUTDOWN_LAG_TIMEOUT:?}",
                 broker.id
             );
         }
@@ -427,14 +427,19 @@ impl Session {
 /// What a heartbeat asks for depends on the broker's state. A fenced broker has caught up when it
 /// knows everything that was decided before this controller first heard of it as fenced: its
 /// registration, and the new leaders of its partitions.
-fn wishes(broker: &BrokerRegistration, heartbeat: &Heartbeat, has_caught_up: bool, effects: &mut Vec<SessionEffect>) {
+fn request_state_change(
+    broker: &BrokerRegistration,
+    heartbeat: &Heartbeat,
+    has_caught_up: bool,
+    effects: &mut Vec<SessionEffect>,
+) {
     let reference = heartbeat.sender;
     match broker.state {
         BrokerState::Fenced if has_caught_up && !heartbeat.wants_fence && !heartbeat.wants_shutdown => {
             effects.push(SessionEffect::Unfence(reference));
         }
         BrokerState::Unfenced if heartbeat.wants_shutdown => effects.push(SessionEffect::StartShutdown(reference)),
-        BrokerState::Unfenced if heartbeat.wants_fence => effects.push(SessionEffect::StandAside(reference)),
+        BrokerState::Unfenced if heartbeat.wants_fence => effects.push(SessionEffect::FenceStalled(reference)),
         _ => {}
     }
 }

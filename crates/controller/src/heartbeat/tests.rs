@@ -60,7 +60,7 @@ impl Bench {
     /// The controller runs until then.
     fn run_until(&mut self, ms: u64) {
         for ms in (self.now..ms).step_by(200) {
-            self.sessions.look_for_pause(at(ms));
+            self.sessions.discount_pause(at(ms));
         }
         self.now = ms;
     }
@@ -148,7 +148,7 @@ fn on_activation_every_broker_that_may_lead_is_dialled_and_the_unreachable_expir
         [SessionEffect::Expire(reference(3, 12), Expiry::Unanswered)]
     );
     assert_eq!(bench.probed(6, ProbeId(2), ProbeResult::Answered), []);
-    // Whoever answers has a full session to be heard, and no longer.
+    // A broker that accepts the probe has one session timeout to send a heartbeat.
     assert_eq!(bench.tick(999), []);
     assert_eq!(bench.sessions.next_deadline(), Some(at(1000)));
     assert_eq!(bench.tick(1000), [SessionEffect::Expire(reference(4, 13), SILENT)]);
@@ -156,7 +156,7 @@ fn on_activation_every_broker_that_may_lead_is_dialled_and_the_unreachable_expir
 }
 
 #[test]
-fn a_broken_stream_alone_is_no_death() {
+fn a_broken_stream_alone_does_not_expire_the_session() {
     let (mut bench, _) = Bench::new(&[(1, 10, BrokerState::Unfenced)]);
     assert_eq!(bench.probed(1, ProbeId(0), ProbeResult::Answered), []);
     assert_eq!(bench.hear(100, 7, reference(1, 10)), [answer(7, ErrorCode::None, false, false)]);
@@ -172,7 +172,7 @@ fn a_broken_stream_alone_is_no_death() {
 }
 
 #[test]
-fn a_broken_stream_and_a_refused_or_unanswered_redial_are() {
+fn a_broken_stream_and_a_failed_probe_expire_the_session() {
     for (result, expiry) in [(ProbeResult::Refused, Expiry::Refused), (ProbeResult::Unanswered, Expiry::Unanswered)] {
         let (mut bench, _) = Bench::new(&[(1, 10, BrokerState::Unfenced)]);
         bench.hear(100, 7, reference(1, 10));
@@ -182,7 +182,7 @@ fn a_broken_stream_and_a_refused_or_unanswered_redial_are() {
 }
 
 #[test]
-fn a_probe_is_void_once_the_broker_was_heard_again_or_registered_anew() {
+fn a_probe_is_ignored_after_a_heartbeat_or_a_new_registration() {
     let (mut bench, _) = Bench::new(&[(1, 10, BrokerState::Unfenced)]);
     bench.hear(100, 7, reference(1, 10));
     let probe = only_probe(&bench.broken(150, 7));
@@ -195,14 +195,14 @@ fn a_probe_is_void_once_the_broker_was_heard_again_or_registered_anew() {
 }
 
 #[test]
-fn a_peers_report_only_makes_this_controller_look_for_itself() {
+fn a_peers_report_only_starts_a_probe() {
     let (mut bench, _) = Bench::new(&[(1, 10, BrokerState::Unfenced)]);
     bench.probed(1, ProbeId(0), ProbeResult::Answered);
     bench.hear(100, 7, reference(1, 10));
     let report = SessionEvent::PeerReport { unreachable: BrokerId(1) };
     let probe = only_probe(&bench.step(150, report.clone()));
     assert_eq!(bench.step(151, report.clone()), [], "one probe at a time");
-    // Unanswered, but its stream stands and spoke just now: look again.
+    // Unanswered, but a heartbeat has just arrived on its stream: probe again.
     let probe = only_probe(&bench.probed(250, probe, ProbeResult::Unanswered));
     bench.hear(260, 7, reference(1, 10));
     assert_eq!(bench.probed(350, probe, ProbeResult::Unanswered), []);
@@ -237,7 +237,7 @@ fn a_broker_is_unfenced_once_it_has_caught_up_and_wants_to() {
         |metadata_version, wants_fence| Heartbeat { metadata_version, wants_fence, ..heartbeat(reference(1, 49)) };
     assert_eq!(bench.hear_with(1, 7, beat(50, true)), [fenced()]);
     assert_eq!(bench.hear_with(2, 7, beat(49, false)), [fenced()]);
-    // What is decided from now on it may learn later.
+    // It need not have applied what is decided from now on.
     bench.image.version = 60;
     let unfence = SessionEffect::Unfence(reference(1, 49));
     assert_eq!(bench.hear_with(3, 7, beat(50, false)), [unfence, at_version(60, fenced())]);
@@ -250,7 +250,7 @@ fn a_broker_that_was_fenced_in_its_absence_has_to_know_that_first() {
     assert_eq!(bench.tick(1100), [SessionEffect::Expire(reference(1, 10), SILENT)]);
     bench.image.replay_record(&MetadataRecord::FenceBroker { broker: BrokerId(1), broker_epoch: BrokerEpoch(10) });
     bench.image.version = 51;
-    // It is back, and believes to lead what it led; others do by now.
+    // It is back and does not know yet that its partitions have other leaders.
     let fenced = || at_version(51, answer(7, ErrorCode::None, true, false));
     assert_eq!(bench.hear(2000, 7, reference(1, 10)), [fenced()]);
     let knows = Heartbeat { metadata_version: 51, ..heartbeat(reference(1, 10)) };
@@ -259,11 +259,11 @@ fn a_broker_that_was_fenced_in_its_absence_has_to_know_that_first() {
 }
 
 #[test]
-fn a_broker_that_serves_may_ask_to_be_relieved() {
+fn an_unfenced_broker_may_ask_to_be_fenced() {
     let (mut bench, _) = Bench::new(&[(1, 10, BrokerState::Unfenced)]);
     let wish = Heartbeat { wants_fence: true, ..heartbeat(reference(1, 10)) };
     let unfenced = answer(7, ErrorCode::None, false, false);
-    assert_eq!(bench.hear_with(1, 7, wish), [SessionEffect::StandAside(reference(1, 10)), unfenced]);
+    assert_eq!(bench.hear_with(1, 7, wish), [SessionEffect::FenceStalled(reference(1, 10)), unfenced]);
 }
 
 #[test]
@@ -320,9 +320,9 @@ fn a_stopping_broker_may_go_when_it_leads_nothing_and_the_others_know() {
     assert_eq!(bench.hear_with(6, 7, stop()), [may_go(true)]);
 }
 
-/// A busy machine, or one that was asleep: what brokers said meanwhile is still to be read.
+/// After a pause, heartbeats that arrived meanwhile have not been read yet.
 #[test]
-fn a_controller_that_stood_still_listens_before_it_judges() {
+fn a_pause_of_the_controller_expires_no_session() {
     let (mut bench, _) = Bench::new(&[(1, 10, BrokerState::Unfenced), (2, 11, BrokerState::Unfenced)]);
     bench.probed(1, ProbeId(0), ProbeResult::Answered);
     bench.probed(1, ProbeId(1), ProbeResult::Answered);
@@ -371,7 +371,7 @@ fn a_controller_that_is_not_active_closes_streams() {
 }
 
 #[test]
-fn activated_anew_it_keeps_the_streams_that_stand() {
+fn a_new_activation_keeps_open_streams() {
     let (mut bench, _) = Bench::new(&[(1, 10, BrokerState::Unfenced), (2, 11, BrokerState::Unfenced)]);
     bench.hear(900, 7, reference(1, 10));
     let mut effects = Vec::new();

@@ -1,4 +1,4 @@
-//! See the crate's `hostile`.
+//! Entry points for fuzzing, exported by `crate::hostile`.
 
 use std::io;
 use std::ops::ControlFlow;
@@ -9,13 +9,13 @@ use prost::Message;
 use raftsman_metadata::{MetadataEntry, MetadataImage, MetadataRecord};
 use raftsman_rpc::{metadata, raft as pb};
 
-use super::convert::{
+use super::storage::log_store::{log_key, read_entries};
+use super::storage::snapshot_file;
+use super::store::{MetaStore, Visit, Write, crc32c, seal_chunks};
+use super::types::convert::{
     append_from_pb, append_reply_from_pb, entry_to_pb, member_from_pb, snapshot_meta_from_pb, vote_reply_from_pb,
     vote_request_from_pb,
 };
-use super::log_store::{log_key, read_entries};
-use super::snapshot_file;
-use super::store::{MetaStore, Visit, Write, crc32c, seal_chunks};
 use super::types::{EncodedEntry, Entry, LogId, SnapshotMeta};
 
 /// The one index that values are read back under.

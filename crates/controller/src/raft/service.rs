@@ -9,14 +9,14 @@ use raftsman_rpc::raft::raft_server;
 use raftsman_rpc::{ConvertError, raft::raft_server::RaftServer};
 use tonic::{Request, Response, Status};
 
-use super::convert::{
+use super::membership::changes::JoinOutcome;
+use super::network::peers::MAX_MESSAGE_BYTES;
+use super::quorum::Quorum;
+use super::types::RaftId;
+use super::types::convert::{
     append_from_pb, append_reply_to_pb, log_id_to_pb, member_from_pb, member_to_pb, node_to_pb, required_vote,
     snapshot_meta_from_pb, vote_reply_to_pb, vote_request_from_pb, vote_to_pb,
 };
-use super::membership::Joining;
-use super::peers::MAX_MESSAGE_BYTES;
-use super::quorum::Quorum;
-use super::types::{LogId, RaftId};
 
 /// Answers the requests of other controllers.
 pub(crate) struct RaftService {
@@ -30,7 +30,7 @@ impl RaftService {
 
     /// Refuses messages for another cluster or member. Addresses may be reused by other nodes.
     fn check(&self, envelope: Option<&pb::Envelope>) -> Result<RaftId, Status> {
-        let envelope = envelope.ok_or_else(|| garbled(&ConvertError::Missing("envelope")))?;
+        let envelope = envelope.ok_or_else(|| malformed(&ConvertError::Missing("envelope")))?;
         let own_id = self.quorum.identity.raft_id();
         let Some(binding) = self.quorum.identity.binding() else {
             return Err(Status::failed_precondition("this controller belongs to no cluster yet"));
@@ -59,18 +59,18 @@ impl RaftService {
         let pristine = quorum.is_pristine().map_err(|e| Status::unavailable(e.to_string()))?;
         Ok(pb::Member {
             raft_id: quorum.identity.raft_id(),
-            node: Some(node_to_pb(quorum.directory.own())),
+            node: Some(node_to_pb(quorum.address_book.own())),
             pristine,
             cluster_id: binding.as_ref().map(|b| b.cluster_id.to_string()).unwrap_or_default(),
             promised_to: binding.and_then(|b| b.promised_to),
             leader,
-            lost_log: pristine && quorum.directory.earlier_life().is_some(),
-            listed_voters: quorum.directory.listed().into_keys().map(|id| id.0).collect(),
+            lost_log: pristine && quorum.address_book.earlier_life().is_some(),
+            listed_voters: quorum.address_book.listed().into_keys().map(|id| id.0).collect(),
         })
     }
 }
 
-fn garbled(error: &ConvertError) -> Status {
+fn malformed(error: &ConvertError) -> Status {
     Status::invalid_argument(error.to_string())
 }
 
@@ -78,25 +78,25 @@ fn stopped(error: impl std::fmt::Display) -> Status {
     Status::unavailable(format!("Raft has stopped here: {error}"))
 }
 
-type Standings = Pin<Box<dyn Stream<Item = Result<pb::Standing, Status>> + Send>>;
+type IdleStream = Pin<Box<dyn Stream<Item = Result<pb::Standing, Status>> + Send>>;
 
 #[tonic::async_trait]
 impl raft_server::Raft for RaftService {
-    type StandStream = Standings;
+    type StandStream = IdleStream;
 
     async fn append_entries(
         &self,
         request: Request<pb::AppendEntriesRequest>,
     ) -> Result<Response<pb::AppendEntriesReply>, Status> {
         self.check(request.get_ref().envelope.as_ref())?;
-        let request = append_from_pb(request.into_inner()).map_err(|e| garbled(&e))?;
+        let request = append_from_pb(request.into_inner()).map_err(|e| malformed(&e))?;
         let reply = self.quorum.raft.append_entries(request).await.map_err(stopped)?;
         Ok(Response::new(append_reply_to_pb(&reply)))
     }
 
     async fn vote(&self, request: Request<pb::VoteRequest>) -> Result<Response<pb::VoteReply>, Status> {
         self.check(request.get_ref().envelope.as_ref())?;
-        let request = vote_request_from_pb(request.get_ref()).map_err(|e| garbled(&e))?;
+        let request = vote_request_from_pb(request.get_ref()).map_err(|e| malformed(&e))?;
         let reply = self.quorum.raft.vote(request).await.map_err(stopped)?;
         Ok(Response::new(vote_reply_to_pb(&reply)))
     }
@@ -107,10 +107,10 @@ impl raft_server::Raft for RaftService {
     ) -> Result<Response<pb::InstallSnapshotReply>, Status> {
         self.check(request.get_ref().envelope.as_ref())?;
         let request = request.into_inner();
-        let meta = request.meta.as_ref().ok_or_else(|| garbled(&ConvertError::Missing("meta")))?;
+        let meta = request.meta.as_ref().ok_or_else(|| malformed(&ConvertError::Missing("meta")))?;
         let part = InstallSnapshotRequest {
-            vote: required_vote(request.vote.as_ref()).map_err(|e| garbled(&e))?,
-            meta: snapshot_meta_from_pb(meta).map_err(|e| garbled(&e))?,
+            vote: required_vote(request.vote.as_ref()).map_err(|e| malformed(&e))?,
+            meta: snapshot_meta_from_pb(meta).map_err(|e| malformed(&e))?,
             offset: request.offset,
             data: request.data.into(),
             done: request.done,
@@ -129,7 +129,7 @@ impl raft_server::Raft for RaftService {
     }
 
     /// A stream without messages. It stays open as long as this process lives.
-    async fn stand(&self, request: Request<pb::StandRequest>) -> Result<Response<Standings>, Status> {
+    async fn stand(&self, request: Request<pb::StandRequest>) -> Result<Response<IdleStream>, Status> {
         self.check(request.get_ref().envelope.as_ref())?;
         Ok(Response::new(Box::pin(stream::pending())))
     }
@@ -155,7 +155,7 @@ impl raft_server::Raft for RaftService {
 
     async fn promise(&self, request: Request<pb::PromiseRequest>) -> Result<Response<pb::PromiseReply>, Status> {
         let request = request.into_inner();
-        let (candidate, _) = member_from_pb(request.candidate.as_ref()).map_err(|e| garbled(&e))?;
+        let (candidate, _) = member_from_pb(request.candidate.as_ref()).map_err(|e| malformed(&e))?;
         if request.to != self.quorum.identity.raft_id() || request.cluster_id.is_empty() {
             return Err(Status::failed_precondition("the promise is asked of somebody else"));
         }
@@ -169,7 +169,7 @@ impl raft_server::Raft for RaftService {
 
     async fn join(&self, request: Request<pb::JoinRequest>) -> Result<Response<pb::JoinReply>, Status> {
         let request = request.into_inner();
-        let (raft_id, node) = member_from_pb(request.member.as_ref()).map_err(|e| garbled(&e))?;
+        let (raft_id, node) = member_from_pb(request.member.as_ref()).map_err(|e| malformed(&e))?;
         let cluster_id = self.quorum.identity.binding().map(|b| b.cluster_id.to_string()).unwrap_or_default();
         if request.cluster_id != cluster_id || cluster_id.is_empty() {
             return Err(Status::failed_precondition(format!(
@@ -177,24 +177,15 @@ impl raft_server::Raft for RaftService {
                 request.cluster_id
             )));
         }
-        let (joined, leader) = match self.quorum.let_in(raft_id, node.clone()).await {
-            Joining::Joined => (true, None),
-            Joining::NotLeader(leader) => (false, leader.map(|(id, node)| member_to_pb(id, &node))),
-            Joining::Unreachable(reason) => return Err(Status::unavailable(reason)),
-            Joining::Refused(reason) => return Err(Status::already_exists(reason)),
+        let (joined, leader) = match self.quorum.admit(raft_id, node.clone()).await {
+            JoinOutcome::Joined => (true, None),
+            JoinOutcome::NotLeader(leader) => (false, leader.map(|(id, node)| member_to_pb(id, &node))),
+            JoinOutcome::Unreachable(reason) => return Err(Status::unavailable(reason)),
+            JoinOutcome::Refused(reason) => return Err(Status::already_exists(reason)),
         };
         if joined && request.wants_vote {
             self.quorum.grant_vote(&node).await.map_err(|refusal| Status::unavailable(refusal.message))?;
         }
         Ok(Response::new(pb::JoinReply { cluster_id, joined, leader }))
-    }
-}
-
-impl Quorum {
-    pub(super) fn last_log_id(&self) -> Option<LogId> {
-        self.log.last_log_id().unwrap_or_else(|error| {
-            tracing::warn!(%error, "cannot say how far the log goes");
-            None
-        })
     }
 }

@@ -13,7 +13,7 @@ use tokio::sync::{mpsc, oneshot, watch};
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Response, Status, Streaming};
 
-use super::driver::{Answer, Input};
+use super::driver::{Input, RequestResult};
 use super::{convert, released, reply, session, voters, watch as watcher};
 use crate::decide::{self, RequestError};
 use crate::heartbeat::{BrokerPosition, SessionEvent, StreamId};
@@ -47,7 +47,8 @@ impl ControllerService {
         self.quorum.identity().binding().map(|binding| binding.cluster_id)
     }
 
-    /// How far the connected brokers are. Empty if this controller is too busy to answer.
+    /// The metadata versions of the connected brokers. Empty if this controller is too busy to
+    /// answer.
     async fn broker_positions(&self) -> Vec<pb::BrokerPosition> {
         let (answer, positions) = oneshot::channel();
         if self.inputs.try_send(Input::BrokerPositions(answer)).is_err() {
@@ -70,7 +71,7 @@ impl ControllerService {
     }
 
     fn check(&self, sender: Option<&pb::Sender>) -> Result<(), Status> {
-        let sender = convert::sender(sender).map_err(|e| reply::garbled(&e))?;
+        let sender = convert::sender(sender).map_err(|e| reply::malformed(&e))?;
         self.check_cluster(&sender.cluster_id)
     }
 
@@ -95,8 +96,8 @@ impl ControllerService {
         request: Result<decide::Request, ConvertError>,
         limit: Duration,
     ) -> Result<(decide::Reply, u64), Status> {
-        let request = request.map_err(|e| reply::garbled(&e))?;
-        let (answer, answered) = oneshot::channel::<Answer>();
+        let request = request.map_err(|e| reply::malformed(&e))?;
+        let (answer, answered) = oneshot::channel::<RequestResult>();
         self.inputs.try_send(Input::Request { request, answer }).map_err(|refused| match refused {
             mpsc::error::TrySendError::Full(_) => {
                 Status::resource_exhausted("too many requests wait for the controller")
@@ -124,7 +125,7 @@ impl controller_server::Controller for ControllerService {
         request: Request<pb::RegisterBrokerRequest>,
     ) -> Result<Response<pb::RegisterBrokerReply>, Status> {
         let request = request.into_inner();
-        let sender = convert::sender(request.sender.as_ref()).map_err(|e| reply::garbled(&e))?;
+        let sender = convert::sender(request.sender.as_ref()).map_err(|e| reply::malformed(&e))?;
         if !self.is_ours(&sender.cluster_id) {
             let ours = self.cluster_id().unwrap_or_default();
             return Ok(Response::new(pb::RegisterBrokerReply {
@@ -217,7 +218,7 @@ impl controller_server::Controller for ControllerService {
         if let Some(answer) = voters::change(&self.quorum, &request, limit(request.timeout_ms)).await? {
             return Ok(Response::new(answer));
         }
-        let Some(forwarded) = convert::forward(&request).map_err(|e| reply::garbled(&e))? else {
+        let Some(forwarded) = convert::forward(&request).map_err(|e| reply::malformed(&e))? else {
             let message = "the active controller does not serve this version of the request".to_owned();
             let error = RequestError { code: ErrorCode::UnsupportedVersion, message };
             return Ok(Response::new(reply::not_forwarded(error)));

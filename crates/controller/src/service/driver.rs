@@ -19,7 +19,7 @@ use crate::heartbeat::{BrokerPosition, HeartbeatReply, PROBE_TIMEOUT, ProbeId, P
 use crate::raft::{Binding, Dial, Proposal, Quorum, QuorumState, dial};
 
 /// The answer to a request, and the version that it is based on.
-pub(crate) type Answer = Result<(Reply, u64), NotDecided>;
+pub(crate) type RequestResult = Result<(Reply, u64), NotDecided>;
 
 /// What the gRPC handlers send to the driver.
 #[derive(Debug)]
@@ -27,7 +27,7 @@ pub(crate) enum Input {
     Request {
         request: Request,
         /// The receiver may be gone.
-        answer: oneshot::Sender<Answer>,
+        answer: oneshot::Sender<RequestResult>,
     },
     /// A session stream was opened. The driver closes it by dropping both senders.
     StreamOpened {
@@ -37,12 +37,11 @@ pub(crate) enum Input {
         open: oneshot::Sender<()>,
     },
     Session(SessionEvent),
-    /// Asks how far the connected brokers are.
+    /// Asks for the metadata versions of the connected brokers.
     BrokerPositions(oneshot::Sender<Vec<BrokerPosition>>),
 }
 
-/// Results of the driver's own tasks.
-enum Done {
+enum TaskResult {
     Proposed { proposal: ProposalId, outcome: ProposalOutcome },
     Probed { probe: ProbeId, result: ProbeResult },
     Planned(Vec<ProposedMove>),
@@ -57,8 +56,8 @@ pub(crate) struct Driver {
     loads: LoadSurvey,
     started: Instant,
     active: watch::Sender<bool>,
-    done: mpsc::UnboundedSender<Done>,
-    answers: HashMap<RequestId, oneshot::Sender<Answer>>,
+    done: mpsc::UnboundedSender<TaskResult>,
+    answers: HashMap<RequestId, oneshot::Sender<RequestResult>>,
     next_request: u64,
     streams: HashMap<StreamId, (mpsc::Sender<HeartbeatReply>, oneshot::Sender<()>)>,
     leads_in_term: Option<u64>,
@@ -163,16 +162,16 @@ impl Driver {
         self.step(Event::ImageAdvanced(self.quorum.feed().image()));
     }
 
-    fn finish(&mut self, done: Done) {
+    fn finish(&mut self, done: TaskResult) {
         match done {
-            Done::Proposed { proposal, outcome } => {
+            TaskResult::Proposed { proposal, outcome } => {
                 self.advance();
                 self.step(Event::Proposed { proposal, outcome });
             }
-            Done::Probed { probe, result } => {
+            TaskResult::Probed { probe, result } => {
                 self.step(Event::Session(SessionEvent::ProbeResult { probe, result }));
             }
-            Done::Planned(moves) => self.step(Event::MovesPlanned(moves)),
+            TaskResult::Planned(moves) => self.step(Event::MovesPlanned(moves)),
         }
     }
 
@@ -265,7 +264,7 @@ impl Driver {
                 Proposal::Unknown => ProposalOutcome::Unknown,
             };
             // The driver ends only with the controller.
-            let _ = done.send(Done::Proposed { proposal, outcome });
+            let _ = done.send(TaskResult::Proposed { proposal, outcome });
         });
     }
 
@@ -279,7 +278,7 @@ impl Driver {
                 Dial::Unanswered => ProbeResult::Unanswered,
             };
             // The driver ends only with the controller.
-            let _ = done.send(Done::Probed { probe, result });
+            let _ = done.send(TaskResult::Probed { probe, result });
         });
     }
 
@@ -293,7 +292,7 @@ impl Driver {
                 Vec::new()
             });
             // The driver ends only with the controller.
-            let _ = done.send(Done::Planned(moves));
+            let _ = done.send(TaskResult::Planned(moves));
         });
     }
 }

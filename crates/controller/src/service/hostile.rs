@@ -1,4 +1,4 @@
-//! See the crate's `hostile`.
+//! Entry points for fuzzing, exported by `crate::hostile`.
 
 use bytes::Bytes;
 use prost::Message;

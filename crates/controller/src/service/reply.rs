@@ -14,7 +14,7 @@ use crate::decide::{PartitionIsrResult, Reply, RequestError};
 use crate::heartbeat::HeartbeatReply;
 
 /// The status for a malformed message.
-pub(super) fn garbled(error: &ConvertError) -> Status {
+pub(super) fn malformed(error: &ConvertError) -> Status {
     Status::invalid_argument(error.to_string())
 }
 

@@ -14,10 +14,9 @@ use tonic::Status;
 use crate::decide::RequestError;
 use crate::raft::Quorum;
 
-/// Part of a request's time in which its answer has to come back.
-const WAY_BACK: Duration = Duration::from_millis(500);
+/// The part of a request's timeout that is reserved for sending the reply.
+const REPLY_MARGIN: Duration = Duration::from_millis(500);
 
-/// A change of the voters.
 enum Change {
     Add(AddRaftVoterRequest),
     Remove(RemoveRaftVoterRequest),
@@ -84,7 +83,7 @@ async fn carry_out(
     }
     match change {
         Change::Add(add) => {
-            let limit = limit.saturating_sub(WAY_BACK);
+            let limit = limit.saturating_sub(REPLY_MARGIN);
             quorum.add_voter(BrokerId(add.voter_id), DirectoryId(add.voter_directory_id), limit).await
         }
         Change::Remove(remove) => {

@@ -1,4 +1,4 @@
-//! Whatever is asked in whatever order: what is decided keeps the image valid, entry by entry.
+//! Every entry that any sequence of requests leads to keeps the image valid.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,7 +1,8 @@
-//! Steps and the exact records they decide. `UPDATE_TRANSCRIPTS=1` rewrites the files: review the difference.
+//! Steps and the exact records they decide. `UPDATE_TRANSCRIPTS=1` rewrites the files: review the
+//! difference.
 //!
-//! A line that starts with `>` is a step, `#` a comment; what follows a step up to the next is what it decided (`+` a record,
-//! `=` a reply, `-` the cut between two entries).
+//! A line that starts with `>` is a step, `#` a comment; what follows a step up to the next is what
+//! it decided (`+` a record, `=` a reply, `-` the cut between two entries).
 
 use std::path::Path;
 
@@ -37,7 +38,7 @@ fn number(text: &str) -> i32 {
 }
 
 /// `topic-partition`.
-fn place(text: &str) -> (&str, i32) {
+fn topic_partition(text: &str) -> (&str, i32) {
     let (topic, partition) = text.rsplit_once('-').expect("topic-partition");
     (topic, number(partition))
 }
@@ -68,11 +69,11 @@ fn register(world: &World, words: &[&str]) -> Request {
         request.min_insync_replicas = Some(number(&min));
     }
     if let Some(damaged) = given("damaged") {
-        let (topic, partition) = place(&damaged);
+        let (topic, partition) = topic_partition(&damaged);
         request.damaged = vec![world.at(topic, partition)];
     }
     if let Some(missing) = given("missing") {
-        let (topic, partition) = place(&missing);
+        let (topic, partition) = topic_partition(&missing);
         request.missing = vec![world.at(topic, partition)];
     }
     if words.contains(&"clean") {
@@ -147,7 +148,7 @@ fn grow(world: &World, words: &[&str]) -> Request {
 
 /// `elect preferred t-0 t-1`, `elect unclean` for all partitions
 fn elect(world: &World, words: &[&str]) -> Request {
-    let places = words[2..].iter().map(|word| place(word));
+    let places = words[2..].iter().map(|word| topic_partition(word));
     let topics: Vec<TopicPartitions> = places
         .map(|(topic, partition)| TopicPartitions { topic: Str::copy_from(topic), partitions: vec![partition] })
         .collect();
@@ -161,7 +162,7 @@ fn elect(world: &World, words: &[&str]) -> Request {
 
 /// `move t-0 4,2,3`, `move t-0 same-size 4,2`, or `cancel t-0`
 fn reassign(world: &World, words: &[&str]) -> Request {
-    let (name, partition_index) = place(words[1]);
+    let (name, partition_index) = topic_partition(words[1]);
     let replicas = (words[0] == "move").then(|| numbers(words[words.len() - 1]));
     let partitions = vec![ReassignablePartition { partition_index, replicas }];
     let request = AlterPartitionReassignmentsRequest {
@@ -190,7 +191,7 @@ fn features(world: &World, words: &[&str]) -> Request {
 }
 
 fn alter_isr(world: &World, words: &[&str]) -> Request {
-    let (topic, partition) = place(words[1]);
+    let (topic, partition) = topic_partition(words[1]);
     let mut request = world.alter_isr(topic, partition, &numbers(words[2]));
     for (key, value) in pairs(words) {
         match key {
@@ -217,7 +218,7 @@ fn request(world: &World, line: &str) -> Request {
         "register" => register(world, &words),
         "unfence" => Request::UnfenceBroker(world.reference(number(words[1]))),
         "fence" => Request::FenceBroker(world.reference(number(words[1]))),
-        "stand-aside" => Request::StandAside(world.reference(number(words[1]))),
+        "stand-aside" => Request::FenceStalled(world.reference(number(words[1]))),
         "shutdown" => Request::ControlledShutdown(world.reference(number(words[1]))),
         "unregister" => {
             let request = UnregisterBrokerRequest { broker_id: number(words[1]) };
@@ -229,7 +230,7 @@ fn request(world: &World, line: &str) -> Request {
         },
         // `assign 1 2 t-0 failed`: broker 1 keeps it in its directory 2, which has failed.
         "assign" => {
-            let (id, (topic, partition)) = (number(words[1]), place(words[3]));
+            let (id, (topic, partition)) = (number(words[1]), topic_partition(words[3]));
             let assignment = DirectoryAssignment {
                 directory: directory(id, number(words[2]) as u8),
                 partitions: vec![world.at(topic, partition)],
@@ -244,7 +245,7 @@ fn request(world: &World, line: &str) -> Request {
         // `balance t-0=4,2,3`: the balancer has planned these replicas.
         "balance" => {
             let moves = pairs(&words).into_iter().map(|(name, replicas)| {
-                let (topic, partition) = place(name);
+                let (topic, partition) = topic_partition(name);
                 let after = numbers(replicas).into_iter().map(BrokerId).collect();
                 let before = world.partition(topic, partition).replicas.clone();
                 ProposedMove { at: world.at(topic, partition), before, after }
@@ -284,7 +285,7 @@ fn perform(world: &mut World, line: &str, written: &mut String) {
             return;
         }
         "show" => {
-            let (topic, partition) = place(words[1]);
+            let (topic, partition) = topic_partition(words[1]);
             written.push_str(&format!("= {}\n", text::state(&world.partition(topic, partition))));
             return;
         }

@@ -5,12 +5,12 @@ use super::partition::{durability_from_pb, recovery_from_pb, recovery_to_pb};
 use super::{ConvertError, brokers_from_pb, brokers_to_pb, directories_from_pb, directories_to_pb};
 use crate::metadata as pb;
 
-/// On the wire "nobody" is -1, because absence already means "unchanged".
-fn nobody_to_pb(leader: Option<BrokerId>) -> i32 {
+/// "No broker" is encoded as -1, because an absent field means "unchanged".
+fn leader_to_pb(leader: Option<BrokerId>) -> i32 {
     leader.unwrap_or(BrokerId::NONE).0
 }
 
-fn nobody_from_pb(leader: i32) -> Option<BrokerId> {
+fn leader_from_pb(leader: i32) -> Option<BrokerId> {
     (leader != BrokerId::NONE.0).then_some(BrokerId(leader))
 }
 
@@ -27,11 +27,11 @@ impl From<&PartitionChange> for pb::PartitionChange {
         let at = TopicIdPartition { topic_id: change.topic_id, partition: change.partition };
         pb::PartitionChange {
             at: Some(at.into()),
-            leader: change.leader.map(nobody_to_pb),
+            leader: change.leader.map(leader_to_pb),
             bump_leader_epoch: change.bump_leader_epoch,
             isr: change.isr.as_deref().map(list_to_pb),
             elr: change.elr.as_deref().map(list_to_pb),
-            last_known_leader: change.last_known_leader.map(nobody_to_pb),
+            last_known_leader: change.last_known_leader.map(leader_to_pb),
             replicas: change.replicas.as_deref().map(list_to_pb),
             directories: change.directories.as_deref().map(|d| pb::DirectoryList { directories: directories_to_pb(d) }),
             adding_replicas: change.adding_replicas.as_deref().map(list_to_pb),
@@ -50,11 +50,11 @@ impl TryFrom<&pb::PartitionChange> for PartitionChange {
         Ok(PartitionChange {
             topic_id: at.topic_id,
             partition: at.partition,
-            leader: change.leader.map(nobody_from_pb),
+            leader: change.leader.map(leader_from_pb),
             bump_leader_epoch: change.bump_leader_epoch,
             isr: change.isr.as_ref().map(list_from_pb),
             elr: change.elr.as_ref().map(list_from_pb),
-            last_known_leader: change.last_known_leader.map(nobody_from_pb),
+            last_known_leader: change.last_known_leader.map(leader_from_pb),
             replicas: change.replicas.as_ref().map(list_from_pb),
             directories: change
                 .directories

@@ -21,15 +21,15 @@ impl TryFrom<&pb::Batch> for MetadataEntry {
 }
 
 impl pb::Batch {
-    /// The bytes that the metadata log keeps of an entry.
+    /// Encodes the entry for the metadata log.
     pub fn to_bytes(&self) -> Bytes {
         Bytes::from(self.encode_to_vec())
     }
 
-    /// An entry from the metadata log's bytes.
+    /// Decodes an entry of the metadata log.
     ///
     /// # Errors
-    /// [`ConvertError::Undecodable`] if they are none.
+    /// [`ConvertError::Undecodable`] if the bytes are not a batch.
     pub fn from_bytes(bytes: Bytes) -> Result<pb::Batch, ConvertError> {
         pb::Batch::decode(bytes)
             .map_err(|e| ConvertError::Undecodable { what: "metadata batch", reason: e.to_string() })

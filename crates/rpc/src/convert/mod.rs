@@ -1,5 +1,6 @@
-//! To and from `types` and `metadata`. Towards pb nothing can fail; from pb everything is checked, and a refusal names
-//! the field, so that a node which meets a record of a newer release can say so and stop.
+//! Converts between protobuf messages and the types of `types` and `metadata`. Converting to
+//! protobuf cannot fail. Converting from it checks every field, and the error names the field or
+//! says that a newer release wrote the record.
 
 mod change;
 mod configs;
@@ -22,62 +23,40 @@ pub use partition::{partition_from_pb, partition_to_pb};
 /// The layout version that this release writes and the only one it reads.
 pub const RECORD_VERSION: u32 = 1;
 
-/// Why a message from the wire or the disk is not one of ours.
+/// Why a message from the network or the disk cannot be converted.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ConvertError {
-    /// A record whose kind this release does not know.
     #[error(
         "a metadata record is of a kind this release does not know: it was written by a newer one, upgrade this node"
     )]
     UnknownRecord,
-    /// A record in a layout this release does not know.
     #[error(
         "a metadata record has layout version {0}, this release knows {RECORD_VERSION}: it was written by a newer one, upgrade this node"
     )]
     UnknownRecordVersion(u32),
-    /// A field that must be there is not.
     #[error("field {0} is missing")]
     Missing(&'static str),
-    /// An id that is not 16 bytes long.
     #[error("field {field} has {length} bytes, an id has 16")]
-    NotAnId {
-        /// Which field.
-        field: &'static str,
-        /// Its length in bytes.
-        length: usize,
-    },
+    NotAnId { field: &'static str, length: usize },
     /// A field that holds a message of another protocol, which cannot be read.
     #[error("field {field} is malformed: {reason}")]
-    Malformed {
-        /// Which field.
-        field: &'static str,
-        /// What is wrong with it.
-        reason: String,
-    },
-    /// A number outside what the field can mean.
+    Malformed { field: &'static str, reason: String },
     #[error("field {field} cannot be {value}")]
-    OutOfRange {
-        /// Which field.
-        field: &'static str,
-        /// What it was.
-        value: i64,
-    },
-    /// Bytes that are no protobuf message.
+    OutOfRange { field: &'static str, value: i64 },
+    /// The bytes are not a protobuf message.
     #[error("the bytes are no {what}: {reason}")]
     Undecodable {
-        /// Which message was expected.
+        /// The name of the expected message.
         what: &'static str,
-        /// What the decoder said.
         reason: String,
     },
 }
 
-/// An id as it stands in a message.
 pub fn id_bytes(id: Uuid) -> Bytes {
     Bytes::copy_from_slice(&id.0)
 }
 
-/// An id from a message; no bytes at all are the zero id, as protobuf leaves defaults out.
+/// Reads an id. An empty field is the zero id, because protobuf leaves out defaults.
 ///
 /// # Errors
 /// [`ConvertError::NotAnId`] for any other length than 0 and 16.

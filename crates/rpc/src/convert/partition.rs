@@ -4,7 +4,6 @@ use raftsman_types::{BrokerId, LeaderEpoch, PartitionEpoch};
 use super::{ConvertError, brokers_from_pb, brokers_to_pb, directories_from_pb, directories_to_pb};
 use crate::metadata as pb;
 
-/// A partition as it stands in a message.
 pub fn partition_to_pb(partition: &PartitionImage) -> pb::Partition {
     pb::Partition {
         replicas: brokers_to_pb(&partition.replicas),
@@ -22,10 +21,8 @@ pub fn partition_to_pb(partition: &PartitionImage) -> pb::Partition {
     }
 }
 
-/// A partition from a message.
-///
 /// # Errors
-/// Names the field that cannot be.
+/// A field has an invalid value.
 pub fn partition_from_pb(partition: &pb::Partition) -> Result<PartitionImage, ConvertError> {
     Ok(PartitionImage {
         replicas: brokers_from_pb(&partition.replicas),

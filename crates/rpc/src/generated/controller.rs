@@ -21,7 +21,7 @@ pub struct RegisterBrokerRequest {
     pub inter_broker_listener: ::prost::alloc::string::String,
     #[prost(string, optional, tag = "5")]
     pub rack: ::core::option::Option<::prost::alloc::string::String>,
-    /// Those that are online.
+    /// The ids of the log directories that are online.
     #[prost(bytes = "bytes", repeated, tag = "6")]
     pub directories: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
     #[prost(message, repeated, tag = "7")]
@@ -31,21 +31,22 @@ pub struct RegisterBrokerRequest {
     /// The epoch in the clean-shutdown marker, or -1: the last stop was unclean.
     #[prost(int64, tag = "9")]
     pub clean_shutdown_epoch: i64,
-    /// What this node's file says, for the first registration of a cluster only.
+    /// From this node's file. Used only for the first registration in a cluster.
     #[prost(int32, tag = "10")]
     pub min_insync_replicas: i32,
-    /// Damage was found below a recovery point in these replicas, or they are gone: they may not keep their place in ISR and ELR.
+    /// Damage was found below a recovery point in these replicas, or they are gone: they leave ISR and
+    /// ELR.
     #[prost(message, repeated, tag = "11")]
     pub damaged: ::prost::alloc::vec::Vec<super::super::metadata::v1::TopicIdPartition>,
     /// This broker's log.durability: 0 written, 1 flushed.
     #[prost(enumeration = "super::super::metadata::v1::Durability", tag = "12")]
     pub durability: i32,
-    /// How many of the configured directories cannot be used, whose ids may not be readable: while there is one, a directory
-    /// that is not among those above has failed, and is not lost.
+    /// The number of configured directories that cannot be used; their ids may be unreadable. If it is
+    /// not 0, a known directory that is missing from `directories` has failed and is not lost.
     #[prost(uint32, tag = "13")]
     pub offline_directories: u32,
-    /// Replicas of which there is nothing in directories that are online, maybe because they were never made: they may not keep
-    /// their place in ISR and ELR.
+    /// Replicas that are in no online directory, perhaps because they were never created: they leave
+    /// ISR and ELR.
     #[prost(message, repeated, tag = "14")]
     pub missing: ::prost::alloc::vec::Vec<super::super::metadata::v1::TopicIdPartition>,
     /// Its file cordons all its log directories.
@@ -54,7 +55,8 @@ pub struct RegisterBrokerRequest {
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct RegisterBrokerReply {
-    /// Kafka's error code: 0, 101 DUPLICATE_BROKER_REGISTRATION, 104 INCONSISTENT_CLUSTER_ID, 119 INVALID_REGISTRATION.
+    /// Kafka's error code: 0, 101 DUPLICATE_BROKER_REGISTRATION, 104 INCONSISTENT_CLUSTER_ID, 119
+    /// INVALID_REGISTRATION.
     #[prost(int32, tag = "1")]
     pub error_code: i32,
     #[prost(string, tag = "2")]
@@ -89,11 +91,12 @@ pub struct BrokerHeartbeatReply {
     /// Controlled shutdown is complete: every leadership has moved.
     #[prost(bool, tag = "3")]
     pub may_shut_down: bool,
-    /// The version of the metadata that is committed: a broker without it may not know yet who leads. 0: an older controller, which does
-    /// not say.
+    /// The version of the metadata that is committed: a broker without it may not know yet who leads.
+    /// 0 from older controllers.
     #[prost(uint64, tag = "4")]
     pub metadata_version: u64,
-    /// The controller's own unclean.leader.election.enable, for topics of which the metadata does not say it.
+    /// The controller's own unclean.leader.election.enable, for topics without that setting in the
+    /// metadata.
     #[prost(bool, optional, tag = "5")]
     pub unclean_leader_election: ::core::option::Option<bool>,
 }
@@ -152,7 +155,8 @@ pub struct PartitionIsr {
     /// The leader has recovered from an unclean election.
     #[prost(bool, tag = "5")]
     pub recovered: bool,
-    /// The sender, leader or follower, has this epoch in its log and asks for a higher one. Only at and leader_epoch count then.
+    /// The sender, leader or follower, has this epoch in its log and asks for a higher one. Only at
+    /// and leader_epoch count then.
     #[prost(int32, optional, tag = "6")]
     pub log_epoch: ::core::option::Option<i32>,
 }
@@ -174,7 +178,8 @@ pub struct AlterPartitionReply {
 pub struct PartitionIsrResult {
     #[prost(message, optional, tag = "1")]
     pub at: ::core::option::Option<super::super::metadata::v1::TopicIdPartition>,
-    /// 0, 3/100 unknown, 74 FENCED_LEADER_EPOCH, 95 INVALID_UPDATE_VERSION, 107 INELIGIBLE_REPLICA, 42, 108 NEW_LEADER_ELECTED.
+    /// 0, 3/100 unknown, 74 FENCED_LEADER_EPOCH, 95 INVALID_UPDATE_VERSION, 107 INELIGIBLE_REPLICA,
+    /// 42, 108 NEW_LEADER_ELECTED.
     #[prost(int32, tag = "2")]
     pub error_code: i32,
     /// The partition as it is now, where it exists.
@@ -243,7 +248,7 @@ pub struct ForwardRequest {
     pub api_version: i32,
     #[prost(bytes = "bytes", tag = "5")]
     pub body: ::prost::bytes::Bytes,
-    /// Who asks ("User:name"); empty if the broker asks for itself.
+    /// The client's principal ("User:name"); empty if the broker asks for itself.
     #[prost(string, tag = "6")]
     pub principal: ::prost::alloc::string::String,
     /// The name of the broker's listener that the client is connected to.
@@ -255,7 +260,8 @@ pub struct ForwardRequest {
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct ForwardReply {
-    /// Not 0: the whole request was refused and nothing was done. 35 UNSUPPORTED_VERSION, 77 STALE_BROKER_EPOCH, 102 BROKER_ID_NOT_REGISTERED.
+    /// Not 0: the whole request was refused and nothing was done. 35 UNSUPPORTED_VERSION, 77
+    /// STALE_BROKER_EPOCH, 102 BROKER_ID_NOT_REGISTERED.
     #[prost(int32, tag = "1")]
     pub error_code: i32,
     #[prost(string, tag = "2")]
@@ -331,7 +337,7 @@ pub struct NewTopic {
     /// -1: the controller's default.replication.factor.
     #[prost(int32, tag = "3")]
     pub replication_factor: i32,
-    /// Given by hand, in partition order; then the two above are -1.
+    /// A manual assignment, in partition order; then the two above are -1.
     #[prost(message, repeated, tag = "4")]
     pub assignments: ::prost::alloc::vec::Vec<ReplicaAssignment>,
     #[prost(message, repeated, tag = "5")]
@@ -370,7 +376,8 @@ pub struct AlterConfigs {
     pub resources: ::prost::alloc::vec::Vec<ResourceConfigs>,
     #[prost(bool, tag = "2")]
     pub validate_only: bool,
-    /// AlterConfigs replaces all settings of a resource; IncrementalAlterConfigs (KIP-339) changes some.
+    /// AlterConfigs replaces all settings of a resource; IncrementalAlterConfigs (KIP-339) changes
+    /// some.
     #[prost(bool, tag = "3")]
     pub incremental: bool,
 }
@@ -424,7 +431,7 @@ pub struct DescribeQuorumReply {
     pub metadata_version: u64,
     #[prost(message, repeated, tag = "5")]
     pub members: ::prost::alloc::vec::Vec<QuorumMember>,
-    /// The brokers that the active controller hears; other controllers hear none.
+    /// The brokers whose heartbeats arrive. Empty unless this is the active controller.
     #[prost(message, repeated, tag = "6")]
     pub brokers: ::prost::alloc::vec::Vec<BrokerPosition>,
 }
@@ -438,7 +445,7 @@ pub struct QuorumMember {
     pub voter: bool,
     #[prost(uint64, tag = "4")]
     pub last_log_index: u64,
-    /// Of the directory its log is in; empty from earlier versions.
+    /// The id of the directory with its metadata log; empty from earlier versions.
     #[prost(bytes = "bytes", tag = "5")]
     pub directory_id: ::prost::bytes::Bytes,
     /// Since it last answered the active controller. Absent if it has not, and from earlier versions.
@@ -448,7 +455,7 @@ pub struct QuorumMember {
     #[prost(uint64, optional, tag = "7")]
     pub ms_since_caught_up: ::core::option::Option<u64>,
 }
-/// How far a broker is, by its last heartbeat.
+/// A broker's metadata version, according to its last heartbeat.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct BrokerPosition {
     #[prost(int32, tag = "1")]
@@ -476,7 +483,7 @@ pub mod controller_client {
     /// gRPC status UNAVAILABLE and, where it knows one, the active controller's address in the
     /// metadata key "raftsman-controller" (host:port).
     ///
-    /// Every request starts with who asks: the cluster's id and the broker's id and epoch.
+    /// Every request starts with its sender: the cluster's id and the broker's id and epoch.
     #[derive(Debug, Clone)]
     pub struct ControllerClient<T> {
         inner: tonic::client::Grpc<T>,
@@ -614,8 +621,8 @@ pub mod controller_client {
                 );
             self.inner.streaming(req, path, codec).await
         }
-        /// The metadata from a version on: batches if the controller still has them, else a snapshot first.
-        /// Served by every controller, active or not.
+        /// The metadata from a version on: batches if the controller still has them, else a snapshot
+        /// first. Served by every controller, active or not.
         pub async fn watch_metadata(
             &mut self,
             request: impl tonic::IntoRequest<super::WatchMetadataRequest>,
@@ -730,7 +737,7 @@ pub mod controller_client {
                 );
             self.inner.unary(req, path, codec).await
         }
-        /// A peer's connection to another broker broke: the active controller looks for itself.
+        /// A peer's connection to another broker broke: the active controller probes that broker.
         pub async fn report_unreachable(
             &mut self,
             request: impl tonic::IntoRequest<super::ReportUnreachableRequest>,
@@ -760,7 +767,8 @@ pub mod controller_client {
                 );
             self.inner.unary(req, path, codec).await
         }
-        /// A client's Kafka request that changes the metadata or the quorum, as it came to a broker, or to a controller.
+        /// A client's Kafka request that changes the metadata or the quorum, as it came to a broker, or to
+        /// a controller.
         pub async fn forward(
             &mut self,
             request: impl tonic::IntoRequest<super::ForwardRequest>,
@@ -809,7 +817,8 @@ pub mod controller_client {
                 );
             self.inner.unary(req, path, codec).await
         }
-        /// Who leads the quorum and how far each member is, for health checks and tools. Served by every controller.
+        /// The quorum's leader and each member's position, for health checks and tools. Served by every
+        /// controller.
         pub async fn describe_quorum(
             &mut self,
             request: impl tonic::IntoRequest<super::DescribeQuorumRequest>,
@@ -882,8 +891,8 @@ pub mod controller_server {
             >
             + std::marker::Send
             + 'static;
-        /// The metadata from a version on: batches if the controller still has them, else a snapshot first.
-        /// Served by every controller, active or not.
+        /// The metadata from a version on: batches if the controller still has them, else a snapshot
+        /// first. Served by every controller, active or not.
         async fn watch_metadata(
             &self,
             request: tonic::Request<super::WatchMetadataRequest>,
@@ -913,7 +922,7 @@ pub mod controller_server {
             tonic::Response<super::AllocateProducerIdsReply>,
             tonic::Status,
         >;
-        /// A peer's connection to another broker broke: the active controller looks for itself.
+        /// A peer's connection to another broker broke: the active controller probes that broker.
         async fn report_unreachable(
             &self,
             request: tonic::Request<super::ReportUnreachableRequest>,
@@ -921,7 +930,8 @@ pub mod controller_server {
             tonic::Response<super::ReportUnreachableReply>,
             tonic::Status,
         >;
-        /// A client's Kafka request that changes the metadata or the quorum, as it came to a broker, or to a controller.
+        /// A client's Kafka request that changes the metadata or the quorum, as it came to a broker, or to
+        /// a controller.
         async fn forward(
             &self,
             request: tonic::Request<super::ForwardRequest>,
@@ -931,7 +941,8 @@ pub mod controller_server {
             &self,
             request: tonic::Request<super::AdministerRequest>,
         ) -> std::result::Result<tonic::Response<super::AdministerReply>, tonic::Status>;
-        /// Who leads the quorum and how far each member is, for health checks and tools. Served by every controller.
+        /// The quorum's leader and each member's position, for health checks and tools. Served by every
+        /// controller.
         async fn describe_quorum(
             &self,
             request: tonic::Request<super::DescribeQuorumRequest>,
@@ -944,7 +955,7 @@ pub mod controller_server {
     /// gRPC status UNAVAILABLE and, where it knows one, the active controller's address in the
     /// metadata key "raftsman-controller" (host:port).
     ///
-    /// Every request starts with who asks: the cluster's id and the broker's id and epoch.
+    /// Every request starts with its sender: the cluster's id and the broker's id and epoch.
     #[derive(Debug)]
     pub struct ControllerServer<T> {
         inner: Arc<T>,

@@ -55,7 +55,8 @@ pub mod record {
 pub struct Activate {
     #[prost(int32, tag = "1")]
     pub controller: i32,
-    /// The controller epoch, in snapshots alone; in the log it is the version of the record's own entry.
+    /// The controller epoch, in snapshots alone; in the log it is the version of the record's own
+    /// entry.
     #[prost(uint64, optional, tag = "2")]
     pub epoch: ::core::option::Option<u64>,
 }
@@ -117,10 +118,12 @@ pub struct BrokerRegistration {
     /// The broker's log.durability.
     #[prost(enumeration = "Durability", tag = "11")]
     pub log_durability: i32,
-    /// Directories it had at an earlier start and cannot use now: what is in them may be well after a restart.
+    /// Directories that it had at an earlier start and cannot use now. They may work again after a
+    /// restart.
     #[prost(bytes = "bytes", repeated, tag = "12")]
     pub offline_directories: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
-    /// Its file cordons all its log directories (cordoned.log.dirs): it gets no new replicas, unless that is altered.
+    /// Its file cordons all its log directories (cordoned.log.dirs): it gets no new replicas, unless
+    /// that is altered.
     #[prost(bool, tag = "13")]
     pub is_cordoned: bool,
 }
@@ -199,7 +202,7 @@ pub struct DirectoryList {
 pub struct PartitionChange {
     #[prost(message, optional, tag = "1")]
     pub at: ::core::option::Option<TopicIdPartition>,
-    /// Absent: unchanged. -1: nobody.
+    /// Absent: unchanged. -1: no broker.
     #[prost(int32, optional, tag = "2")]
     pub leader: ::core::option::Option<i32>,
     #[prost(bool, tag = "3")]
@@ -208,7 +211,7 @@ pub struct PartitionChange {
     pub isr: ::core::option::Option<BrokerList>,
     #[prost(message, optional, tag = "5")]
     pub elr: ::core::option::Option<BrokerList>,
-    /// Absent: unchanged. -1: nobody.
+    /// Absent: unchanged. -1: no broker.
     #[prost(int32, optional, tag = "6")]
     pub last_known_leader: ::core::option::Option<i32>,
     #[prost(message, optional, tag = "7")]

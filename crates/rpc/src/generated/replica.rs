@@ -28,8 +28,8 @@ pub struct Unread {
     #[prost(uint64, optional, tag = "2")]
     pub age_ms: ::core::option::Option<u64>,
 }
-/// What a follower says. Every frame may carry any mix, but nothing of a subscription that an earlier frame did not bring: what
-/// is said of one in the frame that brings it may be taken up first, and would be lost.
+/// A follower's message. It may combine any fields, but may refer only to subscriptions of earlier
+/// frames: the leader may handle the other fields before `subscribe`.
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct FollowerFrame {
     /// First on each stream.
@@ -44,14 +44,14 @@ pub struct FollowerFrame {
     /// More bytes of records that the leader may push.
     #[prost(uint32, tag = "5")]
     pub credit_bytes: u32,
-    /// Subscriptions that are over because the follower's disk has no room for what it is sent: nobody should wait for it.
-    /// It subscribes again once it has.
+    /// Subscriptions that end because the follower's disk is full, so that the leader does not wait
+    /// for it. The follower subscribes again when it has room.
     #[prost(uint32, repeated, tag = "6")]
     pub without_room: ::prost::alloc::vec::Vec<u32>,
     #[prost(message, repeated, tag = "7")]
     pub allowances: ::prost::alloc::vec::Vec<Allowance>,
-    /// The leader's last probe. Whoever says it still follows in all subscriptions of the stream that it has not ended: it is said behind
-    /// everything that begins or ends one.
+    /// The leader's last probe. It confirms all subscriptions of the stream that the follower has not
+    /// ended, and is sent after every earlier change of them.
     #[prost(uint64, tag = "8")]
     pub echo: u64,
 }
@@ -63,16 +63,18 @@ pub struct Hello {
     pub broker_id: i32,
     #[prost(int64, tag = "3")]
     pub broker_epoch: i64,
-    /// Whom the follower means to talk to: an address may have been given to another node.
+    /// The intended receiver, because an address may have been given to another node.
     #[prost(int32, tag = "4")]
     pub leader_id: i32,
-    /// Rises with every stream this broker opens: what an earlier one says late must not end what a later one began.
+    /// Rises with every stream this broker opens: a late message of an earlier stream must not end
+    /// subscriptions of a later one.
     #[prost(uint64, tag = "5")]
     pub stream: u64,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct Subscribe {
-    /// Chosen by the follower, unique on this stream, never reused: names the subscription from here on.
+    /// Chosen by the follower, unique on this stream, never reused: names the subscription from here
+    /// on.
     #[prost(uint32, tag = "1")]
     pub subscription: u32,
     #[prost(bytes = "bytes", tag = "2")]
@@ -88,13 +90,15 @@ pub struct Subscribe {
     pub last_epoch: i32,
     #[prost(int64, tag = "7")]
     pub flushed_offset: i64,
-    /// Where the follower's log starts, over a crash too.
+    /// The follower's log start offset, as it would be after a crash.
     #[prost(int64, tag = "8")]
     pub log_start_offset: i64,
-    /// Nothing is to be sent beyond what an allowance says, unless the follower is in sync: it has a quota (KIP-73).
+    /// The follower has a quota (KIP-73). Unless it is in sync, the leader sends only what allowances
+    /// permit.
     #[prost(bool, tag = "9")]
     pub throttled: bool,
-    /// Tells logs apart whose epochs were handed out twice. Absent if the log is empty or compaction has changed that batch.
+    /// Tells logs apart whose epochs were handed out twice. Absent if the log is empty or compaction
+    /// has changed that batch.
     #[prost(message, optional, tag = "10")]
     pub last_batch: ::core::option::Option<BatchIdentity>,
 }
@@ -105,12 +109,13 @@ pub struct BatchIdentity {
     #[prost(fixed32, tag = "2")]
     pub crc: u32,
 }
-/// How much the leader may send of a subscription until it hears another one.
+/// How much the leader may send of a subscription until the next allowance.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct Allowance {
     #[prost(uint32, tag = "1")]
     pub subscription: u32,
-    /// Bytes of records, of which the last batch may be more; none: nothing. Absent: as much as there is, it is not throttled any more.
+    /// Bytes of records; the last batch may exceed them. 0: nothing. Absent: the subscription is no
+    /// longer throttled.
     #[prost(uint64, optional, tag = "2")]
     pub bytes: ::core::option::Option<u64>,
 }
@@ -118,23 +123,24 @@ pub struct Allowance {
 pub struct Ack {
     #[prost(uint32, tag = "1")]
     pub subscription: u32,
-    /// Everything below is written, and everything below is flushed.
+    /// The offsets below which all records are written, and flushed.
     #[prost(int64, tag = "2")]
     pub written_offset: i64,
     #[prost(int64, tag = "3")]
     pub flushed_offset: i64,
-    /// Where the follower's log starts, over a crash too.
+    /// The follower's log start offset, as it would be after a crash.
     #[prost(int64, tag = "4")]
     pub log_start_offset: i64,
 }
-/// What a leader says. Every frame may carry any mix.
+/// A leader's message. It may combine any fields.
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct LeaderFrame {
     #[prost(message, repeated, tag = "1")]
     pub data: ::prost::alloc::vec::Vec<Data>,
     #[prost(message, repeated, tag = "2")]
     pub states: ::prost::alloc::vec::Vec<SubscriptionState>,
-    /// A leader without controllers asks whether the follower still follows: to be sent back as the echo. 0: it does not ask.
+    /// A leader without controllers asks whether the follower still follows: to be sent back as the
+    /// echo. 0: it does not ask.
     #[prost(uint64, tag = "3")]
     pub probe: u64,
 }
@@ -142,7 +148,8 @@ pub struct LeaderFrame {
 pub struct Data {
     #[prost(uint32, tag = "1")]
     pub subscription: u32,
-    /// Where this data follows on: the follower's log end offset, and the epoch of the batch before it (-1: none).
+    /// Where this data follows on: the follower's log end offset, and the epoch of the batch before it
+    /// (-1: none).
     #[prost(int64, tag = "2")]
     pub previous_offset: i64,
     #[prost(int32, tag = "3")]
@@ -153,7 +160,8 @@ pub struct Data {
     pub high_watermark: i64,
     #[prost(int64, tag = "6")]
     pub log_start_offset: i64,
-    /// Every replica has flushed the records below: compaction may remove tombstones and transaction markers there.
+    /// Every replica has flushed the records below: compaction may remove tombstones and transaction
+    /// markers there.
     #[prost(int64, tag = "7")]
     pub replicated_offset: i64,
 }
@@ -168,10 +176,11 @@ pub struct SubscriptionState {
 pub mod subscription_state {
     #[derive(Clone, PartialEq, Eq, Hash, ::prost::Oneof)]
     pub enum State {
-        /// Your log diverges: cut it at the end of this epoch and subscribe again.
+        /// The follower's log diverges. It truncates at the end of this epoch and subscribes again.
         #[prost(message, tag = "2")]
         Diverging(super::Diverging),
-        /// Kafka's error code; the subscription is over: 6, 74, 75, 77, 100, 1 (below the log start: start at log_start_offset).
+        /// Kafka's error code; the subscription is over: 6, 74, 75, 77, 100, 1 (below the log start:
+        /// start at log_start_offset).
         #[prost(message, tag = "3")]
         Refused(super::Refused),
         /// Nothing to send; the watermarks moved.
@@ -192,7 +201,8 @@ pub struct Refused {
     pub error_code: i32,
     #[prost(int64, tag = "2")]
     pub log_start_offset: i64,
-    /// With code 1, what the leader knows of producers from records below its log start: a producer snapshot as of there.
+    /// With code 1, what the leader knows of producers from records below its log start: a producer
+    /// snapshot as of there.
     #[prost(bytes = "bytes", tag = "3")]
     pub producers: ::prost::bytes::Bytes,
 }
@@ -322,7 +332,8 @@ pub mod replication_client {
                 .insert(GrpcMethod::new("raftsman.replica.v1.Replication", "Replicate"));
             self.inner.streaming(req, path, codec).await
         }
-        /// Asks a leader what consumers at these positions have not read yet, for metrics of a broker without replicas of the partitions.
+        /// Asks a leader what consumers at these positions have not read yet, for metrics of a broker
+        /// without replicas of the partitions.
         pub async fn unread(
             &mut self,
             request: impl tonic::IntoRequest<super::UnreadRequest>,
@@ -369,7 +380,8 @@ pub mod replication_server {
             &self,
             request: tonic::Request<tonic::Streaming<super::FollowerFrame>>,
         ) -> std::result::Result<tonic::Response<Self::ReplicateStream>, tonic::Status>;
-        /// Asks a leader what consumers at these positions have not read yet, for metrics of a broker without replicas of the partitions.
+        /// Asks a leader what consumers at these positions have not read yet, for metrics of a broker
+        /// without replicas of the partitions.
         async fn unread(
             &self,
             request: tonic::Request<super::UnreadRequest>,

@@ -48,7 +48,7 @@ impl GroupCommit {
     }
 
     /// How long the current flush has been running. Zero if there is none.
-    pub fn flushes_for(&self) -> Duration {
+    pub fn flush_duration(&self) -> Duration {
         let since = *self.flushes_since.lock().unwrap_or_else(PoisonError::into_inner);
         since.map_or(Duration::ZERO, |since| since.elapsed())
     }

@@ -13,7 +13,7 @@ use super::{MAX_VALUE_BYTES, MetaStore, Visit, Write};
 /// mostly read right after it was written.
 const CACHE_BYTES: u64 = 2 << 20;
 /// How long to wait for the lock of a store that was just closed in this process.
-const LOCK_PATIENCE: Duration = Duration::from_secs(3);
+const LOCK_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// sled 0.34.7 with durable writes.
 ///
@@ -39,7 +39,7 @@ impl SledStore {
         if created && let Some(parent) = path.parent() {
             File::open(parent)?.sync_all()?;
         }
-        let db = open_patiently(path)?;
+        let db = open_waiting_for_lock(path)?;
         let store = SledStore {
             db,
             data: File::options().read(true).write(true).open(path.join("db"))?,
@@ -106,11 +106,11 @@ impl Drop for SledStore {
 
 /// Waits briefly for the lock. If a controller is stopped and started again in one process, the
 /// last references to its old store are still being dropped.
-fn open_patiently(path: &Path) -> io::Result<sled::Db> {
+fn open_waiting_for_lock(path: &Path) -> io::Result<sled::Db> {
     let started = Instant::now();
     loop {
         match open_guarded(path) {
-            Err(error) if error.to_string().contains("lock") && started.elapsed() < LOCK_PATIENCE => {
+            Err(error) if error.to_string().contains("lock") && started.elapsed() < LOCK_TIMEOUT => {
                 std::thread::sleep(Duration::from_millis(10)); // tidy: a file lock cannot be waited on with a limit
             }
             opened => return opened,

@@ -33,7 +33,8 @@ pub struct Quorum {
     pub listener_limits: ListenerLimits,
 }
 
-/// An address that nobody else listens on, also while the node is down: a redial must be refused then.
+/// An address that nobody else listens on, also while the node is down: a redial must be refused
+/// then.
 fn own_address() -> String {
     static NEXT: AtomicU32 = AtomicU32::new(0);
     let process = std::process::id();
@@ -171,8 +172,8 @@ impl Quorum {
         self.nodes[index].try_start(config).unwrap();
     }
 
-    /// Nodes that take a pause of a busy machine or its disk for nobody's death. A death that they see elects another one at once
-    /// all the same.
+    /// Nodes with long election timeouts, so that a busy machine causes no election. A broken
+    /// connection still causes one at once.
     pub fn patient(count: i32) -> Quorum {
         let mut quorum = Quorum::of(count);
         (quorum.timings.election_timeout_min_ms, quorum.timings.election_timeout_max_ms) = (2_500, 4_000);
@@ -191,7 +192,8 @@ impl Quorum {
         self
     }
 
-    /// Waits until every running node knows all of them as voters and sees the same active controller; returns that one's index.
+    /// Waits until every running node knows all of them as voters and sees the same active
+    /// controller; returns that one's index.
     pub async fn until_whole(&self) -> usize {
         let count = self.nodes.len();
         for node in self.nodes.iter().filter(|node| node.handle.is_some()) {

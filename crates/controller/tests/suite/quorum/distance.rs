@@ -22,7 +22,7 @@ const LONG: Link = Link { one_way: Duration::from_millis(120), per_byte: Duratio
 /// 500 KB a second.
 const SLOW: Link = Link { one_way: Duration::ZERO, per_byte: Duration::from_micros(2) };
 
-/// A way to a node on which everything takes its time. Connections are refused once it is dropped.
+/// A proxy to a node that delays all bytes. Connections are refused once it is dropped.
 struct FarAway {
     address: SocketAddr,
     accepting: JoinHandle<()>,
@@ -38,7 +38,7 @@ impl FarAway {
                 connections.spawn(async move {
                     let Ok(far) = TcpStream::connect(node).await else { return };
                     let ((from_near, to_near), (from_far, to_far)) = (near.into_split(), far.into_split());
-                    // Either direction's end is the connection's.
+                    // The connection ends when either direction does.
                     tokio::select! {
                         () = carry(from_near, to_far, link) => {}
                         () = carry(from_far, to_near, link) => {}
@@ -77,7 +77,7 @@ async fn carry(mut from: impl AsyncRead + Unpin, mut to: impl AsyncWrite + Unpin
     tokio::join!(read, write);
 }
 
-/// Three controllers, and the ways that each of them is reached by.
+/// Three controllers, and a proxy for each.
 async fn far_apart(quorum: &mut Quorum, link: Link) -> Vec<Option<FarAway>> {
     let mut ways = Vec::new();
     for node in &quorum.nodes {

@@ -96,7 +96,7 @@ async fn a_wiped_voter_comes_back_as_a_new_member() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn who_is_taken_off_every_list_votes_no_longer() {
+async fn a_controller_that_is_in_no_list_loses_its_vote() {
     let mut quorum = Quorum::started(4).await;
     quorum.until_whole().await;
     let shorter: Vec<Voter> = quorum.config(0).voters.into_iter().take(3).collect();
@@ -149,7 +149,8 @@ async fn a_voter_moves_with_its_own_list_changed_alone() {
         move_away(&mut quorum, moved, wiped);
         let version = quorum.nodes[active].health().metadata_version;
         quorum.nodes[moved].until("back", |h| h.metadata_version >= version && h.voters == 3 && h.learners == 0).await;
-        // The two that are left need each other: the third one is gone, and the others' lists name the old address.
+        // The two that are left need each other: the third one is gone, and the others' lists name
+        // the old address.
         quorum.nodes[third].stop();
         quorum.nodes[active].stop();
         let config = ControllerConfig { voters: lists, ..quorum.config(active) };
@@ -182,7 +183,7 @@ async fn a_single_controller_that_lost_its_log_says_so_and_stops() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn controllers_that_lost_their_logs_form_nothing_but_join_who_has_it() {
+async fn controllers_that_lost_their_logs_join_but_never_form_a_cluster() {
     let mut quorum = Quorum::of(3);
     // Two of three are a majority, but these were in a cluster before.
     for index in [0, 1] {

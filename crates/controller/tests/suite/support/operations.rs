@@ -46,7 +46,7 @@ pub enum Op {
     Balancer(bool),
     Balance { pick: u8, to: Vec<i32> },
     Assign { pick: u8, broker: i32, disk: u8, failed: bool },
-    StandAside(i32),
+    FenceStalled(i32),
     Elr(bool),
     Cordon(i32, bool),
     Stopping(i32),
@@ -89,7 +89,7 @@ pub fn op() -> impl Strategy<Value = Op> {
         1 => flag.prop_map(Op::Balancer),
         2 => (pick, replicas()).prop_map(|(pick, to)| Op::Balance { pick, to }),
         1 => (pick, broker(), 0..2u8, flag).prop_map(|(pick, broker, disk, failed)| Op::Assign { pick, broker, disk, failed }),
-        1 => broker().prop_map(Op::StandAside),
+        1 => broker().prop_map(Op::FenceStalled),
         1 => flag.prop_map(Op::Elr),
         1 => (broker(), flag).prop_map(|(broker, on)| Op::Cordon(broker, on)),
         1 => broker().prop_map(Op::Stopping),
@@ -196,7 +196,7 @@ pub fn request(world: &World, op: &Op) -> Option<Request> {
                 assignments: vec![assignment],
             })
         }
-        Op::StandAside(broker) => Request::StandAside(world.reference(*broker)),
+        Op::FenceStalled(broker) => Request::FenceStalled(world.reference(*broker)),
         Op::Elr(on) => elr_feature(world, *on),
         Op::Cordon(id, on) => setting(world, (4, id.to_string()), "cordoned.log.dirs", on.then(|| "*".to_owned())),
         Op::Unfence(broker) => Request::UnfenceBroker(world.reference(*broker)),

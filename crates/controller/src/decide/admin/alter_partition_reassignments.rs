@@ -1,0 +1,92 @@
+//! An administrator moves partitions to other brokers, or cancels that (KIP-455).
+
+use raftsman_metadata::{MetadataRecord, Operation, Resource};
+use raftsman_protocol::messages::alter_partition_reassignments::{
+    AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse, ReassignablePartition,
+    ReassignablePartitionResponse, ReassignableTopicResponse,
+};
+use raftsman_types::ErrorCode;
+use rand::Rng;
+
+use super::call::Call;
+use crate::decide::context::{Decision, Draft, RequestError, refusal};
+use crate::decide::partitions::assignment::{broker_ids, check_manual_assignment, check_not_cordoned};
+use crate::decide::partitions::election::change_between;
+use crate::decide::partitions::reassignment::{cancelled, completed, remaining, started};
+
+pub(super) fn alter_partition_reassignments(
+    call: &Call<'_>,
+    request: &AlterPartitionReassignmentsRequest,
+    _rng: &mut impl Rng,
+) -> Decision<AlterPartitionReassignmentsResponse> {
+    let allow_replication_factor_change = request.allow_replication_factor_change;
+    if !call.is_authorized(Operation::Alter, Resource::Cluster) {
+        return Decision::unchanged(AlterPartitionReassignmentsResponse {
+            allow_replication_factor_change,
+            error_code: ErrorCode::ClusterAuthorizationFailed.code(),
+            error_message: Some("Cluster authorization failed.".into()),
+            ..Default::default()
+        });
+    }
+    let mut draft = Draft::new(call.situation.image);
+    let mut responses = Vec::with_capacity(request.topics.len());
+    for topic in &request.topics {
+        let partitions = draft.as_one_entry(|draft| {
+            let answer = |wanted: &ReassignablePartition| {
+                let error = alter(call, draft, &topic.name, wanted, allow_replication_factor_change).err();
+                ReassignablePartitionResponse {
+                    partition_index: wanted.partition_index,
+                    error_code: error.as_ref().map_or(ErrorCode::None, |error| error.code).code(),
+                    error_message: error.map(|error| error.message.into()),
+                }
+            };
+            topic.partitions.iter().map(answer).collect()
+        });
+        responses.push(ReassignableTopicResponse { name: topic.name.clone(), partitions });
+    }
+    let response =
+        AlterPartitionReassignmentsResponse { allow_replication_factor_change, responses, ..Default::default() };
+    draft.finish(response)
+}
+
+fn alter(
+    call: &Call<'_>,
+    draft: &mut Draft,
+    name: &str,
+    wanted: &ReassignablePartition,
+    may_change_factor: bool,
+) -> Result<(), RequestError> {
+    let (image, index) = (draft.image(), wanted.partition_index);
+    let unknown = |message| refusal(ErrorCode::UnknownTopicOrPartition, message);
+    let topic = image.topic_by_name(name).ok_or_else(|| unknown(format!("Unable to find a topic named {name}.")))?;
+    let before = topic.partition(index).ok_or_else(|| unknown(format!("Unable to find partition {name}:{index}.")))?;
+    let may_lose = image.unclean_leader_election(name, call.situation.settings.unclean_leader_election);
+    let after = match &wanted.replicas {
+        None if !before.is_moving() => {
+            return Err(refusal(ErrorCode::NoReassignmentInProgress, "No partition reassignment is in progress."));
+        }
+        None => cancelled(call.situation, draft, (topic, index), before, may_lose).ok_or_else(|| {
+            let message = format!(
+                "Unable to revert partition assignment for {name}:{index} because it would require an unclean leader election."
+            );
+            refusal(ErrorCode::InvalidReplicaAssignment, message)
+        })?,
+        Some(replicas) => {
+            let target = broker_ids(replicas);
+            check_manual_assignment(image, index, &target, None)?;
+            check_not_cordoned(image, target.iter().filter(|id| !before.has_replica(**id)))?;
+            // During a reassignment, the target replicas count.
+            let factor = remaining(before).len();
+            if !may_change_factor && target.len() != factor {
+                let message = format!("The replication factor is changed from {factor} to {}", target.len());
+                return Err(refusal(ErrorCode::InvalidReplicationFactor, message));
+            }
+            completed(call.situation, draft, (topic, index), started(image, topic, before, &target))
+        }
+    };
+    if let Some(change) = change_between(topic, index, before, &after) {
+        draft.push(MetadataRecord::ChangePartition(change));
+        draft.may_split();
+    }
+    Ok(())
+}

@@ -1,0 +1,401 @@
+//! Changes of dynamic settings, all of a resource or single ones (KIP-339, KIP-226), and their
+//! consequences for partitions.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use raftsman_metadata::{
+    BrokerConfigScope, ConfigKey, ConfigResource, ConfigResourceType, DynamicBrokerConfig, GroupSettings,
+    InvalidConfig, MetadataImage, MetadataRecord, MetricsSubscription, Operation, PartitionImage, Resource, Settings,
+    TopicConfig, TopicImage,
+};
+use raftsman_protocol::Str;
+use raftsman_types::{BrokerId, ErrorCode};
+
+use super::call::Call;
+use super::thread_counts::check_thread_count;
+use crate::decide::brokers::fencing::elect_leaderless;
+use crate::decide::context::{Decision, Draft, RequestError, Situation, refusal};
+use crate::decide::partitions::election::{change_between, partitions_of, partitions_where};
+
+const MAX_VALUE_BYTES: usize = 32 * 1024;
+
+const MAX_RESOURCE_BYTES: usize = 64 * 1024;
+
+/// The changes for one resource.
+pub(super) struct Alteration<'a> {
+    /// Kafka's code of the resource type.
+    pub(super) resource_type: i8,
+    pub(super) name: &'a str,
+    pub(super) changes: Vec<Change<'a>>,
+    /// Whether settings that are not named return to their defaults.
+    pub(super) replaces: bool,
+}
+
+pub(super) struct Change<'a> {
+    pub(super) key: &'a str,
+    pub(super) value: Option<&'a str>,
+    /// `None` if Kafka does not have this code.
+    pub(super) kind: Option<ChangeKind>,
+}
+
+/// The operations of KIP-339.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum ChangeKind {
+    Set,
+    /// Returns the setting to its default.
+    Delete,
+    Append,
+    Subtract,
+}
+
+impl ChangeKind {
+    pub(super) fn from_code(code: i8) -> Option<ChangeKind> {
+        Some(match code {
+            0 => ChangeKind::Set,
+            1 => ChangeKind::Delete,
+            2 => ChangeKind::Append,
+            3 => ChangeKind::Subtract,
+            _ => return None,
+        })
+    }
+}
+
+/// Changes settings of resources. Returns a code and a message for each resource, in order.
+pub(super) fn alter(
+    call: &Call<'_>,
+    alterations: &[Alteration<'_>],
+    validate_only: bool,
+) -> Decision<Vec<(ErrorCode, Option<Str>)>> {
+    let mut times: BTreeMap<(i8, &str), u32> = BTreeMap::new();
+    for alteration in alterations {
+        *times.entry((alteration.resource_type, alteration.name)).or_default() += 1;
+    }
+    if !validate_only {
+        warn_of_ineffective(call, alterations);
+    }
+    let mut draft = Draft::new(call.situation.image);
+    let mut outcomes = Vec::with_capacity(alterations.len());
+    for alteration in alterations {
+        let is_repeated = times.get(&(alteration.resource_type, alteration.name)).is_some_and(|times| *times > 1);
+        let planned = if is_repeated {
+            Err(refusal(ErrorCode::InvalidRequest, "Each resource must appear at most once."))
+        } else {
+            resource_of(call, alteration)
+                .and_then(|resource| Ok((plan(call.situation, draft.image(), &resource, alteration)?, resource)))
+        };
+        outcomes.push(match planned {
+            Ok((after, resource)) if resource.resource_type == ConfigResourceType::Topic => {
+                draft.as_one_entry(|draft| carry_out(call.situation, draft, &resource, &after));
+                (ErrorCode::None, None)
+            }
+            Ok((after, resource)) => {
+                carry_out(call.situation, &mut draft, &resource, &after);
+                (ErrorCode::None, None)
+            }
+            Err(error) => (error.code, Some(error.message.into())),
+        });
+    }
+    draft.with_response(outcomes, validate_only)
+}
+
+/// Checks whether the client may change settings of the resource.
+fn resource_of(call: &Call<'_>, alteration: &Alteration<'_>) -> Result<ConfigResource, RequestError> {
+    let invalid = |message: String| Err(refusal(ErrorCode::InvalidRequest, message));
+    let name = alteration.name;
+    let resource_type = ConfigResourceType::from_code(alteration.resource_type);
+    let (resource, denied) = match resource_type {
+        Some(ConfigResourceType::Topic) => (Resource::Topic(name), ErrorCode::TopicAuthorizationFailed),
+        Some(ConfigResourceType::Broker) => (Resource::Cluster, ErrorCode::ClusterAuthorizationFailed),
+        Some(ConfigResourceType::Group) => (Resource::Group(name), ErrorCode::GroupAuthorizationFailed),
+        Some(ConfigResourceType::ClientMetrics) => (Resource::Cluster, ErrorCode::ClusterAuthorizationFailed),
+        Some(other) => return invalid(format!("{other:?} resources cannot be altered in this version.")),
+        None => return invalid(format!("Unknown resource type {}.", alteration.resource_type)),
+    };
+    if !call.is_authorized(Operation::AlterConfigs, resource) {
+        return Err(refusal(denied, "Authorization failed."));
+    }
+    Ok(match resource {
+        Resource::Topic(name) => ConfigResource::topic(name),
+        Resource::Group(name) => ConfigResource::group(name),
+        _ => ConfigResource { resource_type: resource_type.unwrap_or(ConfigResourceType::Broker), name: name.into() },
+    })
+}
+
+/// Logs broker settings that will have no effect: unknown ones, which are probably typing errors
+/// but which Kafka accepts because they may belong to a plugin, and those that this version does
+/// not use yet.
+fn warn_of_ineffective(call: &Call<'_>, alterations: &[Alteration<'_>]) {
+    const MOST_NAMED: usize = 5;
+    let of_brokers = alterations.iter().filter(|a| a.resource_type == ConfigResourceType::Broker.code());
+    let is_taken = |key, value| DynamicBrokerConfig::validate(key, value, BrokerConfigScope::Cluster).is_ok();
+    let changes = of_brokers.flat_map(|a| &a.changes);
+    let set =
+        changes.filter(|change| change.value.is_some_and(|value| is_taken(change.key, value))).map(|change| change.key);
+    let ineffective = set.filter_map(|name| match ConfigKey::of_node(name) {
+        Some(known) => (!known.has_effect).then(|| name.to_owned()),
+        None if ConfigKey::is_of_listener(name) => ConfigKey::overridden(name).is_none().then(|| name.to_owned()),
+        None => Some(match ConfigKey::similar_to(name) {
+            Some(similar) => format!("{name:?} (did you mean {similar}?)"),
+            None => format!("{name:?} (unknown)"),
+        }),
+    });
+    let named: Vec<String> = ineffective.take(MOST_NAMED).collect();
+    if !named.is_empty() {
+        tracing::warn!(client = %call.client.address, "altered broker settings without effect: {}", named.join(", "));
+    }
+}
+
+/// Checks that the settings fit into a log entry.
+pub(super) fn check_size<'a>(settings: impl Iterator<Item = (&'a str, &'a str)>) -> Result<(), RequestError> {
+    let mut bytes = 0;
+    for (key, value) in settings {
+        if value.len() > MAX_VALUE_BYTES {
+            let message = format!("The value of {key} has {} bytes: {MAX_VALUE_BYTES} is the most.", value.len());
+            return Err(refusal(ErrorCode::InvalidConfig, message));
+        }
+        bytes += key.len() + value.len();
+    }
+    if bytes > MAX_RESOURCE_BYTES {
+        let message = format!("The settings have {bytes} bytes: {MAX_RESOURCE_BYTES} is the most for one resource.");
+        return Err(refusal(ErrorCode::InvalidConfig, message));
+    }
+    Ok(())
+}
+
+/// Computes a resource's settings after the change.
+fn plan(
+    situation: &Situation<'_>,
+    image: &MetadataImage,
+    resource: &ConfigResource,
+    alteration: &Alteration<'_>,
+) -> Result<Settings, RequestError> {
+    check_resource(image, resource)?;
+    check_duplicates(&alteration.changes)?;
+    let before = image.configs.get(resource).map(|settings| (**settings).clone()).unwrap_or_default();
+    let mut after = if alteration.replaces { Settings::new() } else { before.clone() };
+    for change in &alteration.changes {
+        apply(image, resource, &mut after, change)?;
+        if let (ConfigResourceType::Broker, Some(value)) = (resource.resource_type, change.value) {
+            check_thread_count(image, &situation.settings.file, resource, (change.key, value))?;
+        }
+    }
+    let is_cluster = *resource == ConfigResource::cluster();
+    if is_cluster && before.contains_key("min.insync.replicas") && !after.contains_key("min.insync.replicas") {
+        return Err(invalid(resource, &InvalidConfig::MinInsyncReplicasNeeded));
+    }
+    if resource.resource_type == ConfigResourceType::Topic {
+        // Settings of brokers are not checked together. As in Kafka they may contradict each other
+        // until a topic uses them.
+        image.check_topic_settings(&after, &situation.settings.file).map_err(|error| invalid(resource, &error))?;
+    }
+    if resource.resource_type == ConfigResourceType::Group {
+        image.check_group_settings(&after, &situation.settings.file).map_err(|error| invalid(resource, &error))?;
+    }
+    check_size(after.iter().map(|(key, value)| (&**key, &**value)))?;
+    Ok(after)
+}
+
+/// Kafka's error code for a refused setting. Brokers check their own settings and answer
+/// INVALID_REQUEST; what the controller refuses is INVALID_CONFIG.
+fn invalid(resource: &ConfigResource, error: &InvalidConfig) -> RequestError {
+    let by_controller = matches!(error, InvalidConfig::ClusterWideOnly(_) | InvalidConfig::MinInsyncReplicasNeeded);
+    let code = match resource.resource_type {
+        ConfigResourceType::Broker if !by_controller => ErrorCode::InvalidRequest,
+        _ => ErrorCode::InvalidConfig,
+    };
+    refusal(code, error.to_string())
+}
+
+fn check_resource(image: &MetadataImage, resource: &ConfigResource) -> Result<(), RequestError> {
+    match resource.resource_type {
+        ConfigResourceType::Topic if resource.name.is_empty() => {
+            Err(refusal(ErrorCode::InvalidRequest, "Default topic resources are not allowed."))
+        }
+        ConfigResourceType::Topic if image.topic_by_name(&resource.name).is_none() => {
+            let message = format!("The topic '{}' does not exist.", resource.name);
+            Err(refusal(ErrorCode::UnknownTopicOrPartition, message))
+        }
+        ConfigResourceType::Broker if !resource.name.is_empty() => {
+            let Ok(id) = resource.name.parse::<i32>() else {
+                let message = format!("Broker resource name '{}' is no node.id.", resource.name);
+                return Err(refusal(ErrorCode::InvalidRequest, message));
+            };
+            let is_controller = image.controller.is_some_and(|(controller, _)| controller == BrokerId(id));
+            if image.broker(BrokerId(id)).is_none() && !is_controller {
+                let message = format!("No broker with id {id} found.");
+                return Err(refusal(ErrorCode::BrokerIdNotRegistered, message));
+            }
+            Ok(())
+        }
+        ConfigResourceType::Group if resource.name.is_empty() => {
+            Err(refusal(ErrorCode::InvalidRequest, "Default group resources are not allowed."))
+        }
+        ConfigResourceType::ClientMetrics if resource.name.is_empty() => {
+            Err(refusal(ErrorCode::InvalidRequest, "Subscription name can't be empty"))
+        }
+        ConfigResourceType::BrokerLogger => {
+            Err(refusal(ErrorCode::InvalidRequest, "Log levels are altered on their broker."))
+        }
+        _ => Ok(()),
+    }
+}
+
+fn check_duplicates(changes: &[Change<'_>]) -> Result<(), RequestError> {
+    let mut keys: Vec<&str> = changes.iter().map(|change| change.key).collect();
+    keys.sort_unstable();
+    match keys.windows(2).any(|pair| pair[0] == pair[1]) {
+        true => Err(refusal(ErrorCode::InvalidRequest, "Error due to duplicate config keys")),
+        false => Ok(()),
+    }
+}
+
+fn scope_of(resource: &ConfigResource) -> BrokerConfigScope {
+    if resource.name.is_empty() { BrokerConfigScope::Cluster } else { BrokerConfigScope::Broker }
+}
+
+fn validate(resource: &ConfigResource, key: &str, value: &str) -> Result<(), RequestError> {
+    match resource.resource_type {
+        ConfigResourceType::Topic => TopicConfig::validate(key, value),
+        ConfigResourceType::Group => GroupSettings::validate(key, value),
+        ConfigResourceType::ClientMetrics => MetricsSubscription::validate(key, value),
+        _ => DynamicBrokerConfig::validate(key, value, scope_of(resource)),
+    }
+    .map_err(|error| invalid(resource, &error))
+}
+
+fn apply(
+    image: &MetadataImage,
+    resource: &ConfigResource,
+    settings: &mut Settings,
+    change: &Change<'_>,
+) -> Result<(), RequestError> {
+    let key = change.key;
+    let Some(kind) = change.kind else {
+        return Err(refusal(ErrorCode::InvalidRequest, format!("Unknown operation on the setting {key}.")));
+    };
+    // A setting that does not exist can be removed without an error.
+    if kind == ChangeKind::Delete {
+        settings.remove(key);
+        return Ok(());
+    }
+    let Some(value) = change.value else {
+        return Err(refusal(ErrorCode::InvalidRequest, format!("Null value not supported for : {key}")));
+    };
+    let value: Arc<str> = match kind {
+        ChangeKind::Append | ChangeKind::Subtract => {
+            let known = list_setting(resource, key, kind)?;
+            let inherited = || known.synonyms.iter().find_map(|s| image.config(&ConfigResource::cluster(), s.name));
+            let present = settings.get(key).or_else(inherited).map(|present| &**present);
+            changed_list(present.or(known.default).unwrap_or_default(), value, kind).into()
+        }
+        ChangeKind::Set | ChangeKind::Delete => value.into(),
+    };
+    validate(resource, key, &value)?;
+    settings.insert(key.into(), value);
+    Ok(())
+}
+
+/// The list setting that an operation appends to or subtracts from.
+fn list_setting(resource: &ConfigResource, key: &str, kind: ChangeKind) -> Result<&'static ConfigKey, RequestError> {
+    let known = match resource.resource_type {
+        ConfigResourceType::Topic => TopicConfig::key(key),
+        ConfigResourceType::Group => GroupSettings::key(key),
+        ConfigResourceType::ClientMetrics => MetricsSubscription::key(key),
+        _ => ConfigKey::of_node(key),
+    };
+    known.filter(|known| known.kind.is_list()).ok_or_else(|| {
+        let verb = if kind == ChangeKind::Append { "APPEND" } else { "SUBTRACT" };
+        let message = format!("Can't {verb} to key {key} because its type is not LIST.");
+        refusal(ErrorCode::InvalidConfig, message)
+    })
+}
+
+fn changed_list(present: &str, value: &str, kind: ChangeKind) -> String {
+    let split = |text: &str| -> Vec<String> {
+        text.split(',').map(str::trim).filter(|element| !element.is_empty()).map(str::to_owned).collect()
+    };
+    let (mut list, named) = (split(present), split(value));
+    if kind == ChangeKind::Append {
+        for element in named {
+            if !list.contains(&element) {
+                list.push(element);
+            }
+        }
+    } else {
+        list.retain(|element| !named.contains(element));
+    }
+    list.join(",")
+}
+
+fn carry_out(situation: &Situation<'_>, draft: &mut Draft, resource: &ConfigResource, after: &Settings) {
+    let before = draft.image().configs.get(resource).cloned().unwrap_or_default();
+    let removed = before.keys().filter(|key| !after.contains_key(*key)).map(|key| (key.clone(), None));
+    let set = after.iter().filter(|(key, value)| before.get(*key) != Some(*value));
+    let changes: Vec<(Arc<str>, Option<Arc<str>>)> =
+        removed.chain(set.map(|(key, value)| (key.clone(), Some(value.clone())))).collect();
+    let settings = changes.iter().map(|(key, value)| MetadataRecord::SetConfig {
+        resource: resource.clone(),
+        key: key.clone(),
+        value: value.clone(),
+    });
+    let settings: Vec<MetadataRecord> = settings.collect();
+    let changed = |keys: &[&str]| changes.iter().any(|(key, _)| keys.contains(&&**key));
+    // The partitions change first. This may take several entries, and if the controller dies in
+    // between, no leader may acknowledge by a weaker rule than the elections assume.
+    if changed(&["min.insync.replicas"]) {
+        clear_elr(draft, resource);
+    }
+    if changed(&["durability", "log.durability"]) {
+        let mut after = draft.image().clone();
+        settings.iter().for_each(|setting| after.replay_record(setting));
+        record_durability(draft, resource, &after);
+    }
+    settings.into_iter().for_each(|setting| draft.push(setting));
+    if changed(&["unclean.leader.election.enable"]) {
+        let leaderless = concerned(draft.image(), resource, |p| p.leader.is_none());
+        elect_leaderless(situation, draft, leaderless);
+    }
+    draft.may_split();
+}
+
+/// The partitions to which the settings of this resource apply, and that satisfy the condition.
+fn concerned(
+    image: &MetadataImage,
+    resource: &ConfigResource,
+    condition: impl Fn(&PartitionImage) -> bool,
+) -> Vec<(Arc<TopicImage>, i32)> {
+    match resource.resource_type {
+        ConfigResourceType::Topic => partitions_of(image.topic_by_name(&resource.name), condition),
+        _ => partitions_where(image, condition),
+    }
+}
+
+/// Replicas that were eligible under another minimum may not be under this one (KIP-966).
+/// Partitions without a leader keep theirs: nothing is committed there whatever the minimum is, and
+/// otherwise they could never get a leader.
+pub(super) fn clear_elr(draft: &mut Draft, resource: &ConfigResource) {
+    for (topic, partition) in concerned(draft.image(), resource, |p| !p.elr.is_empty() && p.leader.is_some()) {
+        let Some(before) = topic.partition(partition) else { continue };
+        let mut after = (**before).clone();
+        after.elr.clear();
+        if let Some(change) = change_between(&topic, partition, before, &after) {
+            draft.push(MetadataRecord::ChangePartition(change));
+            draft.may_split();
+        }
+    }
+}
+
+/// A weaker durability applies from now on to everything it may have acknowledged. A stronger one
+/// does not repair what was acknowledged before, so the recorded one stays.
+fn record_durability(draft: &mut Draft, resource: &ConfigResource, settings: &MetadataImage) {
+    for (topic, partition) in concerned(draft.image(), resource, |_| true) {
+        let Some(before) = topic.partition(partition) else { continue };
+        let mut after = (**before).clone();
+        after.durability = before.durability.min(settings.durability_of(&topic.name, &before.replicas));
+        if let Some(change) = change_between(&topic, partition, before, &after) {
+            draft.push(MetadataRecord::ChangePartition(change));
+            draft.may_split();
+        }
+    }
+}

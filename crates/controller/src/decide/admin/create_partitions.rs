@@ -1,0 +1,112 @@
+//! Adds partitions to topics.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use raftsman_metadata::{MetadataImage, Operation, Resource, TopicImage};
+use raftsman_protocol::Str;
+use raftsman_protocol::messages::create_partitions::{
+    CreatePartitionsRequest, CreatePartitionsResponse, CreatePartitionsTopic, CreatePartitionsTopicResult,
+};
+use raftsman_types::{BrokerId, ErrorCode};
+use rand::Rng;
+
+use super::call::Call;
+use crate::decide::context::{Decision, Draft, RequestError, refusal};
+use crate::decide::partitions::assignment::{
+    MAX_PARTITIONS_PER_REQUEST, broker_ids, check_limits, check_manual_assignment, check_not_cordoned, create,
+};
+use crate::decide::partitions::placement::Placement;
+use crate::decide::partitions::reassignment::remaining;
+
+pub(super) fn create_partitions(
+    call: &Call<'_>,
+    request: &CreatePartitionsRequest,
+    rng: &mut impl Rng,
+) -> Decision<CreatePartitionsResponse> {
+    let mut times: BTreeMap<&Str, u32> = BTreeMap::new();
+    for topic in &request.topics {
+        *times.entry(&topic.name).or_default() += 1;
+    }
+    let mut draft = Draft::new(call.situation.image);
+    let mut room = MAX_PARTITIONS_PER_REQUEST;
+    let mut results = Vec::with_capacity(request.topics.len());
+    for topic in &request.topics {
+        let planned = if !call.is_authorized(Operation::Alter, Resource::Topic(&topic.name)) {
+            Err(refusal(ErrorCode::TopicAuthorizationFailed, "Authorization failed."))
+        } else if times.get(&topic.name).is_some_and(|times| *times > 1) {
+            Err(refusal(ErrorCode::InvalidRequest, "Duplicate topic in request."))
+        } else {
+            plan(draft.image(), topic, &mut room, rng)
+        };
+        let (code, message) = match planned {
+            Ok((known, added)) => {
+                draft.as_one_entry(|draft| {
+                    for (partition, replicas) in (known.partitions.len() as i32..).zip(added) {
+                        create(draft, known.id, &known.name, partition, replicas);
+                    }
+                });
+                (ErrorCode::None, None)
+            }
+            Err(error) => (error.code, Some(error.message.into())),
+        };
+        results.push(CreatePartitionsTopicResult {
+            name: topic.name.clone(),
+            error_code: code.code(),
+            error_message: message,
+        });
+    }
+    draft.with_response(CreatePartitionsResponse { results, ..Default::default() }, request.validate_only)
+}
+
+type Plan = (Arc<TopicImage>, Vec<Vec<BrokerId>>);
+
+fn plan(
+    image: &MetadataImage,
+    topic: &CreatePartitionsTopic,
+    room: &mut usize,
+    rng: &mut impl Rng,
+) -> Result<Plan, RequestError> {
+    let known = image.topic_by_name(&topic.name).ok_or_else(|| {
+        refusal(ErrorCode::UnknownTopicOrPartition, "This server does not host this topic-partition.")
+    })?;
+    let present = known.partitions.len() as i32;
+    if topic.count == present {
+        let message = format!("Topic already has {present} partition(s).");
+        return Err(refusal(ErrorCode::InvalidPartitions, message));
+    }
+    if topic.count < present {
+        let message = format!(
+            "The topic {} currently has {present} partition(s); {} would not be an increase.",
+            topic.name, topic.count
+        );
+        return Err(refusal(ErrorCode::InvalidPartitions, message));
+    }
+    let added = (topic.count - present) as usize;
+    // During a reassignment, the target replicas count.
+    let replication_factor = known.partitions.values().next().map_or(1, |partition| remaining(partition).len());
+    check_limits(added, replication_factor, *room)?;
+    let Some(assignments) = &topic.assignments else {
+        let mut placement = Placement::new(image, rng);
+        if let Some(problem) = placement.problem(replication_factor) {
+            return Err(refusal(ErrorCode::InvalidReplicationFactor, problem));
+        }
+        known.partitions.values().for_each(|partition| placement.count(&partition.replicas));
+        *room -= added;
+        return Ok((known.clone(), (0..added).map(|_| placement.place(replication_factor)).collect()));
+    };
+    if assignments.len() != added {
+        let message = format!(
+            "Attempted to add {added} additional partition(s), but only {} assignment(s) were specified.",
+            assignments.len()
+        );
+        return Err(refusal(ErrorCode::InvalidReplicaAssignment, message));
+    }
+    let replicas: Vec<Vec<BrokerId>> = assignments.iter().map(|given| broker_ids(&given.broker_ids)).collect();
+    for (partition, replicas) in (present..).zip(&replicas) {
+        check_manual_assignment(image, partition, replicas, Some(replication_factor))?;
+        check_not_cordoned(image, replicas)?;
+    }
+    *room -= added;
+    Ok((known.clone(), replicas))
+}

@@ -1,0 +1,282 @@
+//! Creates topics.
+
+use std::collections::BTreeMap;
+use std::ops::Bound;
+use std::sync::Arc;
+
+use raftsman_metadata::{ConfigResource, MetadataImage, MetadataRecord, Operation, Resource, Settings, TopicConfig};
+use raftsman_protocol::Str;
+use raftsman_protocol::messages::create_topics::{
+    CreatableTopic, CreatableTopicConfigs, CreatableTopicResult, CreateTopicsRequest, CreateTopicsResponse,
+};
+use raftsman_types::{BrokerId, ErrorCode, TopicId, Uuid, validate_topic_name};
+use rand::Rng;
+
+use super::call::Call;
+use super::configs::check_size;
+use crate::decide::context::{Decision, Draft, RequestError, Situation, refusal};
+use crate::decide::partitions::assignment::{
+    MAX_PARTITIONS_PER_REQUEST, broker_ids, check_limits, check_manual_assignment, check_not_cordoned, create,
+};
+use crate::decide::partitions::placement::Placement;
+
+/// From this version on the response contains the topic's settings (KIP-525).
+const CONFIGS_FROM: i16 = 5;
+
+/// A checked topic with its replicas.
+struct Plan {
+    replicas: Vec<Vec<BrokerId>>,
+    configs: Settings,
+    warning: Option<String>,
+}
+
+pub(super) fn create_topics(
+    call: &Call<'_>,
+    request: &CreateTopicsRequest,
+    rng: &mut impl Rng,
+) -> Decision<CreateTopicsResponse> {
+    let mut times: BTreeMap<&Str, u32> = BTreeMap::new();
+    for topic in &request.topics {
+        *times.entry(&topic.name).or_default() += 1;
+    }
+    let mut draft = Draft::new(call.situation.image);
+    let mut room = MAX_PARTITIONS_PER_REQUEST;
+    let mut topics = Vec::with_capacity(request.topics.len());
+    for topic in &request.topics {
+        let may = call.is_authorized(Operation::Create, Resource::Cluster)
+            || call.is_authorized(Operation::Create, Resource::Topic(&topic.name));
+        let planned = if !may {
+            Err(refusal(ErrorCode::TopicAuthorizationFailed, "Authorization failed."))
+        } else if times.get(&topic.name).is_some_and(|times| *times > 1) {
+            Err(refusal(ErrorCode::InvalidRequest, "Duplicate topic name."))
+        } else {
+            plan(call.situation, draft.image(), topic, &mut room, rng)
+        };
+        topics.push(match planned {
+            Ok(plan) => draft.as_one_entry(|draft| carry_out(call, draft, topic, plan, rng)),
+            Err(RequestError { code, message }) => CreatableTopicResult {
+                name: topic.name.clone(),
+                error_code: code.code(),
+                error_message: Some(message.into()),
+                configs: None,
+                ..Default::default()
+            },
+        });
+    }
+    if request.validate_only {
+        topics.iter_mut().for_each(|topic| topic.topic_id = Uuid::default());
+    }
+    draft.with_response(CreateTopicsResponse { topics, ..Default::default() }, request.validate_only)
+}
+
+fn carry_out(
+    call: &Call<'_>,
+    draft: &mut Draft,
+    topic: &CreatableTopic,
+    plan: Plan,
+    rng: &mut impl Rng,
+) -> CreatableTopicResult {
+    let topic_id = new_topic_id(draft.image(), rng);
+    let name: Arc<str> = (&topic.name).into();
+    draft.push(MetadataRecord::CreateTopic { name: name.clone(), topic_id });
+    for (key, value) in plan.configs {
+        draft.push(MetadataRecord::SetConfig {
+            resource: ConfigResource::topic(name.clone()),
+            key,
+            value: Some(value),
+        });
+    }
+    let partition_count = plan.replicas.len() as i32;
+    let replication_factor = plan.replicas.first().map_or(-1, |replicas| replicas.len() as i16);
+    for (partition, replicas) in plan.replicas.into_iter().enumerate() {
+        create(draft, topic_id, &name, partition as i32, replicas);
+    }
+    let created = CreatableTopicResult {
+        name: topic.name.clone(),
+        topic_id: topic_id.0,
+        error_message: plan.warning.map(Str::from),
+        configs: None,
+        ..Default::default()
+    };
+    if !call.is_authorized(Operation::DescribeConfigs, Resource::Topic(&name)) {
+        return CreatableTopicResult { topic_config_error_code: ErrorCode::TopicAuthorizationFailed.code(), ..created };
+    }
+    CreatableTopicResult {
+        num_partitions: partition_count,
+        replication_factor,
+        configs: (call.version >= CONFIGS_FROM).then(|| configs_in_force(call.situation, draft.image(), &name)),
+        ..created
+    }
+}
+
+fn configs_in_force(situation: &Situation<'_>, image: &MetadataImage, name: &str) -> Vec<CreatableTopicConfigs> {
+    let in_force = image.listed_topic_keys(name).filter_map(|key| {
+        let layers = image.topic_setting_layers(name, key, None, &situation.settings.file);
+        let layer = layers.first()?;
+        Some(CreatableTopicConfigs {
+            name: Str::from(key.name),
+            value: Some(Str::copy_from(&layer.topic_value())),
+            read_only: false,
+            config_source: layer.source.code(),
+            is_sensitive: false,
+        })
+    });
+    in_force.collect()
+}
+
+fn new_topic_id(image: &MetadataImage, rng: &mut impl Rng) -> TopicId {
+    loop {
+        let mut bytes = [0; 16];
+        rng.fill_bytes(&mut bytes);
+        let topic_id = TopicId(Uuid::from_random(bytes));
+        if image.topic(topic_id).is_none() {
+            return topic_id;
+        }
+    }
+}
+
+fn plan(
+    situation: &Situation<'_>,
+    image: &MetadataImage,
+    topic: &CreatableTopic,
+    room: &mut usize,
+    rng: &mut impl Rng,
+) -> Result<Plan, RequestError> {
+    check_name(image, &topic.name)?;
+    let configs = check_configs(situation, image, topic)?;
+    let replicas = if topic.assignments.is_empty() {
+        place(situation, image, topic, *room, rng)?
+    } else {
+        manual_assignment(image, topic, *room)?
+    };
+    *room -= replicas.len();
+    let replication_factor = replicas.first().map_or(0, Vec::len);
+    let warning = configs
+        .get("min.insync.replicas")
+        .filter(|value| value.trim().parse::<usize>().is_ok_and(|value| value > replication_factor))
+        .map(|value| {
+            format!("min.insync.replicas is {value} with a replication factor of {replication_factor}: it counts as {replication_factor}")
+        });
+    Ok(Plan { replicas, configs, warning })
+}
+
+fn check_name(image: &MetadataImage, name: &str) -> Result<(), RequestError> {
+    if name == "__cluster_metadata" {
+        let message = "Creation of internal topic __cluster_metadata is prohibited.";
+        return Err(refusal(ErrorCode::InvalidRequest, message));
+    }
+    validate_topic_name(name).map_err(|reason| refusal(ErrorCode::InvalidTopicException, reason.to_string()))?;
+    if image.topic_ids.contains_key(name) {
+        return Err(refusal(ErrorCode::TopicAlreadyExists, format!("Topic '{name}' already exists.")));
+    }
+    if let Some(other) = colliding_name(image, name) {
+        let message = format!("Topic '{name}' collides with existing topic: {other}");
+        return Err(refusal(ErrorCode::InvalidTopicException, message));
+    }
+    Ok(())
+}
+
+/// A topic whose name differs from this one only in dots and underscores. Both would have the same
+/// metrics. The search continues only with prefixes of existing names.
+fn colliding_name(image: &MetadataImage, name: &str) -> Option<String> {
+    let begins_a_name = |start: &String| {
+        let mut from_there = image.topic_ids.range::<_, str>((Bound::Included(start.as_str()), Bound::Unbounded));
+        from_there.next().is_some_and(|(name, _)| name.starts_with(start.as_str()))
+    };
+    let mut words = name.split(['.', '_']);
+    let mut spellings = vec![words.next()?.to_owned()];
+    for word in words {
+        let longer = spellings.iter().flat_map(|start| [".", "_"].map(|joint| [start, joint, word].concat()));
+        spellings = longer.filter(begins_a_name).collect();
+    }
+    spellings.into_iter().find(|spelling| image.topic_ids.contains_key(spelling.as_str()))
+}
+
+fn check_configs(
+    situation: &Situation<'_>,
+    image: &MetadataImage,
+    topic: &CreatableTopic,
+) -> Result<Settings, RequestError> {
+    let invalid = |message: String| refusal(ErrorCode::InvalidConfig, message);
+    let mut configs = Settings::new();
+    for config in &topic.configs {
+        let key = &*config.name;
+        let Some(value) = &config.value else {
+            return Err(invalid(format!("Null value not supported for topic configs: {key}")));
+        };
+        TopicConfig::validate(key, value).map_err(|error| invalid(error.to_string()))?;
+        if configs.insert(key.into(), value.into()).is_some() {
+            return Err(refusal(ErrorCode::InvalidRequest, format!("Error due to duplicate config keys: {key}")));
+        }
+    }
+    // As in Kafka, settings of the cluster do not cause a topic without its own settings to be
+    // refused.
+    if !configs.is_empty() {
+        image.check_topic_settings(&configs, &situation.settings.file).map_err(|error| invalid(error.to_string()))?;
+    }
+    check_size(configs.iter().map(|(key, value)| (&**key, &**value)))?;
+    Ok(configs)
+}
+
+fn place(
+    situation: &Situation<'_>,
+    image: &MetadataImage,
+    topic: &CreatableTopic,
+    room: usize,
+    rng: &mut impl Rng,
+) -> Result<Vec<Vec<BrokerId>>, RequestError> {
+    let partition_count = match topic.num_partitions {
+        -1 => situation.settings.num_partitions.max(1),
+        count if count < 1 => {
+            let message = "Number of partitions was set to an invalid non-positive value.";
+            return Err(refusal(ErrorCode::InvalidPartitions, message));
+        }
+        count => count,
+    };
+    let replication_factor = match topic.replication_factor {
+        -1 => situation.settings.default_replication_factor.max(1),
+        factor if factor < 1 => {
+            let message = "Replication factor must be larger than 0, or -1 to use the default value.";
+            return Err(refusal(ErrorCode::InvalidReplicationFactor, message));
+        }
+        factor => i32::from(factor),
+    };
+    let mut placement = Placement::new(image, rng);
+    if let Some(problem) = placement.problem(replication_factor as usize) {
+        return Err(refusal(ErrorCode::InvalidReplicationFactor, problem));
+    }
+    check_limits(partition_count as usize, replication_factor as usize, room)?;
+    Ok((0..partition_count).map(|_| placement.place(replication_factor as usize)).collect())
+}
+
+fn manual_assignment(
+    image: &MetadataImage,
+    topic: &CreatableTopic,
+    room: usize,
+) -> Result<Vec<Vec<BrokerId>>, RequestError> {
+    if topic.replication_factor != -1 {
+        let message = "A manual partition assignment was specified, but replication factor was not set to -1.";
+        return Err(refusal(ErrorCode::InvalidRequest, message));
+    }
+    if topic.num_partitions != -1 {
+        let message = "A manual partition assignment was specified, but numPartitions was not set to -1.";
+        return Err(refusal(ErrorCode::InvalidRequest, message));
+    }
+    check_limits(topic.assignments.len(), topic.assignments.first().map_or(0, |first| first.broker_ids.len()), room)?;
+    let invalid = |message: String| refusal(ErrorCode::InvalidReplicaAssignment, message);
+    let mut by_partition = BTreeMap::new();
+    let mut replication_factor = None;
+    for assignment in &topic.assignments {
+        let (partition, replicas) = (assignment.partition_index, broker_ids(&assignment.broker_ids));
+        check_manual_assignment(image, partition, &replicas, replication_factor)?;
+        check_not_cordoned(image, &replicas)?;
+        replication_factor = Some(replicas.len());
+        if by_partition.insert(partition, replicas).is_some() {
+            return Err(invalid(format!("Found multiple manual partition assignments for partition {partition}")));
+        }
+    }
+    if by_partition.keys().copied().ne(0..topic.assignments.len() as i32) {
+        return Err(invalid("partitions should be a consecutive 0-based integer sequence".to_owned()));
+    }
+    Ok(by_partition.into_values().collect())
+}

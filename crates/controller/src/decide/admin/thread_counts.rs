@@ -1,0 +1,59 @@
+//! Checks thread counts that are altered while brokers run. As in Kafka they may only change in
+//! steps, so that a typing error cannot exhaust the system's threads.
+
+use raftsman_metadata::{ConfigResource, MetadataImage, StaticSettings};
+use raftsman_types::{BrokerId, ErrorCode};
+
+use crate::decide::context::{RequestError, refusal};
+
+const SETTINGS: [&str; 5] =
+    ["background.threads", "log.cleaner.threads", "num.io.threads", "num.network.threads", "num.replica.fetchers"];
+
+/// Refuses a number of threads that is less than half of the present one, or more than double.
+pub(super) fn check_thread_count(
+    image: &MetadataImage,
+    file: &StaticSettings,
+    resource: &ConfigResource,
+    (key, value): (&str, &str),
+) -> Result<(), RequestError> {
+    if !SETTINGS.contains(&key) {
+        return Ok(());
+    }
+    let broker = resource.name.parse().map_or(BrokerId::NONE, BrokerId);
+    let layers = image.broker_setting_layers(key, broker, file);
+    let present = layers.first().and_then(|layer| layer.value.trim().parse().ok()).unwrap_or(1);
+    let problem = value.trim().parse().ok().and_then(|wanted| problem(present, wanted));
+    problem.map_or(Ok(()), |problem| {
+        let message = format!("Dynamic thread count update validation failed for {key}={value}: {problem}");
+        Err(refusal(ErrorCode::InvalidRequest, message))
+    })
+}
+
+fn problem(present: i64, wanted: i64) -> Option<String> {
+    let present = present.max(1);
+    if wanted < (present / 2).max(1) {
+        return Some(format!("value should be at least half the current value {present}"));
+    }
+    (wanted > present * 2).then(|| format!("value should not be greater than double the current value {present}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn threads_are_halved_or_doubled_at_most() {
+        for (present, wanted, is_allowed) in
+            [(8, 4, true), (8, 3, false), (8, 16, true), (8, 17, false), (1, 2, true), (1, 0, false), (0, 2, true)]
+        {
+            assert_eq!(problem(present, wanted).is_none(), is_allowed, "from {present} to {wanted}");
+        }
+        let image = MetadataImage::default();
+        let check = |setting| {
+            let checked = check_thread_count(&image, &StaticSettings::new(), &ConfigResource::cluster(), setting);
+            checked.map_err(|error| error.message)
+        };
+        assert!(check(("num.network.threads", "100000")).is_err_and(|message| message.contains("current value 3")));
+        assert!(check(("num.network.threads", "6")).is_ok() && check(("num.partitions", "100000")).is_ok());
+    }
+}

@@ -1,0 +1,35 @@
+//! Unregisters a broker that has stopped for good (KIP-746).
+
+use raftsman_metadata::{MetadataRecord, Operation, Resource};
+use raftsman_protocol::messages::unregister_broker::{UnregisterBrokerRequest, UnregisterBrokerResponse};
+use raftsman_types::{BrokerId, ErrorCode};
+use rand::Rng;
+
+use super::call::Call;
+use crate::decide::brokers::fencing::{Absence, leave};
+use crate::decide::context::{Decision, Draft};
+
+/// The broker's replicas stay assigned to it, in case a broker with its id comes back. No partition
+/// waits for it any more.
+pub(super) fn unregister_broker(
+    call: &Call<'_>,
+    request: &UnregisterBrokerRequest,
+    _rng: &mut impl Rng,
+) -> Decision<UnregisterBrokerResponse> {
+    let refused = |code: ErrorCode, message: String| {
+        let error_message = Some(message.into());
+        Decision::unchanged(UnregisterBrokerResponse { error_code: code.code(), error_message, ..Default::default() })
+    };
+    if !call.is_authorized(Operation::Alter, Resource::Cluster) {
+        return refused(ErrorCode::ClusterAuthorizationFailed, "Cluster authorization failed.".to_owned());
+    }
+    let broker = BrokerId(request.broker_id);
+    let Some(broker_epoch) = call.situation.image.broker_epoch(broker) else {
+        let message = format!("Broker ID {broker} is not currently registered");
+        return refused(ErrorCode::BrokerIdNotRegistered, message);
+    };
+    let mut draft = Draft::new(call.situation.image);
+    leave(call.situation, &mut draft, broker, Absence::Permanent);
+    draft.push(MetadataRecord::UnregisterBroker { broker, broker_epoch });
+    draft.finish(UnregisterBrokerResponse { error_message: None, ..Default::default() })
+}

@@ -1,0 +1,6 @@
+//! Decisions about brokers, and what follows from them for partitions.
+
+pub(super) mod directories;
+pub(super) mod fencing;
+pub(super) mod producer_ids;
+pub(super) mod registration;

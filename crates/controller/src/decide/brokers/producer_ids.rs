@@ -1,0 +1,50 @@
+//! Allocates producer ids in blocks (KIP-730). A block is in the log before any of its ids is used.
+
+use std::ops::Range;
+
+use raftsman_metadata::MetadataRecord;
+use raftsman_types::ErrorCode;
+use rand::{Rng, RngExt};
+
+use crate::decide::context::{BrokerReference, Decision, Draft, RequestError, Situation, check_sender, refusal};
+
+const BLOCK: i32 = 1000;
+
+/// The range of the first id of a cluster, chosen at random. It is above the ids of Kafka's
+/// clusters: a log from another cluster remembers the last batches of its producers, and would take
+/// those of a new producer with the same id for repetitions. It is below 2⁵³ because some clients
+/// store ids as floating-point numbers.
+const FIRST_IDS: Range<i64> = 1 << 40..1 << 52;
+
+/// The range of the number of ids that are skipped before a block, chosen at random. Metadata that
+/// is restored from a backup would otherwise hand out the ids again that logs remember from before.
+const SKIPPED_IDS: Range<i64> = 0..1 << 24;
+
+/// A block of producer ids for one broker.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct ProducerIdBlock {
+    pub first_producer_id: i64,
+    pub count: i32,
+}
+
+pub(in crate::decide) fn allocate(
+    situation: &Situation<'_>,
+    sender: BrokerReference,
+    rng: &mut impl Rng,
+) -> Result<Decision<ProducerIdBlock>, RequestError> {
+    check_sender(situation.image, sender)?;
+    let first_producer_id = match situation.image.next_producer_id {
+        0 => rng.random_range(FIRST_IDS),
+        next => next.saturating_add(rng.random_range(SKIPPED_IDS)),
+    };
+    let Some(next_producer_id) = first_producer_id.checked_add(i64::from(BLOCK)) else {
+        return Err(refusal(ErrorCode::UnknownServerError, "all producer ids are taken"));
+    };
+    let mut draft = Draft::new(situation.image);
+    draft.push(MetadataRecord::AllocateProducerIds {
+        broker: sender.broker,
+        broker_epoch: sender.broker_epoch,
+        next_producer_id,
+    });
+    Ok(draft.finish(ProducerIdBlock { first_producer_id, count: BLOCK }))
+}

@@ -1,0 +1,317 @@
+//! Registers a broker after its start (KIP-631, KIP-966).
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use raftsman_metadata::{
+    BrokerRegistration, BrokerState, ConfigResource, Durability, Listener, MetadataImage, MetadataRecord,
+    PartitionImage,
+};
+use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId, ErrorCode, IncarnationId, TopicIdPartition};
+
+use crate::decide::context::{Decision, Draft, Liveness, RequestError, Situation, refusal};
+use crate::decide::partitions::election::{Election, Target, change_between, directory_of, partitions_where, without};
+
+const MAX_LISTENERS: usize = 64;
+const MAX_DIRECTORIES: usize = 1024;
+const MAX_FEATURES: usize = 256;
+const MAX_NAME_BYTES: usize = 1024;
+
+/// The data with which a broker registers.
+#[derive(Debug, Clone, PartialEq)]
+pub struct RegisterBroker {
+    pub broker: BrokerId,
+    /// Identifies this start of the process.
+    pub incarnation: IncarnationId,
+    pub listeners: Vec<Listener>,
+    /// The name of the listener for other brokers.
+    pub inter_broker_listener: Arc<str>,
+    pub rack: Option<Arc<str>>,
+    /// Its online log directories.
+    pub directories: Vec<DirectoryId>,
+    /// The number of log directories that cannot be used. If it is not zero, a known directory that
+    /// is not online has failed and is not lost.
+    pub offline_directories: usize,
+    /// The supported features, each with its lowest and highest level.
+    pub features: Vec<(Arc<str>, i16, i16)>,
+    pub boot_id: Arc<str>,
+    /// The broker epoch in its clean-shutdown marker. `BrokerEpoch::NONE` after an unclean stop.
+    pub clean_shutdown_epoch: BrokerEpoch,
+    /// `min.insync.replicas` of its file, if given. Only used while the cluster has no value.
+    pub min_insync_replicas: Option<i32>,
+    /// Replicas with damage below the recovery point, and replicas that existed and are gone.
+    pub damaged: Vec<TopicIdPartition>,
+    /// Replicas of which it found nothing. They may never have been created.
+    pub missing: Vec<TopicIdPartition>,
+    pub log_durability: Durability,
+    /// Whether its file cordons all its log directories.
+    pub is_cordoned: bool,
+}
+
+/// A successful registration.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Registered {
+    pub broker_epoch: BrokerEpoch,
+    pub cluster_id: Arc<str>,
+}
+
+/// The state of a replica that a broker comes back with, according to its registration.
+enum ReplicaState {
+    /// It has every record that it ever acknowledged.
+    Kept,
+    /// It may lack the last records, or cannot be accessed.
+    Unsure,
+    /// It lacks records.
+    Lost,
+}
+
+struct ReportedLosses {
+    damaged: BTreeSet<TopicIdPartition>,
+    missing: BTreeSet<TopicIdPartition>,
+}
+
+pub(in crate::decide) fn register(
+    situation: &Situation<'_>,
+    request: &RegisterBroker,
+) -> Result<Decision<Registered>, RequestError> {
+    let image = situation.image;
+    let Some(cluster_id) = image.cluster_id.clone() else {
+        return Err(refusal(ErrorCode::NotController, "the cluster is not formed yet: try again"));
+    };
+    check(situation, request)?;
+    let present = image.broker(request.broker);
+    if let Some(present) = present
+        && *registration(request, Some(present), present.broker_epoch, present.state) == **present
+        && !reports_new_losses(request, present)
+    {
+        // The same start repeats its request because it did not get the first answer.
+        let reply = Registered { broker_epoch: present.broker_epoch, cluster_id };
+        return Ok(Decision::unchanged(reply));
+    }
+    let mut draft = Draft::new(image);
+    first_min_insync_replicas(&mut draft, request);
+    let present = present.map(|p| &**p);
+    withdraw_replicas(situation, &mut draft, request, present);
+    let broker_epoch = BrokerEpoch(draft.next_version() as i64);
+    let registration = registration(request, present, broker_epoch, BrokerState::Fenced);
+    draft.push(MetadataRecord::RegisterBroker(registration));
+    Ok(draft.finish(Registered { broker_epoch, cluster_id }))
+}
+
+/// Whether a running broker reports that it lacks replicas which the metadata assigns to it. It
+/// then waits for a new registration, so it gets one even if no partition changes.
+fn reports_new_losses(request: &RegisterBroker, present: &BrokerRegistration) -> bool {
+    let runs_under_it = request.clean_shutdown_epoch == present.broker_epoch;
+    runs_under_it && !(request.damaged.is_empty() && request.missing.is_empty())
+}
+
+fn registration(
+    request: &RegisterBroker,
+    present: Option<&BrokerRegistration>,
+    broker_epoch: BrokerEpoch,
+    state: BrokerState,
+) -> Arc<BrokerRegistration> {
+    Arc::new(BrokerRegistration {
+        id: request.broker,
+        broker_epoch,
+        incarnation: request.incarnation,
+        listeners: request.listeners.clone(),
+        inter_broker_listener: request.inter_broker_listener.clone(),
+        rack: request.rack.clone(),
+        directories: request.directories.clone(),
+        offline_directories: missing_directories(request, present),
+        state,
+        features: request.features.clone(),
+        boot_id: request.boot_id.clone(),
+        log_durability: request.log_durability,
+        is_cordoned: request.is_cordoned,
+    })
+}
+
+/// Directories of the broker that are not online now and may not be lost. The broker reports that
+/// some have failed, but not which.
+fn missing_directories(request: &RegisterBroker, present: Option<&BrokerRegistration>) -> Vec<DirectoryId> {
+    let Some(present) = present.filter(|_| request.offline_directories > 0) else { return Vec::new() };
+    known_directories(present).filter(|directory| !request.directories.contains(directory)).copied().collect()
+}
+
+fn known_directories(present: &BrokerRegistration) -> impl Iterator<Item = &DirectoryId> {
+    present.directories.iter().chain(&present.offline_directories)
+}
+
+fn check(situation: &Situation<'_>, request: &RegisterBroker) -> Result<(), RequestError> {
+    let id = request.broker;
+    if let Some(present) = situation.image.broker(id)
+        && present.incarnation != request.incarnation
+        && may_be_another(present, request, (situation.liveness)(id))
+    {
+        let message = format!("another process is running as broker {id}: give each broker a node.id of its own");
+        return Err(refusal(ErrorCode::DuplicateBrokerRegistration, message));
+    }
+    let invalid = |message: String| Err(refusal(ErrorCode::InvalidRegistration, message));
+    if id.0 < 0 {
+        return invalid(format!("node.id {id} is negative"));
+    }
+    if !request.listeners.iter().any(|listener| listener.name == request.inter_broker_listener) {
+        return invalid(format!(
+            "broker {id} has no listener of the name {}, its inter-broker listener",
+            request.inter_broker_listener
+        ));
+    }
+    if request.directories.is_empty() {
+        return invalid(format!("broker {id} names no log directory"));
+    }
+    let mut directories = request.directories.clone();
+    directories.sort_unstable();
+    if directories.windows(2).any(|pair| pair[0] == pair[1]) || directories.contains(&DirectoryId::ZERO) {
+        return invalid(format!("broker {id} names a log directory twice, or one without an id"));
+    }
+    let texts = request.listeners.iter().flat_map(|l| [&l.name, &l.host]);
+    let texts = texts.chain(request.features.iter().map(|(name, _, _)| name));
+    let mut texts = texts.chain([&request.boot_id]).chain(&request.rack);
+    if request.listeners.len() > MAX_LISTENERS
+        || directories.len().saturating_add(request.offline_directories) > MAX_DIRECTORIES
+        || request.features.len() > MAX_FEATURES
+        || texts.any(|text| text.len() > MAX_NAME_BYTES)
+    {
+        return invalid(format!("the registration of broker {id} is larger than any broker's can be"));
+    }
+    check_features(situation.image, request)
+}
+
+/// Whether the registered process may be alive beside the one that asks. Two processes cannot
+/// listen on the same address, so a request from the same address is the next start of the same
+/// node. One from another address has to wait until the session has expired. Otherwise a second
+/// process with the same `node.id` could replace a live one before a new controller has received
+/// any heartbeat.
+fn may_be_another(present: &BrokerRegistration, request: &RegisterBroker, liveness: Liveness) -> bool {
+    match liveness {
+        Liveness::Lives => true,
+        Liveness::Unheard => present.state != BrokerState::Fenced && present.listeners != request.listeners,
+        Liveness::Gone => false,
+    }
+}
+
+fn check_features(image: &MetadataImage, request: &RegisterBroker) -> Result<(), RequestError> {
+    for (name, low, high) in &request.features {
+        let finalized = image.features.get(name).copied().unwrap_or(0);
+        if finalized != 0 && !(*low..=*high).contains(&finalized) {
+            let message = format!(
+                "broker {} supports {name} from {low} to {high}, but the cluster has finalized {finalized}: use a version of the \
+                 program that supports it",
+                request.broker
+            );
+            return Err(refusal(ErrorCode::UnsupportedVersion, message));
+        }
+    }
+    Ok(())
+}
+
+/// Uses `min.insync.replicas` of the first broker's file for the cluster if the controller that
+/// formed it had none.
+fn first_min_insync_replicas(draft: &mut Draft, request: &RegisterBroker) {
+    const KEY: &str = "min.insync.replicas";
+    let is_first = draft.image().brokers.is_empty() && draft.image().config(&ConfigResource::cluster(), KEY).is_none();
+    if let Some(value) = request.min_insync_replicas.filter(|value| is_first && *value >= 1) {
+        let value = Some(value.to_string().into());
+        draft.push(MetadataRecord::SetConfig { resource: ConfigResource::cluster(), key: KEY.into(), value });
+    }
+}
+
+/// Removes the broker from every ISR, because it starts fenced, and from the ELR where it may lack
+/// records. Partitions that it led get another leader, or none until one is available, and always a
+/// new leader epoch: the broker never continues in an old one.
+fn withdraw_replicas(
+    situation: &Situation<'_>,
+    draft: &mut Draft,
+    request: &RegisterBroker,
+    present: Option<&BrokerRegistration>,
+) {
+    let id = request.broker;
+    let losses = ReportedLosses {
+        damaged: request.damaged.iter().copied().collect(),
+        missing: request.missing.iter().copied().collect(),
+    };
+    for (topic, partition) in partitions_where(situation.image, |p| p.has_replica(id)) {
+        let Some(before) = topic.partition(partition) else { continue };
+        let at = TopicIdPartition { topic_id: topic.id, partition };
+        let replica_state = replica_state(request, &losses, at, present, before);
+        let mut wanted = Target { isr: without(&before.isr, id), ..Target::default() };
+        match replica_state {
+            ReplicaState::Kept => {}
+            ReplicaState::Unsure => wanted.unsure.push(id),
+            ReplicaState::Lost => wanted.lost.push(id),
+        }
+        let image = draft.image();
+        let election = Election { situation, draft, acceptable: &|other| other != id && image.is_active(other) };
+        let settled = election.change_for(&topic, partition, before, &wanted);
+        let mut after = settled.as_ref().map_or_else(|| before.as_ref().clone(), |change| change.applied_to(before));
+        record_directory(&mut after, request);
+        let weakest =
+            image.durability_of(&topic.name, &after.replicas).min(broker_durability(image, &topic.name, request));
+        after.durability = before.durability.min(weakest);
+        if let Some(change) = change_between(&topic, partition, before, &after) {
+            draft.push(MetadataRecord::ChangePartition(change));
+            draft.may_split();
+        }
+    }
+}
+
+/// The durability of the topic's partitions on the broker after its registration, as far as this
+/// broker determines it.
+fn broker_durability(image: &MetadataImage, topic: &str, request: &RegisterBroker) -> Durability {
+    let decided_by_setting = image.config(&ConfigResource::topic(topic), "durability").is_some()
+        || image.config(&ConfigResource::cluster(), "log.durability").is_some();
+    if decided_by_setting { Durability::Flushed } else { request.log_durability }
+}
+
+fn replica_state(
+    request: &RegisterBroker,
+    losses: &ReportedLosses,
+    at: TopicIdPartition,
+    present: Option<&BrokerRegistration>,
+    partition: &PartitionImage,
+) -> ReplicaState {
+    let known = directory_of(partition, request.broker).unwrap_or(DirectoryId::ZERO);
+    let is_there = |directory: &DirectoryId| request.directories.contains(directory);
+    let some_failed = request.offline_directories > 0;
+    let directory_is_gone = if known == DirectoryId::ZERO {
+        // The replica's directory is not known. It may be any of those that are gone.
+        some_failed || present.is_some_and(|present| !known_directories(present).all(is_there))
+    } else {
+        !is_there(&known)
+    };
+    if losses.damaged.contains(&at) || (directory_is_gone && !some_failed) {
+        return ReplicaState::Lost;
+    }
+    if directory_is_gone || losses.missing.contains(&at) {
+        return ReplicaState::Unsure;
+    }
+    let Some(present) = present else {
+        return if partition.durability == Durability::Flushed { ReplicaState::Kept } else { ReplicaState::Unsure };
+    };
+    let is_clean = request.clean_shutdown_epoch == present.broker_epoch;
+    let same_boot = !request.boot_id.is_empty() && request.boot_id == present.boot_id;
+    match partition.durability {
+        _ if is_clean => ReplicaState::Kept,
+        Durability::Flushed => ReplicaState::Kept,
+        Durability::Written if same_boot => ReplicaState::Kept,
+        Durability::Written => ReplicaState::Unsure,
+    }
+}
+
+/// Records the directory of the broker's replica if it is certain. A directory that may only have
+/// failed stays recorded, so that the replica is not created again in another one.
+fn record_directory(partition: &mut PartitionImage, request: &RegisterBroker) {
+    if request.offline_directories > 0 {
+        return;
+    }
+    let Some(at) = partition.replicas.iter().position(|id| *id == request.broker) else { return };
+    let Some(directory) = partition.directories.get_mut(at) else { return };
+    if !request.directories.contains(directory) {
+        *directory = match request.directories.as_slice() {
+            [only] => *only,
+            _ => DirectoryId::ZERO,
+        };
+    }
+}

@@ -1,0 +1,134 @@
+use std::cell::OnceCell;
+use std::collections::BTreeMap;
+
+use raftsman_metadata::{MetadataImage, MetadataRecord};
+use raftsman_types::{BrokerId, TopicIdPartition};
+
+/// The records of each entry that a request leads to, and its response.
+#[derive(Debug)]
+pub(in crate::decide) struct Decision<R> {
+    pub entries: Vec<Vec<MetadataRecord>>,
+    pub response: R,
+}
+
+impl<R> Decision<R> {
+    pub fn unchanged(response: R) -> Decision<R> {
+        Decision { entries: Vec::new(), response }
+    }
+
+    pub fn map<T>(self, convert: impl FnOnce(R) -> T) -> Decision<T> {
+        Decision { entries: self.entries, response: convert(self.response) }
+    }
+}
+
+/// The size of records at which an outcome starts another entry. With records that may already be
+/// in it, an entry stays within 256 KiB.
+const DRAFT_BYTES: usize = 160 * 1024;
+
+/// The same within the changes of one topic, which belong together. A message between controllers
+/// has at most 8 MiB.
+const TOPIC_BYTES: usize = 6 * 1024 * 1024;
+
+/// Records that are being decided, and the image that includes them.
+#[derive(Debug)]
+pub(in crate::decide) struct Draft {
+    image: MetadataImage,
+    entries: Vec<Vec<MetadataRecord>>,
+    open: Vec<MetadataRecord>,
+    open_bytes: usize,
+    split_bytes: usize,
+    /// The number of partitions that each broker leads. Counted when first needed.
+    leaderships: OnceCell<BTreeMap<BrokerId, usize>>,
+}
+
+impl Draft {
+    pub fn new(image: &MetadataImage) -> Draft {
+        Draft {
+            image: image.clone(),
+            entries: Vec::new(),
+            open: Vec::new(),
+            open_bytes: 0,
+            split_bytes: DRAFT_BYTES,
+            leaderships: OnceCell::new(),
+        }
+    }
+
+    /// The image including all records so far.
+    pub fn image(&self) -> &MetadataImage {
+        &self.image
+    }
+
+    /// The image version after the entry of the next record.
+    pub fn next_version(&self) -> u64 {
+        self.image.version + 1
+    }
+
+    pub fn leaderships(&self, broker: BrokerId) -> usize {
+        let count = || {
+            let mut led = BTreeMap::new();
+            let partitions = self.image.topics.values().flat_map(|topic| topic.partitions.values());
+            partitions.filter_map(|partition| partition.leader).for_each(|leader| *led.entry(leader).or_default() += 1);
+            led
+        };
+        self.leaderships.get_or_init(count).get(&broker).copied().unwrap_or_default()
+    }
+
+    /// Keeps the numbers of leaderships up to date.
+    fn count_leadership(&mut self, record: &MetadataRecord) {
+        let Some(led) = self.leaderships.get_mut() else { return };
+        let MetadataRecord::ChangePartition(change) = record else { return };
+        let Some(after) = change.leader else { return };
+        let at = TopicIdPartition { topic_id: change.topic_id, partition: change.partition };
+        if let Some(before) = self.image.partition(at).and_then(|partition| partition.leader) {
+            led.entry(before).and_modify(|count| *count = count.saturating_sub(1));
+        }
+        if let Some(after) = after {
+            *led.entry(after).or_default() += 1;
+        }
+    }
+
+    pub fn push(&mut self, record: MetadataRecord) {
+        self.count_leadership(&record);
+        // An invalid record stays in the outcome, so that `Outcome::check` refuses all of it.
+        let _ = self.image.try_replay_record(&record);
+        self.open_bytes += record.size_bound();
+        self.open.push(record);
+    }
+
+    /// Call this where the image is valid. If the entry is full, later records go into another one.
+    pub fn may_split(&mut self) {
+        if self.open_bytes >= self.split_bytes {
+            self.image.close_entry();
+            self.entries.push(std::mem::take(&mut self.open));
+            self.open_bytes = 0;
+        }
+    }
+
+    /// Makes the changes that a client asked for in one topic. They go into one entry, so that no
+    /// broker sees a part of them and a controller that fails leaves all or none. Only changes of
+    /// over 10,000 existing partitions can exceed an entry and be split.
+    pub fn as_one_entry<T>(&mut self, change: impl FnOnce(&mut Draft) -> T) -> T {
+        self.split_bytes = TOPIC_BYTES;
+        let result = change(self);
+        self.split_bytes = DRAFT_BYTES;
+        self.may_split();
+        result
+    }
+
+    pub fn finish<R>(self, response: R) -> Decision<R> {
+        self.with_response(response, false)
+    }
+
+    /// The decision with this response. With `validate_only` the records are dropped.
+    pub fn with_response<R>(self, response: R, validate_only: bool) -> Decision<R> {
+        let entries = if validate_only { Vec::new() } else { self.into_entries() };
+        Decision { entries, response }
+    }
+
+    fn into_entries(mut self) -> Vec<Vec<MetadataRecord>> {
+        if !self.open.is_empty() {
+            self.entries.push(self.open);
+        }
+        self.entries
+    }
+}

@@ -1,0 +1,12 @@
+//! What every decision works with: the situation it reads, the draft it writes, and refusals.
+
+mod draft;
+mod refusal;
+mod settings;
+mod situation;
+
+pub(super) use draft::{Decision, Draft};
+pub use refusal::{BrokerReference, RequestError};
+pub(super) use refusal::{check_sender, refusal};
+pub use settings::ClusterSettings;
+pub use situation::{Liveness, Situation};

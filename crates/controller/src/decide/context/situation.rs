@@ -1,0 +1,33 @@
+use raftsman_metadata::MetadataImage;
+use raftsman_types::{BrokerId, DirectoryId};
+
+use super::settings::ClusterSettings;
+
+/// Everything that a decision may depend on.
+#[derive(Clone, Copy)]
+pub struct Situation<'a> {
+    /// The cluster's settings in the controller's file.
+    pub settings: &'a ClusterSettings,
+    pub image: &'a MetadataImage,
+    /// Whether the process of a registered broker is alive.
+    pub liveness: &'a dyn Fn(BrokerId) -> Liveness,
+    /// Whether a broker has returned so recently that clients may still avoid it.
+    pub is_just_back: &'a dyn Fn(BrokerId) -> bool,
+    /// Whether a broker has asked for a controlled shutdown.
+    pub is_stopping: &'a dyn Fn(BrokerId) -> bool,
+    /// Whether a broker has reported that one of its log directories went offline.
+    pub is_offline: &'a dyn Fn(BrokerId, DirectoryId) -> bool,
+}
+
+/// What the controller knows about the process of a registered broker.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Liveness {
+    /// Its session stream is open and has delivered a heartbeat, so no other process can be this
+    /// broker.
+    Lives,
+    /// It has no stream, but its session has not expired. It may have restarted, or may not have
+    /// found this controller yet.
+    Unheard,
+    /// Its session has expired, or it has none.
+    Gone,
+}

@@ -1,0 +1,181 @@
+//! A leader changes its in-sync replicas (KIP-497, KIP-903, KIP-966). Epochs are compared before
+//! anything else.
+
+use std::sync::Arc;
+
+use raftsman_metadata::{
+    BrokerRegistration, BrokerState, MetadataImage, MetadataRecord, PartitionChange, PartitionImage, RecoveryState,
+};
+use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId, ErrorCode, LeaderEpoch, PartitionEpoch, TopicIdPartition};
+
+use super::election::{Election, Target, change_between, directory_of};
+use super::reassignment::completed;
+use crate::decide::context::{BrokerReference, Decision, Draft, RequestError, Situation, check_sender};
+
+/// The most records with which one request raises leader epochs. Each raises an epoch by one, which
+/// is all that nodes of every release can replay. A replica asks again for the rest.
+const EPOCH_RECORDS_MAX: usize = 10_000;
+
+/// A leader's request to change the ISR of its partitions.
+#[derive(Debug, Clone, PartialEq)]
+pub struct AlterPartition {
+    /// The leader.
+    pub sender: BrokerReference,
+    pub partitions: Vec<PartitionIsr>,
+}
+
+#[derive(Debug, Clone, PartialEq)]
+pub struct PartitionIsr {
+    pub at: TopicIdPartition,
+    /// The leader epoch that the sender knows.
+    pub leader_epoch: LeaderEpoch,
+    /// The partition epoch that the sender knows. The request is refused on any other.
+    pub partition_epoch: PartitionEpoch,
+    /// The new ISR. Each member has the broker epoch that the leader knows (KIP-903).
+    pub new_isr: Vec<BrokerReference>,
+    /// Whether the leader has recovered from an unclean election.
+    pub recovered: bool,
+    /// The last epoch in the sender's log, if it asks for a higher one instead of another ISR.
+    /// Followers may ask that, too.
+    pub log_epoch: Option<LeaderEpoch>,
+}
+
+/// The result for one partition of an `AlterPartition` request.
+#[derive(Debug, Clone, PartialEq)]
+pub struct PartitionIsrResult {
+    pub at: TopicIdPartition,
+    pub error: ErrorCode,
+    /// The partition's state now, if it exists.
+    pub state: Option<Arc<PartitionImage>>,
+}
+
+pub(in crate::decide) fn alter_partition(
+    situation: &Situation<'_>,
+    request: &AlterPartition,
+) -> Result<Decision<Vec<PartitionIsrResult>>, RequestError> {
+    check_sender(situation.image, request.sender)?;
+    let mut draft = Draft::new(situation.image);
+    let mut errors = Vec::with_capacity(request.partitions.len());
+    for wanted in &request.partitions {
+        errors.push(match alter_one(situation, &draft, request.sender, wanted) {
+            Ok(change) => {
+                let times = epochs_missing(wanted).min(EPOCH_RECORDS_MAX / request.partitions.len()).max(1);
+                for change in change.iter().cycle().take(times) {
+                    draft.push(MetadataRecord::ChangePartition(change.clone()));
+                    draft.may_split();
+                }
+                ErrorCode::None
+            }
+            Err(error) => error,
+        });
+    }
+    let results = request.partitions.iter().zip(errors);
+    let results = results
+        .map(|(wanted, error)| PartitionIsrResult {
+            at: wanted.at,
+            error,
+            state: draft.image().partition(wanted.at).cloned(),
+        })
+        .collect();
+    Ok(draft.finish(results))
+}
+
+/// By how much the leader epoch has to rise to be above those in the sender's log. Logs have higher
+/// epochs after the metadata was restored from a backup, or if they come from another cluster.
+fn epochs_missing(wanted: &PartitionIsr) -> usize {
+    let missing = wanted.log_epoch.map_or(0, |epoch| i64::from(epoch.0) + 1 - i64::from(wanted.leader_epoch.0));
+    usize::try_from(missing).unwrap_or(0)
+}
+
+fn alter_one(
+    situation: &Situation<'_>,
+    draft: &Draft,
+    sender: BrokerReference,
+    wanted: &PartitionIsr,
+) -> Result<Option<PartitionChange>, ErrorCode> {
+    let image = draft.image();
+    let topic = image.topic(wanted.at.topic_id).ok_or(ErrorCode::UnknownTopicId)?;
+    let before = topic.partition(wanted.at.partition).ok_or(ErrorCode::UnknownTopicOrPartition)?;
+    if epochs_missing(wanted) > 0 && wanted.leader_epoch == before.leader_epoch && before.has_replica(sender.broker) {
+        let (topic_id, partition) = (topic.id, wanted.at.partition);
+        return Ok(Some(PartitionChange { topic_id, partition, bump_leader_epoch: true, ..Default::default() }));
+    }
+    check_epochs(sender.broker, before, wanted)?;
+    check_members(situation, image, sender, before, wanted)?;
+    let isr: Vec<BrokerId> = wanted.new_isr.iter().map(|member| member.broker).collect();
+    let is_same = isr.len() == before.isr.len() && isr.iter().all(|id| before.isr.contains(id));
+    let isr = if is_same { before.isr.clone() } else { isr };
+    let election = Election {
+        situation,
+        draft,
+        // The leader was checked above. It may keep leading even during its controlled shutdown.
+        acceptable: &|id| id == sender.broker,
+    };
+    let settled = election.change_for(topic, wanted.at.partition, before, &Target { isr, ..Target::default() });
+    let mut after = settled.map_or_else(|| before.as_ref().clone(), |change| change.applied_to(before));
+    if wanted.recovered {
+        after.recovery_state = RecoveryState::Recovered;
+    }
+    let after = completed(situation, draft, (topic, wanted.at.partition), after);
+    Ok(change_between(topic, wanted.at.partition, before, &after))
+}
+
+fn check_epochs(sender: BrokerId, before: &PartitionImage, wanted: &PartitionIsr) -> Result<(), ErrorCode> {
+    if wanted.leader_epoch < before.leader_epoch {
+        return Err(ErrorCode::FencedLeaderEpoch);
+    }
+    // The leader knows a newer image, from a newer controller.
+    if wanted.leader_epoch > before.leader_epoch || wanted.partition_epoch > before.partition_epoch {
+        return Err(ErrorCode::NotController);
+    }
+    if before.leader != Some(sender) {
+        return Err(ErrorCode::InvalidRequest);
+    }
+    if wanted.partition_epoch < before.partition_epoch {
+        return Err(ErrorCode::InvalidUpdateVersion);
+    }
+    Ok(())
+}
+
+fn check_members(
+    situation: &Situation<'_>,
+    image: &MetadataImage,
+    sender: BrokerReference,
+    before: &PartitionImage,
+    wanted: &PartitionIsr,
+) -> Result<(), ErrorCode> {
+    let members = &wanted.new_isr;
+    let is_twice = |at: usize| members[..at].iter().any(|other| other.broker == members[at].broker);
+    if members.len() > before.replicas.len()
+        || !members.iter().all(|member| before.has_replica(member.broker))
+        || !members.iter().any(|member| member.broker == sender.broker)
+        || (0..members.len()).any(is_twice)
+    {
+        return Err(ErrorCode::InvalidRequest);
+    }
+    // No other replica can be in sync before the leader has recovered (KIP-704).
+    if before.recovery_state == RecoveryState::Recovering && !wanted.recovered && members.len() > 1 {
+        return Err(ErrorCode::InvalidRequest);
+    }
+    let is_eligible = |member: &BrokerReference| {
+        if member.broker == sender.broker {
+            return member.broker_epoch == sender.broker_epoch || member.broker_epoch == BrokerEpoch::NONE;
+        }
+        // A leader may hear that a follower has left the ISR before it hears that its disk has
+        // failed.
+        image.broker(member.broker).is_some_and(|b| {
+            b.broker_epoch == member.broker_epoch
+                && b.state == BrokerState::Unfenced
+                && !is_directory_offline(situation, b, before)
+        })
+    };
+    if members.iter().all(is_eligible) { Ok(()) } else { Err(ErrorCode::IneligibleReplica) }
+}
+
+/// Whether a broker has reported that the directory with its replica of a partition went offline.
+fn is_directory_offline(situation: &Situation<'_>, broker: &BrokerRegistration, partition: &PartitionImage) -> bool {
+    let is_offline = |directory: &DirectoryId| (situation.is_offline)(broker.id, *directory);
+    // The broker may not have reported the replica's directory yet.
+    let all_offline = !broker.directories.is_empty() && broker.directories.iter().all(is_offline);
+    all_offline || directory_of(partition, broker.id).is_some_and(|directory| is_offline(&directory))
+}

@@ -1,0 +1,216 @@
+//! The balancer of the cluster (`balancer.enable`): moves replicas in small steps, so that all
+//! brokers carry the same load.
+//!
+//! [`propose_moves`] plans. That may take a while, so it runs beside the actor, which then has
+//! [`balance`] decide which proposals still fit. The moves are in the setting `balancer.moves`, so
+//! the next active controller knows which ones are the balancer's: it removes their limits when
+//! they have ended, and cancels them when the balancer is switched off.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use raftsman_balancer::{Broker, Cluster, Partition, Space, Standing, plan_step};
+use raftsman_metadata::{
+    BalancerSettings, BrokerRegistration, BrokerState, ConfigResource, MetadataImage, MetadataRecord, PartitionImage,
+    StaticSettings, ThrottledSide,
+};
+use raftsman_types::{BrokerId, TopicIdPartition, TopicPartition};
+
+use super::election::change_between;
+use super::reassignment::{cancelled, completed, remaining, started};
+use crate::decide::context::{Decision, Draft, Situation};
+
+/// Partitions that the balancer moves at the same time.
+pub const MOVES_AT_ONCE: usize = 10;
+
+/// A partition that the balancer wants on other brokers.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub struct ProposedMove {
+    pub at: TopicIdPartition,
+    /// The replicas that the plan is based on. If they have changed since, the move is dropped.
+    pub before: Vec<BrokerId>,
+    pub after: Vec<BrokerId>,
+}
+
+/// Disk usage as reported by the brokers. Missing entries are unknown.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct LoadFigures {
+    /// The size of one replica of each partition.
+    pub bytes: BTreeMap<TopicIdPartition, u64>,
+    /// How full the disks of each broker are, and how many bytes of that are replicas.
+    pub disks: BTreeMap<BrokerId, (Space, u64)>,
+}
+
+/// The next moves, at most as many as may begin now.
+pub fn propose_moves(image: &MetadataImage, figures: &LoadFigures) -> Vec<ProposedMove> {
+    let most = MOVES_AT_ONCE.saturating_sub(moves_under_way(image));
+    if most == 0 || !is_fully_replicated(image) {
+        return Vec::new();
+    }
+    let mut partitions: Vec<(usize, TopicIdPartition, &Arc<PartitionImage>)> = Vec::new();
+    for (number, topic) in image.topics.values().enumerate() {
+        let at = |partition: &i32| TopicIdPartition { topic_id: topic.id, partition: *partition };
+        partitions.extend(topic.partitions.iter().map(|(partition, state)| (number, at(partition), state)));
+    }
+    let cluster = Cluster {
+        brokers: image.brokers.values().map(|registration| broker(image, registration, figures)).collect(),
+        partitions: partitions
+            .iter()
+            .map(|(topic, at, state)| Partition {
+                topic: *topic,
+                replicas: remaining(state),
+                bytes: figures.bytes.get(at).copied().unwrap_or(0),
+                is_pinned: state.is_moving(),
+            })
+            .collect(),
+    };
+    let moves = plan_step(&cluster, most).moves.into_iter().map(|moved| {
+        let (_, at, state) = partitions[moved.partition];
+        ProposedMove { at, before: state.replicas.clone(), after: moved.replicas }
+    });
+    moves.collect()
+}
+
+fn broker(image: &MetadataImage, registration: &BrokerRegistration, figures: &LoadFigures) -> Broker {
+    let is_present = registration.state == BrokerState::Unfenced && !registration.directories.is_empty();
+    Broker {
+        id: registration.id,
+        rack: registration.rack.clone(),
+        standing: match image.is_cordoned(registration) {
+            _ if !is_present => Standing::Away,
+            true => Standing::Cordoned,
+            false => Standing::Present,
+        },
+        capacity: figures
+            .disks
+            .get(&registration.id)
+            .map(|(space, held)| space.capacity(*held, image.balancer_max_disk_usage())),
+    }
+}
+
+/// Whether every partition has a leader and all its replicas in sync, apart from those being added.
+fn is_fully_replicated(image: &MetadataImage) -> bool {
+    let has_all = |state: &PartitionImage| {
+        let is_in_sync = |id: &BrokerId| state.isr.contains(id) || state.adding_replicas.contains(id);
+        state.leader.is_some() && state.replicas.iter().all(is_in_sync)
+    };
+    image.topics.values().all(|topic| topic.partitions.values().all(|state| has_all(state)))
+}
+
+fn moving_state<'a>(image: &'a MetadataImage, at: &TopicPartition) -> Option<&'a Arc<PartitionImage>> {
+    image.topic_by_name(&at.topic)?.partition(at.partition).filter(|state| state.is_moving())
+}
+
+/// How many of the balancer's moves have not ended.
+pub fn moves_under_way(image: &MetadataImage) -> usize {
+    image.balancer().moves.iter().filter(|at| moving_state(image, at).is_some()).count()
+}
+
+/// Settings of this controller's file that the cluster lacks, if the balancer is on. They have to
+/// become the cluster's. Otherwise brokers would not know the rate, and the next active controller
+/// might have others.
+pub fn settings_to_adopt<'a>(
+    image: &'a MetadataImage,
+    file: &'a StaticSettings,
+) -> impl Iterator<Item = (&'static str, &'a String)> {
+    let is_missing = |key: &&str| image.config(&ConfigResource::cluster(), key).is_none();
+    let is_enabled_by_file = || {
+        let value = file.get(BalancerSettings::ENABLE).map_or("", |value| value.trim());
+        is_missing(&BalancerSettings::ENABLE) && value.eq_ignore_ascii_case("true")
+    };
+    let is_enabled = image.balancer().is_enabled || is_enabled_by_file();
+    let keys = [BalancerSettings::ENABLE, BalancerSettings::RATE, BalancerSettings::MAX_DISK_USAGE];
+    keys.into_iter().filter(move |key| is_enabled && is_missing(key)).filter_map(|key| Some((key, file.get(key)?)))
+}
+
+/// Cleans up after moves that have ended, and starts proposed ones. If the balancer is off, cancels
+/// its moves instead.
+pub(in crate::decide) fn balance(situation: &Situation<'_>, proposed: &[ProposedMove]) -> Decision<()> {
+    let mut draft = Draft::new(situation.image);
+    for (key, value) in settings_to_adopt(situation.image, &situation.settings.file) {
+        set(&mut draft, ConfigResource::cluster(), key, Some(value.clone()));
+    }
+    let BalancerSettings { is_enabled, moves: known } = draft.image().balancer();
+    let mut moves = known.clone();
+    moves.retain(|at| moving_state(draft.image(), at).is_some());
+    if !is_enabled {
+        moves.retain(|at| !cancel(situation, &mut draft, at));
+    } else if is_fully_replicated(draft.image()) {
+        let free = MOVES_AT_ONCE.saturating_sub(moves.len());
+        for proposal in proposed.iter().take(free) {
+            moves.extend(start(situation, &mut draft, proposal));
+        }
+    }
+    for at in known.difference(&moves) {
+        limit(&mut draft, at, &[], &[]);
+    }
+    if known != moves {
+        let value = (!moves.is_empty()).then(|| BalancerSettings::list(&moves));
+        set(&mut draft, ConfigResource::cluster(), BalancerSettings::MOVES, value);
+    }
+    draft.finish(())
+}
+
+/// Starts a move, if the partition is still as it was planned with. Returns the partition unless
+/// the move has ended at once, as it does if only the order changes.
+fn start(situation: &Situation<'_>, draft: &mut Draft, proposal: &ProposedMove) -> Option<TopicPartition> {
+    let image = draft.image();
+    let topic = image.topic(proposal.at.topic_id)?.clone();
+    let (index, before) = (proposal.at.partition, topic.partition(proposal.at.partition)?);
+    let takes = |id: BrokerId| image.is_active(id) && image.broker(id).is_some_and(|broker| !image.is_cordoned(broker));
+    let can_hold = |id: &BrokerId| before.has_replica(*id) || takes(*id);
+    if before.replicas != proposal.before || before.is_moving() || !proposal.after.iter().all(can_hold) {
+        return None;
+    }
+    let after = started(image, &topic, before, &proposal.after);
+    let after = completed(situation, draft, (&topic, index), after);
+    let at = TopicPartition { topic: topic.name.clone(), partition: index };
+    if after.is_moving() {
+        limit(draft, &at, &before.replicas, &after.adding_replicas);
+    }
+    let change = change_between(&topic, index, before, &after)?;
+    draft.push(MetadataRecord::ChangePartition(change));
+    after.is_moving().then_some(at)
+}
+
+/// Cancels a partition's move. Returns false if that is impossible, because the old replicas cannot
+/// lead.
+fn cancel(situation: &Situation<'_>, draft: &mut Draft, at: &TopicPartition) -> bool {
+    let Some(topic) = draft.image().topic_by_name(&at.topic).cloned() else { return true };
+    let Some(before) = topic.partition(at.partition) else { return true };
+    let Some(after) = cancelled(situation, draft, (&topic, at.partition), before, false) else { return false };
+    if let Some(change) = change_between(&topic, at.partition, before, &after) {
+        draft.push(MetadataRecord::ChangePartition(change));
+    }
+    true
+}
+
+/// Sets which replicas of a partition are throttled while they are copied (KIP-73).
+fn limit(draft: &mut Draft, at: &TopicPartition, sending: &[BrokerId], receiving: &[BrokerId]) {
+    let resource = ConfigResource::topic(at.topic.clone());
+    if draft.image().topic_by_name(&at.topic).is_none() {
+        return;
+    }
+    for (side, replicas) in [(ThrottledSide::Leader, sending), (ThrottledSide::Follower, receiving)] {
+        let key = side.replicas_key();
+        let before = draft.image().config(&resource, key).cloned().unwrap_or_default();
+        // An administrator has throttled all replicas.
+        if before.trim() == "*" {
+            continue;
+        }
+        let of_others = before.split(',').map(str::trim).filter(|element| {
+            let partition = element.split(':').next().unwrap_or_default().trim();
+            !element.is_empty() && partition.parse() != Ok(at.partition)
+        });
+        let own = replicas.iter().map(|id| format!("{}:{id}", at.partition));
+        let listed: Vec<String> = of_others.map(str::to_owned).chain(own).collect();
+        let value = (!listed.is_empty()).then(|| listed.join(","));
+        if value.as_deref().unwrap_or_default() != &*before {
+            set(draft, resource.clone(), key, value);
+        }
+    }
+}
+
+fn set(draft: &mut Draft, resource: ConfigResource, key: &str, value: Option<String>) {
+    draft.push(MetadataRecord::SetConfig { resource, key: key.into(), value: value.map(Arc::from) });
+}

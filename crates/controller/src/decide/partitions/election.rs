@@ -1,0 +1,209 @@
+//! Decides a partition's leader, ISR and eligible leader replicas (KIP-966).
+
+use std::sync::Arc;
+
+use raftsman_metadata::{
+    Durability, MetadataImage, PartitionChange, PartitionImage, RecoveryState, TopicImage, features,
+};
+use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId};
+
+use crate::decide::context::{Draft, Situation};
+
+/// The wanted leader and members of a partition. Whether they are possible is checked later.
+#[derive(Debug, Clone, Default)]
+pub(in crate::decide) struct Target {
+    pub isr: Vec<BrokerId>,
+    /// Replicas that may lack acknowledged records. They leave the ELR.
+    pub unsure: Vec<BrokerId>,
+    /// Replicas that are known to lack records. They do not count as last known leader either.
+    pub lost: Vec<BrokerId>,
+    /// The preferred choice of leader.
+    pub leader: Option<BrokerId>,
+    /// Whether any replica may lead if none has all records, whatever the topic's settings say.
+    pub unclean: bool,
+}
+
+/// The inputs of an election: the brokers that may lead, and the metadata.
+pub(in crate::decide) struct Election<'a> {
+    pub situation: &'a Situation<'a>,
+    /// The partitions and settings as decided so far.
+    pub draft: &'a Draft,
+    /// Whether a broker may become leader.
+    pub acceptable: &'a dyn Fn(BrokerId) -> bool,
+}
+
+impl Election<'_> {
+    /// The change that gives the partition the wanted ISR, with the leader and ELR that follow from
+    /// it. `None` if nothing has to change.
+    pub fn change_for(
+        &self,
+        topic: &TopicImage,
+        partition: i32,
+        before: &PartitionImage,
+        wanted: &Target,
+    ) -> Option<PartitionChange> {
+        let mut after = before.clone();
+        after.isr.clone_from(&wanted.isr);
+        after.elr = self.eligible(topic, before, &after.isr, wanted);
+        self.elect(topic, before, &mut after, wanted);
+        change_between(topic, partition, before, &after)
+    }
+
+    /// The ISR size at which the ELR is emptied. With the feature at level 0 only the last in-sync
+    /// replicas stay eligible, as before KIP-966.
+    fn minimum(&self, topic: &TopicImage, partition: &PartitionImage) -> usize {
+        let image = self.draft.image();
+        let level = image.features.get(features::ELIGIBLE_LEADER_REPLICAS_VERSION).copied().unwrap_or(0);
+        if level == 0 { 1 } else { image.min_insync_replicas(topic, partition) }
+    }
+
+    /// While the ISR is smaller than the minimum, nothing is committed. A replica that leaves it
+    /// then still has all committed records.
+    fn eligible(
+        &self,
+        topic: &TopicImage,
+        before: &PartitionImage,
+        isr: &[BrokerId],
+        wanted: &Target,
+    ) -> Vec<BrokerId> {
+        if isr.len() >= self.minimum(topic, before) {
+            return Vec::new();
+        }
+        let was_sure = |id: &BrokerId| before.isr.contains(id) || before.elr.contains(id);
+        let is_unsure = |id: &BrokerId| wanted.unsure.contains(id) || wanted.lost.contains(id);
+        before.replicas.iter().filter(|id| was_sure(id) && !isr.contains(id) && !is_unsure(id)).copied().collect()
+    }
+
+    fn elect(&self, topic: &TopicImage, before: &PartitionImage, after: &mut PartitionImage, wanted: &Target) {
+        let from_isr = |id: &BrokerId| after.isr.contains(id) && (self.acceptable)(*id);
+        let mut stays = wanted.leader.into_iter().chain(before.leader);
+        let leader = stays.find(from_isr).or_else(|| self.successor(before.replicas.iter().copied().filter(from_isr)));
+        if let Some(leader) = leader {
+            after.leader = Some(leader);
+            after.last_known_leader = None;
+            return;
+        }
+        // No member of the ISR can lead. All members have every committed record, so they become
+        // eligible.
+        let waiting: Vec<BrokerId> =
+            before.replicas.iter().filter(|id| after.isr.contains(id) || after.elr.contains(id)).copied().collect();
+        after.isr.clear();
+        after.elr = waiting;
+        // A reassignment may have taken the last leader's replica away.
+        let still_has_it = |id: &BrokerId| before.has_replica(*id) && !wanted.lost.contains(id);
+        let last_known = before.leader.or(before.last_known_leader).filter(still_has_it);
+        if let Some(leader) = self.successor(after.elr.iter().copied().filter(|id| (self.acceptable)(*id))) {
+            self.elect_alone(topic, after, leader);
+            return;
+        }
+        let unclean_default = self.situation.settings.unclean_leader_election;
+        let unclean = wanted.unclean || self.draft.image().unclean_leader_election(&topic.name, unclean_default);
+        let can_serve = |id: BrokerId| (self.acceptable)(id) && self.reaches(before, id);
+        let last_resort = last_known.filter(|id| can_serve(*id) && after.elr.is_empty());
+        let anyone = || before.replicas.iter().copied().find(|id| unclean && can_serve(*id));
+        if let Some(leader) = last_resort.or_else(anyone) {
+            after.elr.clear();
+            self.elect_alone(topic, after, leader);
+            after.recovery_state = RecoveryState::Recovering;
+            return;
+        }
+        after.leader = None;
+        after.last_known_leader = last_known;
+    }
+
+    /// The best candidate to take over. The candidates come in the order of the assignment. One
+    /// that is stopping is the last choice.
+    fn successor(&self, candidates: impl Iterator<Item = BrokerId>) -> Option<BrokerId> {
+        candidates.min_by_key(|id| ((self.situation.is_stopping)(*id), self.rank(*id)))
+    }
+
+    /// Orders candidates; the lowest is the best. Clients do not reconnect for several seconds to a
+    /// broker that was down. So a broker that has just returned leads only if there is no other,
+    /// and then the one that returned first. Otherwise the broker with the fewest leaderships is
+    /// chosen.
+    fn rank(&self, id: BrokerId) -> (bool, Option<BrokerEpoch>, usize) {
+        if (self.situation.is_just_back)(id) {
+            (true, self.draft.image().broker_epoch(id), 0)
+        } else {
+            (false, None, self.draft.leaderships(id))
+        }
+    }
+
+    /// Whether the broker can access the directory of its replica. Members of ISR and ELR can: they
+    /// leave both when the directory fails.
+    fn reaches(&self, partition: &PartitionImage, id: BrokerId) -> bool {
+        let directory = directory_of(partition, id).unwrap_or(DirectoryId::ZERO);
+        self.draft.image().broker(id).is_none_or(|broker| broker.reaches(directory))
+    }
+
+    /// Elects a leader from outside the ISR. It becomes the only member.
+    fn elect_alone(&self, topic: &TopicImage, after: &mut PartitionImage, leader: BrokerId) {
+        after.leader = Some(leader);
+        after.last_known_leader = None;
+        after.isr = vec![leader];
+        after.elr.retain(|id| *id != leader);
+        if self.minimum(topic, after) <= 1 {
+            after.elr.clear();
+        }
+    }
+}
+
+/// The change between two states of a partition, apart from the epochs. A new leader gets a new
+/// leader epoch.
+pub(in crate::decide) fn change_between(
+    topic: &TopicImage,
+    partition: i32,
+    before: &PartitionImage,
+    after: &PartitionImage,
+) -> Option<PartitionChange> {
+    fn new<T: PartialEq + Clone>(before: &T, after: &T) -> Option<T> {
+        (before != after).then(|| after.clone())
+    }
+    let change = PartitionChange {
+        leader: new(&before.leader, &after.leader),
+        bump_leader_epoch: before.leader != after.leader,
+        isr: new(&before.isr, &after.isr),
+        elr: new(&before.elr, &after.elr),
+        last_known_leader: new(&before.last_known_leader, &after.last_known_leader),
+        replicas: new(&before.replicas, &after.replicas),
+        adding_replicas: new(&before.adding_replicas, &after.adding_replicas),
+        removing_replicas: new(&before.removing_replicas, &after.removing_replicas),
+        directories: new::<Vec<DirectoryId>>(&before.directories, &after.directories),
+        recovery_state: new(&before.recovery_state, &after.recovery_state),
+        durability: new::<Durability>(&before.durability, &after.durability),
+        ..PartitionChange::default()
+    };
+    let nothing = change == PartitionChange::default();
+    (!nothing).then_some(PartitionChange { topic_id: topic.id, partition, ..change })
+}
+
+/// All partitions that satisfy the condition, ordered by topic id and index.
+pub(in crate::decide) fn partitions_where(
+    image: &MetadataImage,
+    condition: impl Fn(&PartitionImage) -> bool,
+) -> Vec<(Arc<TopicImage>, i32)> {
+    partitions_of(image.topics.values(), condition)
+}
+
+/// The partitions of these topics that satisfy the condition.
+pub(in crate::decide) fn partitions_of<'a>(
+    topics: impl IntoIterator<Item = &'a Arc<TopicImage>>,
+    condition: impl Fn(&PartitionImage) -> bool,
+) -> Vec<(Arc<TopicImage>, i32)> {
+    let mut found = Vec::new();
+    for topic in topics {
+        let matching = topic.partitions.iter().filter(|(_, state)| condition(state));
+        found.extend(matching.map(|(partition, _)| (topic.clone(), *partition)));
+    }
+    found
+}
+
+pub(in crate::decide) fn without(members: &[BrokerId], broker: BrokerId) -> Vec<BrokerId> {
+    members.iter().copied().filter(|id| *id != broker).collect()
+}
+
+/// The directory in which the metadata has a broker's replica. Zero if it is not known.
+pub(in crate::decide) fn directory_of(partition: &PartitionImage, broker: BrokerId) -> Option<DirectoryId> {
+    let at = partition.replicas.iter().position(|id| *id == broker)?;
+    partition.directories.get(at).copied()
+}

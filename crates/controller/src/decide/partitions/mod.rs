@@ -1,0 +1,12 @@
+//! Decisions about partitions: where replicas are, who leads, and who is in sync. Start with
+//! `election`, which all others use.
+
+pub(super) mod alter_partition;
+pub(super) mod assignment;
+pub(super) mod balance;
+pub(super) mod election;
+#[cfg(test)]
+mod election_tests;
+pub(super) mod placement;
+pub(super) mod reassignment;
+pub(super) mod rebalance;

@@ -1,0 +1,119 @@
+//! Partitions that move to other brokers (KIP-455).
+//!
+//! A move first adds the new replicas. When they are in sync, the same change that says so removes
+//! the old ones. Until then the partition has all of them, so it never has fewer replicas in sync
+//! than before, and the move can be cancelled.
+
+use raftsman_metadata::{MetadataImage, PartitionImage, TopicImage};
+use raftsman_types::{BrokerId, DirectoryId};
+
+use super::election::{Election, Target, directory_of};
+use crate::decide::context::{Draft, Situation};
+
+/// The replicas that a partition has once its current move is complete.
+pub(in crate::decide) fn remaining(state: &PartitionImage) -> Vec<BrokerId> {
+    state.replicas.iter().copied().filter(|id| !state.removing_replicas.contains(id)).collect()
+}
+
+/// The partition after a move to these replicas has started. A second move continues from the state
+/// of the first.
+pub(in crate::decide) fn started(
+    image: &MetadataImage,
+    topic: &TopicImage,
+    before: &PartitionImage,
+    target: &[BrokerId],
+) -> PartitionImage {
+    let is_original = |id: &BrokerId| before.has_replica(*id) && !before.adding_replicas.contains(id);
+    let adding: Vec<BrokerId> = target.iter().copied().filter(|id| !is_original(id)).collect();
+    let removing: Vec<BrokerId> = before.replicas.iter().copied().filter(|id| !target.contains(id)).collect();
+    let replicas: Vec<BrokerId> = target.iter().chain(&removing).copied().collect();
+    let directory = |id: &BrokerId| directory_of(before, *id).unwrap_or_else(|| new_directory(image, *id));
+    PartitionImage {
+        directories: replicas.iter().map(directory).collect(),
+        // A new replica's broker may have a weaker `log.durability`. It applies from now on.
+        durability: before.durability.min(image.durability_of(&topic.name, &replicas)),
+        replicas,
+        adding_replicas: adding,
+        removing_replicas: removing,
+        ..before.clone()
+    }
+}
+
+/// The directory of a new replica. Zero unless the broker has exactly one.
+pub(in crate::decide) fn new_directory(image: &MetadataImage, broker: BrokerId) -> DirectoryId {
+    match image.broker(broker).map(|broker| broker.directories.as_slice()) {
+        Some([only]) => *only,
+        _ => DirectoryId::ZERO,
+    }
+}
+
+/// The partition with its move completed, if that is possible now; otherwise unchanged.
+pub(in crate::decide) fn completed(
+    situation: &Situation<'_>,
+    draft: &Draft,
+    (topic, index): (&TopicImage, i32),
+    state: PartitionImage,
+) -> PartitionImage {
+    if !state.is_moving() || !state.adding_replicas.iter().all(|id| state.isr.contains(id)) {
+        return state;
+    }
+    let stays = |id: &BrokerId| !state.removing_replicas.contains(id);
+    let staying = state.replicas.iter().filter(|id| stays(id)).count();
+    let in_sync_before = state.isr.iter().filter(|id| !state.adding_replicas.contains(id)).count();
+    let in_sync_after = state.isr.iter().filter(|id| stays(id)).count();
+    if in_sync_after < in_sync_before.min(staying).max(1) {
+        return state;
+    }
+    reduced(situation, draft, (topic, index), &state, &stays)
+}
+
+/// The partition with only its original replicas. `None` if that would lose committed records and
+/// `may_lose` is false.
+pub(in crate::decide) fn cancelled(
+    situation: &Situation<'_>,
+    draft: &Draft,
+    partition: (&TopicImage, i32),
+    state: &PartitionImage,
+    may_lose: bool,
+) -> Option<PartitionImage> {
+    let after = reduced(situation, draft, partition, state, &|id| !state.adding_replicas.contains(id));
+    let is_complete = |id: &BrokerId| state.isr.contains(id) || state.elr.contains(id);
+    let is_possible = match after.leader {
+        Some(leader) => is_complete(&leader) || may_lose,
+        None => state.leader.is_none() && !after.elr.is_empty(),
+    };
+    is_possible.then_some(after)
+}
+
+/// The partition with only the replicas that stay. If the leader does not stay, another in-sync
+/// replica leads.
+fn reduced(
+    situation: &Situation<'_>,
+    draft: &Draft,
+    (topic, index): (&TopicImage, i32),
+    state: &PartitionImage,
+    stays: &dyn Fn(&BrokerId) -> bool,
+) -> PartitionImage {
+    let those = |members: &[BrokerId]| members.iter().copied().filter(|id| stays(id)).collect::<Vec<_>>();
+    let directories = state.replicas.iter().zip(&state.directories).filter(|(id, _)| stays(id));
+    let reduced = PartitionImage {
+        directories: directories.map(|(_, directory)| *directory).collect(),
+        replicas: those(&state.replicas),
+        adding_replicas: Vec::new(),
+        removing_replicas: Vec::new(),
+        isr: those(&state.isr),
+        elr: those(&state.elr),
+        ..state.clone()
+    };
+    let image = draft.image();
+    let election = Election { situation, draft, acceptable: &|id| image.is_active(id) || state.leader == Some(id) };
+    let wanted = Target { isr: reduced.isr.clone(), ..Target::default() };
+    match election.change_for(topic, index, &reduced, &wanted) {
+        Some(change) => PartitionImage {
+            leader_epoch: state.leader_epoch,
+            partition_epoch: state.partition_epoch,
+            ..change.applied_to(&reduced)
+        },
+        None => reduced,
+    }
+}

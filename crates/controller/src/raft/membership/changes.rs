@@ -1,0 +1,251 @@
+//! Manages the membership: the leader adds members that join, makes learners voters and removes
+//! voters.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use openraft::error::{ChangeMembershipError, ClientWriteError, RaftError};
+use openraft::{ChangeMembers, ServerState};
+use raftsman_types::BrokerId;
+use tokio::time::{Instant, sleep, timeout};
+
+use super::node_ids::{stale_voters, unlisted};
+use crate::raft::network::peers::{Dial, dial};
+use crate::raft::quorum::Quorum;
+use crate::raft::quorum::description::ASK_TIMEOUT;
+use crate::raft::types::{Membership, Metrics, QuorumNode, RaftId, format_address};
+
+const CHANGE_TIMEOUT: Duration = Duration::from_secs(4);
+const CHECK_INTERVAL: Duration = Duration::from_millis(100);
+/// How often to look for voters that should not vote. This involves requests to the other
+/// controllers.
+const COMPARE_EVERY: Duration = Duration::from_secs(5);
+/// A learner that is at most this many entries behind may become a voter.
+const CLOSE_ENTRIES: u64 = 64;
+/// The most members. When it is reached, learners that do not answer make room.
+const MAX_MEMBERS: usize = 64;
+
+const LIVENESS_ATTEMPTS: usize = 3;
+
+/// The answer to a controller that wants to join.
+#[derive(Debug)]
+pub(in crate::raft) enum JoinOutcome {
+    Joined,
+    /// Another controller leads; the field names it, if it is known.
+    NotLeader(Option<(RaftId, QuorumNode)>),
+    /// The leader could not send it messages yet.
+    Unreachable(String),
+    Refused(String),
+}
+
+impl Quorum {
+    /// Adds a member as a learner, or records its new address.
+    pub(in crate::raft) async fn admit(&self, raft_id: RaftId, node: QuorumNode) -> JoinOutcome {
+        let metrics = self.metrics().borrow().clone();
+        let membership = metrics.membership_config.membership();
+        if metrics.state != ServerState::Leader {
+            let leader = metrics.current_leader.and_then(|id| Some((id, membership.get_node(&id)?.clone())));
+            return JoinOutcome::NotLeader(leader);
+        }
+        let change = match membership.get_node(&raft_id) {
+            Some(known) if *known == node => return JoinOutcome::Joined,
+            Some(known) if (known.node_id, known.directory_id) != (node.node_id, node.directory_id) => {
+                return JoinOutcome::Refused(format!("member {raft_id} is another node's"));
+            }
+            Some(_) => ChangeMembers::SetNodes(BTreeMap::from([(raft_id, node)])),
+            None => {
+                if let Some(taken) = self.node_id_in_use(membership, &node).await {
+                    return JoinOutcome::Refused(taken);
+                }
+                if let Some(lost) = self.check_reachable(raft_id, &node).await {
+                    return lost;
+                }
+                let learners: BTreeSet<RaftId> = membership.learner_ids().collect();
+                let same_node = membership.nodes().filter(|(id, n)| n.node_id == node.node_id && learners.contains(id));
+                let mut gone: BTreeSet<RaftId> = same_node.map(|(id, _)| *id).collect();
+                if membership.nodes().count() - gone.len() >= MAX_MEMBERS {
+                    // Controllers that were removed and stopped are still listed as learners.
+                    let answers = self.describe_members(&metrics).await;
+                    gone.extend(learners.iter().filter(|id| answers.iter().all(|answer| answer.raft_id != **id)));
+                }
+                if membership.nodes().count() - gone.len() >= MAX_MEMBERS {
+                    return JoinOutcome::Refused(format!(
+                        "{MAX_MEMBERS} controllers vote or are running, which is the most"
+                    ));
+                }
+                if !gone.is_empty() && !self.change(ChangeMembers::RemoveNodes(gone), false).await {
+                    return JoinOutcome::NotLeader(None);
+                }
+                ChangeMembers::AddNodes(BTreeMap::from([(raft_id, node)]))
+            }
+        };
+        if self.change(change, false).await { JoinOutcome::Joined } else { JoinOutcome::NotLeader(None) }
+    }
+
+    /// Refuses a joining controller that does not answer at its own address. As a member it would
+    /// count, but never receive anything.
+    async fn check_reachable(&self, raft_id: RaftId, node: &QuorumNode) -> Option<JoinOutcome> {
+        let addresses = self.address_book.addresses_of(node);
+        let answers = self.describe(addresses.iter().map(|(host, port)| format_address(host, *port))).await;
+        if answers.iter().any(|answer| answer.raft_id == raft_id) {
+            return None;
+        }
+        let (node_id, address) = (node.node_id, format_address(&node.host, node.port));
+        Some(match answers.iter().find(|answer| answer.address == address) {
+            Some(other) => JoinOutcome::Refused(format!(
+                "node {node_id} says that its controller is at {address}, where node {} answers: correct node.id or \
+                 controller.quorum.voters",
+                other.node.node_id
+            )),
+            None => {
+                JoinOutcome::Unreachable(format!("the active controller does not reach node {node_id} at {address}"))
+            }
+        })
+    }
+
+    /// The refusal if another process runs with this `node.id`. Then the joining one is
+    /// misconfigured, and not a node that lost its disk.
+    async fn node_id_in_use(&self, membership: &Membership, joiner: &QuorumNode) -> Option<String> {
+        let own = self.address_book.own();
+        if joiner.node_id == own.node_id {
+            return Some(format!(
+                "node.id {} is the active controller's own, at {}: give each node a node.id of its own, or stop that one",
+                own.node_id,
+                self.address_book.address_of(own)
+            ));
+        }
+        let mut addresses: Vec<(RaftId, &str, u16)> = Vec::new();
+        for (id, node) in membership.nodes().filter(|(_, node)| node.node_id == joiner.node_id) {
+            addresses.extend(self.address_book.addresses_of(node).into_iter().map(|(host, port)| (*id, host, port)));
+        }
+        for (id, host, port) in addresses {
+            if self.answers_at(id, host, port).await {
+                return Some(format!(
+                    "node.id {} is in use by the controller at {}: give each node a node.id of its own, or stop that one",
+                    joiner.node_id,
+                    format_address(host, port)
+                ));
+            }
+        }
+        None
+    }
+
+    /// Whether this controller answers at the address. A busy one may need several attempts. A dead
+    /// one accepts no connection.
+    async fn answers_at(&self, id: RaftId, host: &str, port: u16) -> bool {
+        for _ in 0..LIVENESS_ATTEMPTS {
+            let found = self.describe([format_address(host, port)]).await;
+            if !found.is_empty() || dial(host, port, ASK_TIMEOUT).await != Dial::Answered {
+                return found.iter().any(|described| described.raft_id == id);
+            }
+        }
+        false
+    }
+
+    /// Makes one change and waits for it. With `retain` removed voters stay as learners. Failures
+    /// are logged; the caller tries again later.
+    pub(super) async fn change(&self, change: ChangeMembers<RaftId, QuorumNode>, retain: bool) -> bool {
+        let what = format!("{change:?}");
+        match timeout(CHANGE_TIMEOUT, self.raft.change_membership(change, retain)).await {
+            Ok(Ok(_)) => true,
+            Ok(Err(RaftError::APIError(
+                error @ (ClientWriteError::ForwardToLeader(_)
+                | ClientWriteError::ChangeMembershipError(ChangeMembershipError::InProgress(_))),
+            ))) => {
+                tracing::debug!(%what, %error, "a change of the quorum's membership has to wait");
+                false
+            }
+            Ok(Err(error)) => {
+                tracing::warn!(%what, %error, "the quorum's membership was not changed");
+                false
+            }
+            Err(_) => {
+                tracing::warn!(%what, "the quorum's membership takes long to change");
+                false
+            }
+        }
+    }
+
+    /// While this controller leads: makes learners voters, replaces voters that returned with a new
+    /// id, removes voters that are not in `controller.quorum.voters`, and completes changes that an
+    /// earlier leader left unfinished.
+    pub async fn maintain_membership(self: Arc<Quorum>) {
+        let mut metrics = self.metrics();
+        let mut compared: Option<Instant> = None;
+        loop {
+            if metrics.wait_for(|m| m.state == ServerState::Leader).await.is_err() {
+                return;
+            }
+            let now = metrics.borrow().clone();
+            self.contacts.compare_logs(&now);
+            // The lock is taken while a request changes the voters.
+            if let Ok(_guard) = self.changing_voters.try_lock() {
+                if let Some(change) = self.due_change(&now) {
+                    self.change(change, false).await;
+                } else if compared.is_none_or(|at| at.elapsed() >= COMPARE_EVERY) {
+                    self.remove_wrong_voters(now.membership_config.membership()).await;
+                    compared = Some(Instant::now());
+                }
+            }
+            sleep(CHECK_INTERVAL).await;
+        }
+    }
+
+    /// Ensures that each listed `node.id` has one voter, and that no others vote.
+    async fn remove_wrong_voters(&self, membership: &Membership) {
+        let node_of = |id| Some((id, membership.get_node(&id)?));
+        let nodes: BTreeMap<RaftId, &QuorumNode> = membership.voter_ids().filter_map(node_of).collect();
+        let voters: BTreeMap<RaftId, BrokerId> = nodes.iter().map(|(id, node)| (*id, node.node_id)).collect();
+        let node_ids: BTreeSet<BrokerId> = voters.values().copied().collect();
+        if node_ids.len() == voters.len() && self.address_book.listed().is_empty() {
+            return;
+        }
+        let addresses = nodes.values().flat_map(|node| self.address_book.addresses_of(node));
+        let addresses: BTreeSet<String> = addresses.map(|(host, port)| format_address(host, port)).collect();
+        let answers = self.describe(addresses).await;
+        let alive = answers.iter().map(|answer| answer.raft_id).collect();
+        let (gone, demoted) = (stale_voters(&voters, &alive), unlisted(&voters, &answers));
+        // A voter without a process is removed completely. An unlisted one stays a learner, because
+        // it still needs the metadata.
+        let (removed, retain) = if gone.is_empty() { (demoted, true) } else { (gone, false) };
+        if removed.is_empty() {
+            return;
+        }
+        let names: Vec<String> = removed.iter().map(|id| format!("node {} (member {id})", voters[id])).collect();
+        tracing::info!("{} votes no longer: controller.quorum.voters has no place for it", names.join(", "));
+        let next = voters.into_keys().filter(|id| !removed.contains(id)).collect();
+        self.change(ChangeMembers::ReplaceAllVoters(next), retain).await;
+    }
+
+    fn due_change(&self, metrics: &Metrics) -> Option<ChangeMembers<RaftId, QuorumNode>> {
+        let membership = metrics.membership_config.membership();
+        let configurations = membership.get_joint_config();
+        let voters = configurations.last()?.clone();
+        if configurations.len() > 1 {
+            return Some(ChangeMembers::ReplaceAllVoters(voters));
+        }
+        let node_of = |id: &RaftId| membership.get_node(id).map(|node| node.node_id);
+        let learners: BTreeSet<RaftId> = membership.learner_ids().collect();
+        for learner in &learners {
+            let node_id = node_of(learner)?;
+            let same_node: BTreeSet<RaftId> = voters.iter().filter(|v| node_of(v) == Some(node_id)).copied().collect();
+            // A list that names only this controller is that of a cluster of one. Others may have
+            // joined since, and a request may have taken this controller's vote.
+            let is_listed = self.address_book.listed_count() > 1 && self.address_book.is_listed(node_id);
+            let should_vote = is_listed || !same_node.is_empty();
+            if should_vote && self.has_caught_up(*learner, metrics) {
+                let mut next: BTreeSet<RaftId> = voters.difference(&same_node).copied().collect();
+                next.insert(*learner);
+                return Some(ChangeMembers::ReplaceAllVoters(next));
+            }
+        }
+        None
+    }
+
+    pub(super) fn has_caught_up(&self, id: RaftId, metrics: &Metrics) -> bool {
+        let matched = metrics.replication.as_ref().and_then(|r| r.get(&id).copied().flatten());
+        let last = metrics.last_log_index.unwrap_or(0);
+        matched.is_some_and(|log_id| log_id.index + CLOSE_ENTRIES >= last)
+    }
+}

@@ -1,0 +1,340 @@
+//! How a controller with an empty log becomes part of a cluster.
+//!
+//! It asks the other controllers to describe themselves. If one belongs to a cluster, it joins: the
+//! leader adds it as a learner, and makes it a voter if its `node.id` is listed. If a majority of
+//! the listed voters has empty logs, the one with the lowest id forms the cluster. Two candidates
+//! that see different majorities must not form two clusters. So every voter with an empty log
+//! promises itself to one candidate and keeps the promise across restarts. A candidate initializes
+//! the cluster only with a majority of promises, its own being the last.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::sync::Arc;
+use std::time::Duration;
+
+use raftsman_rpc::raft as pb;
+use raftsman_types::{BrokerId, Uuid};
+use tokio::time::{Instant, sleep, timeout};
+use tonic::Code;
+
+use super::majority::Majority;
+use super::node_ids::contradiction;
+use super::status_log::StatusLog;
+use super::wait_reason::WaitReason;
+use crate::raft::quorum::Quorum;
+use crate::raft::quorum::description::{ASK_TIMEOUT, Description};
+use crate::raft::storage::identity::Binding;
+use crate::raft::types::convert::member_to_pb;
+use crate::raft::types::{QuorumNode, RaftId};
+
+const JOIN_TIMEOUT: Duration = Duration::from_secs(5);
+const RETRY: Duration = Duration::from_millis(50);
+/// How long a `node.id` may be in use elsewhere before this process stops. A node that is being
+/// replaced is gone by then.
+const REFUSED_FOR: Duration = Duration::from_secs(5);
+/// How long a reason to wait has to last before it is logged.
+const LOG_AFTER: Duration = Duration::from_secs(1);
+
+/// What a controller that looks for a cluster remembers between two attempts.
+#[derive(Debug)]
+struct Search {
+    majority: Majority,
+    drawn_cluster_id: Option<Arc<str>>,
+    /// Why the last attempt to join failed.
+    not_joined: Option<String>,
+    /// The leader has accepted this controller, but has not sent anything yet.
+    is_admitted: bool,
+    refused: LastingError,
+    contradicted: LastingError,
+    status_log: StatusLog,
+}
+
+impl Search {
+    fn new() -> Search {
+        Search {
+            majority: Majority::default(),
+            drawn_cluster_id: None,
+            not_joined: None,
+            is_admitted: false,
+            refused: LastingError::default(),
+            contradicted: LastingError::default(),
+            status_log: StatusLog::new(LOG_AFTER),
+        }
+    }
+}
+
+/// A problem that becomes an error once it has lasted without interruption.
+#[derive(Debug, Default)]
+struct LastingError(Option<Instant>);
+
+impl LastingError {
+    /// Returns the reason as an error once it has lasted for [`REFUSED_FOR`].
+    fn check(&mut self, reason: Option<String>) -> Result<(), String> {
+        let Some(reason) = reason else {
+            self.0 = None;
+            return Ok(());
+        };
+        if self.0.get_or_insert_with(Instant::now).elapsed() < REFUSED_FOR { Ok(()) } else { Err(reason) }
+    }
+}
+
+impl Quorum {
+    /// Looks for a cluster, or forms one, until this controller is a member. Then keeps its address
+    /// in the membership up to date. `configured` is the cluster id of `meta.properties`; a cluster
+    /// with another id is refused.
+    pub async fn become_member(self: Arc<Quorum>, configured: Option<String>) {
+        let mut search = Search::new();
+        loop {
+            match self.attempt(configured.as_deref(), &mut search).await {
+                Ok(true) => return,
+                Ok(false) => sleep(RETRY).await,
+                Err(reason) => {
+                    self.fail(reason);
+                    return;
+                }
+            }
+        }
+    }
+
+    /// One attempt. Returns whether this controller is a member now.
+    async fn attempt(&self, configured: Option<&str>, search: &mut Search) -> Result<bool, String> {
+        let own_id = self.identity.raft_id();
+        let seeds = self.describe_seeds().await;
+        let wrong = contradiction((own_id, self.address_book.own().node_id), &self.address_book.listed(), &seeds);
+        search.contradicted.check(wrong.clone())?;
+        if wrong.is_some() {
+            search.status_log.report(wrong);
+            return Ok(false);
+        }
+        let membership = self.metrics().borrow().membership_config.membership().clone();
+        let own_entry = membership.get_node(&own_id).cloned();
+        if own_entry.as_ref() == Some(self.address_book.own()) {
+            return Ok(true);
+        }
+        let is_itself = seeds.iter().any(|seed| seed.raft_id == own_id);
+        let others: Vec<Description> = seeds.into_iter().filter(|seed| seed.raft_id != own_id).collect();
+        if let Some(member) = others.iter().find(|other| other.is_member()) {
+            self.join_cluster_of(member, &others, configured, search).await?;
+        } else if own_entry.is_none() && self.is_pristine().map_err(|e| e.to_string())? {
+            // A member of an older membership whose address has changed has to wait for the others
+            // instead.
+            let alone = is_itself && self.address_book.has_one_bootstrap_server();
+            if alone || self.address_book.listed_count() == 1 {
+                self.check_never_joined()?;
+            }
+            if self.address_book.earlier_life().is_none() && (alone || self.may_form(&others, search)) {
+                self.form(&others, configured, search).await?;
+            }
+        }
+        search.status_log.report(self.wait_reason(&others, search));
+        Ok(false)
+    }
+
+    /// An empty metadata log must not become the cluster's while the cluster's data still exists:
+    /// brokers delete replicas of topics that the metadata does not contain.
+    fn check_never_joined(&self) -> Result<(), String> {
+        let Some(evidence) = self.address_book.earlier_life() else { return Ok(()) };
+        Err(format!(
+            "the metadata log of this node is empty, but it was in a cluster before: {evidence}; put the metadata log ({}) back \
+             from a backup, or to start anew with an empty cluster move everything in log.dirs away",
+            self.address_book.metadata_dir().display()
+        ))
+    }
+
+    fn wait_reason(&self, others: &[Description], search: &Search) -> Option<String> {
+        let binding = self.identity.binding();
+        let wait_reason = WaitReason {
+            own: self.address_book.own().node_id,
+            listed: self.address_book.listed(),
+            bootstrap: self.address_book.bootstrap(),
+            others,
+            promised: binding.as_ref().and_then(|b| Some((&*b.cluster_id, b.promised_to?))),
+            lost_log: self.address_book.earlier_life(),
+            not_joined: search.not_joined.as_deref(),
+        };
+        wait_reason.sentence()
+    }
+
+    /// Whether this controller has the lowest id of a majority of listed voters with empty logs,
+    /// and the others have had time to appear.
+    fn may_form(&self, others: &[Description], search: &mut Search) -> bool {
+        let own = self.address_book.own().node_id;
+        let candidates: Vec<BrokerId> = others
+            .iter()
+            .filter(|other| self.may_form_with(other))
+            .map(|other| other.node.node_id)
+            .chain(self.address_book.is_listed(own).then_some(own))
+            .collect();
+        search.majority.may_form(own, &candidates, self.address_book.listed_count(), Instant::now())
+    }
+
+    /// Majorities of two different lists may have no common member. So only controllers with the
+    /// same list form a cluster. A controller that answers at another node's address has a wrong
+    /// `node.id`.
+    fn may_form_with(&self, other: &Description) -> bool {
+        let own = self.address_book.listed();
+        let is_at_listed_address = own.get(&other.node.node_id) == Some(&other.address);
+        other.pristine && !other.lost_log && is_at_listed_address && own.keys().eq(&other.listed)
+    }
+
+    /// Collects promises. With a majority, initializes the cluster with the controllers that
+    /// promised.
+    async fn form(&self, others: &[Description], configured: Option<&str>, search: &mut Search) -> Result<(), String> {
+        let own_id = self.identity.raft_id();
+        let own = self.address_book.own().clone();
+        let own_promise = self.identity.binding().filter(|binding| binding.promised_to == Some(own_id));
+        let cluster_id = match own_promise {
+            Some(binding) => binding.cluster_id,
+            None => search
+                .drawn_cluster_id
+                .get_or_insert_with(|| {
+                    configured.map_or_else(|| Uuid::from_random(rand::random()).to_string().into(), Arc::from)
+                })
+                .clone(),
+        };
+        let mut members: BTreeMap<RaftId, QuorumNode> = BTreeMap::new();
+        for other in others.iter().filter(|other| self.may_form_with(other)) {
+            if self.ask_promise(other, &cluster_id, &own).await {
+                members.insert(other.raft_id, other.node.clone());
+            }
+        }
+        if (members.len() + 1) * 2 <= self.address_book.listed_count() {
+            return Ok(());
+        }
+        let promise = Binding { cluster_id: cluster_id.clone(), promised_to: Some(own_id) };
+        let wanted = promise.clone();
+        let bound = self
+            .identity
+            .rebind(move |now| match now {
+                None => Some(wanted),
+                Some(_) => None,
+            })
+            .await
+            .map_err(|e| format!("the metadata store cannot be written: {e}"))?;
+        if bound != Some(promise) {
+            return Ok(());
+        }
+        members.insert(own_id, own);
+        let count = members.len();
+        match self.raft.initialize(members).await {
+            Ok(()) => tracing::info!(%cluster_id, voters = count, "formed a cluster"),
+            Err(error) => tracing::warn!(%error, "cannot form the cluster yet"),
+        }
+        Ok(())
+    }
+
+    async fn ask_promise(&self, other: &Description, cluster_id: &str, own: &QuorumNode) -> bool {
+        let Ok(mut client) = self.peers.client(&other.address) else { return false };
+        let request = pb::PromiseRequest {
+            cluster_id: cluster_id.to_owned(),
+            candidate: Some(member_to_pb(self.identity.raft_id(), own)),
+            to: other.raft_id,
+        };
+        match timeout(ASK_TIMEOUT, client.promise(request)).await {
+            Ok(Ok(reply)) => reply.into_inner().promised,
+            Ok(Err(_)) | Err(_) => false,
+        }
+    }
+
+    /// Answers a candidate. A promise can only be renewed for another attempt of the same
+    /// candidate, which proves that the candidate is not bound to the earlier one.
+    pub(in crate::raft) async fn promise(&self, cluster_id: &str, candidate: RaftId) -> io::Result<bool> {
+        if !self.is_pristine()? || self.address_book.earlier_life().is_some() {
+            return Ok(false);
+        }
+        let wanted = Binding { cluster_id: cluster_id.into(), promised_to: Some(candidate) };
+        let own_id = self.identity.raft_id();
+        let promise = wanted.clone();
+        let bound = self.identity.rebind(move |now| match now {
+            None => Some(promise),
+            Some(now) if now.promised_to == Some(candidate) && candidate != own_id => Some(promise),
+            Some(_) => None,
+        });
+        Ok(bound.await? == Some(wanted))
+    }
+
+    /// Binds this controller to the cluster of another one, and asks its leader to join.
+    async fn join_cluster_of(
+        &self,
+        member: &Description,
+        others: &[Description],
+        configured: Option<&str>,
+        search: &mut Search,
+    ) -> Result<(), String> {
+        let Some(cluster_id) = member.cluster_id.clone() else { return Ok(()) };
+        if let Some(configured) = configured.filter(|configured| **configured != *cluster_id) {
+            return Err(format!(
+                "this node belongs to cluster {configured} (meta.properties), but the controller at {} belongs to cluster {cluster_id}: \
+                 check controller.quorum.voters, or which directory is mounted here",
+                member.address
+            ));
+        }
+        let joined = Binding { cluster_id: cluster_id.as_str().into(), promised_to: None };
+        let promise_is_void = |promised_to: RaftId| {
+            // The candidate itself belongs to another cluster, so the promised one was never
+            // formed.
+            others.iter().any(|o| o.raft_id == promised_to && o.cluster_id.as_deref() == Some(&cluster_id))
+        };
+        let own_id = self.identity.raft_id();
+        let pristine = self.is_pristine().map_err(|e| e.to_string())?;
+        let bound = self
+            .identity
+            .rebind(|now| match now {
+                None => Some(joined),
+                Some(now) if now.cluster_id == joined.cluster_id => None,
+                Some(now) if pristine && now.promised_to.is_some_and(|id| id != own_id && promise_is_void(id)) => {
+                    Some(joined)
+                }
+                Some(_) => None,
+            })
+            .await
+            .map_err(|e| format!("the metadata store cannot be written: {e}"))?;
+        match bound {
+            Some(bound) if &*bound.cluster_id == cluster_id.as_str() => {
+                self.ask_to_join(&bound.cluster_id, member, search).await
+            }
+            Some(bound) if !pristine => Err(format!(
+                "the metadata log of this node belongs to cluster {}, but the controller at {} belongs to cluster {cluster_id}: \
+                 check controller.quorum.voters, or which directory is mounted here",
+                bound.cluster_id, member.address
+            )),
+            _ => Ok(()),
+        }
+    }
+
+    /// # Errors
+    /// The leader has refused for so long that it will not change its answer.
+    async fn ask_to_join(&self, cluster_id: &str, member: &Description, search: &mut Search) -> Result<(), String> {
+        // There is no leader during an election. The loop will ask again.
+        let address = match &member.leader {
+            Some((_, leader)) => self.address_book.address_of(leader),
+            None => member.address.clone(),
+        };
+        let Ok(mut client) = self.peers.client(&address) else { return Ok(()) };
+        let request = pb::JoinRequest {
+            cluster_id: cluster_id.to_owned(),
+            member: Some(member_to_pb(self.identity.raft_id(), self.address_book.own())),
+            wants_vote: false,
+        };
+        let answer = timeout(JOIN_TIMEOUT, client.join(request)).await;
+        let mut refused = None;
+        search.not_joined = match answer {
+            Ok(Ok(reply)) => {
+                let joined = reply.get_ref().joined;
+                if joined && !std::mem::replace(&mut search.is_admitted, joined) {
+                    tracing::info!(cluster_id, "joined the cluster's controllers");
+                }
+                None
+            }
+            Ok(Err(status)) => {
+                let reason = status.message().to_owned();
+                if status.code() == Code::AlreadyExists {
+                    refused = Some(format!("cannot join the controllers of cluster {cluster_id}: {reason}"));
+                }
+                Some(format!("the controller at {address} answers: {reason}"))
+            }
+            Err(_) => Some(format!("the active controller at {address} did not answer")),
+        };
+        search.refused.check(refused)
+    }
+}

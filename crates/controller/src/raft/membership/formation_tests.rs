@@ -1,0 +1,126 @@
+use std::collections::BTreeMap;
+use std::net::TcpListener;
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+
+use raftsman_types::{BrokerId, DirectoryId, Uuid};
+
+use crate::config::{ControllerConfig, ListenerLimits, RaftTimings, Voter};
+use crate::controller::{Controller, ControllerHandle};
+use crate::decide::ClusterSettings;
+use crate::raft::quorum::Quorum;
+use crate::raft::storage::Storage;
+use crate::raft::storage::identity::Binding;
+use crate::raft::types::{QuorumNode, RaftId};
+
+const DIRECTORY: DirectoryId = DirectoryId(Uuid([5; 16]));
+
+fn config(id: i32, ports: &[u16], home: &Path) -> ControllerConfig {
+    let voter = |(port, id): (&u16, i32)| Voter { node_id: BrokerId(id), host: "127.0.0.1".into(), port: *port };
+    ControllerConfig {
+        node_id: BrokerId(id),
+        voters: ports.iter().zip(1..).map(voter).collect(),
+        bootstrap_servers: Vec::new(),
+        advertised_host: String::new(),
+        advertised_port: 0,
+        metadata_dir: home.to_owned(),
+        cluster_id: None,
+        directory_id: DIRECTORY,
+        earlier_life: None,
+        session_timeout_ms: 1000,
+        defaults: ClusterSettings::default(),
+        raft: RaftTimings::default(),
+        broker_login: None,
+        listener_limits: ListenerLimits::default(),
+        joins_as_voter: false,
+    }
+}
+
+async fn started(config: &ControllerConfig) -> Arc<Quorum> {
+    let storage = Storage::open(&config.metadata_dir, config.node_id, DIRECTORY, None).unwrap();
+    Quorum::start(config, storage).await.unwrap()
+}
+
+async fn quorum(home: &Path) -> Arc<Quorum> {
+    started(&config(2, &[1, 2, 3], home)).await
+}
+
+#[tokio::test]
+async fn a_promise_binds_to_one_candidate_across_restarts() {
+    let home = tempfile::tempdir().unwrap();
+    {
+        let quorum = quorum(home.path()).await;
+        assert!(quorum.promise("first", 11).await.unwrap());
+        assert!(!quorum.promise("second", 22).await.unwrap(), "another candidate comes too late");
+        assert!(
+            quorum.promise("third", 11).await.unwrap(),
+            "the candidate starts over: its first attempt formed nothing"
+        );
+        quorum.stop().await;
+    }
+    let quorum = quorum(home.path()).await;
+    let binding = quorum.identity().binding().unwrap();
+    assert_eq!((&*binding.cluster_id, binding.promised_to), ("third", Some(11)));
+    assert!(!quorum.promise("second", 22).await.unwrap());
+    assert!(quorum.promise("third", 11).await.unwrap(), "asked again it says the same");
+}
+
+#[tokio::test]
+async fn a_candidate_keeps_its_own_promise_and_a_member_promises_nothing() {
+    let home = tempfile::tempdir().unwrap();
+    let quorum = quorum(home.path()).await;
+    let own_id = quorum.identity().raft_id();
+    assert!(quorum.promise("own", own_id).await.unwrap());
+    assert!(!quorum.promise("changed", own_id).await.unwrap(), "it may have initialized under the first id");
+    assert!(!quorum.promise("other", 11).await.unwrap());
+    quorum
+        .raft
+        .initialize(std::collections::BTreeMap::from([(own_id, quorum.address_book.own().clone())]))
+        .await
+        .unwrap();
+    assert!(!quorum.promise("own", own_id).await.unwrap(), "it is pristine no longer");
+}
+
+fn members_node(members: &BTreeMap<RaftId, QuorumNode>, id: i32) -> QuorumNode {
+    members.values().find(|node| node.node_id == BrokerId(id)).unwrap().clone()
+}
+
+/// Two controllers of a cluster that an earlier release formed while the third one ran as a second
+/// node 2.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_voter_that_a_corrected_id_left_behind_is_removed() {
+    const STALE: RaftId = 25;
+    let homes = [(); 2].map(|()| tempfile::tempdir().unwrap());
+    let listeners = [(); 3].map(|()| TcpListener::bind("127.0.0.1:0").unwrap());
+    let ports = listeners.each_ref().map(|listener| listener.local_addr().unwrap().port());
+    let configs = [1, 2].map(|id| config(id, &ports, homes[id as usize - 1].path()));
+    let mut members: BTreeMap<RaftId, QuorumNode> = BTreeMap::new();
+    let mut forming = None;
+    for config in configs.iter().rev() {
+        let quorum = started(config).await;
+        members.insert(quorum.identity().raft_id(), quorum.address_book.own().clone());
+        let bound = Binding { cluster_id: "c".into(), promised_to: None };
+        quorum.identity().rebind(|_| Some(bound)).await.unwrap();
+        if let Some(quorum) = forming.replace(quorum) {
+            quorum.stop().await;
+        }
+    }
+    members.insert(STALE, QuorumNode { directory_id: DirectoryId(Uuid([9; 16])), ..members_node(&members, 2) });
+    let first = forming.unwrap();
+    first.raft.initialize(members).await.unwrap();
+    first.stop().await;
+    drop(first);
+
+    let running: Vec<ControllerHandle> = configs
+        .into_iter()
+        .zip(listeners)
+        .map(|(config, listener)| Controller::start(config, listener, None).unwrap())
+        .collect();
+    for controller in &running {
+        let mut health = controller.watch_health();
+        let whole = health.wait_for(|health| health.voters == 2 && health.active_controller.is_some());
+        let whole = tokio::time::timeout(Duration::from_secs(30), whole).await;
+        assert!(whole.is_ok(), "{:?}", controller.health());
+    }
+}

@@ -1,0 +1,139 @@
+//! Logs why the cluster has no active controller.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::time::sleep;
+
+use super::status_log::StatusLog;
+use super::wait_reason::ids;
+use crate::raft::quorum::Quorum;
+use crate::raft::quorum::description::Description;
+use crate::raft::types::{QuorumNode, RaftId, format_address};
+
+/// How long there has to be no leader before it is logged. An election takes less.
+const LOG_AFTER: Duration = Duration::from_secs(3);
+const CHECK_INTERVAL: Duration = Duration::from_millis(500);
+
+impl Quorum {
+    /// While there is no leader, logs once for each reason which voters are missing. Also logs when
+    /// this controller becomes a voter.
+    pub async fn log_while_leaderless(self: Arc<Quorum>) {
+        let mut status_log = StatusLog::new(LOG_AFTER);
+        let mut metrics = self.metrics();
+        let mut has_compared = false;
+        let mut votes = false;
+        loop {
+            let (is_changing, voters) = {
+                let membership = metrics.borrow_and_update().membership_config.membership().clone();
+                let node = |id| membership.get_node(&id).map(|node| (id, node.clone()));
+                let voters = membership.voter_ids().filter_map(node).collect::<BTreeMap<RaftId, QuorumNode>>();
+                (membership.get_joint_config().len() > 1, voters)
+            };
+            // Until a change is complete, the majority of the earlier voters still counts.
+            if !is_changing && std::mem::replace(&mut votes, voters.contains_key(&self.identity.raft_id())) != votes {
+                let change = if votes { "this controller votes" } else { "this controller votes no longer" };
+                tracing::info!(controllers = voters.len(), "{change}");
+            }
+            if self.state().leader.is_some() {
+                status_log.reset();
+                if !has_compared && !voters.is_empty() {
+                    has_compared = true;
+                    self.compare_lists().await;
+                }
+                // A leader that is cut off from its majority changes no metrics except the time
+                // since the last answer.
+                tokio::select! {
+                    changed = metrics.changed() => if changed.is_err() { return },
+                    () = sleep(CHECK_INTERVAL) => {}
+                }
+                continue;
+            }
+            if !voters.is_empty() {
+                let addresses = voters.values().flat_map(|node| self.address_book.addresses_of(node));
+                let addresses: Vec<String> = addresses.map(|(host, port)| format_address(host, port)).collect();
+                let found = self.describe(addresses).await;
+                status_log.report(sentence(self.identity.raft_id(), &voters, &found));
+            }
+            sleep(CHECK_INTERVAL).await;
+        }
+    }
+
+    /// A list that differs between controllers does not harm a formed cluster, but is probably a
+    /// mistake.
+    async fn compare_lists(&self) {
+        let own = self.address_book.listed();
+        for other in self.describe_seeds().await {
+            if !own.is_empty() && !other.listed.is_empty() && !own.keys().eq(&other.listed) {
+                tracing::warn!(
+                    "controller.quorum.voters differs: this node {} lists {}, node {} at {} lists {}; give all controllers the same list",
+                    self.node_id(),
+                    ids(own.keys()),
+                    other.node.node_id,
+                    other.address,
+                    ids(&other.listed)
+                );
+            }
+        }
+    }
+}
+
+/// The missing voters of a cluster without a leader.
+fn sentence(own: RaftId, voters: &BTreeMap<RaftId, QuorumNode>, found: &[Description]) -> Option<String> {
+    let mut missing = Vec::new();
+    for (id, node) in voters.iter().filter(|(id, _)| **id != own) {
+        if found.iter().any(|described| described.raft_id == *id) {
+            continue;
+        }
+        let has_lost_log = found.iter().any(|described| described.node.node_id == node.node_id);
+        let trouble = if has_lost_log { "has lost its metadata log" } else { "does not answer" };
+        missing.push(format!("node {} at {} {trouble}", node.node_id, format_address(&node.host, node.port)));
+    }
+    let present = voters.len() - missing.len();
+    if present > voters.len() / 2 {
+        // Enough voters are there, so an election is under way.
+        return None;
+    }
+    Some(format!(
+        "there is no active controller: {} of {} controllers that vote are not enough; {}. Start those that are missing with the \
+         metadata logs they had; a lost one has to be put back from a backup. Until then no metadata changes and leaders here \
+         serve nobody",
+        present,
+        voters.len(),
+        missing.join(", ")
+    ))
+}
+
+#[cfg(test)]
+mod tests {
+    use raftsman_types::{BrokerId, DirectoryId};
+
+    use super::*;
+
+    #[test]
+    fn missing_voters_are_told_apart_from_empty_ones() {
+        let node = |id: i32| QuorumNode {
+            node_id: BrokerId(id),
+            directory_id: DirectoryId::ZERO,
+            host: format!("host{id}"),
+            port: 9093,
+        };
+        let voters: BTreeMap<RaftId, QuorumNode> = (1..=3).map(|id| (id as RaftId, node(id))).collect();
+        let described = |id: i32, raft_id| Description {
+            address: String::new(),
+            raft_id,
+            node: node(id),
+            pristine: raft_id > 3,
+            lost_log: false,
+            cluster_id: None,
+            leader: None,
+            listed: [].into(),
+        };
+        let says = |found: &[Description]| sentence(1, &voters, found);
+        let text = says(&[described(2, 77)]).unwrap();
+        assert!(text.contains("1 of 3") && text.contains("node 2 at host2:9093 has lost its metadata log"), "{text}");
+        assert!(text.contains("node 3 at host3:9093 does not answer") && !text.contains('\n'), "{text}");
+        assert_eq!(says(&[described(2, 2)]), None, "two of three elect");
+    }
+}

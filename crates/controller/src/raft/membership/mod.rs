@@ -1,0 +1,16 @@
+//! Which controllers belong to the quorum.
+//!
+//! `formation` finds or forms the cluster, with the pure rules of `majority` and `node_ids`. On the
+//! leader, `changes` keeps the members as configured and `voters` changes them by request.
+//! `wait_reason` and `leaderless` tell the operator why there is no cluster or no leader.
+
+pub(super) mod changes;
+mod formation;
+#[cfg(test)]
+mod formation_tests;
+mod leaderless;
+mod majority;
+mod node_ids;
+mod status_log;
+mod voters;
+mod wait_reason;

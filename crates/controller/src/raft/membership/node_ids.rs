@@ -1,0 +1,136 @@
+//! Detects mixed-up `node.id`s by the answers at the addresses of `controller.quorum.voters`. Pure.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use raftsman_types::BrokerId;
+
+use crate::raft::quorum::description::Description;
+use crate::raft::types::RaftId;
+
+/// Returns why this controller cannot be the node that its `node.id` says, if the answers prove
+/// that.
+///
+/// Such a node must neither form nor join a cluster. It would vote under another node's id, at an
+/// address where the others do not look for it.
+pub(super) fn contradiction(
+    own: (RaftId, BrokerId),
+    listed: &BTreeMap<BrokerId, String>,
+    answers: &[Description],
+) -> Option<String> {
+    let (raft_id, node_id) = own;
+    let answer_for = |id: &BrokerId| answers.iter().find(|answer| listed.get(id) == Some(&answer.address));
+    let is_self = |id: &BrokerId| answer_for(id).is_some_and(|answer| answer.raft_id == raft_id);
+    if let Some((id, address)) = listed.iter().find(|(id, _)| **id != node_id && is_self(id)) {
+        return Some(format!(
+            "this node has node.id {node_id}, but controller.quorum.voters lists its address {address} as node {id}: set \
+             node.id={id}, or correct the list"
+        ));
+    }
+    let other = answer_for(&node_id).filter(|other| other.raft_id != raft_id && other.node.node_id == node_id)?;
+    Some(format!(
+        "node.id {node_id} is in use by the controller at {}: give each node a node.id of its own, or stop that one",
+        other.address
+    ))
+}
+
+/// Voters whose `node.id` belongs to another live voter. A node that started with a copied id
+/// leaves such a voter behind when the id is corrected. It never votes, but counts for the
+/// majority.
+pub(super) fn stale_voters(voters: &BTreeMap<RaftId, BrokerId>, alive: &BTreeSet<RaftId>) -> BTreeSet<RaftId> {
+    let has_live_duplicate = |id: &RaftId, node_id: &BrokerId| {
+        voters.iter().any(|(other, n)| other != id && n == node_id && alive.contains(other))
+    };
+    let stale_voters = voters.iter().filter(|(id, node_id)| !alive.contains(id) && has_live_duplicate(id, node_id));
+    stale_voters.map(|(id, _)| *id).collect()
+}
+
+/// Voters that are not in `controller.quorum.voters`. The list of most voters counts, and only once
+/// every controller in it votes, answers and has the same list. A list that was changed on some
+/// nodes only has no effect.
+pub(super) fn unlisted(voters: &BTreeMap<RaftId, BrokerId>, answers: &[Description]) -> BTreeSet<RaftId> {
+    let votes = |answer: &&Description| voters.get(&answer.raft_id) == Some(&answer.node.node_id);
+    let is_agreed = |list: &BTreeSet<BrokerId>| {
+        let with_it: BTreeSet<BrokerId> = answers
+            .iter()
+            .filter(votes)
+            .filter(|answer| answer.listed == *list)
+            .map(|answer| answer.node.node_id)
+            .collect();
+        2 * list.len() > voters.len() && list.is_subset(&with_it)
+    };
+    let Some(list) = answers.iter().map(|answer| &answer.listed).find(|list| is_agreed(list)) else {
+        return BTreeSet::new();
+    };
+    voters.iter().filter(|(_, node_id)| !list.contains(node_id)).map(|(id, _)| *id).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use raftsman_types::DirectoryId;
+
+    use super::*;
+    use crate::raft::types::QuorumNode;
+
+    fn listed(ids: &[i32]) -> BTreeMap<BrokerId, String> {
+        ids.iter().map(|id| (BrokerId(*id), format!("host{id}:9093"))).collect()
+    }
+
+    fn answer(host: i32, raft_id: RaftId, node_id: i32) -> Description {
+        let node =
+            QuorumNode { node_id: BrokerId(node_id), directory_id: DirectoryId::ZERO, host: String::new(), port: 0 };
+        Description {
+            address: format!("host{host}:9093"),
+            raft_id,
+            node,
+            pristine: true,
+            lost_log: false,
+            cluster_id: None,
+            leader: None,
+            listed: listed(&[1, 2, 3]).into_keys().collect(),
+        }
+    }
+
+    #[test]
+    fn a_copied_id_is_seen_by_the_node_that_has_it_and_by_no_other() {
+        // The third node runs with `node.id` 2 by mistake.
+        let answers = [answer(1, 10, 1), answer(2, 20, 2), answer(3, 30, 2)];
+        let list = listed(&[1, 2, 3]);
+        let wrong = contradiction((30, BrokerId(2)), &list, &answers).unwrap();
+        assert!(wrong.contains("host3:9093") && wrong.contains("node.id=3"), "{wrong}");
+        assert_eq!(contradiction((10, BrokerId(1)), &list, &answers), None);
+        assert_eq!(contradiction((20, BrokerId(2)), &list, &answers), None);
+        // This node cannot reach its own address, as with some port mappings. The other answer is
+        // proof enough.
+        let wrong = contradiction((30, BrokerId(2)), &list, &answers[..2]).unwrap();
+        assert!(wrong.contains("node.id 2 is in use") && wrong.contains("host2:9093"), "{wrong}");
+        assert_eq!(contradiction((30, BrokerId(3)), &list, &answers[..2]), None);
+        assert_eq!(contradiction((30, BrokerId(3)), &listed(&[]), &answers), None, "there is no list to contradict");
+    }
+
+    #[test]
+    fn of_two_voters_with_one_node_id_only_a_dead_one_is_stale() {
+        let voters = [(10, 1), (20, 2), (25, 2), (30, 3)].map(|(id, node)| (id, BrokerId(node))).into();
+        assert_eq!(stale_voters(&voters, &[10, 20, 30].into()), [25].into());
+        assert_eq!(stale_voters(&voters, &[10, 30].into()), [].into(), "either may be the right one");
+        assert_eq!(stale_voters(&voters, &[10, 20, 25, 30].into()), [].into());
+        assert_eq!(stale_voters(&voters, &[20, 25].into()), [].into(), "who is merely away has no namesake");
+    }
+
+    #[test]
+    fn an_unlisted_voter_loses_its_vote_once_all_lists_agree() {
+        let voters = [(10, 1), (20, 2), (30, 3), (40, 4)].map(|(id, node)| (id, BrokerId(node))).into();
+        let lists =
+            |answer: Description, ids: &[i32]| Description { listed: listed(ids).into_keys().collect(), ..answer };
+        let old = lists(answer(4, 40, 4), &[1, 2, 3, 4]);
+        let answers = [answer(1, 10, 1), answer(2, 20, 2), answer(3, 30, 3), old];
+        assert_eq!(unlisted(&voters, &answers), [40].into());
+        assert_eq!(unlisted(&voters, &answers[..3]), [40].into(), "it may be gone already");
+        assert_eq!(unlisted(&voters, &answers[1..]), [].into(), "one may think otherwise");
+        let new = [answer(1, 10, 1), answer(2, 20, 2), answer(3, 33, 3)];
+        assert_eq!(unlisted(&voters, &new), [].into(), "the new one does not vote yet");
+        let alone = lists(answer(1, 10, 1), &[1]);
+        assert_eq!(unlisted(&voters, &[alone, answer(2, 20, 2)]), [].into(), "one node's list removes nobody");
+        let without_lists = answers.map(|answer| lists(answer, &[]));
+        assert_eq!(unlisted(&voters, &without_lists), [].into());
+    }
+}

@@ -1,0 +1,245 @@
+//! Changes the voters by request (KIP-853), in a quorum whose voters are not given by
+//! `controller.quorum.voters`.
+//!
+//! One change at a time, and none that leaves the quorum without a majority that answers. The
+//! change itself needs a majority of both the earlier and the later voters, so that nothing
+//! committed is lost.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use openraft::ChangeMembers;
+use raftsman_rpc::raft as pb;
+use raftsman_types::{BrokerId, DirectoryId, ErrorCode};
+use tokio::sync::MutexGuard;
+use tokio::time::{Instant, sleep, timeout, timeout_at};
+
+use crate::decide::RequestError;
+use crate::raft::quorum::Quorum;
+use crate::raft::quorum::description::Description;
+use crate::raft::types::convert::member_to_pb;
+use crate::raft::types::{Membership, Metrics, QuorumNode, RaftId, format_address};
+
+/// How often to check whether a new controller has caught up.
+const CHECK_INTERVAL: Duration = Duration::from_millis(50);
+/// How long to wait for another change.
+const LOCK_TIMEOUT: Duration = Duration::from_secs(2);
+/// How long the members may take to apply a change that was made.
+const CONFIRM_TIMEOUT: Duration = Duration::from_secs(2);
+/// How long a controller may take to catch up if it asks for its vote itself.
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(3);
+const ASK_EVERY: Duration = Duration::from_secs(1);
+const JOIN_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Whether a controller can become a voter.
+enum Candidate {
+    Ready(RaftId),
+    /// Contains the reason, which is reported if the request times out.
+    NotYet(String),
+}
+
+fn refused<T>(code: ErrorCode, message: String) -> Result<T, RequestError> {
+    Err(RequestError { code, message })
+}
+
+/// The voters with their directories, for messages.
+fn names(membership: &Membership) -> String {
+    let voters = membership.voter_ids().filter_map(|id| membership.get_node(&id));
+    let name = |node: &QuorumNode| format!("{} (directory id {})", node.node_id, node.directory_id);
+    voters.map(name).collect::<Vec<_>>().join(", ")
+}
+
+impl Quorum {
+    /// Makes a controller that follows the metadata a voter, once it has caught up.
+    ///
+    /// # Errors
+    /// With Kafka's codes. Only `RequestTimedOut` may mean that the change is made later.
+    pub async fn add_voter(
+        &self,
+        node_id: BrokerId,
+        directory_id: DirectoryId,
+        limit: Duration,
+    ) -> Result<(), RequestError> {
+        let deadline = Instant::now() + limit;
+        let _guard = self.lock_voters(deadline).await?;
+        let added = loop {
+            let metrics = self.metrics().borrow().clone();
+            let answers = self.describe_members(&metrics).await;
+            self.check_unlisted(&answers)?;
+            match self.candidate(node_id, directory_id, &metrics, &answers)? {
+                Candidate::Ready(id) => break id,
+                Candidate::NotYet(why) if Instant::now() >= deadline => {
+                    return refused(ErrorCode::RequestTimedOut, why);
+                }
+                Candidate::NotYet(_) => sleep(CHECK_INTERVAL).await,
+            }
+        };
+        let membership = self.metrics().borrow().membership_config.membership().clone();
+        self.replace_voters(membership.voter_ids().chain([added]).collect()).await?;
+        tracing::info!("controller {node_id} votes from now on");
+        Ok(())
+    }
+
+    fn candidate(
+        &self,
+        node_id: BrokerId,
+        directory_id: DirectoryId,
+        metrics: &Metrics,
+        answers: &[Description],
+    ) -> Result<Candidate, RequestError> {
+        let membership = metrics.membership_config.membership();
+        if membership.voter_ids().filter_map(|id| membership.get_node(&id)).any(|voter| voter.node_id == node_id) {
+            let message = format!("Controller {node_id} is a voter already. The voters are {}.", names(membership));
+            return refused(ErrorCode::DuplicateVoter, message);
+        }
+        // A controller that lost its disk may still be a member under its earlier directory id.
+        let named = membership.nodes().filter(|(_, node)| node.node_id == node_id);
+        let Some((id, node)) = named.max_by_key(|(_, node)| node.directory_id == directory_id) else {
+            return Ok(Candidate::NotYet(format!(
+                "Controller {node_id} has not joined the cluster: start it with controller.quorum.bootstrap.servers naming \
+                 a controller, and without controller.quorum.voters."
+            )));
+        };
+        if node.directory_id != directory_id {
+            let message = format!(
+                "Controller {node_id} runs with the directory id {}, not {directory_id}: give the configuration that it was \
+                 started with.",
+                node.directory_id
+            );
+            return refused(ErrorCode::InvalidRequest, message);
+        }
+        if !answers.iter().any(|answer| answer.raft_id == *id) {
+            let address = format_address(&node.host, node.port);
+            return Ok(Candidate::NotYet(format!("Controller {node_id} does not answer at {address}.")));
+        }
+        Ok(match self.has_caught_up(*id, metrics) {
+            true => Candidate::Ready(*id),
+            false => Candidate::NotYet(format!("Controller {node_id} has not caught up with the metadata yet.")),
+        })
+    }
+
+    /// Makes a voter a learner. It follows the metadata until it is stopped.
+    ///
+    /// # Errors
+    /// As for [`add_voter`](Quorum::add_voter).
+    pub async fn remove_voter(&self, node_id: BrokerId, directory_id: DirectoryId) -> Result<(), RequestError> {
+        let _guard = self.lock_voters(Instant::now() + LOCK_TIMEOUT).await?;
+        let metrics = self.metrics().borrow().clone();
+        let answers = self.describe_members(&metrics).await;
+        self.check_unlisted(&answers)?;
+        let membership = metrics.membership_config.membership();
+        // Clients see no directory id for a voter that comes from `controller.quorum.voters`.
+        let is_its_directory = |id: DirectoryId| directory_id == DirectoryId::ZERO || id == directory_id;
+        let is_meant = |id: &RaftId| {
+            membership.get_node(id).is_some_and(|node| node.node_id == node_id && is_its_directory(node.directory_id))
+        };
+        let (removed, left): (BTreeSet<RaftId>, BTreeSet<RaftId>) = membership.voter_ids().partition(is_meant);
+        if removed.is_empty() {
+            let message = format!(
+                "Controller {node_id} with directory id {directory_id} is no voter. The voters are {}.",
+                names(membership)
+            );
+            return refused(ErrorCode::VoterNotFound, message);
+        }
+        if left.is_empty() {
+            let message = format!("Controller {node_id} is the only voter: add another one first.");
+            return refused(ErrorCode::InvalidRequest, message);
+        }
+        let silent = left.iter().filter(|id| answers.iter().all(|answer| answer.raft_id != **id));
+        let silent: Vec<String> =
+            silent.filter_map(|id| membership.get_node(id)).map(|node| node.node_id.to_string()).collect();
+        if silent.len() * 2 >= left.len() {
+            let message = format!(
+                "Without controller {node_id} no majority would be left, because {} of the other {} do not answer ({}): \
+                 start them, or remove them first.",
+                silent.len(),
+                left.len(),
+                silent.join(", ")
+            );
+            return refused(ErrorCode::InvalidRequest, message);
+        }
+        self.replace_voters(left).await?;
+        tracing::info!("controller {node_id} votes no longer");
+        Ok(())
+    }
+
+    /// Waits until no other request changes the voters.
+    async fn lock_voters(&self, deadline: Instant) -> Result<MutexGuard<'_, ()>, RequestError> {
+        match timeout_at(deadline, self.changing_voters.lock()).await {
+            Ok(guard) => Ok(guard),
+            Err(_) => refused(ErrorCode::RequestTimedOut, "Another change of the voters is under way.".to_owned()),
+        }
+    }
+
+    /// Refuses the change if `controller.quorum.voters` determines the voters. A list that names
+    /// only its own node is that of a cluster of one, which others may join.
+    fn check_unlisted(&self, answers: &[Description]) -> Result<(), RequestError> {
+        let own = (self.address_book.own().node_id, self.address_book.listed().into_keys().collect());
+        let mut lists = answers.iter().map(|answer| (answer.node.node_id, answer.listed.clone())).chain([own]);
+        let Some((node_id, _)) = lists.find(|(node_id, list)| list.iter().any(|listed| listed != node_id)) else {
+            return Ok(());
+        };
+        let message = format!(
+            "The voters are those of controller.quorum.voters, which controller {node_id} has: change that list on every node. \
+             Requests change the voters where all controllers have controller.quorum.bootstrap.servers instead."
+        );
+        refused(ErrorCode::UnsupportedVersion, message)
+    }
+
+    async fn replace_voters(&self, voters: BTreeSet<RaftId>) -> Result<(), RequestError> {
+        self.change(ChangeMembers::ReplaceAllVoters(voters.clone()), true).await;
+        // A leader that removes itself may get no answer, although the change is made.
+        let is_made = |metrics: &Metrics| {
+            let stored = &metrics.membership_config;
+            *stored.log_id() <= metrics.last_applied && *stored.membership().get_joint_config() == [voters.clone()]
+        };
+        match timeout(CONFIRM_TIMEOUT, self.metrics().wait_for(is_made)).await {
+            Ok(Ok(_)) => Ok(()),
+            Ok(Err(_)) | Err(_) => {
+                let message =
+                    "The change of the voters was not confirmed in time. It may still be made: describe the quorum.";
+                refused(ErrorCode::RequestTimedOut, message.to_owned())
+            }
+        }
+    }
+
+    /// Asks the leader for a vote, until this controller has one
+    /// (`controller.quorum.auto.join.enable`, KIP-1186). If it is taken away later, it is only
+    /// asked for again after a restart.
+    pub async fn ask_for_vote(self: Arc<Quorum>) {
+        let own_id = self.identity.raft_id();
+        let mut last_refusal = String::new();
+        loop {
+            sleep(ASK_EVERY).await;
+            let membership = self.metrics().borrow().membership_config.membership().clone();
+            if membership.voter_ids().any(|id| id == own_id) || !self.address_book.listed().is_empty() {
+                return;
+            }
+            let Some(leader) = self.state().leader_address else { continue };
+            let Some(binding) = self.identity.binding().filter(|_| membership.get_node(&own_id).is_some()) else {
+                continue;
+            };
+            let Ok(mut client) = self.peers.client(&leader) else { continue };
+            let request = pb::JoinRequest {
+                cluster_id: binding.cluster_id.to_string(),
+                member: Some(member_to_pb(own_id, self.address_book.own())),
+                wants_vote: true,
+            };
+            if let Ok(Err(status)) = timeout(JOIN_TIMEOUT, client.join(request)).await
+                && status.message() != last_refusal
+            {
+                tracing::warn!("this controller asks for a vote and gets none yet: {}", status.message());
+                last_refusal = status.message().to_owned();
+            }
+        }
+    }
+
+    /// Makes a controller a voter at its own request.
+    pub(in crate::raft) async fn grant_vote(&self, node: &QuorumNode) -> Result<(), RequestError> {
+        match self.add_voter(node.node_id, node.directory_id, CATCH_UP_TIMEOUT).await {
+            Err(error) if error.code == ErrorCode::DuplicateVoter => Ok(()),
+            done => done,
+        }
+    }
+}

@@ -1,0 +1,171 @@
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+
+use parking_lot::RwLock;
+use raftsman_types::BrokerId;
+
+use crate::config::{ControllerConfig, Voter};
+use crate::raft::types::{QuorumNode, format_address};
+
+/// The addresses of the controllers. The configured address of a listed voter is tried first,
+/// because operators who move controllers change the configuration. If the member is not there, the
+/// address that it reported when it joined is tried, because only its own file may have been
+/// changed.
+#[derive(Debug)]
+pub(in crate::raft) struct AddressBook {
+    voters: BTreeMap<BrokerId, (String, u16)>,
+    bootstrap: Vec<(String, u16)>,
+    own: QuorumNode,
+    metadata_dir: PathBuf,
+    earlier_life: Option<String>,
+    /// Members that were not found at their configured address.
+    moved: RwLock<BTreeSet<BrokerId>>,
+}
+
+impl AddressBook {
+    pub fn new(config: &ControllerConfig) -> AddressBook {
+        let voters: BTreeMap<BrokerId, (String, u16)> =
+            config.voters.iter().map(|Voter { node_id, host, port }| (*node_id, (host.clone(), *port))).collect();
+        let (host, port) = voters
+            .get(&config.node_id)
+            .cloned()
+            .unwrap_or_else(|| (config.advertised_host.clone(), config.advertised_port));
+        let own = QuorumNode { node_id: config.node_id, directory_id: config.directory_id, host, port };
+        AddressBook {
+            voters,
+            bootstrap: config.bootstrap_servers.clone(),
+            own,
+            metadata_dir: config.metadata_dir.clone(),
+            earlier_life: config.earlier_life.clone(),
+            moved: RwLock::default(),
+        }
+    }
+
+    pub fn own(&self) -> &QuorumNode {
+        &self.own
+    }
+
+    /// The directory of this controller's metadata log.
+    pub fn metadata_dir(&self) -> &Path {
+        &self.metadata_dir
+    }
+
+    /// Evidence that this node was in a cluster before, if there is any.
+    pub fn earlier_life(&self) -> Option<&str> {
+        self.earlier_life.as_deref()
+    }
+
+    /// `controller.quorum.voters` with their addresses.
+    pub fn listed(&self) -> BTreeMap<BrokerId, String> {
+        self.voters.iter().map(|(id, (host, port))| (*id, format_address(host, *port))).collect()
+    }
+
+    /// The hosts of all configured controllers.
+    pub fn hosts(&self) -> BTreeSet<String> {
+        self.voters.values().chain(&self.bootstrap).map(|(host, _)| host.clone()).collect()
+    }
+
+    /// The addresses of `controller.quorum.bootstrap.servers`.
+    pub fn bootstrap(&self) -> Vec<String> {
+        self.bootstrap.iter().map(|(host, port)| format_address(host, *port)).collect()
+    }
+
+    /// The possible addresses of a member, the most likely one first.
+    pub fn addresses_of<'a>(&'a self, node: &'a QuorumNode) -> Vec<(&'a str, u16)> {
+        let own = (node.host.as_str(), node.port);
+        let configured = self.voters.get(&node.node_id).map(|(host, port)| (host.as_str(), *port));
+        match configured.filter(|configured| *configured != own) {
+            None => vec![own],
+            Some(configured) if self.moved.read().contains(&node.node_id) => vec![own, configured],
+            Some(configured) => vec![configured, own],
+        }
+    }
+
+    /// Notes that the member is not at this address. The other one is tried next.
+    pub fn mark_missed(&self, node: &QuorumNode, address: &str) {
+        if self.addresses_of(node).len() < 2 || self.address_of(node) != address {
+            return;
+        }
+        let mut moved = self.moved.write();
+        if !moved.remove(&node.node_id) {
+            moved.insert(node.node_id);
+        }
+    }
+
+    /// The most likely address of a member, as `host:port`.
+    pub fn address_of(&self, node: &QuorumNode) -> String {
+        let addresses = self.addresses_of(node);
+        addresses.first().map(|(host, port)| format_address(host, *port)).unwrap_or_default()
+    }
+
+    pub fn is_listed(&self, node_id: BrokerId) -> bool {
+        self.voters.contains_key(&node_id)
+    }
+
+    pub fn listed_count(&self) -> usize {
+        self.voters.len()
+    }
+
+    /// Whether this node forms a cluster alone if its only bootstrap server is the node itself.
+    pub fn has_one_bootstrap_server(&self) -> bool {
+        self.voters.is_empty() && self.bootstrap.len() <= 1
+    }
+
+    /// The addresses at which to look for a cluster: all voters, or all bootstrap servers. One of
+    /// them is this node itself, unless an id or an address is wrong.
+    pub fn seeds(&self) -> Vec<String> {
+        if self.voters.is_empty() { self.bootstrap() } else { self.listed().into_values().collect() }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use raftsman_types::{DirectoryId, Uuid};
+
+    use super::*;
+
+    fn address_book() -> AddressBook {
+        let voter = |id| (BrokerId(id), (format!("host{id}"), 9093));
+        let own =
+            QuorumNode { node_id: BrokerId(1), directory_id: DirectoryId::ZERO, host: "host1".into(), port: 9093 };
+        AddressBook {
+            voters: [1, 2].map(voter).into(),
+            bootstrap: Vec::new(),
+            own,
+            metadata_dir: PathBuf::new(),
+            earlier_life: None,
+            moved: RwLock::default(),
+        }
+    }
+
+    fn node(id: i32, host: &str) -> QuorumNode {
+        QuorumNode { node_id: BrokerId(id), directory_id: DirectoryId(Uuid([1; 16])), host: host.into(), port: 9093 }
+    }
+
+    #[test]
+    fn configured_and_reported_address_are_tried_in_turn() {
+        let address_book = address_book();
+        let moved = node(2, "elsewhere");
+        assert_eq!(address_book.address_of(&moved), "host2:9093", "the file first");
+        address_book.mark_missed(&moved, "host2:9093");
+        assert_eq!(address_book.address_of(&moved), "elsewhere:9093");
+        address_book.mark_missed(&moved, "host2:9093");
+        assert_eq!(
+            address_book.address_of(&moved),
+            "elsewhere:9093",
+            "a late failure at the old place says nothing new"
+        );
+        address_book.mark_missed(&moved, "elsewhere:9093");
+        assert_eq!(address_book.address_of(&moved), "host2:9093", "moved back");
+    }
+
+    #[test]
+    fn a_single_address_is_always_tried() {
+        let address_book = address_book();
+        for (node, address) in [(node(2, "host2"), "host2:9093"), (node(7, "observer"), "observer:9093")] {
+            address_book.mark_missed(&node, address);
+            assert_eq!(address_book.address_of(&node), address);
+            assert_eq!(address_book.addresses_of(&node).len(), 1);
+        }
+    }
+}

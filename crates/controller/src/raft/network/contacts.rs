@@ -1,0 +1,55 @@
+use std::collections::BTreeMap;
+
+use parking_lot::Mutex;
+use tokio::time::Instant;
+
+use crate::raft::types::{Metrics, RaftId};
+
+/// When this controller, as the leader, last heard from each member, and when that member last had
+/// the whole log.
+#[derive(Debug, Default)]
+pub(in crate::raft) struct Contacts(Mutex<ContactState>);
+
+#[derive(Debug, Default)]
+struct ContactState {
+    by_member: BTreeMap<RaftId, Contact>,
+    /// The time of the last comparison, and the end of the log then.
+    last_check: Option<(Instant, u64)>,
+}
+
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) struct Contact {
+    pub answered: Option<Instant>,
+    pub caught_up: Option<Instant>,
+}
+
+impl Contacts {
+    /// The member has answered one of Raft's messages.
+    pub fn answered(&self, member: RaftId) {
+        self.0.lock().by_member.entry(member).or_default().answered = Some(Instant::now());
+    }
+
+    /// Compares the members' logs with the leader's. The leader calls this several times a second.
+    ///
+    /// A member that has reached the leader's log end of the last comparison counts as caught up at
+    /// that time. Otherwise no member would ever catch up with a leader that writes all the time.
+    pub fn compare_logs(&self, metrics: &Metrics) {
+        let Some(replication) = &metrics.replication else { return };
+        let now = (Instant::now(), metrics.last_log_index.unwrap_or(0));
+        let mut state = self.0.lock();
+        let before = state.last_check.replace(now);
+        let members = metrics.membership_config.membership();
+        state.by_member.retain(|id, _| members.get_node(id).is_some());
+        for (id, matched) in replication {
+            let (Some(matched), Some(contact)) = (matched, state.by_member.get_mut(id)) else { continue };
+            let reached = [Some(now), before].into_iter().flatten().find(|(_, end)| matched.index >= *end);
+            if let (Some((at, _)), Some(answered)) = (reached, contact.answered) {
+                contact.caught_up = Some(at.min(answered));
+            }
+        }
+    }
+
+    pub fn of(&self, member: RaftId) -> Contact {
+        self.0.lock().by_member.get(&member).copied().unwrap_or_default()
+    }
+}

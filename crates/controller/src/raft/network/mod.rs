@@ -1,0 +1,212 @@
+//! Sends Raft's messages to other controllers. `peers` has the connections for all other requests,
+//! `address_book` the addresses, and `contacts` the times at which members last answered.
+
+pub(super) mod address_book;
+pub(super) mod contacts;
+pub(super) mod peers;
+
+use std::future::Future;
+use std::sync::Arc;
+use std::time::Duration;
+
+use openraft::SnapshotSegmentId;
+use openraft::error::{
+    InstallSnapshotError, NetworkError, RPCError, RaftError, RemoteError, SnapshotMismatch, Unreachable,
+};
+use openraft::network::{Backoff, RPCOption, RaftNetwork, RaftNetworkFactory};
+use openraft::raft::{
+    AppendEntriesRequest, AppendEntriesResponse, InstallSnapshotRequest, InstallSnapshotResponse, VoteRequest,
+    VoteResponse,
+};
+use prost::Message;
+use raftsman_rpc::ConvertError;
+use raftsman_rpc::raft as pb;
+use raftsman_rpc::raft::raft_client::RaftClient;
+use tokio::task::JoinSet;
+use tonic::transport::Channel;
+use tonic::{Code, Response, Status};
+
+use crate::raft::storage::identity::Identity;
+use crate::raft::types::convert::{
+    append_reply_from_pb, append_to_pb, required_vote, snapshot_meta_to_pb, vote_reply_from_pb, vote_request_to_pb,
+    vote_to_pb,
+};
+use crate::raft::types::pace::real;
+use crate::raft::types::{LogId, QuorumNode, RaftId, TypeConfig, Vote};
+use address_book::AddressBook;
+use contacts::Contacts;
+use peers::{channel, client};
+
+/// The pause before an unreachable member is tried again. With openraft's 500 ms a restarted member
+/// would lag behind.
+const RETRY: Duration = Duration::from_millis(50);
+
+/// The size from which an append may take longer than a heartbeat interval, and how long it may
+/// take.
+const LARGE_APPEND_BYTES: usize = 32 << 10;
+const LARGE_APPEND_TIMEOUT: Duration = Duration::from_secs(10);
+
+type RpcError<E = openraft::error::Infallible> = RPCError<RaftId, QuorumNode, RaftError<RaftId, E>>;
+
+/// Opens the connections for Raft's messages: one per member, used for nothing else.
+pub(super) struct NetworkFactory {
+    pub identity: Arc<Identity>,
+    pub address_book: Arc<AddressBook>,
+    pub contacts: Arc<Contacts>,
+}
+
+impl RaftNetworkFactory<TypeConfig> for NetworkFactory {
+    type Network = Network;
+
+    async fn new_client(&mut self, target: RaftId, node: &QuorumNode) -> Network {
+        let (identity, address_book, contacts) =
+            (self.identity.clone(), self.address_book.clone(), self.contacts.clone());
+        Network { identity, address_book, contacts, target, node: node.clone(), connection: None, large_append: None }
+    }
+}
+
+/// The connection to one member.
+pub(super) struct Network {
+    identity: Arc<Identity>,
+    address_book: Arc<AddressBook>,
+    contacts: Arc<Contacts>,
+    target: RaftId,
+    node: QuorumNode,
+    /// The address at which the member was last looked for, and a client for it.
+    connection: Option<(String, RaftClient<Channel>)>,
+    large_append: Option<LargeAppend>,
+}
+
+/// An append that may outlast its deadline, the heartbeat interval. When openraft repeats it, the
+/// first attempt is awaited. Otherwise a large entry would never get across a slow link.
+struct LargeAppend {
+    /// The sender's vote, the entry before the first one, and the last one.
+    identity: (Vote, Option<LogId>, Option<LogId>),
+    call: JoinSet<Result<Response<pb::AppendEntriesReply>, Status>>,
+}
+
+impl LargeAppend {
+    async fn reply(&mut self) -> Result<Response<pb::AppendEntriesReply>, Status> {
+        let ended = self.call.join_next().await.and_then(Result::ok);
+        ended.unwrap_or_else(|| Err(Status::cancelled("the append was given up")))
+    }
+}
+
+impl Network {
+    fn envelope(&self) -> pb::Envelope {
+        let cluster_id = self.identity.binding().map(|binding| binding.cluster_id.to_string()).unwrap_or_default();
+        pb::Envelope { cluster_id, from: self.identity.raft_id(), to: self.target }
+    }
+
+    fn client(&mut self) -> Result<RaftClient<Channel>, Unreachable> {
+        let address = self.address_book.address_of(&self.node);
+        if let Some((at, client)) = &self.connection
+            && *at == address
+        {
+            return Ok(client.clone());
+        }
+        let made = channel(&address).map(client).map_err(|error| {
+            self.address_book.mark_missed(&self.node, &address);
+            Unreachable::new(&Status::invalid_argument(format!("{address} is no address: {error}")))
+        })?;
+        Ok(self.connection.insert((address, made)).1.clone())
+    }
+
+    /// Notes that the member is alive, or that it was not found at the address.
+    fn learn<T, E: std::error::Error>(&self, answer: &Result<T, RpcError<E>>) {
+        match (answer, &self.connection) {
+            (Ok(_), _) => self.contacts.answered(self.target),
+            (Err(RPCError::Unreachable(_)), Some((address, _))) => self.address_book.mark_missed(&self.node, address),
+            (Err(_), _) => {}
+        }
+    }
+}
+
+/// Waits for an answer until the deadline. If a member is down, returns `Unreachable`, after which
+/// Raft pauses. Other failures have already taken some time.
+async fn answer<T, E: std::error::Error>(
+    call: impl Future<Output = Result<Response<T>, Status>>,
+    option: &RPCOption,
+) -> Result<T, RpcError<E>> {
+    match tokio::time::timeout(real(option.hard_ttl()), call).await {
+        Ok(Ok(response)) => Ok(response.into_inner()),
+        Ok(Err(status)) if matches!(status.code(), Code::DeadlineExceeded | Code::Cancelled) => {
+            Err(NetworkError::new(&status).into())
+        }
+        Ok(Err(status)) => Err(Unreachable::new(&status).into()),
+        Err(elapsed) => Err(NetworkError::new(&elapsed).into()),
+    }
+}
+
+fn malformed<E: std::error::Error>(error: &ConvertError) -> RpcError<E> {
+    Unreachable::new(error).into()
+}
+
+impl RaftNetwork<TypeConfig> for Network {
+    async fn append_entries(
+        &mut self,
+        rpc: AppendEntriesRequest<TypeConfig>,
+        option: RPCOption,
+    ) -> Result<AppendEntriesResponse<RaftId>, RpcError> {
+        let request = append_to_pb(&rpc, self.envelope());
+        let mut client = self.client()?;
+        let reply = if request.encoded_len() < LARGE_APPEND_BYTES {
+            answer(client.append_entries(request), &option).await
+        } else {
+            let identity = (rpc.vote, rpc.prev_log_id, rpc.entries.last().map(|entry| entry.log_id));
+            self.large_append.take_if(|earlier| earlier.identity != identity || earlier.call.is_empty());
+            let append = self.large_append.get_or_insert_with(|| {
+                let mut call = JoinSet::new();
+                call.spawn(async move {
+                    let reply = tokio::time::timeout(LARGE_APPEND_TIMEOUT, client.append_entries(request)).await;
+                    reply.unwrap_or_else(|_| Err(Status::deadline_exceeded("a large append took too long")))
+                });
+                LargeAppend { identity, call }
+            });
+            answer(append.reply(), &option).await
+        };
+        self.learn(&reply);
+        let reply = reply?;
+        append_reply_from_pb(&reply).map_err(|e| malformed(&e))
+    }
+
+    async fn install_snapshot(
+        &mut self,
+        rpc: InstallSnapshotRequest<TypeConfig>,
+        option: RPCOption,
+    ) -> Result<InstallSnapshotResponse<RaftId>, RpcError<InstallSnapshotError>> {
+        let request = pb::InstallSnapshotRequest {
+            envelope: Some(self.envelope()),
+            vote: Some(vote_to_pb(&rpc.vote)),
+            // The image's version is part of the data and is not needed here.
+            meta: Some(snapshot_meta_to_pb(&rpc.meta, 0)),
+            offset: rpc.offset,
+            data: rpc.data.into(),
+            done: rpc.done,
+        };
+        let mut client = self.client()?;
+        let reply = answer(client.install_snapshot(request), &option).await;
+        self.learn(&reply);
+        let reply = reply?;
+        if let Some(expected) = reply.expected_offset {
+            let segment = |offset| SnapshotSegmentId { id: rpc.meta.snapshot_id.clone(), offset };
+            let mismatch = SnapshotMismatch { expect: segment(expected), got: segment(rpc.offset) };
+            let refused = RaftError::APIError(InstallSnapshotError::SnapshotMismatch(mismatch));
+            return Err(RemoteError::new(self.target, refused).into());
+        }
+        Ok(InstallSnapshotResponse { vote: required_vote(reply.vote.as_ref()).map_err(|e| malformed(&e))? })
+    }
+
+    async fn vote(&mut self, rpc: VoteRequest<RaftId>, option: RPCOption) -> Result<VoteResponse<RaftId>, RpcError> {
+        let request = vote_request_to_pb(&rpc, self.envelope());
+        let mut client = self.client()?;
+        let reply = answer(client.vote(request), &option).await;
+        self.learn(&reply);
+        let reply = reply?;
+        vote_reply_from_pb(&reply).map_err(|e| malformed(&e))
+    }
+
+    fn backoff(&self) -> Backoff {
+        Backoff::new(std::iter::repeat(RETRY))
+    }
+}

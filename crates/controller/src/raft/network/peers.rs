@@ -1,0 +1,112 @@
+use std::collections::HashMap;
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use raftsman_net::{connector, endpoint};
+use raftsman_rpc::raft::raft_client::RaftClient;
+use tokio::io::AsyncReadExt;
+use tokio::net::TcpStream;
+use tonic::Status;
+use tonic::transport::Channel;
+
+const SILENCE_LIMIT: Duration = Duration::from_secs(3);
+/// How long a new connection is watched before its other end counts as alive.
+const WATCHED: Duration = Duration::from_millis(50);
+/// The size limit of a message between controllers: entries of 256 KiB or a part of a snapshot,
+/// with some overhead.
+pub(in crate::raft) const MAX_MESSAGE_BYTES: usize = 8 << 20;
+
+/// A channel that connects when it is first used.
+pub(super) fn channel(address: &str) -> Result<Channel, tonic::transport::Error> {
+    Ok(endpoint(address)?.connect_with_connector_lazy(connector(SILENCE_LIMIT, None)))
+}
+
+pub(super) fn client(channel: Channel) -> RaftClient<Channel> {
+    RaftClient::new(channel).max_decoding_message_size(MAX_MESSAGE_BYTES)
+}
+
+/// Connections for everything but Raft's own messages, one per address.
+#[derive(Debug, Default)]
+pub(in crate::raft) struct Peers {
+    channels: Mutex<HashMap<String, Channel>>,
+}
+
+/// The most connections. Older ones are closed beyond that.
+const MAX_CHANNELS: usize = 64;
+
+impl Peers {
+    /// A client for the controller at an address. It connects when it is first used.
+    ///
+    /// # Errors
+    /// The address is malformed.
+    pub fn client(&self, address: &str) -> Result<RaftClient<Channel>, Status> {
+        let mut channels = self.channels.lock();
+        if let Some(channel) = channels.get(address) {
+            return Ok(client(channel.clone()));
+        }
+        let channel =
+            channel(address).map_err(|e| Status::invalid_argument(format!("{address} is no address: {e}")))?;
+        if channels.len() >= MAX_CHANNELS {
+            channels.clear();
+        }
+        channels.insert(address.to_owned(), channel.clone());
+        Ok(client(channel))
+    }
+}
+
+/// The result of an attempt to connect.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Dial {
+    Answered,
+    /// Refused, unreachable or unknown.
+    Refused,
+    /// Nothing came back in time.
+    Unanswered,
+}
+
+/// Connects to an address to check whether its process is alive.
+///
+/// For a process that is being killed, the kernel still accepts connections until the listener is
+/// closed, and then resets them. So a new connection is watched for a moment.
+pub(crate) async fn dial(host: &str, port: u16, timeout: Duration) -> Dial {
+    match tokio::time::timeout(timeout, raftsman_net::connect(host, port)).await {
+        Ok(Ok(connection)) => watch(connection).await,
+        Ok(Err(_)) => Dial::Refused,
+        Err(_) => Dial::Unanswered,
+    }
+}
+
+/// Whether a new connection outlasts the time that a killed process needs to close its listener.
+async fn watch(mut connection: TcpStream) -> Dial {
+    let mut first = [0];
+    match tokio::time::timeout(WATCHED, connection.read(&mut first)).await {
+        Ok(Ok(0) | Err(_)) => Dial::Refused,
+        // The other side sends something, or waits for us.
+        Ok(Ok(_)) | Err(_) => Dial::Answered,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::net::TcpListener;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn a_listener_that_closes_after_the_dial_is_dead() {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let port = listener.local_addr().unwrap().port();
+        let timeout = Duration::from_secs(10);
+        // Only the kernel accepts the connection. That is enough for a process that is stopped or
+        // busy.
+        assert_eq!(dial("127.0.0.1", port, timeout).await, Dial::Answered);
+        // The same, but then the listener is closed with its connections.
+        let (dialled, ()) = tokio::join!(dial("127.0.0.1", port, timeout), async {
+            let (_connection, _) = listener.accept().await.unwrap();
+            let (_connection, _) = listener.accept().await.unwrap();
+            drop(listener);
+        });
+        assert_eq!(dialled, Dial::Refused);
+        assert_eq!(dial("127.0.0.1", port, timeout).await, Dial::Refused);
+    }
+}

@@ -1,0 +1,79 @@
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use futures::future::join_all;
+use raftsman_rpc::raft as pb;
+use raftsman_types::BrokerId;
+use tokio::time::timeout;
+
+use super::Quorum;
+use crate::raft::types::convert::member_from_pb;
+use crate::raft::types::{Metrics, QuorumNode, RaftId};
+
+/// How long a controller may take to describe itself.
+pub(in crate::raft) const ASK_TIMEOUT: Duration = Duration::from_millis(500);
+
+/// Another controller, as it describes itself.
+#[derive(Debug, Clone)]
+pub(in crate::raft) struct Description {
+    /// The address at which it answered.
+    pub address: String,
+    pub raft_id: RaftId,
+    pub node: QuorumNode,
+    /// Whether its metadata log is empty.
+    pub pristine: bool,
+    /// Whether its log is empty although it was in a cluster before.
+    pub lost_log: bool,
+    /// The cluster that it belongs to, or has promised to help form.
+    pub cluster_id: Option<String>,
+    /// The leader, as far as it knows.
+    pub leader: Option<(RaftId, QuorumNode)>,
+    /// Its `controller.quorum.voters`.
+    pub listed: BTreeSet<BrokerId>,
+}
+
+impl Description {
+    fn new(address: String, member: &pb::Member) -> Option<Description> {
+        let identity = pb::MemberNode { raft_id: member.raft_id, node: member.node.clone() };
+        let (raft_id, node) = member_from_pb(Some(&identity)).ok()?;
+        Some(Description {
+            address,
+            raft_id,
+            node,
+            pristine: member.pristine,
+            lost_log: member.lost_log,
+            cluster_id: Some(member.cluster_id.clone()).filter(|id| !id.is_empty()),
+            leader: member.leader.as_ref().and_then(|leader| member_from_pb(Some(leader)).ok()),
+            listed: member.listed_voters.iter().copied().map(BrokerId).collect(),
+        })
+    }
+
+    /// Whether it belongs to a cluster that has been formed.
+    pub fn is_member(&self) -> bool {
+        !self.pristine && self.cluster_id.is_some()
+    }
+}
+
+impl Quorum {
+    /// Asks the controllers at these addresses to describe themselves. Returns those that answer in
+    /// time.
+    pub(in crate::raft) async fn describe(&self, addresses: impl IntoIterator<Item = String>) -> Vec<Description> {
+        let asked = addresses.into_iter().map(|address| async move {
+            let mut client = self.peers.client(&address).ok()?;
+            let reply = timeout(ASK_TIMEOUT, client.describe_member(pb::DescribeMemberRequest {})).await.ok()?.ok()?;
+            Description::new(address, &reply.into_inner())
+        });
+        join_all(asked).await.into_iter().flatten().collect()
+    }
+
+    /// Asks all members, including this one. Returns those that answer in time.
+    pub(in crate::raft) async fn describe_members(&self, metrics: &Metrics) -> Vec<Description> {
+        let nodes = metrics.membership_config.membership().nodes();
+        let addresses: BTreeSet<String> = nodes.map(|(_, node)| self.address_book.address_of(node)).collect();
+        self.describe(addresses).await
+    }
+
+    pub(in crate::raft) async fn describe_seeds(&self) -> Vec<Description> {
+        self.describe(self.address_book.seeds()).await
+    }
+}

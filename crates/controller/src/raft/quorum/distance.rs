@@ -1,0 +1,138 @@
+//! Measures the distance to the other controllers. openraft's speed and the timeouts depend on it.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::future::join_all;
+use raftsman_rpc::raft as pb;
+use tokio::time::{Instant, sleep, timeout};
+
+use super::Quorum;
+use crate::raft::types::pace;
+
+/// The pause after the first measurement, and the longest one. It doubles each time.
+const MEASURE_EVERY: (Duration, Duration) = (Duration::from_millis(200), Duration::from_secs(5));
+/// The longest round trip between controllers that is supported.
+const MAX_ROUND_TRIP: Duration = Duration::from_secs(2);
+/// How many round trips are kept per controller. The fastest counts, because a busy machine delays
+/// some.
+const KEPT: usize = 4;
+
+/// The round trips to the other controllers by address.
+#[derive(Debug, Default)]
+pub(super) struct Distances(BTreeMap<String, VecDeque<Duration>>);
+
+impl Distances {
+    /// Adds a measurement. A controller that does not answer several times is forgotten.
+    fn note(&mut self, address: &str, round_trip: Option<Duration>) {
+        let recent = self.0.entry(address.to_owned()).or_default();
+        recent.extend(round_trip);
+        if round_trip.is_none() || recent.len() > KEPT {
+            recent.pop_front();
+        }
+    }
+
+    /// The longest of the round trips.
+    fn farthest(&self) -> Duration {
+        self.0.values().filter_map(|recent| recent.iter().min()).max().copied().unwrap_or_default()
+    }
+}
+
+/// The factor by which openraft's clock has to be slower. One of its heartbeat intervals then lasts
+/// two round trips.
+fn pace_for(round_trip: Duration, heartbeat: Duration) -> f64 {
+    (2.0 * round_trip.div_duration_f64(heartbeat)).max(1.0)
+}
+
+impl Quorum {
+    /// Measures the distance to the other controllers, and sets the speed of this thread's Raft.
+    pub async fn measure_distances(self: Arc<Quorum>, heartbeat: Duration) {
+        let mut distances = Distances::default();
+        let mut last_pace = 1.0;
+        let (mut pause, longest) = MEASURE_EVERY;
+        loop {
+            let addresses = self.other_addresses();
+            distances.0.retain(|address, _| addresses.contains(address));
+            let round_trips = join_all(addresses.iter().map(|address| self.round_trip(address))).await;
+            for (address, round_trip) in addresses.iter().zip(round_trips) {
+                distances.note(address, round_trip);
+            }
+            let farthest = distances.farthest();
+            self.farthest.send_replace(farthest);
+            let pace = pace_for(farthest, heartbeat);
+            pace::set_pace(pace);
+            // Small changes come from a busy machine and are not logged.
+            if (pace >= 2.0) != (last_pace >= 2.0) {
+                tracing::info!("answers between controllers take {farthest:.0?}: Raft's timings follow");
+            }
+            last_pace = pace;
+            sleep(pause).await;
+            pause = (2 * pause).min(longest);
+        }
+    }
+
+    /// The addresses of all other controllers that are listed or members.
+    fn other_addresses(&self) -> Vec<String> {
+        let own = self.address_book.own().node_id;
+        let listed = self.address_book.listed().into_iter().filter(|(id, _)| *id != own).map(|(_, address)| address);
+        let membership = self.metrics().borrow().membership_config.membership().clone();
+        let members = membership.nodes().filter(|(_, node)| node.node_id != own);
+        let mut addresses: Vec<String> =
+            listed.chain(members.map(|(_, node)| self.address_book.address_of(node))).collect();
+        addresses.sort();
+        addresses.dedup();
+        addresses
+    }
+
+    /// Measures a round trip on an open connection.
+    async fn round_trip(&self, address: &str) -> Option<Duration> {
+        let mut client = self.peers.client(address).ok()?;
+        // The first request may have to connect first.
+        let mut quickest = None;
+        for _ in 0..2 {
+            let asked = Instant::now();
+            timeout(MAX_ROUND_TRIP, client.describe_member(pb::DescribeMemberRequest {})).await.ok()?.ok()?;
+            quickest = Some(quickest.map_or(asked.elapsed(), |quickest| asked.elapsed().min(quickest)));
+        }
+        quickest
+    }
+
+    /// Extends a timeout by two round trips to the farthest controller.
+    pub(crate) fn with_distance(&self, limit: Duration) -> Duration {
+        limit + 2 * *self.farthest.borrow()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const MS: Duration = Duration::from_millis(1);
+
+    #[test]
+    fn the_quickest_answer_of_the_farthest_controller_counts() {
+        let mut distances = Distances::default();
+        assert_eq!(distances.farthest(), Duration::ZERO);
+        for round_trip in [900, 240, 260] {
+            distances.note("far", Some(round_trip * MS));
+        }
+        distances.note("near", Some(MS));
+        assert_eq!(distances.farthest(), 240 * MS);
+        for _ in 0..KEPT {
+            distances.note("far", Some(300 * MS));
+        }
+        assert_eq!(distances.farthest(), 300 * MS, "it has moved");
+        for _ in 0..KEPT {
+            distances.note("far", None);
+        }
+        assert_eq!(distances.farthest(), MS, "it is gone");
+    }
+
+    #[test]
+    fn near_controllers_run_in_real_time() {
+        assert_eq!(pace_for(Duration::ZERO, 100 * MS), 1.0);
+        assert_eq!(pace_for(40 * MS, 100 * MS), 1.0);
+        assert_eq!(pace_for(250 * MS, 100 * MS), 5.0);
+    }
+}

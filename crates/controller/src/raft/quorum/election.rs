@@ -1,0 +1,284 @@
+//! Replaces a dead leader within tens of milliseconds.
+//!
+//! Raft's own timers need most of a second: votes are refused during the leader's lease, and a
+//! follower waits for the lease and its own timeout. So every member keeps a stream open to the
+//! leader. If the stream breaks and a new connection fails, the leader is dead. The surviving
+//! members then tell each other how long their logs are. Each calls one election, because a
+//! candidate's own vote ends its lease check. After that only the member with the best log repeats
+//! the election until there is a leader. If all repeated it, one with a shorter log and a higher id
+//! would keep winning against the best one. A report by another member alone starts no election,
+//! because the leader may be alive.
+//!
+//! The times here are for controllers that are close to each other. `with_distance` extends them
+//! for distant ones.
+
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::StreamExt;
+use futures::stream::FuturesUnordered;
+use openraft::ServerState;
+use raftsman_rpc::raft as pb;
+use tokio::time::{Instant, timeout};
+
+use super::Quorum;
+use crate::raft::network::peers::{Dial, dial};
+use crate::raft::types::convert::log_id_from_pb;
+use crate::raft::types::{LogId, Metrics, QuorumNode, RaftId};
+
+/// How long members may take to report the length of their logs.
+const POSITION_TIMEOUT: Duration = Duration::from_millis(40);
+/// The pause before the member with the best log repeats its election. It doubles each time, so
+/// that an election does not overtake the two flushes that its predecessor's votes need on a slow
+/// disk.
+const REPEAT: Duration = Duration::from_millis(12);
+/// How long the other members wait for the best one before they compare logs again.
+const BEST_MEMBER_TIMEOUT: Duration = Duration::from_millis(300);
+/// After this time the election is left to Raft's own timers.
+const GIVE_UP: Duration = Duration::from_secs(5);
+/// The pause before the broken stream of a live leader is opened again.
+const REOPEN: Duration = Duration::from_millis(20);
+/// How long a controller may take to accept a connection. A killed container never refuses one.
+const DIAL_TIMEOUT: Duration = Duration::from_millis(100);
+const OPEN_TIMEOUT: Duration = Duration::from_millis(250);
+
+/// The role of a surviving member while the leader is replaced.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Role {
+    /// Its log is the best: it calls elections until it leads.
+    Lead,
+    /// Another member's log is better.
+    Wait,
+    /// It has no vote, or too few members answer.
+    Watch,
+}
+
+impl Quorum {
+    /// Watches the current leader until Raft stops.
+    pub async fn watch_leaders(self: Arc<Quorum>) {
+        let mut metrics = self.metrics();
+        let mut watched = None;
+        loop {
+            let leader = self.other_leader(&metrics.borrow_and_update());
+            let alive = match leader {
+                None => metrics.changed().await.is_ok(),
+                Some((id, node)) => self.follow(id, &node, &mut watched).await,
+            };
+            if !alive {
+                return;
+            }
+        }
+    }
+
+    fn other_leader(&self, metrics: &Metrics) -> Option<(RaftId, QuorumNode)> {
+        let id = metrics.current_leader.filter(|id| *id != metrics.id)?;
+        Some((id, metrics.membership_config.membership().get_node(&id)?.clone()))
+    }
+
+    /// Keeps a stream to the leader. Returns when another member leads, when this leader is dead
+    /// and replaced, or when the stream has to be opened again. Returns false when Raft has
+    /// stopped.
+    async fn follow(&self, leader: RaftId, node: &QuorumNode, watched: &mut Option<RaftId>) -> bool {
+        let mut metrics = self.metrics();
+        let is_other_member = tokio::select! {
+            is_other_member = self.hold_stream(leader, node, watched) => is_other_member,
+            () = self.leader_suspected.notified() => false,
+            changed = metrics.wait_for(|m| m.current_leader != Some(leader)) => return changed.is_ok(),
+        };
+        // If the leader lost its disk, a new member answers at its address.
+        let is_gone = is_other_member && *watched == Some(leader);
+        if is_gone || self.is_dead_everywhere(node).await {
+            tracing::info!(
+                "the active controller, node {}, no longer accepts connections: electing another one",
+                node.node_id
+            );
+            self.replace(leader).await;
+        } else {
+            tokio::time::sleep(REOPEN).await;
+        }
+        true
+    }
+
+    async fn is_dead_everywhere(&self, node: &QuorumNode) -> bool {
+        for (host, port) in self.address_book.addresses_of(node) {
+            if dial(host, port, self.with_distance(DIAL_TIMEOUT)).await == Dial::Answered {
+                return false;
+            }
+        }
+        true
+    }
+
+    /// Returns when the stream to the leader has ended or could not be opened. Returns true if
+    /// another member answers at the leader's address.
+    async fn hold_stream(&self, leader: RaftId, node: &QuorumNode, watched: &mut Option<RaftId>) -> bool {
+        let address = self.address_book.address_of(node);
+        let Ok(mut client) = self.peers.client(&address) else { return false };
+        let request = pb::StandRequest { envelope: Some(self.envelope(leader)) };
+        match timeout(self.with_distance(OPEN_TIMEOUT), client.stand(request)).await {
+            Ok(Ok(stream)) => {
+                *watched = Some(leader);
+                let mut stream = stream.into_inner();
+                while let Ok(Some(_)) = stream.message().await {}
+                false
+            }
+            Ok(Err(status)) => {
+                self.address_book.mark_missed(node, &address);
+                status.code() == tonic::Code::FailedPrecondition
+            }
+            Err(_) => {
+                self.address_book.mark_missed(node, &address);
+                false
+            }
+        }
+    }
+
+    pub(super) fn envelope(&self, to: RaftId) -> pb::Envelope {
+        let cluster_id = self.identity.binding().map(|binding| binding.cluster_id.to_string()).unwrap_or_default();
+        pb::Envelope { cluster_id, from: self.identity.raft_id(), to }
+    }
+
+    /// Calls elections until there is a leader. In the first round every member calls one, to end
+    /// its lease check.
+    async fn replace(&self, dead: RaftId) {
+        let give_up = Instant::now() + GIVE_UP;
+        let mut position_timeout = self.with_distance(POSITION_TIMEOUT);
+        let mut repeat = self.with_distance(REPEAT);
+        let round_timeout = self.with_distance(BEST_MEMBER_TIMEOUT);
+        let mut is_first = true;
+        while Instant::now() < give_up && !self.is_replaced(dead, Duration::ZERO).await {
+            match self.own_role(dead, position_timeout).await {
+                Role::Watch => {
+                    self.is_replaced(dead, POSITION_TIMEOUT).await;
+                }
+                Role::Wait if is_first => {
+                    self.elect().await;
+                    is_first = false;
+                    self.is_replaced(dead, round_timeout).await;
+                }
+                Role::Wait => {
+                    self.is_replaced(dead, round_timeout).await;
+                }
+                Role::Lead => {
+                    is_first = false;
+                    self.elect_until_replaced(dead, &mut repeat).await;
+                }
+            }
+            position_timeout = (position_timeout * 2).min(round_timeout);
+        }
+    }
+
+    /// Compares the logs of the surviving members to find this member's role.
+    async fn own_role(&self, dead: RaftId, position_timeout: Duration) -> Role {
+        let metrics = self.metrics().borrow().clone();
+        let membership = metrics.membership_config.membership();
+        if membership.voter_ids().all(|id| id != metrics.id) {
+            return Role::Watch;
+        }
+        let survivors = self.positions(dead, &metrics, position_timeout).await;
+        let alive: BTreeSet<RaftId> = survivors.iter().map(|(id, _)| *id).chain([metrics.id]).collect();
+        let configurations = membership.get_joint_config();
+        let majority_lives = configurations.iter().all(|set| set.intersection(&alive).count() > set.len() / 2);
+        let own_last = self.last_log_id();
+        let own = (own_last, Reverse(metrics.id));
+        let is_best = survivors.iter().all(|(id, last)| own > (*last, Reverse(*id)));
+        tracing::debug!(
+            dead,
+            ?own_last,
+            ?survivors,
+            majority_lives,
+            is_best,
+            "survivors have told how far their logs go"
+        );
+        match (majority_lives, is_best) {
+            (false, _) => Role::Watch,
+            (true, true) => Role::Lead,
+            (true, false) => Role::Wait,
+        }
+    }
+
+    /// Repeats the election with growing pauses. An election that is repeated before the votes of
+    /// the last one are on the disks cancels that one and gives all members more to write. The time
+    /// that this member's own vote takes to be written shows how long a round lasts now: the other
+    /// members write a vote after it, and then this one writes again, as the leader.
+    async fn elect_until_replaced(&self, dead: RaftId, repeat: &mut Duration) {
+        let round_timeout = self.with_distance(BEST_MEMBER_TIMEOUT);
+        let deadline = Instant::now() + round_timeout;
+        loop {
+            let (term, called) = (self.metrics().borrow().current_term, Instant::now());
+            self.elect().await;
+            let mut metrics = self.metrics();
+            let has_voted = timeout(round_timeout, metrics.wait_for(|m| m.current_term > term)).await.is_ok();
+            tracing::debug!(has_voted, in_ms = called.elapsed().as_millis(), "called an election");
+            let pause = (*repeat).max(2 * called.elapsed()).min(round_timeout);
+            if self.is_replaced(dead, pause).await || Instant::now() >= deadline {
+                return;
+            }
+            *repeat *= 2;
+        }
+    }
+
+    /// Whether another member leads within the time.
+    async fn is_replaced(&self, dead: RaftId, limit: Duration) -> bool {
+        let mut metrics = self.metrics();
+        let replaced = metrics.wait_for(|m| m.current_leader.is_some_and(|id| id != dead));
+        matches!(timeout(limit, replaced).await, Ok(Ok(_)))
+    }
+
+    /// The log positions of the other voters that answer in time.
+    async fn positions(&self, dead: RaftId, metrics: &Metrics, limit: Duration) -> Vec<(RaftId, Option<LogId>)> {
+        let membership = metrics.membership_config.membership();
+        let voters: BTreeSet<RaftId> = membership.voter_ids().filter(|id| *id != dead && *id != metrics.id).collect();
+        let asked: FuturesUnordered<_> = voters
+            .into_iter()
+            .filter_map(|id| Some((id, membership.get_node(&id)?)))
+            .map(|(id, node)| async move {
+                let position = timeout(limit, self.position(id, node, dead)).await.ok()?;
+                Some((id, position?))
+            })
+            .collect();
+        asked.filter_map(std::future::ready).collect().await
+    }
+
+    /// The log position of one voter. A cached connection may lead to a process that has restarted
+    /// since; then the second attempt opens a new one. The voter may also have another address.
+    async fn position(&self, id: RaftId, node: &QuorumNode, dead: RaftId) -> Option<Option<LogId>> {
+        for attempt in 0..2 * self.address_book.addresses_of(node).len() {
+            let address = self.address_book.address_of(node);
+            let mut client = self.peers.client(&address).ok()?;
+            let request = pb::LogPositionRequest { envelope: Some(self.envelope(id)), dead_leader: dead };
+            if let Ok(reply) = client.log_position(request).await {
+                return Some(reply.into_inner().last_log_id.as_ref().map(log_id_from_pb));
+            }
+            if attempt % 2 == 1 {
+                self.address_book.mark_missed(node, &address);
+            }
+        }
+        None
+    }
+
+    /// Starts an election now.
+    pub(super) async fn elect(&self) {
+        if let Err(error) = self.raft.trigger().elect().await {
+            tracing::warn!(%error, "cannot call an election");
+        }
+    }
+
+    /// Calls an election at once if this controller loses its leadership and no other leader is
+    /// known. Raft would wait for a full timeout.
+    pub async fn elect_after_lost_leadership(self: Arc<Quorum>) {
+        let mut metrics = self.metrics();
+        let mut led = false;
+        while metrics.changed().await.is_ok() {
+            let (state, leader) = {
+                let metrics = metrics.borrow_and_update();
+                (metrics.state, metrics.current_leader)
+            };
+            if led && matches!(state, ServerState::Follower | ServerState::Candidate) && leader.is_none() {
+                self.elect().await;
+            }
+            led = state == ServerState::Leader;
+        }
+    }
+}

@@ -1,0 +1,49 @@
+use raftsman_metadata::{MetadataEntry, MetadataRecord, RecoveryState};
+use raftsman_types::BrokerId;
+
+use super::{Quorum, QuorumState};
+
+/// The position of this controller's Raft log.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct RaftMeasures {
+    pub term: u64,
+    /// The index of its last entry.
+    pub last_index: u64,
+    pub committed_index: u64,
+    pub applied_index: u64,
+    /// Elections whose winner this controller has seen since it started.
+    pub elections: u64,
+}
+
+impl Quorum {
+    /// Counts an election if the leader or its term differs from `last`.
+    pub(super) fn count_election(&self, state: &QuorumState, last: &mut Option<(BrokerId, u64)>) {
+        let Some(leader) = &state.leader else { return };
+        let now = (leader.node_id, self.metrics().borrow().current_term);
+        if last.replace(now) != Some(now) {
+            self.elections.add(1);
+        }
+    }
+
+    /// `None` if Raft has stopped. Waits until Raft has time to answer.
+    pub async fn measure(&self) -> Option<RaftMeasures> {
+        let committed = self.raft.with_raft_state(|state| state.committed.map(|id| id.index)).await.ok()?;
+        let metrics = self.metrics().borrow().clone();
+        Some(RaftMeasures {
+            term: metrics.current_term,
+            last_index: metrics.last_log_index.unwrap_or(0),
+            committed_index: committed.unwrap_or(0),
+            applied_index: metrics.last_applied.map_or(0, |id| id.index),
+            elections: self.elections.get(),
+        })
+    }
+}
+
+/// How many partitions this entry gives a leader that may lack committed records.
+pub(super) fn unclean_elections(entry: &MetadataEntry) -> u64 {
+    let is_unclean = |record: &&MetadataRecord| match record {
+        MetadataRecord::ChangePartition(change) => change.recovery_state == Some(RecoveryState::Recovering),
+        _ => false,
+    };
+    entry.records.iter().filter(is_unclean).count() as u64
+}

@@ -1,0 +1,419 @@
+//! The running Raft of this controller: proposals, and the state that it reports.
+//!
+//! `election` replaces a dead leader quickly, `distance` adapts the timings to controllers that are
+//! far apart, and `description` asks other controllers about themselves.
+
+pub(super) mod description;
+mod distance;
+mod election;
+pub(super) mod measures;
+
+use std::collections::BTreeSet;
+use std::io;
+use std::sync::Arc;
+use std::time::Duration;
+
+use openraft::error::{ClientWriteError, Fatal, RaftError};
+use openraft::storage::RaftLogStorage;
+use openraft::{Config, ServerState, SnapshotPolicy};
+use parking_lot::Mutex;
+use raftsman_metadata::{EntryOutcome, MetadataEntry};
+use raftsman_rpc::metadata::Batch;
+use raftsman_types::{BrokerId, Counter};
+use tokio::sync::{Notify, watch};
+use tokio::time::Instant;
+
+use crate::config::{ControllerConfig, RaftTimings};
+use crate::raft::network::NetworkFactory;
+use crate::raft::network::address_book::AddressBook;
+use crate::raft::network::contacts::{Contact, Contacts};
+use crate::raft::network::peers::Peers;
+use crate::raft::storage::Storage;
+use crate::raft::storage::feed::MetadataFeed;
+use crate::raft::storage::identity::Identity;
+use crate::raft::storage::log_store::LogStore;
+use crate::raft::types::pace::real;
+use crate::raft::types::{Applied, EncodedEntry, LogId, Metrics, QuorumNode, Raft, RaftId, Vote};
+
+/// How long a proposal may take before its outcome counts as unknown.
+const PROPOSAL_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// How often the store is checked.
+const STORE_CHECK_INTERVAL: Duration = Duration::from_millis(100);
+/// How long Raft may take to stop. It may be waiting for a disk.
+const STOP_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// This controller's part of the quorum: Raft and everything that it needs.
+pub(crate) struct Quorum {
+    pub(super) raft: Raft,
+    pub(super) log: LogStore,
+    pub(super) identity: Arc<Identity>,
+    pub(super) address_book: Arc<AddressBook>,
+    pub(super) peers: Peers,
+    pub(super) feed: Arc<MetadataFeed>,
+    pub(super) contacts: Arc<Contacts>,
+    /// Leaders that this controller has elected although they may lack committed records.
+    pub unclean_elections: Counter,
+    /// Held while a request changes the voters.
+    pub(super) changing_voters: tokio::sync::Mutex<()>,
+    /// Notified when another controller reports that the leader is dead.
+    pub(super) leader_suspected: Notify,
+    /// The longest round trip to another controller.
+    farthest: watch::Sender<Duration>,
+    /// Why this controller stops for good.
+    failure: watch::Sender<Option<String>>,
+    /// Whether a flush of the store is stuck.
+    stalled: watch::Sender<bool>,
+    /// If no majority has answered a leader for this long, it may have been replaced without
+    /// knowing. Measured on openraft's clock.
+    quorum_silence: Duration,
+    /// The term in which this controller led when it was stopped. Raft continues to lead in it
+    /// after a start.
+    resumed_term: Option<u64>,
+    /// The newest term in which this controller leads, and since when.
+    leads_since: Mutex<(u64, Instant)>,
+    /// Leaders seen since the start, each once a term.
+    elections: Counter,
+}
+
+/// The outcome of a proposal.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Proposal {
+    /// It was committed and applied.
+    Applied {
+        outcome: EntryOutcome,
+        /// The image version after it.
+        version: u64,
+    },
+    /// It is not in the log and never will be.
+    Refused,
+    /// It may or may not be committed.
+    Unknown,
+}
+
+fn raft_config(timings: &RaftTimings) -> Result<Config, String> {
+    let config = Config {
+        cluster_name: "raftsman".to_owned(),
+        heartbeat_interval: timings.heartbeat_ms,
+        // `send_heartbeats` sends them, because openraft's clock may be slowed down.
+        enable_heartbeat: false,
+        election_timeout_min: timings.election_timeout_min_ms,
+        election_timeout_max: timings.election_timeout_max_ms,
+        // The last part of a snapshot is answered after it has been installed and flushed.
+        install_snapshot_timeout: 10_000,
+        snapshot_max_chunk_size: 256 << 10,
+        snapshot_policy: SnapshotPolicy::LogsSinceLast(timings.snapshot_after_entries),
+        max_in_snapshot_log_to_keep: timings.entries_kept,
+        replication_lag_threshold: timings.snapshot_after_entries,
+        ..Config::default()
+    };
+    config.validate().map_err(|e| format!("Raft's timings do not fit together: {e}"))
+}
+
+impl Quorum {
+    /// Starts Raft on the caller's runtime.
+    ///
+    /// # Errors
+    /// The times contradict each other, or the store cannot be read.
+    pub async fn start(config: &ControllerConfig, storage: Storage) -> Result<Arc<Quorum>, String> {
+        let raft_config = raft_config(&config.raft)?;
+        let identity = Arc::new(storage.identity);
+        let address_book = Arc::new(AddressBook::new(config));
+        let contacts = Arc::<Contacts>::default();
+        let network = NetworkFactory {
+            identity: identity.clone(),
+            address_book: address_book.clone(),
+            contacts: contacts.clone(),
+        };
+        let mut log = storage.log.clone();
+        let vote = log.read_vote().await.map_err(|e| format!("Raft cannot start: {e}"))?;
+        let is_own = |vote: &Vote| vote.committed && vote.leader_id.voted_for() == Some(identity.raft_id());
+        let resumed_term = vote.filter(is_own).map(|vote| vote.leader_id.term);
+        let raft = Raft::new(identity.raft_id(), Arc::new(raft_config), network, storage.log, storage.state_machine)
+            .await
+            .map_err(|e| format!("Raft cannot start: {e}"))?;
+        Ok(Arc::new(Quorum {
+            raft,
+            log,
+            identity,
+            address_book,
+            peers: Peers::default(),
+            feed: storage.feed,
+            contacts,
+            changing_voters: tokio::sync::Mutex::default(),
+            leader_suspected: Notify::new(),
+            farthest: watch::Sender::new(Duration::ZERO),
+            failure: watch::Sender::new(None),
+            stalled: watch::Sender::new(false),
+            // Twice the time in which the other controllers call no election, so that one slow disk
+            // does not end a leadership.
+            quorum_silence: Duration::from_millis(2 * config.raft.election_timeout_max_ms),
+            resumed_term,
+            unclean_elections: Counter::default(),
+            leads_since: Mutex::new((0, Instant::now())),
+            elections: Counter::default(),
+        }))
+    }
+
+    pub fn identity(&self) -> &Arc<Identity> {
+        &self.identity
+    }
+
+    pub fn node_id(&self) -> BrokerId {
+        self.address_book.own().node_id
+    }
+
+    /// The hosts of controllers and brokers, from the configuration, the membership and the
+    /// registrations.
+    pub fn hosts(&self) -> BTreeSet<String> {
+        let mut hosts = self.address_book.hosts();
+        let members = self.metrics().borrow().membership_config.membership().clone();
+        hosts.extend(members.nodes().map(|(_, node)| node.host.clone()));
+        let brokers = self.feed.image().brokers;
+        hosts.extend(brokers.values().filter_map(|broker| Some(broker.inter_broker()?.host.to_string())));
+        hosts
+    }
+
+    pub fn feed(&self) -> &Arc<MetadataFeed> {
+        &self.feed
+    }
+
+    /// Contains the reason once this controller has stopped for good.
+    pub fn watch_failure(&self) -> watch::Receiver<Option<String>> {
+        self.failure.subscribe()
+    }
+
+    /// Stops this controller for good. The first reason is kept.
+    pub fn fail(&self, reason: String) {
+        self.failure.send_if_modified(|failure| {
+            let first = failure.is_none();
+            if first {
+                tracing::error!("{reason}");
+                *failure = Some(reason);
+            }
+            first
+        });
+    }
+
+    pub(super) fn metrics(&self) -> watch::Receiver<Metrics> {
+        self.raft.metrics()
+    }
+
+    /// Proposes an entry and waits until it is applied here.
+    pub async fn propose(&self, entry: &MetadataEntry) -> Proposal {
+        let encoded = EncodedEntry(Batch::from(entry).to_bytes());
+        let writing = tokio::time::timeout(PROPOSAL_TIMEOUT, self.raft.client_write(encoded));
+        let written = tokio::select! {
+            written = writing => written,
+            // The other controllers go on without this one, and may have the entry.
+            () = self.stalls() => return Proposal::Unknown,
+        };
+        match written {
+            Ok(Ok(written)) => match written.data {
+                Applied::Entry { outcome, version } => {
+                    if outcome == EntryOutcome::Applied {
+                        self.unclean_elections.add(measures::unclean_elections(entry));
+                    }
+                    Proposal::Applied { outcome, version }
+                }
+                Applied::Nothing => Proposal::Unknown,
+            },
+            Ok(Err(RaftError::APIError(ClientWriteError::ForwardToLeader(_)))) => Proposal::Refused,
+            Ok(Err(error)) => {
+                tracing::warn!(%error, "a metadata entry's outcome is unknown");
+                Proposal::Unknown
+            }
+            Err(_) => Proposal::Unknown,
+        }
+    }
+
+    pub fn watch_state(self: &Arc<Quorum>) -> watch::Receiver<QuorumState> {
+        let sender = watch::Sender::new(self.state());
+        let receiver = sender.subscribe();
+        let quorum = self.clone();
+        tokio::spawn(async move {
+            let (mut metrics, mut stalled) = (quorum.metrics(), quorum.watch_stalls());
+            let mut last_leader = None;
+            loop {
+                let changed = tokio::select! {
+                    changed = metrics.changed() => changed,
+                    changed = stalled.changed() => changed,
+                };
+                if changed.is_err() || sender.is_closed() {
+                    return;
+                }
+                let state = quorum.state();
+                quorum.count_election(&state, &mut last_leader);
+                sender.send_if_modified(|before| {
+                    let changed = *before != state;
+                    *before = state;
+                    changed
+                });
+                let stopped = metrics.borrow().running_state.clone().err();
+                match stopped {
+                    None => {}
+                    Some(Fatal::Stopped) => return,
+                    Some(fatal) => quorum.fail(format!("the metadata quorum stopped on this node: {fatal}")),
+                }
+            }
+        });
+        receiver
+    }
+
+    /// The leader and the members now.
+    pub fn state(&self) -> QuorumState {
+        let metrics = self.metrics().borrow().clone();
+        let membership = metrics.membership_config.membership().clone();
+        let voters: std::collections::BTreeSet<RaftId> = membership.voter_ids().collect();
+        let members = membership
+            .nodes()
+            .map(|(id, node)| Member {
+                raft_id: *id,
+                node: node.clone(),
+                address: self.address_book.address_of(node),
+                is_voter: voters.contains(id),
+                last_log_index: self.known_log_index(*id, &metrics),
+            })
+            .collect();
+        // A leader that is cut off from the majority stays leader for Raft until it hears of
+        // another one. It can decide nothing, but would still answer heartbeats. Brokers on its
+        // side would then continue to lead partitions that have new leaders on the other side.
+        let is_cut_off = metrics.state == ServerState::Leader && self.is_silent(&metrics);
+        // Raft is blocked while its store is. What it reports may be outdated, for example that it
+        // leads.
+        let is_out = is_cut_off || *self.stalled.borrow();
+        let leader = metrics.current_leader.filter(|_| !is_out);
+        let leader = leader.and_then(|id| membership.get_node(&id).cloned());
+        QuorumState {
+            leads_in_term: (metrics.state == ServerState::Leader && !is_out).then_some(metrics.current_term),
+            leader_address: leader.as_ref().map(|node| self.address_book.address_of(node)),
+            leader,
+            members,
+        }
+    }
+
+    /// When a member last answered and last had the whole log. Only the leader knows that.
+    pub fn contact(&self, member: &Member) -> Contact {
+        self.contacts.of(member.raft_id)
+    }
+
+    /// Whether no majority has answered this leader for too long. A leader that was just elected
+    /// has not asked anything yet. One that led before its start has to hear from a majority first.
+    fn is_silent(&self, metrics: &Metrics) -> bool {
+        if let Some(ms) = metrics.millis_since_quorum_ack {
+            return u128::from(ms) > self.quorum_silence.as_millis();
+        }
+        let mut leads_since = self.leads_since.lock();
+        if leads_since.0 != metrics.current_term {
+            *leads_since = (metrics.current_term, Instant::now());
+        }
+        self.resumed_term == Some(metrics.current_term) || leads_since.1.elapsed() > real(self.quorum_silence)
+    }
+
+    /// Sends heartbeats while this controller leads. openraft's own would be too rare with a
+    /// slowed-down clock.
+    pub async fn send_heartbeats(self: Arc<Quorum>, every: Duration) {
+        let mut metrics = self.metrics();
+        while metrics.wait_for(|m| m.state == ServerState::Leader).await.is_ok() {
+            if self.raft.trigger().heartbeat().await.is_err() {
+                return;
+            }
+            tokio::time::sleep(every).await;
+        }
+    }
+
+    /// Watches the store. If it does not respond for as long as the other controllers need to elect
+    /// another leader, this controller stops leading and reports nothing until the store responds
+    /// again.
+    pub async fn watch_store(self: Arc<Quorum>) {
+        let mut looks = tokio::time::interval(STORE_CHECK_INTERVAL);
+        looks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+        loop {
+            looks.tick().await;
+            let waited = self.log.flush_duration();
+            let stalled = waited > self.quorum_silence;
+            let changed = self.stalled.send_if_modified(|before| std::mem::replace(before, stalled) != stalled);
+            match (changed, stalled) {
+                (false, _) => {}
+                (true, true) => tracing::warn!(
+                    "the metadata store's disk has not answered for {waited:?}: this controller steps aside until it does"
+                ),
+                (true, false) => tracing::info!("the metadata store's disk answers again"),
+            }
+        }
+    }
+
+    pub fn watch_stalls(&self) -> watch::Receiver<bool> {
+        self.stalled.subscribe()
+    }
+
+    /// Returns when the store no longer responds.
+    async fn stalls(&self) {
+        // The sender lives as long as the quorum.
+        let _ = self.watch_stalls().wait_for(|stalled| *stalled).await;
+    }
+
+    pub(super) fn last_log_id(&self) -> Option<LogId> {
+        self.log.last_log_id().unwrap_or_else(|error| {
+            tracing::warn!(%error, "cannot say how far the log goes");
+            None
+        })
+    }
+
+    pub(super) fn is_pristine(&self) -> io::Result<bool> {
+        self.log.is_pristine()
+    }
+
+    fn known_log_index(&self, id: RaftId, metrics: &Metrics) -> u64 {
+        if id == metrics.id {
+            return metrics.last_log_index.unwrap_or(0);
+        }
+        let matched = metrics.replication.as_ref().and_then(|r| r.get(&id).copied().flatten());
+        matched.map_or(0, |log_id| log_id.index)
+    }
+
+    /// Makes a snapshot when the entries since the last one exceed a size. Raft only counts
+    /// entries.
+    pub async fn snapshot_by_size(self: Arc<Quorum>, limit_bytes: u64) {
+        let mut versions = self.feed.watch_version();
+        while versions.changed().await.is_ok() {
+            if self.feed.take_log_bytes(limit_bytes)
+                && let Err(error) = self.raft.trigger().snapshot().await
+            {
+                tracing::warn!(%error, "cannot make a snapshot of the metadata");
+            }
+        }
+    }
+
+    /// Stops Raft. Everything acknowledged is already on the disk.
+    pub async fn stop(&self) {
+        match tokio::time::timeout(STOP_TIMEOUT, self.raft.shutdown()).await {
+            Ok(Ok(())) => {}
+            Ok(Err(error)) => tracing::warn!(%error, "Raft did not stop in order"),
+            Err(_) => tracing::warn!("Raft did not stop in time"),
+        }
+    }
+}
+
+/// The quorum as this controller sees it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct QuorumState {
+    /// The term in which this controller leads. `None` if it does not, or if no majority answers
+    /// it.
+    pub leads_in_term: Option<u64>,
+    /// The leader, if known.
+    pub leader: Option<QuorumNode>,
+    pub leader_address: Option<String>,
+    pub members: Vec<Member>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Member {
+    raft_id: RaftId,
+    pub node: QuorumNode,
+    pub address: String,
+    pub is_voter: bool,
+    /// The end of its log as far as known. Only the leader knows that of other members; otherwise
+    /// 0.
+    pub last_log_index: u64,
+}

@@ -1,0 +1,147 @@
+use std::collections::VecDeque;
+use std::sync::Arc;
+
+use parking_lot::Mutex;
+use raftsman_metadata::MetadataImage;
+use raftsman_rpc::metadata::Batch;
+use tokio::sync::watch;
+
+/// The size of recent entries that are kept for watchers that are slightly behind. Others get a
+/// snapshot.
+const MAX_TAIL_BYTES: usize = 2 << 20;
+const MAX_TAIL_BATCHES: usize = 4096;
+
+/// What the state machine has applied, for all parts outside of Raft: the image and the entries
+/// that led to it.
+#[derive(Debug)]
+pub(crate) struct MetadataFeed {
+    state: Mutex<FeedState>,
+    version: watch::Sender<u64>,
+}
+
+#[derive(Debug, Default)]
+struct FeedState {
+    image: MetadataImage,
+    /// Consecutive applied batches. The last one led to the image's version.
+    tail: VecDeque<(Arc<Batch>, usize)>,
+    tail_bytes: usize,
+    /// The size of the entries since the last snapshot was requested.
+    log_bytes: u64,
+}
+
+/// What a watcher needs next, depending on its version.
+#[derive(Debug)]
+pub(crate) enum FeedRead {
+    UpToDate,
+    /// These batches, in order.
+    Batches(Vec<Arc<Batch>>),
+    /// The whole image, because the watcher's version is too old.
+    Snapshot(MetadataImage),
+}
+
+impl Default for MetadataFeed {
+    fn default() -> MetadataFeed {
+        MetadataFeed { state: Mutex::default(), version: watch::Sender::new(0) }
+    }
+}
+
+impl MetadataFeed {
+    /// The last applied image. Cloning it costs nothing.
+    pub fn image(&self) -> MetadataImage {
+        self.state.lock().image.clone()
+    }
+
+    /// Changes when the image does.
+    pub fn watch_version(&self) -> watch::Receiver<u64> {
+        self.version.subscribe()
+    }
+
+    /// Adds applied batches with their encoded sizes, and the image after them.
+    pub fn advance(&self, image: MetadataImage, batches: Vec<(Arc<Batch>, usize)>) {
+        let version = image.version;
+        let mut state = self.state.lock();
+        state.image = image;
+        for (batch, bytes) in batches {
+            state.tail_bytes += bytes;
+            state.log_bytes += bytes as u64;
+            state.tail.push_back((batch, bytes));
+        }
+        // The newest entry stays whatever its size, or it would cost every watcher a snapshot.
+        while state.tail.len() > 1 && (state.tail_bytes > MAX_TAIL_BYTES || state.tail.len() > MAX_TAIL_BATCHES) {
+            let Some((_, bytes)) = state.tail.pop_front() else { break };
+            state.tail_bytes -= bytes;
+        }
+        drop(state);
+        self.version.send_replace(version);
+    }
+
+    /// Replaces the image by that of a snapshot.
+    pub fn replace(&self, image: MetadataImage) {
+        let version = image.version;
+        *self.state.lock() = FeedState { image, ..FeedState::default() };
+        self.version.send_replace(version);
+    }
+
+    /// Resets the size of the entries since the last snapshot if it has reached the limit, and
+    /// returns whether it has.
+    pub fn take_log_bytes(&self, limit_bytes: u64) -> bool {
+        let mut state = self.state.lock();
+        let reached = state.log_bytes >= limit_bytes;
+        if reached {
+            state.log_bytes = 0;
+        }
+        reached
+    }
+
+    /// What a watcher with this version needs.
+    pub fn read_from(&self, version: u64, max_batches: usize) -> FeedRead {
+        let state = self.state.lock();
+        let Some(behind) = state.image.version.checked_sub(version).filter(|behind| *behind > 0) else {
+            return FeedRead::UpToDate;
+        };
+        match usize::try_from(behind).ok().and_then(|behind| state.tail.len().checked_sub(behind)) {
+            Some(skip) => FeedRead::Batches(
+                state.tail.iter().skip(skip).take(max_batches).map(|(batch, _)| batch.clone()).collect(),
+            ),
+            None => FeedRead::Snapshot(state.image.clone()),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn image(version: u64) -> MetadataImage {
+        MetadataImage { version, ..MetadataImage::default() }
+    }
+
+    fn batch(base_version: u64) -> (Arc<Batch>, usize) {
+        (Arc::new(Batch { base_version, records: vec![] }), 1 << 20)
+    }
+
+    #[test]
+    fn watchers_get_batches_while_they_are_kept_and_a_snapshot_after() {
+        let feed = MetadataFeed::default();
+        assert!(matches!(feed.read_from(0, 10), FeedRead::UpToDate));
+        feed.advance(image(1), vec![batch(0)]);
+        feed.advance(image(2), vec![batch(1)]);
+        let versions = |read| match read {
+            FeedRead::Batches(batches) => batches.iter().map(|b| b.base_version).collect::<Vec<_>>(),
+            other => panic!("{other:?}"),
+        };
+        assert_eq!(versions(feed.read_from(0, 10)), [0, 1]);
+        assert_eq!(versions(feed.read_from(0, 1)), [0]);
+        assert_eq!(versions(feed.read_from(1, 10)), [1]);
+        assert!(matches!(feed.read_from(2, 10), FeedRead::UpToDate));
+        assert!(matches!(feed.read_from(9, 10), FeedRead::UpToDate), "a watcher may be ahead of this controller");
+        feed.advance(image(3), vec![batch(2)]);
+        assert!(
+            matches!(feed.read_from(0, 10), FeedRead::Snapshot(i) if i.version == 3),
+            "the first batch was dropped"
+        );
+        assert_eq!(versions(feed.read_from(1, 10)), [1, 2]);
+        feed.replace(image(7));
+        assert!(matches!(feed.read_from(3, 10), FeedRead::Snapshot(i) if i.version == 7));
+    }
+}

@@ -1,0 +1,165 @@
+//! Which member of Raft this controller is, and which cluster it is bound to. Both are stored
+//! beside the log, because they have to be lost together with it. A controller that lost its log
+//! has to come back as a new member; otherwise it would vote as if it still had the entries that it
+//! once acknowledged.
+
+use std::io;
+use std::sync::Arc;
+
+use parking_lot::Mutex;
+use prost::Message;
+use raftsman_rpc::raft as pb;
+use raftsman_rpc::{id_bytes, id_from_bytes};
+use raftsman_types::{BrokerId, DirectoryId};
+use tokio::sync::watch;
+
+use crate::raft::store::{GroupCommit, MetaStore, Write, seal, unseal};
+use crate::raft::types::RaftId;
+
+const MEMBER: &[u8] = b"mmember";
+const CLUSTER: &[u8] = b"mcluster";
+
+/// Why the store does not belong to this node.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum IdentityError {
+    #[error(transparent)]
+    Io(#[from] io::Error),
+    #[error(
+        "it belongs to node.id {found}, but this node's is {expected}: check node.id, or give this node a directory of its own"
+    )]
+    OtherNode { found: BrokerId, expected: BrokerId },
+    #[error(
+        "it belongs to directory id {found}, but meta.properties says {expected}: the directory was copied or meta.properties replaced; put the original back"
+    )]
+    OtherDirectory { found: DirectoryId, expected: DirectoryId },
+    #[error(
+        "it belongs to cluster {found}, but meta.properties says {expected}: check that this directory is mounted on the right node"
+    )]
+    OtherCluster { found: String, expected: String },
+}
+
+/// The cluster that this controller is bound to.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Binding {
+    pub cluster_id: Arc<str>,
+    /// The candidate that this controller has promised itself to. `None` once it has joined a
+    /// cluster that is formed.
+    pub promised_to: Option<RaftId>,
+}
+
+/// This controller's identity, kept in the store.
+pub(crate) struct Identity {
+    raft_id: RaftId,
+    store: Arc<dyn MetaStore>,
+    commit: Arc<GroupCommit>,
+    binding: watch::Sender<Option<Binding>>,
+    // Held during a change of the binding and its flush, so that changes do not overlap.
+    changing: Mutex<()>,
+}
+
+fn put(key: &[u8], message: &impl Message) -> Write {
+    Write::Put(key.to_vec(), seal(key, &message.encode_to_vec()))
+}
+
+fn get<M: Message + Default>(store: &dyn MetaStore, key: &[u8]) -> io::Result<Option<M>> {
+    let Some(sealed) = store.get(key)? else { return Ok(None) };
+    let message = M::decode(unseal(key, &sealed)?).map_err(|e| io::Error::new(io::ErrorKind::InvalidData, e))?;
+    Ok(Some(message))
+}
+
+/// Makes an id that no member has had. The upper half is the `node.id`, so that ids sort like
+/// nodes; the lower half is random. 32 bits are enough, because a node rarely needs a new id.
+fn draw_raft_id(node_id: BrokerId) -> RaftId {
+    (u64::from(node_id.0.unsigned_abs()) << 32) | u64::from(rand::random::<u32>())
+}
+
+impl Identity {
+    /// Reads the identity. An empty store gets a new one, which is flushed.
+    ///
+    /// # Errors
+    /// The store is unreadable, or belongs to another node, directory or cluster.
+    pub(super) fn open(
+        store: Arc<dyn MetaStore>,
+        commit: Arc<GroupCommit>,
+        node_id: BrokerId,
+        directory_id: DirectoryId,
+        cluster_id: Option<&str>,
+    ) -> Result<Identity, IdentityError> {
+        let raft_id = match get::<pb::MemberNode>(&*store, MEMBER)? {
+            Some(member) => {
+                let node = member.node.unwrap_or_default();
+                let found_directory = id_from_bytes("directory_id", &node.directory_id)
+                    .map_err(|e| io::Error::new(io::ErrorKind::InvalidData, e))?;
+                if node.node_id != node_id.0 {
+                    return Err(IdentityError::OtherNode { found: BrokerId(node.node_id), expected: node_id });
+                }
+                if found_directory != directory_id.0 {
+                    let found = DirectoryId(found_directory);
+                    return Err(IdentityError::OtherDirectory { found, expected: directory_id });
+                }
+                member.raft_id
+            }
+            None => {
+                let raft_id = draw_raft_id(node_id);
+                let node = pb::Node {
+                    node_id: node_id.0,
+                    directory_id: id_bytes(directory_id.0),
+                    host: String::new(),
+                    port: 0,
+                };
+                store.write(vec![put(MEMBER, &pb::MemberNode { raft_id, node: Some(node) })])?;
+                store.sync()?;
+                raft_id
+            }
+        };
+        let binding = get::<pb::Member>(&*store, CLUSTER)?
+            .map(|kept| Binding { cluster_id: kept.cluster_id.into(), promised_to: kept.promised_to });
+        if let (Some(binding), Some(expected)) = (&binding, cluster_id)
+            && &*binding.cluster_id != expected
+        {
+            let found = binding.cluster_id.to_string();
+            return Err(IdentityError::OtherCluster { found, expected: expected.to_owned() });
+        }
+        Ok(Identity { raft_id, store, commit, binding: watch::Sender::new(binding), changing: Mutex::new(()) })
+    }
+
+    pub fn raft_id(&self) -> RaftId {
+        self.raft_id
+    }
+
+    pub fn binding(&self) -> Option<Binding> {
+        self.binding.borrow().clone()
+    }
+
+    pub fn watch_binding(&self) -> watch::Receiver<Option<Binding>> {
+        self.binding.subscribe()
+    }
+
+    /// Changes the binding if `decide` returns a new one. Returns the binding as it is then on the
+    /// disk.
+    ///
+    /// # Errors
+    /// The store cannot be written. The binding is unchanged.
+    pub async fn rebind(
+        &self,
+        decide: impl FnOnce(Option<&Binding>) -> Option<Binding>,
+    ) -> io::Result<Option<Binding>> {
+        let changed = {
+            let _changing = self.changing.lock();
+            let next = decide(self.binding.borrow().as_ref());
+            if let Some(next) = &next {
+                let kept = pb::Member {
+                    cluster_id: next.cluster_id.to_string(),
+                    promised_to: next.promised_to,
+                    ..Default::default()
+                };
+                self.store.write(vec![put(CLUSTER, &kept)])?;
+                self.binding.send_replace(Some(next.clone()));
+            }
+            next
+        };
+        // The answer has to be on the disk before it is sent, even if another call wrote it.
+        self.commit.flushed().await?;
+        Ok(changed.or_else(|| self.binding()))
+    }
+}

@@ -1,0 +1,133 @@
+//! Everything that a controller keeps on its disk.
+//!
+//! `log_store` keeps Raft's log and vote in the store, and `identity` the member's id and cluster.
+//! `state_machine` replays entries into the image, writes it to a `snapshot_file`, and passes it to
+//! the `feed`.
+
+pub(super) mod feed;
+pub(super) mod identity;
+pub(super) mod log_store;
+#[cfg(test)]
+mod power_cut_tests;
+mod shortage;
+pub(super) mod snapshot_file;
+mod state_machine;
+mod store_upgrade;
+#[cfg(test)]
+mod tests;
+
+use std::io;
+use std::path::Path;
+use std::sync::Arc;
+
+use raftsman_types::{BrokerId, DirectoryId};
+
+use crate::raft::store::{GroupCommit, MetaStore};
+use feed::MetadataFeed;
+use identity::{Identity, IdentityError};
+use log_store::LogStore;
+use shortage::shortage;
+use snapshot_file::SnapshotDirectory;
+use state_machine::StateMachine;
+use store_upgrade::open_store;
+
+/// Why a controller's metadata directory cannot be used, and what to do about it.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum OpenError {
+    #[error("{reason}\n{}", what_to_do(path))]
+    Unusable { path: std::path::PathBuf, reason: io::Error },
+    /// There is not enough disk space, or there are too few file descriptors, to open it. That does
+    /// not mean that it is damaged.
+    #[error(
+        "{reason}\nThe metadata log in {path} cannot be opened for want of {lacks}. Nothing is wrong with what is in it: {remedy}, \
+         and start the node again."
+    )]
+    Lacks {
+        path: std::path::PathBuf,
+        reason: io::Error,
+        /// The resource that ran out.
+        lacks: &'static str,
+        /// What to do about it.
+        remedy: &'static str,
+    },
+    /// It is intact but belongs to another node.
+    #[error("the metadata log in {path} cannot be used by this node: {reason}")]
+    NotOurs { path: std::path::PathBuf, reason: IdentityError },
+}
+
+impl OpenError {
+    pub(super) fn of(path: &Path, reason: io::Error) -> OpenError {
+        let path = path.to_owned();
+        match shortage(&reason) {
+            Some((lacks, remedy)) => OpenError::Lacks { path, reason, lacks, remedy },
+            None => OpenError::Unusable { path, reason },
+        }
+    }
+}
+
+/// What an operator can do with a metadata directory that cannot be opened.
+fn what_to_do(path: &Path) -> String {
+    let path = path.display();
+    format!(
+        "The metadata log in {path} cannot be opened. If another process uses it, stop that one. Otherwise, if a majority of the other \
+         controllers is up, stop this node, move {path} away and start it again: it comes back as a new member and copies \
+         the metadata from them. If this is the only controller, put {path} back from a backup."
+    )
+}
+
+/// An opened metadata directory.
+pub(crate) struct Storage {
+    pub identity: Identity,
+    pub log: LogStore,
+    /// The image of the newest snapshot.
+    pub state_machine: StateMachine,
+    /// Passes applied entries to all parts outside of Raft.
+    pub feed: Arc<MetadataFeed>,
+}
+
+impl Storage {
+    /// Opens or creates a metadata directory, with the store in `store/` and snapshots in
+    /// `snapshots/`.
+    ///
+    /// # Errors
+    /// The directory cannot be used. The error says what to do.
+    pub fn open(
+        path: &Path,
+        node_id: BrokerId,
+        directory_id: DirectoryId,
+        cluster_id: Option<&str>,
+    ) -> Result<Storage, OpenError> {
+        let unusable = |reason| OpenError::of(path, reason);
+        std::fs::create_dir_all(path).map_err(unusable)?;
+        let store: Arc<dyn MetaStore> = Arc::new(open_store(&path.join("store")).map_err(unusable)?);
+        let commit = Arc::new(GroupCommit::start(store.clone()).map_err(unusable)?);
+        let identity =
+            Identity::open(store.clone(), commit.clone(), node_id, directory_id, cluster_id).map_err(|reason| {
+                match reason {
+                    IdentityError::Io(reason) => unusable(reason),
+                    reason => OpenError::NotOurs { path: path.to_owned(), reason },
+                }
+            })?;
+        let feed = Arc::new(MetadataFeed::default());
+        let snapshots = SnapshotDirectory::open(path.join("snapshots")).map_err(unusable)?;
+        let progress = snapshots.progress().clone();
+        let state_machine = StateMachine::open(snapshots, feed.clone()).map_err(unusable)?;
+        let log = LogStore::new(store, commit).with_snapshots(progress);
+        // Reads the newest entry, so that damage is found now and not during the first election.
+        log.is_pristine().map_err(unusable)?;
+        check_no_gap(log.purged_index().map_err(unusable)?, state_machine.applied_index()).map_err(unusable)?;
+        Ok(Storage { identity, log, state_machine, feed })
+    }
+}
+
+/// Checks that no entries are missing between the snapshot and the log. Earlier releases purged the
+/// log while the snapshot was still being written, and a node killed then lost the entries in
+/// between.
+fn check_no_gap(purged: Option<u64>, in_snapshot: Option<u64>) -> io::Result<()> {
+    if purged <= in_snapshot {
+        return Ok(());
+    }
+    let name = |index: Option<u64>| index.map_or_else(|| "nothing".to_owned(), |index| format!("entry {index}"));
+    let what = format!("the log is purged up to {}, its snapshot ends with {}", name(purged), name(in_snapshot));
+    Err(io::Error::new(io::ErrorKind::InvalidData, what))
+}

@@ -1,0 +1,83 @@
+//! The types with which openraft is used, their protobuf form (`convert`), and its clock (`pace`).
+
+pub(super) mod convert;
+pub(super) mod pace;
+
+use std::fmt;
+use std::io::Cursor;
+
+use bytes::Bytes;
+use raftsman_metadata::EntryOutcome;
+use raftsman_types::{BrokerId, DirectoryId};
+
+use pace::PacedRuntime;
+
+/// A member's id in Raft. Unlike a `node.id` it is never reused. See `storage::identity`.
+pub(crate) type RaftId = u64;
+
+/// An entry of the metadata log as Raft carries it: an encoded batch. Only the state machine
+/// decodes it.
+#[derive(Clone, PartialEq, Eq)]
+pub(crate) struct EncodedEntry(pub Bytes);
+
+impl fmt::Debug for EncodedEntry {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "EncodedEntry({} bytes)", self.0.len())
+    }
+}
+
+impl fmt::Display for EncodedEntry {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        fmt::Debug::fmt(self, f)
+    }
+}
+
+/// What the state machine returns for an entry.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Applied {
+    /// One of Raft's own entries, without metadata.
+    Nothing,
+    /// A metadata entry.
+    Entry {
+        outcome: EntryOutcome,
+        /// The image's version after it.
+        version: u64,
+    },
+}
+
+/// A member of the quorum, with or without a vote.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) struct QuorumNode {
+    pub node_id: BrokerId,
+    /// The directory of its metadata log.
+    pub directory_id: DirectoryId,
+    pub host: String,
+    pub port: u16,
+}
+
+/// `host:port`, with brackets around an IPv6 address.
+pub(crate) fn format_address(host: &str, port: u16) -> String {
+    if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") }
+}
+
+openraft::declare_raft_types!(
+    pub(crate) TypeConfig:
+        D = EncodedEntry,
+        R = Applied,
+        NodeId = RaftId,
+        Node = QuorumNode,
+        Entry = openraft::Entry<TypeConfig>,
+        SnapshotData = Cursor<Vec<u8>>,
+        AsyncRuntime = PacedRuntime,
+);
+
+pub(crate) type Raft = openraft::Raft<TypeConfig>;
+pub(crate) type LogId = openraft::LogId<RaftId>;
+pub(crate) type Vote = openraft::Vote<RaftId>;
+pub(crate) type Entry = openraft::Entry<TypeConfig>;
+pub(crate) type Membership = openraft::Membership<RaftId, QuorumNode>;
+pub(crate) type StoredMembership = openraft::StoredMembership<RaftId, QuorumNode>;
+pub(crate) type SnapshotMeta = openraft::SnapshotMeta<RaftId, QuorumNode>;
+pub(crate) type StorageError = openraft::StorageError<RaftId>;
+pub(crate) type StorageIOError = openraft::StorageIOError<RaftId>;
+pub(crate) type Metrics = openraft::RaftMetrics<RaftId, QuorumNode>;

@@ -1,0 +1,177 @@
+//! The clock that openraft uses.
+//!
+//! openraft's times are fixed when it starts, and its heartbeat interval is also the deadline of
+//! each append. So controllers that are further apart could never commit anything. To avoid that,
+//! openraft's clock is slowed down by a factor, the pace, that depends on the distance. At pace 3,
+//! openraft's 100 ms take 300 ms. Controllers that are close to each other have pace 1, which is
+//! real time.
+//!
+//! The pace applies to the current thread. Raft has its own.
+
+use std::cell::Cell;
+use std::ops::{Add, AddAssign, Sub, SubAssign};
+use std::sync::LazyLock;
+use std::time::Duration;
+
+use openraft::{AsyncRuntime, OptionalSend, TokioRuntime};
+use tokio::time::Instant;
+
+/// The zero point of [`PacedInstant`]. It lies before the start of the process, so that durations
+/// can be subtracted.
+static ORIGIN: LazyLock<Instant> = LazyLock::new(Instant::now);
+const BEFORE_ORIGIN: Duration = Duration::from_secs(1 << 30);
+
+thread_local! {
+    static CLOCK: Cell<Clock> = const { Cell::new(Clock { pace: 1.0, paced: Duration::ZERO, real: Duration::ZERO }) };
+}
+
+/// A clock that showed `paced` at the time `real`, both since the origin, and runs at `pace` from
+/// then on.
+#[derive(Debug, Clone, Copy)]
+struct Clock {
+    pace: f64,
+    paced: Duration,
+    real: Duration,
+}
+
+impl Clock {
+    fn at(self, real: Duration) -> Duration {
+        self.paced + real.saturating_sub(self.real).div_f64(self.pace)
+    }
+}
+
+/// Sets this thread's pace: how much real time one unit of openraft's time takes.
+pub(in crate::raft) fn set_pace(pace: f64) {
+    let real = ORIGIN.elapsed();
+    CLOCK.set(Clock { pace, paced: CLOCK.get().at(real), real });
+}
+
+/// The real time that a duration of openraft takes now.
+pub(in crate::raft) fn real(duration: Duration) -> Duration {
+    duration.mul_f64(CLOCK.get().pace)
+}
+
+/// A time on openraft's clock.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct PacedInstant(Duration);
+
+impl openraft::Instant for PacedInstant {
+    fn now() -> PacedInstant {
+        PacedInstant(BEFORE_ORIGIN + CLOCK.get().at(ORIGIN.elapsed()))
+    }
+}
+
+impl Add<Duration> for PacedInstant {
+    type Output = PacedInstant;
+
+    fn add(self, duration: Duration) -> PacedInstant {
+        PacedInstant(self.0 + duration)
+    }
+}
+
+impl AddAssign<Duration> for PacedInstant {
+    fn add_assign(&mut self, duration: Duration) {
+        self.0 += duration;
+    }
+}
+
+impl Sub<Duration> for PacedInstant {
+    type Output = PacedInstant;
+
+    fn sub(self, duration: Duration) -> PacedInstant {
+        PacedInstant(self.0.saturating_sub(duration))
+    }
+}
+
+impl SubAssign<Duration> for PacedInstant {
+    fn sub_assign(&mut self, duration: Duration) {
+        *self = *self - duration;
+    }
+}
+
+impl Sub for PacedInstant {
+    type Output = Duration;
+
+    fn sub(self, earlier: PacedInstant) -> Duration {
+        self.0.saturating_sub(earlier.0)
+    }
+}
+
+/// The tokio runtime with this module's clock.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(crate) struct PacedRuntime;
+
+impl AsyncRuntime for PacedRuntime {
+    type JoinError = <TokioRuntime as AsyncRuntime>::JoinError;
+    type JoinHandle<T: OptionalSend + 'static> = <TokioRuntime as AsyncRuntime>::JoinHandle<T>;
+    type Sleep = tokio::time::Sleep;
+    type Instant = PacedInstant;
+    type TimeoutError = tokio::time::error::Elapsed;
+    type Timeout<R, F: Future<Output = R> + OptionalSend> = tokio::time::Timeout<F>;
+    type ThreadLocalRng = <TokioRuntime as AsyncRuntime>::ThreadLocalRng;
+    type OneshotSender<T: OptionalSend> = <TokioRuntime as AsyncRuntime>::OneshotSender<T>;
+    type OneshotReceiverError = <TokioRuntime as AsyncRuntime>::OneshotReceiverError;
+    type OneshotReceiver<T: OptionalSend> = <TokioRuntime as AsyncRuntime>::OneshotReceiver<T>;
+
+    fn spawn<T>(future: T) -> Self::JoinHandle<T::Output>
+    where
+        T: Future + OptionalSend + 'static,
+        T::Output: OptionalSend + 'static,
+    {
+        TokioRuntime::spawn(future)
+    }
+
+    fn sleep(duration: Duration) -> Self::Sleep {
+        tokio::time::sleep(real(duration))
+    }
+
+    fn sleep_until(deadline: PacedInstant) -> Self::Sleep {
+        Self::sleep(deadline - <PacedInstant as openraft::Instant>::now())
+    }
+
+    fn timeout<R, F: Future<Output = R> + OptionalSend>(duration: Duration, future: F) -> Self::Timeout<R, F> {
+        tokio::time::timeout(real(duration), future)
+    }
+
+    fn timeout_at<R, F: Future<Output = R> + OptionalSend>(deadline: PacedInstant, future: F) -> Self::Timeout<R, F> {
+        Self::timeout(deadline - <PacedInstant as openraft::Instant>::now(), future)
+    }
+
+    fn is_panic(join_error: &Self::JoinError) -> bool {
+        TokioRuntime::is_panic(join_error)
+    }
+
+    fn thread_rng() -> Self::ThreadLocalRng {
+        TokioRuntime::thread_rng()
+    }
+
+    fn oneshot<T: OptionalSend>() -> (Self::OneshotSender<T>, Self::OneshotReceiver<T>) {
+        TokioRuntime::oneshot()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_slower_clock_goes_on_from_where_it_was() {
+        let ms = Duration::from_millis;
+        let clock = Clock { pace: 1.0, paced: ms(0), real: ms(0) };
+        assert_eq!(clock.at(ms(300)), ms(300));
+        let slower = Clock { pace: 4.0, paced: clock.at(ms(300)), real: ms(300) };
+        assert_eq!(slower.at(ms(300)), ms(300));
+        assert_eq!(slower.at(ms(700)), ms(400));
+        assert_eq!(slower.at(ms(200)), ms(300), "it never goes back");
+    }
+
+    #[test]
+    fn durations_take_as_long_as_the_pace_says() {
+        assert_eq!(real(Duration::from_millis(100)), Duration::from_millis(100));
+        let before = <PacedInstant as openraft::Instant>::now();
+        set_pace(3.0);
+        assert_eq!(real(Duration::from_millis(100)), Duration::from_millis(300));
+        assert!(<PacedInstant as openraft::Instant>::now() >= before);
+        assert!(before - Duration::from_secs(3600) < before);
+    }
+}
