@@ -15,7 +15,9 @@ use crate::health::ControllerHealth;
 use crate::heartbeat::HEARTBEAT_INTERVAL;
 use crate::metrics::ControllerMetrics;
 use crate::raft::{MetadataFeed, OpenError, Quorum, QuorumState, RaftService, Storage};
-use crate::service::{ConnectionLimiter, ControllerService, Driver, Input, LoadSurvey, know_members, serve};
+use crate::service::{
+    ConnectionLimiter, ControllerService, Driver, Input, LoadSurvey, know_members, serve, survey_while_leading,
+};
 
 /// The most requests that may wait for the driver. The same number may wait for the actor.
 const INPUT_LIMIT: usize = 1024;
@@ -213,9 +215,12 @@ impl RaftThread {
         let states = quorum.watch_state();
         let _ = ready.send(Ok((quorum.clone(), states.clone())));
 
+        let survey = survey_while_leading(quorum.clone(), states.clone(), self.inputs.clone());
         let controller = ControllerService::server(quorum.clone(), states.clone(), self.inputs, self.feeders);
         let routes = tonic::service::Routes::new(RaftService::server(quorum.clone())).add_service(controller);
         let mut tasks = tokio::task::JoinSet::new();
+        tasks.spawn(quorum.clone().stop_at_unsupported_level());
+        tasks.spawn(survey);
         tasks.spawn(quorum.clone().watch_leaders());
         tasks.spawn(quorum.clone().watch_store());
         let heartbeat = Duration::from_millis(self.config.raft.heartbeat_ms);

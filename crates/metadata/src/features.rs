@@ -1,28 +1,36 @@
 //! The features (KIP-584) of this version. Only features that work are finalized.
 
+use std::ops::RangeInclusive;
+use std::sync::Arc;
+
 use raftsman_types::BrokerId;
 
 use crate::{BrokerRegistration, MetadataImage};
 
-/// The feature whose level decides which metadata records may be written.
+/// The release of Kafka that this version corresponds to.
 pub const METADATA_VERSION: &str = "metadata.version";
 
-/// The feature of quorums whose voters can change (KIP-853), at level 1. Here they always can, but Kafka's tool finalizes the
-/// level with `--release-version`.
+/// The feature whose level decides which metadata records may be written (`record_level.rs`). It is
+/// separate from `metadata.version`, whose levels Kafka defines and its tools print by name.
+pub const RAFTSMAN_METADATA_VERSION: &str = "raftsman.metadata.version";
+
+/// The feature of quorums whose voters can change (KIP-853), at level 1. Here they always can, but
+/// Kafka's tool finalizes the level with `--release-version`.
 pub const KRAFT_VERSION: &str = "kraft.version";
 
 /// The feature of eligible leader replicas (KIP-966).
 pub const ELIGIBLE_LEADER_REPLICAS_VERSION: &str = "eligible.leader.replicas.version";
 
-/// The feature of transactions. From level 2 on clients get a new epoch for each transaction, and add
-/// partitions by producing to them (KIP-890).
+/// The feature of transactions. From level 2 on clients get a new epoch for each transaction, and
+/// add partitions by producing to them (KIP-890).
 pub const TRANSACTION_VERSION: &str = "transaction.version";
 
 /// The feature of consumer groups (KIP-848), at level 1.
 pub const GROUP_VERSION: &str = "group.version";
 
-/// The feature of share groups (KIP-932), at level 1. Kafka has dead-letter topics (KIP-1191) from level 2 on, but new clusters of
-/// `4.3-IV0` cannot have that level: `--release-version 4.3` would be refused as a downgrade. So here level 1 is enough.
+/// The feature of share groups (KIP-932), at level 1. Kafka has dead-letter topics (KIP-1191) from
+/// level 2 on, but new clusters of `4.3-IV0` cannot have that level: `--release-version 4.3` would
+/// be refused as a downgrade. So here level 1 is enough.
 pub const SHARE_VERSION: &str = "share.version";
 
 /// The feature of streams groups (KIP-1071), at level 1.
@@ -38,6 +46,7 @@ pub const SUPPORTED: &[(&str, i16, i16)] = &[
     (GROUP_VERSION, 0, 1),
     (SHARE_VERSION, 0, 2),
     (STREAMS_VERSION, 0, 1),
+    (RAFTSMAN_METADATA_VERSION, 0, 1),
 ];
 
 /// The feature levels of a new cluster.
@@ -49,24 +58,58 @@ pub const FINALIZED_AT_FORMATION: &[(&str, i16)] = &[
     (GROUP_VERSION, 1),
     (SHARE_VERSION, 1),
     (STREAMS_VERSION, 1),
+    (RAFTSMAN_METADATA_VERSION, 1),
 ];
 
-/// The registered brokers that do not know a feature, at whatever level. What several brokers do together has
-/// to wait until there are none while a cluster is upgraded. A fenced broker counts, because it may come back.
+/// What a controller that reports no features counts as supporting: the features of the first
+/// release, because the releases that report none cannot be told apart.
+pub const SUPPORTED_BY_FIRST_RELEASE: &[(&str, i16, i16)] =
+    &[(METADATA_VERSION, 30, 30), (ELIGIBLE_LEADER_REPLICAS_VERSION, 0, 1)];
+
+/// A feature's name, with the lowest and highest level that a node supports.
+pub type FeatureRange = (Arc<str>, i16, i16);
+
+/// [`SUPPORTED`] as a node registers it.
+pub fn supported() -> Vec<FeatureRange> {
+    SUPPORTED.iter().map(|(name, low, high)| ((*name).into(), *low, *high)).collect()
+}
+
+/// The levels of a feature that a node supports. Only level 0 if it does not know the feature.
+pub fn levels(supported: &[(impl AsRef<str>, i16, i16)], feature: &str) -> RangeInclusive<i16> {
+    let found = supported.iter().find(|(name, _, _)| name.as_ref() == feature);
+    found.map_or(0..=0, |(_, low, high)| *low..=*high)
+}
+
+/// Checks that a node supports every finalized level.
+///
+/// # Errors
+/// The message with which the node stops. It begins with `node`.
+pub fn check_supported(image: &MetadataImage, node: &str, supported: &[FeatureRange]) -> Result<(), String> {
+    let is_unsupported = |(name, level): &(&Arc<str>, &i16)| !levels(supported, name).contains(level);
+    let Some((name, level)) = image.features.iter().find(is_unsupported) else { return Ok(()) };
+    Err(format!(
+        "{node} does not support {name}={level}, which the cluster has finalized: run a version of Raftsman that does"
+    ))
+}
+
+/// The registered brokers that do not know a feature, at whatever level. What several brokers do
+/// together has to wait until there are none while a cluster is upgraded. A fenced broker counts,
+/// because it may come back.
 pub fn brokers_without(image: &MetadataImage, feature: &str) -> Vec<BrokerId> {
     let lacks = |broker: &BrokerRegistration| broker.features.iter().all(|(name, _, _)| &**name != feature);
     image.brokers.values().filter(|broker| lacks(broker)).map(|broker| broker.id).collect()
 }
 
-/// Whether consumer groups are served: they are finalized, and no broker is left that would not find their records when it
-/// becomes their coordinator.
+/// Whether consumer groups are served: they are finalized, and no broker is left that would not
+/// find their records when it becomes their coordinator.
 pub fn serves_consumer_groups(image: &MetadataImage) -> bool {
     image.features.get(GROUP_VERSION).is_some_and(|level| *level > 0)
         && brokers_without(image, GROUP_VERSION).is_empty()
 }
 
-/// Whether share groups are served: they are finalized, and no broker is left that would not find their records when it becomes
-/// their coordinator, or does not keep what they hold when it becomes a partition's leader.
+/// Whether share groups are served: they are finalized, and no broker is left that would not find
+/// their records when it becomes their coordinator, or does not keep what they hold when it becomes
+/// a partition's leader.
 pub fn serves_share_groups(image: &MetadataImage) -> bool {
     image.features.get(SHARE_VERSION).is_some_and(|level| *level > 0)
         && brokers_without(image, SHARE_VERSION).is_empty()

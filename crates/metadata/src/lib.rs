@@ -13,6 +13,7 @@ pub mod features;
 mod image;
 mod name_pattern;
 mod record;
+mod record_level;
 mod replay;
 mod settings;
 mod snapshot;

@@ -2,6 +2,7 @@ use std::sync::Arc;
 
 use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId, TopicId};
 
+use crate::features::FeatureRange;
 use crate::{BrokerRegistration, ConfigResource, Durability, PartitionImage, RecoveryState};
 
 /// A change of the metadata. Records are stored in the metadata log, in the format of
@@ -24,6 +25,11 @@ pub enum MetadataRecord {
     SetFeatureLevel {
         name: Arc<str>,
         level: i16,
+    },
+    /// A controller reported the features that it supports (KIP-919).
+    RegisterController {
+        controller: BrokerId,
+        features: Vec<FeatureRange>,
     },
     /// A broker registered. It is fenced at first.
     RegisterBroker(Arc<BrokerRegistration>),
@@ -115,6 +121,9 @@ impl MetadataRecord {
             + match self {
                 MetadataRecord::FormCluster { cluster_id: text }
                 | MetadataRecord::SetFeatureLevel { name: text, .. } => text.len(),
+                MetadataRecord::RegisterController { features, .. } => {
+                    features.iter().map(|(name, _, _)| name.len() + 4 * NUMBER).sum()
+                }
                 MetadataRecord::RegisterBroker(broker) => {
                     let listeners = broker.listeners.iter().map(|l| l.name.len() + l.host.len() + 4 * NUMBER);
                     let features = broker.features.iter().map(|(name, _, _)| name.len() + 4 * NUMBER);

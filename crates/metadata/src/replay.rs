@@ -11,6 +11,7 @@ use std::sync::Arc;
 use imbl::OrdMap;
 use raftsman_types::{BrokerEpoch, BrokerId, TopicId, TopicIdPartition};
 
+use crate::features::RAFTSMAN_METADATA_VERSION;
 use crate::{
     BrokerRegistration, BrokerState, ConfigResource, EntryOutcome, MetadataEntry, MetadataImage, MetadataRecord,
     PartitionChange, PartitionImage, Settings, TopicImage,
@@ -70,6 +71,9 @@ impl MetadataImage {
             MetadataRecord::SetFeatureLevel { name, level } => {
                 self.features.insert(name.clone(), *level);
             }
+            MetadataRecord::RegisterController { controller, features } => {
+                self.controllers.insert(*controller, features.clone());
+            }
             MetadataRecord::RegisterBroker(registration) => self.register(registration)?,
             MetadataRecord::UnregisterBroker { broker, broker_epoch } => {
                 if self.broker_epoch(*broker) == Some(*broker_epoch) {
@@ -98,6 +102,19 @@ impl MetadataImage {
                 self.next_producer_id = *next_producer_id;
             }
         }
+        Ok(())
+    }
+
+    /// Checks that the level which a record needs is finalized, so that every node can read it.
+    ///
+    /// # Errors
+    /// It is not. The record must not be written.
+    pub fn check_writable(&self, record: &MetadataRecord) -> Result<(), BrokenInvariant> {
+        let (needed, finalized) = (record.level(), self.feature_level(RAFTSMAN_METADATA_VERSION));
+        ensure!(
+            needed <= finalized,
+            "a record needs {RAFTSMAN_METADATA_VERSION}={needed}, but {finalized} is finalized"
+        );
         Ok(())
     }
 

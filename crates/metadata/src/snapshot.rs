@@ -17,6 +17,10 @@ impl MetadataImage {
             .features
             .iter()
             .map(|(name, level)| MetadataRecord::SetFeatureLevel { name: name.clone(), level: *level });
+        let controllers = self.controllers.iter().map(|(controller, features)| MetadataRecord::RegisterController {
+            controller: *controller,
+            features: features.clone(),
+        });
         let brokers = self.brokers.values().map(|broker| MetadataRecord::RegisterBroker(broker.clone()));
         let topics = self.topics.values().flat_map(|topic| {
             let created = MetadataRecord::CreateTopic { name: topic.name.clone(), topic_id: topic.id };
@@ -39,7 +43,14 @@ impl MetadataImage {
             broker_epoch: BrokerEpoch::NONE,
             next_producer_id: self.next_producer_id,
         });
-        cluster.chain(controller).chain(features).chain(brokers).chain(topics).chain(configs).chain(producer_ids)
+        cluster
+            .chain(controller)
+            .chain(features)
+            .chain(controllers)
+            .chain(brokers)
+            .chain(topics)
+            .chain(configs)
+            .chain(producer_ids)
     }
 
     /// Rebuilds the image of this version from the records of a snapshot.

@@ -8,7 +8,10 @@
 mod convert;
 mod generated;
 
-pub use convert::{ConvertError, RECORD_VERSION, id_bytes, id_from_bytes, partition_from_pb, partition_to_pb};
+pub use convert::{
+    ConvertError, RECORD_VERSION, features_from_pb, features_to_pb, id_bytes, id_from_bytes, partition_from_pb,
+    partition_to_pb,
+};
 pub use generated::controller::v1 as controller;
 pub use generated::metadata::v1 as metadata;
 pub use generated::raft::v1 as raft;

@@ -1,4 +1,4 @@
-use raftsman_client::{Client, ClientError, NewTopic};
+use raftsman_client::{Client, ClientError, FeatureUpdate, FeatureUpgrade, NewTopic};
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::incremental_alter_configs::{
     AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,
@@ -11,11 +11,14 @@ use super::{Nemesis, PATIENCE};
 use crate::chaos::workload::impatient;
 
 const TOPIC_RESOURCE: i8 = 2;
+/// The feature that enables records which released versions cannot replay.
+const RECORDS: &str = "raftsman.metadata.version";
 const RETENTION: [&str; 2] = ["retention.ms", "7654321"];
 
 impl Nemesis<'_> {
     /// Restarts each node in turn with the tested program. After each restart, every node must be
     /// able to forward admin requests to the active controller, whichever versions both have.
+    /// New records can be enabled only after the last restart.
     pub(super) fn upgrade_in_turn(&mut self) -> Result<String, String> {
         let ids: Vec<i32> = self.cluster.nodes.iter().map(|node| node.id).collect();
         for id in &ids {
@@ -26,11 +29,44 @@ impl Nemesis<'_> {
             self.wait_for_full_isr()?;
             let servers: Vec<(i32, String)> =
                 self.cluster.nodes.iter().map(|node| (node.id, node.client_address.to_string())).collect();
+            let upgraded = self.cluster.node(*id).client_address.to_string();
+            let is_last = ids.last() == Some(id);
+            self.finalize(&upgraded, is_last)?;
             for (asked, address) in servers {
                 self.administer(&address, &format!("upgraded-{id}-asked-{asked}"))?;
+                self.wait_for_level(&address, i16::from(is_last))?;
             }
         }
         Ok(format!("upgraded {ids:?}"))
+    }
+
+    /// Asks an upgraded node to finalize the level of new records, and checks whether that is
+    /// allowed.
+    fn finalize(&self, server: &str, is_allowed: bool) -> Result<(), String> {
+        let client = Client::unconnected(server, impatient()).map_err(|error| error.to_string())?;
+        let update = [FeatureUpdate { name: RECORDS.to_owned(), level: 1, upgrade: FeatureUpgrade::Upgrade }];
+        let what = format!("{server} to finalize {RECORDS}");
+        if is_allowed {
+            return self.persist(&what, None, async || client.update_features(&update, false).await);
+        }
+        // The first release does not know the request.
+        let refusals = [Some(ErrorCode::InvalidUpdateVersion), Some(ErrorCode::UnsupportedVersion)];
+        let decided = try_wait_until_some(&what, PATIENCE, || {
+            let result = self.runtime.block_on(client.update_features(&update, false));
+            result.as_ref().err().is_none_or(|error| refusals.contains(&error.code())).then_some(result)
+        })?;
+        match decided {
+            Ok(()) => Err(format!("{RECORDS} was finalized while nodes of the release still run")),
+            Err(_) => Ok(()),
+        }
+    }
+
+    fn wait_for_level(&self, server: &str, level: i16) -> Result<(), String> {
+        let client = Client::unconnected(server, impatient()).map_err(|error| error.to_string())?;
+        try_wait_until_some(&format!("{server} to show {RECORDS}={level}"), PATIENCE, || {
+            let described = self.runtime.block_on(client.describe_features()).ok()?;
+            (described.features.get(RECORDS).map_or(0, |feature| feature.finalized) == level).then_some(())
+        })
     }
 
     /// Creates a topic through one node, adds a partition, alters a setting and deletes the topic.

@@ -92,7 +92,9 @@ impl Session {
                             tracing::debug!(broker = %self.standing.node_id, %epoch, "registered");
                             return Ok(());
                         }
-                        ErrorCode::InconsistentClusterId => return Err(reply.error_message),
+                        ErrorCode::InconsistentClusterId | ErrorCode::UnsupportedVersion => {
+                            return Err(reply.error_message);
+                        }
                         // The previous start of this node may still have a session, which ends soon
                         // if that process is gone.
                         ErrorCode::DuplicateBrokerRegistration => {

@@ -50,7 +50,7 @@ impl<R: Rng> Actor<R> {
                 (outcome, incident)
             }
             None => {
-                let records = decide::form_cluster(&self.config.settings, &self.config.cluster_id);
+                let records = decide::form_cluster(&self.config.settings, &self.config.cluster_id, &self.controllers);
                 (Outcome { entries: vec![records], reply: Reply::Done(Ok(())) }, None)
             }
         };
@@ -73,6 +73,7 @@ impl<R: Rng> Actor<R> {
         let situation = Situation {
             settings: &self.config.settings,
             image: self.pipeline.image(),
+            controllers: &self.controllers,
             liveness: &|broker| self.sessions.liveness(broker),
             is_just_back: &|broker| self.returns.is_just_back(now, broker),
             is_stopping: &|broker| self.sessions.is_stopping(broker),

@@ -3,7 +3,7 @@ use std::sync::Arc;
 use raftsman_metadata::{MetadataEntry, MetadataImage};
 
 use super::Incident;
-use crate::decide::{ProposedMove, Reply, Request};
+use crate::decide::{Controllers, ProposedMove, Reply, Request};
 use crate::heartbeat::{HeartbeatReply, ProbeId, SessionEvent, StreamId};
 
 /// Numbers a request. The driver never uses a number twice.
@@ -34,6 +34,9 @@ pub enum Event {
     },
     /// The moves that `Effect::PlanMoves` asked for.
     MovesPlanned(Vec<ProposedMove>),
+    /// What the controllers of the quorum have just reported. The actor keeps it until it loses its
+    /// leadership.
+    ControllersSurveyed(Controllers),
     /// Raft made this node its leader.
     LeadershipGained,
     /// This node no longer leads. May be sent more than once.

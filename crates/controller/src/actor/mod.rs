@@ -42,13 +42,17 @@
 //! 6. `Effect::Probe` → open a TCP connection to host:port for at most `PROBE_TIMEOUT`, then
 //!    `SessionEvent::ProbeResult`.
 //! 7. `Effect::PlanMoves` → `decide::propose_moves` in another thread, then `Event::MovesPlanned`.
-//! 8. `Event::Tick` at [`Actor::next_deadline`], or simply every 50 ms.
+//! 8. `Event::ControllersSurveyed` before the `LeadershipGained` of an empty cluster, before each
+//!    UpdateFeatures request, and every few seconds while this node leads.
+//! 9. `Event::Tick` at [`Actor::next_deadline`], or simply every 50 ms.
 
 mod balancer;
 #[cfg(test)]
 mod balancer_tests;
 mod deciding;
 mod event;
+#[cfg(test)]
+mod features_tests;
 #[cfg(test)]
 mod handover_tests;
 mod incident;
@@ -66,7 +70,7 @@ use raftsman_metadata::MetadataImage;
 use raftsman_types::{BrokerId, MonotonicTime};
 use rand::Rng;
 
-use crate::decide::{ClusterSettings, Request};
+use crate::decide::{ClusterSettings, Controllers, Request};
 use crate::heartbeat::{BrokerPosition, HEARTBEAT_INTERVAL, SessionEffect, Sessions};
 use balancer::{Balancer, BalancerStep};
 pub use event::{Effect, Event, NotDecided, ProposalId, ProposalOutcome, RequestId};
@@ -131,6 +135,7 @@ pub struct Actor<R> {
     next_proposal: u64,
     parked: usize,
     sessions: Sessions,
+    controllers: Controllers,
     returns: Returns,
     rebalance_at: Option<MonotonicTime>,
     pacing: Pacing,
@@ -156,6 +161,7 @@ impl<R: Rng> Actor<R> {
             next_proposal: 0,
             parked: 0,
             sessions,
+            controllers: Controllers::default(),
             returns: Returns::default(),
             rebalance_at: None,
             pacing: Pacing::default(),
@@ -196,6 +202,10 @@ impl<R: Rng> Actor<R> {
                 if self.is_active() && self.balancer.planned(now, &self.applied, &moves) {
                     self.request_internally(Internal::Balance(moves));
                 }
+            }
+            Event::ControllersSurveyed(controllers) => {
+                self.controllers = controllers;
+                self.register_controllers();
             }
             Event::Tick => self.tick(now, effects),
         }
@@ -253,6 +263,12 @@ impl<R: Rng> Actor<R> {
         }
     }
 
+    fn register_controllers(&mut self) {
+        if !self.controllers.registrations(&self.applied).is_empty() {
+            self.request_internally(Internal::RegisterControllers);
+        }
+    }
+
     fn carry_out(&mut self, now: MonotonicTime, wanted: Vec<SessionEffect>, effects: &mut Vec<Effect>) {
         for effect in wanted {
             match effect {
@@ -296,6 +312,7 @@ impl<R: Rng> Actor<R> {
             self.reload(now, effects, NotDecided::NotActive);
         }
         self.complete(now, effects);
+        self.register_controllers();
     }
 
     fn proposed(
@@ -395,6 +412,7 @@ impl<R: Rng> Actor<R> {
             effects.push(Effect::Active(false));
         }
         self.phase = Phase::Inactive;
+        self.controllers = Controllers::default();
         let mut wanted = Vec::new();
         self.sessions.deactivate(&mut wanted);
         self.carry_out(now, wanted, effects);

@@ -29,6 +29,7 @@ pub(super) enum Internal {
     DirectoriesOffline(BrokerReference, Vec<raftsman_types::DirectoryId>),
     Rebalance,
     Balance(Vec<ProposedMove>),
+    RegisterControllers,
     FormCluster,
 }
 
@@ -45,6 +46,7 @@ impl Internal {
             }
             Internal::Rebalance => Request::RebalanceLeaders,
             Internal::Balance(proposed) => Request::Balance(proposed.clone()),
+            Internal::RegisterControllers => Request::RegisterControllers,
             Internal::FormCluster => return None,
         })
     }

@@ -1,4 +1,4 @@
-use raftsman_metadata::{Durability, EntryOutcome, Listener, MetadataEntry, MetadataRecord};
+use raftsman_metadata::{Durability, EntryOutcome, Listener, MetadataEntry, MetadataRecord, features};
 use raftsman_protocol::messages::create_topics::{CreatableReplicaAssignment, CreatableTopic, CreateTopicsRequest};
 use raftsman_types::{BrokerEpoch, DirectoryId, ErrorCode, IncarnationId, Uuid};
 use rand::SeedableRng;
@@ -26,7 +26,7 @@ pub(super) struct Bench {
 }
 
 impl Bench {
-    fn new() -> Bench {
+    pub(super) fn new() -> Bench {
         let settings = ClusterSettings { min_insync_replicas: Some(1), ..ClusterSettings::default() };
         let config = ActorConfig {
             node_id: BrokerId(1),
@@ -159,7 +159,7 @@ pub(super) fn register(broker: i32) -> Request {
         rack: None,
         directories: vec![DirectoryId(Uuid([broker as u8; 16]))],
         offline_directories: 0,
-        features: Vec::new(),
+        features: features::supported(),
         boot_id: "boot".into(),
         clean_shutdown_epoch: BrokerEpoch::NONE,
         min_insync_replicas: None,

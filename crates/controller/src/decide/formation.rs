@@ -1,26 +1,35 @@
-//! The first records of a cluster and of each active controller.
+//! The first records of a cluster, and the records about its controllers.
 
 use std::sync::Arc;
 
-use raftsman_metadata::{ConfigResource, MetadataRecord, features};
+use raftsman_metadata::{ConfigResource, MetadataImage, MetadataRecord, features};
 use raftsman_types::BrokerId;
 
-use super::context::ClusterSettings;
+use super::context::{ClusterSettings, Controllers, Decision, Draft, Situation};
 
 /// The record that a controller writes before it decides anything.
 pub fn activate(controller: BrokerId) -> Vec<MetadataRecord> {
     vec![MetadataRecord::Activate { controller, epoch: None }]
 }
 
-/// The records that form a cluster: its id, its feature levels, and `min.insync.replicas` of the
-/// node that forms it.
-pub fn form_cluster(settings: &ClusterSettings, cluster_id: &Arc<str>) -> Vec<MetadataRecord> {
+/// The records that form a cluster: its id, its feature levels, its controllers, and
+/// `min.insync.replicas` of the node that forms it. New kinds of records are enabled only if all
+/// controllers can read them.
+pub fn form_cluster(
+    settings: &ClusterSettings,
+    cluster_id: &Arc<str>,
+    controllers: &Controllers,
+) -> Vec<MetadataRecord> {
     let mut records = vec![MetadataRecord::FormCluster { cluster_id: cluster_id.clone() }];
-    records.extend(
-        features::FINALIZED_AT_FORMATION
-            .iter()
-            .map(|(name, level)| MetadataRecord::SetFeatureLevel { name: (*name).into(), level: *level }),
-    );
+    for &(name, level) in features::FINALIZED_AT_FORMATION {
+        if name != features::RAFTSMAN_METADATA_VERSION
+            || controllers.objection(&MetadataImage::default(), name, level).is_none()
+        {
+            records.push(MetadataRecord::SetFeatureLevel { name: name.into(), level });
+        }
+    }
+    let formed = MetadataImage::from_snapshot(0, records.clone());
+    records.extend(controllers.registrations(&formed));
     if let Some(min_insync_replicas) = settings.min_insync_replicas {
         records.push(MetadataRecord::SetConfig {
             resource: ConfigResource::cluster(),
@@ -29,4 +38,10 @@ pub fn form_cluster(settings: &ClusterSettings, cluster_id: &Arc<str>) -> Vec<Me
         });
     }
     records
+}
+
+pub(super) fn register_controllers(situation: &Situation<'_>) -> Decision<()> {
+    let mut draft = Draft::new(situation.image);
+    situation.controllers.registrations(situation.image).into_iter().for_each(|record| draft.push(record));
+    draft.finish(())
 }

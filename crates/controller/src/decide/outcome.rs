@@ -31,10 +31,14 @@ impl Outcome {
     /// Replays the records on a copy of the image that they were decided on.
     ///
     /// # Errors
-    /// One of them is invalid. The outcome must not be written, because no node could replay it.
+    /// One of them is invalid, or its level is not finalized. The outcome must not be written,
+    /// because some node could not replay it.
     pub fn check(&self, image: &MetadataImage) -> Result<(), BrokenInvariant> {
         let mut image = image.clone();
-        self.records().try_for_each(|record| image.try_replay_record(record))
+        self.records().try_for_each(|record| {
+            image.check_writable(record)?;
+            image.try_replay_record(record)
+        })
     }
 
     /// Whether it moves a part of many leaderships, so that the request has to be made again.

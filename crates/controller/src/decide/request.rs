@@ -33,6 +33,8 @@ pub enum Request {
     /// A leader changes the ISR of its partitions (KIP-497, KIP-903, KIP-966).
     AlterPartition(AlterPartition),
     AllocateProducerIds(BrokerReference),
+    /// Records the features that the controllers have reported. Requested by the controller itself.
+    RegisterControllers,
     /// Preferred replicas that can lead get their leaderships back. Requested by the controller
     /// itself.
     RebalanceLeaders,
@@ -56,6 +58,7 @@ impl Request {
             | Request::ControlledShutdown(_)
             | Request::DirectoriesOffline { .. }
             | Request::AssignDirectories(_)
+            | Request::RegisterControllers
             | Request::RebalanceLeaders
             | Request::Balance(_) => Reply::Done(Err(error)),
         }

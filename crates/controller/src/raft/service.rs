@@ -4,9 +4,10 @@ use std::sync::Arc;
 use futures::{Stream, stream};
 use openraft::error::{InstallSnapshotError, RaftError};
 use openraft::raft::InstallSnapshotRequest;
+use raftsman_metadata::features;
 use raftsman_rpc::raft as pb;
 use raftsman_rpc::raft::raft_server;
-use raftsman_rpc::{ConvertError, raft::raft_server::RaftServer};
+use raftsman_rpc::{ConvertError, features_to_pb, raft::raft_server::RaftServer};
 use tonic::{Request, Response, Status};
 
 use super::membership::changes::JoinOutcome;
@@ -66,6 +67,7 @@ impl RaftService {
             leader,
             lost_log: pristine && quorum.address_book.earlier_life().is_some(),
             listed_voters: quorum.address_book.listed().into_keys().map(|id| id.0).collect(),
+            features: features_to_pb(&features::supported()),
         })
     }
 }

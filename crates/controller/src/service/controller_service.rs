@@ -4,6 +4,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use futures::Stream;
+use raftsman_protocol::ApiKey;
 use raftsman_rpc::controller as pb;
 use raftsman_rpc::controller::controller_server::{self, ControllerServer};
 use raftsman_rpc::{ConvertError, MAX_CONTROLLER_REQUEST_BYTES};
@@ -223,6 +224,11 @@ impl controller_server::Controller for ControllerService {
             let error = RequestError { code: ErrorCode::UnsupportedVersion, message };
             return Ok(Response::new(reply::not_forwarded(error)));
         };
+        if request.api_key == i32::from(ApiKey::UpdateFeatures.code()) {
+            // A controller may have been restarted with another version since the last survey.
+            let controllers = self.quorum.survey_controllers().await;
+            self.inputs.send(Input::Controllers(controllers)).await.map_err(|_| reply::not_active(None))?;
+        }
         let (decided, version) = self.decide(Ok(forwarded), limit(request.timeout_ms)).await?;
         reply::forwarded(decided, request.api_version, version).map(Response::new)
     }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use raftsman_metadata::{Durability, Listener};
-use raftsman_rpc::{ConvertError, controller as pb, id_from_bytes, metadata};
+use raftsman_rpc::{ConvertError, controller as pb, features_from_pb, id_from_bytes, metadata};
 use raftsman_types::{
     BrokerEpoch, BrokerId, DirectoryId, IncarnationId, LeaderEpoch, PartitionEpoch, TopicIdPartition,
 };
@@ -36,7 +36,7 @@ fn directories(ids: &[bytes::Bytes]) -> Result<Vec<DirectoryId>> {
     all(ids, |id| id_from_bytes("directories", id).map(DirectoryId))
 }
 
-fn level(field: &'static str, value: i32) -> Result<i16> {
+fn to_i16(field: &'static str, value: i32) -> Result<i16> {
     i16::try_from(value).map_err(|_| ConvertError::OutOfRange { field, value: value.into() })
 }
 
@@ -51,9 +51,7 @@ pub(super) fn register_broker(request: &pb::RegisterBrokerRequest) -> Result<Req
         rack: request.rack.as_deref().map(text),
         directories: directories(&request.directories)?,
         offline_directories: usize::try_from(request.offline_directories).unwrap_or(usize::MAX),
-        features: all(&request.features, |f| {
-            Ok((text(&f.name), level("features.min_level", f.min_level)?, level("features.max_level", f.max_level)?))
-        })?,
+        features: features_from_pb(&request.features)?,
         boot_id: text(&request.boot_id),
         clean_shutdown_epoch: BrokerEpoch(request.clean_shutdown_epoch),
         min_insync_replicas: (request.min_insync_replicas > 0).then_some(request.min_insync_replicas),
@@ -117,8 +115,8 @@ pub(super) fn allocate_producer_ids(request: &pb::AllocateProducerIdsRequest) ->
 /// Converts a Kafka request. `None` if this controller does not serve the API or the version.
 pub(super) fn forward(request: &pb::ForwardRequest) -> Result<Option<Request>> {
     let sender = reference(sender(request.sender.as_ref())?);
-    let key = level("api_key", request.api_key)?;
-    let version = level("api_version", request.api_version)?;
+    let key = to_i16("api_key", request.api_key)?;
+    let version = to_i16("api_version", request.api_version)?;
     let decoded = KafkaRequest::decode(key, version, request.body.clone());
     let decoded = decoded.map_err(|error| ConvertError::Malformed { field: "body", reason: error.to_string() })?;
     let client = Client {

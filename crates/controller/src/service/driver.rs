@@ -14,7 +14,7 @@ use super::load_figures::LoadSurvey;
 use crate::actor::{
     Actor, ActorConfig, Effect, Event, Incident, NotDecided, ProposalId, ProposalOutcome, RequestId, Severity,
 };
-use crate::decide::{ProposedMove, Reply, Request, propose_moves};
+use crate::decide::{Controllers, ProposedMove, Reply, Request, propose_moves};
 use crate::heartbeat::{BrokerPosition, HeartbeatReply, PROBE_TIMEOUT, ProbeId, ProbeResult, SessionEvent, StreamId};
 use crate::raft::{Binding, Dial, Proposal, Quorum, QuorumState, dial};
 
@@ -37,6 +37,7 @@ pub(crate) enum Input {
         open: oneshot::Sender<()>,
     },
     Session(SessionEvent),
+    Controllers(Controllers),
     /// Asks for the metadata versions of the connected brokers.
     BrokerPositions(oneshot::Sender<Vec<BrokerPosition>>),
 }
@@ -107,7 +108,7 @@ impl Driver {
                 }
                 Ok(()) = states.changed() => {
                     let term = states.borrow_and_update().leads_in_term;
-                    driver.lead(term);
+                    driver.lead(term).await;
                 }
                 Ok(()) = versions.changed() => {
                     versions.mark_unchanged();
@@ -143,7 +144,7 @@ impl Driver {
         self.advance();
     }
 
-    fn lead(&mut self, term: Option<u64>) {
+    async fn lead(&mut self, term: Option<u64>) {
         if self.actor.is_none() || term == self.leads_in_term {
             return;
         }
@@ -153,6 +154,11 @@ impl Driver {
         }
         self.leads_in_term = term;
         if term.is_some() {
+            if self.quorum.feed().image().cluster_id.is_none() {
+                // The feature levels of the new cluster depend on the answers.
+                let controllers = self.quorum.survey_controllers().await;
+                self.step(Event::ControllersSurveyed(controllers));
+            }
             self.advance();
             self.step(Event::LeadershipGained);
         }
@@ -199,6 +205,7 @@ impl Driver {
                 }
                 self.step(Event::Session(event));
             }
+            Input::Controllers(controllers) => self.step(Event::ControllersSurveyed(controllers)),
             Input::BrokerPositions(answer) => {
                 let positions = self.actor.as_ref().map(|actor| actor.broker_positions(self.now()));
                 // The receiver may have given up.

@@ -22,6 +22,7 @@ mod reply;
 mod session;
 #[cfg(test)]
 mod stranger_tests;
+mod survey;
 mod voters;
 mod watch;
 
@@ -31,3 +32,4 @@ pub(crate) use controller_service::ControllerService;
 pub(crate) use driver::{Driver, Input};
 pub(crate) use known::know_members;
 pub(crate) use load_figures::LoadSurvey;
+pub(crate) use survey::survey_while_leading;

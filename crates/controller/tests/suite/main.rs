@@ -2,6 +2,7 @@
 
 #![allow(clippy::unwrap_used, reason = "tests may panic")]
 
+mod features;
 mod properties;
 mod quorum;
 mod refusals;

@@ -11,6 +11,7 @@ pub use broker::{BrokerRegistration, BrokerState, Listener};
 pub use partition::{Durability, PartitionImage, RecoveryState};
 pub use topic::TopicImage;
 
+use crate::features::FeatureRange;
 use crate::{ConfigResource, ConfigResourceType, Denial, Settings};
 
 /// All metadata at one version. It consists of persistent maps, so cloning it is cheap at any size.
@@ -24,6 +25,8 @@ pub struct MetadataImage {
     pub controller: Option<(BrokerId, u64)>,
     /// Finalized feature levels (KIP-584).
     pub features: OrdMap<Arc<str>, i16>,
+    /// The features that each controller supported when it last reported them (KIP-919).
+    pub controllers: OrdMap<BrokerId, Vec<FeatureRange>>,
     /// All registered brokers, including fenced ones.
     pub brokers: OrdMap<BrokerId, Arc<BrokerRegistration>>,
     /// Ordered by id, so that decisions that iterate over topics are the same on every node.
@@ -39,6 +42,11 @@ pub struct MetadataImage {
 }
 
 impl MetadataImage {
+    /// The finalized level of a feature. 0 if it has none.
+    pub fn feature_level(&self, feature: &str) -> i16 {
+        self.features.get(feature).copied().unwrap_or(0)
+    }
+
     pub fn topic_by_name(&self, name: &str) -> Option<&Arc<TopicImage>> {
         self.topic_ids.get(name).and_then(|id| self.topics.get(id))
     }

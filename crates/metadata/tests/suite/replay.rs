@@ -60,7 +60,14 @@ fn sample() -> MetadataImage {
             MetadataRecord::FormCluster { cluster_id: "c".into() },
             MetadataRecord::SetFeatureLevel { name: "metadata.version".into(), level: 7 },
         ],
-        vec![broker(1, 3), broker(2, 3)],
+        vec![
+            broker(1, 3),
+            broker(2, 3),
+            MetadataRecord::RegisterController {
+                controller: BrokerId(3),
+                features: raftsman_metadata::features::supported(),
+            },
+        ],
         vec![MetadataRecord::UnfenceBroker { broker: BrokerId(1), broker_epoch: BrokerEpoch(3) }],
         vec![topic("a", 1), partition(1, 0), partition(1, 1), topic("b", 2), partition(2, 0)],
         vec![

@@ -19,6 +19,7 @@ use raftsman_types::{BrokerId, DirectoryId, TopicId, TopicIdPartition, Uuid};
 use crate::metadata as pb;
 
 pub use partition::{partition_from_pb, partition_to_pb};
+pub use registration::{features_from_pb, features_to_pb};
 
 /// The layout version that this release writes and the only one it reads.
 pub const RECORD_VERSION: u32 = 1;

@@ -4,7 +4,10 @@ use raftsman_metadata::{BrokerRegistration, MetadataRecord, PartitionChange};
 use raftsman_types::{BrokerEpoch, BrokerId, TopicIdPartition};
 
 use super::configs::resource_from_pb;
-use super::{ConvertError, RECORD_VERSION, id_bytes, narrow, partition_from_pb, partition_to_pb, text, topic_id};
+use super::{
+    ConvertError, RECORD_VERSION, features_from_pb, features_to_pb, id_bytes, narrow, partition_from_pb,
+    partition_to_pb, text, topic_id,
+};
 use crate::metadata as pb;
 use crate::metadata::record::Record as Kind;
 
@@ -32,6 +35,12 @@ fn kind_to_pb(record: &MetadataRecord) -> Kind {
         }
         MetadataRecord::SetFeatureLevel { name, level } => {
             Kind::SetFeatureLevel(pb::SetFeatureLevel { name: name.to_string(), level: (*level).into() })
+        }
+        MetadataRecord::RegisterController { controller, features } => {
+            Kind::RegisterController(pb::ControllerRegistration {
+                controller: controller.0,
+                features: features_to_pb(features),
+            })
         }
         MetadataRecord::RegisterBroker(registration) => {
             Kind::RegisterBroker(pb::BrokerRegistration::from(&**registration))
@@ -101,6 +110,10 @@ fn kind_from_pb(kind: &Kind) -> Result<MetadataRecord, ConvertError> {
         Kind::SetFeatureLevel(r) => {
             MetadataRecord::SetFeatureLevel { name: text(&r.name), level: narrow("level", r.level)? }
         }
+        Kind::RegisterController(r) => MetadataRecord::RegisterController {
+            controller: BrokerId(r.controller),
+            features: features_from_pb(&r.features)?,
+        },
         Kind::RegisterBroker(r) => MetadataRecord::RegisterBroker(Arc::new(BrokerRegistration::try_from(r)?)),
         Kind::UnregisterBroker(r) => {
             let (broker, broker_epoch) = reference_from_pb(r);

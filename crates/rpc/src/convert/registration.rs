@@ -1,3 +1,4 @@
+use raftsman_metadata::features::FeatureRange;
 use raftsman_metadata::{BrokerRegistration, BrokerState, Listener};
 use raftsman_types::{BrokerEpoch, BrokerId, IncarnationId};
 
@@ -29,8 +30,20 @@ impl TryFrom<&pb::Listener> for Listener {
     }
 }
 
-/// A supported feature: its name, lowest and highest level.
-pub(super) type FeatureRange = (std::sync::Arc<str>, i16, i16);
+pub fn features_to_pb(features: &[FeatureRange]) -> Vec<pb::SupportedFeature> {
+    let to_pb = |(name, low, high): &FeatureRange| pb::SupportedFeature {
+        name: name.to_string(),
+        min_level: (*low).into(),
+        max_level: (*high).into(),
+    };
+    features.iter().map(to_pb).collect()
+}
+
+/// # Errors
+/// A level does not fit into 16 bits.
+pub fn features_from_pb(features: &[pb::SupportedFeature]) -> Result<Vec<FeatureRange>, ConvertError> {
+    features.iter().map(feature_from_pb).collect()
+}
 
 fn feature_from_pb(feature: &pb::SupportedFeature) -> Result<FeatureRange, ConvertError> {
     Ok((
@@ -69,15 +82,7 @@ impl From<&BrokerRegistration> for pb::BrokerRegistration {
             directories: directories_to_pb(&registration.directories),
             offline_directories: directories_to_pb(&registration.offline_directories),
             state: state_to_pb(registration.state),
-            features: registration
-                .features
-                .iter()
-                .map(|(name, min_level, max_level)| pb::SupportedFeature {
-                    name: name.to_string(),
-                    min_level: (*min_level).into(),
-                    max_level: (*max_level).into(),
-                })
-                .collect(),
+            features: features_to_pb(&registration.features),
             boot_id: registration.boot_id.to_string(),
             log_durability: pb::Durability::from(registration.log_durability).into(),
             is_cordoned: registration.is_cordoned,
@@ -99,7 +104,7 @@ impl TryFrom<&pb::BrokerRegistration> for BrokerRegistration {
             directories: directories_from_pb("directories", &registration.directories)?,
             offline_directories: directories_from_pb("offline_directories", &registration.offline_directories)?,
             state: state_from_pb(registration.state)?,
-            features: registration.features.iter().map(feature_from_pb).collect::<Result<_, _>>()?,
+            features: features_from_pb(&registration.features)?,
             boot_id: text(&registration.boot_id),
             log_durability: durability_from_pb(registration.log_durability)?,
             is_cordoned: registration.is_cordoned,

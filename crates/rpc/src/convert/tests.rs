@@ -79,6 +79,7 @@ fn records() -> Vec<MetadataRecord> {
         MetadataRecord::Activate { controller: BrokerId(2), epoch: Some(0) },
         MetadataRecord::FormCluster { cluster_id: "c".into() },
         MetadataRecord::SetFeatureLevel { name: "metadata.version".into(), level: -3 },
+        MetadataRecord::RegisterController { controller: broker, features: registration().features },
         MetadataRecord::RegisterBroker(Arc::new(registration())),
         MetadataRecord::RegisterBroker(Arc::new(bare_registration)),
         MetadataRecord::RegisterBroker(Arc::new(unfenced)),

@@ -13,7 +13,7 @@ pub struct Record {
     pub record_version: u32,
     #[prost(
         oneof = "record::Record",
-        tags = "2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15"
+        tags = "2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16"
     )]
     pub record: ::core::option::Option<record::Record>,
 }
@@ -49,6 +49,8 @@ pub mod record {
         SetConfig(super::SetConfig),
         #[prost(message, tag = "15")]
         AllocateProducerIds(super::ProducerIdBlock),
+        #[prost(message, tag = "16")]
+        RegisterController(super::ControllerRegistration),
     }
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
@@ -126,6 +128,13 @@ pub struct BrokerRegistration {
     /// that is altered.
     #[prost(bool, tag = "13")]
     pub is_cordoned: bool,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct ControllerRegistration {
+    #[prost(int32, tag = "1")]
+    pub controller: i32,
+    #[prost(message, repeated, tag = "2")]
+    pub features: ::prost::alloc::vec::Vec<SupportedFeature>,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct BrokerReference {

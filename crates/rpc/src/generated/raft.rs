@@ -191,7 +191,7 @@ pub struct LogPositionReply {
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct DescribeMemberRequest {}
-#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[derive(Clone, PartialEq, ::prost::Message)]
 pub struct Member {
     #[prost(uint64, tag = "1")]
     pub raft_id: u64,
@@ -216,6 +216,9 @@ pub struct Member {
     /// The node.ids of its controller.quorum.voters.
     #[prost(int32, repeated, tag = "8")]
     pub listed_voters: ::prost::alloc::vec::Vec<i32>,
+    /// The features that it supports. Empty from releases before raftsman.metadata.version.
+    #[prost(message, repeated, tag = "9")]
+    pub features: ::prost::alloc::vec::Vec<super::super::metadata::v1::SupportedFeature>,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct PromiseRequest {
@@ -227,7 +230,7 @@ pub struct PromiseRequest {
     #[prost(uint64, tag = "3")]
     pub to: u64,
 }
-#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[derive(Clone, PartialEq, ::prost::Message)]
 pub struct PromiseReply {
     #[prost(bool, tag = "1")]
     pub promised: bool,

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use raftsman_metadata::{ConfigResource, MetadataRecord, Operation, Resource, features};
+use raftsman_metadata::{BrokerRegistration, ConfigResource, MetadataRecord, Operation, Resource, features};
 use raftsman_protocol::messages::update_features::{
     FeatureUpdateKey, UpdatableFeatureResult, UpdateFeaturesRequest, UpdateFeaturesResponse,
 };
@@ -11,7 +11,7 @@ use rand::Rng;
 
 use super::call::Call;
 use super::configs::clear_elr;
-use crate::decide::context::{Decision, Draft, RequestError, refusal};
+use crate::decide::context::{Decision, Draft, RequestError, Situation, refusal, unsupported};
 
 /// From this version on the request has an upgrade type. Earlier versions have a flag.
 const UPGRADE_TYPES_FROM: i16 = 1;
@@ -40,7 +40,7 @@ pub(super) fn update_features(
                 format!("The update failed for all features since the following feature had an error: {message}");
             return Decision::unchanged(response(call, request, Some(RequestError { code, message })));
         }
-        if finalized(call, update) != update.max_version_level {
+        if call.situation.image.feature_level(&update.feature) != update.max_version_level {
             if &*update.feature == features::ELIGIBLE_LEADER_REPLICAS_VERSION {
                 // Replicas that were eligible under the earlier rule may not be under this one.
                 clear_elr(&mut draft, &ConfigResource::cluster());
@@ -52,14 +52,11 @@ pub(super) fn update_features(
     draft.with_response(response(call, request, None), request.validate_only)
 }
 
-fn finalized(call: &Call<'_>, update: &FeatureUpdateKey) -> i16 {
-    call.situation.image.features.get(&*update.feature).copied().unwrap_or(0)
-}
-
-/// Checks whether the update is allowed. This controller and every registered broker have to
-/// support the new level.
+/// Checks whether the update is allowed. Every controller of the quorum and every registered broker
+/// has to support the new level.
 fn check(call: &Call<'_>, update: &FeatureUpdateKey) -> Result<(), RequestError> {
-    let (name, level, present) = (&*update.feature, update.max_version_level, finalized(call, update));
+    let (name, level, present) =
+        (&*update.feature, update.max_version_level, call.situation.image.feature_level(&update.feature));
     let invalid = |why: String| {
         let message = format!("Invalid update version {level} for feature {name}. {why}");
         Err(refusal(ErrorCode::InvalidUpdateVersion, message))
@@ -75,12 +72,15 @@ fn check(call: &Call<'_>, update: &FeatureUpdateKey) -> Result<(), RequestError>
     if level < 0 {
         return invalid("A feature version cannot be less than 0.".to_owned());
     }
-    if let Some(why) = not_supported(call, name, level) {
+    if let Some(why) = not_supported(call.situation, name, level) {
         return invalid(why);
     }
     if level < present && is_upgrade {
         let why = "Can't downgrade the version of this feature without setting the upgrade type to either safe or unsafe downgrade.";
         return invalid(why.to_owned());
+    }
+    if level < present && name == features::RAFTSMAN_METADATA_VERSION {
+        return invalid("It cannot be lowered: the metadata log may contain records of the present level.".to_owned());
     }
     if level > present && !is_upgrade {
         return invalid("Can't downgrade to a newer version.".to_owned());
@@ -88,22 +88,14 @@ fn check(call: &Call<'_>, update: &FeatureUpdateKey) -> Result<(), RequestError>
     Ok(())
 }
 
-fn not_supported(call: &Call<'_>, name: &str, level: i16) -> Option<String> {
-    let image = call.situation.image;
+fn not_supported(situation: &Situation<'_>, name: &str, level: i16) -> Option<String> {
+    let image = situation.image;
     let controller = image.controller.map_or(BrokerId::NONE, |(id, _)| id);
-    let own =
-        features::SUPPORTED.iter().find(|(known, _, _)| *known == name).map_or((0, 0), |(_, low, high)| (*low, *high));
-    let of_brokers = image.brokers.values().map(|broker| {
-        let range = broker.features.iter().find(|(known, _, _)| &**known == name);
-        (format!("Broker {}", broker.id), range.map_or((0, 0), |(_, low, high)| (*low, *high)))
-    });
-    let mut all = std::iter::once((format!("Local controller {controller}"), own)).chain(of_brokers);
-    let (who, (low, high)) = all.find(|(_, (low, high))| !(*low..=*high).contains(&level))?;
-    Some(match (low, high) {
-        (_, 0) => format!("{who} does not support this feature."),
-        (low, high) if low == high => format!("{who} only supports versions {low}"),
-        (low, high) => format!("{who} only supports versions {low}-{high}"),
-    })
+    let by_broker =
+        |broker: &BrokerRegistration| unsupported(&format!("Broker {}", broker.id), &broker.features, name, level);
+    unsupported(&format!("Local controller {controller}"), &features::supported(), name, level)
+        .or_else(|| situation.controllers.objection(image, name, level))
+        .or_else(|| image.brokers.values().find_map(|broker| by_broker(broker)))
 }
 
 fn response(call: &Call<'_>, request: &UpdateFeaturesRequest, error: Option<RequestError>) -> UpdateFeaturesResponse {

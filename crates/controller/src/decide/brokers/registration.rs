@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use raftsman_metadata::features::{self, FeatureRange};
 use raftsman_metadata::{
     BrokerRegistration, BrokerState, ConfigResource, Durability, Listener, MetadataImage, MetadataRecord,
     PartitionImage,
@@ -32,8 +33,7 @@ pub struct RegisterBroker {
     /// The number of log directories that cannot be used. If it is not zero, a known directory that
     /// is not online has failed and is not lost.
     pub offline_directories: usize,
-    /// The supported features, each with its lowest and highest level.
-    pub features: Vec<(Arc<str>, i16, i16)>,
+    pub features: Vec<FeatureRange>,
     pub boot_id: Arc<str>,
     /// The broker epoch in its clean-shutdown marker. `BrokerEpoch::NONE` after an unclean stop.
     pub clean_shutdown_epoch: BrokerEpoch,
@@ -176,7 +176,8 @@ fn check(situation: &Situation<'_>, request: &RegisterBroker) -> Result<(), Requ
     {
         return invalid(format!("the registration of broker {id} is larger than any broker's can be"));
     }
-    check_features(situation.image, request)
+    features::check_supported(situation.image, &format!("broker {id}"), &request.features)
+        .map_err(|message| refusal(ErrorCode::UnsupportedVersion, message))
 }
 
 /// Whether the registered process may be alive beside the one that asks. Two processes cannot
@@ -190,21 +191,6 @@ fn may_be_another(present: &BrokerRegistration, request: &RegisterBroker, livene
         Liveness::Unheard => present.state != BrokerState::Fenced && present.listeners != request.listeners,
         Liveness::Gone => false,
     }
-}
-
-fn check_features(image: &MetadataImage, request: &RegisterBroker) -> Result<(), RequestError> {
-    for (name, low, high) in &request.features {
-        let finalized = image.features.get(name).copied().unwrap_or(0);
-        if finalized != 0 && !(*low..=*high).contains(&finalized) {
-            let message = format!(
-                "broker {} supports {name} from {low} to {high}, but the cluster has finalized {finalized}: use a version of the \
-                 program that supports it",
-                request.broker
-            );
-            return Err(refusal(ErrorCode::UnsupportedVersion, message));
-        }
-    }
-    Ok(())
 }
 
 /// Uses `min.insync.replicas` of the first broker's file for the cluster if the controller that

@@ -1,10 +1,13 @@
 //! What every decision works with: the situation it reads, the draft it writes, and refusals.
 
+mod controllers;
 mod draft;
 mod refusal;
 mod settings;
 mod situation;
 
+pub use controllers::Controllers;
+pub(super) use controllers::unsupported;
 pub(super) use draft::{Decision, Draft};
 pub use refusal::{BrokerReference, RequestError};
 pub(super) use refusal::{check_sender, refusal};

@@ -1,6 +1,7 @@
 use raftsman_metadata::MetadataImage;
 use raftsman_types::{BrokerId, DirectoryId};
 
+use super::controllers::Controllers;
 use super::settings::ClusterSettings;
 
 /// Everything that a decision may depend on.
@@ -9,6 +10,7 @@ pub struct Situation<'a> {
     /// The cluster's settings in the controller's file.
     pub settings: &'a ClusterSettings,
     pub image: &'a MetadataImage,
+    pub controllers: &'a Controllers,
     /// Whether the process of a registered broker is alive.
     pub liveness: &'a dyn Fn(BrokerId) -> Liveness,
     /// Whether a broker has returned so recently that clients may still avoid it.

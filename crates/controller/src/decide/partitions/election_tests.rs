@@ -9,7 +9,7 @@ use raftsman_metadata::{
 use raftsman_types::{BrokerId, DirectoryId, LeaderEpoch, TopicId, Uuid};
 
 use super::election::{Election, Target};
-use crate::decide::context::{ClusterSettings, Draft, Liveness, Situation};
+use crate::decide::context::{ClusterSettings, Controllers, Draft, Liveness, Situation};
 
 fn ids(list: &[i32]) -> Vec<BrokerId> {
     list.iter().copied().map(BrokerId).collect()
@@ -79,6 +79,7 @@ fn check(case: &Case<'_>) {
     let situation = Situation {
         settings: &settings,
         image: &image,
+        controllers: &Controllers::default(),
         liveness: &|_| Liveness::Gone,
         is_just_back: &|broker| case.just_back.contains(&broker.0),
         is_stopping: &|_| false,

@@ -10,6 +10,7 @@ use openraft::{ChangeMembers, ServerState};
 use raftsman_types::BrokerId;
 use tokio::time::{Instant, sleep, timeout};
 
+use super::features::check_joiner;
 use super::node_ids::{stale_voters, unlisted};
 use crate::raft::network::peers::{Dial, dial};
 use crate::raft::quorum::Quorum;
@@ -58,8 +59,8 @@ impl Quorum {
                 if let Some(taken) = self.node_id_in_use(membership, &node).await {
                     return JoinOutcome::Refused(taken);
                 }
-                if let Some(lost) = self.check_reachable(raft_id, &node).await {
-                    return lost;
+                if let Some(refusal) = self.refusal_of(raft_id, &node).await {
+                    return refusal;
                 }
                 let learners: BTreeSet<RaftId> = membership.learner_ids().collect();
                 let same_node = membership.nodes().filter(|(id, n)| n.node_id == node.node_id && learners.contains(id));
@@ -83,13 +84,13 @@ impl Quorum {
         if self.change(change, false).await { JoinOutcome::Joined } else { JoinOutcome::NotLeader(None) }
     }
 
-    /// Refuses a joining controller that does not answer at its own address. As a member it would
-    /// count, but never receive anything.
-    async fn check_reachable(&self, raft_id: RaftId, node: &QuorumNode) -> Option<JoinOutcome> {
+    /// Refuses a joining controller that cannot replay the log or does not answer at its own
+    /// address. As a member it would count, but never receive anything.
+    async fn refusal_of(&self, raft_id: RaftId, node: &QuorumNode) -> Option<JoinOutcome> {
         let addresses = self.address_book.addresses_of(node);
         let answers = self.describe(addresses.iter().map(|(host, port)| format_address(host, *port))).await;
-        if answers.iter().any(|answer| answer.raft_id == raft_id) {
-            return None;
+        if let Some(joiner) = answers.iter().find(|answer| answer.raft_id == raft_id) {
+            return check_joiner(&self.feed.image(), joiner).err().map(JoinOutcome::Refused);
         }
         let (node_id, address) = (node.node_id, format_address(&node.host, node.port));
         Some(match answers.iter().find(|answer| answer.address == address) {

@@ -4,12 +4,16 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use raftsman_metadata::MetadataImage;
+use raftsman_metadata::features::{self, RAFTSMAN_METADATA_VERSION};
 use raftsman_types::{BrokerId, DirectoryId, Uuid};
 
+use super::features::check_joiner;
 use crate::config::{ControllerConfig, ListenerLimits, RaftTimings, Voter};
 use crate::controller::{Controller, ControllerHandle};
 use crate::decide::ClusterSettings;
 use crate::raft::quorum::Quorum;
+use crate::raft::quorum::description::Description;
 use crate::raft::storage::Storage;
 use crate::raft::storage::identity::Binding;
 use crate::raft::types::{QuorumNode, RaftId};
@@ -123,4 +127,37 @@ async fn a_voter_that_a_corrected_id_left_behind_is_removed() {
         let whole = tokio::time::timeout(Duration::from_secs(30), whole).await;
         assert!(whole.is_ok(), "{:?}", controller.health());
     }
+}
+
+#[tokio::test]
+async fn a_controller_stops_at_a_finalized_level_that_it_does_not_support() {
+    let home = tempfile::tempdir().unwrap();
+    let quorum = quorum(home.path()).await;
+    let mut image = MetadataImage::default();
+    image.features.insert(RAFTSMAN_METADATA_VERSION.into(), 99);
+    quorum.feed().replace(image);
+    quorum.clone().stop_at_unsupported_level().await;
+    let failure = quorum.watch_failure().borrow().clone().unwrap();
+    assert!(failure.contains("does not support raftsman.metadata.version=99"), "{failure}");
+}
+
+#[test]
+fn a_controller_of_an_earlier_release_joins_only_while_it_can_replay_the_log() {
+    let joiner = |features| Description {
+        address: String::new(),
+        raft_id: 7,
+        node: QuorumNode::default(),
+        pristine: true,
+        lost_log: false,
+        cluster_id: None,
+        leader: None,
+        listed: [].into(),
+        features,
+    };
+    let mut image = MetadataImage::default();
+    image.features.insert(features::TRANSACTION_VERSION.into(), 2);
+    assert_eq!(check_joiner(&image, &joiner(Vec::new())), Ok(()));
+    image.features.insert(RAFTSMAN_METADATA_VERSION.into(), 1);
+    assert!(check_joiner(&image, &joiner(Vec::new())).is_err());
+    assert_eq!(check_joiner(&image, &joiner(features::supported())), Ok(()));
 }

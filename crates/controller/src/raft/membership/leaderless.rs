@@ -128,6 +128,7 @@ mod tests {
             lost_log: false,
             cluster_id: None,
             leader: None,
+            features: Vec::new(),
             listed: [].into(),
         };
         let says = |found: &[Description]| sentence(1, &voters, found);

@@ -2,9 +2,11 @@
 //!
 //! `formation` finds or forms the cluster, with the pure rules of `majority` and `node_ids`. On the
 //! leader, `changes` keeps the members as configured and `voters` changes them by request.
-//! `wait_reason` and `leaderless` tell the operator why there is no cluster or no leader.
+//! `features` asks the members what they support. `wait_reason` and `leaderless` tell the operator
+//! why there is no cluster or no leader.
 
 pub(super) mod changes;
+mod features;
 mod formation;
 #[cfg(test)]
 mod formation_tests;

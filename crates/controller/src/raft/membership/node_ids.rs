@@ -86,6 +86,7 @@ mod tests {
             lost_log: false,
             cluster_id: None,
             leader: None,
+            features: Vec::new(),
             listed: listed(&[1, 2, 3]).into_keys().collect(),
         }
     }

@@ -148,6 +148,7 @@ mod tests {
             lost_log: false,
             cluster_id: None,
             leader: None,
+            features: Vec::new(),
             listed: [1, 2, 3].map(BrokerId).into(),
         }
     }

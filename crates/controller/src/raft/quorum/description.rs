@@ -2,7 +2,8 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use futures::future::join_all;
-use raftsman_rpc::raft as pb;
+use raftsman_metadata::features::FeatureRange;
+use raftsman_rpc::{features_from_pb, raft as pb};
 use raftsman_types::BrokerId;
 use tokio::time::timeout;
 
@@ -30,6 +31,8 @@ pub(in crate::raft) struct Description {
     pub leader: Option<(RaftId, QuorumNode)>,
     /// Its `controller.quorum.voters`.
     pub listed: BTreeSet<BrokerId>,
+    /// Empty if its release reports none.
+    pub features: Vec<FeatureRange>,
 }
 
 impl Description {
@@ -45,6 +48,7 @@ impl Description {
             cluster_id: Some(member.cluster_id.clone()).filter(|id| !id.is_empty()),
             leader: member.leader.as_ref().and_then(|leader| member_from_pb(Some(leader)).ok()),
             listed: member.listed_voters.iter().copied().map(BrokerId).collect(),
+            features: features_from_pb(&member.features).ok()?,
         })
     }
 

@@ -1,10 +1,10 @@
 use std::net::TcpListener;
 use std::time::Duration;
 
-use raftsman_metadata::{MetadataEntry, MetadataImage, MetadataRecord};
+use raftsman_metadata::{MetadataEntry, MetadataImage, MetadataRecord, features};
 use raftsman_rpc::controller as pb;
 use raftsman_rpc::controller::controller_client::ControllerClient;
-use raftsman_rpc::{ACTIVE_CONTROLLER_KEY, metadata};
+use raftsman_rpc::{ACTIVE_CONTROLLER_KEY, features_to_pb, metadata};
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::Code;
@@ -24,6 +24,7 @@ fn registration(broker: i32, incarnation: u8, port: u16) -> pb::RegisterBrokerRe
         }],
         inter_broker_listener: "PLAINTEXT".into(),
         directories: vec![vec![broker as u8 + 1; 16].into()],
+        features: features_to_pb(&features::supported()),
         boot_id: "boot".into(),
         clean_shutdown_epoch: -1,
         durability: 1,

@@ -1,4 +1,5 @@
 use raftsman_controller::{ControllerConfig, StartError, Voter};
+use raftsman_metadata::features;
 use raftsman_types::BrokerId;
 
 use crate::quorum::cluster::{LIMIT, Node, Quorum};
@@ -21,6 +22,15 @@ async fn three_controllers_form_one_cluster_in_any_order() {
         }
         assert!(ids[0].is_some() && ids.iter().all(|id| *id == ids[0]), "{ids:?}");
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_new_cluster_registers_the_features_of_all_its_controllers() {
+    let quorum = Quorum::started(3).await;
+    let mut client = quorum.nodes[0].client().await;
+    let image = crate::quorum::brokers::watch(&mut client, |image| image.controllers.len() == 3).await;
+    assert_eq!(image.feature_level(features::RAFTSMAN_METADATA_VERSION), 1);
+    assert!(image.controllers.values().all(|registered| *registered == features::supported()));
 }
 
 #[tokio::test(flavor = "multi_thread")]

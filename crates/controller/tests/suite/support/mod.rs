@@ -7,8 +7,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use raftsman_controller::decide::{
-    self, AlterPartition, BrokerReference, Client, ClusterSettings, Forwarded, KafkaRequest, Liveness, Outcome,
-    PartitionIsr, RegisterBroker, Reply, Request, Situation,
+    self, AlterPartition, BrokerReference, Client, ClusterSettings, Controllers, Forwarded, KafkaRequest, Liveness,
+    Outcome, PartitionIsr, RegisterBroker, Reply, Request, Situation,
 };
 use raftsman_metadata::{Durability, EntryOutcome, Listener, MetadataEntry, MetadataImage, PartitionImage, features};
 use raftsman_protocol::Str;
@@ -23,6 +23,7 @@ use rand::rngs::StdRng;
 pub struct World {
     pub settings: ClusterSettings,
     pub image: MetadataImage,
+    pub controllers: Controllers,
     pub live: BTreeSet<BrokerId>,
     pub unheard: BTreeSet<BrokerId>,
     pub just_back: BTreeSet<BrokerId>,
@@ -37,8 +38,13 @@ pub struct World {
 impl World {
     /// A formed cluster without brokers.
     pub fn new(settings: ClusterSettings) -> World {
+        World::formed_by(Controllers::default(), settings)
+    }
+
+    pub fn formed_by(controllers: Controllers, settings: ClusterSettings) -> World {
         let mut world = World {
             settings,
+            controllers,
             image: MetadataImage::default(),
             live: BTreeSet::new(),
             unheard: BTreeSet::new(),
@@ -49,7 +55,7 @@ impl World {
             log: Vec::new(),
         };
         world.replay(decide::activate(BrokerId(1)));
-        let records = decide::form_cluster(&world.settings, &"cluster".into());
+        let records = decide::form_cluster(&world.settings, &"cluster".into(), &world.controllers);
         world.replay(records);
         world
     }
@@ -70,6 +76,7 @@ impl World {
         let situation = Situation {
             settings: &self.settings,
             image: &self.image,
+            controllers: &self.controllers,
             liveness: &liveness,
             is_just_back: &|broker| self.just_back.contains(&broker),
             is_stopping: &|broker| self.stopping.contains(&broker),
@@ -180,7 +187,7 @@ pub fn registration(broker: i32, start: u8) -> RegisterBroker {
         rack: None,
         directories: vec![directory(broker, 0)],
         offline_directories: 0,
-        features: features::SUPPORTED.iter().map(|(name, low, high)| ((*name).into(), *low, *high)).collect(),
+        features: features::supported(),
         boot_id: "boot".into(),
         clean_shutdown_epoch: BrokerEpoch::NONE,
         min_insync_replicas: None,

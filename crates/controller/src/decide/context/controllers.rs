@@ -1,0 +1,54 @@
+//! The features that the controllers of the quorum support (KIP-919).
+
+use std::collections::BTreeMap;
+
+use raftsman_metadata::features::{self, FeatureRange};
+use raftsman_metadata::{MetadataImage, MetadataRecord};
+use raftsman_types::BrokerId;
+
+/// All voters and the learners that answer, with the features that each has just reported. `None`
+/// for a voter that does not answer; an empty list for a release that reports none.
+#[derive(Debug, Clone, Default, PartialEq)]
+pub struct Controllers(pub BTreeMap<BrokerId, Option<Vec<FeatureRange>>>);
+
+impl Controllers {
+    /// Why a controller prevents finalizing a level, if one does. A controller that does not answer
+    /// counts with its registration.
+    pub(in crate::decide) fn objection(&self, image: &MetadataImage, feature: &str, level: i16) -> Option<String> {
+        // A controller with unknown features already runs with the finalized level.
+        let is_safe_for_all = level <= image.feature_level(feature)
+            || features::levels(features::SUPPORTED_BY_FIRST_RELEASE, feature).contains(&level);
+        self.0.iter().find_map(|(id, reported)| match reported.as_ref().or(image.controllers.get(id)) {
+            Some(supported) if !supported.is_empty() => {
+                unsupported(&format!("Controller {id}"), supported, feature, level)
+            }
+            _ if is_safe_for_all => None,
+            Some(_) => Some(format!("Controller {id} runs an earlier release: upgrade it first.")),
+            None => Some(format!("Controller {id} has not registered and does not answer: start it first.")),
+        })
+    }
+
+    /// The records for reports that the image lacks. None before their level is finalized.
+    pub fn registrations(&self, image: &MetadataImage) -> Vec<MetadataRecord> {
+        let records = self.0.iter().filter_map(|(id, reported)| {
+            let features = reported.as_ref().filter(|reported| image.controllers.get(id) != Some(reported))?;
+            Some(MetadataRecord::RegisterController { controller: *id, features: features.clone() })
+        });
+        records.filter(|record| image.check_writable(record).is_ok()).collect()
+    }
+}
+
+/// Kafka's message if a node does not support a level.
+pub(in crate::decide) fn unsupported(
+    node: &str,
+    supported: &[FeatureRange],
+    feature: &str,
+    level: i16,
+) -> Option<String> {
+    let levels = features::levels(supported, feature);
+    (!levels.contains(&level)).then(|| match levels.into_inner() {
+        (_, 0) => format!("{node} does not support this feature."),
+        (low, high) if low == high => format!("{node} only supports versions {low}"),
+        (low, high) => format!("{node} only supports versions {low}-{high}"),
+    })
+}

@@ -1,0 +1,58 @@
+//! Asks the controllers which features they support, and keeps out those that lack a finalized one.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use raftsman_metadata::{MetadataImage, features};
+
+use crate::decide::Controllers;
+use crate::raft::quorum::Quorum;
+use crate::raft::quorum::description::Description;
+
+/// A cached connection may lead to a process that has restarted, and a busy one may answer late.
+const ATTEMPTS: usize = 3;
+
+impl Quorum {
+    /// Asks all members for their features. Learners that do not answer are left out, because a
+    /// controller that was removed and stopped stays a learner.
+    pub async fn survey_controllers(&self) -> Controllers {
+        let membership = self.metrics().borrow().membership_config.membership().clone();
+        let voters = membership.voter_ids().filter_map(|id| membership.get_node(&id));
+        let mut reports: BTreeMap<_, _> = voters.map(|node| (node.node_id, None)).collect();
+        reports.insert(self.node_id(), Some(features::supported()));
+        for _ in 0..ATTEMPTS {
+            let silent = membership.nodes().filter(|(_, node)| reports.get(&node.node_id).is_none_or(Option::is_none));
+            let addresses: BTreeSet<String> = silent.map(|(_, node)| self.address_book.address_of(node)).collect();
+            for answer in self.describe(addresses).await {
+                if membership.get_node(&answer.raft_id).is_some() {
+                    reports.insert(answer.node.node_id, Some(answer.features));
+                }
+            }
+        }
+        Controllers(reports)
+    }
+
+    /// Stops this controller if its metadata has a finalized level that it does not support.
+    pub async fn stop_at_unsupported_level(self: Arc<Quorum>) {
+        let (mut versions, supported) = (self.feed.watch_version(), features::supported());
+        loop {
+            if let Err(reason) = features::check_supported(&self.feed.image(), "this controller", &supported) {
+                return self.fail(reason);
+            }
+            if versions.changed().await.is_err() {
+                return;
+            }
+        }
+    }
+}
+
+/// Checks that a joining controller can replay the metadata log. It checks all other features
+/// itself, once it has the metadata.
+pub(super) fn check_joiner(image: &MetadataImage, joiner: &Description) -> Result<(), String> {
+    let (name, node_id) = (features::RAFTSMAN_METADATA_VERSION, joiner.node.node_id);
+    let level = image.feature_level(name);
+    if features::levels(&joiner.features, name).contains(&level) {
+        return Ok(());
+    }
+    Err(format!("controller {node_id} does not support {name}={level}, which the cluster has finalized: upgrade it"))
+}

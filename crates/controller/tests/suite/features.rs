@@ -1,0 +1,109 @@
+//! Records are written only under a finalized level, and a level is finalized only if all nodes
+//! support it.
+
+use raftsman_controller::decide::{
+    ClusterSettings, Controllers, KafkaRequest, KafkaResponse, Outcome, RegisterBroker, Reply, Request,
+};
+use raftsman_metadata::MetadataRecord;
+use raftsman_metadata::features::{self, FeatureRange, RAFTSMAN_METADATA_VERSION as RECORDS, SHARE_VERSION};
+use raftsman_protocol::messages::update_features::{FeatureUpdateKey, UpdateFeaturesRequest};
+use raftsman_types::{BrokerId, ErrorCode};
+
+use crate::support::{World, registration};
+
+type Report = Option<Vec<FeatureRange>>;
+
+const SILENT: Report = None;
+const EARLIER_RELEASE: Report = Some(Vec::new());
+const UPGRADE: i8 = 1;
+const UNSAFE_DOWNGRADE: i8 = 3;
+
+fn without(feature: &str) -> Vec<FeatureRange> {
+    features::supported().into_iter().filter(|(name, _, _)| &**name != feature).collect()
+}
+
+/// Controller 1 has this version.
+fn controllers(second: Report) -> Controllers {
+    Controllers([(BrokerId(1), Some(features::supported())), (BrokerId(2), second)].into())
+}
+
+fn formed_with(second: Report) -> World {
+    World::formed_by(controllers(second), ClusterSettings::default())
+}
+
+/// The error message, which is empty if the level is finalized.
+fn update(world: &mut World, feature: &'static str, level: i16, upgrade_type: i8) -> String {
+    let update =
+        FeatureUpdateKey { feature: feature.into(), max_version_level: level, upgrade_type, ..Default::default() };
+    let request = UpdateFeaturesRequest { feature_updates: vec![update], ..Default::default() };
+    let outcome = world.run(&world.forwarded(2, KafkaRequest::UpdateFeatures(request)));
+    let Reply::Forwarded(Ok(KafkaResponse::UpdateFeatures(response))) = outcome.reply else { panic!("{outcome:?}") };
+    assert_eq!(response.error_code == 0, world.image.feature_level(feature) == level, "{response:?}");
+    response.error_message.as_deref().unwrap_or_default().to_owned()
+}
+
+#[test]
+fn a_new_cluster_has_the_level_only_if_all_controllers_support_it() {
+    for (second, level, registered) in [(Some(features::supported()), 1, 2), (EARLIER_RELEASE, 0, 0), (SILENT, 0, 0)] {
+        let image = formed_with(second).image;
+        assert_eq!((image.feature_level(RECORDS), image.controllers.len()), (level, registered));
+        assert_eq!(image.feature_level(features::TRANSACTION_VERSION), 2);
+    }
+}
+
+#[test]
+fn a_rolling_upgrade_writes_nothing_new_until_all_nodes_support_the_level() {
+    let mut world = formed_with(EARLIER_RELEASE);
+    world.run(&Request::RegisterBroker(RegisterBroker { features: without(RECORDS), ..registration(5, 0) }));
+    assert!(update(&mut world, RECORDS, 1, UPGRADE).contains("Controller 2 runs an earlier release"));
+    world.controllers = controllers(SILENT);
+    assert!(update(&mut world, RECORDS, 1, UPGRADE).contains("Controller 2 has not registered"));
+    world.controllers = controllers(Some(features::supported()));
+    assert!(update(&mut world, RECORDS, 1, UPGRADE).contains("Broker 5 does not support"));
+    world.run(&Request::RegisterBroker(registration(5, 1)));
+    assert!(world.run(&Request::RegisterControllers).entries.is_empty());
+
+    assert_eq!(update(&mut world, RECORDS, 1, UPGRADE), "");
+    world.run(&Request::RegisterControllers);
+    assert_eq!(world.image.controllers.len(), 2);
+    assert!(update(&mut world, RECORDS, 0, UNSAFE_DOWNGRADE).contains("cannot be lowered"));
+}
+
+#[test]
+fn a_controller_that_does_not_answer_counts_with_its_registration() {
+    let mut world = formed_with(Some(without(SHARE_VERSION)));
+    world.controllers = controllers(SILENT);
+    assert!(update(&mut world, SHARE_VERSION, 2, UPGRADE).contains("Controller 2 does not support"));
+    world.controllers = controllers(Some(features::supported()));
+    world.run(&Request::RegisterControllers);
+    world.controllers = controllers(SILENT);
+    assert_eq!(update(&mut world, SHARE_VERSION, 2, UPGRADE), "");
+}
+
+#[test]
+fn a_controller_of_an_earlier_release_allows_only_levels_that_it_is_known_to_support() {
+    let mut world = formed_with(EARLIER_RELEASE);
+    assert!(update(&mut world, SHARE_VERSION, 2, UPGRADE).contains("earlier release"));
+    assert_eq!(update(&mut world, SHARE_VERSION, 1, UPGRADE), "", "it is finalized already");
+    assert_eq!(update(&mut world, features::ELIGIBLE_LEADER_REPLICAS_VERSION, 0, UNSAFE_DOWNGRADE), "");
+    assert_eq!(update(&mut world, features::ELIGIBLE_LEADER_REPLICAS_VERSION, 1, UPGRADE), "");
+}
+
+#[test]
+fn the_trial_replay_refuses_a_record_whose_level_is_not_finalized() {
+    let record = MetadataRecord::RegisterController { controller: BrokerId(1), features: features::supported() };
+    let outcome = Outcome { entries: vec![vec![record]], reply: Reply::Done(Ok(())) };
+    let refused = outcome.check(&formed_with(EARLIER_RELEASE).image).unwrap_err();
+    assert!(refused.to_string().contains("needs raftsman.metadata.version=1"), "{refused}");
+    assert_eq!(outcome.check(&formed_with(Some(features::supported())).image), Ok(()));
+}
+
+#[test]
+fn a_broker_that_does_not_know_a_finalized_feature_is_refused() {
+    let mut world = formed_with(Some(features::supported()));
+    let outcome =
+        world.run(&Request::RegisterBroker(RegisterBroker { features: without(RECORDS), ..registration(5, 0) }));
+    let Reply::RegisterBroker(Err(error)) = outcome.reply else { panic!("{outcome:?}") };
+    assert_eq!(error.code, ErrorCode::UnsupportedVersion);
+    assert!(error.message.contains("broker 5 does not support raftsman.metadata.version=1"), "{error}");
+}

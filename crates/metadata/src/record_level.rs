@@ -1,0 +1,53 @@
+//! The level of `raftsman.metadata.version` that each record needs.
+//!
+//! | level | adds |
+//! |---|---|
+//! | 0 | everything that releases without this feature write |
+//! | 1 | `RegisterController` |
+//!
+//! An older node stops at an unknown record and silently drops an unknown field. So both need a new
+//! level, in `features::SUPPORTED` and here. The patterns name every record and every field, so
+//! that a new one does not compile until its level is stated. For a new field, add an arm that
+//! matches when the field is set.
+
+use crate::{BrokerRegistration, MetadataRecord, PartitionChange, PartitionImage};
+
+impl MetadataRecord {
+    #[rustfmt::skip]
+    pub(crate) fn level(&self) -> i16 {
+        match self {
+            Self::RegisterController { controller: _, features: _ } => 1,
+            Self::Activate { controller: _, epoch: _ }
+            | Self::FormCluster { cluster_id: _ }
+            | Self::SetFeatureLevel { name: _, level: _ }
+            | Self::UnregisterBroker { broker: _, broker_epoch: _ }
+            | Self::FenceBroker { broker: _, broker_epoch: _ }
+            | Self::UnfenceBroker { broker: _, broker_epoch: _ }
+            | Self::StartControlledShutdown { broker: _, broker_epoch: _ }
+            | Self::CreateTopic { name: _, topic_id: _ }
+            | Self::DeleteTopic { topic_id: _ }
+            | Self::SetConfig { resource: _, key: _, value: _ }
+            | Self::AllocateProducerIds { broker: _, broker_epoch: _, next_producer_id: _ }
+            | Self::ChangePartition(PartitionChange {
+                topic_id: _, partition: _, leader: _, bump_leader_epoch: _, isr: _, elr: _, last_known_leader: _,
+                replicas: _, directories: _, adding_replicas: _, removing_replicas: _, recovery_state: _, durability: _,
+            }) => 0,
+            Self::RegisterBroker(registration) => {
+                let BrokerRegistration {
+                    id: _, broker_epoch: _, incarnation: _, listeners: _, inter_broker_listener: _, rack: _,
+                    directories: _, offline_directories: _, state: _, features: _, boot_id: _, log_durability: _,
+                    is_cordoned: _,
+                } = **registration;
+                0
+            }
+            Self::CreatePartition { topic_id: _, partition: _, state } => {
+                let PartitionImage {
+                    replicas: _, directories: _, adding_replicas: _, removing_replicas: _, isr: _, elr: _,
+                    last_known_leader: _, leader: _, leader_epoch: _, partition_epoch: _, recovery_state: _,
+                    durability: _,
+                } = **state;
+                0
+            }
+        }
+    }
+}
