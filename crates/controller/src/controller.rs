@@ -15,7 +15,9 @@ use crate::health::ControllerHealth;
 use crate::heartbeat::HEARTBEAT_INTERVAL;
 use crate::metrics::ControllerMetrics;
 use crate::raft::{MetadataFeed, OpenError, Quorum, QuorumState, RaftService, Storage};
-use crate::service::{ConnectionLimiter, ControllerService, Driver, Input, LoadSurvey, know_members, serve};
+use crate::service::{
+    ConnectionLimiter, ControllerService, Driver, Input, LoadSurvey, know_members, serve, survey_while_leading,
+};
 
 /// The most requests that may wait for the driver. The same number may wait for the actor.
 const INPUT_LIMIT: usize = 1024;
@@ -182,7 +184,7 @@ fn actor_config(config: &ControllerConfig) -> ActorConfig {
     }
 }
 
-/// What the thread of Raft and the connections needs.
+/// The inputs of the thread that runs Raft and the connections.
 struct RaftThread {
     config: ControllerConfig,
     listener: TcpListener,
@@ -213,18 +215,21 @@ impl RaftThread {
         let states = quorum.watch_state();
         let _ = ready.send(Ok((quorum.clone(), states.clone())));
 
+        let survey = survey_while_leading(quorum.clone(), states.clone(), self.inputs.clone());
         let controller = ControllerService::server(quorum.clone(), states.clone(), self.inputs, self.feeders);
         let routes = tonic::service::Routes::new(RaftService::server(quorum.clone())).add_service(controller);
         let mut tasks = tokio::task::JoinSet::new();
+        tasks.spawn(quorum.clone().stop_at_unsupported_level());
+        tasks.spawn(survey);
         tasks.spawn(quorum.clone().watch_leaders());
         tasks.spawn(quorum.clone().watch_store());
         let heartbeat = Duration::from_millis(self.config.raft.heartbeat_ms);
         tasks.spawn(quorum.clone().send_heartbeats(heartbeat * 3 / 2));
         tasks.spawn(quorum.clone().measure_distances(heartbeat));
-        tasks.spawn(quorum.clone().stand_again_when_deposed());
-        tasks.spawn(quorum.clone().keep_membership());
-        tasks.spawn(quorum.clone().speak_while_leaderless());
-        tasks.spawn(quorum.clone().keep_log_short(self.config.raft.snapshot_after_bytes));
+        tasks.spawn(quorum.clone().elect_after_lost_leadership());
+        tasks.spawn(quorum.clone().maintain_membership());
+        tasks.spawn(quorum.clone().log_while_leaderless());
+        tasks.spawn(quorum.clone().snapshot_by_size(self.config.raft.snapshot_after_bytes));
         tasks.spawn(quorum.clone().become_member(self.config.cluster_id.clone()));
         let limiter = Arc::new(ConnectionLimiter::new(&self.config.listener_limits));
         tasks.spawn(know_members(quorum.clone(), limiter.clone()));

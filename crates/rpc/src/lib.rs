@@ -8,13 +8,17 @@
 mod convert;
 mod generated;
 
-pub use convert::{ConvertError, RECORD_VERSION, id_bytes, id_from_bytes, partition_from_pb, partition_to_pb};
+pub use convert::{
+    ConvertError, RECORD_VERSION, features_from_pb, features_to_pb, id_bytes, id_from_bytes, partition_from_pb,
+    partition_to_pb,
+};
 pub use generated::controller::v1 as controller;
 pub use generated::metadata::v1 as metadata;
 pub use generated::raft::v1 as raft;
 pub use generated::replica::v1 as replica;
 
-/// The gRPC metadata key under which a controller that is not active names the active one (`host:port`).
+/// The gRPC metadata key under which a controller that is not active names the active one
+/// (`host:port`).
 pub const ACTIVE_CONTROLLER_KEY: &str = "raftsman-controller";
 
 /// The largest message that a controller takes from a broker, in bytes.

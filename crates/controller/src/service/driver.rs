@@ -14,12 +14,12 @@ use super::load_figures::LoadSurvey;
 use crate::actor::{
     Actor, ActorConfig, Effect, Event, Incident, NotDecided, ProposalId, ProposalOutcome, RequestId, Severity,
 };
-use crate::decide::{ProposedMove, Reply, Request, propose_moves};
+use crate::decide::{Controllers, ProposedMove, Reply, Request, propose_moves};
 use crate::heartbeat::{BrokerPosition, HeartbeatReply, PROBE_TIMEOUT, ProbeId, ProbeResult, SessionEvent, StreamId};
 use crate::raft::{Binding, Dial, Proposal, Quorum, QuorumState, dial};
 
 /// The answer to a request, and the version that it is based on.
-pub(crate) type Answer = Result<(Reply, u64), NotDecided>;
+pub(crate) type RequestResult = Result<(Reply, u64), NotDecided>;
 
 /// What the gRPC handlers send to the driver.
 #[derive(Debug)]
@@ -27,7 +27,7 @@ pub(crate) enum Input {
     Request {
         request: Request,
         /// The receiver may be gone.
-        answer: oneshot::Sender<Answer>,
+        answer: oneshot::Sender<RequestResult>,
     },
     /// A session stream was opened. The driver closes it by dropping both senders.
     StreamOpened {
@@ -37,12 +37,12 @@ pub(crate) enum Input {
         open: oneshot::Sender<()>,
     },
     Session(SessionEvent),
-    /// Asks how far the connected brokers are.
+    Controllers(Controllers),
+    /// Asks for the metadata versions of the connected brokers.
     BrokerPositions(oneshot::Sender<Vec<BrokerPosition>>),
 }
 
-/// Results of the driver's own tasks.
-enum Done {
+enum TaskResult {
     Proposed { proposal: ProposalId, outcome: ProposalOutcome },
     Probed { probe: ProbeId, result: ProbeResult },
     Planned(Vec<ProposedMove>),
@@ -57,8 +57,8 @@ pub(crate) struct Driver {
     loads: LoadSurvey,
     started: Instant,
     active: watch::Sender<bool>,
-    done: mpsc::UnboundedSender<Done>,
-    answers: HashMap<RequestId, oneshot::Sender<Answer>>,
+    done: mpsc::UnboundedSender<TaskResult>,
+    answers: HashMap<RequestId, oneshot::Sender<RequestResult>>,
     next_request: u64,
     streams: HashMap<StreamId, (mpsc::Sender<HeartbeatReply>, oneshot::Sender<()>)>,
     leads_in_term: Option<u64>,
@@ -108,7 +108,7 @@ impl Driver {
                 }
                 Ok(()) = states.changed() => {
                     let term = states.borrow_and_update().leads_in_term;
-                    driver.lead(term);
+                    driver.lead(term).await;
                 }
                 Ok(()) = versions.changed() => {
                     versions.mark_unchanged();
@@ -144,7 +144,7 @@ impl Driver {
         self.advance();
     }
 
-    fn lead(&mut self, term: Option<u64>) {
+    async fn lead(&mut self, term: Option<u64>) {
         if self.actor.is_none() || term == self.leads_in_term {
             return;
         }
@@ -154,6 +154,11 @@ impl Driver {
         }
         self.leads_in_term = term;
         if term.is_some() {
+            if self.quorum.feed().image().cluster_id.is_none() {
+                // The feature levels of the new cluster depend on the answers.
+                let controllers = self.quorum.survey_controllers().await;
+                self.step(Event::ControllersSurveyed(controllers));
+            }
             self.advance();
             self.step(Event::LeadershipGained);
         }
@@ -163,16 +168,16 @@ impl Driver {
         self.step(Event::ImageAdvanced(self.quorum.feed().image()));
     }
 
-    fn finish(&mut self, done: Done) {
+    fn finish(&mut self, done: TaskResult) {
         match done {
-            Done::Proposed { proposal, outcome } => {
+            TaskResult::Proposed { proposal, outcome } => {
                 self.advance();
                 self.step(Event::Proposed { proposal, outcome });
             }
-            Done::Probed { probe, result } => {
+            TaskResult::Probed { probe, result } => {
                 self.step(Event::Session(SessionEvent::ProbeResult { probe, result }));
             }
-            Done::Planned(moves) => self.step(Event::MovesPlanned(moves)),
+            TaskResult::Planned(moves) => self.step(Event::MovesPlanned(moves)),
         }
     }
 
@@ -200,6 +205,7 @@ impl Driver {
                 }
                 self.step(Event::Session(event));
             }
+            Input::Controllers(controllers) => self.step(Event::ControllersSurveyed(controllers)),
             Input::BrokerPositions(answer) => {
                 let positions = self.actor.as_ref().map(|actor| actor.broker_positions(self.now()));
                 // The receiver may have given up.
@@ -265,7 +271,7 @@ impl Driver {
                 Proposal::Unknown => ProposalOutcome::Unknown,
             };
             // The driver ends only with the controller.
-            let _ = done.send(Done::Proposed { proposal, outcome });
+            let _ = done.send(TaskResult::Proposed { proposal, outcome });
         });
     }
 
@@ -279,7 +285,7 @@ impl Driver {
                 Dial::Unanswered => ProbeResult::Unanswered,
             };
             // The driver ends only with the controller.
-            let _ = done.send(Done::Probed { probe, result });
+            let _ = done.send(TaskResult::Probed { probe, result });
         });
     }
 
@@ -293,7 +299,7 @@ impl Driver {
                 Vec::new()
             });
             // The driver ends only with the controller.
-            let _ = done.send(Done::Planned(moves));
+            let _ = done.send(TaskResult::Planned(moves));
         });
     }
 }

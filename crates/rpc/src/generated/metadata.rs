@@ -13,7 +13,7 @@ pub struct Record {
     pub record_version: u32,
     #[prost(
         oneof = "record::Record",
-        tags = "2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15"
+        tags = "2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16"
     )]
     pub record: ::core::option::Option<record::Record>,
 }
@@ -49,13 +49,16 @@ pub mod record {
         SetConfig(super::SetConfig),
         #[prost(message, tag = "15")]
         AllocateProducerIds(super::ProducerIdBlock),
+        #[prost(message, tag = "16")]
+        RegisterController(super::ControllerRegistration),
     }
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct Activate {
     #[prost(int32, tag = "1")]
     pub controller: i32,
-    /// The controller epoch, in snapshots alone; in the log it is the version of the record's own entry.
+    /// The controller epoch, in snapshots alone; in the log it is the version of the record's own
+    /// entry.
     #[prost(uint64, optional, tag = "2")]
     pub epoch: ::core::option::Option<u64>,
 }
@@ -117,12 +120,21 @@ pub struct BrokerRegistration {
     /// The broker's log.durability.
     #[prost(enumeration = "Durability", tag = "11")]
     pub log_durability: i32,
-    /// Directories it had at an earlier start and cannot use now: what is in them may be well after a restart.
+    /// Directories that it had at an earlier start and cannot use now. They may work again after a
+    /// restart.
     #[prost(bytes = "bytes", repeated, tag = "12")]
     pub offline_directories: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
-    /// Its file cordons all its log directories (cordoned.log.dirs): it gets no new replicas, unless that is altered.
+    /// Its file cordons all its log directories (cordoned.log.dirs): it gets no new replicas, unless
+    /// that is altered.
     #[prost(bool, tag = "13")]
     pub is_cordoned: bool,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct ControllerRegistration {
+    #[prost(int32, tag = "1")]
+    pub controller: i32,
+    #[prost(message, repeated, tag = "2")]
+    pub features: ::prost::alloc::vec::Vec<SupportedFeature>,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct BrokerReference {
@@ -199,7 +211,7 @@ pub struct DirectoryList {
 pub struct PartitionChange {
     #[prost(message, optional, tag = "1")]
     pub at: ::core::option::Option<TopicIdPartition>,
-    /// Absent: unchanged. -1: nobody.
+    /// Absent: unchanged. -1: no broker.
     #[prost(int32, optional, tag = "2")]
     pub leader: ::core::option::Option<i32>,
     #[prost(bool, tag = "3")]
@@ -208,7 +220,7 @@ pub struct PartitionChange {
     pub isr: ::core::option::Option<BrokerList>,
     #[prost(message, optional, tag = "5")]
     pub elr: ::core::option::Option<BrokerList>,
-    /// Absent: unchanged. -1: nobody.
+    /// Absent: unchanged. -1: no broker.
     #[prost(int32, optional, tag = "6")]
     pub last_known_leader: ::core::option::Option<i32>,
     #[prost(message, optional, tag = "7")]

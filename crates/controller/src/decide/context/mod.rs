@@ -1,0 +1,15 @@
+//! What every decision works with: the situation it reads, the draft it writes, and refusals.
+
+mod controllers;
+mod draft;
+mod refusal;
+mod settings;
+mod situation;
+
+pub use controllers::Controllers;
+pub(super) use controllers::unsupported;
+pub(super) use draft::{Decision, Draft};
+pub use refusal::{BrokerReference, RequestError};
+pub(super) use refusal::{check_sender, refusal};
+pub use settings::ClusterSettings;
+pub use situation::{Liveness, Situation};
