@@ -8,9 +8,12 @@ use std::cell::Cell;
 use std::future::poll_fn;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::pin::pin;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::task::Poll;
 
 use crate::Close;
+
+static CONTAINED: AtomicU64 = AtomicU64::new(0);
 
 thread_local! {
     static CONTAINING: Cell<Option<&'static str>> = const { Cell::new(None) };
@@ -54,6 +57,16 @@ pub async fn contain_future<T>(what: &'static str, work: impl Future<Output = T>
 /// The contained work that this thread is doing now, if any.
 pub fn containing() -> Option<&'static str> {
     CONTAINING.get()
+}
+
+/// Counts a panic that the process survives. The panic hook calls it.
+pub fn count_contained() {
+    CONTAINED.fetch_add(1, Ordering::Relaxed);
+}
+
+/// The number of panics that the process has survived.
+pub fn contained() -> u64 {
+    CONTAINED.load(Ordering::Relaxed)
 }
 
 #[cfg(test)]

@@ -33,12 +33,6 @@ pub fn bind(listener: &Endpoint) -> Result<TcpListener, BindError> {
     })
 }
 
-/// Hands a socket to the runtime of the caller.
-pub(crate) fn into_async(listener: TcpListener) -> io::Result<tokio::net::TcpListener> {
-    listener.set_nonblocking(true)?;
-    tokio::net::TcpListener::from_std(listener)
-}
-
 pub(crate) fn listen(host: &str, port: u16) -> io::Result<TcpListener> {
     // Both mean all IPv6 and IPv4 addresses, as in Java. Many clients find ::1 for localhost.
     if matches!(host, "" | "0.0.0.0") {

@@ -1,5 +1,5 @@
-//! Runs a node: reads its configuration, prepares its data directories, starts and stops its broker
-//! and controller, and reports its health.
+//! Runs a node: reads its configuration, prepares its data directories, and starts and stops its
+//! broker, its controller and its HTTP listeners.
 //!
 //! Reading order: [`config`], then [`Server::start`] (how the parts are started), then `supervisor`
 //! (what happens while they run).
@@ -16,7 +16,6 @@ mod in_force;
 mod kafka_clients;
 mod kafka_directory;
 pub mod logging;
-mod metrics;
 mod network;
 mod panics;
 mod running_settings;
@@ -32,5 +31,5 @@ pub use config::{ConfigError, ServerConfig, Warning};
 pub use directories::DirectoriesError;
 pub use panics::end_process_at_panics;
 pub use raftsman_broker::BoundListener;
+pub use raftsman_http::Status;
 pub use server::{Server, ServerHandle, StartError};
-pub use supervisor::Status;

@@ -4,18 +4,11 @@
 
 use std::backtrace::{Backtrace, BacktraceStatus};
 use std::panic::PanicHookInfo;
-use std::sync::atomic::{AtomicU64, Ordering};
 
-use axum::extract::Request;
-use axum::http::StatusCode;
-use axum::middleware::Next;
-use axum::response::{IntoResponse, Response};
-use raftsman_net::panics::{contain_future, containing};
+use raftsman_net::panics::{containing, count_contained};
 use tracing::Level;
 
 use crate::logging;
-
-static CONTAINED: AtomicU64 = AtomicU64::new(0);
 
 /// From now on each panic is logged, and aborts the process unless it is contained.
 pub fn end_process_at_panics() {
@@ -25,13 +18,8 @@ pub fn end_process_at_panics() {
         if contained.is_none() {
             std::process::abort();
         }
-        CONTAINED.fetch_add(1, Ordering::Relaxed);
+        count_contained();
     }));
-}
-
-/// The number of panics that the process has survived.
-pub(crate) fn contained() -> u64 {
-    CONTAINED.load(Ordering::Relaxed)
 }
 
 /// Begins with Rust's own words, which people and tests search logs for.
@@ -48,12 +36,6 @@ fn describe(panic: &PanicHookInfo<'_>, contained: Option<&str>) -> String {
     )
 }
 
-/// Answers an HTTP request whose handler panics with status 500.
-pub(crate) async fn contain_request(request: Request, next: Next) -> Response {
-    let answer = contain_future("an HTTP request", next.run(request)).await;
-    answer.unwrap_or_else(|panicked| (StatusCode::INTERNAL_SERVER_ERROR, format!("{panicked}\n")).into_response())
-}
-
 #[cfg(test)]
 mod tests {
     use std::os::unix::process::ExitStatusExt;
@@ -62,11 +44,12 @@ mod tests {
 
     use axum::Router;
     use axum::routing::get;
+    use raftsman_http::{Limits, accept};
+    use raftsman_net::panics::contained;
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
     use tokio::net::{TcpListener, TcpStream};
 
     use super::*;
-    use crate::health_endpoint::{Limits, accept};
 
     const CHILD: &str = "RAFTSMAN_PANICKING_CHILD";
 

@@ -5,17 +5,17 @@ use std::thread::JoinHandle;
 
 use raftsman_broker::{BoundListener, Broker};
 use raftsman_controller::{Controller, ControllerHandle};
+use raftsman_http::{Console, Status};
 use tokio::sync::{oneshot, watch};
 
 use crate::bind::{BindError, bind};
 use crate::config::{ConfigError, ServerConfig, join_host_port};
-use crate::console::Console;
 use crate::directories::{Directories, DirectoriesError};
 use crate::network::raise_open_files;
 use crate::self_check::AdvertisedAddress;
-use crate::supervisor::{Status, Supervisor};
+use crate::supervisor::Supervisor;
 use crate::wiring::{broker_config, controller_config};
-use crate::{kafka_clients, kafka_directory};
+use crate::{console, kafka_clients, kafka_directory};
 
 /// Why a node cannot start. Each message says what to do.
 #[derive(Debug, thiserror::Error)]
@@ -86,7 +86,7 @@ impl Server {
             }
             false => None,
         };
-        let console = broker.as_ref().and_then(|broker| Console::start(&config, broker));
+        let console = broker.as_ref().and_then(|broker| console::start(&config, broker));
         let advertised = advertised_addresses(&config, &addresses);
         tracing::info!("{}", start_line(&config, &addresses, &advertised, &directories, console.as_ref()));
         let (stop, stopped) = oneshot::channel();

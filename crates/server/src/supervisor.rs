@@ -4,26 +4,13 @@ use std::time::SystemTime;
 
 use raftsman_broker::BrokerHandle;
 use raftsman_controller::ControllerHandle;
+use raftsman_http::{Console, Measured, NodeHandles, Status};
 use tokio::sync::{oneshot, watch};
 
 use crate::config::Settings;
-use crate::console::Console;
 use crate::directories::Directories;
-use crate::health_endpoint::{self, NodeHandles};
-use crate::metrics::Measured;
-use crate::running_settings;
 use crate::self_check::{AdvertisedAddress, warn_of_unreachable};
-
-/// The health of a node.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Status {
-    /// `None` until the node has formed or joined a cluster.
-    pub cluster_id: Option<Arc<str>>,
-    /// Whether the node serves clients or, if it has no broker, whether it belongs to a cluster.
-    pub is_ready: bool,
-    /// Why the node has failed and what to do about it.
-    pub failure: Option<String>,
-}
+use crate::{health_endpoint, running_settings};
 
 /// Watches a node's broker and controller: writes the cluster id to the data directories once it is
 /// known, reports failures, and stops both in order. Runs in its own thread with a small runtime.
@@ -52,7 +39,7 @@ impl Supervisor {
             runtime.block_on(async move {
                 if let Some((host, port)) = health_listener {
                     let node = NodeHandles { status: self.status.subscribe(), measured: self.measured() };
-                    tokio::spawn(health_endpoint::serve(host, port, node));
+                    health_endpoint::start(&host, port, node);
                 }
                 // If the handle was dropped, the node stops without moving its leaderships.
                 let controlled = tokio::select! {

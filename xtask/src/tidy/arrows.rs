@@ -17,7 +17,8 @@ const ARROWS: &[(&str, &[&str])] = &[
     ("replica", &["types", "records", "metadata", "replication", "log", "rpc", "net"]),
     ("broker", &["types", "records", "protocol", "metadata", "coordinator", "log", "replica", "rpc", "net"]),
     ("client", &["types", "records", "protocol", "net"]),
-    ("server", &["types", "metadata", "log", "replica", "broker", "controller", "net", "client"]),
+    ("http", &["types", "metadata", "net", "replica", "broker", "controller", "client"]),
+    ("server", &["types", "metadata", "log", "broker", "controller", "net", "http"]),
     ("cli", &["types", "records", "protocol", "client", "rpc", "log", "metadata", "balancer", "server"]),
 ];
 

@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use axum::extract::State;
-use axum::http::{StatusCode, Uri};
+use axum::http::StatusCode;
 use raftsman_client::{Client, OffsetAt, ReadRequest};
 use raftsman_types::TopicPartition;
 use serde_json::{Value, json};
@@ -121,8 +121,7 @@ fn cursor(scans: &[Scan], direction: Direction) -> String {
 }
 
 /// A part of a search.
-pub(super) async fn records(State(console): State<Shared>, uri: Uri) -> Answer {
-    let query = Query::of(&uri);
+pub(crate) async fn records(State(console): State<Shared>, query: Query) -> Answer {
     let name = query.need("topic")?;
     let partitions = partitions(&console, name, query.number("partition")?)?;
     let start = Start::of(&query)?;
@@ -246,8 +245,7 @@ async fn tail(client: &Client, partitions: Vec<TopicPartition>, mut start: Start
 }
 
 /// A single record, as a whole.
-pub(super) async fn record(State(console): State<Shared>, uri: Uri) -> Answer {
-    let query = Query::of(&uri);
+pub(crate) async fn record(State(console): State<Shared>, query: Query) -> Answer {
     let missing = |name: &str| Failure::bad_request(format!("the parameter {name} is missing"));
     let partition = query.number("partition")?.ok_or_else(|| missing("partition"))?;
     let offset: i64 = query.number("offset")?.ok_or_else(|| missing("offset"))?;

@@ -6,8 +6,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::extract::State;
-use axum::http::Uri;
 use raftsman_metadata::{BrokerState, MetadataImage, PartitionImage, TopicImage, features};
+use raftsman_net::join_host_port;
 use raftsman_types::{BrokerId, is_internal_topic};
 use serde_json::{Value, json};
 
@@ -15,7 +15,6 @@ use super::Shared;
 use super::answer::{Answer, Json};
 use super::feed::now_ms;
 use super::query::Query;
-use crate::config::join_host_port;
 
 /// How long the page waits for news before it asks again. Proxies give up after a minute.
 const PATIENCE: Duration = Duration::from_secs(25);
@@ -27,8 +26,8 @@ const NAMED: usize = 20;
 const DRAWN: usize = 240;
 
 /// Answers at once without the parameter `seen`, else when something has changed since.
-pub(super) async fn cluster(State(console): State<Shared>, uri: Uri) -> Answer {
-    if let Some(seen) = Query::of(&uri).number("seen")? {
+pub(crate) async fn cluster(State(console): State<Shared>, query: Query) -> Answer {
+    if let Some(seen) = query.number("seen")? {
         console.feed.wait_for_news(seen, PATIENCE).await;
         tokio::time::sleep(GATHERING).await;
     }

@@ -13,8 +13,6 @@ use std::net::IpAddr;
 use axum::http::header::{HOST, HeaderMap, HeaderName, HeaderValue, ORIGIN};
 use raftsman_metadata::MetadataImage;
 
-use crate::config::ConsoleConfig;
-
 /// The page sends this header, with any value, with every request for data.
 pub(super) const HEADER: &str = "x-raftsman-console";
 /// Set by browsers, and not by scripts: whether the request comes from a page of the same site.
@@ -42,9 +40,8 @@ pub(super) struct Guard {
 }
 
 impl Guard {
-    pub fn new(config: &ConsoleConfig, own_name: &str) -> Guard {
-        let names = config.host_names.iter().map(String::as_str).chain([config.host.as_str(), own_name]);
-        Guard { names: names.map(str::to_ascii_lowercase).filter(|name| !name.is_empty()).collect() }
+    pub fn new<'a>(names: impl IntoIterator<Item = &'a str>) -> Guard {
+        Guard { names: names.into_iter().map(str::to_ascii_lowercase).filter(|name| !name.is_empty()).collect() }
     }
 
     /// Why a request is refused, or `None` if it may be answered.
@@ -91,17 +88,14 @@ mod tests {
     use super::*;
 
     fn refusal(headers: &[(&str, &str)], is_for_data: bool) -> Option<String> {
-        let config = ConsoleConfig {
-            host: "127.0.0.1".to_owned(),
-            port: 7092,
-            is_given: false,
-            may_write: false,
-            host_names: vec!["console.example.com".to_owned()],
-        };
         let headers = headers
             .iter()
             .map(|(name, value)| (HeaderName::try_from(*name).unwrap(), HeaderValue::from_str(value).unwrap()));
-        Guard::new(&config, "kafka1").refusal(&headers.collect(), is_for_data, &MetadataImage::default())
+        Guard::new(["console.example.com", "kafka1"]).refusal(
+            &headers.collect(),
+            is_for_data,
+            &MetadataImage::default(),
+        )
     }
 
     #[test]

@@ -84,8 +84,10 @@ async fn ask(client: &Client) -> Disks {
     while let Some(answered) = asked.join_next().await {
         match answered {
             Ok((id, Ok(directories))) => drop(brokers.insert(id, directories)),
-            Ok((id, Err(error))) => tracing::debug!("the console does not know the disks of broker {id}: {error}"),
-            Err(error) => tracing::warn!("the console's question for disks ended: {error}"),
+            Ok((id, Err(error))) => {
+                tracing::debug!(target: super::LOGGER, "the console does not know the disks of broker {id}: {error}")
+            }
+            Err(error) => tracing::warn!(target: super::LOGGER, "the console's question for disks ended: {error}"),
         }
     }
     Disks::new(brokers)

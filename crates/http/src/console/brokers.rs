@@ -1,7 +1,6 @@
 //! What the page shows of single brokers: their disks, and their settings.
 
 use axum::extract::State;
-use axum::http::Uri;
 use raftsman_client::{ConfigResource, ConfigSource, LogDirDescription, ResourceKind};
 use raftsman_metadata::ConfigKey;
 use raftsman_types::{ErrorCode, TopicPartition};
@@ -17,7 +16,7 @@ use super::topics::describe_settings;
 const MOVES: usize = 200;
 
 /// The log directories of all brokers that answer.
-pub(super) async fn disks(State(console): State<Shared>) -> Answer {
+pub(crate) async fn disks(State(console): State<Shared>) -> Answer {
     let disks = console.disks.load(&console.client).await;
     let brokers = disks.brokers.iter().map(|(id, directories)| {
         json!({ "broker": id, "directories": directories.iter().map(directory).collect::<Vec<_>>() })
@@ -37,15 +36,15 @@ fn directory(directory: &LogDirDescription) -> Value {
 }
 
 /// The settings of a broker.
-pub(super) async fn settings(State(console): State<Shared>, uri: Uri) -> Answer {
-    let id: i32 = Query::of(&uri).number("id")?.ok_or_else(|| Failure::bad_request("the parameter id is missing"))?;
+pub(crate) async fn settings(State(console): State<Shared>, query: Query) -> Answer {
+    let id: i32 = query.number("id")?.ok_or_else(|| Failure::bad_request("the parameter id is missing"))?;
     let resource = ConfigResource { kind: ResourceKind::Broker, name: id.to_string() };
     let entries = console.client.describe_configs(&resource).await?;
     Ok(Json(describe_settings(&entries, ConfigKey::of_node, |entry| entry.source != ConfigSource::DEFAULT)))
 }
 
 /// The partitions whose replicas are being moved, and how far each new replica is.
-pub(super) async fn moves(State(console): State<Shared>) -> Answer {
+pub(crate) async fn moves(State(console): State<Shared>) -> Answer {
     let disks = console.disks.load(&console.client).await;
     let image = console.metadata.load();
     let mut moves = Vec::new();

@@ -47,7 +47,7 @@ impl Payload {
     }
 }
 
-pub(super) async fn produce(State(console): State<Shared>, body: Body) -> Answer {
+pub(crate) async fn produce(State(console): State<Shared>, body: Body) -> Answer {
     if !console.may_write {
         let message =
             "the console may only read: set console.write.enable=true in server.properties and restart the node";

@@ -6,15 +6,15 @@ use raftsman_types::ErrorCode;
 use serde_json::{Value, json};
 
 /// What a request of the page is answered with.
-pub(super) type Answer = Result<Json, Failure>;
+pub(crate) type Answer = Result<Json, Failure>;
 
 /// An answer that is never kept by browsers, because it is soon out of date.
 #[derive(Debug)]
-pub(super) struct Json(pub Value);
+pub(crate) struct Json(pub Value);
 
 /// Why a request fails. The message is shown to the user and says what to do.
 #[derive(Debug)]
-pub(super) struct Failure {
+pub(crate) struct Failure {
     status: StatusCode,
     message: String,
 }

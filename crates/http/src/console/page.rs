@@ -41,11 +41,11 @@ const FILES: &[(&str, &str, &str)] = files! {
     "topics.js": SCRIPT,
 };
 
-pub(super) async fn index() -> Response {
+pub(crate) async fn index() -> Response {
     file("index.html")
 }
 
-pub(super) async fn asset(Path(name): Path<String>) -> Response {
+pub(crate) async fn asset(Path(name): Path<String>) -> Response {
     file(&name)
 }
 

@@ -17,7 +17,7 @@ use std::time::{Duration, SystemTime};
 use raftsman_broker::api::BrokerState;
 use raftsman_controller::ControllerMetrics;
 use raftsman_net::NetworkMetrics;
-use raftsman_net::panics::contain;
+use raftsman_net::panics::{contain, contained};
 
 use self::broker::Groups;
 use self::page::Page;
@@ -32,7 +32,7 @@ const GROUPS_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The parts of a node that are measured.
 #[derive(Clone)]
-pub(crate) struct Measured {
+pub struct Measured {
     pub started: SystemTime,
     pub broker: Option<Arc<BrokerState>>,
     pub networks: Vec<Arc<NetworkMetrics>>,
@@ -60,7 +60,7 @@ pub(crate) async fn text(node: Measured, is_ready: bool) -> Option<String> {
         let mut page = Page::default();
         page.value(&NODE_READY, u8::from(is_ready));
         page.sample(&BUILD_INFO, [env!("CARGO_PKG_VERSION").into()], 1);
-        page.value(&PANICS, crate::panics::contained());
+        page.value(&PANICS, contained());
         process::write(&mut page, started);
         broker::connections(&mut page, &networks);
         if let Some(broker) = broker {

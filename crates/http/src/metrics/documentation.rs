@@ -1,5 +1,5 @@
 //! Checks that `docs/metrics.md` matches the table of metrics. To generate the page after a change
-//! of the table, run `WRITE_DOCS=1 cargo test -p raftsman-server metrics_page`.
+//! of the table, run `WRITE_DOCS=1 cargo test -p raftsman-http metrics_page`.
 
 use std::fmt::Write;
 use std::path::Path;
@@ -7,7 +7,7 @@ use std::path::Path;
 use super::table::{Metric, SECTIONS};
 
 /// The part of the page above this line is written by hand.
-const GENERATED: &str = "<!-- From here on generated from crates/server/src/metrics/table.rs -->\n";
+const GENERATED: &str = "<!-- From here on generated from crates/http/src/metrics/table.rs -->\n";
 
 #[test]
 fn the_metrics_page_matches_the_table() {

@@ -1,7 +1,6 @@
 //! Topics: the list, and one with its partitions and settings.
 
 use axum::extract::State;
-use axum::http::Uri;
 use raftsman_client::{ByPartition, ConfigEntry, ConfigSource, ListedOffset, OffsetAt};
 use raftsman_metadata::{ConfigKey, ConfigResource, MetadataImage, TopicConfig, TopicImage};
 use raftsman_types::{BrokerId, TopicPartition, is_internal_topic};
@@ -19,8 +18,7 @@ const TOPICS: usize = 2_000;
 const PARTITIONS: usize = 2_000;
 
 /// The topics whose names contain `find`, by name.
-pub(super) async fn topics(State(console): State<Shared>, uri: Uri) -> Answer {
-    let query = Query::of(&uri);
+pub(crate) async fn topics(State(console): State<Shared>, query: Query) -> Answer {
     let find = query.get("find").unwrap_or_default().trim().to_lowercase();
     let disks = console.disks.load(&console.client).await;
     let image = console.metadata.load();
@@ -59,8 +57,7 @@ fn at(topic: &TopicImage, partition: i32) -> TopicPartition {
 }
 
 /// One topic with its partitions.
-pub(super) async fn topic(State(console): State<Shared>, uri: Uri) -> Answer {
-    let query = Query::of(&uri);
+pub(crate) async fn topic(State(console): State<Shared>, query: Query) -> Answer {
     let image = console.metadata.load();
     let topic = find(&image, query.need("name")?)?;
     let led = topic.partitions.iter().filter(|(_, partition)| partition.leader.is_some());
@@ -105,8 +102,7 @@ pub(super) fn find<'a>(image: &'a MetadataImage, name: &str) -> Result<&'a Topic
 }
 
 /// The settings of a topic.
-pub(super) async fn settings(State(console): State<Shared>, uri: Uri) -> Answer {
-    let query = Query::of(&uri);
+pub(crate) async fn settings(State(console): State<Shared>, query: Query) -> Answer {
     let name = query.need("name")?;
     find(&console.metadata.load(), name)?;
     let entries = console.client.describe_topic_configs(&[name]).await?;

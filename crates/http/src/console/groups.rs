@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use axum::extract::State;
-use axum::http::Uri;
 use raftsman_client::{ByPartition, Client, CommittedOffset, GroupListing, ListedOffset, OffsetAt};
 use raftsman_replica::Unread;
 use raftsman_types::{TopicIdPartition, TopicPartition};
@@ -23,8 +22,7 @@ const AT_ONCE: usize = 16;
 type Offsets = ByPartition<Option<ListedOffset>>;
 
 /// The groups whose names contain `find`, by name.
-pub(super) async fn groups(State(console): State<Shared>, uri: Uri) -> Answer {
-    let query = Query::of(&uri);
+pub(crate) async fn groups(State(console): State<Shared>, query: Query) -> Answer {
     let find = query.get("find").unwrap_or_default().trim().to_lowercase();
     let topic = query.get("topic");
     let mut listed = console.client.list_groups(&[], &[]).await?;
@@ -87,8 +85,10 @@ async fn ask_all(client: &Client, listed: &[GroupListing]) -> BTreeMap<String, G
         match asked.join_next().await {
             None => return details,
             Some(Ok(Ok(group))) => drop(details.insert(group.described.group_id.clone(), group)),
-            Some(Ok(Err(error))) => tracing::debug!("the console leaves out a group: {error}"),
-            Some(Err(error)) => tracing::warn!("the console's question for a group ended: {error}"),
+            Some(Ok(Err(error))) => tracing::debug!(target: super::LOGGER, "the console leaves out a group: {error}"),
+            Some(Err(error)) => {
+                tracing::warn!(target: super::LOGGER, "the console's question for a group ended: {error}")
+            }
         }
     }
 }
@@ -121,8 +121,7 @@ fn end(offsets: &Offsets, at: &TopicPartition) -> Option<i64> {
 }
 
 /// One group with its members and partitions.
-pub(super) async fn group(State(console): State<Shared>, uri: Uri) -> Answer {
-    let query = Query::of(&uri);
+pub(crate) async fn group(State(console): State<Shared>, query: Query) -> Answer {
     let name = query.need("name")?;
     let listed = console.client.list_groups(&[], &[]).await?;
     // A group that is not listed has no offsets, and is gone.

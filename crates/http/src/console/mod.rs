@@ -1,0 +1,125 @@
+//! The console: a page that shows the cluster, served at `console.listener`.
+//!
+//! The page is in `page/`: HTML, CSS and JavaScript without a build step. It gets its data from
+//! here, as JSON: the state of the cluster from this node's metadata, everything else through a
+//! Kafka client. So any broker's console shows the whole cluster. `guard` decides which requests
+//! are answered.
+
+mod activity;
+mod answer;
+pub(crate) mod brokers;
+pub(crate) mod cluster;
+mod disks;
+mod feed;
+mod group;
+pub(crate) mod groups;
+mod guard;
+pub(crate) mod page;
+pub(crate) mod produce;
+mod query;
+pub(crate) mod records;
+#[cfg(test)]
+mod sample;
+pub(crate) mod topics;
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::extract::{Request, State};
+use axum::http::StatusCode;
+use axum::middleware::Next;
+use axum::response::{IntoResponse, Response};
+use raftsman_broker::api::BrokerState;
+use raftsman_broker::cluster::{MetadataCache, Standing};
+use raftsman_client::{Client, ClientError, ClientOptions, Login};
+use raftsman_net::panics::contain_future;
+use raftsman_replica::ReplicaManager;
+use raftsman_types::BrokerId;
+
+use answer::Failure;
+use disks::DiskCache;
+use feed::Feed;
+use guard::Guard;
+
+/// The name under which log filters and JSON logs know the console.
+pub(crate) const LOGGER: &str = "raftsman_server::console";
+/// Short, because a person is waiting in front of the page.
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
+
+pub struct ConsoleOptions {
+    /// The inter-broker listener of this node, which the console uses as a client.
+    pub bootstrap: SocketAddr,
+    pub login: Option<Login>,
+    pub may_write: bool,
+    /// Names under which browsers may open the console, besides those of this machine.
+    pub host_names: Vec<String>,
+}
+
+/// The state of all handlers.
+pub(crate) type Shared = Arc<Parts>;
+
+pub(crate) struct Parts {
+    node_id: BrokerId,
+    metadata: MetadataCache,
+    replicas: ReplicaManager,
+    standing: Arc<Standing>,
+    client: Client,
+    may_write: bool,
+    guard: Guard,
+    feed: Feed,
+    disks: DiskCache,
+    turns: records::Turns,
+}
+
+impl Parts {
+    pub(crate) fn new(broker: &BrokerState, options: ConsoleOptions) -> Result<Parts, ClientError> {
+        let client_options = ClientOptions {
+            client_id: "raftsman-console".to_owned(),
+            login: options.login,
+            connect_timeout: CONNECT_TIMEOUT,
+            request_timeout: ANSWER_TIMEOUT,
+            api_timeout: ANSWER_TIMEOUT,
+            ..ClientOptions::default()
+        };
+        let own_name = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
+        Ok(Parts {
+            node_id: broker.config.node_id,
+            metadata: broker.metadata.clone(),
+            replicas: broker.replicas.clone(),
+            standing: broker.standing.clone(),
+            client: Client::unconnected(&options.bootstrap.to_string(), client_options)?,
+            may_write: options.may_write,
+            guard: Guard::new(options.host_names.iter().map(String::as_str).chain([own_name.trim()])),
+            feed: Feed::new(),
+            disks: DiskCache::default(),
+            turns: records::Turns::default(),
+        })
+    }
+
+    /// Records the cluster's changes for the page. After a panic it goes on with the next change.
+    pub(crate) async fn follow_changes(&self) {
+        let follow = || self.feed.follow(&self.standing, &self.metadata, &self.replicas);
+        while contain_future("an event of the console", follow()).await.is_err() {
+            tokio::task::yield_now().await;
+        }
+    }
+}
+
+pub(crate) async fn unknown_request() -> Failure {
+    Failure::not_found("the console of this node does not know this request: reload the page")
+}
+
+/// Answers only requests that may be answered, with headers that protect the page.
+pub(crate) async fn protect(State(console): State<Shared>, request: Request, next: Next) -> Response {
+    let is_for_data = request.uri().path().starts_with("/api");
+    let refusal = console.guard.refusal(request.headers(), is_for_data, &console.metadata.load());
+    let mut response = match refusal {
+        Some(refusal) if is_for_data => Failure::new(StatusCode::FORBIDDEN, refusal).into_response(),
+        Some(refusal) => (StatusCode::FORBIDDEN, refusal).into_response(),
+        None => next.run(request).await,
+    };
+    response.headers_mut().extend(guard::answer_headers());
+    response
+}

@@ -1,0 +1,148 @@
+//! The answers of `health.listener`. `GET /health` answers 200 once the node has started, until it
+//! fails; otherwise 503. `GET /serving` answers 200 while clients may be sent to the node, and
+//! `GET /ready` if its replicas have also caught up since its start, so that a rolling update may
+//! go on. `GET /metrics` returns the metrics.
+//!
+//! A node with a full disk stays ready: it still serves everything but Produce, and taking it out
+//! of service would not help anybody.
+
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use axum::extract::State;
+use axum::http::StatusCode;
+use axum::http::header::{CONTENT_TYPE, HeaderName};
+use raftsman_broker::cluster::Status as BrokerStatus;
+use tokio::sync::watch;
+
+use crate::metrics::{self, Measured};
+
+/// The health of a node.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Status {
+    /// `None` until the node has formed or joined a cluster.
+    pub cluster_id: Option<Arc<str>>,
+    /// Whether the node serves clients or, if it has no broker, whether it belongs to a cluster.
+    pub is_ready: bool,
+    /// Why the node has failed and what to do about it.
+    pub failure: Option<String>,
+}
+
+/// What the answers are about.
+#[derive(Clone)]
+pub struct NodeHandles {
+    pub status: watch::Receiver<Status>,
+    pub measured: Measured,
+}
+
+pub(crate) async fn health(State(node): State<NodeHandles>) -> (StatusCode, String) {
+    let full = node.measured.broker.map(|broker| broker.replicas.full_directories()).unwrap_or_default();
+    let status = node.status.borrow().clone();
+    answer(&status, &full)
+}
+
+pub(crate) async fn serving(State(node): State<NodeHandles>) -> (StatusCode, String) {
+    readiness(&node, Some(0))
+}
+
+pub(crate) async fn ready(State(node): State<NodeHandles>) -> (StatusCode, String) {
+    let catching_up = node.measured.broker.as_ref().map_or(Some(0), |broker| broker.replicas.catching_up());
+    readiness(&node, catching_up)
+}
+
+/// `catching_up` is the number of replicas to wait for; `None` if that is not known yet.
+fn readiness(node: &NodeHandles, catching_up: Option<usize>) -> (StatusCode, String) {
+    let broker = node.measured.broker.as_ref().map(|broker| broker.standing.status());
+    let reason = match (why_not_ready(&node.status.borrow(), broker.as_ref()), catching_up) {
+        (Some(reason), _) => reason.to_owned(),
+        (None, None) => "the node is starting".to_owned(),
+        (None, Some(0)) => return (StatusCode::OK, "ready\n".to_owned()),
+        (None, Some(replicas)) => format!("{replicas} of its replicas are still catching up"),
+    };
+    (StatusCode::SERVICE_UNAVAILABLE, format!("not ready: {reason}\n"))
+}
+
+/// Why clients should not be sent to the node now.
+fn why_not_ready(status: &Status, broker: Option<&BrokerStatus>) -> Option<&'static str> {
+    match broker {
+        _ if status.failure.is_some() => Some("the node has failed, /health says why"),
+        _ if !status.is_ready => Some("the node is starting"),
+        Some(broker) if broker.stopping => Some("the broker is stopping"),
+        Some(broker) if !broker.unfenced => Some("the controller has fenced the broker"),
+        _ => None,
+    }
+}
+
+pub(crate) async fn metrics(
+    State(node): State<NodeHandles>,
+) -> Result<([(HeaderName, &'static str); 1], String), StatusCode> {
+    let is_ready = node.status.borrow().is_ready;
+    let text = metrics::text(node.measured, is_ready).await.ok_or(StatusCode::INTERNAL_SERVER_ERROR)?;
+    Ok(([(CONTENT_TYPE, metrics::CONTENT_TYPE)], text))
+}
+
+fn answer(status: &Status, full_directories: &[PathBuf]) -> (StatusCode, String) {
+    let cluster_id = status.cluster_id.as_deref().unwrap_or("unknown");
+    let (code, mut text) = match (&status.failure, status.is_ready) {
+        (None, true) => (StatusCode::OK, format!("ready\ncluster.id={cluster_id}\n")),
+        (None, false) => (StatusCode::SERVICE_UNAVAILABLE, format!("starting\ncluster.id={cluster_id}\n")),
+        (Some(failure), _) => (StatusCode::SERVICE_UNAVAILABLE, format!("failed\n{failure}\n")),
+    };
+    for directory in full_directories {
+        text += &format!(
+            "full: the disk of log directory {} has no more free space than log.dirs.reserved.bytes: Produce to the replicas in it \
+             is refused until there is more; free some, for example by a shorter retention.ms\n",
+            directory.display()
+        );
+    }
+    (code, text)
+}
+
+#[cfg(test)]
+mod tests {
+    use raftsman_types::BrokerEpoch;
+
+    use super::*;
+
+    #[test]
+    fn clients_are_only_sent_to_a_broker_that_is_part_of_the_cluster() {
+        let ready = Status { is_ready: true, ..Status::default() };
+        let broker = |unfenced, stopping| BrokerStatus {
+            epoch: BrokerEpoch(1),
+            unfenced,
+            admitted: true,
+            stopping,
+            may_shut_down: false,
+            failure: None,
+        };
+        assert_eq!(why_not_ready(&ready, None), None, "a controller");
+        assert_eq!(why_not_ready(&ready, Some(&broker(true, false))), None);
+        let reasons = [
+            why_not_ready(&Status::default(), Some(&broker(true, false))),
+            why_not_ready(&ready, Some(&broker(false, false))),
+            why_not_ready(&ready, Some(&broker(true, true))),
+            why_not_ready(&Status { failure: Some("why".to_owned()), ..ready }, None),
+        ];
+        for (reason, word) in reasons.iter().zip(["starting", "fenced", "stopping", "failed"]) {
+            assert!(reason.is_some_and(|reason| reason.contains(word)), "{reason:?}");
+        }
+    }
+
+    #[test]
+    fn a_node_with_a_full_disk_reports_it_and_stays_ready() {
+        let ready = Status { cluster_id: Some("c".into()), is_ready: true, failure: None };
+        assert_eq!(answer(&ready, &[]), (StatusCode::OK, "ready\ncluster.id=c\n".to_owned()));
+        let (code, text) = answer(&ready, &["/data/a".into(), "/data/b".into()]);
+        assert_eq!(code, StatusCode::OK);
+        let lines: Vec<&str> = text.lines().collect();
+        assert_eq!(lines[..2], ["ready", "cluster.id=c"]);
+        for (line, directory) in lines[2..].iter().zip(["/data/a ", "/data/b "]) {
+            for word in ["full: ", directory, "Produce", "refused", "retention.ms"] {
+                assert!(line.contains(word), "{word:?} is missing in {line:?}");
+            }
+        }
+        assert_eq!(lines.len(), 4);
+        let failed = Status { failure: Some("why".to_owned()), ..ready };
+        assert_eq!(answer(&failed, &[]), (StatusCode::SERVICE_UNAVAILABLE, "failed\nwhy\n".to_owned()));
+    }
+}

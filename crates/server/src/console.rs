@@ -1,0 +1,42 @@
+//! Starts the console.
+
+use std::net::{Ipv4Addr, SocketAddr};
+
+use raftsman_broker::BrokerHandle;
+use raftsman_http::{Console, ConsoleOptions};
+
+use crate::bind::listen;
+use crate::config::{ConsoleConfig, ServerConfig, join_host_port};
+
+/// Starts the console, if the node has one. A failure is only logged, because the node works
+/// without it.
+pub(crate) fn start(config: &ServerConfig, broker: &BrokerHandle) -> Option<Console> {
+    let started = try_start(config.console.as_ref()?, broker);
+    started.inspect_err(|error| tracing::error!("this node has no console: {error}")).ok()?
+}
+
+fn try_start(console: &ConsoleConfig, broker: &BrokerHandle) -> Result<Option<Console>, String> {
+    let socket = match listen(&console.host, console.port) {
+        Ok(socket) => socket,
+        // Several nodes on one machine have the same default. One console shows the whole cluster.
+        Err(_) if !console.is_given => return Ok(None),
+        Err(error) => {
+            return Err(format!(
+                "console.listener {} cannot be opened: {error}; choose a free port and an address of this machine, \
+                 and restart the node",
+                join_host_port(&console.host, console.port)
+            ));
+        }
+    };
+    let state = broker.state();
+    let name = &state.config.inter_broker_listener;
+    let address = broker.address(name).ok_or_else(|| format!("listener {name} is not open"))?;
+    let host = if address.ip().is_unspecified() { Ipv4Addr::LOCALHOST.into() } else { address.ip() };
+    let options = ConsoleOptions {
+        bootstrap: SocketAddr::new(host, address.port()),
+        login: state.config.login.clone(),
+        may_write: console.may_write,
+        host_names: console.host_names.iter().chain([&console.host]).cloned().collect(),
+    };
+    Console::start(socket, state, options).map(Some).map_err(|error| error.to_string())
+}
