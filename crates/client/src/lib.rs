@@ -50,7 +50,7 @@ pub use metadata::{BrokerAddress, Metadata, PartitionMetadata, TopicMetadata};
 pub use options::ClientOptions;
 pub use partitioner::{Partitioner, partition_for_key};
 pub use producer::{Acked, Acks, Delivery, Producer, ProducerOptions};
-pub use raftsman_net::Login;
+pub use raftsman_net::{Login, Security};
 pub use record::{ConsumerRecord, ProducerRecord};
 pub use share::{Acknowledgement, Settled, ShareConsumer, ShareOptions, ShareRecord};
 pub use transaction::{GroupMetadata, Transaction, TransactionOptions, TransactionalProducer};

@@ -1,6 +1,6 @@
 use std::time::Duration;
 
-use raftsman_net::Login;
+use raftsman_net::Security;
 
 /// How a client connects. The names in brackets are those of Kafka's own clients.
 #[derive(Debug, Clone)]
@@ -10,8 +10,8 @@ pub struct ClientOptions {
     /// Whether the bootstrap addresses are those of controllers (`bootstrap.controllers`, KIP-919).
     /// Controllers answer what concerns the cluster, and nothing about records and groups.
     pub at_controllers: bool,
-    /// How it authenticates, with SASL/PLAIN (`sasl.jaas.config`); `None` for listeners that want no authentication.
-    pub login: Option<Login>,
+    /// What the servers' listener requires (`security.protocol`, `sasl.jaas.config`).
+    pub security: Security,
     /// How long one connection may take to stand (`socket.connection.setup.timeout.ms`).
     pub connect_timeout: Duration,
     /// How long one request may take before its connection is given up (`request.timeout.ms`).
@@ -33,7 +33,7 @@ impl Default for ClientOptions {
         ClientOptions {
             client_id: "raftsman".to_owned(),
             at_controllers: false,
-            login: None,
+            security: Security::Plaintext,
             connect_timeout: Duration::from_secs(3),
             request_timeout: Duration::from_secs(30),
             api_timeout: Duration::from_secs(60),

@@ -3,7 +3,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use raftsman_metadata::MetadataImage;
-use raftsman_net::{Login, NetworkThreads};
+use raftsman_net::{NetworkThreads, Security};
 use raftsman_types::{BrokerId, DirectoryId};
 
 use crate::decide::ClusterSettings;
@@ -35,7 +35,7 @@ pub struct ControllerConfig {
     pub defaults: ClusterSettings,
     pub raft: RaftTimings,
     /// How the balancer authenticates at brokers, if their listener for other brokers needs it.
-    pub broker_login: Option<Login>,
+    pub inter_broker_security: Security,
     /// Limits of the controllers' listener.
     pub listener_limits: ListenerLimits,
     /// `controller.quorum.auto.join.enable`: whether this controller asks for a vote once it

@@ -1,11 +1,12 @@
 use std::io;
-use std::net::TcpListener;
 use std::sync::mpsc::SyncSender;
 use std::sync::{Arc, Weak};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
 use raftsman_metadata::{BrokerState, MetadataImage};
+use raftsman_net::ControllerLimiter;
+use raftsman_net::listener::{Acceptor, ListeningSocket, serve_controller};
 use tokio::runtime::{Builder, Handle, Runtime};
 use tokio::sync::{mpsc, oneshot, watch};
 
@@ -15,7 +16,7 @@ use crate::health::ControllerHealth;
 use crate::heartbeat::HEARTBEAT_INTERVAL;
 use crate::metrics::ControllerMetrics;
 use crate::raft::{MetadataFeed, OpenError, Quorum, QuorumState, RaftService, Storage};
-use crate::service::{ConnectionLimiter, ControllerService, Driver, Input, LoadSurvey, know_members, serve};
+use crate::service::{ControllerService, Driver, Input, LoadSurvey, know_members};
 
 /// The most requests that may wait for the driver. The same number may wait for the actor.
 const INPUT_LIMIT: usize = 1024;
@@ -86,23 +87,22 @@ impl Controller {
     /// [`ControllerHealth::failure`].
     pub fn start(
         config: ControllerConfig,
-        listener: TcpListener,
+        listener: impl Into<ListeningSocket>,
         clients: Option<KafkaClients>,
     ) -> Result<ControllerHandle, StartError> {
         check(&config)?;
         let storage =
             Storage::open(&config.metadata_dir, config.node_id, config.directory_id, config.cluster_id.as_deref())?;
-        listener.set_nonblocking(true).map_err(StartError::Listener)?;
         let (health, health_receiver) = watch::channel(ControllerHealth::starting(config.node_id));
         let (inputs, input_receiver) = mpsc::channel(INPUT_LIMIT);
         let (active, active_receiver) = watch::channel(false);
         let (stop, stopped) = oneshot::channel();
         let decide_runtime = runtime().map_err(StartError::Thread)?;
         let actor = actor_config(&config);
-        let loads = LoadSurvey::new(config.broker_login.clone());
+        let loads = LoadSurvey::new(config.inter_broker_security.clone());
         let raft = RaftThread {
             config,
-            listener,
+            listener: listener.into(),
             active: active_receiver,
             inputs,
             feeders: decide_runtime.handle().clone(),
@@ -185,7 +185,7 @@ fn actor_config(config: &ControllerConfig) -> ActorConfig {
 /// What the thread of Raft and the connections needs.
 struct RaftThread {
     config: ControllerConfig,
-    listener: TcpListener,
+    listener: ListeningSocket,
     active: watch::Receiver<bool>,
     inputs: mpsc::Sender<Input>,
     feeders: Handle,
@@ -198,7 +198,8 @@ type Started = Result<(Arc<Quorum>, watch::Receiver<QuorumState>), StartError>;
 impl RaftThread {
     async fn run(self, storage: Storage, ready: SyncSender<Started>, stopped: oneshot::Receiver<()>) {
         let started = async {
-            let listener = tokio::net::TcpListener::from_std(self.listener).map_err(StartError::Listener)?;
+            let name = self.clients.as_ref().map_or_else(|| "CONTROLLER".into(), |clients| clients.listener.clone());
+            let listener = Acceptor::new(name, self.listener).map_err(StartError::Listener)?;
             let quorum = Quorum::start(&self.config, storage).await.map_err(StartError::Raft)?;
             Ok((listener, quorum))
         };
@@ -226,7 +227,8 @@ impl RaftThread {
         tasks.spawn(quorum.clone().speak_while_leaderless());
         tasks.spawn(quorum.clone().keep_log_short(self.config.raft.snapshot_after_bytes));
         tasks.spawn(quorum.clone().become_member(self.config.cluster_id.clone()));
-        let limiter = Arc::new(ConnectionLimiter::new(&self.config.listener_limits));
+        let limits = &self.config.listener_limits;
+        let limiter = Arc::new(ControllerLimiter::new(limits.max_connections, limits.handshake_timeout));
         tasks.spawn(know_members(quorum.clone(), limiter.clone()));
         if let Some(clients) = &self.clients {
             tasks.spawn(publish_metadata(quorum.feed().clone(), clients.publish.clone()));
@@ -237,7 +239,7 @@ impl RaftThread {
         let last_health = self.health.clone();
         tasks.spawn(publish_health(self.config, quorum.clone(), states, self.active, self.health));
         tokio::select! {
-            served = serve(listener, limiter, routes, self.clients) => {
+            served = serve_controller(listener, limiter, routes, self.clients.map(|clients| clients.threads)) => {
                 let reason = served.err().map_or_else(String::new, |error| format!(": {error}"));
                 quorum.fail(format!("the controller's listener has ended{reason}"));
             }

@@ -3,14 +3,12 @@
 //! Reading order: `router` (all routes), `listeners` (their limits and threads), then `health`,
 //! `metrics` or `console`.
 
-mod accept;
 mod console;
 mod health;
 mod listeners;
 mod metrics;
 mod router;
 
-pub use accept::{Limits, accept};
 pub use console::ConsoleOptions;
 pub use health::{NodeHandles, Status};
 pub use listeners::{Console, serve_health};

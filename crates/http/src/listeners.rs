@@ -1,21 +1,21 @@
 //! Runs the two HTTP listeners of a node.
 
 use std::io;
-use std::net::{SocketAddr, TcpListener};
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::thread::JoinHandle;
 use std::time::Duration;
 
 use raftsman_broker::api::BrokerState;
+use raftsman_net::listener::{Acceptor, HttpLimits, ListeningSocket, serve_http};
 use raftsman_net::panics::contain;
 use tokio::sync::oneshot;
 
-use crate::accept::{Limits, accept};
 use crate::console::{ConsoleOptions, LOGGER, Parts};
 use crate::health::NodeHandles;
 use crate::router;
 
-const HEALTH_LIMITS: Limits = Limits {
+const HEALTH_LIMITS: HttpLimits = HttpLimits {
     connections: 64,
     request_bytes: 16 << 10,
     request_timeout: Duration::from_secs(5),
@@ -23,25 +23,20 @@ const HEALTH_LIMITS: Limits = Limits {
 };
 
 /// Browsers keep several connections open, and one of them waits for changes all the time.
-const CONSOLE_LIMITS: Limits = Limits {
+const CONSOLE_LIMITS: HttpLimits = HttpLimits {
     connections: 128,
     request_bytes: 64 << 10,
     request_timeout: Duration::from_secs(30),
     connection_timeout: Duration::from_secs(3600),
 };
 
-fn into_async(socket: TcpListener) -> io::Result<tokio::net::TcpListener> {
-    socket.set_nonblocking(true)?;
-    tokio::net::TcpListener::from_std(socket)
-}
-
 /// Serves health and metrics on the caller's runtime, until that ends.
 ///
 /// # Errors
 /// The runtime does not take the socket.
-pub fn serve_health(socket: TcpListener, node: NodeHandles) -> io::Result<()> {
-    let acceptor = into_async(socket)?;
-    tokio::spawn(accept(acceptor, router::health(node), HEALTH_LIMITS));
+pub fn serve_health(socket: ListeningSocket, node: NodeHandles) -> io::Result<()> {
+    let acceptor = Acceptor::new("health".into(), socket)?;
+    tokio::spawn(serve_http(acceptor, router::health(node), HEALTH_LIMITS));
     Ok(())
 }
 
@@ -56,18 +51,21 @@ pub struct Console {
 impl Console {
     /// # Errors
     /// The system refuses a thread or an event queue.
-    pub fn start(socket: TcpListener, broker: &BrokerState, options: ConsoleOptions) -> io::Result<Console> {
+    pub fn start(socket: ListeningSocket, broker: &BrokerState, options: ConsoleOptions) -> io::Result<Console> {
         let address = socket.local_addr()?;
         let parts = Arc::new(Parts::new(broker, options).map_err(io::Error::other)?);
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().max_blocking_threads(2).build()?;
         let acceptor = {
             let _entered = runtime.enter();
-            into_async(socket)?
+            Acceptor::new("console".into(), socket)?
         };
         let (stop, stopped) = oneshot::channel();
         let run = move || {
             let serving = async {
-                tokio::join!(accept(acceptor, router::console(parts.clone()), CONSOLE_LIMITS), parts.follow_changes())
+                tokio::join!(
+                    serve_http(acceptor, router::console(parts.clone()), CONSOLE_LIMITS),
+                    parts.follow_changes()
+                )
             };
             let until_stopped = async {
                 tokio::select! {

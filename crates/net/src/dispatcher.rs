@@ -9,14 +9,13 @@ use raftsman_protocol::Frame;
 
 use crate::Close;
 
-/// The other end of a connection.
+/// The other end of an accepted connection. Handlers of gRPC and HTTP find it as `Arc<Peer>` in the
+/// extensions of their requests.
 #[derive(Debug, Clone)]
 pub struct Peer {
     /// The listener it came in on.
     pub listener: Arc<str>,
-    /// Where it is.
     pub address: SocketAddr,
-    /// When it connected.
     pub connected_at: Instant,
 }
 

@@ -1,23 +1,31 @@
-//! Accepts and opens all connections of a node.
+//! Owns every socket of the product.
 //!
-//! There is an [`Acceptor`] for each listener. It gives every connection to one of the
-//! [`NetworkThreads`], which handles it until it is closed: it reads Kafka's frames, passes them to
-//! the [`Dispatcher`] and sends the answers in order. [`connect`] opens connections to other nodes;
-//! gRPC uses an [`endpoint`].
+//! - In: a [`listener`] accepts connections and passes each to its protocol. Kafka's is served by
+//!   the [`NetworkThreads`], which read frames, pass them to the [`Dispatcher`] and send the answers
+//!   in order.
+//! - Out: [`connect`] returns a connection that has passed the target's [`Security`]. Kafka's
+//!   requests are sent through an [`Exchange`] or a [`PipelinedExchange`]; gRPC uses an
+//!   [`endpoint`].
 //!
-//! Reading order: `dispatcher`, `connection`, `threads`, `listener`, `connector`, `liveness`.
+//! Both ways a connection is a [`Stream`].
+//!
+//! Reading order: `stream`, `listener`, `dispatcher`, `connection`, `threads`, `dial`, `exchange`,
+//! `liveness`.
 
 mod close;
 mod config;
 mod connection;
-mod connector;
+mod dial;
 mod dispatcher;
-mod listener;
+mod exchange;
+mod limits;
+pub mod listener;
 mod liveness;
 mod metrics;
 pub mod panics;
 mod root_cause;
 mod sasl;
+mod stream;
 #[cfg(test)]
 mod tests;
 mod threads;
@@ -26,12 +34,12 @@ pub use close::Close;
 pub use config::{BROKERS_ROOM, LimitsOfListener, MAX_CONNECTIONS, NetworkConfig};
 pub use connection::BROKER_CLIENT_PREFIX;
 pub use connection::grpc::GrpcService;
-pub use connector::{connect, connector, endpoint, join_host_port, resolve};
+pub use dial::{Login, Security, connect, connector, endpoint, join_host_port, resolve};
 pub use dispatcher::{Answer, ConnectionDispatcher, Dispatched, Dispatcher, Peer, Reply};
-pub use listener::acceptor::Acceptor;
-pub use listener::per_address::{Counted, PerAddress};
-pub use liveness::{Liveness, PING_INTERVAL, PING_TIMEOUT};
+pub use exchange::{Exchange, ExchangeError, PipelinedExchange, ServedVersions};
+pub use limits::controller::ControllerLimiter;
 pub use metrics::{ListenerMetrics, NetworkMetrics};
 pub use root_cause::root_cause;
-pub use sasl::{Login, PLAIN, SaslServer, log_in};
+pub use sasl::{PLAIN, SaslServer};
+pub use stream::Stream;
 pub use threads::NetworkThreads;

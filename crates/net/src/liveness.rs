@@ -16,9 +16,9 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::time::{Instant, Sleep, sleep_until};
 
 /// How long a connection is idle before a ping is sent.
-pub const PING_INTERVAL: Duration = Duration::from_millis(500);
+pub(crate) const PING_INTERVAL: Duration = Duration::from_millis(500);
 /// The timeout of pings for HTTP/2 libraries, which need one. [`Liveness`] acts long before.
-pub const PING_TIMEOUT: Duration = Duration::from_secs(3600);
+pub(crate) const PING_TIMEOUT: Duration = Duration::from_secs(3600);
 /// The longest time without a write while bytes arrive.
 const RECEIPT_INTERVAL: Duration = Duration::from_millis(200);
 /// An empty frame of an unassigned type, which every peer ignores (RFC 9113, section 5.5).
@@ -59,10 +59,6 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Liveness<S> {
             read_ahead: BytesMut::new(),
             receipt: &[],
         }
-    }
-
-    pub fn get_ref(&self) -> &S {
-        &self.socket
     }
 
     fn bytes_arrived(&mut self) {
@@ -177,6 +173,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> AsyncWrite for Liveness<S> {
 #[cfg(test)]
 mod tests {
     use std::convert::Infallible;
+    use std::sync::Arc;
 
     use hyper::{Request, Response};
     use hyper_util::rt::TokioIo;
@@ -186,8 +183,8 @@ mod tests {
     use tower::{ServiceExt, service_fn};
 
     use super::*;
-    use crate::GrpcService;
     use crate::connection::grpc::serve_grpc;
+    use crate::{GrpcService, Peer};
 
     const LIMIT: Duration = Duration::from_secs(1);
     const LARGE_BYTES: usize = 250_000;
@@ -227,10 +224,13 @@ mod tests {
     async fn exchange(buffer_bytes: usize) {
         let (client, server) = slow_link(buffer_bytes);
         let service = service_fn(|request: Request<hyper::body::Incoming>| async {
+            assert_eq!(request.extensions().get::<Arc<Peer>>().map(|peer| &*peer.listener), Some("TEST"));
             assert_eq!(length_of(request.into_body()).await, LARGE_BYTES);
             Ok::<_, Infallible>(Response::new(large_body()))
         });
-        tokio::spawn(serve_grpc(server, GrpcService::new(service)));
+        let (address, connected_at) = (([127, 0, 0, 1], 1).into(), std::time::Instant::now());
+        let peer = Arc::new(Peer { listener: "TEST".into(), address, connected_at });
+        tokio::spawn(serve_grpc(server, peer, GrpcService::new(service)));
         let mut socket = Some(TokioIo::new(Liveness::new(client, LIMIT)));
         let connector = service_fn(move |_| std::future::ready(socket.take().ok_or("it was connected before")));
         let endpoint = crate::endpoint("127.0.0.1:1").unwrap().max_frame_size(1 << 20);

@@ -21,7 +21,8 @@ mod tests {
         drop(listener);
         let second = std::time::Duration::from_secs(1);
         let endpoint = crate::endpoint(&address).unwrap();
-        let error = endpoint.connect_with_connector(crate::connector(second, None)).await.unwrap_err();
+        let error =
+            endpoint.connect_with_connector(crate::connector(second, crate::Security::Plaintext)).await.unwrap_err();
         assert!(root_cause(&error).starts_with("Connection refused"), "{}", root_cause(&error));
     }
 }

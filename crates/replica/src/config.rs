@@ -3,7 +3,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use raftsman_metadata::StaticSettings;
-use raftsman_net::Login;
+use raftsman_net::Security;
 use raftsman_types::BrokerId;
 
 /// Settings of a broker's replicas.
@@ -18,7 +18,7 @@ pub struct ReplicaConfig {
     /// (`broker.session.timeout.ms`).
     pub session_timeout: Duration,
     /// How this broker authenticates at leaders, if their listeners need it.
-    pub login: Option<Login>,
+    pub inter_broker_security: Security,
     /// How long one step of a flush may take before the disk counts as stalled. The default is two
     /// broker sessions: a stalled disk is as bad as a broker that does not answer, but busy disks
     /// often pause for a moment.
@@ -75,7 +75,7 @@ impl ReplicaConfig {
             broker_id,
             replica_lag_time_max: Duration::from_secs(30),
             session_timeout: Duration::from_secs(1),
-            login: None,
+            inter_broker_security: Security::Plaintext,
             disk_patience: Duration::from_secs(2),
             file: Arc::default(),
             unusable_directories: Vec::new(),

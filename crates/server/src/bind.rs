@@ -2,15 +2,10 @@
 //! once.
 
 use std::io;
-use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr, TcpListener, ToSocketAddrs};
 
-use socket2::{Domain, Protocol, Socket, Type};
+use raftsman_net::listener::ListeningSocket;
 
 use crate::config::Endpoint;
-
-/// Connections that may wait to be accepted. Kafka's default of 50 is too small: some are dropped
-/// when thousands of clients reconnect at the same time.
-const BACKLOG: i32 = 1024;
 
 /// Why a listener cannot be opened.
 #[derive(Debug, thiserror::Error)]
@@ -26,41 +21,11 @@ pub enum BindError {
     Refused { listener: Endpoint, error: io::Error },
 }
 
-pub fn bind(listener: &Endpoint) -> Result<TcpListener, BindError> {
-    listen(&listener.host, listener.port).map_err(|error| match error.kind() {
+pub fn bind(listener: &Endpoint) -> Result<ListeningSocket, BindError> {
+    ListeningSocket::bind(&listener.host, listener.port).map_err(|error| match error.kind() {
         io::ErrorKind::AddrInUse => BindError::InUse { listener: listener.clone(), port: listener.port },
         _ => BindError::Refused { listener: listener.clone(), error },
     })
-}
-
-pub(crate) fn listen(host: &str, port: u16) -> io::Result<TcpListener> {
-    // Both mean all IPv6 and IPv4 addresses, as in Java. Many clients find ::1 for localhost.
-    if matches!(host, "" | "0.0.0.0") {
-        // The machine may have no IPv6, or another listener may have this port of an IPv6 address.
-        return open((Ipv6Addr::UNSPECIFIED, port).into()).or_else(|_| open((Ipv4Addr::UNSPECIFIED, port).into()));
-    }
-    let mut last = io::Error::new(io::ErrorKind::NotFound, "the host does not resolve");
-    for address in (host, port).to_socket_addrs()? {
-        match open(address) {
-            Ok(bound) => return Ok(bound),
-            Err(error) if error.kind() == io::ErrorKind::AddrInUse => return Err(error),
-            // Try the next address: a machine without IPv6 can still bind the IPv4 one.
-            Err(error) => last = error,
-        }
-    }
-    Err(last)
-}
-
-fn open(address: SocketAddr) -> io::Result<TcpListener> {
-    let socket = Socket::new(Domain::for_address(address), Type::STREAM, Some(Protocol::TCP))?;
-    // Lets a restarted node bind its port while old connections are still in TIME_WAIT.
-    socket.set_reuse_address(true)?;
-    if address.is_ipv6() {
-        socket.set_only_v6(!address.ip().is_unspecified())?;
-    }
-    socket.bind(&address.into())?;
-    socket.listen(BACKLOG)?;
-    Ok(socket.into())
 }
 
 #[cfg(test)]
@@ -89,7 +54,7 @@ mod tests {
 
     #[test]
     fn a_wildcard_takes_ipv4_and_ipv6() {
-        let has_ipv6 = TcpListener::bind("[::1]:0").is_ok();
+        let has_ipv6 = std::net::TcpListener::bind("[::1]:0").is_ok();
         for wildcard in ["A://:0", "A://0.0.0.0:0"] {
             let bound = bind(&endpoint(wildcard)).unwrap();
             let port = bound.local_addr().unwrap().port();

@@ -4,8 +4,8 @@ use std::net::{Ipv4Addr, SocketAddr};
 
 use raftsman_broker::BrokerHandle;
 use raftsman_http::{Console, ConsoleOptions};
+use raftsman_net::listener::ListeningSocket;
 
-use crate::bind::listen;
 use crate::config::{ConsoleConfig, ServerConfig, join_host_port};
 
 /// Starts the console, if the node has one. A failure is only logged, because the node works
@@ -16,7 +16,7 @@ pub(crate) fn start(config: &ServerConfig, broker: &BrokerHandle) -> Option<Cons
 }
 
 fn try_start(console: &ConsoleConfig, broker: &BrokerHandle) -> Result<Option<Console>, String> {
-    let socket = match listen(&console.host, console.port) {
+    let socket = match ListeningSocket::bind(&console.host, console.port) {
         Ok(socket) => socket,
         // Several nodes on one machine have the same default. One console shows the whole cluster.
         Err(_) if !console.is_given => return Ok(None),
@@ -34,7 +34,7 @@ fn try_start(console: &ConsoleConfig, broker: &BrokerHandle) -> Result<Option<Co
     let host = if address.ip().is_unspecified() { Ipv4Addr::LOCALHOST.into() } else { address.ip() };
     let options = ConsoleOptions {
         bootstrap: SocketAddr::new(host, address.port()),
-        login: state.config.login.clone(),
+        security: state.config.inter_broker_security.clone(),
         may_write: console.may_write,
         host_names: console.host_names.iter().chain([&console.host]).cloned().collect(),
     };

@@ -1,13 +1,12 @@
 //! Starts `health.listener`.
 
 use raftsman_http::{NodeHandles, serve_health};
-
-use crate::bind::listen;
+use raftsman_net::listener::ListeningSocket;
 
 /// Serves health and metrics on the caller's runtime. A failure is only logged, because the node
 /// works without them.
 pub(crate) fn start(host: &str, port: u16, node: NodeHandles) {
-    if let Err(error) = listen(host, port).and_then(|socket| serve_health(socket, node)) {
+    if let Err(error) = ListeningSocket::bind(host, port).and_then(|socket| serve_health(socket, node)) {
         tracing::error!(
             %error,
             "health.listener {host}:{port} cannot be opened, so /health, /serving, /ready and /metrics are not served: \

@@ -1,6 +1,6 @@
 //! Kafka's protocol on the controllers' listener, for tools that are given `--bootstrap-controller`.
 
-use std::net::{Ipv4Addr, SocketAddr, TcpListener};
+use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -33,14 +33,14 @@ pub(crate) fn start(
     config: &ServerConfig,
     cluster_id: Option<&str>,
     name: &str,
-    listener: &TcpListener,
+    address: SocketAddr,
 ) -> Result<KafkaClients, StartError> {
     let settings = &config.settings;
     let of_brokers = network(settings, Machine::detect())?;
     let node = BrokerConfig {
         node_id: BrokerId(config.node_id),
         cluster_id: cluster_id.map(Arc::from),
-        controller_endpoints: controllers(config, listener.local_addr()?),
+        controller_endpoints: controllers(config, address),
         delete_topic: settings.flag("delete.topic.enable"),
         in_force: in_force(config, &of_brokers),
         raw: settings.given(),

@@ -44,10 +44,10 @@ mod tests {
 
     use axum::Router;
     use axum::routing::get;
-    use raftsman_http::{Limits, accept};
+    use raftsman_net::listener::{Acceptor, HttpLimits, ListeningSocket, serve_http};
     use raftsman_net::panics::contained;
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
-    use tokio::net::{TcpListener, TcpStream};
+    use tokio::net::TcpStream;
 
     use super::*;
 
@@ -64,11 +64,13 @@ mod tests {
             return;
         }
         end_process_at_panics();
-        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let listener = ListeningSocket::bind("127.0.0.1", 0).unwrap();
         let mut stream = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
         let long = Duration::from_secs(60);
-        let limits = Limits { connections: 1, request_bytes: 1 << 14, request_timeout: long, connection_timeout: long };
-        tokio::spawn(accept(listener, Router::new().route("/", get(broken)), limits));
+        let limits =
+            HttpLimits { connections: 1, request_bytes: 1 << 14, request_timeout: long, connection_timeout: long };
+        let acceptor = Acceptor::new("TEST".into(), listener).unwrap();
+        tokio::spawn(serve_http(acceptor, Router::new().route("/", get(broken)), limits));
         stream.write_all(b"GET / HTTP/1.1\r\nHost: n\r\nConnection: close\r\n\r\n").await.unwrap();
         let mut answer = String::new();
         stream.read_to_string(&mut answer).await.unwrap();

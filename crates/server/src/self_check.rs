@@ -3,6 +3,8 @@
 
 use std::time::Duration;
 
+use raftsman_net::{Security, connect};
+
 use crate::config::join_host_port;
 
 /// Longer than a connection takes in any network that a node should be in.
@@ -28,7 +30,7 @@ pub(crate) async fn warn_of_unreachable(addresses: Vec<AdvertisedAddress>) {
 
 async fn check(address: &AdvertisedAddress) -> Option<String> {
     let AdvertisedAddress { listener, host, port } = address;
-    let cause = match tokio::time::timeout(CONNECT_TIMEOUT, raftsman_net::connect(host, *port)).await {
+    let cause = match tokio::time::timeout(CONNECT_TIMEOUT, connect(host, *port, &Security::Plaintext)).await {
         Ok(Ok(_)) => return None,
         Ok(Err(error)) => error.to_string(),
         Err(_) => format!("no answer within {} s", CONNECT_TIMEOUT.as_secs()),

@@ -1,4 +1,4 @@
-use std::net::{SocketAddr, TcpListener};
+use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::thread::JoinHandle;
@@ -136,9 +136,9 @@ fn start_controller(
     let Some(at) = sockets.iter().position(|socket| *socket.name == *endpoint.name) else {
         return Err(raftsman_broker::StartError::Listener(Arc::from(endpoint.name.as_str())).into());
     };
-    let listener: TcpListener = sockets.remove(at).listener;
+    let listener = sockets.remove(at).listener;
     let controller = controller_config(config, directories)?;
-    let clients = kafka_clients::start(config, directories.cluster_id(), &endpoint.name, &listener)?;
+    let clients = kafka_clients::start(config, directories.cluster_id(), &endpoint.name, listener.local_addr()?)?;
     let threads = clients.threads.clone();
     Ok(Some(Controller::start(controller, listener, Some(clients)).inspect_err(|_| threads.stop())?))
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use raftsman_broker::BrokerConfig;
 use raftsman_broker::config::{
-    CleanerConfig, GroupConfig, ListenerConfig, Login, SecurityProtocol, TransactionConfig, TransactionsConfig,
+    CleanerConfig, GroupConfig, ListenerConfig, Security, SecurityProtocol, TransactionConfig, TransactionsConfig,
 };
 use raftsman_controller::decide::ClusterSettings;
 use raftsman_controller::{ControllerConfig, ListenerLimits, RaftTimings, Voter};
@@ -33,12 +33,12 @@ const NEAREST: &str = "RackAwareReplicaSelector";
 pub fn broker_config(config: &ServerConfig, cluster_id: Option<&str>) -> Result<BrokerConfig, ConfigError> {
     let settings = &config.settings;
     let network = network(settings, Machine::detect())?;
-    let login = broker_login(config)?;
+    let inter_broker_security = inter_broker_security(config)?;
     Ok(BrokerConfig {
         node_id: BrokerId(config.node_id),
         cluster_id: cluster_id.map(Arc::from),
         listeners: listeners(config)?,
-        login,
+        inter_broker_security,
         inter_broker_listener: Arc::from(config.listeners.inter_broker.as_str()),
         controller_endpoints: config.controller_endpoints(),
         log_dirs: config.log_dirs.clone(),
@@ -94,12 +94,12 @@ fn listeners(config: &ServerConfig) -> Result<Vec<ListenerConfig>, ConfigError> 
 }
 
 /// How this broker authenticates at others, if the inter-broker listener needs it.
-fn broker_login(config: &ServerConfig) -> Result<Option<Login>, ConfigError> {
+fn inter_broker_security(config: &ServerConfig) -> Result<Security, ConfigError> {
     let ListenerMap { broker, protocols, inter_broker, .. } = &config.listeners;
     let mut listeners = broker.iter().zip(protocols);
     let needs_login = listeners
         .any(|(listener, protocol)| listener.name == *inter_broker && *protocol == SecurityProtocol::SaslPlaintext);
-    needs_login.then(|| login(&config.settings, inter_broker)).transpose()
+    Ok(if needs_login { Security::SaslPlaintext(login(&config.settings, inter_broker)?) } else { Security::Plaintext })
 }
 
 /// # Errors
@@ -134,7 +134,7 @@ pub fn controller_config(config: &ServerConfig, directories: &Directories) -> Re
             file: settings.given(),
         },
         raft: RaftTimings::with_fetch_timeout(settings.number("controller.quorum.fetch.timeout.ms")?),
-        broker_login: broker_login(config)?,
+        inter_broker_security: inter_broker_security(config)?,
         listener_limits: listener_limits(config)?,
         joins_as_voter: settings.flag("controller.quorum.auto.join.enable"),
     })

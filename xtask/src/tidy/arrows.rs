@@ -19,7 +19,7 @@ const ARROWS: &[(&str, &[&str])] = &[
     ("client", &["types", "records", "protocol", "net"]),
     ("http", &["types", "metadata", "net", "replica", "broker", "controller", "client"]),
     ("server", &["types", "metadata", "log", "broker", "controller", "net", "http"]),
-    ("cli", &["types", "records", "protocol", "client", "rpc", "log", "metadata", "balancer", "server"]),
+    ("cli", &["types", "records", "protocol", "net", "client", "rpc", "log", "metadata", "balancer", "server"]),
 ];
 
 /// External crates that pure crates must not depend on.

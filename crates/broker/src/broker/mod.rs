@@ -5,11 +5,11 @@ mod parts;
 mod start;
 
 use std::io;
-use std::net::TcpListener;
 use std::path::PathBuf;
 use std::sync::Arc;
 
 use raftsman_log::dir::{DirectoryError, LogDirectory};
+use raftsman_net::listener::ListeningSocket;
 
 pub use handle::{BrokerHandle, Health};
 
@@ -19,7 +19,7 @@ use raftsman_replica::OpenError;
 /// A listener that is already bound. So port 0 and inherited sockets work too.
 pub struct BoundListener {
     pub name: Arc<str>,
-    pub listener: TcpListener,
+    pub listener: ListeningSocket,
 }
 
 #[derive(Debug, thiserror::Error)]

@@ -5,7 +5,8 @@ use std::time::Duration;
 use raftsman_log::dir::{DirectoryError, LogDirectory};
 use raftsman_log::fs::RealFs;
 use raftsman_metadata::{Listener, MetadataDelta, MetadataImage};
-use raftsman_net::{Acceptor, NetworkThreads};
+use raftsman_net::NetworkThreads;
+use raftsman_net::listener::{Acceptor, serve_broker};
 use raftsman_types::{BrokerEpoch, IncarnationId, Uuid};
 use tokio::runtime::{Handle, Runtime};
 use tokio::sync::watch;
@@ -77,7 +78,8 @@ pub(super) fn start(
     let controller = ControllerClient::new(lifecycle.handle().clone(), standing.clone(), endpoints);
     let replicas = open_replicas(&config, directories, &controller, background.handle())?;
     let create_topics = topic_creator(controller.clone());
-    let (peers, tokio) = (Peers::new(config.node_id, config.login.clone()), background.handle().clone());
+    let (peers, tokio) =
+        (Peers::new(config.node_id, config.inter_broker_security.clone()), background.handle().clone());
     let share_states = ShareStateService::new(&config, replicas.clone(), peers.clone(), tokio.clone());
     let coordinator =
         CoordinatorService::new(&config, replicas.clone(), create_topics.clone(), share_states.clone(), tokio.clone());
@@ -156,7 +158,7 @@ fn open_replicas(
         unusable_directories: config.log_dirs.iter().filter(|path| !is_open(path)).cloned().collect(),
         replica_lag_time_max: Duration::from_millis(config.replica_lag_time_max_ms),
         session_timeout: Duration::from_millis(config.session_timeout_ms),
-        login: config.login.clone(),
+        inter_broker_security: config.inter_broker_security.clone(),
         reserved_bytes: config.reserved_bytes,
         disk_patience: 2 * Duration::from_millis(config.session_timeout_ms),
         file: Arc::new(config.raw.clone()),
@@ -175,25 +177,20 @@ fn open_replicas(
 
 type Bound = Vec<(Arc<str>, std::net::SocketAddr)>;
 
-/// Prepares an acceptor for each listener. Must be called within a runtime.
+/// Returns for each listener a future that serves it once it is polled. Must be called within
+/// a runtime.
 fn acceptors(
     state: &Arc<BrokerState>,
     listeners: Vec<BoundListener>,
     threads: &Arc<NetworkThreads>,
-) -> Result<(Bound, Vec<Acceptor>), StartError> {
+) -> Result<(Bound, Vec<impl Future<Output = ()> + Send + use<>>), StartError> {
     let replication = BoxCloneSyncService::new(state.replicas.service().server());
     let (mut addresses, mut acceptors) = (Bound::new(), Vec::new());
     for bound in listeners {
-        bound.listener.set_nonblocking(true)?;
-        let listener = tokio::net::TcpListener::from_std(bound.listener)?;
-        addresses.push((bound.name.clone(), listener.local_addr()?));
-        acceptors.push(Acceptor {
-            grpc: (bound.name == state.config.inter_broker_listener).then(|| replication.clone()),
-            sasl: state.config.listener(&bound.name).and_then(|listener| listener.sasl.clone()),
-            name: bound.name,
-            listener,
-            threads: threads.clone(),
-        });
+        addresses.push((bound.name.clone(), bound.listener.local_addr()?));
+        let grpc = (bound.name == state.config.inter_broker_listener).then(|| replication.clone());
+        let sasl = state.config.listener(&bound.name).and_then(|listener| listener.sasl.clone());
+        acceptors.push(serve_broker(Acceptor::new(bound.name, bound.listener)?, threads.clone(), grpc, sasl));
     }
     Ok((addresses, acceptors))
 }
@@ -204,7 +201,11 @@ const CLIENTS_WAIT: Duration = Duration::from_secs(2);
 
 /// Accepts connections once this broker is admitted to the cluster, or has waited for a while: see
 /// `api::waiting_room`.
-async fn open_doors(acceptors: Vec<Acceptor>, mut statuses: watch::Receiver<Status>, doors: watch::Sender<bool>) {
+async fn open_doors(
+    acceptors: Vec<impl Future<Output = ()> + Send + 'static>,
+    mut statuses: watch::Receiver<Status>,
+    doors: watch::Sender<bool>,
+) {
     let soon = tokio::time::timeout(CLIENTS_WAIT, statuses.wait_for(|status| status.unfenced)).await;
     if matches!(soon, Ok(Err(_))) {
         return;
@@ -212,7 +213,7 @@ async fn open_doors(acceptors: Vec<Acceptor>, mut statuses: watch::Receiver<Stat
     drop(soon);
     let mut accepting = tokio::task::JoinSet::new();
     for acceptor in acceptors {
-        accepting.spawn(acceptor.accept_all());
+        accepting.spawn(acceptor);
     }
     if statuses.wait_for(|status| status.unfenced).await.is_ok() {
         doors.send_replace(true);

@@ -17,7 +17,7 @@ use raftsman_types::BrokerId;
 pub use group::{Assignor, Bounded, ConsumerGroupConfig, GroupConfig, StreamsGroupConfig};
 pub use listener::{ListenerConfig, SecurityProtocol};
 pub use loggers::{LogLevel, Loggers, NoLoggers, NoSuchLogger};
-pub use raftsman_net::{BROKERS_ROOM, Login, MAX_CONNECTIONS, NetworkConfig, PLAIN, SaslServer};
+pub use raftsman_net::{BROKERS_ROOM, Login, MAX_CONNECTIONS, NetworkConfig, PLAIN, SaslServer, Security};
 pub use raftsman_replica::CleanerConfig;
 pub use share::{Limit, ShareConfig, ShareGroupConfig};
 pub use transactions::{TransactionConfig, TransactionsConfig};
@@ -35,7 +35,7 @@ pub struct BrokerConfig {
     /// `inter.broker.listener.name`: which of the listeners other brokers use.
     pub inter_broker_listener: Arc<str>,
     /// How this broker authenticates at the others' inter-broker listeners, if these need it.
-    pub login: Option<Login>,
+    pub inter_broker_security: Security,
     /// Where controllers listen: `controller.quorum.voters` or `controller.quorum.bootstrap.servers`, host and port.
     pub controller_endpoints: Vec<(String, u16)>,
     /// `log.dirs`. The server has formatted them; the broker locks them.
@@ -111,7 +111,7 @@ impl Default for BrokerConfig {
             cluster_id: None,
             listeners: Vec::new(),
             inter_broker_listener: "PLAINTEXT".into(),
-            login: None,
+            inter_broker_security: Security::Plaintext,
             controller_endpoints: Vec::new(),
             log_dirs: Vec::new(),
             mover_threads: None,

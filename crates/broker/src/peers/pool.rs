@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use raftsman_metadata::{BrokerState, MetadataImage};
-use raftsman_net::{BROKER_CLIENT_PREFIX, Login};
+use raftsman_net::{BROKER_CLIENT_PREFIX, Security};
 use raftsman_protocol::{Request, Str};
 use raftsman_types::BrokerId;
 use tokio::sync::watch;
@@ -19,7 +19,7 @@ const IDLE_MAX: usize = 4;
 #[derive(Clone)]
 pub struct Peers {
     client_id: Str,
-    login: Option<Login>,
+    security: Security,
     image: Arc<watch::Sender<Arc<MetadataImage>>>,
     idle: Arc<Mutex<HashMap<BrokerId, Vec<Connection>>>>,
     /// Those that gave no answer when they were last asked. It is logged once.
@@ -28,9 +28,9 @@ pub struct Peers {
 
 impl Peers {
     /// Nobody is dialled before something is asked. [`Peers::publish`] says where the others are.
-    pub fn new(own_id: BrokerId, login: Option<Login>) -> Peers {
+    pub fn new(own_id: BrokerId, security: Security) -> Peers {
         let client_id = format!("{BROKER_CLIENT_PREFIX}{own_id}").into();
-        Peers { client_id, login, image: Arc::default(), idle: Arc::default(), silent: Arc::default() }
+        Peers { client_id, security, image: Arc::default(), idle: Arc::default(), silent: Arc::default() }
     }
 
     /// Takes the cluster's metadata, before those who ask others are told of it.
@@ -98,7 +98,7 @@ impl Peers {
                 answered => return self.keep(kept, answered),
             }
         }
-        let mut fresh = Connection::open(broker, &host, port, self.client_id.clone(), self.login.as_ref()).await?;
+        let mut fresh = Connection::open(broker, &host, port, self.client_id.clone(), &self.security).await?;
         let answered = fresh.ask(request, version).await;
         self.keep(fresh, answered)
     }

@@ -40,7 +40,7 @@ impl OtherBroker {
     async fn start() -> (OtherBroker, Peers) {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let port = listener.local_addr().unwrap().port();
-        let peers = Peers::new(BrokerId(1), None);
+        let peers = Peers::new(BrokerId(1), raftsman_net::Security::Plaintext);
         peers.publish(&image(port, BrokerState::Unfenced));
         let (sender, asked) = mpsc::unbounded_channel();
         tokio::spawn(async move {

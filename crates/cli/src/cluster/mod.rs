@@ -11,11 +11,12 @@ mod ports;
 mod readiness;
 mod supervisor;
 
-use std::net::{Ipv4Addr, SocketAddr, TcpListener};
+use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
+use raftsman_net::listener::ListeningSocket;
 use raftsman_server::ServerConfig;
 
 use crate::output::{complain, say};
@@ -175,7 +176,7 @@ fn places(arguments: &Arguments) -> Vec<Place> {
 /// The port for a node's console, unless something else listens there: the cluster can do without it.
 fn console_port(clients: u16) -> Option<u16> {
     let port = clients.checked_sub(FROM_CONSOLE_PORTS).filter(|port| *port >= FIRST_FREE_PORT)?;
-    TcpListener::bind((Ipv4Addr::LOCALHOST, port)).is_ok().then_some(port)
+    ListeningSocket::bind_address((Ipv4Addr::LOCALHOST, port).into()).is_ok().then_some(port)
 }
 
 /// Refuses a folder whose cluster has another number of nodes, and one that `log.dirs` cannot name.

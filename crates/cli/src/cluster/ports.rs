@@ -1,5 +1,7 @@
 use std::io::ErrorKind;
-use std::net::{SocketAddr, TcpListener};
+use std::net::SocketAddr;
+
+use raftsman_net::listener::ListeningSocket;
 
 use super::layout::NodeLayout;
 
@@ -12,7 +14,7 @@ pub fn check(nodes: &[NodeLayout]) -> Result<(), String> {
     for node in nodes {
         let both = [("clients", node.place.clients), ("controllers", node.place.controller)];
         for (whose, address) in both {
-            match TcpListener::bind(address) {
+            match ListeningSocket::bind_address(address) {
                 Ok(_) => (),
                 Err(error) if error.kind() == ErrorKind::AddrInUse => in_use.push((node.id, whose, address)),
                 Err(error) => {
@@ -47,8 +49,8 @@ mod tests {
 
     #[test]
     fn a_port_in_use_is_named_with_the_remedy() {
-        let taken = TcpListener::bind("127.0.0.1:0").unwrap();
-        let free = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
+        let taken = ListeningSocket::bind("127.0.0.1", 0).unwrap();
+        let free = ListeningSocket::bind("127.0.0.1", 0).unwrap().local_addr().unwrap();
         let clients = taken.local_addr().unwrap();
         let place = Place { clients, controller: free, console: None, directory: "d".into() };
         let nodes = lay_out(vec![place], &[]);

@@ -1,7 +1,9 @@
 use std::io;
-use std::net::{Ipv4Addr, TcpListener};
+use std::net::Ipv4Addr;
 use std::path::PathBuf;
 use std::time::{SystemTime, UNIX_EPOCH};
+
+use raftsman_net::listener::ListeningSocket;
 
 use crate::cluster::Place;
 use crate::output::complain;
@@ -65,8 +67,9 @@ impl Drop for Scratch {
     }
 }
 
-fn free_port(host: Ipv4Addr) -> io::Result<TcpListener> {
-    TcpListener::bind((host, 0)).map_err(|error| io::Error::new(error.kind(), format!("listening on {host}: {error}")))
+fn free_port(host: Ipv4Addr) -> io::Result<ListeningSocket> {
+    ListeningSocket::bind_address((host, 0).into())
+        .map_err(|error| io::Error::new(error.kind(), format!("listening on {host}: {error}")))
 }
 
 /// Something that is unlike what it was a moment ago.

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use futures::future::join_all;
 use raftsman_client::{BrokerAddress, Client, ClientError, Metadata, PartitionMetadata};
+use raftsman_net::{Security, connect};
 use raftsman_types::TopicPartition;
-use tokio::net::TcpStream;
 use tokio::time::{Instant, timeout, timeout_at};
 
 #[derive(Debug, Default)]
@@ -20,7 +20,7 @@ pub struct Leaders {
 /// Asks each leader for an offset of each of its partitions.
 pub async fn ask(client: &Client, metadata: &Metadata, deadline: Instant) -> Leaders {
     let accepts = async |broker: &BrokerAddress| {
-        let connected = TcpStream::connect((broker.host.as_str(), broker.port));
+        let connected = connect(&broker.host, broker.port, &Security::Plaintext);
         timeout(client.options().connect_timeout, connected).await.is_ok_and(|stream| stream.is_ok())
     };
     let accepted = join_all(metadata.brokers.values().map(accepts)).await;

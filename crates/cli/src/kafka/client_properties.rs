@@ -3,7 +3,7 @@ use std::ops::{Deref, DerefMut};
 use std::path::Path;
 use std::time::Duration;
 
-use raftsman_client::{ClientOptions, Login};
+use raftsman_client::{ClientOptions, Security};
 use raftsman_server::config::{client_login, resolve_placeholders};
 
 use super::properties::{Properties, read_values};
@@ -49,14 +49,14 @@ impl ClientProperties {
         resolve_placeholders(&mut values).map_err(Failure::Usage)?;
         values.extend(unread);
         let properties = ClientProperties { values: Properties::new(values) };
-        properties.login()?;
+        properties.security()?;
         Ok(properties)
     }
 
     /// How the client authenticates, if it has to.
-    fn login(&self) -> Result<Option<Login>, Failure> {
+    fn security(&self) -> Result<Security, Failure> {
         match self.get("security.protocol").unwrap_or("PLAINTEXT").to_ascii_uppercase().as_str() {
-            "PLAINTEXT" => return Ok(None),
+            "PLAINTEXT" => return Ok(Security::Plaintext),
             "SASL_PLAINTEXT" => {}
             other => {
                 let message =
@@ -69,7 +69,7 @@ impl ClientProperties {
             return Err(Failure::Usage(format!("sasl.mechanism={mechanism} is not supported yet: only PLAIN is")));
         }
         let login = client_login(self.get("sasl.jaas.config").unwrap_or_default());
-        login.map(Some).map_err(|why| Failure::Usage(format!("sasl.jaas.config: {why}")))
+        login.map(Security::SaslPlaintext).map_err(|why| Failure::Usage(format!("sasl.jaas.config: {why}")))
     }
 
     /// The options every client has.
@@ -84,7 +84,7 @@ impl ClientProperties {
         let retry_backoff_max = self.millis("retry.backoff.max.ms")?;
         Ok(ClientOptions {
             client_id: self.get("client.id").unwrap_or(client_id).to_owned(),
-            login: self.login()?,
+            security: self.security()?,
             connect_timeout: self.millis("socket.connection.setup.timeout.ms")?.unwrap_or(defaults.connect_timeout),
             request_timeout: self.millis("request.timeout.ms")?.unwrap_or(defaults.request_timeout),
             api_timeout: self.millis("default.api.timeout.ms")?.unwrap_or(defaults.api_timeout),
@@ -117,7 +117,10 @@ mod tests {
             let flags =
                 [("security.protocol", "sasl_plaintext"), ("sasl.mechanism", "PLAIN"), ("sasl.jaas.config", jaas)]
                     .map(|(key, value)| (key.to_owned(), value.to_owned()));
-            ClientProperties::read(None, &flags).map(|properties| properties.login().unwrap().unwrap())
+            ClientProperties::read(None, &flags).map(|properties| match properties.security().unwrap() {
+                Security::SaslPlaintext(login) => login,
+                other => panic!("{other:?}"),
+            })
         };
         let module = "org.apache.kafka.common.security.plain.PlainLoginModule required";
         let found = login(&format!("{module} username=\"al ice\" password = \"a\\\"b;\";")).unwrap();

@@ -1,6 +1,8 @@
 //! `--zookeeper`, as tutorials from before Kafka 3 write it.
 
-use std::net::{ToSocketAddrs, UdpSocket};
+use std::net::ToSocketAddrs;
+
+use raftsman_net::listener::ListeningSocket;
 
 use crate::failure::Failure;
 use crate::output::complain;
@@ -45,7 +47,7 @@ fn local_broker(address: &str, is_local: impl Fn(&str) -> bool) -> Option<String
 /// Only this machine's addresses can be bound. Nothing is sent to them.
 fn is_this_machine(host: &str) -> bool {
     let addresses = (host.trim_matches(['[', ']']), 0).to_socket_addrs();
-    addresses.is_ok_and(|mut addresses| addresses.any(|address| UdpSocket::bind(address).is_ok()))
+    addresses.is_ok_and(|mut addresses| addresses.any(|address| ListeningSocket::bind_address(address).is_ok()))
 }
 
 #[cfg(test)]

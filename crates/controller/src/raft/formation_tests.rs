@@ -31,7 +31,7 @@ fn config(id: i32, ports: &[u16], home: &Path) -> ControllerConfig {
         session_timeout_ms: 1000,
         defaults: ClusterSettings::default(),
         raft: RaftTimings::default(),
-        broker_login: None,
+        inter_broker_security: raftsman_net::Security::Plaintext,
         listener_limits: ListenerLimits::default(),
         joins_as_voter: false,
     }

@@ -2,10 +2,9 @@ use std::collections::HashMap;
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use raftsman_net::{connector, endpoint};
+use raftsman_net::{Security, Stream, connector, endpoint};
 use raftsman_rpc::raft::raft_client::RaftClient;
 use tokio::io::AsyncReadExt;
-use tokio::net::TcpStream;
 use tonic::Status;
 use tonic::transport::Channel;
 
@@ -18,7 +17,7 @@ pub(super) const MAX_MESSAGE_BYTES: usize = 8 << 20;
 
 /// A channel that connects when it is first used.
 pub(super) fn channel(address: &str) -> Result<Channel, tonic::transport::Error> {
-    Ok(endpoint(address)?.connect_with_connector_lazy(connector(SILENCE_LIMIT, None)))
+    Ok(endpoint(address)?.connect_with_connector_lazy(connector(SILENCE_LIMIT, Security::Plaintext)))
 }
 
 /// A client with our size limits.
@@ -70,7 +69,7 @@ pub(crate) enum Dial {
 /// For a process that is being killed, the kernel still accepts connections until the listener is
 /// closed, and then resets them. So a new connection is watched for a moment.
 pub(crate) async fn dial(host: &str, port: u16, timeout: Duration) -> Dial {
-    match tokio::time::timeout(timeout, raftsman_net::connect(host, port)).await {
+    match tokio::time::timeout(timeout, raftsman_net::connect(host, port, &Security::Plaintext)).await {
         Ok(Ok(connection)) => watch(connection).await,
         Ok(Err(_)) => Dial::Refused,
         Err(_) => Dial::Unanswered,
@@ -78,7 +77,7 @@ pub(crate) async fn dial(host: &str, port: u16, timeout: Duration) -> Dial {
 }
 
 /// Whether a new connection outlasts the time that a killed process needs to close its listener.
-async fn watch(mut connection: TcpStream) -> Dial {
+async fn watch(mut connection: Stream) -> Dial {
     let mut first = [0];
     match tokio::time::timeout(WATCHED, connection.read(&mut first)).await {
         Ok(Ok(0) | Err(_)) => Dial::Refused,
@@ -89,6 +88,8 @@ async fn watch(mut connection: TcpStream) -> Dial {
 
 #[cfg(test)]
 mod tests {
+    use raftsman_net::ControllerLimiter;
+    use raftsman_net::listener::{Acceptor, ListeningSocket, serve_controller};
     use tokio::net::TcpListener;
 
     use super::*;
@@ -109,5 +110,15 @@ mod tests {
         });
         assert_eq!(dialled, Dial::Refused);
         assert_eq!(dial("127.0.0.1", port, timeout).await, Dial::Refused);
+    }
+
+    /// Otherwise a controller with many connections would be deposed.
+    #[tokio::test]
+    async fn a_controller_that_refuses_further_connections_is_alive() {
+        let socket = ListeningSocket::bind("127.0.0.1", 0).unwrap();
+        let (port, timeout) = (socket.local_addr().unwrap().port(), Duration::from_secs(60));
+        let (acceptor, full) = (Acceptor::new("TEST".into(), socket).unwrap(), ControllerLimiter::new(0, timeout));
+        tokio::spawn(serve_controller(acceptor, full.into(), tonic::service::Routes::default(), None));
+        assert_eq!(dial("127.0.0.1", port, timeout).await, Dial::Answered);
     }
 }

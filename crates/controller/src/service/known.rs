@@ -5,9 +5,9 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use raftsman_net::ControllerLimiter;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::connection_limiter::ConnectionLimiter;
 use crate::raft::Quorum;
 
 /// How often to look for new nodes.
@@ -18,7 +18,7 @@ const RESOLVE_EVERY: Duration = Duration::from_secs(30);
 const RESOLVE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Keeps the known addresses up to date with all controllers and registered brokers.
-pub(crate) async fn know_members(quorum: Arc<Quorum>, limiter: Arc<ConnectionLimiter>) {
+pub(crate) async fn know_members(quorum: Arc<Quorum>, limiter: Arc<ControllerLimiter>) {
     let mut addresses = Addresses::new();
     loop {
         let hosts = quorum.hosts();

@@ -5,16 +5,13 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bytes::Bytes;
 use futures::future::join_all;
 use parking_lot::Mutex;
 use raftsman_balancer::{MOST_BYTES, Space};
 use raftsman_metadata::{BrokerRegistration, BrokerState, MetadataImage};
-use raftsman_net::Login;
+use raftsman_net::{Exchange, Security};
 use raftsman_protocol::messages::describe_log_dirs::{DescribeLogDirsRequest, DescribeLogDirsResponse};
-use raftsman_protocol::{Request, RequestHeader, Str, decode_response, encode_request};
 use raftsman_types::{ErrorCode, TopicIdPartition};
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::time::{Instant, timeout};
 
 use crate::decide::LoadFigures;
@@ -32,13 +29,13 @@ type Surveyed = (Instant, Arc<LoadFigures>);
 /// The last answers of the brokers. Clones share them.
 #[derive(Clone)]
 pub(crate) struct LoadSurvey {
-    login: Option<Login>,
+    security: Security,
     last: Arc<Mutex<Option<Surveyed>>>,
 }
 
 impl LoadSurvey {
-    pub fn new(login: Option<Login>) -> LoadSurvey {
-        LoadSurvey { login, last: Arc::default() }
+    pub fn new(security: Security) -> LoadSurvey {
+        LoadSurvey { security, last: Arc::default() }
     }
 
     /// The figures of all brokers that answer. The others' replicas count as far as others have them.
@@ -71,24 +68,9 @@ impl LoadSurvey {
 
     async fn ask(&self, broker: &BrokerRegistration) -> io::Result<DescribeLogDirsResponse> {
         let listener = broker.inter_broker().ok_or_else(|| invalid("it has no listener for brokers"))?;
-        let mut stream = raftsman_net::connect(&listener.host, listener.port).await?;
-        if let Some(login) = &self.login {
-            raftsman_net::log_in(&mut stream, login).await?;
-        }
-        let client_id = Some(Str::from("balancer"));
-        let api_key = DescribeLogDirsRequest::KEY.code();
-        let header = RequestHeader { api_key, api_version: VERSION, correlation_id: 1, client_id };
-        let frame = encode_request(&header, &DescribeLogDirsRequest { topics: None }).map_err(invalid)?;
-        stream.write_all(&frame.into_contiguous()).await?;
-        let length = usize::try_from(stream.read_i32().await?).unwrap_or(usize::MAX);
-        if length > LONGEST_ANSWER {
-            return Err(invalid(format!("an answer of {length} bytes")));
-        }
-        let mut answer = Vec::new();
-        if stream.take(length as u64).read_to_end(&mut answer).await? < length {
-            return Err(io::ErrorKind::UnexpectedEof.into());
-        }
-        let (_, response) = decode_response::<DescribeLogDirsRequest>(Bytes::from(answer), VERSION).map_err(invalid)?;
+        let stream = raftsman_net::connect(&listener.host, listener.port, &self.security).await?;
+        let mut exchange = Exchange::new(stream, Some("balancer".into()), LONGEST_ANSWER);
+        let response = exchange.ask(&DescribeLogDirsRequest { topics: None }, VERSION).await?;
         match ErrorCode::from_code(response.error_code) {
             ErrorCode::None => Ok(response),
             refused => Err(invalid(refused)),

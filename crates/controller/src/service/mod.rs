@@ -1,13 +1,10 @@
-//! The controllers' listener with its gRPC interface, and the task that drives the actor.
+//! The controllers' gRPC interface, and the task that drives the actor.
 //!
 //! Connections of other nodes are handled on Raft's thread, so that a vote never waits for a
 //! decision. The actor has its own thread. A handler converts the request, passes it on, waits, and
 //! converts the answer. Connections that speak Kafka's protocol are handed over to threads of the
 //! crate `net`.
 
-mod accept;
-mod connection;
-mod connection_limiter;
 mod controller_service;
 mod convert;
 mod driver;
@@ -20,13 +17,9 @@ mod refusals;
 mod released;
 mod reply;
 mod session;
-#[cfg(test)]
-mod stranger_tests;
 mod voters;
 mod watch;
 
-pub(crate) use accept::serve;
-pub(crate) use connection_limiter::ConnectionLimiter;
 pub(crate) use controller_service::ControllerService;
 pub(crate) use driver::{Driver, Input};
 pub(crate) use known::know_members;

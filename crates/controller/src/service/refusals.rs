@@ -42,7 +42,7 @@ async fn voters_are_changed_only_with_the_right_to_alter_the_cluster() {
         session_timeout_ms: 1000,
         defaults: ClusterSettings::default(),
         raft: RaftTimings::default(),
-        broker_login: None,
+        inter_broker_security: raftsman_net::Security::Plaintext,
         listener_limits: ListenerLimits::default(),
         joins_as_voter: false,
     };

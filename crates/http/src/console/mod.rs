@@ -32,7 +32,7 @@ use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use raftsman_broker::api::BrokerState;
 use raftsman_broker::cluster::{MetadataCache, Standing};
-use raftsman_client::{Client, ClientError, ClientOptions, Login};
+use raftsman_client::{Client, ClientError, ClientOptions, Security};
 use raftsman_net::panics::contain_future;
 use raftsman_replica::ReplicaManager;
 use raftsman_types::BrokerId;
@@ -51,7 +51,7 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 pub struct ConsoleOptions {
     /// The inter-broker listener of this node, which the console uses as a client.
     pub bootstrap: SocketAddr,
-    pub login: Option<Login>,
+    pub security: Security,
     pub may_write: bool,
     /// Names under which browsers may open the console, besides those of this machine.
     pub host_names: Vec<String>,
@@ -77,7 +77,7 @@ impl Parts {
     pub(crate) fn new(broker: &BrokerState, options: ConsoleOptions) -> Result<Parts, ClientError> {
         let client_options = ClientOptions {
             client_id: "raftsman-console".to_owned(),
-            login: options.login,
+            security: options.security,
             connect_timeout: CONNECT_TIMEOUT,
             request_timeout: ANSWER_TIMEOUT,
             api_timeout: ANSWER_TIMEOUT,

@@ -5,7 +5,6 @@ pub(crate) mod frame_reader;
 pub(crate) mod grpc;
 mod output;
 mod pipeline;
-pub(crate) mod prefixed;
 
 use std::io;
 use std::pin::{Pin, pin};
@@ -26,8 +25,8 @@ use crate::connection::frame_reader::{FrameError, FrameReader, HEADER_BYTES_MIN}
 use crate::connection::output::Output;
 use crate::connection::pipeline::Pipeline;
 use crate::dispatcher::{ConnectionDispatcher, Dispatched, Dispatcher, Peer};
-use crate::listener::creation_rate::CreationRate;
-use crate::listener::limits::ConnectionLimits;
+use crate::limits::ConnectionLimits;
+use crate::limits::creation_rate::CreationRate;
 use crate::metrics::{ListenerMetrics, NetworkMetrics};
 use crate::panics::contain;
 use crate::sasl::{Authenticator, SaslServer, Step};

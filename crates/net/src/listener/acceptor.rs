@@ -1,111 +1,153 @@
-use std::io;
+use std::io::{self, Write};
+use std::net::{IpAddr, SocketAddr};
+use std::ops::ControlFlow;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use socket2::{SockRef, TcpKeepalive};
 use tokio::net::{TcpListener, TcpStream};
-use tokio::time::Instant;
 
-use crate::connection::grpc::GrpcService;
+use super::socket::ListeningSocket;
 use crate::dispatcher::Peer;
-use crate::metrics::OpenConnection;
-use crate::sasl::SaslServer;
-use crate::threads::{Accepted, NetworkThreads};
+use crate::stream::Stream;
 
 const FIRST_BACKOFF: Duration = Duration::from_millis(10);
 const LONGEST_BACKOFF: Duration = Duration::from_secs(1);
-/// Least time between two log lines about the same trouble.
-const QUIET: Duration = Duration::from_secs(5);
-/// A peer that vanishes without closing its connection is noticed after about 90 seconds.
-const KEEP_ALIVE_AFTER: Duration = Duration::from_secs(60);
-const KEEP_ALIVE_EVERY: Duration = Duration::from_secs(10);
-const KEEP_ALIVE_RETRIES: u32 = 3;
-/// Errors of accept(2) that mean: no more open files, of this process or of the whole system (EMFILE, ENFILE).
+/// Least time between two log lines of an acceptor.
+const LOG_INTERVAL: Duration = Duration::from_secs(5);
+/// EMFILE and ENFILE: the process or the whole system can open no more files.
 const NO_MORE_FILES: [i32; 2] = [24, 23];
 
-/// Accepts the connections of one listener and hands them to the network threads.
+/// The limits of one kind of listener, and what it does with a connection.
+pub(super) trait Protocol: Send {
+    /// Counts a connection against the limits until it is dropped.
+    type Permit: Send;
+
+    const RETRY: Retry;
+    const KEEP_ALIVE: Option<TcpKeepalive>;
+
+    /// Applies the limits. Further clients wait in the socket's queue while this waits.
+    fn admit(&mut self, address: IpAddr) -> impl Future<Output = Result<Self::Permit, Refusal>> + Send;
+
+    /// Passes a connection to the task or thread that serves it. `Break` ends the listener.
+    ///
+    /// # Errors
+    /// The connection is broken already.
+    fn serve(&mut self, stream: Stream, peer: Arc<Peer>, permit: Self::Permit) -> io::Result<ControlFlow<()>>;
+}
+
+/// What follows a failed accept. Usually there are no file descriptors left.
+#[derive(PartialEq, Eq)]
+pub(super) enum Retry {
+    After(Duration),
+    /// The pauses grow to a second. From then on, waiting clients are disconnected, so that they try
+    /// another node instead of waiting for their own timeouts.
+    BackOffAndDisconnect,
+}
+
+/// How a connection beyond the limits is closed.
+pub(super) struct Refusal {
+    /// Sent before the connection is closed.
+    pub answer: &'static [u8],
+    /// Takes the listener's name and the peer's address.
+    pub log: fn(&str, SocketAddr),
+}
+
+/// Accepts the connections of one listener.
 pub struct Acceptor {
-    /// The listener's name.
-    pub name: Arc<str>,
-    /// Its socket.
-    pub listener: TcpListener,
-    /// Set on the inter-broker listener alone: what it serves besides Kafka's protocol.
-    pub grpc: Option<GrpcService>,
-    /// How clients authenticate; without it they are anonymous.
-    pub sasl: Option<Arc<SaslServer>>,
-    /// Who serves the connections. All listeners of a node share them, and with them the limits.
-    pub threads: Arc<NetworkThreads>,
+    pub(super) name: Arc<str>,
+    socket: TcpListener,
+    last_logged: Option<Instant>,
 }
 
 impl Acceptor {
-    /// Accepts until the network threads are gone or the task is dropped.
-    pub async fn accept_all(self) {
-        let (limits, rate) = self.threads.limits();
-        let own = limits.of_listener(&self.name);
-        let metrics = self.threads.metrics().listener(&self.name);
-        let mut trouble = Trouble::new();
-        let mut spare = SpareFile::new();
-        let with_brokers = self.grpc.is_some();
+    /// Adds the socket to the caller's runtime.
+    ///
+    /// # Errors
+    /// The runtime does not take the socket.
+    pub fn new(name: Arc<str>, socket: ListeningSocket) -> io::Result<Acceptor> {
+        Ok(Acceptor { name, socket: socket.into_async()?, last_logged: None })
+    }
+
+    /// Accepts until the protocol ends the listener or the future is dropped. Both close the port.
+    pub(super) async fn run<P: Protocol>(mut self, mut protocol: P) {
+        let mut spare = (P::RETRY == Retry::BackOffAndDisconnect).then(SpareFile::new);
         loop {
-            let (socket, address) = match self.listener.accept().await {
-                Ok(accepted) => accepted,
-                Err(error) => {
-                    if trouble.lasts() && error.raw_os_error().is_some_and(|code| NO_MORE_FILES.contains(&code)) {
-                        spare.turn_one_away(&self.listener);
-                    }
-                    trouble.wait_out(&self.name, &error).await;
+            let (socket, address) = self.accept(&P::RETRY, &mut spare).await;
+            let permit = match protocol.admit(address.ip()).await {
+                Ok(permit) => permit,
+                Err(refusal) => {
+                    self.refuse(socket, address, &refusal);
                     continue;
                 }
             };
-            trouble.over();
-            // Only now, so that a listener without clients holds no place that another could use.
-            let Some(room) = limits.room(&own, with_brokers).await else { return };
-            tokio::join!(rate.turn(), own.rate.turn());
-            let Some(place) = limits.admit(address.ip(), room, with_brokers) else {
-                metrics.refused.add(1);
-                trouble.say(
-                    || tracing::info!(%address, listener = %self.name, "refused: max.connections.per.ip is reached"),
-                );
-                continue;
-            };
-            let socket = match configure(socket) {
-                Ok(socket) => socket,
-                // The client is gone again already.
-                Err(error) => {
-                    tracing::debug!(%address, "a connection ended at once: {error}");
-                    continue;
-                }
-            };
-            let peer = Peer { listener: self.name.clone(), address, connected_at: std::time::Instant::now() };
-            let peer = Arc::new(peer.canonical());
-            let accepted = Accepted {
-                socket,
-                peer,
-                place,
-                grpc: self.grpc.clone(),
-                sasl: self.sasl.clone(),
-                counted: OpenConnection::count(&metrics),
-            };
-            if !self.threads.assign(accepted) {
-                return;
+            let peer = Peer { listener: self.name.clone(), address, connected_at: Instant::now() }.canonical();
+            match open::<P>(socket).and_then(|stream| protocol.serve(stream, Arc::new(peer), permit)) {
+                Ok(ControlFlow::Continue(())) => {}
+                Ok(ControlFlow::Break(())) => return,
+                Err(error) => tracing::debug!(%address, "a connection ended at once: {error}"),
             }
         }
     }
+
+    async fn accept(&mut self, retry: &Retry, spare: &mut Option<SpareFile>) -> (TcpStream, SocketAddr) {
+        let mut backoff = FIRST_BACKOFF;
+        loop {
+            let error = match self.socket.accept().await {
+                Ok(accepted) => return accepted,
+                Err(error) => error,
+            };
+            // This client is gone, which says nothing about the next.
+            if matches!(error.kind(), io::ErrorKind::ConnectionAborted | io::ErrorKind::ConnectionReset) {
+                continue;
+            }
+            if let Some(spare) = spare
+                && backoff == LONGEST_BACKOFF
+                && error.raw_os_error().is_some_and(|code| NO_MORE_FILES.contains(&code))
+            {
+                spare.disconnect_one(&self.socket);
+            }
+            if self.may_log() {
+                let listener = &*self.name;
+                tracing::error!(listener, "cannot accept connections: {error}; is the limit of open files too low?");
+            }
+            let pause = match retry {
+                Retry::After(pause) => *pause,
+                Retry::BackOffAndDisconnect => backoff,
+            };
+            tokio::time::sleep(pause).await;
+            backoff = (backoff * 2).min(LONGEST_BACKOFF);
+        }
+    }
+
+    fn refuse(&mut self, socket: TcpStream, address: SocketAddr, refusal: &Refusal) {
+        if self.may_log() {
+            (refusal.log)(&self.name, address);
+        }
+        // A new socket has room for the answer, so this does not wait.
+        if let Err(error) = socket.into_std().and_then(|mut socket| socket.write_all(refusal.answer)) {
+            tracing::debug!(%address, "a refused connection had ended already: {error}");
+        }
+    }
+
+    fn may_log(&mut self) -> bool {
+        let is_due = self.last_logged.is_none_or(|logged| logged.elapsed() >= LOG_INTERVAL);
+        if is_due {
+            self.last_logged = Some(Instant::now());
+        }
+        is_due
+    }
 }
 
-/// Small answers must not wait for more, and a peer that vanished must be noticed.
-fn configure(socket: TcpStream) -> io::Result<std::net::TcpStream> {
-    socket.set_nodelay(true)?;
-    let keep_alive = TcpKeepalive::new()
-        .with_time(KEEP_ALIVE_AFTER)
-        .with_interval(KEEP_ALIVE_EVERY)
-        .with_retries(KEEP_ALIVE_RETRIES);
-    SockRef::from(&socket).set_tcp_keepalive(&keep_alive)?;
-    socket.into_std()
+fn open<P: Protocol>(socket: TcpStream) -> io::Result<Stream> {
+    if let Some(keep_alive) = P::KEEP_ALIVE {
+        SockRef::from(&socket).set_tcp_keepalive(&keep_alive)?;
+    }
+    Stream::new(socket)
 }
 
-/// A file kept open for the moment when no other can be opened. Closing it makes room to accept a client and hang up,
-/// so that the client tries another broker instead of waiting for its own timeout.
+/// A file kept open for the moment when no other can be opened. Closing it makes room to accept a
+/// client and disconnect it.
 struct SpareFile(Option<std::fs::File>);
 
 impl SpareFile {
@@ -113,50 +155,10 @@ impl SpareFile {
         SpareFile(std::fs::File::open("/dev/null").ok())
     }
 
-    fn turn_one_away(&mut self, listener: &TcpListener) {
+    fn disconnect_one(&mut self, listener: &TcpListener) {
         self.0 = None;
-        // Dropping the accepted socket closes it. If nobody was waiting, there is nothing to do.
+        // Dropping the accepted socket closes it. If no client was waiting, there is nothing to do.
         drop(SockRef::from(listener).accept());
         *self = SpareFile::new();
-    }
-}
-
-/// Keeps an acceptor from spinning, and the log from flooding, while connections cannot be accepted.
-struct Trouble {
-    backoff: Duration,
-    said: Option<Instant>,
-}
-
-impl Trouble {
-    fn new() -> Trouble {
-        Trouble { backoff: FIRST_BACKOFF, said: None }
-    }
-
-    /// Whether the trouble has lasted for some seconds.
-    fn lasts(&self) -> bool {
-        self.backoff >= LONGEST_BACKOFF
-    }
-
-    fn over(&mut self) {
-        self.backoff = FIRST_BACKOFF;
-    }
-
-    fn say(&mut self, line: impl FnOnce()) {
-        if self.said.is_none_or(|said| said.elapsed() >= QUIET) {
-            self.said = Some(Instant::now());
-            line();
-        }
-    }
-
-    async fn wait_out(&mut self, listener: &str, error: &io::Error) {
-        // The client was gone before its connection was taken: the next one is another's.
-        if matches!(error.kind(), io::ErrorKind::ConnectionAborted | io::ErrorKind::ConnectionReset) {
-            return;
-        }
-        self.say(|| {
-            tracing::error!(listener, "cannot accept connections: {error}; is the limit of open files too low?")
-        });
-        tokio::time::sleep(self.backoff).await;
-        self.backoff = (self.backoff * 2).min(LONGEST_BACKOFF);
     }
 }

@@ -1,7 +1,16 @@
-//! Taking connections in: how many, how fast, and from whom.
+//! Listening: one [`Acceptor`] for all listeners, and a file for each protocol that it can serve.
+//!
+//! A protocol implements `acceptor::Protocol`: its limits, and where an admitted connection goes.
 
-pub(crate) mod acceptor;
-pub(crate) mod creation_rate;
-pub(crate) mod limits;
-pub(crate) mod per_address;
-pub(crate) mod seats;
+mod acceptor;
+mod broker;
+mod controller;
+mod controller_connection;
+mod http;
+mod socket;
+
+pub use acceptor::Acceptor;
+pub use broker::serve_broker;
+pub use controller::serve_controller;
+pub use http::{HttpLimits, serve_http};
+pub use socket::ListeningSocket;

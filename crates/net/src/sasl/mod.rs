@@ -1,15 +1,12 @@
 //! SASL: authentication of connections.
 //!
 //! A listener with a [`SaslServer`] requires each connection to authenticate first, which is the
-//! job of the [`Authenticator`]. Brokers that connect to each other use [`log_in`]. The mechanism
-//! is PLAIN.
+//! job of the [`Authenticator`]. The client's side is `dial::login`. The mechanism is PLAIN.
 
 mod authenticator;
-mod login;
-mod plain;
+pub(crate) mod plain;
 
 pub(crate) use authenticator::{Authenticator, Step};
-pub use login::{Login, log_in};
 
 use std::collections::BTreeMap;
 use std::time::Duration;

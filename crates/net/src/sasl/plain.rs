@@ -33,6 +33,6 @@ pub(super) fn check(server: &SaslServer, message: &[u8]) -> Result<String, &'sta
 }
 
 /// Creates the message that [`check`] reads.
-pub(super) fn message(name: &str, password: &str) -> Vec<u8> {
+pub(crate) fn message(name: &str, password: &str) -> Vec<u8> {
     format!("\0{name}\0{password}").into_bytes()
 }

@@ -1,5 +1,7 @@
 //! Connections end to end over real sockets, with a dispatcher that does what a frame's first bytes say.
 
+mod controller;
+mod exchange;
 mod sasl;
 mod strangers;
 
@@ -18,7 +20,8 @@ use crate::NetworkConfig;
 use crate::SaslServer;
 use crate::connection::byte_budget::ByteBudget;
 use crate::dispatcher::{ConnectionDispatcher, Dispatched, Dispatcher, Peer, Reply};
-use crate::{Acceptor, GrpcService, NetworkThreads};
+use crate::listener::{Acceptor, ListeningSocket, serve_broker};
+use crate::{GrpcService, NetworkThreads};
 
 /// What the test dispatcher saw and waits for.
 #[derive(Default)]
@@ -119,10 +122,13 @@ pub(super) fn serve_as(config: NetworkConfig, grpc: Option<GrpcService>, sasl: O
     let threads = Arc::new(NetworkThreads::start(config, dispatcher).unwrap());
     let budget = threads.budget().clone();
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
-    let listener = runtime.block_on(tokio::net::TcpListener::bind("127.0.0.1:0")).unwrap();
-    let address = listener.local_addr().unwrap();
-    let acceptor = Acceptor { name: "TEST".into(), listener, grpc, sasl, threads: threads.clone() };
-    runtime.spawn(acceptor.accept_all());
+    let socket = ListeningSocket::bind("127.0.0.1", 0).unwrap();
+    let address = socket.local_addr().unwrap();
+    let acceptor = {
+        let _entered = runtime.enter();
+        Acceptor::new("TEST".into(), socket).unwrap()
+    };
+    runtime.spawn(serve_broker(acceptor, threads.clone(), grpc, sasl));
     Net { log, address, budget, threads, runtime }
 }
 

@@ -9,7 +9,7 @@ use raftsman_protocol::{Request, RequestHeader, decode_response, encode_request}
 use raftsman_types::ErrorCode;
 
 use super::{Net, config, frame_of, serve_as};
-use crate::{Login, SaslServer, log_in};
+use crate::{Login, SaslServer, Security, connect};
 
 fn server(session_lifetime: Option<Duration>) -> SaslServer {
     SaslServer {
@@ -119,11 +119,11 @@ fn a_session_that_is_over_has_to_be_renewed() {
 #[tokio::test]
 async fn nodes_log_in_at_each_other() {
     let net = tokio::task::spawn_blocking(listener).await.unwrap();
-    let login = |password: &str| Login { name: "alice".to_owned(), password: password.to_owned() };
-    let mut stream = tokio::net::TcpStream::connect(net.address).await.unwrap();
-    log_in(&mut stream, &login("secret")).await.unwrap();
-    let mut stream = tokio::net::TcpStream::connect(net.address).await.unwrap();
-    let refusal = log_in(&mut stream, &login("wrong")).await.unwrap_err().to_string();
+    let login = |password: &str| Security::SaslPlaintext(Login { name: "alice".into(), password: password.into() });
+    connect("127.0.0.1", net.address.port(), &login("secret")).await.unwrap();
+    let refusal = connect("127.0.0.1", net.address.port(), &login("wrong")).await.err().unwrap();
+    assert_eq!(refusal.kind(), std::io::ErrorKind::PermissionDenied);
+    let refusal = refusal.to_string();
     assert!(refusal.contains("alice") && refusal.contains("Invalid username or password"), "{refusal}");
     tokio::task::spawn_blocking(move || drop(net)).await.unwrap();
 }

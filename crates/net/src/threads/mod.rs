@@ -1,7 +1,6 @@
 //! The threads that own connections.
 
 mod inbox;
-mod peer_socket;
 
 use std::io;
 use std::sync::Arc;
@@ -10,7 +9,6 @@ use std::thread::JoinHandle;
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use tokio::net::TcpStream;
 use tokio::task::LocalSet;
 
 use crate::NetworkConfig;
@@ -18,22 +16,21 @@ use crate::NetworkConfig;
 use crate::connection::byte_budget::ByteBudget;
 use crate::connection::frame_reader::FrameError;
 use crate::connection::grpc::{GrpcService, serve_grpc};
-use crate::connection::prefixed::Prefixed;
 use crate::connection::{Admission, Connection, End, Shared};
 use crate::dispatcher::{Dispatcher, Peer};
-use crate::listener::creation_rate::CreationRate;
-use crate::listener::limits::{ConnectionLimits, Place};
+use crate::limits::creation_rate::CreationRate;
+use crate::limits::{ConnectionLimits, Place};
 use crate::metrics::{NetworkMetrics, OpenConnection};
 use crate::sasl::SaslServer;
+use crate::stream::{DetachedStream, OpenSockets};
 use crate::threads::inbox::Inbox;
-use crate::threads::peer_socket::{OpenSockets, PeerSocket};
 
 /// Disk reads that the connections of one network thread may run at the same time.
 const DISK_READERS_MAX: usize = 16;
 
 /// An accepted connection that is passed to a thread.
 pub(crate) struct Accepted {
-    pub(crate) socket: std::net::TcpStream,
+    pub(crate) socket: DetachedStream,
     pub(crate) peer: Arc<Peer>,
     pub(crate) place: Place,
     pub(crate) grpc: Option<GrpcService>,
@@ -106,8 +103,13 @@ impl NetworkThreads {
     }
 
     /// The limits that all listeners share.
-    pub(crate) fn limits(&self) -> (Arc<ConnectionLimits>, Arc<CreationRate>) {
-        (self.shared.limits.clone(), self.shared.rate.clone())
+    pub(crate) fn limits(&self) -> &ConnectionLimits {
+        &self.shared.limits
+    }
+
+    /// The limit on new connections per second that all listeners share.
+    pub(crate) fn creation_rate(&self) -> &CreationRate {
+        &self.shared.rate
     }
 
     /// Passes a connection to the next thread. Returns false after a stop.
@@ -118,14 +120,6 @@ impl NetworkThreads {
             0 => false,
             count => threads[turn % count].inbox.put(accepted).is_ok(),
         }
-    }
-
-    /// Serves Kafka's protocol on a connection that was accepted elsewhere. `place` is dropped when
-    /// the connection ends. Returns false after a stop.
-    pub fn adopt(&self, socket: std::net::TcpStream, peer: Peer, place: Box<dyn Send>) -> bool {
-        let counted = OpenConnection::count(&self.metrics().listener(&peer.listener));
-        let (peer, place) = (Arc::new(peer.canonical()), Place::counted_elsewhere(place));
-        self.assign(Accepted { socket, peer, place, grpc: None, sasl: None, counted })
     }
 
     /// Replaces threads that do not respond within `patience` because a request blocks them. Their
@@ -205,8 +199,8 @@ async fn serve_arrivals(inbox: Arc<Inbox>, sockets: Arc<OpenSockets>, shared: Sh
 
 async fn serve(accepted: Accepted, sockets: Arc<OpenSockets>, shared: Shared) {
     let Accepted { socket, peer, place, grpc, sasl, counted } = accepted;
-    let socket = match TcpStream::from_std(socket) {
-        Ok(socket) => PeerSocket::new(socket, &sockets),
+    let socket = match socket.attach(&sockets) {
+        Ok(socket) => socket,
         Err(error) => {
             tracing::warn!(client = %peer.address, "a connection cannot be served: {error}");
             return;
@@ -215,10 +209,11 @@ async fn serve(accepted: Accepted, sockets: Arc<OpenSockets>, shared: Shared) {
     tracing::debug!(client = %peer.address, listener = %peer.listener, "connected");
     let metrics = counted.metrics().clone();
     let admission = Admission { takes_http2: grpc.is_some(), brokers_only: place.is_for_brokers(), sasl, metrics };
-    let (end, socket, rest) = Connection::new(socket, &peer, shared, admission).serve().await;
+    let (end, mut socket, rest) = Connection::new(socket, &peer, shared, admission).serve().await;
     match (end, grpc) {
         (End::Frame(FrameError::Http2Preface), Some(grpc)) => {
-            if let Err(error) = serve_grpc(Prefixed::new(rest, socket), grpc).await {
+            socket.put_back(rest);
+            if let Err(error) = serve_grpc(socket, peer.clone(), grpc).await {
                 tracing::debug!(peer = %peer.address, "a gRPC connection ended: {error}");
             }
         }

@@ -123,7 +123,7 @@ async fn connect(
         .initial_stream_window_size(STREAM_WINDOW_BYTES)
         .initial_connection_window_size(CONNECTION_WINDOW_BYTES)
         .max_frame_size(HTTP2_FRAME_BYTES_MAX)
-        .connect_with_connector(raftsman_net::connector(SILENCE_LIMIT, core.config.login.clone()))
+        .connect_with_connector(raftsman_net::connector(SILENCE_LIMIT, core.config.inter_broker_security.clone()))
         .await
         .map_err(|e| broken(&e))?;
     // Batches are not split: the last one in a frame may be as large as the largest batch.

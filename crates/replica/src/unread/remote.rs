@@ -40,7 +40,7 @@ async fn request(core: &Core, address: &LeaderAddress, positions: &[Position]) -
     let failed = |error: tonic::transport::Error| Status::unavailable(raftsman_net::root_cause(&error));
     let channel = raftsman_net::endpoint(&host_port)
         .map_err(failed)?
-        .connect_with_connector(raftsman_net::connector(2 * TIMEOUT, core.config.login.clone()))
+        .connect_with_connector(raftsman_net::connector(2 * TIMEOUT, core.config.inter_broker_security.clone()))
         .await
         .map_err(failed)?;
     let reply = ReplicationClient::new(channel).unread(request_to_pb(positions)).await?;

@@ -96,7 +96,8 @@ impl TestBroker {
         let controller = ControllerClient::new(Handle::current(), standing.clone(), Vec::new());
         let link = Arc::new(controller.clone());
         let replicas = ReplicaManager::open(replicas, vec![directory], link, Handle::current()).unwrap();
-        let (peers, create_topics) = (Peers::new(config.node_id, None), topic_creator(controller.clone()));
+        let (peers, create_topics) =
+            (Peers::new(config.node_id, raftsman_net::Security::Plaintext), topic_creator(controller.clone()));
         let share_states = ShareStateService::new(&config, replicas.clone(), peers.clone(), Handle::current());
         let dead_letters = DeadLetterTopics::new(&config, peers.clone(), create_topics.clone());
         let coordinator =

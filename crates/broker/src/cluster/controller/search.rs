@@ -3,7 +3,7 @@ use std::error::Error;
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use raftsman_net::root_cause;
+use raftsman_net::{Security, root_cause};
 use raftsman_rpc::ACTIVE_CONTROLLER_KEY;
 use tokio::sync::watch;
 use tokio::time::Instant;
@@ -131,7 +131,7 @@ impl Controllers {
         }
         let endpoint = raftsman_net::endpoint(address)
             .map_err(|e| AttemptError::Unsent(format!("{address} is no address: {e}")))?;
-        let connecting = endpoint.connect_with_connector(raftsman_net::connector(SILENCE_LIMIT, None));
+        let connecting = endpoint.connect_with_connector(raftsman_net::connector(SILENCE_LIMIT, Security::Plaintext));
         let channel = connecting.await.map_err(|e| AttemptError::Unsent(format!("{address}: {}", root_cause(&e))))?;
         self.channels.lock().insert(key, channel.clone());
         Ok(channel)

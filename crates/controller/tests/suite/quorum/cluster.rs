@@ -81,7 +81,7 @@ impl Node {
             earlier_life: None,
             session_timeout_ms: 1000,
             defaults: ClusterSettings::default(),
-            broker_login: None,
+            inter_broker_security: raftsman_net::Security::Plaintext,
             // A pause of a busy machine must not cause an election.
             raft: RaftTimings {
                 election_timeout_min_ms: 1_000,

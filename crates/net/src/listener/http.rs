@@ -1,4 +1,10 @@
+//! Listeners that speak HTTP/1.1.
+
 use std::collections::VecDeque;
+use std::io;
+use std::net::IpAddr;
+use std::ops::ControlFlow;
+use std::sync::Arc;
 use std::time::Duration;
 
 use axum::Router;
@@ -6,20 +12,23 @@ use axum::extract::Request;
 use axum::http::StatusCode;
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
+use hyper::body::Incoming;
 use hyper::server::conn::http1;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::service::TowerToHyperService;
-use raftsman_net::panics::contain_future;
-use tokio::net::TcpListener;
+use socket2::TcpKeepalive;
 use tokio::task::AbortHandle;
-use tokio::time::{sleep, timeout};
+use tokio::time::timeout;
+use tower::util::MapRequest;
 
-/// Pause after a failed accept, for example when the process has too many files open.
-const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
+use super::acceptor::{Acceptor, Protocol, Refusal, Retry};
+use crate::dispatcher::Peer;
+use crate::panics::contain_future;
+use crate::stream::Stream;
 
 /// Limits that keep clients of an HTTP endpoint from using up the node's resources.
 #[derive(Clone, Copy)]
-pub struct Limits {
+pub struct HttpLimits {
     /// Connections at a time. When it is reached, a new connection closes the oldest. An answer
     /// takes milliseconds, so this affects only connections that are kept open without need.
     pub connections: usize,
@@ -30,30 +39,48 @@ pub struct Limits {
     pub connection_timeout: Duration,
 }
 
-/// Accepts connections and serves each in its own task. The router may only read: a panic in it
-/// ends one request.
-pub async fn accept(listener: TcpListener, router: Router, limits: Limits) {
+/// Serves each connection in its own task, until the future is dropped. The router may only read: a
+/// panic in it ends one request.
+pub async fn serve_http(acceptor: Acceptor, router: Router, limits: HttpLimits) {
     let router = router.layer(axum::middleware::from_fn(contain_request));
-    let mut http = http1::Builder::new();
-    http.timer(TokioTimer::new()).header_read_timeout(limits.request_timeout).max_buf_size(limits.request_bytes);
-    let mut open: VecDeque<AbortHandle> = VecDeque::new();
-    loop {
-        let stream = match listener.accept().await {
-            Ok((stream, _)) => stream,
-            Err(error) => {
-                tracing::warn!(%error, "an HTTP endpoint cannot accept a connection");
-                sleep(ACCEPT_PAUSE).await;
-                continue;
-            }
-        };
-        open.retain(|connection| !connection.is_finished());
-        if open.len() >= limits.connections
-            && let Some(oldest) = open.pop_front()
+    acceptor.run(HttpProtocol { router, limits, open: VecDeque::new() }).await;
+}
+
+struct HttpProtocol {
+    router: Router,
+    limits: HttpLimits,
+    /// The tasks of the connections, the oldest first.
+    open: VecDeque<AbortHandle>,
+}
+
+impl Protocol for HttpProtocol {
+    type Permit = ();
+
+    const RETRY: Retry = Retry::After(Duration::from_millis(100));
+    const KEEP_ALIVE: Option<TcpKeepalive> = None;
+
+    async fn admit(&mut self, _: IpAddr) -> Result<(), Refusal> {
+        self.open.retain(|connection| !connection.is_finished());
+        if self.open.len() >= self.limits.connections
+            && let Some(oldest) = self.open.pop_front()
         {
             oldest.abort();
         }
-        let connection = http.serve_connection(TokioIo::new(stream), TowerToHyperService::new(router.clone()));
-        open.push_back(tokio::spawn(timeout(limits.connection_timeout, connection)).abort_handle());
+        Ok(())
+    }
+
+    fn serve(&mut self, stream: Stream, peer: Arc<Peer>, (): ()) -> io::Result<ControlFlow<()>> {
+        let service = MapRequest::new(self.router.clone(), move |mut request: Request<Incoming>| {
+            request.extensions_mut().insert(peer.clone());
+            request
+        });
+        let connection = http1::Builder::new()
+            .timer(TokioTimer::new())
+            .header_read_timeout(self.limits.request_timeout)
+            .max_buf_size(self.limits.request_bytes)
+            .serve_connection(TokioIo::new(stream), TowerToHyperService::new(service));
+        self.open.push_back(tokio::spawn(timeout(self.limits.connection_timeout, connection)).abort_handle());
+        Ok(ControlFlow::Continue(()))
     }
 }
 
@@ -67,23 +94,27 @@ async fn contain_request(request: Request, next: Next) -> Response {
 mod tests {
     use std::net::SocketAddr;
 
+    use axum::Extension;
     use axum::routing::get;
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
     use tokio::net::TcpStream;
 
     use super::*;
+    use crate::listener::ListeningSocket;
 
-    const LIMITS: Limits = Limits {
+    const LIMITS: HttpLimits = HttpLimits {
         connections: 64,
         request_bytes: 16 << 10,
         request_timeout: Duration::from_secs(5),
         connection_timeout: Duration::from_secs(300),
     };
 
-    async fn start(limits: Limits) -> SocketAddr {
-        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let address = listener.local_addr().unwrap();
-        tokio::spawn(accept(listener, Router::new().route("/health", get(async || "ready")), limits));
+    async fn start(limits: HttpLimits) -> SocketAddr {
+        let socket = ListeningSocket::bind("127.0.0.1", 0).unwrap();
+        let address = socket.local_addr().unwrap();
+        let who = async |Extension(peer): Extension<Arc<Peer>>| format!("{} on {}", peer.address.ip(), peer.listener);
+        let router = Router::new().route("/health", get(who));
+        tokio::spawn(serve_http(Acceptor::new("TEST".into(), socket).unwrap(), router, limits));
         address
     }
 
@@ -101,8 +132,14 @@ mod tests {
     const GOOD: &str = "GET /health HTTP/1.1\r\nHost: n\r\nConnection: close\r\n\r\n";
 
     #[tokio::test]
+    async fn a_handler_knows_the_peer_and_the_listener() {
+        let answer = ask(start(LIMITS).await, GOOD).await;
+        assert!(answer.ends_with("127.0.0.1 on TEST"), "{answer}");
+    }
+
+    #[tokio::test]
     async fn open_connections_do_not_keep_new_ones_from_being_served() {
-        let address = start(Limits { connections: 3, ..LIMITS }).await;
+        let address = start(HttpLimits { connections: 3, ..LIMITS }).await;
         let mut silent = Vec::new();
         for _ in 0..9 {
             silent.push(TcpStream::connect(address).await.unwrap());
@@ -113,7 +150,7 @@ mod tests {
 
     #[tokio::test]
     async fn requests_that_are_too_long_or_too_slow_are_refused() {
-        let address = start(Limits { request_timeout: Duration::from_millis(500), ..LIMITS }).await;
+        let address = start(HttpLimits { request_timeout: Duration::from_millis(500), ..LIMITS }).await;
         let long = format!("GET /health HTTP/1.1\r\nHost: n\r\nX: {}\r\n\r\n", "x".repeat(LIMITS.request_bytes));
         assert!(!ask(address, &long).await.starts_with("HTTP/1.1 200"));
         assert!(!ask(address, "GET /health HTTP/1.1\r\n").await.starts_with("HTTP/1.1 200"), "and it returned");

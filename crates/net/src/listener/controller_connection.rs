@@ -1,16 +1,17 @@
 use std::io;
-use std::net::SocketAddr;
 use std::pin::Pin;
+use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
-use raftsman_net::Liveness;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
-use tokio::net::TcpStream;
 use tokio::time::{Instant, Sleep};
 use tonic::transport::server::Connected;
 
-use super::connection_limiter::Place;
+use crate::dispatcher::Peer;
+use crate::limits::controller::ControllerPermit;
+use crate::liveness::Liveness;
+use crate::stream::Stream;
 
 /// The length of HTTP/2's preface and the header of the SETTINGS frame that follows. A peer that
 /// has sent these gets pings, and is disconnected if it does not answer.
@@ -18,12 +19,13 @@ const BEGINNING_BYTES: usize = 24 + 9;
 /// How long a peer that is stopped or cut off goes unnoticed.
 const SILENCE_LIMIT: Duration = Duration::from_secs(4);
 
-/// An accepted connection. It counts against the limits until it is dropped.
-pub(super) struct Connection {
-    stream: Liveness<TcpStream>,
+/// An HTTP/2 connection to a controller. It counts against the limits until it is dropped.
+pub(super) struct GrpcConnection {
+    stream: Liveness<Stream>,
+    peer: Arc<Peer>,
     /// `None` once HTTP/2 has begun.
     beginning: Option<Beginning>,
-    _place: Place,
+    _permit: ControllerPermit,
 }
 
 /// The state of a peer that has not started HTTP/2 yet.
@@ -32,24 +34,29 @@ struct Beginning {
     until: Pin<Box<Sleep>>,
 }
 
-impl Connection {
+impl GrpcConnection {
     /// Closes the connection if its peer has not started HTTP/2 by then.
-    pub(super) fn new(stream: TcpStream, place: Place, until: Instant) -> Connection {
+    pub(super) fn new(stream: Stream, peer: Arc<Peer>, permit: ControllerPermit, until: Instant) -> GrpcConnection {
         let until = Box::pin(tokio::time::sleep_until(until));
         let stream = Liveness::new(stream, SILENCE_LIMIT);
-        Connection { stream, beginning: Some(Beginning { missing_bytes: BEGINNING_BYTES, until }), _place: place }
+        GrpcConnection {
+            stream,
+            peer,
+            beginning: Some(Beginning { missing_bytes: BEGINNING_BYTES, until }),
+            _permit: permit,
+        }
     }
 }
 
-impl Connected for Connection {
-    type ConnectInfo = Option<SocketAddr>;
+impl Connected for GrpcConnection {
+    type ConnectInfo = Arc<Peer>;
 
-    fn connect_info(&self) -> Option<SocketAddr> {
-        self.stream.get_ref().peer_addr().ok()
+    fn connect_info(&self) -> Arc<Peer> {
+        self.peer.clone()
     }
 }
 
-impl AsyncRead for Connection {
+impl AsyncRead for GrpcConnection {
     fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
         let before = buf.filled().len();
         let read = Pin::new(&mut self.stream).poll_read(cx, buf);
@@ -67,7 +74,7 @@ impl AsyncRead for Connection {
     }
 }
 
-impl AsyncWrite for Connection {
+impl AsyncWrite for GrpcConnection {
     fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &[u8]) -> Poll<io::Result<usize>> {
         Pin::new(&mut self.stream).poll_write(cx, buf)
     }

@@ -1,93 +1,31 @@
-//! Dialling other nodes, so that one whose name nobody resolves holds up no other.
+//! Resolves names and opens sockets, so that a name without an answer holds up no other.
 //!
-//! The system's resolver blocks a thread for seconds when it has no answer, the runtimes have two to four such threads, and a
-//! dead node is dialled many times a second. So each name has at most one lookup at a time, on a thread of its own, and the
-//! addresses known from before serve while it runs.
+//! The system's resolver blocks a thread for seconds when it has no answer, the runtimes have two
+//! to four such threads, and a dead node is dialled many times a second. So each name has at most
+//! one lookup at a time, on its own thread, and the addresses known from before are used meanwhile.
 
 use std::collections::HashMap;
-use std::future::Future;
 use std::io;
 use std::net::{IpAddr, SocketAddr, ToSocketAddrs};
-use std::pin::Pin;
 use std::sync::LazyLock;
 use std::time::Duration;
 
-use hyper_util::rt::TokioIo;
 use parking_lot::Mutex;
 use tokio::net::TcpStream;
 use tokio::sync::watch;
 use tokio::time::timeout;
-use tonic::transport::{Endpoint, Uri};
-use tower::{Service, service_fn};
+use tonic::transport::Uri;
 
-use crate::liveness::{Liveness, PING_INTERVAL, PING_TIMEOUT};
-use crate::sasl::{Login, log_in};
+use crate::stream::Stream;
 
 /// How long a lookup may take where addresses are known from before.
 const USE_KNOWN_AFTER: Duration = Duration::from_millis(20);
 /// How long a connection may take at first, and at most: each attempt that was too short doubles it.
 const CONNECT_TIMEOUTS: (Duration, Duration) = (Duration::from_millis(300), Duration::from_millis(1200));
-/// How long another broker may take to answer a login.
-const LOGIN_TIMEOUT: Duration = Duration::from_secs(2);
 /// More names than any cluster has; beyond it all are forgotten.
 const MAX_NAMES: usize = 4096;
 
-static DIALER: LazyLock<Dialer> = LazyLock::new(|| Dialer::new(system_lookup));
-
-/// Connects to a host, given by name or address. The caller sets the limit of time.
-///
-/// # Errors
-/// The name is unknown, or none of its addresses takes the connection.
-pub async fn connect(host: &str, port: u16) -> io::Result<TcpStream> {
-    DIALER.connect(host, port).await
-}
-
-/// The addresses of a host, given by name or address.
-///
-/// # Errors
-/// The name is unknown.
-pub async fn resolve(host: &str) -> io::Result<Vec<IpAddr>> {
-    DIALER.resolve(host).await
-}
-
-type Socket = TokioIo<Liveness<TcpStream>>;
-type Connecting = Pin<Box<dyn Future<Output = io::Result<Socket>> + Send>>;
-
-/// Makes the connections of an [`endpoint`], with limits of time of its own. A connection ends when
-/// nothing has arrived on it for `silence_limit`. `login` is for listeners that ask for one.
-pub fn connector(
-    silence_limit: Duration,
-    login: Option<Login>,
-) -> impl Service<Uri, Response = Socket, Error = io::Error, Future = Connecting> + Clone {
-    service_fn(move |uri: Uri| -> Connecting {
-        let login = login.clone();
-        Box::pin(async move {
-            let mut stream = DIALER.connect_to(&uri).await?;
-            if let Some(login) = &login {
-                let logged_in = timeout(LOGIN_TIMEOUT, log_in(&mut stream, login)).await;
-                logged_in.map_err(|_| io::Error::new(io::ErrorKind::TimedOut, "no answer to the login"))??;
-            }
-            Ok(TokioIo::new(Liveness::new(stream, silence_limit)))
-        })
-    })
-}
-
-/// The gRPC services at `host:port`. Connect with a [`connector`].
-///
-/// # Errors
-/// It is no address.
-pub fn endpoint(address: &str) -> Result<Endpoint, tonic::transport::Error> {
-    Ok(Endpoint::from_shared(format!("http://{address}"))?
-        .tcp_nodelay(true)
-        .http2_keep_alive_interval(PING_INTERVAL)
-        .keep_alive_timeout(PING_TIMEOUT)
-        .keep_alive_while_idle(true))
-}
-
-/// `host:port`, with brackets around an IPv6 address.
-pub fn join_host_port(host: &str, port: u16) -> String {
-    if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") }
-}
+pub(super) static DIALER: LazyLock<Dialer> = LazyLock::new(|| Dialer::new(system_lookup));
 
 type Lookup = fn(&str) -> io::Result<Vec<IpAddr>>;
 
@@ -103,7 +41,7 @@ struct Name {
     error: Option<String>,
 }
 
-struct Dialer {
+pub(super) struct Dialer {
     lookup: Lookup,
     names: Mutex<HashMap<String, watch::Sender<Name>>>,
     /// By `host:port`, where connections take longer than the first limit.
@@ -115,13 +53,14 @@ impl Dialer {
         Dialer { lookup, names: Mutex::default(), connect_timeouts: Mutex::default() }
     }
 
-    async fn connect(&self, host: &str, port: u16) -> io::Result<TcpStream> {
+    pub(super) async fn connect(&self, host: &str, port: u16) -> io::Result<Stream> {
         let addresses = self.resolve(host).await?;
         let addresses: Vec<SocketAddr> = addresses.into_iter().map(|ip| SocketAddr::new(ip, port)).collect();
-        TcpStream::connect(&*addresses).await
+        Stream::new(TcpStream::connect(&*addresses).await?)
     }
 
-    async fn connect_to(&self, uri: &Uri) -> io::Result<TcpStream> {
+    /// Connects within a limit of time that grows with each attempt that was too short.
+    pub(super) async fn connect_to(&self, uri: &Uri) -> io::Result<Stream> {
         let (Some(host), Some(port)) = (uri.host(), uri.port_u16()) else {
             return Err(io::Error::new(io::ErrorKind::InvalidInput, format!("{uri} is no address")));
         };
@@ -137,12 +76,10 @@ impl Dialer {
             timeouts.insert(key, (2 * limit).min(longest));
             return Err(io::Error::new(io::ErrorKind::TimedOut, format!("no connection within {limit:?}")));
         };
-        let connection = connected?;
-        connection.set_nodelay(true)?;
-        Ok(connection)
+        connected
     }
 
-    async fn resolve(&self, host: &str) -> io::Result<Vec<IpAddr>> {
+    pub(super) async fn resolve(&self, host: &str) -> io::Result<Vec<IpAddr>> {
         if let Ok(address) = host.parse() {
             return Ok(vec![address]);
         }

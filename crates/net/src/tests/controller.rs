@@ -6,16 +6,17 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
+use axum::{Extension, Router};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
-use tokio::net::{TcpListener, TcpSocket, TcpStream};
+use tokio::net::{TcpSocket, TcpStream};
 use tokio::sync::{Mutex, mpsc};
 use tokio::time::timeout;
+use tonic::service::Routes;
+use tower::ServiceExt;
 
-use super::connection_limiter::ConnectionLimiter;
-use super::serve;
-use crate::config::ListenerLimits;
-use crate::raft::{Dial, dial};
+use crate::ControllerLimiter;
+use crate::listener::{Acceptor, ListeningSocket, serve_controller};
 
 /// Longer than anything here takes on a busy machine.
 const LIMIT: Duration = Duration::from_secs(60);
@@ -27,18 +28,21 @@ const PING: &[u8; 17] = &[0, 0, 8, PING_FRAME, 0, 0, 0, 0, 0, 1, 2, 3, 4, 5, 6, 
 const VOTER: [u8; 4] = [127, 0, 0, 1];
 
 /// Eight connections, two of them reserved for known addresses. Silent connections may stay.
-fn few_places() -> ListenerLimits {
-    ListenerLimits { max_connections: 8, handshake_timeout: Duration::from_secs(3600) }
+fn few_places() -> ControllerLimiter {
+    ControllerLimiter::new(8, Duration::from_secs(3600))
 }
 
 /// A listener whose only known address is the voter's. It ends with the test's runtime.
-async fn listen(config: ListenerLimits) -> SocketAddr {
-    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let address = listener.local_addr().unwrap();
-    let limiter = Arc::new(ConnectionLimiter::new(&config));
+fn listen_with(limiter: ControllerLimiter, routes: Routes) -> SocketAddr {
+    let socket = ListeningSocket::bind("127.0.0.1", 0).unwrap();
+    let address = socket.local_addr().unwrap();
     limiter.know([IpAddr::from(VOTER)]);
-    tokio::spawn(serve(listener, limiter, tonic::service::Routes::default(), None));
+    tokio::spawn(serve_controller(Acceptor::new("TEST".into(), socket).unwrap(), Arc::new(limiter), routes, None));
     address
+}
+
+fn listen(limiter: ControllerLimiter) -> SocketAddr {
+    listen_with(limiter, Routes::default())
 }
 
 async fn connect(from: [u8; 4], to: SocketAddr) -> TcpStream {
@@ -133,9 +137,8 @@ async fn answer_pings(
 }
 
 #[tokio::test]
-async fn who_says_nothing_or_stops_half_way_is_hung_up_on() {
-    let address =
-        listen(ListenerLimits { handshake_timeout: Duration::from_millis(100), ..ListenerLimits::default() }).await;
+async fn a_peer_that_does_not_complete_the_preface_is_disconnected() {
+    let address = listen(ControllerLimiter::new(4096, Duration::from_millis(100)));
     let beginning = async {
         loop {
             // On a busy machine its time may be over before it starts.
@@ -144,7 +147,7 @@ async fn who_says_nothing_or_stops_half_way_is_hung_up_on() {
             }
         }
     };
-    let mut good = timeout(LIMIT, beginning).await.expect("the house is empty");
+    let mut good = timeout(LIMIT, beginning).await.expect("there are free places");
     for begun in [0, 4, 23, 24, 32] {
         let mut socket = connect(VOTER, address).await;
         let whole = [&PREFACE[..], SETTINGS].concat();
@@ -156,9 +159,8 @@ async fn who_says_nothing_or_stops_half_way_is_hung_up_on() {
 }
 
 #[tokio::test]
-async fn dribbling_earns_nothing() {
-    let address =
-        listen(ListenerLimits { handshake_timeout: Duration::from_millis(200), ..ListenerLimits::default() }).await;
+async fn single_bytes_do_not_extend_the_deadline() {
+    let address = listen(ControllerLimiter::new(4096, Duration::from_millis(200)));
     let mut slow = connect(VOTER, address).await;
     let dribbling = async {
         // The last byte is never sent, so that only the timeout can end it.
@@ -176,8 +178,8 @@ async fn dribbling_earns_nothing() {
 }
 
 #[tokio::test]
-async fn strangers_of_many_addresses_fill_the_house_and_a_voter_gets_in() {
-    let address = listen(few_places()).await;
+async fn a_voter_connects_while_unknown_addresses_hold_all_other_places() {
+    let address = listen(few_places());
     let mut strangers = Vec::new();
     for last in 2..8 {
         strangers.push(connect([127, 0, 0, last], address).await);
@@ -193,7 +195,7 @@ async fn strangers_of_many_addresses_fill_the_house_and_a_voter_gets_in() {
 
 #[tokio::test]
 async fn one_address_does_not_keep_the_others_out() {
-    let address = listen(few_places()).await;
+    let address = listen(few_places());
     let mut strangers = Vec::new();
     for _ in 0..3 {
         strangers.push(connect([127, 0, 0, 2], address).await);
@@ -202,19 +204,18 @@ async fn one_address_does_not_keep_the_others_out() {
     // The address of this broker is not known yet.
     let mut broker = Peer::begin(connect([127, 0, 0, 3], address).await).await.expect("its address has places");
     assert!(broker.is_served().await);
-    assert!(strangers.iter().all(is_open), "who is in stays in");
+    assert!(strangers.iter().all(is_open), "open connections stay");
 }
 
-/// Otherwise a controller with many connections would be deposed.
 #[tokio::test]
-async fn a_controller_without_a_place_is_not_taken_for_dead() {
-    let address = listen(few_places()).await;
-    let mut friends = Vec::new();
-    // A known address gets all but an eighth.
-    for _ in 0..7 {
-        friends.push(connect(VOTER, address).await);
-    }
-    until_hung_up_on(&mut connect(VOTER, address).await).await;
-    assert_eq!(dial("127.0.0.1", address.port(), LIMIT).await, Dial::Answered);
-    assert!(friends.iter().all(is_open), "who is in stays in");
+async fn a_service_knows_the_peer_and_the_listener() {
+    let (sender, mut seen) = mpsc::unbounded_channel();
+    let note = move |Extension(peer): Extension<Arc<crate::Peer>>| std::future::ready(sender.send(peer).unwrap());
+    let address = listen_with(few_places(), Router::new().fallback(note).into());
+    let connector = crate::connector(LIMIT, crate::Security::Plaintext);
+    let channel = crate::endpoint(&address.to_string()).unwrap().connect_with_connector(connector).await.unwrap();
+    let answer = channel.oneshot(hyper::Request::new(tonic::body::Body::empty())).await.unwrap();
+    assert!(answer.status().is_success(), "{answer:?}");
+    let peer = seen.recv().await.unwrap();
+    assert_eq!((&*peer.listener, peer.address.ip()), ("TEST", IpAddr::from(VOTER)));
 }

@@ -4,17 +4,16 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::RwLock;
-use raftsman_net::{Counted, PerAddress};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-use crate::config::ListenerLimits;
+use crate::limits::per_address::{Counted, PerAddress};
 
 /// Limits the connections to the controllers' listener.
 ///
 /// A quarter is reserved for known addresses, those of controllers and brokers. An unknown address
 /// gets at most half of the others. A known one gets most of them, but leaves some for the other
 /// known ones.
-pub(crate) struct ConnectionLimiter {
+pub struct ControllerLimiter {
     limits: Limits,
     handshake_timeout: Duration,
     for_all: Arc<Semaphore>,
@@ -48,17 +47,18 @@ impl Limits {
 }
 
 /// Counts as a connection until it is dropped.
-pub(crate) struct Place {
+pub(crate) struct ControllerPermit {
     _permit: OwnedSemaphorePermit,
     _of_address: Counted,
 }
 
-impl ConnectionLimiter {
-    pub(crate) fn new(config: &ListenerLimits) -> ConnectionLimiter {
-        let limits = Limits::of(config.max_connections);
-        ConnectionLimiter {
+impl ControllerLimiter {
+    /// `handshake_timeout` is the time for a new connection to begin its protocol.
+    pub fn new(max_connections: usize, handshake_timeout: Duration) -> ControllerLimiter {
+        let limits = Limits::of(max_connections);
+        ControllerLimiter {
             limits,
-            handshake_timeout: config.handshake_timeout,
+            handshake_timeout,
             for_all: Arc::new(Semaphore::new(limits.for_all)),
             for_known: Arc::new(Semaphore::new(limits.for_known)),
             per_address: PerAddress::default(),
@@ -66,18 +66,17 @@ impl ConnectionLimiter {
         }
     }
 
-    /// How long a peer may take to start HTTP/2.
-    pub(super) fn handshake_timeout(&self) -> Duration {
+    pub(crate) fn handshake_timeout(&self) -> Duration {
         self.handshake_timeout
     }
 
     /// Replaces the known addresses.
-    pub(super) fn know(&self, addresses: impl IntoIterator<Item = IpAddr>) {
+    pub fn know(&self, addresses: impl IntoIterator<Item = IpAddr>) {
         *self.known.write() = addresses.into_iter().map(|address| address.to_canonical()).collect();
     }
 
     /// Admits a connection. `None` if its address has too many.
-    pub(super) fn admit(&self, address: IpAddr) -> Option<Place> {
+    pub(crate) fn admit(&self, address: IpAddr) -> Option<ControllerPermit> {
         let is_known = self.known.read().contains(&address.to_canonical());
         let limit = if is_known { self.limits.per_known_address } else { self.limits.per_address };
         let of_address = self.per_address.count(address, limit)?;
@@ -88,7 +87,7 @@ impl ConnectionLimiter {
             Err(_) if is_known => self.for_known.clone().try_acquire_owned().ok()?,
             Err(_) => return None,
         };
-        Some(Place { _permit: permit, _of_address: of_address })
+        Some(ControllerPermit { _permit: permit, _of_address: of_address })
     }
 }
 
@@ -96,8 +95,8 @@ impl ConnectionLimiter {
 mod tests {
     use super::*;
 
-    fn limiter_of(max_connections: usize) -> ConnectionLimiter {
-        ConnectionLimiter::new(&ListenerLimits { max_connections, ..ListenerLimits::default() })
+    fn limiter_of(max_connections: usize) -> ControllerLimiter {
+        ControllerLimiter::new(max_connections, Duration::ZERO)
     }
 
     fn address(last: u8) -> IpAddr {
@@ -105,7 +104,7 @@ mod tests {
     }
 
     /// Opens as many connections as an address gets.
-    fn take_all(limiter: &ConnectionLimiter, address: IpAddr) -> Vec<Place> {
+    fn take_all(limiter: &ControllerLimiter, address: IpAddr) -> Vec<ControllerPermit> {
         std::iter::from_fn(|| limiter.admit(address)).collect()
     }
 
@@ -121,7 +120,7 @@ mod tests {
     }
 
     #[test]
-    fn no_address_fills_the_house() {
+    fn no_address_takes_all_connections() {
         let limiter = limiter_of(32);
         let stranger = take_all(&limiter, address(1));
         assert_eq!(stranger.len(), 12);
@@ -131,10 +130,10 @@ mod tests {
     }
 
     #[test]
-    fn strangers_of_many_addresses_leave_a_quarter_to_who_is_known() {
+    fn strangers_of_many_addresses_leave_a_quarter_to_known_ones() {
         let limiter = limiter_of(32);
         limiter.know([address(100), address(101)]);
-        let strangers: Vec<Place> = (1..50).filter_map(|last| limiter.admit(address(last))).collect();
+        let strangers: Vec<ControllerPermit> = (1..50).filter_map(|last| limiter.admit(address(last))).collect();
         assert_eq!(strangers.len(), 24);
         let _voter = limiter.admit("::ffff:192.0.2.100".parse().unwrap()).expect("a known address");
         assert_eq!(take_all(&limiter, address(101)).len(), 7, "and no more than there are");
@@ -152,9 +151,9 @@ mod tests {
     }
 
     #[test]
-    fn who_is_refused_counts_nowhere() {
+    fn refused_connections_are_not_counted() {
         let limiter = limiter_of(4);
-        let taken: Vec<Place> = (1..=3).filter_map(|last| limiter.admit(address(last))).collect();
+        let taken: Vec<ControllerPermit> = (1..=3).filter_map(|last| limiter.admit(address(last))).collect();
         assert_eq!(taken.len(), 3);
         for _ in 0..10 {
             assert!(limiter.admit(address(9)).is_none());

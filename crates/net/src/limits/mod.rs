@@ -1,12 +1,19 @@
+//! How many connections are accepted, how fast, and from whom. This file has the brokers' limits.
+
+pub(crate) mod controller;
+pub(crate) mod creation_rate;
+mod per_address;
+mod seats;
+
 use std::collections::HashMap;
 use std::net::IpAddr;
 use std::sync::Arc;
 
 use parking_lot::{Mutex, RwLock};
 
-use crate::listener::creation_rate::CreationRate;
-use crate::listener::per_address::PerAddress;
-use crate::listener::seats::{Seat, Seats};
+use crate::limits::creation_rate::CreationRate;
+use crate::limits::per_address::PerAddress;
+use crate::limits::seats::{Seat, Seats};
 use crate::{LimitsOfListener, NetworkConfig};
 
 /// Places reserved for brokers that one address may use; at most half of them. Any client can use

@@ -6,20 +6,20 @@ use parking_lot::Mutex;
 
 /// How many connections are open from each address. An IPv4 peer of a socket for both versions is the same peer.
 #[derive(Debug, Default)]
-pub struct PerAddress {
+pub(crate) struct PerAddress {
     open: Arc<Mutex<HashMap<IpAddr, usize>>>,
 }
 
 /// One connection that is counted, until it is dropped.
 #[derive(Debug)]
-pub struct Counted {
+pub(crate) struct Counted {
     address: IpAddr,
     open: Arc<Mutex<HashMap<IpAddr, usize>>>,
 }
 
 impl PerAddress {
     /// Counts one more connection of an address; `None` if it has `limit` already.
-    pub fn count(&self, address: IpAddr, limit: usize) -> Option<Counted> {
+    pub(crate) fn count(&self, address: IpAddr, limit: usize) -> Option<Counted> {
         let address = address.to_canonical();
         let mut open = self.open.lock();
         // An address without a connection keeps no entry, or strangers would leave theirs.

@@ -1,0 +1,74 @@
+//! The client's side of Kafka's protocol: sends requests and matches their answers.
+//!
+//! An [`Exchange`] has one request at a time and needs no task. A [`PipelinedExchange`] is shared by
+//! many callers. Both use `wire` for frames and correlation ids.
+
+mod pipelined;
+mod wire;
+
+use std::collections::HashMap;
+use std::ops::RangeInclusive;
+
+use bytes::BytesMut;
+use raftsman_protocol::messages::api_versions::ApiVersionsResponse;
+use raftsman_protocol::{ApiKey, Request, Str};
+
+pub use self::pipelined::PipelinedExchange;
+pub use self::wire::ExchangeError;
+use self::wire::{Encoder, decode, read_frame, write_frame};
+use crate::stream::Stream;
+
+/// A connection for one request at a time. The caller sets the limit of time, usually one for
+/// connecting and asking together.
+pub struct Exchange {
+    stream: Stream,
+    encoder: Encoder,
+    answer_bytes_max: usize,
+}
+
+impl Exchange {
+    pub fn new(stream: Stream, client_id: Option<Str>, answer_bytes_max: usize) -> Exchange {
+        Exchange { stream, encoder: Encoder::new(client_id), answer_bytes_max }
+    }
+
+    /// Sends a request and waits for its answer.
+    ///
+    /// # Errors
+    /// After [`ExchangeError::Io`], or if the future is dropped, the connection cannot be used again.
+    pub async fn ask<R: Request>(&mut self, request: &R, version: i16) -> Result<R::Response, ExchangeError> {
+        let (correlation_id, frame) = self.encoder.encode(request, version)?;
+        write_frame(&mut self.stream, frame).await?;
+        let mut buffer = BytesMut::new();
+        let answer = read_frame(&mut self.stream, &mut buffer, self.answer_bytes_max).await?;
+        if !buffer.is_empty() {
+            return Err(ExchangeError::invalid("an answer without a request"));
+        }
+        decode::<R>(answer, version, correlation_id)
+    }
+
+    /// Whether the server has closed the connection, or sent something without a request.
+    pub fn is_broken(&self) -> bool {
+        !self.stream.is_quiet()
+    }
+
+    pub(crate) fn into_stream(self) -> Stream {
+        self.stream
+    }
+}
+
+/// The versions of each API that a server serves.
+#[derive(Debug, Default)]
+pub struct ServedVersions(HashMap<i16, RangeInclusive<i16>>);
+
+impl ServedVersions {
+    /// The version of ApiVersions that every server answers, without flexible fields.
+    pub const REQUEST_VERSION: i16 = 2;
+
+    pub fn new(answer: &ApiVersionsResponse) -> ServedVersions {
+        ServedVersions(answer.api_keys.iter().map(|api| (api.api_key, api.min_version..=api.max_version)).collect())
+    }
+
+    pub fn of(&self, api: ApiKey) -> Option<&RangeInclusive<i16>> {
+        self.0.get(&api.code())
+    }
+}

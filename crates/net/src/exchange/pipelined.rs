@@ -1,0 +1,137 @@
+use std::io;
+use std::time::Duration;
+
+use bytes::{Bytes, BytesMut};
+use raftsman_protocol::{Frame, Request, Str};
+use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::sync::{mpsc, oneshot};
+use tokio::task::JoinHandle;
+
+use super::wire::{Encoder, ExchangeError, decode, read_frame, write_frame};
+use crate::stream::Stream;
+
+/// Requests that may wait for their answers at the same time.
+const IN_FLIGHT: usize = 64;
+
+/// A connection that many callers share. Requests are sent in the order of the calls, and answered
+/// in that order.
+///
+/// Two tasks own the halves of the stream. So dropping the future of a call never leaves a part of a
+/// frame on the wire.
+#[derive(Debug)]
+pub struct PipelinedExchange {
+    encoder: Encoder,
+    outgoing: mpsc::Sender<Outgoing>,
+    tasks: [JoinHandle<()>; 2],
+}
+
+#[derive(Debug)]
+struct Outgoing {
+    frame: Frame,
+    reply: Option<oneshot::Sender<Bytes>>,
+}
+
+impl PipelinedExchange {
+    /// Starts the tasks on the caller's runtime.
+    pub fn start(stream: Stream, client_id: Option<Str>, answer_bytes_max: usize) -> PipelinedExchange {
+        let (reader, writer) = stream.into_split();
+        let (outgoing, to_write) = mpsc::channel(IN_FLIGHT);
+        let (expected, to_read) = mpsc::channel(IN_FLIGHT);
+        let writing = tokio::spawn(write_all(writer, to_write, expected));
+        let reading = tokio::spawn(read_all(reader, to_read, answer_bytes_max));
+        PipelinedExchange { encoder: Encoder::new(client_id), outgoing, tasks: [writing, reading] }
+    }
+
+    /// Whether the connection is broken. Then all calls fail.
+    pub fn is_broken(&self) -> bool {
+        self.outgoing.is_closed() || self.tasks.iter().any(JoinHandle::is_finished)
+    }
+
+    /// Sends a request and waits for its answer.
+    ///
+    /// # Errors
+    /// A timeout closes the connection, because a missing answer blocks all later ones.
+    pub async fn ask<R: Request>(
+        &self,
+        request: &R,
+        version: i16,
+        timeout: Duration,
+    ) -> Result<R::Response, ExchangeError> {
+        let (reply, answer) = oneshot::channel();
+        let exchange = async {
+            let correlation_id = self.send(request, version, Some(reply)).await?;
+            let frame = answer.await.map_err(|_| io::Error::other("closed by the other end before it answered"))?;
+            let decoded = decode::<R>(frame, version, correlation_id);
+            if matches!(decoded, Err(ExchangeError::Io(_))) {
+                self.close();
+            }
+            decoded
+        };
+        tokio::time::timeout(timeout, exchange).await.unwrap_or_else(|_| {
+            self.close();
+            let why = format!("no answer to {} within {} ms", R::KEY.name(), timeout.as_millis());
+            Err(io::Error::new(io::ErrorKind::TimedOut, why).into())
+        })
+    }
+
+    /// Sends a request that the server does not answer (Produce with acks=0).
+    pub async fn send_unanswered<R: Request>(&self, request: &R, version: i16) -> Result<(), ExchangeError> {
+        self.send(request, version, None).await.map(|_| ())
+    }
+
+    /// Returns the request's correlation id.
+    async fn send<R: Request>(
+        &self,
+        request: &R,
+        version: i16,
+        reply: Option<oneshot::Sender<Bytes>>,
+    ) -> Result<i32, ExchangeError> {
+        let (correlation_id, frame) = self.encoder.encode(request, version)?;
+        self.outgoing.send(Outgoing { frame, reply }).await.map_err(|_| io::Error::other("closed"))?;
+        Ok(correlation_id)
+    }
+
+    fn close(&self) {
+        self.tasks.iter().for_each(JoinHandle::abort);
+    }
+}
+
+impl Drop for PipelinedExchange {
+    fn drop(&mut self) {
+        self.close();
+    }
+}
+
+/// Writes frames until a write fails or all senders are dropped.
+async fn write_all(
+    mut socket: impl AsyncWrite + Unpin,
+    mut frames: mpsc::Receiver<Outgoing>,
+    expected: mpsc::Sender<oneshot::Sender<Bytes>>,
+) {
+    while let Some(Outgoing { frame, reply }) = frames.recv().await {
+        if let Some(reply) = reply
+            && expected.send(reply).await.is_err()
+        {
+            return;
+        }
+        if write_frame(&mut socket, frame).await.is_err() {
+            return;
+        }
+    }
+}
+
+/// Reads answers and gives each to the caller that waits longest. When the connection ends, the
+/// remaining callers notice that their sender is dropped.
+async fn read_all(
+    mut socket: impl AsyncRead + Unpin,
+    mut expected: mpsc::Receiver<oneshot::Sender<Bytes>>,
+    answer_bytes_max: usize,
+) {
+    let mut buffer = BytesMut::new();
+    while let Ok(frame) = read_frame(&mut socket, &mut buffer, answer_bytes_max).await {
+        // An answer without a request: the connection cannot be used any longer.
+        let Ok(reply) = expected.try_recv() else { return };
+        // The caller may have given up. Then the answer is dropped.
+        let _ = reply.send(frame);
+    }
+}

@@ -1,0 +1,105 @@
+use std::io;
+use std::sync::atomic::{AtomicI32, Ordering};
+
+use bytes::{Buf, Bytes, BytesMut};
+use raftsman_protocol::{
+    DecodeError, EncodeError, Frame, Request, RequestHeader, Str, decode_response, encode_request,
+};
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
+
+/// Shorter requests are copied into one segment. A longer one is mostly one chunk of records.
+const COPIED_BYTES_MAX: usize = 16 << 10;
+/// The least free space for a read.
+const READ_BYTES: usize = 16 << 10;
+
+/// Why a request has no answer.
+#[derive(Debug, thiserror::Error)]
+pub enum ExchangeError {
+    /// The connection is broken. It is unknown whether the server has carried out the request.
+    #[error(transparent)]
+    Io(#[from] io::Error),
+    /// Nothing was sent.
+    #[error(transparent)]
+    Encode(#[from] EncodeError),
+    #[error(transparent)]
+    Decode(#[from] DecodeError),
+}
+
+impl ExchangeError {
+    pub(super) fn invalid(what: &str) -> ExchangeError {
+        io::Error::new(io::ErrorKind::InvalidData, what).into()
+    }
+}
+
+impl From<ExchangeError> for io::Error {
+    fn from(error: ExchangeError) -> io::Error {
+        match error {
+            ExchangeError::Io(error) => error,
+            other => io::Error::new(io::ErrorKind::InvalidData, other),
+        }
+    }
+}
+
+/// Turns the requests of one connection into frames.
+#[derive(Debug)]
+pub(super) struct Encoder {
+    client_id: Option<Str>,
+    next_correlation_id: AtomicI32,
+}
+
+impl Encoder {
+    pub fn new(client_id: Option<Str>) -> Encoder {
+        Encoder { client_id, next_correlation_id: AtomicI32::new(0) }
+    }
+
+    /// Returns the request's correlation id and its frame.
+    pub fn encode<R: Request>(&self, request: &R, api_version: i16) -> Result<(i32, Frame), EncodeError> {
+        let correlation_id = self.next_correlation_id.fetch_add(1, Ordering::Relaxed);
+        let client_id = self.client_id.clone();
+        let header = RequestHeader { api_key: R::KEY.code(), api_version, correlation_id, client_id };
+        Ok((correlation_id, encode_request(&header, request)?))
+    }
+}
+
+pub(super) fn decode<R: Request>(frame: Bytes, version: i16, expected_id: i32) -> Result<R::Response, ExchangeError> {
+    let (correlation_id, response) = decode_response::<R>(frame, version)?;
+    if correlation_id == expected_id { Ok(response) } else { Err(ExchangeError::invalid("an answer out of order")) }
+}
+
+pub(super) async fn write_frame(socket: &mut (impl AsyncWrite + Unpin), frame: Frame) -> io::Result<()> {
+    if frame.len() < COPIED_BYTES_MAX {
+        socket.write_all(&frame.into_contiguous()).await?;
+    } else {
+        for chunk in frame.into_chunks() {
+            socket.write_all(&chunk).await?;
+        }
+    }
+    socket.flush().await
+}
+
+/// Returns the next frame without its length. Bytes that follow it stay in `buffer`.
+pub(super) async fn read_frame(
+    socket: &mut (impl AsyncRead + Unpin),
+    buffer: &mut BytesMut,
+    bytes_max: usize,
+) -> io::Result<Bytes> {
+    fill(socket, buffer, 4).await?;
+    let length = buffer.get_u32() as usize;
+    if length > bytes_max {
+        let why = format!("the other side does not speak Kafka's protocol, or its answer is too long ({length} bytes)");
+        return Err(io::Error::new(io::ErrorKind::InvalidData, why));
+    }
+    fill(socket, buffer, length).await?;
+    Ok(buffer.split_to(length).freeze())
+}
+
+/// The buffer grows with the received bytes, never because of an announced length alone.
+async fn fill(socket: &mut (impl AsyncRead + Unpin), buffer: &mut BytesMut, length: usize) -> io::Result<()> {
+    while buffer.len() < length {
+        buffer.reserve(READ_BYTES);
+        if socket.read_buf(buffer).await? == 0 {
+            return Err(io::ErrorKind::UnexpectedEof.into());
+        }
+    }
+    Ok(())
+}

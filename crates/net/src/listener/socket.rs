@@ -1,0 +1,67 @@
+use std::io;
+use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr, TcpListener, ToSocketAddrs};
+
+use socket2::{Domain, Protocol, Socket, Type};
+
+/// Connections that may wait to be accepted. Kafka's default of 50 is too small: some are dropped
+/// when thousands of clients reconnect at the same time.
+const BACKLOG: i32 = 1024;
+
+/// A bound port. Clients wait in its queue until an [`Acceptor`](super::Acceptor) serves it.
+#[derive(Debug)]
+pub struct ListeningSocket(TcpListener);
+
+impl ListeningSocket {
+    /// Listens on a host given by name or address. An empty host and `0.0.0.0` mean all IPv6 and
+    /// IPv4 addresses, as in Java: many clients find ::1 for localhost.
+    ///
+    /// # Errors
+    /// The port is in use, or the host is not this machine.
+    pub fn bind(host: &str, port: u16) -> io::Result<ListeningSocket> {
+        if matches!(host, "" | "0.0.0.0") {
+            // The machine may have no IPv6, or another listener may have this port of an IPv6
+            // address.
+            return ListeningSocket::bind_address((Ipv6Addr::UNSPECIFIED, port).into())
+                .or_else(|_| ListeningSocket::bind_address((Ipv4Addr::UNSPECIFIED, port).into()));
+        }
+        let mut last = io::Error::new(io::ErrorKind::NotFound, "the host does not resolve");
+        for address in (host, port).to_socket_addrs()? {
+            match ListeningSocket::bind_address(address) {
+                Ok(bound) => return Ok(bound),
+                Err(error) if error.kind() == io::ErrorKind::AddrInUse => return Err(error),
+                // Try the next address: a machine without IPv6 can still bind the IPv4 one.
+                Err(error) => last = error,
+            }
+        }
+        Err(last)
+    }
+
+    /// # Errors
+    /// The port is in use, or the address is not one of this machine.
+    pub fn bind_address(address: SocketAddr) -> io::Result<ListeningSocket> {
+        let socket = Socket::new(Domain::for_address(address), Type::STREAM, Some(Protocol::TCP))?;
+        // Lets a restarted node bind its port while old connections are still in TIME_WAIT.
+        socket.set_reuse_address(true)?;
+        if address.is_ipv6() {
+            socket.set_only_v6(!address.ip().is_unspecified())?;
+        }
+        socket.bind(&address.into())?;
+        socket.listen(BACKLOG)?;
+        Ok(ListeningSocket(socket.into()))
+    }
+
+    pub fn local_addr(&self) -> io::Result<SocketAddr> {
+        self.0.local_addr()
+    }
+
+    pub(super) fn into_async(self) -> io::Result<tokio::net::TcpListener> {
+        self.0.set_nonblocking(true)?;
+        tokio::net::TcpListener::from_std(self.0)
+    }
+}
+
+impl From<TcpListener> for ListeningSocket {
+    fn from(socket: TcpListener) -> ListeningSocket {
+        ListeningSocket(socket)
+    }
+}
