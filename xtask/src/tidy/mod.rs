@@ -1,11 +1,12 @@
-//! `cargo xtask tidy`: checks the dependencies between crates, that pure code is pure, the sizes of
-//! files and functions, that shipped code has no stubs, that every test is run, and that the
-//! patches in `tests/bugs` still apply.
+//! `cargo xtask tidy`: checks the dependencies between crates, that pure code is pure, that only
+//! `net` has sockets, the sizes of files and functions, that shipped code has no stubs, that every
+//! test is run, and that the patches in `tests/bugs` still apply.
 
 mod arrows;
 mod purity;
 mod shipped;
 mod sizes;
+mod sockets;
 mod source;
 mod unrun_tests;
 
@@ -25,6 +26,7 @@ pub fn run(root: &Path) -> ExitCode {
     };
     let mut findings = arrows::check(root);
     findings.extend(purity::check(&files));
+    findings.extend(sockets::check(&files));
     findings.extend(sizes::check(&files));
     findings.extend(shipped::check(&files));
     findings.extend(unrun_tests::check(&files));
