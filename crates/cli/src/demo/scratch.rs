@@ -1,9 +1,11 @@
 use std::io;
-use std::net::{Ipv4Addr, TcpListener};
+use std::net::Ipv4Addr;
 use std::path::PathBuf;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use crate::cluster::NodeLocation;
+use raftsman_net::listener::ListeningSocket;
+
 use crate::output::complain;
 
 /// A folder for the data of one demo, removed in the end unless it is worth looking at.
@@ -65,8 +67,9 @@ impl Drop for Scratch {
     }
 }
 
-fn free_port(host: Ipv4Addr) -> io::Result<TcpListener> {
-    TcpListener::bind((host, 0)).map_err(|error| io::Error::new(error.kind(), format!("listening on {host}: {error}")))
+fn free_port(host: Ipv4Addr) -> io::Result<ListeningSocket> {
+    ListeningSocket::bind_address((host, 0).into())
+        .map_err(|error| io::Error::new(error.kind(), format!("listening on {host}: {error}")))
 }
 
 /// The nanoseconds of the current time, to make names and addresses differ between runs.

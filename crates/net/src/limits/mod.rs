@@ -1,0 +1,213 @@
+//! How many connections are accepted, how fast, and from whom. This file has the brokers' limits.
+
+pub(crate) mod controller;
+pub(crate) mod creation_rate;
+mod per_address;
+mod seats;
+
+use std::collections::HashMap;
+use std::net::IpAddr;
+use std::sync::Arc;
+
+use parking_lot::{Mutex, RwLock};
+
+use crate::limits::creation_rate::CreationRate;
+use crate::limits::per_address::PerAddress;
+use crate::limits::seats::{Seat, Seats};
+use crate::{LimitsOfListener, NetworkConfig};
+
+/// Places reserved for brokers that one address may use; at most half of them. Any client can use
+/// one until its first bytes show that it is no broker.
+const BROKERS_ROOM_PER_IP: usize = 32;
+
+/// Limits on the number of connections: of all listeners together (`max.connections`), of each
+/// listener, and from one address on any listener (`max.connections.per.ip`). Brokers always find
+/// room on their listener, however many clients are connected.
+pub(crate) struct ConnectionLimits {
+    clients: Seats,
+    brokers: Seats,
+    brokers_per_ip: usize,
+    per_ip: RwLock<PerIp>,
+    all: PerAddress,
+    in_brokers_room: PerAddress,
+    /// By name in lower case.
+    listeners: Mutex<HashMap<String, Arc<ListenerLimiter>>>,
+}
+
+/// Enforces the limits of one listener.
+pub(crate) struct ListenerLimiter {
+    seats: Seats,
+    pub(crate) rate: CreationRate,
+}
+
+impl ListenerLimiter {
+    fn new(limits: LimitsOfListener) -> Arc<ListenerLimiter> {
+        let rate = CreationRate::new(limits.max_connection_creation_rate);
+        Arc::new(ListenerLimiter { seats: Seats::new(limits.max_connections), rate })
+    }
+}
+
+/// How many connections one address may have.
+struct PerIp {
+    limit: usize,
+    overrides: HashMap<IpAddr, usize>,
+}
+
+impl PerIp {
+    fn of(config: &NetworkConfig) -> PerIp {
+        let overrides = config.max_connections_per_ip_overrides.clone();
+        PerIp { limit: config.max_connections_per_ip, overrides }
+    }
+}
+
+/// Permission to accept one more connection.
+pub(crate) struct Room {
+    /// The seats that it takes: of all listeners and of its own, or one of the brokers'.
+    permit: (Seat, Option<Seat>),
+    for_brokers: bool,
+}
+
+/// The place of one connection. It is returned on drop.
+pub(crate) struct Place {
+    _counted: Box<dyn Send>,
+    is_for_brokers: bool,
+}
+
+impl Place {
+    /// A place that somebody else counts.
+    pub(crate) fn counted_elsewhere(place: Box<dyn Send>) -> Place {
+        Place { _counted: place, is_for_brokers: false }
+    }
+
+    /// Whether the place is one of those reserved for brokers.
+    pub(crate) fn is_for_brokers(&self) -> bool {
+        self.is_for_brokers
+    }
+}
+
+impl ConnectionLimits {
+    pub(crate) fn new(config: &NetworkConfig) -> ConnectionLimits {
+        let listeners = config.listeners.iter().map(|(name, limits)| (name.clone(), ListenerLimiter::new(*limits)));
+        ConnectionLimits {
+            listeners: Mutex::new(listeners.collect()),
+            clients: Seats::new(config.max_connections),
+            brokers: Seats::new(config.brokers_room),
+            brokers_per_ip: BROKERS_ROOM_PER_IP.min(config.brokers_room.div_ceil(2)),
+            per_ip: RwLock::new(PerIp::of(config)),
+            all: PerAddress::default(),
+            in_brokers_room: PerAddress::default(),
+        }
+    }
+
+    /// Applies other limits to connections from now on. Those that are open stay.
+    pub(crate) fn reconfigure(&self, config: &NetworkConfig) {
+        self.clients.resize(config.max_connections);
+        *self.per_ip.write() = PerIp::of(config);
+        let mut listeners = self.listeners.lock();
+        for (name, limits) in &config.listeners {
+            listeners.entry(name.clone()).or_insert_with(|| ListenerLimiter::new(*limits));
+        }
+        for (name, listener) in listeners.iter() {
+            let limits = config.listeners.get(name).copied().unwrap_or_default();
+            listener.seats.resize(limits.max_connections);
+            listener.rate.set(limits.max_connection_creation_rate);
+        }
+    }
+
+    pub(crate) fn of_listener(&self, name: &str) -> Arc<ListenerLimiter> {
+        let unlimited = || ListenerLimiter::new(LimitsOfListener::default());
+        self.listeners.lock().entry(name.to_ascii_lowercase()).or_insert_with(unlimited).clone()
+    }
+
+    /// Whether more than half of `max.connections` are in use. Then connections that send nothing
+    /// are closed.
+    pub(crate) fn is_crowded(&self) -> bool {
+        self.clients.is_crowded()
+    }
+
+    /// Waits until a listener may serve another connection. The inter-broker listener
+    /// (`with_brokers`) can also use the reserved places.
+    pub(crate) async fn room(&self, listener: &ListenerLimiter, with_brokers: bool) -> Option<Room> {
+        // In this order a full listener holds no seat that another one could use.
+        let for_clients = async {
+            let own = listener.seats.take().await?;
+            Some(Room { permit: (self.clients.take().await?, Some(own)), for_brokers: false })
+        };
+        tokio::select! {
+            biased;
+            // Tokio's budget must not make a free seat look taken.
+            room = tokio::task::unconstrained(for_clients) => room,
+            permit = self.brokers.take(), if with_brokers => Some(Room { permit: (permit?, None), for_brokers: true }),
+        }
+    }
+
+    /// Takes a place for an accepted connection. Returns `None` if its address has too many; on the
+    /// inter-broker listener such a connection may still be a broker's.
+    pub(crate) fn admit(&self, address: IpAddr, room: Room, with_brokers: bool) -> Option<Place> {
+        let limit = {
+            let per_ip = self.per_ip.read();
+            per_ip.overrides.get(&address.to_canonical()).copied().unwrap_or(per_ip.limit)
+        };
+        let mut room = room;
+        if !room.for_brokers {
+            if let Some(of_address) = self.all.count(address, limit) {
+                return Some(Place { _counted: Box::new((room.permit, of_address)), is_for_brokers: false });
+            }
+            if !with_brokers {
+                return None;
+            }
+            room = Room { permit: (self.brokers.try_take()?, None), for_brokers: true };
+        }
+        let of_brokers = self.in_brokers_room.count(address, self.brokers_per_ip)?;
+        let of_address = self.all.count(address, usize::MAX)?;
+        Some(Place { _counted: Box::new((room.permit, of_address, of_brokers)), is_for_brokers: true })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn where_files_are_few_one_address_has_half_of_the_brokers_room() {
+        let config = NetworkConfig { max_connections: 1, brokers_room: 4, ..NetworkConfig::default() };
+        let limits = ConnectionLimits::new(&config);
+        let (listener, mut places) = (limits.of_listener("A"), Vec::new());
+        for (last, admitted) in [(1, true), (1, true), (1, true), (1, false), (2, true), (2, true)] {
+            let room = limits.room(&listener, true).await.expect("there is room");
+            let place = limits.admit([192, 0, 2, last].into(), room, true);
+            assert_eq!(place.is_some(), admitted, "after {}", places.len());
+            places.extend(place);
+        }
+        let for_brokers: Vec<bool> = places.iter().map(Place::is_for_brokers).collect();
+        assert_eq!(for_brokers, [false, true, true, true, true]);
+        places.truncate(2);
+        let room = limits.room(&listener, true).await.expect("there is room again");
+        assert!(limits.admit([192, 0, 2, 1].into(), room, true).is_some());
+    }
+
+    #[tokio::test]
+    async fn a_listener_has_its_own_limit_which_can_change_and_keeps_no_broker_out() {
+        let config = |max_connections| {
+            let limits = LimitsOfListener { max_connections, ..LimitsOfListener::default() };
+            NetworkConfig { listeners: [("outside".to_owned(), limits)].into(), ..NetworkConfig::default() }
+        };
+        let limits = ConnectionLimits::new(&config(1));
+        let (outside, inside) = (limits.of_listener("OUTSIDE"), limits.of_listener("INSIDE"));
+        let room = async |listener, with_brokers| {
+            tokio::select! {
+                biased;
+                room = limits.room(listener, with_brokers) => room,
+                () = std::future::ready(()) => None,
+            }
+        };
+        let first = room(&outside, false).await;
+        assert!(first.is_some() && room(&outside, false).await.is_none() && room(&inside, false).await.is_some());
+        assert!(room(&outside, true).await.is_some_and(|room| room.for_brokers));
+        limits.reconfigure(&config(2));
+        let second = room(&outside, false).await;
+        assert!(second.is_some() && room(&outside, false).await.is_none());
+        limits.reconfigure(&NetworkConfig::default());
+        assert!(room(&outside, false).await.is_some());
+    }
+}

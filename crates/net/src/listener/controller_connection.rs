@@ -1,0 +1,101 @@
+use std::io;
+use std::pin::Pin;
+use std::sync::Arc;
+use std::task::{Context, Poll, ready};
+use std::time::Duration;
+
+use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+use tokio::time::{Instant, Sleep};
+use tonic::transport::server::Connected;
+
+use crate::dispatcher::Peer;
+use crate::limits::controller::ControllerPermit;
+use crate::liveness::Liveness;
+use crate::stream::Stream;
+
+/// The length of HTTP/2's preface and the header of the SETTINGS frame that follows. A peer that
+/// has sent these gets pings, and is disconnected if it does not answer.
+const BEGINNING_BYTES: usize = 24 + 9;
+/// How long a peer that is stopped or cut off goes unnoticed.
+const SILENCE_LIMIT: Duration = Duration::from_secs(4);
+
+/// An HTTP/2 connection to a controller. It counts against the limits until it is dropped.
+pub(super) struct GrpcConnection {
+    stream: Liveness<Stream>,
+    peer: Arc<Peer>,
+    /// `None` once HTTP/2 has begun.
+    beginning: Option<Beginning>,
+    _permit: ControllerPermit,
+}
+
+/// The state of a peer that has not started HTTP/2 yet.
+struct Beginning {
+    missing_bytes: usize,
+    until: Pin<Box<Sleep>>,
+}
+
+impl GrpcConnection {
+    /// Closes the connection if its peer has not started HTTP/2 by then.
+    pub(super) fn new(stream: Stream, peer: Arc<Peer>, permit: ControllerPermit, until: Instant) -> GrpcConnection {
+        let until = Box::pin(tokio::time::sleep_until(until));
+        let stream = Liveness::new(stream, SILENCE_LIMIT);
+        GrpcConnection {
+            stream,
+            peer,
+            beginning: Some(Beginning { missing_bytes: BEGINNING_BYTES, until }),
+            _permit: permit,
+        }
+    }
+}
+
+impl Connected for GrpcConnection {
+    type ConnectInfo = Arc<Peer>;
+
+    fn connect_info(&self) -> Arc<Peer> {
+        self.peer.clone()
+    }
+}
+
+impl AsyncRead for GrpcConnection {
+    fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
+        let before = buf.filled().len();
+        let read = Pin::new(&mut self.stream).poll_read(cx, buf);
+        let Some(beginning) = &mut self.beginning else { return read };
+        if read.is_pending() {
+            // The timer also wakes a task that waits for bytes.
+            ready!(beginning.until.as_mut().poll(cx));
+            return Poll::Ready(Err(io::Error::new(io::ErrorKind::TimedOut, "HTTP/2 was not begun in time")));
+        }
+        beginning.missing_bytes = beginning.missing_bytes.saturating_sub(buf.filled().len() - before);
+        if beginning.missing_bytes == 0 {
+            self.beginning = None;
+        }
+        read
+    }
+}
+
+impl AsyncWrite for GrpcConnection {
+    fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &[u8]) -> Poll<io::Result<usize>> {
+        Pin::new(&mut self.stream).poll_write(cx, buf)
+    }
+
+    fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.stream).poll_flush(cx)
+    }
+
+    fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.stream).poll_shutdown(cx)
+    }
+
+    fn poll_write_vectored(
+        mut self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        bufs: &[io::IoSlice<'_>],
+    ) -> Poll<io::Result<usize>> {
+        Pin::new(&mut self.stream).poll_write_vectored(cx, bufs)
+    }
+
+    fn is_write_vectored(&self) -> bool {
+        self.stream.is_write_vectored()
+    }
+}
