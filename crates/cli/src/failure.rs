@@ -1,6 +1,7 @@
 use raftsman_client::ClientError;
-use raftsman_metadata::{TopicConfig, similar};
 use raftsman_server::ConfigError;
+use raftsman_settings::TopicConfig;
+use raftsman_settings::syntax::similar;
 
 /// Why a command ended without doing what it was asked to. Its text is all the user sees.
 #[derive(Debug, thiserror::Error)]

@@ -7,7 +7,7 @@ use std::process::ExitCode;
 
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{Command, CommandFactory};
-use raftsman_metadata::similar;
+use raftsman_settings::syntax::similar;
 
 use crate::arguments::Arguments;
 use crate::failure::Failure;

@@ -7,7 +7,8 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode, Stdio};
 
 use clap::Args;
-use raftsman_server::config::{properties, read_text};
+use raftsman_server::config::read_text;
+use raftsman_settings::syntax::properties;
 use rustix::process::{Pid, Signal, kill_process};
 
 use crate::arguments::{ServerArguments, key_value};

@@ -7,7 +7,8 @@ use std::process::ExitCode;
 
 use clap::{Args, Subcommand};
 use raftsman_server::ServerConfig;
-use raftsman_server::config::{properties, read_text};
+use raftsman_server::config::read_text;
+use raftsman_settings::syntax::properties;
 use raftsman_types::Uuid;
 
 use crate::failure::Failure;

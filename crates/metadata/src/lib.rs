@@ -21,15 +21,10 @@ pub use authorize::{Denial, Operation, Resource};
 pub use config::{ConfigResource, ConfigResourceType, Settings};
 pub use delta::{MetadataDelta, PartitionDelta};
 pub use entry::{EntryOutcome, MetadataEntry};
-pub use image::{
-    BrokerRegistration, BrokerState, Durability, Listener, MetadataImage, PartitionImage, RecoveryState, TopicImage,
-};
+pub use image::{BrokerRegistration, BrokerState, Listener, MetadataImage, PartitionImage, RecoveryState, TopicImage};
 pub use name_pattern::NamePattern;
+/// Part of partitions and registrations, besides being the type of a setting.
+pub use raftsman_settings::Durability;
 pub use record::{MetadataRecord, PartitionChange};
 pub use replay::BrokenInvariant;
-pub use settings::{
-    BalancerSettings, BrokerConfigScope, CleanupPolicy, ClientTrait, ConfigGroup, ConfigKey, ConfigKind, ConfigSource,
-    ConfigUpdate, CordonedLogDirs, DynamicBrokerConfig, GroupSettings, InvalidConfig, MetricsSubscription,
-    MissingProtection, Placeholder, ResolvedConfig, ShareBegin, StaticSettings, Synonym, ThrottledReplicas,
-    ThrottledSide, TimestampType, TopicConfig, similar,
-};
+pub use settings::{BalancerSettings, ConfigSource, ResolvedConfig, StaticSettings, ThrottledSide};

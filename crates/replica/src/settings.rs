@@ -2,15 +2,13 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use raftsman_log::LogConfig;
-use raftsman_metadata::{ConfigResource, MetadataImage, ThrottledReplicas, TimestampType, TopicConfig};
+use raftsman_metadata::MetadataImage;
 use raftsman_net::panics::contain;
 use raftsman_records::{Compression, InvalidRecords, TargetCompression, ValidationLimits, validate};
+use raftsman_settings::{ThrottledReplicas, TimestampType, TopicConfig, node};
 use raftsman_types::{ErrorCode, WallTime};
 
 use crate::{AppendError, AppendOrigin, FetchTerms, ReplicaConfig};
-
-/// The only setting of replicas that brokers have and topics do not.
-pub(crate) const PRODUCER_ID_EXPIRATION_MS: &str = "producer.id.expiration.ms";
 
 /// A topic's settings, in the form that its replicas here need.
 #[derive(Debug, Clone, PartialEq)]
@@ -86,13 +84,12 @@ impl TopicSettings {
 
 /// The value that was altered while the broker runs, else that of its start.
 fn producer_id_expiration_ms(image: &MetadataImage, config: &ReplicaConfig) -> i64 {
-    let resources = [ConfigResource::broker(config.broker_id), ConfigResource::cluster()];
-    let altered = resources.iter().find_map(|resource| image.config(resource, PRODUCER_ID_EXPIRATION_MS));
-    altered.and_then(|value| value.trim().parse().ok()).unwrap_or(config.producer_id_expiration_ms)
+    let altered = image.broker_setting(config.broker_id, node::PRODUCER_ID_EXPIRATION_MS);
+    altered.map_or(config.producer_id_expiration_ms, i64::from)
 }
 
 fn target_compression(settings: &TopicConfig) -> TargetCompression {
-    let codec = match &*settings.compression_type {
+    let codec = match settings.compression_type.as_str() {
         "uncompressed" => Some(Compression::None),
         name => Compression::from_name(name),
     };
@@ -140,7 +137,7 @@ fn log_config(settings: &TopicConfig) -> LogConfig {
 
 #[cfg(test)]
 mod tests {
-    use raftsman_metadata::MetadataRecord;
+    use raftsman_metadata::{ConfigResource, MetadataRecord};
     use raftsman_types::BrokerId;
 
     use super::*;

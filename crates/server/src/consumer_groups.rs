@@ -1,18 +1,40 @@
 use raftsman_broker::config::{Assignor, Bounded, ConsumerGroupConfig};
+use raftsman_settings::{List, Setting, node};
 
 use crate::config::{ConfigError, Settings};
 
-/// The settings of groups of the new protocol.
+/// The settings of consumer groups (KIP-848).
 ///
 /// # Errors
 /// A setting has a value that its key allows, but that does not fit the broker's type.
 pub(crate) fn consumer_groups(settings: &Settings) -> Result<ConsumerGroupConfig, ConfigError> {
-    let policy = settings.get("group.consumer.migration.policy").unwrap_or_default().to_ascii_lowercase();
+    let policy = settings.get(node::GROUP_CONSUMER_MIGRATION_POLICY).unwrap_or_default().to_ascii_lowercase();
     Ok(ConsumerGroupConfig {
-        session_timeout: bounded(settings, "session.timeout.ms")?,
-        heartbeat_interval: bounded(settings, "heartbeat.interval.ms")?,
-        assignment_interval: bounded(settings, "assignment.interval.ms")?,
-        max_size: settings.number("group.consumer.max.size")?,
+        session_timeout: bounded(
+            settings,
+            [
+                node::GROUP_CONSUMER_SESSION_TIMEOUT_MS,
+                node::GROUP_CONSUMER_MIN_SESSION_TIMEOUT_MS,
+                node::GROUP_CONSUMER_MAX_SESSION_TIMEOUT_MS,
+            ],
+        )?,
+        heartbeat_interval: bounded(
+            settings,
+            [
+                node::GROUP_CONSUMER_HEARTBEAT_INTERVAL_MS,
+                node::GROUP_CONSUMER_MIN_HEARTBEAT_INTERVAL_MS,
+                node::GROUP_CONSUMER_MAX_HEARTBEAT_INTERVAL_MS,
+            ],
+        )?,
+        assignment_interval: bounded(
+            settings,
+            [
+                node::GROUP_CONSUMER_ASSIGNMENT_INTERVAL_MS,
+                node::GROUP_CONSUMER_MIN_ASSIGNMENT_INTERVAL_MS,
+                node::GROUP_CONSUMER_MAX_ASSIGNMENT_INTERVAL_MS,
+            ],
+        )?,
+        max_size: settings.number(node::GROUP_CONSUMER_MAX_SIZE)?,
         assignors: assignors(settings),
         allows_upgrade: matches!(policy.as_str(), "upgrade" | "bidirectional"),
         allows_downgrade: matches!(policy.as_str(), "downgrade" | "bidirectional"),
@@ -20,17 +42,17 @@ pub(crate) fn consumer_groups(settings: &Settings) -> Result<ConsumerGroupConfig
     })
 }
 
-/// The value for all groups always counts. Bounds that leave it out are widened.
-fn bounded(settings: &Settings, name: &str) -> Result<Bounded, ConfigError> {
-    let default_ms = settings.number(&format!("group.consumer.{name}"))?;
-    let min_ms: u64 = settings.number(&format!("group.consumer.min.{name}"))?;
-    let max_ms: u64 = settings.number(&format!("group.consumer.max.{name}"))?;
+/// Reads a duration for all groups with its lower and upper bound. Bounds that exclude the duration
+/// are widened.
+pub(crate) fn bounded(settings: &Settings, [default, min, max]: [Setting<i32>; 3]) -> Result<Bounded, ConfigError> {
+    let default_ms = settings.number(default)?;
+    let (min_ms, max_ms): (u64, u64) = (settings.number(min)?, settings.number(max)?);
     Ok(Bounded { default_ms, min_ms: min_ms.min(default_ms), max_ms: max_ms.max(default_ms) })
 }
 
 /// The assignors, by their names or those of Kafka's classes.
 fn assignors(settings: &Settings) -> Vec<Assignor> {
-    const KEY: &str = "group.consumer.assignors";
+    const KEY: Setting<List> = node::GROUP_CONSUMER_ASSIGNORS;
     let mut assignors = Vec::new();
     for name in settings.list(KEY) {
         let short = name.strip_prefix("org.apache.kafka.coordinator.group.assignor.").unwrap_or(name);

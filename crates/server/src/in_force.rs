@@ -1,6 +1,7 @@
 use std::collections::BTreeMap;
 
 use raftsman_broker::config::NetworkConfig;
+use raftsman_settings::node;
 
 use crate::config::{Endpoint, ServerConfig, join_host_port};
 use crate::share_groups::{min_insync_replicas, replication_factor};
@@ -10,21 +11,27 @@ use crate::share_groups::{min_insync_replicas, replication_factor};
 /// limit.
 pub(crate) fn in_force(config: &ServerConfig, network: &NetworkConfig) -> BTreeMap<&'static str, String> {
     let always = [
-        ("broker.id", config.node_id.to_string()),
-        ("node.id", config.node_id.to_string()),
-        ("group.initial.rebalance.delay.ms", config.group_initial_rebalance_delay_ms.to_string()),
-        ("max.connections", network.max_connections.to_string()),
-        ("max.connections.per.ip", network.max_connections_per_ip.to_string()),
-        ("num.network.threads", network.num_network_threads.to_string()),
-        ("offsets.topic.replication.factor", config.offsets_topic_replication_factor.to_string()),
-        ("transaction.state.log.min.isr", config.transactions_topic_min_insync_replicas.to_string()),
-        ("transaction.state.log.replication.factor", config.transactions_topic_replication_factor.to_string()),
-        ("queued.max.request.bytes", network.queued_max_bytes.to_string()),
+        (node::BROKER_ID.name(), config.node_id.to_string()),
+        (node::NODE_ID.name(), config.node_id.to_string()),
+        (node::GROUP_INITIAL_REBALANCE_DELAY_MS.name(), config.group_initial_rebalance_delay_ms.to_string()),
+        (node::MAX_CONNECTIONS.name(), network.max_connections.to_string()),
+        (node::MAX_CONNECTIONS_PER_IP.name(), network.max_connections_per_ip.to_string()),
+        (node::NUM_NETWORK_THREADS.name(), network.num_network_threads.to_string()),
+        (node::OFFSETS_TOPIC_REPLICATION_FACTOR.name(), config.offsets_topic_replication_factor.to_string()),
+        (node::TRANSACTION_STATE_LOG_MIN_ISR.name(), config.transactions_topic_min_insync_replicas.to_string()),
+        (
+            node::TRANSACTION_STATE_LOG_REPLICATION_FACTOR.name(),
+            config.transactions_topic_replication_factor.to_string(),
+        ),
+        (node::QUEUED_MAX_REQUEST_BYTES.name(), network.queued_max_bytes.to_string()),
     ];
     let share_topic = [
-        ("share.coordinator.state.topic.min.isr", min_insync_replicas(config).map(|number| number.to_string())),
         (
-            "share.coordinator.state.topic.replication.factor",
+            node::SHARE_COORDINATOR_STATE_TOPIC_MIN_ISR.name(),
+            min_insync_replicas(config).map(|number| number.to_string()),
+        ),
+        (
+            node::SHARE_COORDINATOR_STATE_TOPIC_REPLICATION_FACTOR.name(),
             replication_factor(config).map(|number| number.to_string()),
         ),
     ];
@@ -32,14 +39,14 @@ pub(crate) fn in_force(config: &ServerConfig, network: &NetworkConfig) -> BTreeM
     let listeners = config.listeners.broker.iter().chain(config.listeners.controller.as_ref());
     let voters = config.voters.iter().map(|v| format!("{}@{}", v.node_id, join_host_port(&v.host, v.port)));
     let unless_given = [
-        ("advertised.listeners", list(config.listeners.advertised.iter().map(Endpoint::to_string))),
-        ("controller.quorum.voters", list(voters)),
-        ("inter.broker.listener.name", config.listeners.inter_broker.clone()),
-        ("listeners", list(listeners.map(Endpoint::to_string))),
-        ("log.dirs", list(config.log_dirs.iter().map(|directory| directory.display().to_string()))),
-        ("metadata.log.dir", config.metadata_log_dir.display().to_string()),
+        (node::ADVERTISED_LISTENERS.name(), list(config.listeners.advertised.iter().map(Endpoint::to_string))),
+        (node::CONTROLLER_QUORUM_VOTERS.name(), list(voters)),
+        (node::INTER_BROKER_LISTENER_NAME.name(), config.listeners.inter_broker.clone()),
+        (node::LISTENERS.name(), list(listeners.map(Endpoint::to_string))),
+        (node::LOG_DIRS.name(), list(config.log_dirs.iter().map(|directory| directory.display().to_string()))),
+        (node::METADATA_LOG_DIR.name(), config.metadata_log_dir.display().to_string()),
     ];
-    let derived = unless_given.into_iter().filter(|(name, _)| !config.settings.is_given(name));
+    let derived = unless_given.into_iter().filter(|(name, _)| config.settings.keys().all(|(given, _)| given != *name));
     always.into_iter().chain(share_topic).chain(derived).collect()
 }
 

@@ -10,6 +10,7 @@ use raftsman_broker::cluster::MetadataCache;
 use raftsman_broker::config::NetworkConfig;
 use raftsman_controller::KafkaClients;
 use raftsman_net::NetworkThreads;
+use raftsman_settings::node;
 use raftsman_types::BrokerId;
 
 use crate::config::ServerConfig;
@@ -41,7 +42,7 @@ pub(crate) fn start(
         node_id: BrokerId(config.node_id),
         cluster_id: cluster_id.map(Arc::from),
         controller_endpoints: controllers(config, listener.local_addr()?),
-        delete_topic: settings.flag("delete.topic.enable"),
+        delete_topic: settings.flag(node::DELETE_TOPIC_ENABLE),
         in_force: in_force(config, &of_brokers),
         raw: settings.given(),
         loggers: logging::loggers(),

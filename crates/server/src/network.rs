@@ -12,6 +12,7 @@ use std::time::Duration;
 use raftsman_broker::config::{BROKERS_ROOM, MAX_CONNECTIONS, NetworkConfig};
 use raftsman_controller::ListenerLimits;
 use raftsman_net::LimitsOfListener;
+use raftsman_settings::node;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
 use crate::config::{ConfigError, Settings};
@@ -66,27 +67,27 @@ pub(crate) fn raise_open_files() {
 /// A number is out of range, or an entry of `max.connections.per.ip.overrides` is malformed.
 pub(crate) fn network(settings: &Settings, machine: Machine) -> Result<NetworkConfig, ConfigError> {
     let defaults = NetworkConfig::default();
-    let threads: usize = settings.number("num.network.threads")?;
-    let idle: i64 = settings.number("connections.max.idle.ms")?;
+    let threads: usize = settings.number(node::NUM_NETWORK_THREADS)?;
+    let idle: i64 = settings.number(node::CONNECTIONS_MAX_IDLE_MS)?;
     let max_connections = max_connections(settings, machine)?;
     Ok(NetworkConfig {
         // Network threads also handle requests, so more threads than cores would not make them
         // faster.
-        num_network_threads: match settings.is_given("num.network.threads") {
+        num_network_threads: match settings.is_given(node::NUM_NETWORK_THREADS) {
             true => threads,
             false => threads.min(machine.cores),
         },
-        socket_request_max_bytes: settings.number("socket.request.max.bytes")?,
+        socket_request_max_bytes: settings.number(node::SOCKET_REQUEST_MAX_BYTES)?,
         queued_max_bytes: queued_max_bytes(settings, machine)?,
         max_connections,
         brokers_room: BROKERS_ROOM.min((machine.open_files / 16).max(1)),
-        max_connections_per_ip: match settings.is_given("max.connections.per.ip") {
-            true => settings.number("max.connections.per.ip")?,
+        max_connections_per_ip: match settings.is_given(node::MAX_CONNECTIONS_PER_IP) {
+            true => settings.number(node::MAX_CONNECTIONS_PER_IP)?,
             // Keeps a single address from using up all connections.
             false => max_connections.div_ceil(2),
         },
         max_connections_per_ip_overrides: overrides(settings)?,
-        max_connection_creation_rate: settings.number("max.connection.creation.rate")?,
+        max_connection_creation_rate: settings.number(node::MAX_CONNECTION_CREATION_RATE)?,
         listeners: limits_of_listeners(settings)?,
         // In Kafka a negative time means "never".
         connections_max_idle: u64::try_from(idle)
@@ -98,7 +99,7 @@ pub(crate) fn network(settings: &Settings, machine: Machine) -> Result<NetworkCo
 /// The limit of connections: at most half of the files that may be open, because logs and others
 /// need the rest.
 fn max_connections(settings: &Settings, machine: Machine) -> Result<usize, ConfigError> {
-    let key = "max.connections";
+    let key = node::MAX_CONNECTIONS;
     let possible = (machine.open_files / 2).max(1);
     if !settings.is_given(key) {
         return Ok(MAX_CONNECTIONS.min(possible));
@@ -117,11 +118,10 @@ fn max_connections(settings: &Settings, machine: Machine) -> Result<usize, Confi
 fn limits_of_listeners(settings: &Settings) -> Result<HashMap<String, LimitsOfListener>, ConfigError> {
     let mut limits: HashMap<String, LimitsOfListener> = HashMap::new();
     for (key, _) in settings.keys() {
-        let listener = |end| Some(key.strip_prefix("listener.name.")?.strip_suffix(end)?.to_owned());
-        if let Some(name) = listener(".max.connections") {
-            limits.entry(name).or_default().max_connections = settings.number(key)?;
-        } else if let Some(name) = listener(".max.connection.creation.rate") {
-            limits.entry(name).or_default().max_connection_creation_rate = settings.number(key)?;
+        if let Some((name, key)) = node::MAX_CONNECTIONS.listener_in(key) {
+            limits.entry(name.to_owned()).or_default().max_connections = settings.number(&key)?;
+        } else if let Some((name, key)) = node::MAX_CONNECTION_CREATION_RATE.listener_in(key) {
+            limits.entry(name.to_owned()).or_default().max_connection_creation_rate = settings.number(&key)?;
         }
     }
     Ok(limits)
@@ -146,7 +146,7 @@ pub(crate) fn controller_listener(machine: Machine, with_broker: bool) -> Listen
 
 /// The memory for requests that wait to be handled: by default up to a quarter of the machine's.
 fn queued_max_bytes(settings: &Settings, machine: Machine) -> Result<usize, ConfigError> {
-    let given: i64 = settings.number("queued.max.request.bytes")?;
+    let given: i64 = settings.number(node::QUEUED_MAX_REQUEST_BYTES)?;
     let possible = (machine.memory_bytes / 4).max(QUEUED_MAX_BYTES_MIN);
     let default = NetworkConfig::default().queued_max_bytes.min(possible);
     Ok(usize::try_from(given).ok().filter(|bytes| *bytes > 0).unwrap_or(default))
@@ -154,7 +154,7 @@ fn queued_max_bytes(settings: &Settings, machine: Machine) -> Result<usize, Conf
 
 /// Parses the `host:count` entries. A host name stands for all addresses that it resolves to.
 fn overrides(settings: &Settings) -> Result<HashMap<IpAddr, usize>, ConfigError> {
-    let key = "max.connections.per.ip.overrides";
+    let key = node::MAX_CONNECTIONS_PER_IP_OVERRIDES;
     let refuse = |entry: &str| settings.refuse(key, format!("host:count, as in 127.0.0.1:200, not {entry}"));
     let mut limits = HashMap::new();
     for entry in settings.list(key) {

@@ -2,7 +2,8 @@
 //! replication are not among them: the replicas read those from the metadata themselves.
 
 use raftsman_broker::BrokerHandle;
-use raftsman_metadata::{ConfigResource, MetadataImage, MissingProtection, Settings as Altered};
+use raftsman_metadata::{ConfigResource, MetadataImage, Settings as Altered};
+use raftsman_settings::MissingProtection;
 use raftsman_types::BrokerId;
 use tokio::sync::oneshot;
 

@@ -1,8 +1,10 @@
 use std::time::Duration;
 
-use raftsman_broker::config::{Bounded, Limit, ShareConfig, ShareGroupConfig};
+use raftsman_broker::config::{Limit, ShareConfig, ShareGroupConfig};
+use raftsman_settings::{Setting, node};
 
 use crate::config::{ConfigError, ServerConfig, Settings};
+use crate::consumer_groups::bounded;
 
 /// The settings of share groups.
 ///
@@ -12,36 +14,78 @@ pub(crate) fn share_groups(config: &ServerConfig) -> Result<ShareConfig, ConfigE
     let settings = &config.settings;
     Ok(ShareConfig {
         groups: ShareGroupConfig {
-            session_timeout: duration(settings, "session.timeout.ms")?,
-            heartbeat_interval: duration(settings, "heartbeat.interval.ms")?,
-            assignment_interval: duration(settings, "assignment.interval.ms")?,
-            max_size: settings.number("group.share.max.size")?,
+            session_timeout: bounded(
+                settings,
+                [
+                    node::GROUP_SHARE_SESSION_TIMEOUT_MS,
+                    node::GROUP_SHARE_MIN_SESSION_TIMEOUT_MS,
+                    node::GROUP_SHARE_MAX_SESSION_TIMEOUT_MS,
+                ],
+            )?,
+            heartbeat_interval: bounded(
+                settings,
+                [
+                    node::GROUP_SHARE_HEARTBEAT_INTERVAL_MS,
+                    node::GROUP_SHARE_MIN_HEARTBEAT_INTERVAL_MS,
+                    node::GROUP_SHARE_MAX_HEARTBEAT_INTERVAL_MS,
+                ],
+            )?,
+            assignment_interval: bounded(
+                settings,
+                [
+                    node::GROUP_SHARE_ASSIGNMENT_INTERVAL_MS,
+                    node::GROUP_SHARE_MIN_ASSIGNMENT_INTERVAL_MS,
+                    node::GROUP_SHARE_MAX_ASSIGNMENT_INTERVAL_MS,
+                ],
+            )?,
+            max_size: settings.number(node::GROUP_SHARE_MAX_SIZE)?,
             ..ShareGroupConfig::default()
         },
-        sessions_max: settings.number("group.share.max.share.sessions")?,
-        delivery_count: limit(settings, "delivery.count.limit")?,
-        record_lock: duration(settings, "record.lock.duration.ms")?,
-        record_locks: limit(settings, "partition.max.record.locks")?,
-        creates_dead_letter_topics: settings.flag("errors.deadletterqueue.auto.create.topics.enable"),
+        sessions_max: settings.number(node::GROUP_SHARE_MAX_SHARE_SESSIONS)?,
+        delivery_count: limit(
+            settings,
+            [
+                node::GROUP_SHARE_DELIVERY_COUNT_LIMIT,
+                node::GROUP_SHARE_MIN_DELIVERY_COUNT_LIMIT,
+                node::GROUP_SHARE_MAX_DELIVERY_COUNT_LIMIT,
+            ],
+        )?,
+        record_lock: bounded(
+            settings,
+            [
+                node::GROUP_SHARE_RECORD_LOCK_DURATION_MS,
+                node::GROUP_SHARE_MIN_RECORD_LOCK_DURATION_MS,
+                node::GROUP_SHARE_MAX_RECORD_LOCK_DURATION_MS,
+            ],
+        )?,
+        record_locks: limit(
+            settings,
+            [
+                node::GROUP_SHARE_PARTITION_MAX_RECORD_LOCKS,
+                node::GROUP_SHARE_MIN_PARTITION_MAX_RECORD_LOCKS,
+                node::GROUP_SHARE_MAX_PARTITION_MAX_RECORD_LOCKS,
+            ],
+        )?,
+        creates_dead_letter_topics: settings.flag(node::ERRORS_DEADLETTERQUEUE_AUTO_CREATE_TOPICS_ENABLE),
         dead_letter_prefix: dead_letter_prefix(settings),
-        write_timeout: Duration::from_millis(settings.number("share.coordinator.write.timeout.ms")?),
-        topic_num_partitions: settings.number("share.coordinator.state.topic.num.partitions")?,
+        write_timeout: Duration::from_millis(settings.number(node::SHARE_COORDINATOR_WRITE_TIMEOUT_MS)?),
+        topic_num_partitions: settings.number(node::SHARE_COORDINATOR_STATE_TOPIC_NUM_PARTITIONS)?,
         topic_replication_factor: replication_factor(config)?,
         topic_min_insync_replicas: min_insync_replicas(config)?,
-        topic_segment_bytes: settings.number("share.coordinator.state.topic.segment.bytes")?,
+        topic_segment_bytes: settings.number(node::SHARE_COORDINATOR_STATE_TOPIC_SEGMENT_BYTES)?,
     })
 }
 
 /// Empty where it is set to nothing: then all names are allowed.
 fn dead_letter_prefix(settings: &Settings) -> String {
-    const KEY: &str = "errors.deadletterqueue.topic.name.prefix";
+    const KEY: Setting<String> = node::ERRORS_DEADLETTERQUEUE_TOPIC_NAME_PREFIX;
     let is_empty = settings.source(KEY).is_some() && !settings.is_given(KEY);
-    settings.get(KEY).filter(|_| !is_empty).unwrap_or_default().trim().to_owned()
+    settings.get(KEY).filter(|_| !is_empty).unwrap_or_default()
 }
 
 /// As many replicas as the other coordinators' topics have at least, unless it is set.
 pub(crate) fn replication_factor(config: &ServerConfig) -> Result<i16, ConfigError> {
-    const KEY: &str = "share.coordinator.state.topic.replication.factor";
+    const KEY: Setting<i16> = node::SHARE_COORDINATOR_STATE_TOPIC_REPLICATION_FACTOR;
     match config.settings.is_given(KEY) {
         true => config.settings.number(KEY),
         false => Ok(config.transactions_topic_replication_factor.min(config.offsets_topic_replication_factor)),
@@ -50,7 +94,7 @@ pub(crate) fn replication_factor(config: &ServerConfig) -> Result<i16, ConfigErr
 
 /// At most the replication factor, unless it is set.
 pub(crate) fn min_insync_replicas(config: &ServerConfig) -> Result<i32, ConfigError> {
-    const KEY: &str = "share.coordinator.state.topic.min.isr";
+    const KEY: Setting<i16> = node::SHARE_COORDINATOR_STATE_TOPIC_MIN_ISR;
     let set: i32 = config.settings.number(KEY)?;
     match config.settings.is_given(KEY) {
         true => Ok(set),
@@ -58,22 +102,17 @@ pub(crate) fn min_insync_replicas(config: &ServerConfig) -> Result<i32, ConfigEr
     }
 }
 
-/// The value for all groups always counts. Bounds that leave it out are widened.
-fn limit(settings: &Settings, name: &str) -> Result<Limit, ConfigError> {
-    let default = settings.number(&format!("group.share.{name}"))?;
-    let min: i64 = settings.number(&format!("group.share.min.{name}"))?;
-    let max: i64 = settings.number(&format!("group.share.max.{name}"))?;
+/// Like [`bounded`], for a count.
+fn limit(settings: &Settings, [default, min, max]: [Setting<i32>; 3]) -> Result<Limit, ConfigError> {
+    let default = settings.number(default)?;
+    let (min, max): (i64, i64) = (settings.number(min)?, settings.number(max)?);
     Ok(Limit { default, min: min.min(default), max: max.max(default) })
-}
-
-fn duration(settings: &Settings, name: &str) -> Result<Bounded, ConfigError> {
-    let Limit { default, min, max } = limit(settings, name)?;
-    let ms = |value: i64| u64::try_from(value).unwrap_or(0);
-    Ok(Bounded { default_ms: ms(default), min_ms: ms(min), max_ms: ms(max) })
 }
 
 #[cfg(test)]
 mod tests {
+    use raftsman_broker::config::Bounded;
+
     use super::*;
 
     fn of(overrides: &[(&str, &str)]) -> ShareConfig {

@@ -1,6 +1,8 @@
 use raftsman_broker::config::{Bounded, StreamsGroupConfig};
+use raftsman_settings::node;
 
 use crate::config::{ConfigError, Settings};
+use crate::consumer_groups::bounded;
 
 /// The settings of streams groups.
 ///
@@ -8,38 +10,47 @@ use crate::config::{ConfigError, Settings};
 /// A setting has a value that its key allows, but that does not fit the broker's type.
 pub(crate) fn streams_groups(settings: &Settings) -> Result<StreamsGroupConfig, ConfigError> {
     let defaults = StreamsGroupConfig::default();
-    let delay = settings.number("group.streams.initial.rebalance.delay.ms")?;
+    let delay = settings.number(node::GROUP_STREAMS_INITIAL_REBALANCE_DELAY_MS)?;
     Ok(StreamsGroupConfig {
-        session_timeout: bounded(settings, "session.timeout.ms")?,
-        heartbeat_interval: bounded(settings, "heartbeat.interval.ms")?,
-        assignment_interval: bounded(settings, "assignment.interval.ms")?,
+        session_timeout: bounded(
+            settings,
+            [
+                node::GROUP_STREAMS_SESSION_TIMEOUT_MS,
+                node::GROUP_STREAMS_MIN_SESSION_TIMEOUT_MS,
+                node::GROUP_STREAMS_MAX_SESSION_TIMEOUT_MS,
+            ],
+        )?,
+        heartbeat_interval: bounded(
+            settings,
+            [
+                node::GROUP_STREAMS_HEARTBEAT_INTERVAL_MS,
+                node::GROUP_STREAMS_MIN_HEARTBEAT_INTERVAL_MS,
+                node::GROUP_STREAMS_MAX_HEARTBEAT_INTERVAL_MS,
+            ],
+        )?,
+        assignment_interval: bounded(
+            settings,
+            [
+                node::GROUP_STREAMS_ASSIGNMENT_INTERVAL_MS,
+                node::GROUP_STREAMS_MIN_ASSIGNMENT_INTERVAL_MS,
+                node::GROUP_STREAMS_MAX_ASSIGNMENT_INTERVAL_MS,
+            ],
+        )?,
         initial_rebalance_delay: Bounded { default_ms: delay, ..defaults.initial_rebalance_delay },
-        standby_replicas: settings.number("group.streams.num.standby.replicas")?,
-        rack_aware_tags: settings
-            .list("group.streams.rack.aware.assignment.tags")
-            .into_iter()
-            .map(ToString::to_string)
-            .collect(),
-        max_standby_replicas: settings.number("group.streams.max.standby.replicas")?,
-        warmup_replicas: settings.number("group.streams.num.warmup.replicas")?,
-        max_warmup_replicas: settings.number("group.streams.max.warmup.replicas")?,
-        acceptable_recovery_lag: settings.number("group.streams.acceptable.recovery.lag")?,
+        standby_replicas: settings.number(node::GROUP_STREAMS_NUM_STANDBY_REPLICAS)?,
+        rack_aware_tags: settings.get(node::GROUP_STREAMS_RACK_AWARE_ASSIGNMENT_TAGS).unwrap_or_default(),
+        max_standby_replicas: settings.number(node::GROUP_STREAMS_MAX_STANDBY_REPLICAS)?,
+        warmup_replicas: settings.number(node::GROUP_STREAMS_NUM_WARMUP_REPLICAS)?,
+        max_warmup_replicas: settings.number(node::GROUP_STREAMS_MAX_WARMUP_REPLICAS)?,
+        acceptable_recovery_lag: settings.number(node::GROUP_STREAMS_ACCEPTABLE_RECOVERY_LAG)?,
         task_offset_interval: Bounded {
-            default_ms: settings.number("group.streams.task.offset.interval.ms")?,
-            min_ms: settings.number("group.streams.min.task.offset.interval.ms")?,
+            default_ms: settings.number(node::GROUP_STREAMS_TASK_OFFSET_INTERVAL_MS)?,
+            min_ms: settings.number(node::GROUP_STREAMS_MIN_TASK_OFFSET_INTERVAL_MS)?,
             ..defaults.task_offset_interval
         },
-        max_size: settings.number("group.streams.max.size")?,
+        max_size: settings.number(node::GROUP_STREAMS_MAX_SIZE)?,
         ..defaults
     })
-}
-
-/// The value for all groups always counts. Bounds that leave it out are widened.
-fn bounded(settings: &Settings, name: &str) -> Result<Bounded, ConfigError> {
-    let default_ms = settings.number(&format!("group.streams.{name}"))?;
-    let min_ms: u64 = settings.number(&format!("group.streams.min.{name}"))?;
-    let max_ms: u64 = settings.number(&format!("group.streams.max.{name}"))?;
-    Ok(Bounded { default_ms, min_ms: min_ms.min(default_ms), max_ms: max_ms.max(default_ms) })
 }
 
 #[cfg(test)]

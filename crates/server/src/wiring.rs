@@ -10,7 +10,7 @@ use raftsman_broker::config::{
 };
 use raftsman_controller::decide::ClusterSettings;
 use raftsman_controller::{ControllerConfig, ListenerLimits, RaftTimings, Voter};
-use raftsman_metadata::Durability;
+use raftsman_settings::{Setting, Value, node};
 use raftsman_types::{BrokerId, DirectoryId};
 
 use crate::config::{ConfigError, Endpoint, ListenerMap, ServerConfig, Settings, login, sasl_server};
@@ -43,35 +43,37 @@ pub fn broker_config(config: &ServerConfig, cluster_id: Option<&str>) -> Result<
         controller_endpoints: config.controller_endpoints(),
         log_dirs: config.log_dirs.clone(),
         mover_threads: settings
-            .get("num.replica.alter.log.dirs.threads")
-            .and_then(|threads| threads.trim().parse().ok()),
-        rack: settings.get("broker.rack").map(Arc::from),
+            .get(node::NUM_REPLICA_ALTER_LOG_DIRS_THREADS)
+            .and_then(|threads| threads.try_into().ok()),
+        rack: settings.get(node::BROKER_RACK).map(Arc::from),
         in_force: in_force(config, &network),
         network,
         groups: groups(config)?,
         share: share_groups(config)?,
         transactions: transactions(config)?,
-        session_timeout_ms: settings.number("broker.session.timeout.ms")?,
-        heartbeat_interval_ms: settings.number("broker.heartbeat.interval.ms")?,
+        session_timeout_ms: settings.number(node::BROKER_SESSION_TIMEOUT_MS)?,
+        heartbeat_interval_ms: settings.number(node::BROKER_HEARTBEAT_INTERVAL_MS)?,
         cleaner: cleaner(settings)?,
-        replica_lag_time_max_ms: settings.number("replica.lag.time.max.ms")?,
-        reserved_bytes: settings.number("log.dirs.reserved.bytes")?,
-        auto_create_topics: settings.flag("auto.create.topics.enable"),
-        num_partitions: settings.number("num.partitions")?,
-        default_replication_factor: settings.number("default.replication.factor")?,
-        min_insync_replicas: settings.number("min.insync.replicas")?,
-        message_max_bytes: settings.number("message.max.bytes")?,
-        fetch_max_bytes: settings.number("fetch.max.bytes")?,
-        reads_from_nearest: settings.get("replica.selector.class").is_some_and(|class| class.trim().ends_with(NEAREST)),
-        fetch_sessions_max: settings.number("max.incremental.fetch.session.cache.slots")?,
-        recovery_threads: settings.number("num.recovery.threads.per.data.dir")?,
-        log_retention_check_interval: interval(settings, "log.retention.check.interval.ms")?,
-        producer_id_check_interval: interval(settings, "producer.id.expiration.check.interval.ms")?,
-        high_watermark_checkpoint_interval: interval(settings, "replica.high.watermark.checkpoint.interval.ms")?,
-        producer_id_expiration_ms: settings.number("producer.id.expiration.ms")?,
-        durability: durability(settings),
-        controlled_shutdown: settings.flag("controlled.shutdown.enable"),
-        delete_topic: settings.flag("delete.topic.enable"),
+        replica_lag_time_max_ms: settings.number(node::REPLICA_LAG_TIME_MAX_MS)?,
+        reserved_bytes: settings.number(node::LOG_DIRS_RESERVED_BYTES)?,
+        auto_create_topics: settings.flag(node::AUTO_CREATE_TOPICS_ENABLE),
+        num_partitions: settings.number(node::NUM_PARTITIONS)?,
+        default_replication_factor: default_replication_factor(settings)?,
+        min_insync_replicas: settings.number(node::MIN_INSYNC_REPLICAS)?,
+        message_max_bytes: settings.number(node::MESSAGE_MAX_BYTES)?,
+        fetch_max_bytes: settings.number(node::FETCH_MAX_BYTES)?,
+        reads_from_nearest: settings
+            .get(node::REPLICA_SELECTOR_CLASS)
+            .is_some_and(|class| class.trim().ends_with(NEAREST)),
+        fetch_sessions_max: settings.number(node::MAX_INCREMENTAL_FETCH_SESSION_CACHE_SLOTS)?,
+        recovery_threads: settings.number(node::NUM_RECOVERY_THREADS_PER_DATA_DIR)?,
+        log_retention_check_interval: interval(settings, node::LOG_RETENTION_CHECK_INTERVAL_MS),
+        producer_id_check_interval: interval(settings, node::PRODUCER_ID_EXPIRATION_CHECK_INTERVAL_MS),
+        high_watermark_checkpoint_interval: interval(settings, node::REPLICA_HIGH_WATERMARK_CHECKPOINT_INTERVAL_MS),
+        producer_id_expiration_ms: settings.number(node::PRODUCER_ID_EXPIRATION_MS)?,
+        durability: settings.get(node::LOG_DURABILITY).unwrap_or_default(),
+        controlled_shutdown: settings.flag(node::CONTROLLED_SHUTDOWN_ENABLE),
+        delete_topic: settings.flag(node::DELETE_TOPIC_ENABLE),
         raw: settings.given(),
         loggers: logging::loggers(),
     })
@@ -119,24 +121,23 @@ pub fn controller_config(config: &ServerConfig, directories: &Directories) -> Re
         // The metadata directory has been prepared, so its id is known.
         directory_id: directories.directory_id(&config.metadata_log_dir).unwrap_or(DirectoryId::ZERO),
         earlier_life: directories.earlier_life(),
-        session_timeout_ms: settings.number("broker.session.timeout.ms")?,
+        session_timeout_ms: settings.number(node::BROKER_SESSION_TIMEOUT_MS)?,
         defaults: ClusterSettings {
-            num_partitions: settings.number("num.partitions")?,
-            default_replication_factor: settings.number("default.replication.factor")?,
-            min_insync_replicas: settings
-                .is_given("min.insync.replicas")
-                .then(|| settings.number("min.insync.replicas"))
-                .transpose()?,
-            unclean_leader_election: settings.flag("unclean.leader.election.enable"),
-            auto_leader_rebalance: settings.flag("auto.leader.rebalance.enable"),
-            leader_rebalance_delay: Duration::from_secs(settings.number("leader.imbalance.check.interval.seconds")?),
-            delete_topic: settings.flag("delete.topic.enable"),
+            num_partitions: settings.number(node::NUM_PARTITIONS)?,
+            default_replication_factor: settings.number(node::DEFAULT_REPLICATION_FACTOR)?,
+            min_insync_replicas: settings.given_number(node::MIN_INSYNC_REPLICAS)?,
+            unclean_leader_election: settings.flag(node::UNCLEAN_LEADER_ELECTION_ENABLE),
+            auto_leader_rebalance: settings.flag(node::AUTO_LEADER_REBALANCE_ENABLE),
+            leader_rebalance_delay: Duration::from_secs(
+                settings.number(node::LEADER_IMBALANCE_CHECK_INTERVAL_SECONDS)?,
+            ),
+            delete_topic: settings.flag(node::DELETE_TOPIC_ENABLE),
             file: settings.given(),
         },
-        raft: RaftTimings::with_fetch_timeout(settings.number("controller.quorum.fetch.timeout.ms")?),
+        raft: RaftTimings::with_fetch_timeout(settings.number(node::CONTROLLER_QUORUM_FETCH_TIMEOUT_MS)?),
         broker_login: broker_login(config)?,
         listener_limits: listener_limits(config)?,
-        joins_as_voter: settings.flag("controller.quorum.auto.join.enable"),
+        joins_as_voter: settings.flag(node::CONTROLLER_QUORUM_AUTO_JOIN_ENABLE),
     })
 }
 
@@ -144,9 +145,8 @@ pub fn controller_config(config: &ServerConfig, directories: &Directories) -> Re
 fn listener_limits(config: &ServerConfig) -> Result<ListenerLimits, ConfigError> {
     let mut limits = controller_listener(Machine::detect(), config.roles.broker);
     if let Some(listener) = &config.listeners.controller {
-        let key = format!("listener.name.{}.max.connections", listener.name.to_ascii_lowercase());
-        limits.max_connections =
-            limits.max_connections.min(config.settings.optional_number(&key)?.unwrap_or(usize::MAX));
+        let own = config.settings.given_number(&node::MAX_CONNECTIONS.of_listener(&listener.name))?;
+        limits.max_connections = limits.max_connections.min(own.unwrap_or(usize::MAX));
     }
     Ok(limits)
 }
@@ -154,15 +154,15 @@ fn listener_limits(config: &ServerConfig) -> Result<ListenerLimits, ConfigError>
 /// # Errors
 /// A setting has a value that its key allows, but that does not fit the cleaner's type.
 pub(crate) fn cleaner(settings: &Settings) -> Result<CleanerConfig, ConfigError> {
-    let dedupe_buffer: i64 = settings.number("log.cleaner.dedupe.buffer.size")?;
+    let dedupe_buffer: i64 = settings.number(node::LOG_CLEANER_DEDUPE_BUFFER_SIZE)?;
     Ok(CleanerConfig {
-        enabled: settings.flag("log.cleaner.enable"),
-        threads: settings.number("log.cleaner.threads")?,
+        enabled: settings.flag(node::LOG_CLEANER_ENABLE),
+        threads: settings.number(node::LOG_CLEANER_THREADS)?,
         dedupe_buffer_bytes: usize::try_from(dedupe_buffer).unwrap_or(0),
-        load_factor: settings.number("log.cleaner.io.buffer.load.factor")?,
-        io_buffer_bytes: settings.number("log.cleaner.io.buffer.size")?,
-        io_max_bytes_per_second: settings.number("log.cleaner.io.max.bytes.per.second")?,
-        backoff: Duration::from_millis(settings.number("log.cleaner.backoff.ms")?),
+        load_factor: settings.number(node::LOG_CLEANER_IO_BUFFER_LOAD_FACTOR)?,
+        io_buffer_bytes: settings.number(node::LOG_CLEANER_IO_BUFFER_SIZE)?,
+        io_max_bytes_per_second: settings.number(node::LOG_CLEANER_IO_MAX_BYTES_PER_SECOND)?,
+        backoff: Duration::from_millis(settings.number(node::LOG_CLEANER_BACKOFF_MS)?),
     })
 }
 
@@ -170,19 +170,19 @@ fn groups(config: &ServerConfig) -> Result<GroupConfig, ConfigError> {
     let settings = &config.settings;
     Ok(GroupConfig {
         initial_rebalance_delay_ms: config.group_initial_rebalance_delay_ms,
-        min_session_timeout_ms: settings.number("group.min.session.timeout.ms")?,
-        max_session_timeout_ms: settings.number("group.max.session.timeout.ms")?,
-        max_size: settings.number("group.max.size")?,
-        offsets_topic_num_partitions: settings.number("offsets.topic.num.partitions")?,
+        min_session_timeout_ms: settings.number(node::GROUP_MIN_SESSION_TIMEOUT_MS)?,
+        max_session_timeout_ms: settings.number(node::GROUP_MAX_SESSION_TIMEOUT_MS)?,
+        max_size: settings.number(node::GROUP_MAX_SIZE)?,
+        offsets_topic_num_partitions: settings.number(node::OFFSETS_TOPIC_NUM_PARTITIONS)?,
         offsets_topic_replication_factor: config.offsets_topic_replication_factor,
-        offsets_topic_segment_bytes: settings.number("offsets.topic.segment.bytes")?,
-        offset_metadata_max_bytes: settings.number("offset.metadata.max.bytes")?,
-        offsets_retention_minutes: settings.number("offsets.retention.minutes")?,
-        offsets_retention_check_interval_ms: settings.number("offsets.retention.check.interval.ms")?,
-        offsets_commit_timeout_ms: settings.number("offsets.commit.timeout.ms")?,
-        serves_consumer_groups: settings.list("group.coordinator.rebalance.protocols").contains(&"consumer"),
+        offsets_topic_segment_bytes: settings.number(node::OFFSETS_TOPIC_SEGMENT_BYTES)?,
+        offset_metadata_max_bytes: settings.number(node::OFFSET_METADATA_MAX_BYTES)?,
+        offsets_retention_minutes: settings.number(node::OFFSETS_RETENTION_MINUTES)?,
+        offsets_retention_check_interval_ms: settings.number(node::OFFSETS_RETENTION_CHECK_INTERVAL_MS)?,
+        offsets_commit_timeout_ms: settings.number(node::OFFSETS_COMMIT_TIMEOUT_MS)?,
+        serves_consumer_groups: settings.list(node::GROUP_COORDINATOR_REBALANCE_PROTOCOLS).contains(&"consumer"),
         consumer: consumer_groups(settings)?,
-        serves_streams_groups: settings.list("group.coordinator.rebalance.protocols").contains(&"streams"),
+        serves_streams_groups: settings.list(node::GROUP_COORDINATOR_REBALANCE_PROTOCOLS).contains(&"streams"),
         streams: streams_groups(settings)?,
     })
 }
@@ -191,38 +191,39 @@ fn transactions(config: &ServerConfig) -> Result<TransactionConfig, ConfigError>
     let settings = &config.settings;
     Ok(TransactionConfig {
         machine: TransactionsConfig {
-            max_timeout_ms: settings.number("transaction.max.timeout.ms")?,
-            id_expiration_ms: settings.number("transactional.id.expiration.ms")?,
+            max_timeout_ms: settings.number(node::TRANSACTION_MAX_TIMEOUT_MS)?,
+            id_expiration_ms: settings.number(node::TRANSACTIONAL_ID_EXPIRATION_MS)?,
             id_expiration_check_interval: interval(
                 settings,
-                "transaction.remove.expired.transaction.cleanup.interval.ms",
-            )?,
+                node::TRANSACTION_REMOVE_EXPIRED_TRANSACTION_CLEANUP_INTERVAL_MS,
+            ),
         },
-        verifies_partitions: settings.flag("transaction.partition.verification.enable"),
-        topic_num_partitions: settings.number("transaction.state.log.num.partitions")?,
+        verifies_partitions: settings.flag(node::TRANSACTION_PARTITION_VERIFICATION_ENABLE),
+        topic_num_partitions: settings.number(node::TRANSACTION_STATE_LOG_NUM_PARTITIONS)?,
         topic_replication_factor: config.transactions_topic_replication_factor,
         topic_min_insync_replicas: config.transactions_topic_min_insync_replicas,
-        topic_segment_bytes: settings.number("transaction.state.log.segment.bytes")?,
+        topic_segment_bytes: settings.number(node::TRANSACTION_STATE_LOG_SEGMENT_BYTES)?,
     })
 }
 
 /// The interval of a periodic task. Kafka accepts any number here; at least 50 ms avoids a busy
 /// loop.
-fn interval(settings: &Settings, key: &str) -> Result<Duration, ConfigError> {
+fn interval<T: Value + Into<i64>>(settings: &Settings, setting: Setting<T>) -> Duration {
     const SHORTEST: Duration = Duration::from_millis(50);
-    let ms: i64 = settings.number(key)?;
-    Ok(Duration::from_millis(u64::try_from(ms).unwrap_or(0)).max(SHORTEST))
+    let ms = settings.get(setting).map_or(0, Into::into);
+    Duration::from_millis(u64::try_from(ms).unwrap_or(0)).max(SHORTEST)
 }
 
-fn durability(settings: &Settings) -> Durability {
-    match settings.get("log.durability") {
-        Some("written") => Durability::Written,
-        _ => Durability::Flushed,
-    }
+/// The setting has 32 bits in Kafka, although replication factors have 16.
+fn default_replication_factor(settings: &Settings) -> Result<i16, ConfigError> {
+    let setting = node::DEFAULT_REPLICATION_FACTOR;
+    settings.get(setting).and_then(|factor| factor.try_into().ok()).ok_or_else(|| settings.out_of_range(setting))
 }
 
 #[cfg(test)]
 mod tests {
+    use raftsman_settings::Durability;
+
     use super::*;
 
     fn load(overrides: &[(&str, &str)]) -> ServerConfig {

@@ -4,26 +4,31 @@ use std::path::Path;
 /// arrows").
 const ARROWS: &[(&str, &[&str])] = &[
     ("types", &[]),
+    ("settings", &["types"]),
     ("records", &["types"]),
     ("protocol", &["types", "records"]),
-    ("metadata", &["types"]),
+    ("metadata", &["types", "settings"]),
     ("balancer", &["types"]),
     ("replication", &["types"]),
-    ("coordinator", &["types", "records", "protocol", "metadata"]),
+    ("coordinator", &["types", "settings", "records", "protocol", "metadata"]),
     ("log", &["types", "records"]),
     ("net", &["types", "protocol"]),
     ("rpc", &["types", "metadata"]),
-    ("controller", &["types", "protocol", "metadata", "balancer", "rpc", "net"]),
-    ("replica", &["types", "records", "metadata", "replication", "log", "rpc", "net"]),
-    ("broker", &["types", "records", "protocol", "metadata", "coordinator", "log", "replica", "rpc", "net"]),
+    ("controller", &["types", "settings", "protocol", "metadata", "balancer", "rpc", "net"]),
+    ("replica", &["types", "settings", "records", "metadata", "replication", "log", "rpc", "net"]),
+    (
+        "broker",
+        &["types", "settings", "records", "protocol", "metadata", "coordinator", "log", "replica", "rpc", "net"],
+    ),
     ("client", &["types", "records", "protocol", "net"]),
-    ("server", &["types", "metadata", "log", "replica", "broker", "controller", "net", "client"]),
-    ("cli", &["types", "records", "protocol", "client", "rpc", "log", "metadata", "balancer", "server"]),
+    ("server", &["types", "settings", "metadata", "log", "replica", "broker", "controller", "net", "client"]),
+    ("cli", &["types", "settings", "records", "protocol", "client", "rpc", "log", "metadata", "balancer", "server"]),
 ];
 
 /// External crates that pure crates must not depend on.
 const IMPURE_CRATES: &[&str] = &["tokio", "tonic", "openraft", "sled", "rustix", "socket2", "hyper"];
-const PURE_CRATES: &[&str] = &["types", "records", "protocol", "metadata", "balancer", "replication", "coordinator"];
+const PURE_CRATES: &[&str] =
+    &["types", "settings", "records", "protocol", "metadata", "balancer", "replication", "coordinator"];
 
 /// Finds forbidden dependencies in the crates' manifests.
 pub fn check(root: &Path) -> Vec<String> {

@@ -4,6 +4,7 @@ use super::source::SourceFile;
 /// seed.
 const PURE: &[&str] = &[
     "crates/types/",
+    "crates/settings/",
     "crates/records/",
     "crates/protocol/",
     "crates/metadata/",

@@ -43,9 +43,8 @@ pub struct Limit {
 
 impl Limit {
     /// The group's own value, brought within the bounds, which may have changed since it was set.
-    pub fn of(self, own: Option<&str>) -> i64 {
-        let own = own.and_then(|value| value.trim().parse::<i64>().ok());
-        own.map_or(self.default, |own| own.max(self.min).min(self.max))
+    pub fn of(self, own: Option<i32>) -> i64 {
+        own.map_or(self.default, |own| i64::from(own).max(self.min).min(self.max))
     }
 }
 

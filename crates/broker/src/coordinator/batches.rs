@@ -10,6 +10,7 @@ use raftsman_coordinator::runtime::{Record, TransactionalProducer};
 use raftsman_metadata::{MetadataImage, StaticSettings};
 use raftsman_protocol::EncodeError;
 use raftsman_records::{BATCH_HEADER_BYTES, BatchBuilder, Compression, DEFAULT_MAX_DECOMPRESSED_BYTES, NO_SEQUENCE};
+use raftsman_settings::node;
 use raftsman_types::{BrokerId, LeaderEpoch, WallTime};
 
 /// The most bytes of a record in a batch besides its key and value.
@@ -26,7 +27,7 @@ pub(super) struct Limits {
 impl Limits {
     /// The limits in force on this broker, whose file has this `message.max.bytes`.
     pub fn of(topic: &str, image: &MetadataImage, broker: BrokerId, message_max_bytes: usize) -> Limits {
-        let file = StaticSettings::from([("message.max.bytes".to_owned(), message_max_bytes.to_string())]);
+        let file = StaticSettings::from([(node::MESSAGE_MAX_BYTES.to_string(), message_max_bytes.to_string())]);
         // The replicas report a setting that is invalid.
         let Ok(config) = image.topic_config(topic, Some(broker), &file) else {
             return Limits { batch: message_max_bytes, append: usize::MAX };

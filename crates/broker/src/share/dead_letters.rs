@@ -9,12 +9,13 @@ use std::time::Duration;
 use bytes::Bytes;
 use raftsman_coordinator::groups::{Creator, TopicsToCreate};
 use raftsman_coordinator::share_partition::DeadLetters;
-use raftsman_metadata::{ConfigResource, MetadataImage, StaticSettings, TopicImage};
+use raftsman_metadata::{MetadataImage, StaticSettings, TopicImage};
 use raftsman_protocol::messages::create_topics::{CreatableTopic, CreatableTopicConfig};
 use raftsman_protocol::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
 use raftsman_protocol::{Records, Str};
 use raftsman_records::{BatchBuilder, Compression, Record, RecordHeader, split_batches};
 use raftsman_replica::{Clock, FetchError, FetchRead, Isolation};
+use raftsman_settings::{group, node, topic};
 use raftsman_types::{BrokerId, ErrorCode, LeaderEpoch, Offset};
 
 use super::Driver;
@@ -72,10 +73,9 @@ impl DeadLetterTopics {
     /// Finds where a group's dead letters of a partition go. A topic that is missing is created, if the settings allow it.
     async fn destination(&self, group: &Str, partition: i32) -> Result<Destination, Unwritten> {
         let image = self.peers.image();
-        let resource = ConfigResource::group(&**group);
-        let own = |key: &str| image.config(&resource, key).map(|value| value.trim());
-        let name = own("errors.deadletterqueue.topic.name").unwrap_or_default();
-        let copies_records = own("errors.deadletterqueue.copy.record.enable").is_some_and(is_true);
+        let name = image.group_setting(group, group::ERRORS_DEADLETTERQUEUE_TOPIC_NAME).unwrap_or_default();
+        let name = name.as_str();
+        let copies_records = image.group_setting(group, group::ERRORS_DEADLETTERQUEUE_COPY_RECORD_ENABLE) == Some(true);
         self.check_name(name).map_err(Unwritten::ForGood)?;
         if image.topic_by_name(name).is_none() {
             self.create(group, name).await?;
@@ -83,8 +83,7 @@ impl DeadLetterTopics {
         let image = self.peers.image();
         let topic = image.topic_by_name(name);
         let topic = topic.ok_or_else(|| Unwritten::ForNow(format!("{name} is not known yet")))?;
-        let of_topic = |key: &str| image.config(&ConfigResource::topic(name), key).map(|value| value.trim());
-        if !of_topic("errors.deadletterqueue.group.enable").is_some_and(is_true) {
+        if image.topic_setting(name, topic::ERRORS_DEADLETTERQUEUE_GROUP_ENABLE) != Some(true) {
             let reason = format!("{name} is no dead-letter topic: set its errors.deadletterqueue.group.enable to true");
             return Err(Unwritten::ForGood(reason));
         }
@@ -93,7 +92,7 @@ impl DeadLetterTopics {
         let leader = leader_of(topic, partition)
             .ok_or_else(|| Unwritten::ForNow(format!("partition {partition} of {name} has no leader")))?;
         // What is in force at the leader: it may have been changed for one broker or for all.
-        let file = StaticSettings::from([("message.max.bytes".to_owned(), self.max_message_bytes.to_string())]);
+        let file = StaticSettings::from([(node::MESSAGE_MAX_BYTES.to_string(), self.max_message_bytes.to_string())]);
         let in_force = image.topic_config(name, Some(leader), &file).ok();
         let max_message_bytes = in_force.and_then(|config| usize::try_from(config.max_message_bytes).ok());
         Ok(Destination {
@@ -134,8 +133,8 @@ impl DeadLetterTopics {
             num_partitions: -1,
             replication_factor: -1,
             configs: vec![
-                entry("errors.deadletterqueue.group.enable", "true"),
-                entry("message.timestamp.type", "CreateTime"),
+                entry(topic::ERRORS_DEADLETTERQUEUE_GROUP_ENABLE.name(), "true"),
+                entry(topic::MESSAGE_TIMESTAMP_TYPE.name(), "CreateTime"),
             ],
             ..Default::default()
         };
@@ -169,10 +168,6 @@ impl DeadLetterTopics {
             None => Err(Unwritten::ForNow(format!("writing to {}: no answer", to.name))),
         }
     }
-}
-
-fn is_true(value: &str) -> bool {
-    value.eq_ignore_ascii_case("true")
 }
 
 fn leader_of(topic: &TopicImage, partition: i32) -> Option<BrokerId> {

@@ -1,6 +1,7 @@
 use raftsman_coordinator::share_partition::Limits;
-use raftsman_metadata::{ConfigResource, MetadataImage, ShareBegin};
+use raftsman_metadata::MetadataImage;
 use raftsman_replica::Isolation;
+use raftsman_settings::{ShareBegin, group};
 
 use crate::config::ShareConfig;
 
@@ -15,30 +16,29 @@ pub(crate) struct Terms {
 
 impl Terms {
     pub fn of(image: &MetadataImage, config: &ShareConfig, group: &str) -> Terms {
-        let resource = ConfigResource::group(group);
-        let own = |key: &str| image.config(&resource, key).map(|value| &**value);
-        let deliveries = config.delivery_count.of(own("share.delivery.count.limit"));
+        let deliveries = config.delivery_count.of(image.group_setting(group, group::SHARE_DELIVERY_COUNT_LIMIT));
+        let dead_letter_topic = image.group_setting(group, group::ERRORS_DEADLETTERQUEUE_TOPIC_NAME);
         Terms {
             limits: Limits {
-                lock: config.record_lock.of_group(image, group, "share.record.lock.duration.ms"),
+                lock: config.record_lock.of_group(image, group, group::SHARE_RECORD_LOCK_DURATION_MS),
                 deliveries: i16::try_from(deliveries).unwrap_or(i16::MAX),
-                records: config.record_locks.of(own("share.partition.max.record.locks")),
-                keeps_dead_letters: own("errors.deadletterqueue.topic.name")
-                    .is_some_and(|name| !name.trim().is_empty()),
+                records: config.record_locks.of(image.group_setting(group, group::SHARE_PARTITION_MAX_RECORD_LOCKS)),
+                keeps_dead_letters: dead_letter_topic.is_some_and(|name| !name.is_empty()),
             },
-            isolation: match own("share.isolation.level") {
-                Some(level) if level.trim().eq_ignore_ascii_case("read_committed") => Isolation::ReadCommitted,
+            isolation: match image.group_setting(group, group::SHARE_ISOLATION_LEVEL) {
+                Some(level) if level.eq_ignore_ascii_case("read_committed") => Isolation::ReadCommitted,
                 _ => Isolation::ReadUncommitted,
             },
-            begins: own("share.auto.offset.reset").and_then(|value| value.parse().ok()).unwrap_or(ShareBegin::Latest),
-            allows_renewal: own("share.renew.acknowledge.enable")
-                .is_none_or(|value| !value.trim().eq_ignore_ascii_case("false")),
+            begins: image.group_setting(group, group::SHARE_AUTO_OFFSET_RESET).unwrap_or(ShareBegin::Latest),
+            allows_renewal: image.group_setting(group, group::SHARE_RENEW_ACKNOWLEDGE_ENABLE) != Some(false),
         }
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use raftsman_metadata::ConfigResource;
+
     use super::*;
 
     #[test]

@@ -6,8 +6,9 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use parking_lot::Mutex;
-use raftsman_metadata::{ClientTrait, ConfigResourceType, MetadataImage, MetricsSubscription};
+use raftsman_metadata::{ConfigResourceType, MetadataImage};
 use raftsman_records::{Compression, decompress};
+use raftsman_settings::{ClientTrait, MetricsSubscription};
 use raftsman_types::{ErrorCode, Uuid};
 
 use super::otlp::{Point, decode};

@@ -2,12 +2,13 @@
 
 use raftsman_balancer::Plan;
 use raftsman_client::{Client, ConfigChange, ConfigResource, ResourceKind};
+use raftsman_settings::node;
 use raftsman_types::BrokerId;
 
 use crate::departure::vote_warning;
 use crate::output::{complain, say};
 
-const CORDONED: &str = "cordoned.log.dirs";
+const CORDONED: &str = node::CORDONED_LOG_DIRS.name();
 
 /// Says which of the brokers are voters, too.
 pub async fn warn_of_votes(client: &Client, brokers: &[i32], servers: &str) {

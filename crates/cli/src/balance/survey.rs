@@ -7,6 +7,7 @@ use raftsman_client::{
     Client, ClientError, ConfigResource, Disk, Metadata, Reassignment, RegisteredBroker, ResourceKind,
 };
 use raftsman_metadata::BalancerSettings;
+use raftsman_settings::node;
 use raftsman_types::{BrokerId, ErrorCode, TopicPartition};
 
 use super::BalanceArguments;
@@ -78,8 +79,9 @@ async fn max_disk_usage(client: &Client) -> Result<u64, Failure> {
         }
         Err(error) => return Err(error.into()),
     };
-    let entry = entries.iter().find(|entry| entry.name == BalancerSettings::MAX_DISK_USAGE);
-    Ok(BalancerSettings::max_disk_usage(entry.and_then(|entry| entry.value.as_deref())))
+    let setting = node::BALANCER_MAX_DISK_USAGE_PERCENT;
+    let entry = entries.iter().find(|entry| entry.name == setting.name());
+    Ok(BalancerSettings::max_disk_usage(entry.and_then(|entry| setting.parse(entry.value.as_deref()?))))
 }
 
 fn survey(

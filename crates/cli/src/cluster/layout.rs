@@ -1,6 +1,8 @@
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
+use raftsman_settings::node;
+
 /// Where one node of a cluster on this machine is to live.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Place {
@@ -33,7 +35,7 @@ impl NodeLayout {
 
     /// The address of its console, if it has one.
     pub fn console(&self) -> Option<&str> {
-        let set = self.settings.iter().rfind(|(key, _)| key == "console.listener");
+        let set = self.settings.iter().rfind(|(key, _)| key == node::CONSOLE_LISTENER.name());
         // An address has a port, the words that turn the console off have none.
         set.map(|(_, address)| address.as_str()).filter(|address| address.contains(':'))
     }
@@ -55,16 +57,19 @@ pub fn lay_out(places: Vec<Place>, overrides: &[(String, String)]) -> Vec<NodeLa
     let (replicas, in_sync) = if is_replicated { ("3", "2") } else { ("1", "1") };
     let layout = |(place, id): (Place, i32)| {
         let settings = [
-            ("node.id", id.to_string()),
-            ("listeners", format!("PLAINTEXT://{},CONTROLLER://{}", place.clients, place.controller)),
-            ("controller.quorum.voters", voters.clone()),
-            ("log.dirs", place.directory.join("data").display().to_string()),
-            ("default.replication.factor", replicas.to_owned()),
-            ("min.insync.replicas", in_sync.to_owned()),
-            ("offsets.topic.replication.factor", replicas.to_owned()),
-            ("console.listener", place.console.map_or_else(|| "none".to_owned(), |console| console.to_string())),
+            (node::NODE_ID.name(), id.to_string()),
+            (node::LISTENERS.name(), format!("PLAINTEXT://{},CONTROLLER://{}", place.clients, place.controller)),
+            (node::CONTROLLER_QUORUM_VOTERS.name(), voters.clone()),
+            (node::LOG_DIRS.name(), place.directory.join("data").display().to_string()),
+            (node::DEFAULT_REPLICATION_FACTOR.name(), replicas.to_owned()),
+            (node::MIN_INSYNC_REPLICAS.name(), in_sync.to_owned()),
+            (node::OFFSETS_TOPIC_REPLICATION_FACTOR.name(), replicas.to_owned()),
+            (
+                node::CONSOLE_LISTENER.name(),
+                place.console.map_or_else(|| "none".to_owned(), |console| console.to_string()),
+            ),
             // A first consumer should not wait for others that will not come.
-            ("group.initial.rebalance.delay.ms", "0".to_owned()),
+            (node::GROUP_INITIAL_REBALANCE_DELAY_MS.name(), "0".to_owned()),
         ];
         let settings = settings.into_iter().map(|(key, value)| (key.to_owned(), value));
         let settings = settings.chain(overrides.iter().cloned()).collect();

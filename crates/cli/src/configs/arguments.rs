@@ -2,7 +2,8 @@ use std::path::PathBuf;
 
 use clap::Args;
 use raftsman_client::ConfigChange;
-use raftsman_server::config::{properties, read_text};
+use raftsman_server::config::read_text;
+use raftsman_settings::syntax::properties;
 
 use super::entity::{Entity, EntityType};
 use crate::failure::Failure;

@@ -2,6 +2,7 @@
 
 use std::io::{self, BufRead, IsTerminal, Write};
 
+use raftsman_settings::syntax::encoding::Encoding;
 use tokio::sync::mpsc;
 
 /// Lines read ahead of the producer.
@@ -51,19 +52,9 @@ fn read_lines(input: &mut impl BufRead, prompt: impl Fn(), mut take: impl FnMut(
     }
 }
 
-enum Encoding {
-    Utf8,
-    Utf16(fn([u8; 2]) -> u16),
-}
-
 /// Looks for a byte-order mark and takes it out.
 fn encoding(input: &mut impl BufRead) -> io::Result<Encoding> {
-    let (marked, length) = match input.fill_buf()? {
-        [0xef, 0xbb, 0xbf, ..] => (Encoding::Utf8, 3),
-        [0xff, 0xfe, ..] => (Encoding::Utf16(u16::from_le_bytes), 2),
-        [0xfe, 0xff, ..] => (Encoding::Utf16(u16::from_be_bytes), 2),
-        _ => (Encoding::Utf8, 0),
-    };
+    let (marked, length) = Encoding::by_mark(input.fill_buf()?).unwrap_or((Encoding::Utf8, 0));
     input.consume(length);
     Ok(marked)
 }

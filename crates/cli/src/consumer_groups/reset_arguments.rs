@@ -3,9 +3,10 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 use clap::Args;
 use raftsman_client::OffsetAt;
+use raftsman_settings::syntax::parse_duration;
 
 use crate::failure::Failure;
-use crate::kafka::{parse_datetime, parse_duration};
+use crate::kafka::parse_datetime;
 
 /// The flags that say where `--reset-offsets` moves the offsets of a group.
 #[derive(Debug, Clone, Default, Args)]

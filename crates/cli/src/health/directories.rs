@@ -1,5 +1,6 @@
 use futures::future::join_all;
 use raftsman_client::{Client, ClusterDescription, LogDirDescription};
+use raftsman_settings::node;
 use raftsman_types::ErrorCode;
 use tokio::time::{Instant, timeout_at};
 
@@ -19,7 +20,7 @@ pub async fn ask(client: &Client, cluster: &ClusterDescription, deadline: Instan
         let told = timeout_at(deadline, client.describe_log_dirs(node_id)).await;
         let told = told.ok().and_then(Result::ok).unwrap_or_default();
         // A broker that has no such setting keeps nothing free.
-        let reserve = timeout_at(deadline, client.broker_config(node_id, "log.dirs.reserved.bytes")).await;
+        let reserve = timeout_at(deadline, client.broker_config(node_id, node::LOG_DIRS_RESERVED_BYTES.name())).await;
         let reserve = reserve.ok().and_then(Result::ok).flatten().and_then(|bytes| bytes.parse().ok());
         (node_id, told, reserve.unwrap_or(0))
     });

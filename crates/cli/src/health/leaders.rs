@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use futures::future::join_all;
 use raftsman_client::{BrokerAddress, Client, ClientError, Metadata, PartitionMetadata};
+use raftsman_settings::topic;
 use raftsman_types::TopicPartition;
 use tokio::net::TcpStream;
 use tokio::time::{Instant, timeout, timeout_at};
@@ -40,7 +41,8 @@ pub async fn ask(client: &Client, metadata: &Metadata, deadline: Instant) -> Lea
 /// `min.insync.replicas` of the topics cannot be read.
 pub async fn spare_replicas(client: &Client, metadata: &Metadata, deadline: Instant) -> Option<usize> {
     let names: Vec<&str> = metadata.topics.keys().map(|name| &**name).collect();
-    let least = timeout_at(deadline, client.topic_config(&names, "min.insync.replicas")).await.ok()?.ok()?;
+    let least =
+        timeout_at(deadline, client.topic_config(&names, topic::MIN_INSYNC_REPLICAS.name())).await.ok()?.ok()?;
     least_spare(metadata, &least)
 }
 

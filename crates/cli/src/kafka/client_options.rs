@@ -7,8 +7,9 @@ use raftsman_client::{
     ProducerOptions,
 };
 use raftsman_records::Compression;
+use raftsman_settings::syntax::parse_duration;
 
-use super::{ClientProperties, class_name, parse_duration};
+use super::{ClientProperties, class_name};
 use crate::failure::Failure;
 use crate::output::complain;
 

@@ -24,7 +24,7 @@ pub use plan_file::read_plan;
 pub use properties::{Properties, class_name, read_values};
 pub use servers::servers;
 pub use table::{Table, TableStyle};
-pub use time::{parse_datetime, parse_duration};
+pub use time::parse_datetime;
 pub use topic_filter::{TopicFilter, chosen};
 pub use unreachable::{check_served, describe_unserved, report_unreachable, report_unserved, unreachable};
 pub use zookeeper::broker_for_zookeeper;

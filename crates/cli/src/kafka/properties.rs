@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::time::Duration;
 
-use raftsman_metadata::similar;
-use raftsman_server::config::{properties, read_text};
+use raftsman_server::config::read_text;
+use raftsman_settings::syntax::{properties, similar};
 
 use crate::failure::Failure;
 use crate::output::complain;

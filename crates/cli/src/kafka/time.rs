@@ -1,4 +1,4 @@
-//! Points in time and durations as Kafka's tools take them.
+//! Points in time as Kafka's tools take them.
 
 /// Reads a time in ISO 8601 as milliseconds since 1970: `2024-05-17T08:30:00.000`, in UTC unless it
 /// ends with a zone like `+02:00` or `Z`. A blank may stand for the `T`, and the end of the time,
@@ -62,38 +62,6 @@ fn parse_zone(text: &str) -> Option<i64> {
     (hours < 24 && minutes < 60).then_some(sign * (hours * 60 + minutes) * 60_000)
 }
 
-/// Reads a duration in ISO 8601 as milliseconds: `P1DT2H30M`, `PT90S`, `-PT1H`.
-pub fn parse_duration(text: &str) -> Option<i64> {
-    let upper = text.trim().to_ascii_uppercase();
-    let (sign, rest) = match upper.strip_prefix('-') {
-        Some(rest) => (-1, rest),
-        None => (1, upper.strip_prefix('+').unwrap_or(&upper)),
-    };
-    let (days, time) = match rest.strip_prefix('P')?.split_once('T') {
-        Some((days, time)) if !time.is_empty() => (days, time),
-        Some(_) => return None,
-        None => (&rest[1..], ""),
-    };
-    let mut total: i64 = 0;
-    for (mut part, units) in
-        [(days, &[('D', 86_400_000)][..]), (time, &[('H', 3_600_000), ('M', 60_000), ('S', 1_000)])]
-    {
-        for (unit, ms) in units {
-            let Some((number, behind)) = part.split_once(*unit) else { continue };
-            let value = match *unit {
-                'S' => (number.parse::<f64>().ok()? * 1_000.0) as i64,
-                _ => number.parse::<i64>().ok()?.checked_mul(*ms)?,
-            };
-            total = total.checked_add(value)?;
-            part = behind;
-        }
-        if !part.is_empty() {
-            return None;
-        }
-    }
-    (!days.is_empty() || !time.is_empty()).then_some(sign * total)
-}
-
 fn digits(text: &str) -> Option<i64> {
     (!text.is_empty() && text.len() <= 18 && text.bytes().all(|byte| byte.is_ascii_digit()))
         .then(|| text.parse().ok())
@@ -120,18 +88,6 @@ mod tests {
         for text in ["", "nonsense", "2023-02-29", "2024-13-01", "2024-01-01T25:00", "29.02.2024", "2024-01-01T10:00+2"]
         {
             assert_eq!(parse_datetime(text), None, "{text}");
-        }
-    }
-
-    #[test]
-    fn durations() {
-        for (text, ms) in
-            [("PT1H", 3_600_000), ("P1DT2H3M4.5S", 93_784_500), ("p2d", 172_800_000), ("-PT10M", -600_000)]
-        {
-            assert_eq!(parse_duration(text), Some(ms), "{text}");
-        }
-        for text in ["", "P", "PT", "1h", "PT1X", "PT1H2", "P1H"] {
-            assert_eq!(parse_duration(text), None, "{text}");
         }
     }
 }

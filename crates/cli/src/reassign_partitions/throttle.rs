@@ -3,16 +3,18 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use raftsman_client::{Client, ConfigChange, ConfigResource, ResourceKind};
+use raftsman_settings::{node, topic};
 
 use super::plan::{Directories, Plan};
 use crate::failure::Failure;
 use crate::output::say;
 
-pub const RATES: [&str; 2] = ["leader.replication.throttled.rate", "follower.replication.throttled.rate"];
-pub const LEADERS: &str = "leader.replication.throttled.replicas";
-pub const FOLLOWERS: &str = "follower.replication.throttled.replicas";
+pub const RATES: [&str; 2] =
+    [node::LEADER_REPLICATION_THROTTLED_RATE.name(), node::FOLLOWER_REPLICATION_THROTTLED_RATE.name()];
+pub const LEADERS: &str = topic::LEADER_REPLICATION_THROTTLED_REPLICAS.name();
+pub const FOLLOWERS: &str = topic::FOLLOWER_REPLICATION_THROTTLED_REPLICAS.name();
 /// Of moves between log directories.
-const DIRECTORIES: &str = "replica.alter.log.dirs.io.max.bytes.per.second";
+const DIRECTORIES: &str = node::REPLICA_ALTER_LOG_DIRS_IO_MAX_BYTES_PER_SECOND.name();
 
 /// Limits the replication of the partitions that move. `current` has where their replicas are now.
 pub async fn set(client: &Client, plan: &Plan, current: &Plan, bytes_per_second: i64) -> Result<(), Failure> {

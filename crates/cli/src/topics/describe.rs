@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use raftsman_client::{ConfigEntry, ConfigSource, EligibleLeaders, PartitionMetadata, TopicMetadata};
+use raftsman_settings::topic;
 use raftsman_types::ErrorCode;
 
 use super::arguments::TopicsArguments;
@@ -76,7 +77,7 @@ impl Described<'_> {
     }
 
     fn min_insync_replicas(&self) -> usize {
-        let entry = self.configs.iter().find(|entry| entry.name == "min.insync.replicas");
+        let entry = self.configs.iter().find(|entry| entry.name == topic::MIN_INSYNC_REPLICAS.name());
         entry.and_then(|entry| entry.value.as_ref()).and_then(|value| value.parse().ok()).unwrap_or(1)
     }
 }

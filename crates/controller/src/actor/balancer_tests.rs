@@ -1,7 +1,7 @@
-use raftsman_metadata::BalancerSettings;
 use raftsman_protocol::messages::incremental_alter_configs::{
     AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,
 };
+use raftsman_settings::node;
 
 use super::tests::{Bench, create, register};
 use super::*;
@@ -9,7 +9,7 @@ use crate::decide::{Client, Forwarded, KafkaRequest, LoadFigures, propose_moves}
 use crate::heartbeat::{SessionEvent, StreamId};
 
 fn switch_balancer(bench: &mut Bench, value: &str) {
-    let (name, value) = (BalancerSettings::ENABLE.into(), Some(value.to_owned().into()));
+    let (name, value) = (node::BALANCER_ENABLE.name().into(), Some(value.to_owned().into()));
     let configs = vec![AlterableConfig { name, config_operation: 0, value }];
     let resources = vec![AlterConfigsResource { resource_type: 4, resource_name: "".into(), configs }];
     let request = IncrementalAlterConfigsRequest { resources, validate_only: false };
@@ -65,7 +65,7 @@ fn the_balancer_plans_while_it_is_on_and_cancels_its_moves_when_it_is_switched_o
 #[test]
 fn settings_of_the_file_count_until_the_cluster_has_its_own() {
     let mut bench = Bench::with_broker();
-    let file = [(BalancerSettings::MAX_DISK_USAGE.to_owned(), "80".to_owned())];
+    let file = [(node::BALANCER_MAX_DISK_USAGE_PERCENT.name().to_owned(), "80".to_owned())];
     bench.actor.config.settings.file = file.into();
     plans_within(&mut bench, 5_000);
     assert_eq!(bench.log.balancer_max_disk_usage(), 95, "the balancer is off");
@@ -74,7 +74,7 @@ fn settings_of_the_file_count_until_the_cluster_has_its_own() {
     plans_within(&mut bench, 5_000);
     assert_eq!(bench.log.balancer_max_disk_usage(), 80);
 
-    bench.actor.config.settings.file.insert(BalancerSettings::MAX_DISK_USAGE.to_owned(), "70".to_owned());
+    bench.actor.config.settings.file.insert(node::BALANCER_MAX_DISK_USAGE_PERCENT.name().to_owned(), "70".to_owned());
     plans_within(&mut bench, 5_000);
     assert_eq!(bench.log.balancer_max_disk_usage(), 80);
 }

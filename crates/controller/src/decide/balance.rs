@@ -14,6 +14,7 @@ use raftsman_metadata::{
     BalancerSettings, BrokerRegistration, BrokerState, ConfigResource, MetadataImage, MetadataRecord, PartitionImage,
     StaticSettings, ThrottledSide,
 };
+use raftsman_settings::node;
 use raftsman_types::{BrokerId, TopicIdPartition, TopicPartition};
 
 use super::election::change_between;
@@ -115,12 +116,13 @@ pub fn settings_to_adopt<'a>(
     file: &'a StaticSettings,
 ) -> impl Iterator<Item = (&'static str, &'a String)> {
     let is_missing = |key: &&str| image.config(&ConfigResource::cluster(), key).is_none();
-    let is_enabled_by_file = || {
-        let value = file.get(BalancerSettings::ENABLE).map_or("", |value| value.trim());
-        is_missing(&BalancerSettings::ENABLE) && value.eq_ignore_ascii_case("true")
-    };
-    let is_enabled = image.balancer().is_enabled || is_enabled_by_file();
-    let keys = [BalancerSettings::ENABLE, BalancerSettings::RATE, BalancerSettings::MAX_DISK_USAGE];
+    let is_enabled =
+        image.cluster_setting(node::BALANCER_ENABLE).or_else(|| node::BALANCER_ENABLE.set_in(file)) == Some(true);
+    let keys = [
+        node::BALANCER_ENABLE.name(),
+        node::BALANCER_THROTTLE_BYTES_PER_SECOND.name(),
+        node::BALANCER_MAX_DISK_USAGE_PERCENT.name(),
+    ];
     keys.into_iter().filter(move |key| is_enabled && is_missing(key)).filter_map(|key| Some((key, file.get(key)?)))
 }
 
@@ -147,7 +149,7 @@ pub(super) fn balance(situation: &Situation<'_>, proposed: &[ProposedMove]) -> O
     }
     if known != moves {
         let value = (!moves.is_empty()).then(|| BalancerSettings::list(&moves));
-        set(&mut draft, ConfigResource::cluster(), BalancerSettings::MOVES, value);
+        set(&mut draft, ConfigResource::cluster(), node::BALANCER_MOVES.name(), value);
     }
     draft.with_reply(Reply::Done(Ok(())))
 }
@@ -192,7 +194,7 @@ fn limit(draft: &mut Draft, at: &TopicPartition, sending: &[BrokerId], receiving
         return;
     }
     for (side, replicas) in [(ThrottledSide::Leader, sending), (ThrottledSide::Follower, receiving)] {
-        let key = side.replicas_key();
+        let key = side.replicas().name();
         let before = draft.image().config(&resource, key).cloned().unwrap_or_default();
         // An administrator limits all replicas.
         if before.trim() == "*" {

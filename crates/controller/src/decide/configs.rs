@@ -5,11 +5,14 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use raftsman_metadata::{
-    BrokerConfigScope, ConfigKey, ConfigResource, ConfigResourceType, DynamicBrokerConfig, GroupSettings,
-    InvalidConfig, MetadataImage, MetadataRecord, MetricsSubscription, Operation, PartitionImage, Resource, Settings,
-    TopicConfig, TopicImage,
+    ConfigResource, ConfigResourceType, MetadataImage, MetadataRecord, Operation, PartitionImage, Resource, Settings,
+    TopicImage,
 };
 use raftsman_protocol::Str;
+use raftsman_settings::{
+    BrokerConfigScope, ConfigKey, DynamicBrokerConfig, GroupSettings, InvalidConfig, MetricsSubscription, TopicConfig,
+    node, topic,
+};
 use raftsman_types::{BrokerId, ErrorCode};
 
 use super::brokers::{elect_leaderless, refusal};
@@ -182,7 +185,8 @@ fn plan(
         }
     }
     let is_cluster = *resource == ConfigResource::cluster();
-    if is_cluster && before.contains_key("min.insync.replicas") && !after.contains_key("min.insync.replicas") {
+    let min_insync_replicas = node::MIN_INSYNC_REPLICAS.name();
+    if is_cluster && before.contains_key(min_insync_replicas) && !after.contains_key(min_insync_replicas) {
         return Err(invalid(resource, &InvalidConfig::MinInsyncReplicasNeeded));
     }
     if resource.resource_type == ConfigResourceType::Topic {
@@ -191,7 +195,7 @@ fn plan(
         image.check_topic_settings(&after, &situation.settings.file).map_err(|error| invalid(resource, &error))?;
     }
     if resource.resource_type == ConfigResourceType::Group {
-        image.check_group_settings(&after, &situation.settings.file).map_err(|error| invalid(resource, &error))?;
+        GroupSettings::check_together(&after, &situation.settings.file).map_err(|error| invalid(resource, &error))?;
     }
     check_size(after.iter().map(|(key, value)| (&**key, &**value)))?;
     Ok(after)
@@ -344,16 +348,16 @@ fn carry_out(situation: &Situation<'_>, draft: &mut Draft, resource: &ConfigReso
     let changed = |keys: &[&str]| changes.iter().any(|(key, _)| keys.contains(&&**key));
     // The partitions change first. This may take several entries, and if the controller dies in
     // between, no leader may acknowledge by a weaker rule than the elections assume.
-    if changed(&["min.insync.replicas"]) {
+    if changed(&[topic::MIN_INSYNC_REPLICAS.name()]) {
         clear_elr(draft, resource);
     }
-    if changed(&["durability", "log.durability"]) {
+    if changed(&[topic::DURABILITY.name(), node::LOG_DURABILITY.name()]) {
         let mut after = draft.image().clone();
         settings.iter().for_each(|setting| after.replay_record(setting));
         record_durability(draft, resource, &after);
     }
     settings.into_iter().for_each(|setting| draft.push(setting));
-    if changed(&["unclean.leader.election.enable"]) {
+    if changed(&[topic::UNCLEAN_LEADER_ELECTION_ENABLE.name()]) {
         let leaderless = concerned(draft.image(), resource, |p| p.leader.is_none());
         elect_leaderless(situation, draft, leaderless);
     }

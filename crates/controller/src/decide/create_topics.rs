@@ -4,11 +4,12 @@ use std::collections::BTreeMap;
 use std::ops::Bound;
 use std::sync::Arc;
 
-use raftsman_metadata::{ConfigResource, MetadataImage, MetadataRecord, Operation, Resource, Settings, TopicConfig};
+use raftsman_metadata::{ConfigResource, MetadataImage, MetadataRecord, Operation, Resource, Settings};
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::create_topics::{
     CreatableTopic, CreatableTopicConfigs, CreatableTopicResult, CreateTopicsRequest, CreateTopicsResponse,
 };
+use raftsman_settings::{TopicConfig, topic};
 use raftsman_types::{BrokerId, ErrorCode, TopicId, Uuid, validate_topic_name};
 use rand::Rng;
 
@@ -154,7 +155,7 @@ fn plan(
     *room -= replicas.len();
     let replication_factor = replicas.first().map_or(0, Vec::len);
     let warning = configs
-        .get("min.insync.replicas")
+        .get(topic::MIN_INSYNC_REPLICAS.name())
         .filter(|value| value.trim().parse::<usize>().is_ok_and(|value| value > replication_factor))
         .map(|value| {
             format!("min.insync.replicas is {value} with a replication factor of {replication_factor}: it counts as {replication_factor}")

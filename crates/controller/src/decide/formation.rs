@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use raftsman_metadata::{ConfigResource, MetadataRecord, features};
+use raftsman_settings::node;
 use raftsman_types::BrokerId;
 
 use super::ClusterSettings;
@@ -24,7 +25,7 @@ pub fn form_cluster(settings: &ClusterSettings, cluster_id: &Arc<str>) -> Vec<Me
     if let Some(min_insync_replicas) = settings.min_insync_replicas {
         records.push(MetadataRecord::SetConfig {
             resource: ConfigResource::cluster(),
-            key: "min.insync.replicas".into(),
+            key: node::MIN_INSYNC_REPLICAS.name().into(),
             value: Some(min_insync_replicas.max(1).to_string().into()),
         });
     }

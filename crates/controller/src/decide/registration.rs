@@ -6,6 +6,7 @@ use std::sync::Arc;
 use raftsman_metadata::{
     BrokerRegistration, BrokerState, ConfigResource, Durability, MetadataImage, MetadataRecord, PartitionImage,
 };
+use raftsman_settings::{node, topic};
 use raftsman_types::{BrokerEpoch, DirectoryId, ErrorCode, TopicIdPartition};
 
 use super::brokers::{directory_of, refusal};
@@ -175,7 +176,7 @@ fn check_features(image: &MetadataImage, request: &RegisterBroker) -> Result<(),
 /// Uses `min.insync.replicas` of the first broker's file for the cluster if the controller that
 /// formed it had none.
 fn first_min_insync_replicas(draft: &mut Draft, request: &RegisterBroker) {
-    const KEY: &str = "min.insync.replicas";
+    const KEY: &str = node::MIN_INSYNC_REPLICAS.name();
     let is_first = draft.image().brokers.is_empty() && draft.image().config(&ConfigResource::cluster(), KEY).is_none();
     if let Some(value) = request.min_insync_replicas.filter(|value| is_first && *value >= 1) {
         let value = Some(value.to_string().into());
@@ -224,8 +225,8 @@ fn take_out(
 /// The durability of the topic's partitions on the broker after its registration, as far as this
 /// broker determines it.
 fn weakened(image: &MetadataImage, topic: &str, request: &RegisterBroker) -> Durability {
-    let decided_by_setting = image.config(&ConfigResource::topic(topic), "durability").is_some()
-        || image.config(&ConfigResource::cluster(), "log.durability").is_some();
+    let decided_by_setting = image.topic_setting(topic, topic::DURABILITY).is_some()
+        || image.cluster_setting(node::LOG_DURABILITY).is_some();
     if decided_by_setting { Durability::Flushed } else { request.log_durability }
 }
 

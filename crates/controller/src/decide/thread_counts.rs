@@ -2,13 +2,19 @@
 //! otherwise take all threads that a system has.
 
 use raftsman_metadata::{ConfigResource, MetadataImage, StaticSettings};
+use raftsman_settings::{Setting, node};
 use raftsman_types::{BrokerId, ErrorCode};
 
 use super::RequestError;
 use super::brokers::refusal;
 
-const SETTINGS: [&str; 5] =
-    ["background.threads", "log.cleaner.threads", "num.io.threads", "num.network.threads", "num.replica.fetchers"];
+const SETTINGS: [Setting<i32>; 5] = [
+    node::BACKGROUND_THREADS,
+    node::LOG_CLEANER_THREADS,
+    node::NUM_IO_THREADS,
+    node::NUM_NETWORK_THREADS,
+    node::NUM_REPLICA_FETCHERS,
+];
 
 /// Refuses a number of threads that is less than half of the present one, or more than double.
 pub(super) fn check_thread_count(
@@ -17,7 +23,7 @@ pub(super) fn check_thread_count(
     resource: &ConfigResource,
     (key, value): (&str, &str),
 ) -> Result<(), RequestError> {
-    if !SETTINGS.contains(&key) {
+    if SETTINGS.iter().all(|setting| setting.name() != key) {
         return Ok(());
     }
     let broker = resource.name.parse().map_or(BrokerId::NONE, BrokerId);

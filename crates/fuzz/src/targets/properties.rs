@@ -1,7 +1,7 @@
 //! Everything a node is told: a `server.properties`, environment variables over it, overrides over both.
 
 use raftsman_server::ServerConfig;
-use raftsman_server::config::properties::{parse, properties};
+use raftsman_settings::syntax::properties::{parse, properties};
 
 use crate::input::{Input, piece};
 use crate::memory::bounded;

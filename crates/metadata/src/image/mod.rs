@@ -8,7 +8,7 @@ use imbl::{OrdMap, OrdSet};
 use raftsman_types::{BrokerEpoch, BrokerId, TopicId, TopicIdPartition};
 
 pub use broker::{BrokerRegistration, BrokerState, Listener};
-pub use partition::{Durability, PartitionImage, RecoveryState};
+pub use partition::{PartitionImage, RecoveryState};
 pub use topic::TopicImage;
 
 use crate::{ConfigResource, ConfigResourceType, Denial, Settings};
@@ -72,7 +72,8 @@ impl MetadataImage {
         of_type.map(|(resource, settings)| (&resource.name, settings))
     }
 
-    /// The value of a dynamic setting, if the resource has one.
+    /// The text of a dynamic setting, by a name that a user has sent. Components read theirs with
+    /// typed getters, such as [`MetadataImage::topic_setting`].
     pub fn config(&self, resource: &ConfigResource, key: &str) -> Option<&Arc<str>> {
         self.configs.get(resource).and_then(|settings| settings.get(key))
     }

@@ -1,14 +1,5 @@
+use raftsman_settings::Durability;
 use raftsman_types::{BrokerId, DirectoryId, LeaderEpoch, PartitionEpoch};
-
-/// Where each in-sync replica has the records when they are acknowledged with acks=all.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Durability {
-    /// In the kernel's page cache, as in Kafka. They are lost if all replicas lose power together.
-    Written,
-    /// On the disk.
-    #[default]
-    Flushed,
-}
 
 /// Whether a leader is still recovering from an unclean election (KIP-704).
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]

@@ -1,8 +1,7 @@
+use raftsman_settings::{ConfigKey, TopicConfig, node};
 use raftsman_types::BrokerId;
 
-use super::key::ConfigKey;
 use super::layers::{ConfigSource, ResolvedConfig, StaticSettings};
-use super::topic_config::TopicConfig;
 use crate::{ConfigResource, MetadataImage};
 
 impl MetadataImage {
@@ -12,9 +11,9 @@ impl MetadataImage {
         let names = with_fallbacks(name);
         let mut layers = Vec::new();
         let mut push = |name: &str, value: &str, source| {
-            let kind = ConfigKey::of_node(name).or_else(|| ConfigKey::overridden(name)).map(|key| key.kind);
+            let kind = ConfigKey::of_node_or_listener(name).map(|key| key.kind);
             let value = kind.map_or_else(|| value.to_owned(), |kind| kind.canonical(value));
-            layers.push(ResolvedConfig { name: name.into(), value: value.into(), source, factor: 1 });
+            layers.push(ResolvedConfig { name: name.into(), value: value.into(), source, synonym: None });
         };
         for (resource, source) in [
             (ConfigResource::broker(broker), ConfigSource::DynamicBrokerConfig),
@@ -24,7 +23,7 @@ impl MetadataImage {
             set.for_each(|(name, value)| push(name, value, source));
         }
         // All nodes must agree on this setting, so files, which may differ, are ignored.
-        if name != "min.insync.replicas" {
+        if name != node::MIN_INSYNC_REPLICAS.name() {
             let given = names.iter().filter_map(|name| Some((name, file.get(*name)?)));
             given.for_each(|(name, value)| push(name, value, ConfigSource::StaticBrokerConfig));
         }

@@ -1,11 +1,9 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use raftsman_settings::{ConfigKey, InvalidConfig, Synonym, TopicConfig, topic};
 use raftsman_types::BrokerId;
 
-use super::key::{ConfigKey, Synonym};
-use super::kind::InvalidConfig;
-use super::topic_config::TopicConfig;
 use crate::{ConfigResource, ConfigResourceType, MetadataImage, Settings};
 
 /// The settings that a node was started with, by Kafka's key.
@@ -46,37 +44,14 @@ pub struct ResolvedConfig {
     /// In the unit of the setting `name`, and in the form in which Kafka returns it.
     pub value: Arc<str>,
     pub source: ConfigSource,
-    /// Converts the value to the unit of the topic setting.
-    pub(super) factor: i64,
+    /// The broker setting `name`, if this layer is inherited from one.
+    pub(super) synonym: Option<Synonym>,
 }
 
 impl ResolvedConfig {
     /// The value in the unit of the topic setting.
     pub fn topic_value(&self) -> Arc<str> {
-        scaled(&self.value, self.factor).map_or_else(|| self.value.clone(), Into::into)
-    }
-}
-
-/// Converts a number to a smaller unit. Negative numbers are not converted: -1 means "no limit" in
-/// every unit.
-fn scaled(value: &str, factor: i64) -> Option<String> {
-    let number = value.trim().parse::<i64>().ok().filter(|number| factor != 1 && *number >= 0)?;
-    Some(number.saturating_mul(factor).to_string())
-}
-
-impl ConfigKey {
-    /// The value of this topic setting that follows from a broker setting in a file. Some values
-    /// are allowed in files but not for topics. Of those, a negative number means "no limit", if
-    /// the topic setting has such a value, as in Kafka. Others are ignored, so that a topic's
-    /// remaining settings stay in force.
-    pub fn from_file<'a>(&self, synonym: &Synonym, value: &'a str) -> Option<&'a str> {
-        const NO_LIMIT: &str = "-1";
-        let is_allowed = |value: &str| self.kind.allows(scaled(value, synonym.factor).as_deref().unwrap_or(value));
-        let is_negative = value.trim().parse::<i64>().is_ok_and(|number| number < 0);
-        match is_allowed(value) {
-            true => Some(value),
-            false => (is_negative && is_allowed(NO_LIMIT)).then_some(NO_LIMIT),
-        }
+        self.synonym.and_then(|synonym| synonym.scaled(&self.value)).map_or_else(|| self.value.clone(), Into::into)
     }
 }
 
@@ -103,7 +78,7 @@ impl MetadataImage {
             .collect()
     }
 
-    /// The values of a group's setting on a broker from all layers that set it, like `topic_setting_layers`.
+    /// Like [`MetadataImage::topic_setting_layers`], for a group's setting on a broker.
     pub fn group_setting_layers(
         &self,
         group: &str,
@@ -133,7 +108,7 @@ impl MetadataImage {
             name: key.name.into(),
             value: key.kind.canonical(value).into(),
             source,
-            factor: 1,
+            synonym: None,
         });
         own.into_iter()
     }
@@ -148,7 +123,7 @@ impl MetadataImage {
         let mut layers = Vec::new();
         let mut push = |synonym: &Synonym, value: &str, source| {
             let value = key.kind.canonical(value).into();
-            layers.push(ResolvedConfig { name: synonym.name.into(), value, source, factor: synonym.factor });
+            layers.push(ResolvedConfig { name: synonym.name.into(), value, source, synonym: Some(*synonym) });
         };
         if let Some(broker) = broker {
             self.each_synonym(key, &ConfigResource::broker(broker), |s, v| {
@@ -161,7 +136,7 @@ impl MetadataImage {
         for synonym in key.synonyms {
             // All nodes must agree on this setting, so files, which may differ, are ignored.
             if let Some(value) = file.get(synonym.name).and_then(|value| key.from_file(synonym, value))
-                && key.name != "min.insync.replicas"
+                && key.name != topic::MIN_INSYNC_REPLICAS.name()
             {
                 push(synonym, value, ConfigSource::StaticBrokerConfig);
             }
@@ -206,13 +181,14 @@ impl MetadataImage {
 
 /// The default, with the name of the setting that it belongs to.
 fn default_layer(key: &ConfigKey) -> ResolvedConfig {
-    let (name, factor) = key.synonyms.last().map_or((key.name, 1), |synonym| (synonym.name, synonym.factor));
+    let synonym = key.synonyms.last().copied();
+    let (name, factor) = synonym.map_or((key.name, 1), |synonym| (synonym.name, synonym.factor));
     let default = key.default.unwrap_or_default();
     let value = match default.parse::<i64>() {
         Ok(number) if factor != 1 => (number / factor).to_string().into(),
         _ => default.into(),
     };
-    ResolvedConfig { name: name.into(), value, source: ConfigSource::DefaultConfig, factor }
+    ResolvedConfig { name: name.into(), value, source: ConfigSource::DefaultConfig, synonym }
 }
 
 fn in_force(layers: &[ResolvedConfig]) -> Arc<str> {

@@ -1,51 +1,16 @@
-//! The table of settings, the checks of their values, and the layers that a value in force comes
-//! from.
+//! The layers that a setting's value in force comes from.
 
 use std::sync::Arc;
 
 use raftsman_metadata::{
-    BrokerConfigScope, ConfigKey, ConfigResource, ConfigSource, ConfigUpdate, Durability, DynamicBrokerConfig,
-    MetadataImage, MetadataRecord, PartitionImage, Settings, StaticSettings, ThrottledSide, TimestampType, TopicConfig,
-    TopicImage,
+    ConfigResource, ConfigSource, Durability, MetadataImage, MetadataRecord, PartitionImage, Settings, StaticSettings,
+    ThrottledSide, TopicImage,
 };
+use raftsman_settings::{GroupSettings, TimestampType, TopicConfig};
 use raftsman_types::{BrokerId, DirectoryId, TopicId, Uuid};
 
 fn set(image: &mut MetadataImage, resource: ConfigResource, key: &str, value: &str) {
     image.replay_record(&MetadataRecord::SetConfig { resource, key: key.into(), value: Some(value.into()) });
-}
-
-#[test]
-fn every_row_of_the_table_is_valid() {
-    let mut names = std::collections::BTreeSet::new();
-    for key in ConfigKey::of_nodes().chain(TopicConfig::KEYS) {
-        if let Some(default) = key.default {
-            assert_eq!(key.validate(default), Ok(()), "{}", key.name);
-            assert_eq!(key.kind.canonical(default), default, "{}", key.name);
-        }
-        assert!(key.documentation.ends_with('.'), "{}: {}", key.name, key.documentation);
-    }
-    for key in ConfigKey::of_nodes() {
-        assert!(names.insert(key.name), "{} is in the table twice", key.name);
-        let is_of_topics = TopicConfig::defaulted_by(key.name).is_some();
-        let changes = matches!(key.update, ConfigUpdate::Running | ConfigUpdate::ClusterWide);
-        assert!(changes || !is_of_topics, "{}: topics follow their defaults at once", key.name);
-        assert!(!changes || key.has_effect || is_of_topics, "{}: a change that does nothing", key.name);
-    }
-    assert!(TopicConfig::KEYS.windows(2).all(|pair| pair[0].name < pair[1].name));
-}
-
-#[test]
-fn a_topics_default_is_that_of_the_broker_setting_it_falls_back_to() {
-    for key in TopicConfig::KEYS {
-        let Some((last, others)) = key.synonyms.split_last() else { continue };
-        let of_broker =
-            |name: &str| ConfigKey::of_node(name).unwrap_or_else(|| panic!("{name} is a setting of brokers"));
-        assert!(others.iter().all(|synonym| of_broker(synonym.name).default.is_none()), "{}", key.name);
-        let default = of_broker(last.name).default.unwrap_or_default();
-        let scaled = default.parse::<i64>().map(|number| if number < 0 { number } else { number * last.factor });
-        assert_eq!(Some(scaled.map_or(default.to_owned(), |number| number.to_string()).as_str()), key.default);
-        assert_eq!(of_broker(last.name).has_effect, key.has_effect, "{}", last.name);
-    }
 }
 
 #[test]
@@ -57,75 +22,6 @@ fn kafkas_defaults_hold_for_a_topic_without_settings() {
     assert_eq!(defaults.message_timestamp_type, TimestampType::CreateTime);
     assert_eq!(defaults.durability, Durability::Flushed);
     assert!(defaults.cleanup_policy.delete && !defaults.cleanup_policy.compact);
-}
-
-#[test]
-fn refused_values_are_reported_with_kafkas_messages() {
-    let table = [
-        ("nosuch", "1", "Unknown topic config name: nosuch"),
-        ("retention.ms", "x", "Invalid value x for configuration retention.ms: Not a number of type LONG"),
-        ("retention.ms", "-2", "Invalid value -2 for configuration retention.ms: Value must be at least -1"),
-        (
-            "segment.bytes",
-            "4294967296",
-            "Invalid value 4294967296 for configuration segment.bytes: Not a number of type INT",
-        ),
-        ("segment.bytes", "14", "Invalid value 14 for configuration segment.bytes: Value must be at least 1048576"),
-        (
-            "min.cleanable.dirty.ratio",
-            "1.5",
-            "Invalid value 1.5 for configuration min.cleanable.dirty.ratio: Value must be no more than 1",
-        ),
-        (
-            "min.cleanable.dirty.ratio",
-            "NaN",
-            "Invalid value NaN for configuration min.cleanable.dirty.ratio: Not a number of type DOUBLE",
-        ),
-        (
-            "preallocate",
-            "yes",
-            "Invalid value yes for configuration preallocate: Expected value to be either true or false",
-        ),
-        (
-            "message.timestamp.type",
-            "createtime",
-            "Invalid value createtime for configuration message.timestamp.type: String must be one of: CreateTime, LogAppendTime",
-        ),
-        (
-            "compression.gzip.level",
-            "0",
-            "Invalid value 0 for configuration compression.gzip.level: Value must be between 1 and 9 or equal to -1",
-        ),
-        (
-            "cleanup.policy",
-            "delete,shred",
-            "Invalid value delete,shred for configuration cleanup.policy: String must be one of: compact, delete",
-        ),
-    ];
-    for (key, value, message) in table {
-        assert_eq!(TopicConfig::validate(key, value).map_err(|error| error.to_string()), Err(message.to_owned()));
-    }
-    for (key, value) in [
-        ("retention.ms", " -1 "),
-        ("compression.gzip.level", "-1"),
-        ("compression.gzip.level", "9"),
-        ("preallocate", "TRUE"),
-        ("cleanup.policy", "compact, delete"),
-        ("cleanup.policy", ""),
-        ("leader.replication.throttled.replicas", "*"),
-        ("leader.replication.throttled.replicas", "0:1,1:2"),
-        ("leader.replication.throttled.replicas", ""),
-    ] {
-        assert_eq!(TopicConfig::validate(key, value), Ok(()), "{key}={value}");
-    }
-    for value in ["0-1", "0:", ":1", "0:1:2", "-1:2", "*, 0:1", "0:2147483648"] {
-        let key = "leader.replication.throttled.replicas";
-        let message = format!(
-            "Invalid value [{value}] for configuration {key}: {key} must be the literal '*' or a list of replicas in the \
-             following format: [partitionId]:[brokerId],[partitionId]:[brokerId],..."
-        );
-        assert_eq!(TopicConfig::validate(key, value).map_err(|error| error.to_string()), Err(message));
-    }
 }
 
 #[test]
@@ -227,49 +123,6 @@ fn settings_on_which_nodes_must_agree_ignore_their_files() {
 }
 
 #[test]
-fn only_some_broker_settings_can_be_altered_while_brokers_run() {
-    use BrokerConfigScope::{Broker, Cluster};
-    assert_eq!(DynamicBrokerConfig::validate("log.retention.ms", "5", Broker), Ok(()));
-    assert_eq!(DynamicBrokerConfig::validate("min.insync.replicas", "2", Cluster), Ok(()));
-    let refused = |key: &str, value: &str, scope| {
-        DynamicBrokerConfig::validate(key, value, scope).err().map(|error| error.to_string())
-    };
-    assert_eq!(
-        refused("min.insync.replicas", "2", Broker).as_deref(),
-        Some(
-            "min.insync.replicas cannot be set for a single broker: alter the cluster-wide default (empty broker name) instead"
-        )
-    );
-    let at_start =
-        "listeners cannot change while brokers run in this version yet: set it in server.properties and restart";
-    assert_eq!(refused("listeners", "PLAINTEXT://:1", Broker).as_deref(), Some(at_start));
-    assert_eq!(refused("max.connections", "5", Broker), None);
-    let limits = |value| refused("max.connections.per.ip.overrides", value, Broker);
-    assert_eq!((limits("127.0.0.1:5, [::1]:0"), limits("")), (None, None));
-    assert!(limits("127.0.0.1").is_some_and(|message| message.contains("Expected host:count")));
-    for key in ["leader.replication.throttled.rate", "follower.replication.throttled.rate"] {
-        assert_eq!(DynamicBrokerConfig::validate(key, "0", Broker), Ok(()));
-        assert_eq!(DynamicBrokerConfig::validate(key, "9223372036854775807", Cluster), Ok(()));
-        let message = format!("Invalid value -1 for configuration {key}: Value must be at least 0");
-        assert_eq!(refused(key, "-1", Cluster), Some(message));
-    }
-    assert_eq!(refused("node.id", "2", Cluster).as_deref(), Some("Cannot update these configs dynamically: [node.id]"));
-    let only_prefixed = refused("ssl.truststore.type", "PKCS12", Broker);
-    assert!(only_prefixed.is_some_and(|message| message.contains("listener.name.NAME.ssl.truststore.type")));
-    for of_listener in ["ssl.keystore.location", "scram-sha-256.sasl.jaas.config", "max.connections.per.ip"] {
-        let name = format!("listener.name.outside.{of_listener}");
-        assert!(refused(&name, "2", Broker).is_some_and(|message| message.contains("no effect")), "{name}");
-    }
-    assert_eq!(refused("num.io.threads", "2", Cluster), None, "without effect, as in files");
-    assert!(refused("num.io.threads", "many", Cluster).is_some_and(|message| message.contains("type INT")));
-    assert_eq!(refused("a.plugins.own", "2", Broker), None, "as in Kafka");
-    assert_eq!(
-        refused("log.retention.hours", "x", Cluster).as_deref(),
-        Some("Invalid value x for configuration log.retention.hours: Not a number of type LONG")
-    );
-}
-
-#[test]
 fn all_layers_of_a_broker_setting_are_listed() {
     let mut image = MetadataImage::default();
     let mut file = StaticSettings::from([("log.retention.hours".to_owned(), "05".to_owned())]);
@@ -319,27 +172,17 @@ fn the_deprecated_timestamp_bound_applies_if_the_newer_ones_are_not_set() {
 }
 
 #[test]
-fn protection_and_placeholders_cannot_be_set_while_brokers_run_but_limits_of_listeners_can() {
-    let refusal = |key, value| {
-        let checked = DynamicBrokerConfig::validate(key, value, BrokerConfigScope::Cluster);
-        checked.err().map(|error| error.to_string()).unwrap_or_default()
+fn groups_inherit_what_brokers_change_while_they_run() {
+    let (mut image, name) = (MetadataImage::default(), "group.share.assignment.interval.ms");
+    for (resource, value) in [(ConfigResource::cluster(), "2000"), (ConfigResource::broker(BrokerId(1)), "3000")] {
+        image.replay_record(&MetadataRecord::SetConfig { resource, key: name.into(), value: Some(value.into()) });
+    }
+    let key = GroupSettings::key("share.assignment.interval.ms").unwrap();
+    let file = StaticSettings::from([(name.to_owned(), "1500".to_owned())]);
+    let values = |broker| {
+        let layers = image.group_setting_layers("g", key, BrokerId(broker), &file);
+        layers.iter().map(|layer| layer.value.to_string()).collect::<Vec<_>>()
     };
-    for (key, value) in [
-        ("ssl.client.auth", "required"),
-        ("principal.builder.class", "com.example.Strict"),
-        ("super.users", "User:admin"),
-        ("allow.everyone.if.no.acl.found", "false"),
-        ("listener.name.outside.ssl.client.auth", "required"),
-    ] {
-        assert!(refusal(key, value).contains("promises a protection"), "{key}");
-    }
-    assert!(refusal("ssl.provider", "${file:/secrets:key}").contains("placeholder"));
-    assert!(refusal("listener.name.outside.max.connections", "-1").contains("at least 0"));
-    for (key, value) in [
-        ("ssl.client.auth", "none"),
-        ("listener.name.outside.max.connections", "3"),
-        ("listener.name.outside.max.connection.creation.rate", "3"),
-    ] {
-        assert_eq!(refusal(key, value), "", "{key}");
-    }
+    assert_eq!(values(1), ["3000", "2000", "1500", "1000"]);
+    assert_eq!(values(2), ["2000", "1500", "1000"]);
 }

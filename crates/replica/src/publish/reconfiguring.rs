@@ -4,15 +4,21 @@ use std::cell::LazyCell;
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 
-use raftsman_metadata::{ConfigResource, ConfigResourceType, MetadataDelta, MetadataImage, TopicConfig};
+use raftsman_metadata::{ConfigResource, ConfigResourceType, MetadataDelta, MetadataImage};
+use raftsman_settings::{TopicConfig, node, topic};
 use raftsman_types::TopicIdPartition;
 
 use crate::ReplicaManager;
 use crate::partition::Partition;
-use crate::settings::{PRODUCER_ID_EXPIRATION_MS, TopicSettings};
+use crate::settings::TopicSettings;
 
 /// The settings of topics and brokers on which leaders and followers act.
-const OF_ROLES: [&str; 4] = ["min.insync.replicas", "unclean.leader.election.enable", "durability", "log.durability"];
+const OF_ROLES: [&str; 4] = [
+    topic::MIN_INSYNC_REPLICAS.name(),
+    topic::UNCLEAN_LEADER_ELECTION_ENABLE.name(),
+    topic::DURABILITY.name(),
+    node::LOG_DURABILITY.name(),
+];
 
 impl ReplicaManager {
     /// Adds the partitions to `affected` whose roles have to be applied again.
@@ -62,7 +68,8 @@ impl ReplicaManager {
         }
         core.throttle.set_rates(image, core.me(), core.now());
         self.apply_cordons(image);
-        let is_of_replicas = |key: &&str| *key == PRODUCER_ID_EXPIRATION_MS || TopicConfig::defaulted_by(key).is_some();
+        let is_of_replicas =
+            |key: &&str| *key == node::PRODUCER_ID_EXPIRATION_MS.name() || TopicConfig::defaulted_by(key).is_some();
         if changed.iter().any(is_of_replicas) { self.inner.replicas() } else { Vec::new() }
     }
 }

@@ -26,7 +26,7 @@ fn set(cluster: &Cluster, resource: &ConfigResource, key: &str, value: &str) {
 }
 
 fn throttle(cluster: &Cluster, side: ThrottledSide, replicas: &str, rate: i64) {
-    set(cluster, &ConfigResource::cluster(), side.rate_key(), &rate.to_string());
+    set(cluster, &ConfigResource::cluster(), side.rate().name(), &rate.to_string());
     set(cluster, &ConfigResource::topic("orders"), list_key(side), replicas);
 }
 
@@ -75,7 +75,7 @@ fn a_replica_that_catches_up_waits_for_the_quota_and_others_do_not() {
         }
         assert!(cluster.state(3).log_end_offset == 1 && !is_in_sync(&cluster), "{side:?}");
 
-        set(&cluster, &ConfigResource::cluster(), side.rate_key(), "1000000");
+        set(&cluster, &ConfigResource::cluster(), side.rate().name(), "1000000");
         await_condition("broker 3 is in sync", || is_in_sync(&cluster));
         cluster.produce(1, Acks::All, &["all"]).unwrap();
         assert_eq!(cluster.state(3).flushed_offset, 53);

@@ -1,14 +1,12 @@
 use std::net::IpAddr;
 
 use raftsman_broker::config::SecurityProtocol;
+use raftsman_settings::{Setting, node};
 
-use super::endpoint::{join_host_port, parse_host_port};
-use super::error::ConfigError;
-use super::listeners::ListenerMap;
-use super::settings::Settings;
-use super::source::Warning;
+use super::input::{ConfigError, Settings, Warning};
+use super::listeners::{ListenerMap, join_host_port, parse_host_port};
 
-const KEY: &str = "console.listener";
+const KEY: Setting<String> = node::CONSOLE_LISTENER;
 
 /// The settings of the console.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -24,15 +22,15 @@ pub struct ConsoleConfig {
 }
 
 impl ConsoleConfig {
-    /// Only brokers have a console. It reads topics as the broker itself, without a login, so where others have to log
-    /// in there is one only if the user wants it.
+    /// Only brokers have a console. It reads topics as the broker itself, without a login, so it is
+    /// off by default where clients have to log in.
     pub(super) fn derive(
         settings: &Settings,
         listeners: &ListenerMap,
         warnings: &mut Vec<Warning>,
     ) -> Result<Option<ConsoleConfig>, ConfigError> {
         let is_given = settings.is_given(KEY);
-        let text = settings.get(KEY).unwrap_or_default();
+        let text = settings.text(KEY).unwrap_or_default();
         if ["none", "off", "false"].iter().any(|word| text.eq_ignore_ascii_case(word)) {
             return Ok(None);
         }
@@ -49,7 +47,7 @@ impl ConsoleConfig {
         if needs_login && !is_given {
             return Ok(None);
         }
-        let may_write = settings.flag("console.write.enable");
+        let may_write = settings.flag(node::CONSOLE_WRITE_ENABLE);
         if !is_loopback(&host) {
             let what = if may_write { "read and write" } else { "read" };
             warnings.push(Warning::Assumed(format!(
@@ -57,7 +55,7 @@ impl ConsoleConfig {
                 join_host_port(&host, port)
             )));
         }
-        let host_names = settings.list("console.host.names").into_iter().map(str::to_ascii_lowercase).collect();
+        let host_names = settings.list(node::CONSOLE_HOST_NAMES).into_iter().map(str::to_ascii_lowercase).collect();
         Ok(Some(ConsoleConfig { host, port, is_given, may_write, host_names }))
     }
 }
@@ -91,22 +89,22 @@ mod tests {
         for (text, host, port) in
             [("localhost:80", "localhost", 80), ("http://127.0.0.1:7070/", "127.0.0.1", 7070), ("[::1]:0", "::1", 0)]
         {
-            let (console, warnings) = load(&[(KEY, text)]).unwrap();
+            let (console, warnings) = load(&[(KEY.name(), text)]).unwrap();
             let console = console.unwrap();
             assert_eq!((console.host.as_str(), console.port, console.is_given), (host, port, true), "{text}");
             assert_eq!(warnings, 0, "{text}");
         }
         for off in ["none", "OFF", "false"] {
-            assert_eq!(load(&[(KEY, off)]).unwrap(), (None, 0));
+            assert_eq!(load(&[(KEY.name(), off)]).unwrap(), (None, 0));
         }
-        let error = load(&[(KEY, "7092")]).unwrap_err().to_string();
+        let error = load(&[(KEY.name(), "7092")]).unwrap_err().to_string();
         assert!(error.contains("host:port") && error.contains("none"), "{error}");
     }
 
     #[test]
     fn a_console_for_other_machines_is_a_warning() {
         for open in [":7092", "0.0.0.0:7092", "kafka1:7092"] {
-            assert_eq!(load(&[(KEY, open)]).unwrap().1, 1, "{open}");
+            assert_eq!(load(&[(KEY.name(), open)]).unwrap().1, 1, "{open}");
         }
     }
 
@@ -119,7 +117,7 @@ mod tests {
             ("listener.name.sasl_plaintext.plain.sasl.jaas.config", module),
         ];
         assert_eq!(load(&sasl).unwrap().0, None);
-        let asked = [&sasl[..], &[(KEY, "127.0.0.1:7092")]].concat();
+        let asked = [&sasl[..], &[(KEY.name(), "127.0.0.1:7092")]].concat();
         assert!(load(&asked).unwrap().0.is_some());
     }
 
@@ -127,7 +125,7 @@ mod tests {
     fn a_controller_has_none() {
         let controller = [("process.roles", "controller"), ("node.id", "1"), ("controller.quorum.voters", "1@c:9093")];
         assert_eq!(load(&controller).unwrap(), (None, 0));
-        let asked = [&controller[..], &[(KEY, "127.0.0.1:7092")]].concat();
+        let asked = [&controller[..], &[(KEY.name(), "127.0.0.1:7092")]].concat();
         assert_eq!(load(&asked).unwrap(), (None, 1));
     }
 }

@@ -1,9 +1,10 @@
 //! Finds the controllers of the cluster from `controller.quorum.voters` or
 //! `controller.quorum.bootstrap.servers` (KIP-853).
 
-use super::endpoint::{Endpoint, VoterAddress, parse_host_port};
-use super::error::ConfigError;
-use super::settings::Settings;
+use raftsman_settings::node;
+
+use super::input::{ConfigError, Settings};
+use super::listeners::{Endpoint, VoterAddress, parse_host_port};
 
 /// The controllers named in a node's configuration.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -21,7 +22,7 @@ impl Quorum {
         is_controller: bool,
         own: Option<(&Endpoint, &Endpoint)>,
     ) -> Result<Quorum, ConfigError> {
-        let key = "controller.quorum.voters";
+        let key = node::CONTROLLER_QUORUM_VOTERS;
         let allowed = "a list of id@host:port, as in 1@c1:9093,2@c2:9093,3@c3:9093";
         let voters: Vec<VoterAddress> = settings
             .list(key)
@@ -29,7 +30,7 @@ impl Quorum {
             .map(|text| VoterAddress::parse(text).ok_or_else(|| settings.refuse(key, allowed)))
             .collect::<Result<_, _>>()?;
         check_voters(settings, &voters, node_id, is_controller)?;
-        let key = "controller.quorum.bootstrap.servers";
+        let key = node::CONTROLLER_QUORUM_BOOTSTRAP_SERVERS;
         let bootstrap_servers: Vec<(String, u16)> = settings
             .list(key)
             .into_iter()
@@ -45,7 +46,7 @@ impl Quorum {
             }
             None if quorum.voters.is_empty() && quorum.bootstrap_servers.is_empty() => {
                 return Err(ConfigError::Missing {
-                    key: "controller.quorum.voters",
+                    key: node::CONTROLLER_QUORUM_VOTERS.name(),
                     why: "a broker without the controller role needs the addresses of the controllers; \
                           set it, or controller.quorum.bootstrap.servers"
                         .to_owned(),
@@ -72,7 +73,7 @@ fn check_voters(
     node_id: i32,
     is_controller: bool,
 ) -> Result<(), ConfigError> {
-    let key = "controller.quorum.voters";
+    let key = node::CONTROLLER_QUORUM_VOTERS;
     for (i, voter) in voters.iter().enumerate() {
         if voters[..i].iter().any(|earlier| earlier.node_id == voter.node_id) {
             return Err(settings.refuse(key, format!("each id once; {} is listed twice", voter.node_id)));

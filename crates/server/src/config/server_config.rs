@@ -2,14 +2,13 @@ use std::fs;
 use std::net::ToSocketAddrs;
 use std::path::{Path, PathBuf};
 
+use raftsman_settings::{Setting, node};
+
 use super::console::ConsoleConfig;
-use super::endpoint::{Endpoint, VoterAddress, parse_host_port};
-use super::error::ConfigError;
-use super::listeners::{ListenerMap, RolesWanted};
+use super::input::{ConfigError, Settings, Warning};
+use super::listeners::{self, Endpoint, ListenerMap, RolesWanted, VoterAddress, parse_host_port};
+use super::own_cluster;
 use super::quorum::Quorum;
-use super::settings::Settings;
-use super::source::Warning;
-use super::{own_cluster, per_listener};
 
 /// The data directory of a node that is started without a file, relative to the working directory.
 pub const DEFAULT_DATA_DIRECTORY: &str = "raftsman-data/single";
@@ -44,7 +43,8 @@ pub struct ServerConfig {
     pub console: Option<ConsoleConfig>,
     /// 1 if `offsets.topic.replication.factor` is not set and this node is the only controller.
     pub offsets_topic_replication_factor: i16,
-    /// 1 if `transaction.state.log.replication.factor` is not set and this node is the only controller.
+    /// 1 if `transaction.state.log.replication.factor` is not set and this node is the only
+    /// controller.
     pub transactions_topic_replication_factor: i16,
     /// At most the replication factor if `transaction.state.log.min.isr` is not set.
     pub transactions_topic_min_insync_replicas: i32,
@@ -72,7 +72,7 @@ impl ServerConfig {
     }
 
     fn derive(settings: Settings, warnings: &mut Vec<Warning>) -> Result<ServerConfig, ConfigError> {
-        let named = settings.list("process.roles");
+        let named = settings.list(node::PROCESS_ROLES);
         let roles = Roles { broker: named.contains(&"broker"), controller: named.contains(&"controller") };
         let node_id = node_id(&settings)?;
         let wanted = RolesWanted { broker: roles.broker, controller: roles.controller };
@@ -80,27 +80,28 @@ impl ServerConfig {
         let own = listeners.controller.as_ref().zip(listeners.controller_advertised.as_ref());
         let quorum = Quorum::derive(&settings, node_id, roles.controller, own)?;
         let log_dirs = log_dirs(&settings)?;
-        let metadata_log_dir = match settings.get("metadata.log.dir") {
-            Some(path) => local_path(&settings, "metadata.log.dir", path)?,
+        let metadata_log_dir = match settings.text(node::METADATA_LOG_DIR) {
+            Some(path) => local_path(&settings, node::METADATA_LOG_DIR, path)?,
             None => log_dirs[0].clone(),
         };
         let alone = matches!(quorum.voters.as_slice(), [only] if only.node_id == node_id) && roles.controller;
-        let replication_factor = |key| if alone && !settings.is_given(key) { Ok(1) } else { settings.number(key) };
-        let offsets_topic_replication_factor = replication_factor("offsets.topic.replication.factor")?;
-        let transactions_topic_replication_factor = replication_factor("transaction.state.log.replication.factor")?;
-        let key = "transaction.state.log.min.isr";
+        let replication_factor =
+            |key: Setting<i16>| if alone && !settings.is_given(key) { Ok(1) } else { settings.number(key) };
+        let offsets_topic_replication_factor = replication_factor(node::OFFSETS_TOPIC_REPLICATION_FACTOR)?;
+        let transactions_topic_replication_factor = replication_factor(node::TRANSACTION_STATE_LOG_REPLICATION_FACTOR)?;
+        let key = node::TRANSACTION_STATE_LOG_MIN_ISR;
         let min_insync_replicas: i32 = settings.number(key)?;
         let transactions_topic_min_insync_replicas = if settings.is_given(key) {
             min_insync_replicas
         } else {
             min_insync_replicas.min(i32::from(transactions_topic_replication_factor))
         };
-        let key = "group.initial.rebalance.delay.ms";
+        let key = node::GROUP_INITIAL_REBALANCE_DELAY_MS;
         let group_initial_rebalance_delay_ms =
             if alone && !settings.is_given(key) { 0 } else { settings.number(key)? };
         check_sessions(&settings)?;
         warnings.extend(own_cluster::check(&settings, alone, &log_dirs)?);
-        warnings.extend(per_listener::warnings(&settings, &listeners));
+        warnings.extend(listeners::warnings(&settings, &listeners));
         let console = ConsoleConfig::derive(&settings, &listeners, warnings)?;
         Ok(ServerConfig {
             roles,
@@ -144,30 +145,30 @@ impl ServerConfig {
 }
 
 fn node_id(settings: &Settings) -> Result<i32, ConfigError> {
-    let (node, broker) = (settings.is_given("node.id"), settings.is_given("broker.id"));
-    if node && broker && settings.get("node.id") != settings.get("broker.id") {
+    let (node, broker) = (settings.is_given(node::NODE_ID), settings.is_given(node::BROKER_ID));
+    if node && broker && settings.raw(node::NODE_ID) != settings.raw(node::BROKER_ID) {
         return Err(ConfigError::Contradiction(
             "node.id and broker.id are both set and differ: keep node.id".to_owned(),
         ));
     }
-    let names_controllers =
-        settings.is_given("controller.quorum.voters") || settings.is_given("controller.quorum.bootstrap.servers");
+    let names_controllers = settings.is_given(node::CONTROLLER_QUORUM_VOTERS)
+        || settings.is_given(node::CONTROLLER_QUORUM_BOOTSTRAP_SERVERS);
     match (node, broker) {
-        (true, _) => settings.number("node.id"),
-        (false, true) => match settings.number("broker.id")? {
+        (true, _) => settings.number(node::NODE_ID),
+        (false, true) => match settings.number(node::BROKER_ID)? {
             id if id >= 0 => Ok(id),
-            _ => Err(settings.refuse("broker.id", "a whole number, 0 or more")),
+            _ => Err(settings.refuse(node::BROKER_ID, "a whole number, 0 or more")),
         },
         (false, false) if names_controllers => Err(ConfigError::Missing {
-            key: "node.id",
+            key: node::NODE_ID.name(),
             why: "each node of a cluster needs its own number, 0 or more".to_owned(),
         }),
-        (false, false) => settings.number("node.id"),
+        (false, false) => settings.number(node::NODE_ID),
     }
 }
 
 fn log_dirs(settings: &Settings) -> Result<Vec<PathBuf>, ConfigError> {
-    let key = if settings.is_given("log.dirs") { "log.dirs" } else { "log.dir" };
+    let key = if settings.is_given(node::LOG_DIRS) { node::LOG_DIRS } else { node::LOG_DIR };
     if !settings.has_file() && !settings.is_given(key) {
         return Ok(vec![PathBuf::from(DEFAULT_DATA_DIRECTORY)]);
     }
@@ -182,10 +183,11 @@ fn log_dirs(settings: &Settings) -> Result<Vec<PathBuf>, ConfigError> {
     }
 }
 
-/// Refuses paths of Windows. Elsewhere they would name a folder like `C:kafkadata` below the working directory.
-fn local_path(settings: &Settings, key: &str, path: &str) -> Result<PathBuf, ConfigError> {
+/// Refuses Windows paths on other systems, where they would name a folder like `C:kafkadata` below
+/// the working directory.
+fn local_path<T>(settings: &Settings, key: Setting<T>, path: &str) -> Result<PathBuf, ConfigError> {
     let has_drive = path.as_bytes().first().is_some_and(u8::is_ascii_alphabetic) && path[1..].starts_with(':');
-    // A backslash of a file and the letter behind it are read as one character.
+    // In a properties file, a backslash and the next letter may have become a control character.
     if !cfg!(windows) && (has_drive || path.contains(char::is_control)) {
         let allowed =
             "a folder of this machine, as in /var/lib/raftsman, and not a path of Windows (WSL has C: at /mnt/c)";
@@ -195,22 +197,22 @@ fn local_path(settings: &Settings, key: &str, path: &str) -> Result<PathBuf, Con
 }
 
 fn check_sessions(settings: &Settings) -> Result<(), ConfigError> {
-    let heartbeat: i64 = settings.number("broker.heartbeat.interval.ms")?;
-    let session: i64 = settings.number("broker.session.timeout.ms")?;
+    let heartbeat: i64 = settings.number(node::BROKER_HEARTBEAT_INTERVAL_MS)?;
+    let session: i64 = settings.number(node::BROKER_SESSION_TIMEOUT_MS)?;
     if heartbeat < 1 {
-        return Err(settings.refuse("broker.heartbeat.interval.ms", "a whole number, 1 or more"));
+        return Err(settings.refuse(node::BROKER_HEARTBEAT_INTERVAL_MS, "a whole number, 1 or more"));
     }
     // Kafka's rule for these two keys. It keeps one lost heartbeat from ending the session.
     if session < heartbeat * 2 {
         let allowed = format!("twice broker.heartbeat.interval.ms ({heartbeat}) or more");
-        return Err(settings.refuse("broker.session.timeout.ms", allowed));
+        return Err(settings.refuse(node::BROKER_SESSION_TIMEOUT_MS, allowed));
     }
     Ok(())
 }
 
 fn health_listener(settings: &Settings) -> Result<Option<(String, u16)>, ConfigError> {
-    let key = "health.listener";
-    let Some(text) = settings.get(key) else { return Ok(None) };
+    let key = node::HEALTH_LISTENER;
+    let Some(text) = settings.text(key) else { return Ok(None) };
     parse_host_port(text).map(Some).ok_or_else(|| settings.refuse(key, "host:port, as in 127.0.0.1:8080"))
 }
 

@@ -3,7 +3,7 @@
 use axum::extract::State;
 use axum::http::Uri;
 use raftsman_client::{ConfigResource, ConfigSource, LogDirDescription, ResourceKind};
-use raftsman_metadata::ConfigKey;
+use raftsman_settings::ConfigKey;
 use raftsman_types::{ErrorCode, TopicPartition};
 use serde_json::{Value, json};
 

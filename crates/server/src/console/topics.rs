@@ -3,7 +3,8 @@
 use axum::extract::State;
 use axum::http::Uri;
 use raftsman_client::{ByPartition, ConfigEntry, ConfigSource, ListedOffset, OffsetAt};
-use raftsman_metadata::{ConfigKey, ConfigResource, MetadataImage, TopicConfig, TopicImage};
+use raftsman_metadata::{ConfigResource, MetadataImage, TopicImage};
+use raftsman_settings::{ConfigKey, TopicConfig};
 use raftsman_types::{BrokerId, TopicPartition, is_internal_topic};
 use serde_json::{Value, json};
 

@@ -3,6 +3,7 @@ use std::time::Duration;
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::create_topics::{CreatableTopic, CreatableTopicConfig, CreateTopicsRequest};
 use raftsman_rpc::controller::ForwardRequest;
+use raftsman_settings::{Setting, node, topic};
 
 use super::forward::ask;
 use crate::api::BrokerState;
@@ -41,23 +42,27 @@ pub(crate) async fn create(state: &BrokerState, names: &[Str]) {
 /// The settings of an automatically created topic: from this broker's file, otherwise the
 /// controller's. Topics in which brokers keep their own state have special settings.
 fn new_topic(config: &BrokerConfig, name: &str) -> CreatableTopic {
-    let is_given = |key: &str| config.raw.contains_key(key);
+    let is_given = |setting: Setting<i32>| config.raw.contains_key(setting.name());
     let defaults = CreatableTopic {
         name: Str::copy_from(name),
-        num_partitions: if is_given("num.partitions") { config.num_partitions } else { -1 },
-        replication_factor: if is_given("default.replication.factor") { config.default_replication_factor } else { -1 },
+        num_partitions: if is_given(node::NUM_PARTITIONS) { config.num_partitions } else { -1 },
+        replication_factor: if is_given(node::DEFAULT_REPLICATION_FACTOR) {
+            config.default_replication_factor
+        } else {
+            -1
+        },
         ..Default::default()
     };
     let entry = |key: &'static str, value: String| CreatableTopicConfig { name: key.into(), value: Some(value.into()) };
-    let compacted = || entry("cleanup.policy", "compact".to_owned());
+    let compacted = || entry(topic::CLEANUP_POLICY.name(), "compact".to_owned());
     match name {
         OFFSETS_TOPIC => CreatableTopic {
             num_partitions: config.groups.offsets_topic_num_partitions,
             replication_factor: config.groups.offsets_topic_replication_factor,
             configs: vec![
                 compacted(),
-                entry("compression.type", "producer".to_owned()),
-                entry("segment.bytes", config.groups.offsets_topic_segment_bytes.to_string()),
+                entry(topic::COMPRESSION_TYPE.name(), "producer".to_owned()),
+                entry(topic::SEGMENT_BYTES.name(), config.groups.offsets_topic_segment_bytes.to_string()),
             ],
             ..defaults
         },
@@ -66,10 +71,10 @@ fn new_topic(config: &BrokerConfig, name: &str) -> CreatableTopic {
             replication_factor: config.transactions.topic_replication_factor,
             configs: vec![
                 compacted(),
-                entry("compression.type", "uncompressed".to_owned()),
-                entry("unclean.leader.election.enable", "false".to_owned()),
-                entry("min.insync.replicas", config.transactions.topic_min_insync_replicas.to_string()),
-                entry("segment.bytes", config.transactions.topic_segment_bytes.to_string()),
+                entry(topic::COMPRESSION_TYPE.name(), "uncompressed".to_owned()),
+                entry(topic::UNCLEAN_LEADER_ELECTION_ENABLE.name(), "false".to_owned()),
+                entry(topic::MIN_INSYNC_REPLICAS.name(), config.transactions.topic_min_insync_replicas.to_string()),
+                entry(topic::SEGMENT_BYTES.name(), config.transactions.topic_segment_bytes.to_string()),
             ],
             ..defaults
         },
@@ -78,9 +83,9 @@ fn new_topic(config: &BrokerConfig, name: &str) -> CreatableTopic {
             replication_factor: config.share.topic_replication_factor,
             configs: vec![
                 compacted(),
-                entry("unclean.leader.election.enable", "false".to_owned()),
-                entry("min.insync.replicas", config.share.topic_min_insync_replicas.to_string()),
-                entry("segment.bytes", config.share.topic_segment_bytes.to_string()),
+                entry(topic::UNCLEAN_LEADER_ELECTION_ENABLE.name(), "false".to_owned()),
+                entry(topic::MIN_INSYNC_REPLICAS.name(), config.share.topic_min_insync_replicas.to_string()),
+                entry(topic::SEGMENT_BYTES.name(), config.share.topic_segment_bytes.to_string()),
             ],
             ..defaults
         },

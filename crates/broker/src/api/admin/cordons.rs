@@ -2,13 +2,14 @@
 
 use std::path::PathBuf;
 
-use raftsman_metadata::{ConfigResource, ConfigResourceType, CordonedLogDirs};
+use raftsman_metadata::{ConfigResource, ConfigResourceType};
+use raftsman_settings::{CordonedLogDirs, node};
 use raftsman_types::ErrorCode;
 
 use super::forward::Outcome;
 use crate::api::Node;
 
-const KEY: &str = "cordoned.log.dirs";
+const KEY: &str = node::CORDONED_LOG_DIRS.name();
 
 /// A new value of a setting.
 pub(super) struct NewValue<'a> {

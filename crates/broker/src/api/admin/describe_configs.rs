@@ -4,15 +4,13 @@
 use std::collections::{BTreeSet, HashSet};
 use std::sync::Arc;
 
-use raftsman_metadata::{
-    ConfigKey, ConfigResource, ConfigResourceType, ConfigSource, ConfigUpdate, GroupSettings, MetadataImage,
-    MetricsSubscription, ResolvedConfig, TopicConfig,
-};
+use raftsman_metadata::{ConfigResource, ConfigResourceType, ConfigSource, MetadataImage, ResolvedConfig};
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::describe_configs::{
     DescribeConfigsRequest, DescribeConfigsResource, DescribeConfigsResourceResult as Entry, DescribeConfigsResponse,
     DescribeConfigsResult, DescribeConfigsSynonym as Synonym,
 };
+use raftsman_settings::{ConfigKey, ConfigUpdate, GroupSettings, MetricsSubscription, TopicConfig};
 use raftsman_types::{ErrorCode, TopicId, validate_topic_name};
 
 use crate::api::admin::forward::Outcome;

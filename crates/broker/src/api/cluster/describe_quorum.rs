@@ -10,6 +10,7 @@ use raftsman_protocol::messages::describe_quorum::{
     QuorumNode, ReplicaState,
 };
 use raftsman_rpc::controller::{DescribeQuorumReply, QuorumMember};
+use raftsman_settings::node;
 use raftsman_types::{BrokerId, ErrorCode, Uuid};
 
 use crate::api::authorize::{Operation, Resource};
@@ -63,7 +64,7 @@ pub async fn handle(
 }
 
 fn has_list_of_voters(ctx: &Context<impl Node>) -> bool {
-    ctx.state.config().raw.get("controller.quorum.voters").is_some_and(|list| !list.trim().is_empty())
+    node::CONTROLLER_QUORUM_VOTERS.set_in(&ctx.state.config().raw).is_some_and(|voters| !voters.is_empty())
 }
 
 fn refused(code: ErrorCode, message: impl Into<String>) -> DescribeQuorumResponse {
@@ -182,8 +183,8 @@ fn observer(id: BrokerId, quorum: &DescribeQuorumReply, now_ms: i64) -> ReplicaS
 }
 
 fn nodes(ctx: &Context<impl Node>, quorum: &DescribeQuorumReply) -> Vec<QuorumNode> {
-    let names = ctx.state.config().raw.get("controller.listener.names");
-    let name = names.and_then(|names| names.split(',').next()).map_or("CONTROLLER", str::trim);
+    let names = node::CONTROLLER_LISTENER_NAMES.value_in(&ctx.state.config().raw).unwrap_or_default();
+    let name = names.first().map_or("CONTROLLER", String::as_str);
     let node = |member: &QuorumMember| {
         let (host, port) = address_of(member)?;
         let listener = QuorumListener { name: Str::copy_from(name), host, port };

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use raftsman_metadata::{MetadataImage, features};
+use raftsman_settings::{Setting, node};
 use tokio::sync::Mutex;
 
 use crate::api::Context;
@@ -24,7 +25,7 @@ struct InternalTopic {
     name: &'static str,
     replication_factor: i16,
     /// The setting of the replication factor.
-    setting: &'static str,
+    setting: Setting<i16>,
     /// What is not available without it.
     keeps: &'static str,
 }
@@ -34,7 +35,7 @@ pub(crate) async fn create_offsets_topic(ctx: &Context) {
     let topic = InternalTopic {
         name: OFFSETS_TOPIC,
         replication_factor: ctx.state.config.groups.offsets_topic_replication_factor,
-        setting: "offsets.topic.replication.factor",
+        setting: node::OFFSETS_TOPIC_REPLICATION_FACTOR,
         keeps: "consumer groups",
     };
     create(ctx, &topic, ctx.state.coordinator.creation()).await;
@@ -45,7 +46,7 @@ pub(crate) async fn create_transactions_topic(ctx: &Context) {
     let topic = InternalTopic {
         name: TRANSACTIONS_TOPIC,
         replication_factor: ctx.state.config.transactions.topic_replication_factor,
-        setting: "transaction.state.log.replication.factor",
+        setting: node::TRANSACTION_STATE_LOG_REPLICATION_FACTOR,
         keeps: "transactions",
     };
     create(ctx, &topic, ctx.state.transactions.creation()).await;
@@ -56,7 +57,7 @@ pub(crate) async fn create_share_state_topic(ctx: &Context) {
     let topic = InternalTopic {
         name: SHARE_STATE_TOPIC,
         replication_factor: ctx.state.config.share.topic_replication_factor,
-        setting: "share.coordinator.state.topic.replication.factor",
+        setting: node::SHARE_COORDINATOR_STATE_TOPIC_REPLICATION_FACTOR,
         keeps: "share groups",
     };
     create(ctx, &topic, ctx.state.share_states.creation()).await;

@@ -1,6 +1,7 @@
 use std::time::Duration;
 
-use raftsman_metadata::{ConfigResource, MetadataImage};
+use raftsman_metadata::MetadataImage;
+use raftsman_settings::{OfGroup, Setting, group, node};
 use raftsman_types::BrokerId;
 
 use super::Assignor;
@@ -52,33 +53,35 @@ impl Default for ConsumerGroupConfig {
 impl ConsumerGroupConfig {
     /// How long a member of this group may be silent.
     pub(super) fn session_timeout(&self, image: &MetadataImage, group_id: &str) -> Duration {
-        self.session_timeout.of_group(image, group_id, "consumer.session.timeout.ms")
+        self.session_timeout.of_group(image, group_id, group::CONSUMER_SESSION_TIMEOUT_MS)
     }
 
     /// How often members of this group send heartbeats while nothing changes.
     pub(super) fn heartbeat_interval(&self, image: &MetadataImage, group_id: &str) -> Duration {
-        self.heartbeat_interval.of_group(image, group_id, "consumer.heartbeat.interval.ms")
+        self.heartbeat_interval.of_group(image, group_id, group::CONSUMER_HEARTBEAT_INTERVAL_MS)
     }
 
     /// The least time between two assignments of this group.
     pub(super) fn assignment_interval(&self, image: &MetadataImage, group_id: &str) -> Duration {
-        let of_broker = self.assignment_interval.changed(image, self.broker, "group.consumer.assignment.interval.ms");
-        of_broker.of_group(image, group_id, "consumer.assignment.interval.ms")
+        let of_broker =
+            self.assignment_interval.changed(image, self.broker, node::GROUP_CONSUMER_ASSIGNMENT_INTERVAL_MS);
+        of_broker.of_group(image, group_id, group::CONSUMER_ASSIGNMENT_INTERVAL_MS)
     }
 }
 
 impl Bounded {
     /// The same with the value that was set for this broker, or for all, since the start, brought within the bounds.
-    pub fn changed(self, image: &MetadataImage, broker: BrokerId, key: &str) -> Bounded {
-        let resources = [ConfigResource::broker(broker), ConfigResource::cluster()];
-        let set = resources.iter().find_map(|resource| image.config(resource, key)?.trim().parse().ok());
-        Bounded { default_ms: set.map_or(self.default_ms, |set: u64| set.max(self.min_ms).min(self.max_ms)), ..self }
+    pub fn changed(self, image: &MetadataImage, broker: BrokerId, setting: Setting<i32>) -> Bounded {
+        Bounded { default_ms: self.within(image.broker_setting(broker, setting)), ..self }
     }
 
     /// The group's own value, brought within the bounds, which may have changed since it was set.
-    pub fn of_group(self, image: &MetadataImage, group_id: &str, key: &str) -> Duration {
-        let own =
-            image.config(&ConfigResource::group(group_id), key).and_then(|value| value.trim().parse::<u64>().ok());
-        Duration::from_millis(own.map_or(self.default_ms, |own| own.max(self.min_ms).min(self.max_ms)))
+    pub fn of_group(self, image: &MetadataImage, group_id: &str, setting: Setting<i32, OfGroup>) -> Duration {
+        Duration::from_millis(self.within(image.group_setting(group_id, setting)))
+    }
+
+    fn within(self, set: Option<i32>) -> u64 {
+        let set = set.and_then(|ms| u64::try_from(ms).ok());
+        set.map_or(self.default_ms, |ms| ms.max(self.min_ms).min(self.max_ms))
     }
 }

@@ -1,7 +1,7 @@
-use std::str::FromStr;
 use std::time::Duration;
 
-use raftsman_metadata::{ConfigResource, MetadataImage};
+use raftsman_metadata::MetadataImage;
+use raftsman_settings::{OfGroup, Setting, group, node};
 use raftsman_types::BrokerId;
 
 use super::assignor::Standbys;
@@ -61,48 +61,46 @@ impl Default for StreamsGroupConfig {
 impl StreamsGroupConfig {
     /// How long a member of this group may be silent.
     pub(super) fn session_timeout(&self, image: &MetadataImage, group_id: &str) -> Duration {
-        self.session_timeout.of_group(image, group_id, "streams.session.timeout.ms")
+        self.session_timeout.of_group(image, group_id, group::STREAMS_SESSION_TIMEOUT_MS)
     }
 
     /// How often members of this group send heartbeats while nothing changes.
     pub(super) fn heartbeat_interval(&self, image: &MetadataImage, group_id: &str) -> Duration {
-        self.heartbeat_interval.of_group(image, group_id, "streams.heartbeat.interval.ms")
+        self.heartbeat_interval.of_group(image, group_id, group::STREAMS_HEARTBEAT_INTERVAL_MS)
     }
 
     /// The least time between two assignments of this group.
     pub(super) fn assignment_interval(&self, image: &MetadataImage, group_id: &str) -> Duration {
-        let of_broker = self.assignment_interval.changed(image, self.broker, "group.streams.assignment.interval.ms");
-        of_broker.of_group(image, group_id, "streams.assignment.interval.ms")
+        let of_broker =
+            self.assignment_interval.changed(image, self.broker, node::GROUP_STREAMS_ASSIGNMENT_INTERVAL_MS);
+        of_broker.of_group(image, group_id, group::STREAMS_ASSIGNMENT_INTERVAL_MS)
     }
 
     /// How long the first members of this group wait for more.
     pub(super) fn initial_rebalance_delay(&self, image: &MetadataImage, group_id: &str) -> Duration {
-        self.initial_rebalance_delay.of_group(image, group_id, "streams.initial.rebalance.delay.ms")
+        self.initial_rebalance_delay.of_group(image, group_id, group::STREAMS_INITIAL_REBALANCE_DELAY_MS)
     }
 
     /// How often members of this group say how far their tasks have come.
     pub(super) fn task_offset_interval(&self, image: &MetadataImage, group_id: &str) -> Duration {
-        self.task_offset_interval.of_group(image, group_id, "streams.task.offset.interval.ms")
+        self.task_offset_interval.of_group(image, group_id, group::STREAMS_TASK_OFFSET_INTERVAL_MS)
     }
 
     /// How many warm-up tasks this group may have at a time.
     pub(super) fn warmups(&self, image: &MetadataImage, group_id: &str) -> usize {
-        let own = own::<usize>(image, group_id, "streams.num.warmup.replicas");
+        let own = own_count(image, group_id, group::STREAMS_NUM_WARMUP_REPLICAS);
         own.map_or(self.warmup_replicas, |own| own.min(self.max_warmup_replicas))
     }
 
     /// How many records a copy of a task's state may lack and count as caught up.
     pub(super) fn acceptable_recovery_lag(&self, image: &MetadataImage, group_id: &str) -> i64 {
-        own(image, group_id, "streams.acceptable.recovery.lag").unwrap_or(self.acceptable_recovery_lag)
+        image.group_setting(group_id, group::STREAMS_ACCEPTABLE_RECOVERY_LAG).unwrap_or(self.acceptable_recovery_lag)
     }
 
     /// The copies of each task's state that this group keeps.
     pub(super) fn standbys(&self, image: &MetadataImage, group_id: &str) -> Standbys {
-        let count = own::<usize>(image, group_id, "streams.num.standby.replicas");
-        let tags = own::<String>(image, group_id, "streams.rack.aware.assignment.tags").map(|tags| {
-            let tags = tags.split(',').map(str::trim).filter(|tag| !tag.is_empty());
-            tags.map(str::to_owned).collect()
-        });
+        let count = own_count(image, group_id, group::STREAMS_NUM_STANDBY_REPLICAS);
+        let tags = image.group_setting(group_id, group::STREAMS_RACK_AWARE_ASSIGNMENT_TAGS);
         Standbys {
             count: count.map_or(self.standby_replicas, |own| own.min(self.max_standby_replicas)),
             spread_over: tags.unwrap_or_else(|| self.rack_aware_tags.clone()),
@@ -110,7 +108,7 @@ impl StreamsGroupConfig {
     }
 }
 
-/// A group's own value of a setting.
-fn own<T: FromStr>(image: &MetadataImage, group_id: &str, key: &str) -> Option<T> {
-    image.config(&ConfigResource::group(group_id), key)?.trim().parse().ok()
+/// A group's own value of a count.
+fn own_count(image: &MetadataImage, group_id: &str, setting: Setting<i32, OfGroup>) -> Option<usize> {
+    image.group_setting(group_id, setting)?.try_into().ok()
 }

@@ -1,0 +1,72 @@
+use std::sync::Arc;
+
+use raftsman_settings::{Durability, OfGroup, OfTopic, Setting, Value, node, topic};
+use raftsman_types::{BrokerId, TopicIdPartition};
+
+use crate::{BrokerRegistration, ConfigResource, MetadataImage, PartitionImage, TopicImage};
+
+/// Dynamic settings. Each getter returns `None` if the setting is not set: defaults and the node's
+/// file are not consulted.
+impl MetadataImage {
+    pub fn topic_setting<T: Value>(&self, topic: &str, setting: Setting<T, OfTopic>) -> Option<T> {
+        setting.set_in(self.configs.get(&ConfigResource::topic(topic))?)
+    }
+
+    pub fn group_setting<T: Value>(&self, group: &str, setting: Setting<T, OfGroup>) -> Option<T> {
+        setting.set_in(self.configs.get(&ConfigResource::group(group))?)
+    }
+
+    /// The value for all brokers.
+    pub fn cluster_setting<T: Value>(&self, setting: Setting<T>) -> Option<T> {
+        setting.set_in(self.configs.get(&ConfigResource::cluster())?)
+    }
+
+    /// The broker's own value, else the one for all brokers.
+    pub fn broker_setting<T: Value>(&self, broker: BrokerId, setting: Setting<T>) -> Option<T> {
+        let own = self.configs.get(&ConfigResource::broker(broker)).and_then(|own| setting.set_in(own));
+        own.or_else(|| self.cluster_setting(setting))
+    }
+}
+
+/// Settings on which leaders and controllers must agree. They come from the image alone, because
+/// the files of nodes may differ.
+impl MetadataImage {
+    /// The `min.insync.replicas` in force for a partition. It is at most the number of replicas, as
+    /// in Kafka.
+    pub fn min_insync_replicas(&self, topic: &TopicImage, partition: &PartitionImage) -> usize {
+        let configured = self.topic_or_cluster(&topic.name, topic::MIN_INSYNC_REPLICAS, node::MIN_INSYNC_REPLICAS);
+        let configured = configured.and_then(|count| usize::try_from(count).ok()).unwrap_or(1);
+        configured.clamp(1, partition.replicas.len().max(1))
+    }
+
+    /// The durability in force for a partition: the topic's `durability`, else the cluster's
+    /// dynamic `log.durability`, else the weakest `log.durability` of the brokers that have a
+    /// replica.
+    pub fn durability(&self, at: TopicIdPartition) -> Durability {
+        match (self.topic(at.topic_id), self.partition(at)) {
+            (Some(topic), Some(partition)) => self.durability_of(&topic.name, &partition.replicas),
+            _ => Durability::default(),
+        }
+    }
+
+    /// Like [`MetadataImage::durability`], for a partition that may not exist yet.
+    pub fn durability_of(&self, topic: &str, replicas: &[BrokerId]) -> Durability {
+        if let Some(durability) = self.topic_or_cluster(topic, topic::DURABILITY, node::LOG_DURABILITY) {
+            return durability;
+        }
+        let of_broker = |registration: &Arc<BrokerRegistration>| registration.log_durability;
+        replicas.iter().filter_map(|id| self.broker(*id).map(of_broker)).min().unwrap_or_default()
+    }
+
+    /// Whether a replica that lacks acknowledged records may lead a partition of the topic. `file`
+    /// is the value in the controller's own file, which applies if neither topic nor cluster has
+    /// one.
+    pub fn unclean_leader_election(&self, topic: &str, file: bool) -> bool {
+        self.topic_or_cluster(topic, topic::UNCLEAN_LEADER_ELECTION_ENABLE, node::UNCLEAN_LEADER_ELECTION_ENABLE)
+            .unwrap_or(file)
+    }
+
+    fn topic_or_cluster<T: Value>(&self, topic: &str, own: Setting<T, OfTopic>, inherited: Setting<T>) -> Option<T> {
+        self.topic_setting(topic, own).or_else(|| self.cluster_setting(inherited))
+    }
+}

@@ -1,0 +1,17 @@
+//! Gathers the settings from the file, the environment and the command line, resolves their
+//! placeholders, and checks each value by itself.
+
+mod error;
+mod jaas_file;
+mod process;
+mod providers;
+mod settings;
+mod source;
+
+pub use error::ConfigError;
+pub(super) use jaas_file::JaasFile;
+pub use process::{process_environment, read_text};
+pub use providers::resolve_placeholders;
+pub(super) use settings::JAAS;
+pub use settings::Settings;
+pub use source::{Source, Warning};

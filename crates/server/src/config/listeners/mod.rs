@@ -1,0 +1,14 @@
+//! A node's listeners: their addresses, their roles and their logins.
+
+mod defaults;
+mod endpoint;
+mod map;
+mod sasl;
+mod warnings;
+
+pub use endpoint::{Endpoint, VoterAddress, join_host_port, parse_host_port};
+pub use map::ListenerMap;
+pub(super) use map::RolesWanted;
+pub use sasl::client_login;
+pub(crate) use sasl::{login, sasl_server};
+pub(super) use warnings::warnings;

@@ -1,0 +1,157 @@
+//! Settings for a single listener: `listener.name.NAME.KEY`, or for one SASL mechanism on it,
+//! `listener.name.NAME.MECHANISM.KEY`. Only this module builds or splits such names.
+
+use std::fmt;
+use std::marker::PhantomData;
+
+use crate::row::{ConfigKey, Setting};
+use crate::table::node;
+
+const PREFIX: &str = "listener.name.";
+/// The prefix of the only SASL mechanism that this version serves.
+const PLAIN: &str = "plain.";
+
+/// The limits that a listener can have for itself. They can be altered while brokers run.
+pub const LIMITS: [&str; 2] = [node::MAX_CONNECTIONS.name(), node::MAX_CONNECTION_CREATION_RATE.name()];
+
+/// The settings of logins that a listener can have for itself, also for one mechanism.
+const LOGINS: [&str; 5] = [
+    node::SASL_JAAS_CONFIG.name(),
+    node::SASL_ENABLED_MECHANISMS.name(),
+    node::SASL_SERVER_MAX_RECEIVE_SIZE.name(),
+    node::CONNECTIONS_MAX_REAUTH_MS.name(),
+    node::CONNECTION_FAILED_AUTHENTICATION_DELAY_MS.name(),
+];
+
+/// A name under which a node may have a value of type `T`: a setting's own, or a [`Prefixed`] one.
+pub trait NodeKey<T>: Copy {
+    fn as_str(&self) -> &str;
+}
+
+/// A setting of nodes under its name for one listener or mechanism.
+#[derive(Debug)]
+pub struct Prefixed<T> {
+    name: String,
+    value: PhantomData<fn() -> T>,
+}
+
+impl<T> NodeKey<T> for Setting<T> {
+    fn as_str(&self) -> &str {
+        self.name()
+    }
+}
+
+impl<T> NodeKey<T> for &Prefixed<T> {
+    fn as_str(&self) -> &str {
+        &self.name
+    }
+}
+
+impl<T> fmt::Display for Prefixed<T> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.name)
+    }
+}
+
+impl<T> Setting<T> {
+    /// `listener.name.NAME.KEY`.
+    pub fn of_listener(self, listener: &str) -> Prefixed<T> {
+        self.behind(&prefix(listener))
+    }
+
+    /// The names of a setting of logins with PLAIN on a listener: `listener.name.NAME.plain.KEY`,
+    /// `plain.KEY`, `listener.name.NAME.KEY` and `KEY`.
+    pub fn login_names(self, listener: &str) -> [Prefixed<T>; 4] {
+        let listener = prefix(listener);
+        [&format!("{listener}{PLAIN}"), PLAIN, &listener, ""].map(|prefix| self.behind(prefix))
+    }
+
+    /// The name whose value is in force for logins with PLAIN on a listener: the most specific one
+    /// of that listener that is set, else the general one.
+    pub fn of_login(self, listener: &str, is_set: impl Fn(&Prefixed<T>) -> bool) -> Prefixed<T> {
+        let [of_mechanism, _, of_listener, general] = self.login_names(listener);
+        [of_mechanism, of_listener].into_iter().find(is_set).unwrap_or(general)
+    }
+
+    /// The listener, as it is written, if `name` is this setting for a single listener.
+    pub fn listener_in(self, name: &str) -> Option<(&str, Prefixed<T>)> {
+        let listener = name.strip_prefix(PREFIX)?.strip_suffix(self.name())?.strip_suffix('.')?;
+        Some((listener, Prefixed { name: name.to_owned(), value: PhantomData }))
+    }
+
+    fn behind(self, prefix: &str) -> Prefixed<T> {
+        Prefixed { name: format!("{prefix}{self}"), value: PhantomData }
+    }
+}
+
+fn prefix(listener: &str) -> String {
+    format!("{PREFIX}{}.", listener.to_ascii_lowercase())
+}
+
+/// The rest of the name, if it is that of a setting for this listener.
+pub fn strip<'a>(name: &'a str, listener: &str) -> Option<&'a str> {
+    name.strip_prefix(&prefix(listener))
+}
+
+/// The rest of the name, if it is that of a setting for any single listener.
+pub(crate) fn strip_any(name: &str) -> Option<&str> {
+    Some(name.strip_prefix(PREFIX)?.split_once('.')?.1)
+}
+
+/// The name without the prefix of the mechanism PLAIN.
+pub fn without_mechanism(name: &str) -> &str {
+    name.strip_prefix(PLAIN).unwrap_or(name)
+}
+
+/// Whether a broker's listener acts on a setting of its own. `rest` is what [`strip`] returns.
+pub fn is_served(rest: &str) -> bool {
+    LIMITS.contains(&rest) || LOGINS.contains(&without_mechanism(rest))
+}
+
+impl ConfigKey {
+    /// Whether the name is that of a setting for a single listener, such as
+    /// `listener.name.outside.ssl.keystore.location`.
+    pub fn is_of_listener(name: &str) -> bool {
+        name.starts_with(PREFIX)
+    }
+
+    /// The general setting that a setting for a single listener overrides, for any mechanism.
+    pub fn overridden(name: &str) -> Option<&'static ConfigKey> {
+        let rest = strip_any(name)?;
+        ConfigKey::of_node(rest).or_else(|| ConfigKey::of_node(rest.split_once('.')?.1))
+    }
+
+    /// The row for a setting of nodes or of a single listener.
+    pub fn of_node_or_listener(name: &str) -> Option<&'static ConfigKey> {
+        ConfigKey::of_node(name).or_else(|| ConfigKey::overridden(name))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_most_specific_name_that_is_set_is_in_force() {
+        let in_force = |set: &[&str]| {
+            node::CONNECTIONS_MAX_REAUTH_MS.of_login("OUT", |name| set.contains(&name.as_str())).to_string()
+        };
+        let of_mechanism = "listener.name.out.plain.connections.max.reauth.ms";
+        let of_listener = "listener.name.out.connections.max.reauth.ms";
+        assert_eq!(in_force(&[of_listener, of_mechanism]), of_mechanism);
+        assert_eq!(in_force(&[of_listener]), of_listener);
+        let others = ["listener.name.in.connections.max.reauth.ms", "plain.connections.max.reauth.ms"];
+        assert_eq!(in_force(&others), "connections.max.reauth.ms");
+    }
+
+    #[test]
+    fn a_name_tells_its_listener() {
+        let listener = |name| node::MAX_CONNECTIONS.listener_in(name).map(|(listener, _)| listener);
+        let own = node::MAX_CONNECTIONS.of_listener("OUT").to_string();
+        assert_eq!(listener(&own), Some("out"));
+        assert_eq!((strip(&own, "OUT"), strip(&own, "OU")), (Some("max.connections"), None));
+        for other in ["max.connections", "listener.name.max.connections", "listener.name.out.max.connections.per.ip"] {
+            assert_eq!(listener(other), None, "{other}");
+        }
+    }
+}

@@ -1,0 +1,67 @@
+//! Settings that promise a protection which this version does not give. They are refused, in files
+//! and while brokers run, because a cluster that ignored them would be open unnoticed.
+
+use crate::listener;
+use crate::table::node;
+
+/// A setting that restricts what clients may do in Kafka, and would not here.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct MissingProtection {
+    pub name: &'static str,
+    /// What would happen if the setting were ignored.
+    pub consequence: &'static str,
+    /// Values that promise nothing, besides the empty one.
+    harmless: &'static [&'static str],
+}
+
+const NO_ACLS: &str = "there are no ACLs yet, so everybody who can connect could do everything";
+
+impl MissingProtection {
+    pub const ALL: &'static [MissingProtection] = &[
+        MissingProtection { name: node::AUTHORIZER_CLASS_NAME.name(), consequence: NO_ACLS, harmless: &[] },
+        // These two belong to Kafka's authorizer, so the table has no rows for them.
+        MissingProtection { name: "allow.everyone.if.no.acl.found", consequence: NO_ACLS, harmless: &["true"] },
+        MissingProtection { name: "super.users", consequence: NO_ACLS, harmless: &[] },
+        MissingProtection {
+            name: node::SSL_CLIENT_AUTH.name(),
+            consequence: "there is no TLS yet, so clients could connect without a certificate",
+            harmless: &["none", "requested"],
+        },
+        MissingProtection {
+            name: node::PRINCIPAL_BUILDER_CLASS.name(),
+            consequence: "Java classes are not run, so clients that it refuses could connect",
+            harmless: &["org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder"],
+        },
+        MissingProtection {
+            name: node::SASL_SERVER_CALLBACK_HANDLER_CLASS.name(),
+            consequence: "Java classes are not run, so the passwords of the JAAS settings would count instead",
+            harmless: &["org.apache.kafka.common.security.plain.internals.PlainServerCallbackHandler"],
+        },
+        MissingProtection {
+            name: node::CREATE_TOPIC_POLICY_CLASS_NAME.name(),
+            consequence: "Java classes are not run, so every topic could be created",
+            harmless: &[],
+        },
+        MissingProtection {
+            name: node::ALTER_CONFIG_POLICY_CLASS_NAME.name(),
+            consequence: "Java classes are not run, so every setting could be changed",
+            harmless: &[],
+        },
+        MissingProtection {
+            name: node::CLIENT_QUOTA_CALLBACK_CLASS.name(),
+            consequence: "there are no quotas yet, so no client would be throttled",
+            harmless: &[],
+        },
+    ];
+
+    /// The protection that a setting of nodes or of one listener promises with this value.
+    pub fn promised_by(name: &str, value: &str) -> Option<&'static MissingProtection> {
+        let general = listener::strip_any(name).unwrap_or(name);
+        // Settings of other SASL mechanisms open nothing: nobody can log in with those.
+        let general = listener::without_mechanism(general);
+        let value = value.trim();
+        let found = MissingProtection::ALL.iter().find(|protection| protection.name == general)?;
+        let is_harmless = value.is_empty() || found.harmless.iter().any(|known| known.eq_ignore_ascii_case(value));
+        (!is_harmless).then_some(found)
+    }
+}
