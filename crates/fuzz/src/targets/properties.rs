@@ -1,7 +1,7 @@
 //! A node's configuration: `server.properties`, environment variables, and overrides.
 
 use raftsman_server::ServerConfig;
-use raftsman_server::config::properties::{parse, properties};
+use raftsman_settings::syntax::properties::{parse, properties};
 
 use crate::input::{Input, piece};
 use crate::memory::bounded;

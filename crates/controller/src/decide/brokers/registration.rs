@@ -8,6 +8,7 @@ use raftsman_metadata::{
     BrokerRegistration, BrokerState, ConfigResource, Durability, Listener, MetadataImage, MetadataRecord,
     PartitionImage,
 };
+use raftsman_settings::{node, topic};
 use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId, ErrorCode, IncarnationId, TopicIdPartition};
 
 use crate::decide::context::{Decision, Draft, Liveness, RequestError, Situation, refusal};
@@ -196,7 +197,7 @@ fn may_be_another(present: &BrokerRegistration, request: &RegisterBroker, livene
 /// Uses `min.insync.replicas` of the first broker's file for the cluster if the controller that
 /// formed it had none.
 fn first_min_insync_replicas(draft: &mut Draft, request: &RegisterBroker) {
-    const KEY: &str = "min.insync.replicas";
+    const KEY: &str = node::MIN_INSYNC_REPLICAS.name();
     let is_first = draft.image().brokers.is_empty() && draft.image().config(&ConfigResource::cluster(), KEY).is_none();
     if let Some(value) = request.min_insync_replicas.filter(|value| is_first && *value >= 1) {
         let value = Some(value.to_string().into());
@@ -246,8 +247,8 @@ fn withdraw_replicas(
 /// The durability of the topic's partitions on the broker after its registration, as far as this
 /// broker determines it.
 fn broker_durability(image: &MetadataImage, topic: &str, request: &RegisterBroker) -> Durability {
-    let decided_by_setting = image.config(&ConfigResource::topic(topic), "durability").is_some()
-        || image.config(&ConfigResource::cluster(), "log.durability").is_some();
+    let decided_by_setting = image.topic_setting(topic, topic::DURABILITY).is_some()
+        || image.cluster_setting(node::LOG_DURABILITY).is_some();
     if decided_by_setting { Durability::Flushed } else { request.log_durability }
 }
 
