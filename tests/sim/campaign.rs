@@ -4,54 +4,54 @@ use std::process::ExitCode;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Instant;
 
+use clap::{ArgGroup, Parser};
 use raftsman_testkit::simulation::{RunReport, Scenario, run, shrink};
 
-const USAGE: &str = "cargo xtask sim
-  --seeds N [--from S] [--jobs J]   runs N seeds, starting at S (0), on J threads (1)
-      [--until-failure]             stops after the first seed that breaks a rule
-  --seed X [--trace]                runs one seed; --trace prints what happens
-  --scenario \"seed=X ...\" [--trace] runs a scenario as printed here
-  --shrink X                        looks for a smaller scenario that breaks the same rule";
+#[derive(Parser)]
+#[command(bin_name = "cargo xtask sim", group = ArgGroup::new("what").required(true))]
+struct Arguments {
+    /// Run this many seeds
+    #[arg(long, group = "what")]
+    seeds: Option<u64>,
+    /// The first of the seeds
+    #[arg(long, default_value_t = 0)]
+    from: u64,
+    /// Threads that run the seeds
+    #[arg(long, default_value_t = 1)]
+    jobs: u64,
+    /// Stop after the first seed that breaks a rule
+    #[arg(long)]
+    until_failure: bool,
+    /// Run one seed
+    #[arg(long, group = "what")]
+    seed: Option<u64>,
+    /// Run a scenario as printed here: "seed=X ..."
+    #[arg(long, group = "what")]
+    scenario: Option<Scenario>,
+    /// Print what happens in the one seed or scenario
+    #[arg(long)]
+    trace: bool,
+    /// Look for a smaller scenario that breaks the same rule as this seed
+    #[arg(long, group = "what", value_name = "SEED")]
+    shrink: Option<u64>,
+}
 
 /// How many scenarios are tried to shrink one.
 const SHRINK_RUNS: u32 = 300;
 
 fn main() -> ExitCode {
-    let arguments: Vec<String> = std::env::args().skip(1).collect();
-    match execute(&arguments) {
-        Ok(true) => ExitCode::SUCCESS,
-        Ok(false) => ExitCode::FAILURE,
-        Err(message) => {
-            eprintln!("{message}\n{USAGE}");
-            ExitCode::FAILURE
-        }
-    }
-}
-
-fn execute(arguments: &[String]) -> Result<bool, String> {
-    let text = |name: &str| {
-        let at = arguments.iter().position(|argument| argument == name)?;
-        arguments.get(at + 1).map(String::as_str)
-    };
-    let number = |name: &str| match text(name) {
-        Some(value) => value.parse::<u64>().map(Some).map_err(|_| format!("{name} {value}: expected a number")),
-        None => Ok(None),
-    };
-    let shows = arguments.iter().any(|argument| argument == "--trace");
-    if let Some(scenario) = text("--scenario") {
-        return Ok(one(&scenario.parse()?, shows));
-    }
-    if let Some(seed) = number("--seed")? {
-        return Ok(one(&Scenario::from_seed(seed), shows));
-    }
-    if let Some(seed) = number("--shrink")? {
+    let arguments = Arguments::parse();
+    let has_passed = if let Some(scenario) = arguments.scenario.or(arguments.seed.map(Scenario::from_seed)) {
+        one(&scenario, arguments.trace)
+    } else if let Some(seed) = arguments.shrink {
         let small = shrink(&Scenario::from_seed(seed), SHRINK_RUNS);
         println!("cargo xtask sim --scenario \"{small}\"");
-        return Ok(one(&small, false));
-    }
-    let seeds = number("--seeds")?.ok_or("expected --seeds, --seed, --scenario or --shrink")?;
-    let stops = arguments.iter().any(|argument| argument == "--until-failure");
-    Ok(many(number("--from")?.unwrap_or(0), seeds, number("--jobs")?.unwrap_or(1), stops))
+        one(&small, false)
+    } else {
+        let seeds = arguments.seeds.expect("clap requires one option of the group");
+        many(arguments.from, seeds, arguments.jobs, arguments.until_failure)
+    };
+    if has_passed { ExitCode::SUCCESS } else { ExitCode::FAILURE }
 }
 
 fn one(scenario: &Scenario, shows: bool) -> bool {

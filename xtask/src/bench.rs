@@ -1,4 +1,4 @@
-//! `cargo xtask bench`: builds the program and the benchmarks (`crates/bench`) for release, and runs these.
+//! `cargo xtask bench`: builds Raftsman and `crates/bench` for release, and runs the benchmarks.
 
 use std::process::Command;
 

@@ -20,10 +20,10 @@ use crate::root::{root, target};
 /// How many lines of a failed test's output are shown.
 const LINES_SHOWN: usize = 40;
 
-/// A known bug.
 struct Bug {
     name: String,
-    what: String,
+    description: String,
+    /// The arguments of `cargo test` for each test that must fail.
     catchers: Vec<String>,
     patch: PathBuf,
 }
@@ -36,31 +36,35 @@ enum Outcome {
     Missed,
 }
 
-/// Checks the named bugs, or all. `--list` only lists them. `--sim N` runs up to `N` seeds of the
-/// simulator instead of the tests, and prints how many it took. A bug that the simulator does not
-/// catch is not an error, because the simulator does not run all of the product's code.
+#[derive(clap::Args)]
+pub struct Arguments {
+    /// The bugs to check; by default all
+    names: Vec<String>,
+    /// Only list the bugs
+    #[arg(long, conflicts_with = "names")]
+    list: bool,
+    /// Run up to this many seeds of the simulator instead of the tests, and print how many it took
+    #[arg(long, value_name = "SEEDS")]
+    sim: Option<u64>,
+}
+
+/// A bug that the simulator does not catch is not an error, because the simulator does not run all
+/// of the product's code.
 ///
 /// # Errors
 /// Names the bugs that were not caught, and the patches that no longer apply.
-pub fn run(arguments: &[String]) -> Result<(), String> {
-    let (seeds, arguments) = match arguments {
-        [flag, number, names @ ..] if flag == "--sim" => {
-            let error = || format!("--sim {number}: expected a number of seeds");
-            (Some(number.parse::<u64>().map_err(|_| error())?), names)
-        }
-        names => (None, names),
-    };
+pub fn run(Arguments { names, list, sim }: &Arguments) -> Result<(), String> {
     let mut bugs = read_all()?;
-    if arguments == ["--list"] {
-        bugs.iter().for_each(|bug| println!("{:<36} {}", bug.name, bug.what));
+    if *list {
+        bugs.iter().for_each(|bug| println!("{:<36} {}", bug.name, bug.description));
         return Ok(());
     }
-    if let Some(unknown) = arguments.iter().find(|name| bugs.iter().all(|bug| bug.name != **name)) {
+    if let Some(unknown) = names.iter().find(|name| bugs.iter().all(|bug| bug.name != **name)) {
         return Err(format!("tests/bugs has no {unknown}.patch; `cargo xtask bugs --list` lists all"));
     }
-    bugs.retain(|bug| arguments.is_empty() || arguments.contains(&bug.name));
+    bugs.retain(|bug| names.is_empty() || names.contains(&bug.name));
     check_patches(&bugs)?;
-    match seeds {
+    match *sim {
         Some(seeds) => simulate(&bugs, seeds),
         None => test(&bugs),
     }
@@ -75,18 +79,18 @@ pub fn check() -> Result<(), String> {
 }
 
 fn check_patches(bugs: &[Bug]) -> Result<(), String> {
-    let mut misfits = Vec::new();
+    let mut stale = Vec::new();
     for bug in bugs {
         let checked = Command::new("git").current_dir(root()).args(["apply", "--check"]).arg(&bug.patch).output();
         let checked = checked.map_err(|error| format!("git cannot be started: {error}"))?;
         if !checked.status.success() {
             let why = String::from_utf8_lossy(&checked.stderr).into_owned();
-            misfits.push(format!("{} no longer applies to the sources, update it:\n{why}", bug.patch.display()));
+            stale.push(format!("{} no longer applies to the sources, update it:\n{why}", bug.patch.display()));
         }
     }
-    match misfits.is_empty() {
+    match stale.is_empty() {
         true => Ok(()),
-        false => Err(misfits.join("\n")),
+        false => Err(stale.join("\n")),
     }
 }
 
@@ -159,21 +163,21 @@ fn read(patch: PathBuf) -> Result<Bug, String> {
     let name = patch.file_stem().and_then(|stem| stem.to_str()).unwrap_or_default().to_owned();
     let text = fs::read_to_string(&patch).map_err(|error| format!("{}: {error}", patch.display()))?;
     let head = text.lines().take_while(|line| !line.starts_with("diff "));
-    let (mut what, mut catchers) = (String::new(), Vec::new());
+    let (mut description, mut catchers) = (String::new(), Vec::new());
     for line in head {
         if let Some(text) = line.strip_prefix("Bug: ") {
-            what = text.to_owned();
+            description = text.to_owned();
         } else if let Some(text) = line.strip_prefix("Caught by: ") {
             catchers.push(text.to_owned());
         }
     }
-    if what.is_empty() || catchers.is_empty() {
+    if description.is_empty() || catchers.is_empty() {
         return Err(format!(
             "{} must begin with a line `Bug: …` and at least one line `Caught by: …`",
             patch.display()
         ));
     }
-    Ok(Bug { name, what, catchers, patch })
+    Ok(Bug { name, description, catchers, patch })
 }
 
 /// Copies the present sources. Files that are already the same in the copy keep their modification
@@ -243,9 +247,9 @@ fn simulate(bugs: &[Bug], seeds: u64) -> Result<(), String> {
 }
 
 /// A cargo command that runs in the copy and has its own target directory.
-fn cargo(copy: &Path, what: &str) -> Command {
+fn cargo(copy: &Path, subcommand: &str) -> Command {
     let mut command = Command::new("cargo");
-    command.current_dir(copy).env("CARGO_TARGET_DIR", target().join("bugs/target")).arg(what);
+    command.current_dir(copy).env("CARGO_TARGET_DIR", target().join("bugs/target")).arg(subcommand);
     // Building is faster without debug information, which is not needed here.
     command.env("CARGO_PROFILE_DEV_DEBUG", "0").env("CARGO_PROFILE_SIM_INCREMENTAL", "true");
     command.env_remove("CARGO_MANIFEST_DIR");

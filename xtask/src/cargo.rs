@@ -7,8 +7,8 @@ use serde_json::Value;
 
 use crate::root::{root, target};
 
-/// The tests of the whole system. This package has no library, and its dependencies turn on the same
-/// features as the workspace does.
+/// The package with the tests of the whole system. It has no library, and its dependencies turn on
+/// the same features as the workspace does.
 const SYSTEM_TESTS: &str = "raftsman-tests";
 
 /// A compiled test program.
@@ -16,7 +16,7 @@ const SYSTEM_TESTS: &str = "raftsman-tests";
 pub struct TestProgram {
     /// The last part of its package's folder, such as `broker`.
     pub package: String,
-    /// Whether it has the tests beside the code, and not those of the folder `tests`.
+    /// Whether it holds unit tests rather than those of the folder `tests`.
     pub is_unit: bool,
     pub path: PathBuf,
     pub folder: PathBuf,
@@ -26,7 +26,7 @@ pub struct TestProgram {
 pub fn cargo(arguments: &[&str]) -> Command {
     let mut command = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
     command.current_dir(root()).args(arguments);
-    // `cargo run` has set these for this program. Build scripts that watch them would run again.
+    // `cargo run` sets these variables for xtask. Build scripts that watch them would run again.
     let is_ours = |name: &str| name.starts_with("CARGO_PKG_") || name.starts_with("CARGO_MANIFEST_");
     for (name, _) in std::env::vars_os().filter(|(name, _)| name.to_str().is_some_and(is_ours)) {
         command.env_remove(name);
@@ -60,13 +60,13 @@ pub fn build(package: Option<&str>) -> Result<Vec<TestProgram>, String> {
     programs(build)
 }
 
-/// The program that is tested: that of `RAFTSMAN_BINARY`, or the one that was built with these tests.
+/// The program under test: `RAFTSMAN_BINARY` if that is set, or the one built with these tests.
 pub fn binary(programs: &[TestProgram]) -> PathBuf {
     if let Some(given) = std::env::var_os("RAFTSMAN_BINARY") {
         println!("RAFTSMAN_BINARY is set, so {} is tested", given.display());
         return root().join(given);
     }
-    // Test programs are in the folder `deps` beside it.
+    // Test programs are in `deps`, a folder next to the program.
     let profile = programs.first().and_then(|program| program.path.ancestors().nth(2));
     profile.map_or_else(|| target().join("debug"), PathBuf::from).join("raftsman")
 }
@@ -77,7 +77,7 @@ pub fn built_binary() -> Result<PathBuf, String> {
     Ok(binary(&if is_given { Vec::new() } else { build(Some("tests"))? }))
 }
 
-/// Cargo's arguments for the test programs of a crate. `--tests` would select the system's, too.
+/// Cargo's arguments for the test programs of a crate. `--tests` would add the system tests.
 fn test_targets(name: &str) -> Vec<String> {
     let folder = root().join("crates").join(name);
     let mut targets = vec![if folder.join("src/lib.rs").exists() { "--lib" } else { "--bins" }.to_owned()];

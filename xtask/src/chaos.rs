@@ -1,42 +1,56 @@
 //! `cargo xtask chaos`: runs clusters of real processes under faults. The code is in `tests/chaos`.
 
-/// The options, each with the environment variable that passes it to the tests.
-const OPTIONS: &[(&str, &str)] = &[
-    ("--runs", "RAFTSMAN_CHAOS_RUNS"),
-    ("--fault", "RAFTSMAN_CHAOS_FAULT"),
-    ("--workload", "RAFTSMAN_CHAOS_WORKLOAD"),
-    ("--seed", "RAFTSMAN_CHAOS_SEED"),
-    ("--kills", "RAFTSMAN_CHAOS_KILLS"),
-    ("--clusters", "RAFTSMAN_CHAOS_CLUSTERS"),
-    ("--release", "RAFTSMAN_RELEASE"),
-    ("--apart", "RAFTSMAN_CHAOS_APART"),
-];
+#[derive(clap::Args)]
+#[command(args_override_self = true)]
+pub struct Arguments {
+    /// How many runs; by default one for each pair of fault and workload
+    #[arg(long)]
+    runs: Option<u64>,
+    /// The faults, separated by commas; by default all
+    #[arg(long)]
+    fault: Option<String>,
+    /// The workloads, separated by commas; by default all
+    #[arg(long)]
+    workload: Option<String>,
+    /// The seed of the first run
+    #[arg(long)]
+    seed: Option<u64>,
+    /// The release from which the fault `upgrade` starts; by default the newest
+    #[arg(long, value_name = "COMMIT")]
+    release: Option<String>,
+    /// Only kill leaders, this many times
+    #[arg(long)]
+    kills: Option<u64>,
+    /// With --kills: how many clusters run at a time
+    #[arg(long)]
+    clusters: Option<u64>,
+    /// With --kills: the time between kills
+    #[arg(long, value_name = "MILLISECONDS")]
+    apart: Option<u64>,
+    /// Only measure how long clients wait after faults
+    #[arg(long, overrides_with = "kills")]
+    timings: bool,
+}
 
-/// Runs the campaign of faults. `--kills` only kills leaders, and `--timings` measures how long
-/// clients wait.
-///
 /// # Errors
-/// A run failed, an aim was missed, or an argument is unknown.
-pub fn run(arguments: &[String]) -> Result<(), String> {
-    let mut environment = Vec::new();
-    let mut what = "campaign::campaign";
-    let mut arguments = arguments.iter();
-    while let Some(argument) = arguments.next() {
-        if argument == "--timings" {
-            what = "timings::timings";
-            continue;
-        }
-        let option = OPTIONS.iter().find(|(option, _)| option == argument);
-        let (Some((_, variable)), Some(value)) = (option, arguments.next()) else {
-            return Err(format!(
-                "chaos: unknown or incomplete option {argument:?}; expected [--runs N] [--fault F,…] [--workload W,…] [--seed S] [--release COMMIT], --kills N [--clusters C] \
-                 [--apart MILLISECONDS] or --timings [--runs N]"
-            ));
-        };
-        if argument == "--kills" {
-            what = "kills::kills";
-        }
-        environment.push((*variable, value.as_str()));
-    }
-    crate::test::run_shown(&[format!("chaos::{what}")], &environment)
+/// A run failed, or an aim was missed.
+pub fn run(arguments: Arguments) -> Result<(), String> {
+    let test = match (arguments.timings, arguments.kills) {
+        (true, _) => "chaos::timings::timings",
+        (false, Some(_)) => "chaos::kills::kills",
+        (false, None) => "chaos::campaign::campaign",
+    };
+    let text = |number: Option<u64>| number.map(|number| number.to_string());
+    let variables = [
+        ("RAFTSMAN_CHAOS_RUNS", text(arguments.runs)),
+        ("RAFTSMAN_CHAOS_FAULT", arguments.fault),
+        ("RAFTSMAN_CHAOS_WORKLOAD", arguments.workload),
+        ("RAFTSMAN_CHAOS_SEED", text(arguments.seed)),
+        ("RAFTSMAN_RELEASE", arguments.release),
+        ("RAFTSMAN_CHAOS_KILLS", text(arguments.kills)),
+        ("RAFTSMAN_CHAOS_CLUSTERS", text(arguments.clusters)),
+        ("RAFTSMAN_CHAOS_APART", text(arguments.apart)),
+    ];
+    let given: Vec<_> = variables.iter().filter_map(|(name, value)| Some((*name, value.as_deref()?))).collect();
+    crate::test::run_shown(&[test.to_owned()], &given)
 }

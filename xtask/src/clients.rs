@@ -1,6 +1,6 @@
-//! `cargo xtask clients`: runs the own tests of client libraries against a cluster of three nodes, with
-//! `tests/clients/run.sh`. All have to pass but those that `tests/clients/excluded.tsv` names with a reason. With
-//! `--restarts` the tests in `tests/clients/restarts.tsv` run while one node after another restarts.
+//! `cargo xtask clients`: runs the test suites of client libraries against three nodes, with
+//! `tests/clients/run.sh`. Every test must pass unless `excluded.tsv` lists it with a reason. With
+//! `--restarts`, the tests in `restarts.tsv` run while one node after another restarts.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -11,7 +11,20 @@ use crate::cargo::{built_binary, execute};
 use crate::root::{root, target};
 
 const LIBRARIES: [&str; 4] = ["kafka-python", "aiokafka", "librdkafka", "kafkajs"];
-const USAGE: &str = "cargo xtask clients [--restarts] [kafka-python | aiokafka | librdkafka | kafkajs] [TEST]...";
+
+#[derive(clap::Args)]
+#[command(args_override_self = true)]
+pub struct Arguments {
+    /// The library; by default all
+    #[arg(value_parser = LIBRARIES)]
+    library: Option<String>,
+    /// Tests, or options for the library's test runner
+    #[arg(allow_hyphen_values = true)]
+    tests: Vec<String>,
+    /// Restart one node after another while the tests run
+    #[arg(long)]
+    restarts: bool,
+}
 
 /// Results by the names of the tests.
 type Outcomes = BTreeMap<String, Outcome>;
@@ -25,11 +38,11 @@ struct Outcome {
 /// Tests that need not pass.
 struct Exclusion {
     library: String,
-    /// A test's name, or its beginning with `*` behind it.
+    /// A test's name, or a prefix followed by `*`.
     test: String,
 }
 
-/// Names of libraries and what to run of them.
+/// Pairs of a library and one of its tests or test files.
 type Selection = Vec<(String, String)>;
 
 /// What is run, and how the results are judged.
@@ -40,32 +53,25 @@ struct Plan {
     restarts: Option<Selection>,
 }
 
-/// Runs the tests of one library, or of all.
-///
 /// # Errors
 /// A test failed that is not excluded, or the tests could not be run.
-pub(crate) fn run(arguments: &[String]) -> Result<(), String> {
-    let (flags, arguments): (Vec<_>, Vec<_>) = arguments.iter().cloned().partition(|a| a == "--restarts");
-    let (libraries, tests) = match &arguments[..] {
-        [] => (LIBRARIES.to_vec(), &[][..]),
-        [library, tests @ ..] => match LIBRARIES.iter().find(|name| *name == library) {
-            Some(name) => (vec![*name], tests),
-            None => return Err(USAGE.to_owned()),
-        },
-    };
+pub(crate) fn run(Arguments { library, mut tests, mut restarts }: Arguments) -> Result<(), String> {
+    // Clap takes every word after the first test for a test.
+    restarts |= tests.extract_if(.., |word| word == "--restarts").count() > 0;
+    let libraries = library.as_deref().map_or(LIBRARIES.to_vec(), |library| vec![library]);
     let mut plan = Plan {
         binary: built_binary()?,
         exclusions: read_exclusions(&read(&root().join("tests/clients/excluded.tsv"))?)?,
         restarts: None,
     };
-    if !flags.is_empty() {
+    if restarts {
         let (selected, excluded) = read_restarts(&read(&root().join("tests/clients/restarts.tsv"))?)?;
         plan.exclusions.extend(excluded);
         plan.restarts = Some(selected);
     }
     let mut failures = 0;
     for library in libraries {
-        failures += check(library, &plan, tests)?;
+        failures += check(library, &plan, &tests)?;
     }
     if failures == 0 { Ok(()) } else { Err(format!("{failures} tests that must pass did not")) }
 }
@@ -79,8 +85,9 @@ fn check(library: &str, plan: &Plan, tests: &[String]) -> Result<usize, String> 
         return Err(format!("{library}: no test was run, see {}", results(library, "results").display()));
     }
     let mut failed = failures(library, &outcomes, &plan.exclusions);
-    // Many of these tests wait for a fixed time, which can be too short on a busy machine. Many also give up when a
-    // connection is lost, which is the purpose of restarts and may happen twice. A crashed node ends the run.
+    // Many of these tests wait for a fixed time, which can be too short on a busy machine. Many
+    // also give up when a restart closes their connection, so with restarts a failed test is
+    // repeated up to twice. A crashed node ends the run.
     for _ in 0..if plan.restarts.is_some() { 2 } else { 1 } {
         let mut repeated = failed.clone();
         repeated.retain(|test| plan.restarts.is_some() || is_timeout(&outcomes[test].reason));
@@ -89,7 +96,7 @@ fn check(library: &str, plan: &Plan, tests: &[String]) -> Result<usize, String> 
         }
         repeated.iter().for_each(|test| println!("repeated: {library}: {test}: {}", outcomes[test].reason));
         let again = run_tests(library, plan, "again", &repeated)?;
-        // kafkajs runs whole files: the other tests in them have their results.
+        // kafkajs runs whole files. The other tests in those files keep their first results.
         outcomes.extend(again.into_iter().filter(|(test, _)| repeated.contains(test)));
         failed.retain(|test| outcomes[test].result != "passed");
     }
@@ -104,7 +111,7 @@ fn check(library: &str, plan: &Plan, tests: &[String]) -> Result<usize, String> 
     for test in &failed {
         eprintln!("must pass: {test}: {}", outcomes[test].reason);
     }
-    // What is excluded because of restarts passes when none comes in its way.
+    // With restarts, an excluded test passes whenever no restart hits it, so that is not reported.
     for (test, _) in outcomes.iter().filter(|(_, outcome)| plan.restarts.is_none() && outcome.result == "passed") {
         if plan.exclusions.iter().any(|exclusion| exclusion.library == library && exclusion.test == *test) {
             println!("{test} is excluded and passes");
@@ -129,7 +136,7 @@ fn failures(library: &str, outcomes: &Outcomes, exclusions: &[Exclusion]) -> Vec
 impl Exclusion {
     fn matches(&self, library: &str, test: &str) -> bool {
         let is_named = match self.test.strip_suffix('*') {
-            Some(beginning) => test.starts_with(beginning),
+            Some(prefix) => test.starts_with(prefix),
             None => self.test == test,
         };
         self.library == library && is_named
@@ -187,7 +194,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_failed_must_pass_unless_it_is_excluded_with_a_reason() {
+    fn a_failure_counts_unless_the_test_is_excluded_with_a_reason() {
         let exclusions =
             read_exclusions("# why\naiokafka\tsasl::*\tno listener\nkafkajs\tone\tits own fault\n").unwrap();
         let lines = ["sasl::a\tfailed\twhy", "one\tfailed\twhy", "two\tpassed\t", "three\tskipped\t"];

@@ -1,5 +1,5 @@
 //! `cargo xtask conformance`: runs Apache Kafka's own integration tests against our processes, with
-//! `tests/conformance/run.sh`. All have to pass but those that `excluded.tsv` names with a reason.
+//! `tests/conformance/run.sh`. Every test must pass unless `excluded.tsv` lists it with a reason.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
@@ -11,18 +11,23 @@ use crate::root::{root, target};
 
 /// The suite with the longest classes comes first.
 const SUITES: [&str; 5] = ["streams", "clients", "core", "tools", "server"];
-const USAGE: &str = "cargo xtask conformance [SUITE | CLASS | CLASS#METHOD]... [--quick] [--all]";
-/// Classes that run at a time for each core. They mostly wait.
+/// How many classes run at a time per core. They mostly wait.
 const JOBS_PER_CORE: usize = 4;
 
 /// The class of a test, and its name with parameters.
 type Test = (String, String);
 
-struct Options {
+#[derive(clap::Args)]
+#[command(args_override_self = true)]
+pub struct Arguments {
+    /// Suites, classes with their packages, or CLASS#METHOD; by default all suites
     selection: Vec<String>,
-    /// Whether excluded tests are run, too.
-    runs_all: bool,
-    jobs_per_core: usize,
+    /// Run the classes of tests/conformance/quick.txt, as CI does
+    #[arg(long)]
+    quick: bool,
+    /// Run the excluded tests, too
+    #[arg(long)]
+    all: bool,
 }
 
 /// One line of a run's `results.tsv`.
@@ -31,31 +36,36 @@ struct Outcome {
     reason: String,
 }
 
-/// Runs the named suites, classes or methods, or every suite.
-///
 /// # Errors
 /// A test did not pass, or the tests could not be run.
-pub(crate) fn run(arguments: &[String]) -> Result<(), String> {
-    let options = parse(arguments)?;
+pub(crate) fn run(Arguments { mut selection, quick, all }: Arguments) -> Result<(), String> {
+    if quick {
+        selection.extend(quick_classes()?);
+    }
+    if selection.is_empty() {
+        selection = SUITES.map(str::to_owned).to_vec();
+    }
     for needed in ["jdk", "namespaces"] {
         let installed = execute(Command::new("bash").args(["tests/compat/install.sh", needed]));
         installed.map_err(|_| format!("skipped: this machine lacks {needed}"))?;
     }
     let binary = built_binary()?;
     let out = target().join("conformance");
-    let _alone = lock(&out)?;
-    let excluded = if options.runs_all { Vec::new() } else { exclusions(&read(&folder().join("excluded.tsv"))?)? };
+    let _lock = lock(&out)?;
+    let excluded = if all { Vec::new() } else { exclusions(&read(&folder().join("excluded.tsv"))?)? };
     let skip = out.join("skip.txt");
     fs::write(&skip, excluded.join("\n")).map_err(|error| format!("{}: {error}", skip.display()))?;
-    let jobs = options.jobs_per_core * std::thread::available_parallelism().map_or(1, usize::from);
-    let mut outcomes = run_tests(&binary, &out.join("results"), &options.selection, &skip, jobs)?;
-    if let Some(name) = options.selection.iter().find(|name| has_no_test(name, &outcomes)) {
+    // The quick classes run beside other tests.
+    let jobs_per_core = if quick { 1 } else { JOBS_PER_CORE };
+    let jobs = jobs_per_core * std::thread::available_parallelism().map_or(1, usize::from);
+    let mut outcomes = run_tests(&binary, &out.join("results"), &selection, &skip, jobs)?;
+    if let Some(name) = selection.iter().find(|name| has_no_test(name, &outcomes)) {
         return Err(format!(
             "{name} has no tests: a class is named with its package, like kafka.server.FetchRequestTest; --all runs excluded ones"
         ));
     }
     let again = repeatable(&outcomes);
-    if (1..=again_max(&outcomes)).contains(&again.len()) {
+    if (1..=repeats_max(&outcomes)).contains(&again.len()) {
         for (test, outcome) in failures(&outcomes).filter(|(test, _)| again.contains(&selector(test))) {
             println!("repeated: {}: {}", selector(test), outcome.reason);
         }
@@ -70,26 +80,6 @@ pub(crate) fn run(arguments: &[String]) -> Result<(), String> {
         0 => Ok(()),
         failed => Err(format!("{failed} tests that must pass did not")),
     }
-}
-
-fn parse(arguments: &[String]) -> Result<Options, String> {
-    let mut options = Options { selection: Vec::new(), runs_all: false, jobs_per_core: JOBS_PER_CORE };
-    for argument in arguments {
-        match argument.as_str() {
-            "--quick" => {
-                options.selection.extend(quick_classes()?);
-                // These run beside other tests.
-                options.jobs_per_core = 1;
-            }
-            "--all" => options.runs_all = true,
-            name if name.starts_with('-') => return Err(USAGE.to_owned()),
-            name => options.selection.push(name.to_owned()),
-        }
-    }
-    if options.selection.is_empty() {
-        options.selection = SUITES.map(str::to_owned).to_vec();
-    }
-    Ok(options)
 }
 
 fn folder() -> PathBuf {
@@ -153,17 +143,17 @@ fn has_no_test(name: &str, outcomes: &BTreeMap<Test, Outcome>) -> bool {
     !SUITES.contains(&name) && !outcomes.keys().any(|(of, _)| of == class)
 }
 
-/// The tests that have not passed, except those that were left out.
+/// The tests that neither passed nor were skipped.
 fn failures(outcomes: &BTreeMap<Test, Outcome>) -> impl Iterator<Item = (&Test, &Outcome)> {
     outcomes.iter().filter(|(_, outcome)| !["passed", "skipped"].contains(&outcome.result.as_str()))
 }
 
 /// How many tests may be repeated: as many as in `cargo xtask test`, or one in a hundred.
-fn again_max(outcomes: &BTreeMap<Test, Outcome>) -> usize {
+fn repeats_max(outcomes: &BTreeMap<Test, Outcome>) -> usize {
     crate::test::REPEATS_MAX.max(outcomes.len() / 100)
 }
 
-/// The methods and classes in which nothing went wrong but waits that ran out. Many of Kafka's tests
+/// The methods and classes whose only failures are timeouts. Many of Kafka's tests
 /// wait for a fixed time, which can be too short on a busy machine.
 fn repeatable(outcomes: &BTreeMap<Test, Outcome>) -> BTreeSet<String> {
     let (timed_out, others): (Vec<_>, Vec<_>) =
@@ -172,19 +162,21 @@ fn repeatable(outcomes: &BTreeMap<Test, Outcome>) -> BTreeSet<String> {
     timed_out.iter().map(|(test, _)| selector(test)).filter(|name| !has_other_failure(name)).collect()
 }
 
-/// Adds the results of a second run. A class or method that failed as a whole has no line of its own when its tests have run.
+/// Adds the results of a second run. The timeout of a whole class or method is dropped once its
+/// tests have results of their own.
 fn merge(outcomes: &mut BTreeMap<Test, Outcome>, second: BTreeMap<Test, Outcome>) {
     let repeated: BTreeSet<String> = second.keys().flat_map(|test| [selector(test), test.0.clone()]).collect();
     outcomes.retain(|test, outcome| outcome.result != "timed-out" || !repeated.contains(&selector(test)));
     for (test, outcome) in second {
-        // A test that has passed is run again with the other parameters of its method, and may crash a node then.
+        // Repeating a method also repeats the parameters that passed. A real failure of one of
+        // those counts, because it may have crashed a node.
         if outcome.result == "failed" || !outcomes.contains_key(&test) {
             outcomes.insert(test, outcome);
         }
     }
 }
 
-/// What runs this test: its method with all parameters, or the class if that failed as a whole.
+/// The name that selects this test: `CLASS#METHOD`, or the class if that failed as a whole.
 fn selector((class, test): &Test) -> String {
     match test.split(|c: char| !c.is_alphanumeric() && c != '_').next() {
         None | Some("") => class.clone(),
@@ -221,7 +213,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_test_whose_wait_ran_out_gets_a_second_run() {
+    fn only_a_test_that_timed_out_gets_a_second_run() {
         let failed = |outcomes: &_| failures(outcomes).map(|(test, _)| selector(test)).collect::<Vec<_>>();
         let mut all = outcomes(&[
             "A one[1] passed",

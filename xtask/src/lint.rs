@@ -1,5 +1,5 @@
-//! `cargo xtask lint`: lints Python, JavaScript and shell scripts, and checks the types of those that
-//! are no tests. The files in `.ci/older-scripts.txt` only have to pass ruff.
+//! `cargo xtask lint`: lints Python, JavaScript and shell scripts, and checks the types of all but
+//! tests. The files in `.ci/older-scripts.txt` only have to pass ruff.
 
 use std::ffi::OsString;
 use std::path::Path;
@@ -31,7 +31,8 @@ fn install() -> Result<(), String> {
         .try_for_each(|name| execute(Command::new("bash").args(["tests/compat/install.sh", name])))
 }
 
-/// Runs ruff on a folder and the other tools on these files in it. Returns the tools that found something, with their output.
+/// Runs ruff on a folder and the other tools on these files in it. Returns the tools that found
+/// something, with their output.
 fn check(folder: &Path, files: &[&str]) -> Result<Vec<(&'static str, String)>, String> {
     let (python, modules) = (target().join("compat/venv/bin"), target().join("compat/linters/node_modules"));
     let select =
@@ -43,8 +44,9 @@ fn check(folder: &Path, files: &[&str]) -> Result<Vec<(&'static str, String)>, S
     let mypy =
         "--strict --follow-imports=silent --ignore-missing-imports --explicit-package-bases --cache-dir=/dev/null";
     let tsc = "--noEmit --allowJs --checkJs --strict --skipLibCheck --target es2022 --module preserve --types node";
-    let places = ["--baseUrl".into(), modules.clone().into(), "--typeRoots".into(), modules.join("@types").into()];
-    let tsc = [words(tsc), places.to_vec()].concat();
+    let module_paths =
+        ["--baseUrl".into(), modules.clone().into(), "--typeRoots".into(), modules.join("@types").into()];
+    let tsc = [words(tsc), module_paths.to_vec()].concat();
     let tools = [
         ("ruff", python.join("ruff"), words("check --no-cache"), vec!["."]),
         ("ruff format", python.join("ruff"), words("format --check --no-cache"), vec!["."]),
@@ -55,16 +57,16 @@ fn check(folder: &Path, files: &[&str]) -> Result<Vec<(&'static str, String)>, S
     ];
     let mut findings = Vec::new();
     for (name, program, flags, files) in tools.into_iter().filter(|(.., files)| !files.is_empty()) {
-        let ended = output(Command::new(program).args(flags).args(&files).env("NODE_PATH", &modules), folder)?;
-        let said = printed(&ended);
+        let result = output(Command::new(program).args(flags).args(&files).env("NODE_PATH", &modules), folder)?;
+        let text = printed(&result);
         // tsc also reports on the older files that new ones import.
         let is_about_other_file = |line: &str| {
             line.starts_with(' ')
                 || line.split_once('(').is_some_and(|(file, _)| is_javascript(file) && !files.contains(&file))
         };
-        let is_excused = name == "tsc" && !said.is_empty() && said.lines().all(is_about_other_file);
-        if !ended.status.success() && !is_excused {
-            findings.push((name, said));
+        let is_excused = name == "tsc" && !text.is_empty() && text.lines().all(is_about_other_file);
+        if !result.status.success() && !is_excused {
+            findings.push((name, text));
         }
     }
     Ok(findings)
@@ -106,7 +108,7 @@ mod tests {
         assert_eq!(check(folder.path(), &["good.js"]).unwrap(), []);
         let findings = check(folder.path(), &["bad.js", "bad.py", "bad"]).unwrap();
         let tools: Vec<&str> =
-            findings.iter().filter(|(_, said)| said.contains("bad")).map(|(tool, _)| *tool).collect();
+            findings.iter().filter(|(_, text)| text.contains("bad")).map(|(tool, _)| *tool).collect();
         assert_eq!(tools, ["mypy", "shellcheck", "eslint", "tsc"], "{findings:?}");
     }
 }

@@ -18,73 +18,72 @@ mod tidy;
 
 use std::process::ExitCode;
 
-type Command = fn(&[String]) -> ExitCode;
+use clap::{Args, Parser};
 
-/// The name, the description and the function of each command.
-const COMMANDS: &[(&str, &str, Command)] = &[
-    (
-        "codegen",
-        "generate the Kafka messages from crates/protocol/schema (--check: only check that they are up to date)",
-        |a| report(codegen::run(a)),
-    ),
-    ("proto", "generate crates/rpc from proto/ (--check: only check that it is up to date)", |a| report(proto::run(a))),
-    ("test", "the tests that need only Rust; --rest or --long: the others; [-p CRATE] [part of a name]...", |a| {
-        report(test::run(a))
-    }),
-    ("bench", "benchmarks of a release build: [name]..., or --list", |a| report(bench::run(a))),
-    (
-        "chaos",
-        "clusters of real processes under faults: [--runs N] [--fault F] [--workload W] [--seed S]; --kills N; --timings",
-        |a| report(chaos::run(a)),
-    ),
-    (
-        "clients",
-        "client libraries' own tests: [--restarts] [kafka-python | aiokafka | librdkafka | kafkajs] [test]...",
-        |a| report(clients::run(a)),
-    ),
-    (
-        "conformance",
-        "Apache Kafka's own integration tests against our processes: [suite | class | class#method]..., or --quick",
-        |a| report(conformance::run(a)),
-    ),
-    (
-        "dist",
-        "what people install, in target/dist, each tried: [archive | deb | wheel | image]... [--binary FILE] [--no-trial]",
-        |a| report(dist::run(a)),
-    ),
-    (
-        "ecosystem",
-        "Streams, Connect, Flink and Spark with exactly-once over killed nodes: [streams | connect | flink | spark]...",
-        |a| report(ecosystem::run(a)),
-    ),
-    ("sim", "the simulator: --seeds N [--from S] [--jobs J], --seed X [--trace], --shrink X", |a| report(sim::run(a))),
-    ("bugs", "reintroduce known bugs, one at a time, and check that the tests catch each ([name]..., --list)", |a| {
-        report(bugs::run(a))
-    }),
-    ("lint", "lint Python, JavaScript and shell scripts, and check their types; installs the tools", |_| {
-        report(lint::run())
-    }),
-    (
-        "tidy",
-        "check crate dependencies, purity, sizes, forbidden code, and that the patches of known bugs apply",
-        |_| tidy::run(&root::root()),
-    ),
-];
-
-fn main() -> ExitCode {
-    let arguments: Vec<String> = std::env::args().skip(1).collect();
-    let Some((_, _, command)) = COMMANDS.iter().find(|(name, _, _)| arguments.first().is_some_and(|a| a == name))
-    else {
-        eprintln!("cargo xtask <command>, where the command is one of:");
-        for (name, purpose, _) in COMMANDS {
-            eprintln!("  {name:<11} {purpose}");
-        }
-        return ExitCode::FAILURE;
-    };
-    command(&arguments[1..])
+/// Commands for the development of this repository
+#[derive(Parser)]
+#[command(bin_name = "cargo xtask")]
+enum Command {
+    /// Generate the Kafka messages from crates/protocol/schema
+    Codegen(Generator),
+    /// Generate crates/rpc from proto/
+    Proto(Generator),
+    /// Run the tests that need only Rust, or with --rest or --long the others
+    Test(test::Arguments),
+    /// Run benchmarks of a release build; --list names them
+    Bench(Forwarded),
+    /// Run clusters of real processes under faults
+    Chaos(chaos::Arguments),
+    /// Run client libraries' own tests
+    Clients(clients::Arguments),
+    /// Run Apache Kafka's own integration tests against our processes
+    Conformance(conformance::Arguments),
+    /// Make the packages in target/dist, and try each
+    Dist(dist::Arguments),
+    /// Run Streams, Connect, Flink and Spark with exactly-once while nodes are killed
+    Ecosystem(ecosystem::Arguments),
+    /// Run the simulator
+    Sim(Forwarded),
+    /// Reintroduce known bugs, one at a time, and check that the tests catch each
+    Bugs(bugs::Arguments),
+    /// Lint Python, JavaScript and shell scripts, and check their types; installs the tools
+    Lint,
+    /// Check crate dependencies, purity, sizes, forbidden code, and that the patches of known bugs
+    /// apply
+    Tidy,
 }
 
-fn report(result: Result<(), String>) -> ExitCode {
+#[derive(Args)]
+struct Generator {
+    /// Only check that the generated files are up to date
+    #[arg(long)]
+    check: bool,
+}
+
+// The arguments of another program, which also answers `--help`.
+#[derive(Args)]
+#[command(disable_help_flag = true)]
+struct Forwarded {
+    #[arg(allow_hyphen_values = true)]
+    arguments: Vec<String>,
+}
+
+fn main() -> ExitCode {
+    let result = match Command::parse() {
+        Command::Codegen(Generator { check }) => codegen::run(check),
+        Command::Proto(Generator { check }) => proto::run(check),
+        Command::Test(arguments) => test::run(&arguments),
+        Command::Bench(Forwarded { arguments }) => bench::run(&arguments),
+        Command::Chaos(arguments) => chaos::run(arguments),
+        Command::Clients(arguments) => clients::run(arguments),
+        Command::Conformance(arguments) => conformance::run(arguments),
+        Command::Dist(arguments) => dist::run(arguments),
+        Command::Ecosystem(arguments) => ecosystem::run(&arguments),
+        Command::Sim(Forwarded { arguments }) => sim::run(&arguments),
+        Command::Bugs(arguments) => bugs::run(&arguments),
+        Command::Lint => lint::run(),
+        Command::Tidy => return tidy::run(&root::root()),
+    };
     match result {
         Ok(()) => ExitCode::SUCCESS,
         Err(message) => {
@@ -96,13 +95,45 @@ fn report(result: Result<(), String>) -> ExitCode {
 
 #[cfg(test)]
 mod tests {
+    use super::*;
+
+    fn parse(line: &str) -> Result<Command, clap::Error> {
+        Command::try_parse_from(["xtask"].into_iter().chain(line.split(' ')))
+    }
+
+    #[test]
+    fn the_documented_command_lines_are_accepted() {
+        for line in [
+            "test --rest -p tests compat:: docker::",
+            "chaos --fault kill,stop --workload produce --seed 9000 --runs 2 --release 30cb773",
+            "chaos --kills 10 --clusters 2 --apart 5000",
+            "clients --restarts kafka-python one two",
+            "conformance tools kafka.server.FetchRequestTest#one --quick --all",
+            "dist image deb --binary target/debug/raftsman --no-trial",
+            "ecosystem streams-group --quick --kafka",
+            "bugs --sim 300 one",
+            "codegen --check",
+        ] {
+            parse(line).unwrap_or_else(|error| panic!("{line}: {error}"));
+        }
+        for line in ["test --rest --long", "dist rpm", "clients nobody", "chaos --runs"] {
+            assert!(parse(line).is_err(), "{line}");
+        }
+    }
+
+    #[test]
+    fn options_of_other_programs_are_forwarded() {
+        let Ok(Command::Sim(Forwarded { arguments })) = parse("sim --help --seed 85") else { panic!("refused") };
+        assert_eq!(arguments, ["--help", "--seed", "85"]);
+    }
+
     #[test]
     fn generated_messages_are_up_to_date() {
-        crate::codegen::run(&["--check".to_owned()]).unwrap();
+        codegen::run(true).unwrap();
     }
 
     #[test]
     fn generated_grpc_code_is_up_to_date() {
-        crate::proto::run(&["--check".to_owned()]).unwrap();
+        proto::run(true).unwrap();
     }
 }

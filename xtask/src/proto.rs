@@ -9,12 +9,7 @@ use std::{env, fs};
 ///
 /// # Errors
 /// A proto does not compile, a file cannot be written, or with `--check` a file is out of date.
-pub fn run(arguments: &[String]) -> Result<(), String> {
-    let check = match arguments {
-        [] => false,
-        [flag] if flag == "--check" => true,
-        _ => return Err("cargo xtask proto [--check]".to_owned()),
-    };
+pub fn run(check: bool) -> Result<(), String> {
     let root = crate::root::root();
     let generated = generate(&root.join("proto"))?;
     let directory = root.join("crates/rpc/src/generated");
@@ -37,7 +32,7 @@ pub fn run(arguments: &[String]) -> Result<(), String> {
     Ok(())
 }
 
-/// The generated files by name. That of the package `raftsman.metadata.v1` is `metadata.rs`.
+/// The generated files by name. The package `raftsman.metadata.v1` becomes `metadata.rs`.
 fn generate(protos: &Path) -> Result<BTreeMap<String, String>, String> {
     let mut sources: Vec<PathBuf> = fs::read_dir(protos)
         .map_err(|e| format!("cannot read {}: {e}", protos.display()))?

@@ -8,7 +8,7 @@ use raftsman_testkit::{ClusterOptions, java};
 
 use crate::processes::{numbers, output, raftsman_and_kafka, start_cluster, subcommand};
 use crate::report::figure;
-use crate::{Arguments, Result, consumers};
+use crate::{Result, consumers};
 
 const TOPIC: &str = "members";
 /// The kinds of members, with the `group.protocol` for `Members.java`. The first kind uses almost
@@ -25,10 +25,7 @@ const STEPS: [(&str, &str); 3] = [
     ("all are replaced, one after the other", "1 s, 200 ms"),
 ];
 
-pub fn run(mut arguments: Arguments) -> Result {
-    let members: usize = arguments.optional("MEMBERS", 100)?;
-    arguments.check(members >= 2, "MEMBERS must be 2 or more")?;
-    arguments.finish()?;
+pub fn run(members: usize) -> Result {
     let brokers = raftsman_and_kafka()?;
     println!("{members} members, two partitions each: stable after, longest pause, partitions moved without need");
     for (clients, protocol) in CLIENTS {

@@ -11,7 +11,7 @@ use raftsman_testkit::{ClusterOptions, PATIENCE, ProcessCluster, java, wait_unti
 use crate::meter::{Meter, memory_mib};
 use crate::processes::{numbers, raftsman_and_kafka, start_cluster, subcommand};
 use crate::report::figure;
-use crate::{Arguments, Result, consumers};
+use crate::{Result, consumers};
 
 const TOPIC: &str = "idle";
 const GROUP_SIZE: usize = 100;
@@ -27,10 +27,7 @@ const MEASURED: Duration = Duration::from_secs(20);
 /// those that have one by then.
 const ASSIGNED_WITHIN: Duration = Duration::from_secs(60);
 
-pub fn run(mut arguments: Arguments) -> Result {
-    let count: usize = arguments.optional("CONSUMERS", 10_000)?;
-    arguments.check(count >= 2, "CONSUMERS must be 2 or more")?;
-    arguments.finish()?;
+pub fn run(count: usize) -> Result {
     let groups = count.div_ceil(GROUP_SIZE);
     for (name, program) in raftsman_and_kafka()? {
         println!("{name}, {} consumers in groups of {GROUP_SIZE}", groups * GROUP_SIZE);

@@ -1,12 +1,11 @@
 //! The benchmarks, which `cargo xtask bench` builds for release and runs.
 //!
-//! Each is a module and a row of [`BENCHMARKS`]. It reads its options from [`Arguments`], measures
-//! time and CPU with a [`meter::Meter`], and prints each result with [`report::figure`].
+//! Each is a module, and a row of [`STANDARD`] or a variant of [`Alone`]. It measures time and CPU
+//! with a [`meter::Meter`], and prints each result with [`report::figure`].
 //!
 //! Clients and brokers share the cores of this machine, so the brokers' CPU time for a given amount
 //! of work says more than throughput.
 
-mod arguments;
 mod balance;
 mod consumers;
 mod failover;
@@ -30,53 +29,110 @@ mod startup;
 mod steady;
 mod transactions;
 
+use std::path::PathBuf;
 use std::process::ExitCode;
 
-use Run::{Alone, Hidden, Standard};
-use arguments::Arguments;
+use clap::builder::{PossibleValue, PossibleValuesParser, RangedU64ValueParser};
+use clap::{ArgAction, Parser, Subcommand, value_parser};
+use raftsman_testkit::target;
 
 /// Any error ends the program with its message.
 type Result<T = (), E = Box<dyn std::error::Error>> = std::result::Result<T, E>;
 
-/// How a benchmark is run. The string is the usage of its arguments.
-enum Run {
-    /// Takes no arguments. Runs when it is named, or when no benchmark is.
-    Standard(fn() -> Result),
-    /// Runs only when it is the first argument, and takes the others.
-    Alone(&'static str, fn(Arguments) -> Result),
-    /// A load that a benchmark starts as a process of its own. It is not listed.
-    Hidden(&'static str, fn(Arguments) -> Result),
-}
+/// The name, purpose and function of a benchmark without arguments.
+type Standard = (&'static str, &'static str, fn() -> Result);
 
-/// Name, purpose and function.
-#[rustfmt::skip]
-const BENCHMARKS: &[(&str, &str, Run)] = &[
-    ("startup", "time from the start of a node to its first acknowledged record", Standard(startup::run)),
-    ("footprint", "memory and CPU of nodes without clients", Standard(footprint::run)),
-    ("load", "CPU per gigabyte, and per million requests of one record", Standard(load::run)),
-    ("failover", "time from the kill of a leader to the next acknowledgement", Standard(failover::run)),
-    ("stalls", "gaps between acknowledgements under steady load without faults", Standard(stalls::run)),
-    ("transactions", "rate, latency and failover of transactions, next to Apache Kafka", Standard(transactions::run)),
-    ("scaling", "adding an instance to a Kafka Streams application, next to Apache Kafka", Standard(scaling::run)),
-    ("balance", "latency while a broker joins and another leaves, next to Apache Kafka", Standard(balance::run)),
-    ("metrics", "cost of /metrics on a node with 10,000 partitions", Standard(metrics::run)),
-    ("groups", "rebalances of a large consumer group, next to Apache Kafka", Alone("[MEMBERS]", groups::run)),
-    ("idle", "cost of consumers while nothing is written, next to Apache Kafka", Alone("[CONSUMERS]", idle::run)),
-    ("growth", "cost of each operation on clusters of size n and 10 n", Alone(growth::USAGE, growth::run)),
-    ("log", "speed and CPU of the log alone, next to the bare disk",
-        Alone("[--gigabytes N] [--directory D] [append|read|recovery|compaction]...", log::run)),
-    ("replicas", "time and memory to open many replicas after a kill",
-        Alone("[--replicas N] [--threads N] [--directory D]", replicas::run)),
-    ("rolling", "longest wait of a record while three nodes are restarted in turn",
-        Alone("[PARTITIONS] [RECORDS_A_SECOND]", rolling::run)),
-    ("plans", "time to plan the balancing of a large cluster", Alone("[BROKERS] [PARTITIONS]", plans::run)),
-    (consumers::members::NAME, "the load of `groups`",
-        Hidden("BOOTSTRAP TOPIC PARTITIONS MEMBERS", consumers::members::run)),
-    (consumers::idle::NAME, "the load of `idle`", Hidden("BOOTSTRAP TOPIC GROUPS", consumers::idle::run)),
+const STANDARD: [Standard; 9] = [
+    ("startup", "time from the start of a node to its first acknowledged record", startup::run),
+    ("footprint", "memory and CPU of nodes without clients", footprint::run),
+    ("load", "CPU per gigabyte, and per million requests of one record", load::run),
+    ("failover", "time from the kill of a leader to the next acknowledgement", failover::run),
+    ("stalls", "gaps between acknowledgements under steady load without faults", stalls::run),
+    ("transactions", "rate, latency and failover of transactions, next to Apache Kafka", transactions::run),
+    ("scaling", "adding an instance to a Kafka Streams application, next to Apache Kafka", scaling::run),
+    ("balance", "latency while a broker joins and another leaves, next to Apache Kafka", balance::run),
+    ("metrics", "cost of /metrics on a node with 10,000 partitions", metrics::run),
 ];
 
+#[derive(Parser)]
+#[command(bin_name = "cargo xtask bench", args_conflicts_with_subcommands = true, args_override_self = true)]
+#[command(flatten_help = true, disable_help_flag = true, disable_help_subcommand = true)]
+struct Arguments {
+    /// The benchmarks without arguments to run; by default all of them
+    #[arg(value_parser = PossibleValuesParser::new(STANDARD.map(|(name, what, _)| PossibleValue::new(name).help(what))))]
+    names: Vec<String>,
+    /// List the benchmarks
+    #[arg(short, long, visible_alias = "list", global = true, action = ArgAction::HelpLong)]
+    help: Option<bool>,
+    #[command(subcommand)]
+    alone: Option<Alone>,
+}
+
+// The benchmarks with arguments. The hidden ones are loads that a benchmark starts as processes.
+#[derive(Subcommand)]
+enum Alone {
+    /// Rebalances of a large consumer group, next to Apache Kafka
+    Groups {
+        #[arg(default_value_t = 100, value_parser = count().range(2..))]
+        members: usize,
+    },
+    /// Cost of consumers while nothing is written, next to Apache Kafka
+    Idle {
+        #[arg(default_value_t = 10_000, value_parser = count().range(2..))]
+        consumers: usize,
+    },
+    /// Cost of each operation on clusters of size n and 10 n
+    Growth {
+        #[arg(long, default_value_t = growth::SIZE_MAX, value_parser = count().range(1..=growth::SIZE_MAX as u64))]
+        size: usize,
+        /// Parts of the names of the scenarios to run
+        scenarios: Vec<String>,
+    },
+    /// Speed and CPU of the log alone, next to the bare disk
+    Log {
+        #[arg(long, default_value_t = 4, value_parser = value_parser!(u64).range(1..=12))]
+        gigabytes: u64,
+        #[arg(long, default_value_os_t = target())]
+        directory: PathBuf,
+        #[arg(value_parser = log::PARTS, default_values = log::PARTS)]
+        parts: Vec<String>,
+    },
+    /// Time and memory to open many replicas after a kill
+    Replicas {
+        #[arg(long, default_value_t = 10_000)]
+        replicas: usize,
+        #[arg(long, default_value_t = 2)]
+        threads: usize,
+        #[arg(long, default_value_os_t = target())]
+        directory: PathBuf,
+    },
+    /// Longest wait of a record while three nodes are restarted in turn
+    Rolling {
+        #[arg(default_value_t = 10_000, value_parser = value_parser!(i32).range(1..=10_000))]
+        partitions: i32,
+        #[arg(default_value_t = 1_000, value_parser = value_parser!(u32).range(1..))]
+        records_a_second: u32,
+    },
+    /// Time to plan the balancing of a large cluster
+    Plans {
+        #[arg(default_value_t = 200)]
+        brokers: i32,
+        #[arg(default_value_t = 50_000)]
+        partitions: usize,
+    },
+    #[command(name = consumers::members::NAME, hide = true)]
+    GroupMembers { bootstrap: String, topic: String, partitions: usize, members: usize },
+    #[command(name = consumers::idle::NAME, hide = true)]
+    IdleConsumers { bootstrap: String, topic: String, groups: usize },
+}
+
+fn count() -> RangedU64ValueParser<usize> {
+    RangedU64ValueParser::new()
+}
+
 fn main() -> ExitCode {
-    match run(&std::env::args().skip(1).collect::<Vec<_>>()) {
+    let Arguments { names, alone, .. } = Arguments::parse();
+    match alone.map_or_else(|| run_standard(&names), run_alone) {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
             eprintln!("bench: {error}");
@@ -85,26 +141,9 @@ fn main() -> ExitCode {
     }
 }
 
-fn run(words: &[String]) -> Result {
-    if words.iter().any(|word| ["--list", "--help", "-h"].contains(&word.as_str())) {
-        println!("{}", usage());
-        return Ok(());
-    }
-    let find = |word: &String| BENCHMARKS.iter().find(|(name, ..)| name == word).map(|(.., run)| run);
-    if let Some(Alone(usage, run) | Hidden(usage, run)) = words.first().and_then(find) {
-        return run(Arguments::new(format!("{} {usage}", words[0]), &words[1..]));
-    }
-    for word in words {
-        match find(word) {
-            Some(Standard(_)) => {}
-            Some(_) => return Err(format!("{word} runs alone and must come first\n{}", usage()).into()),
-            None => return Err(format!("unknown benchmark {word}\n{}", usage()).into()),
-        }
-    }
-    for (name, _, run) in BENCHMARKS {
-        if let Standard(run) = run
-            && (words.is_empty() || words.iter().any(|word| word == name))
-        {
+fn run_standard(names: &[String]) -> Result {
+    for (name, _, run) in STANDARD {
+        if names.is_empty() || names.iter().any(|named| named == name) {
             println!("\n{name}");
             run()?;
         }
@@ -112,17 +151,18 @@ fn run(words: &[String]) -> Result {
     Ok(())
 }
 
-fn usage() -> String {
-    let (mut standard, mut alone) = (String::new(), String::new());
-    for (name, purpose, run) in BENCHMARKS {
-        match run {
-            Standard(_) => standard += &format!("\n  {name:<14}{purpose}"),
-            Alone(usage, _) => alone += &format!("\n  {name:<14}{purpose}\n  {:<14}{usage}", ""),
-            Hidden(..) => {}
+fn run_alone(benchmark: Alone) -> Result {
+    match benchmark {
+        Alone::Groups { members } => groups::run(members),
+        Alone::Idle { consumers } => idle::run(consumers),
+        Alone::Growth { size, scenarios } => growth::run(size, &scenarios),
+        Alone::Log { gigabytes, directory, parts } => log::run(gigabytes, &directory, &parts),
+        Alone::Replicas { replicas, threads, directory } => replicas::run(replicas, threads, &directory),
+        Alone::Rolling { partitions, records_a_second } => rolling::run(partitions, records_a_second),
+        Alone::Plans { brokers, partitions } => plans::run(brokers, partitions),
+        Alone::GroupMembers { bootstrap, topic, partitions, members } => {
+            consumers::members::run(bootstrap, topic, partitions, members)
         }
+        Alone::IdleConsumers { bootstrap, topic, groups } => consumers::idle::run(bootstrap, topic, groups),
     }
-    format!(
-        "cargo xtask bench [NAME]... runs the named ones, or all of these:{standard}\n\
-         cargo xtask bench NAME [ARGUMENT]... runs one of these:{alone}"
-    )
 }

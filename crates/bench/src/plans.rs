@@ -7,14 +7,12 @@ use raftsman_types::BrokerId;
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 
+use crate::Result;
 use crate::meter::Meter;
 use crate::report::figure;
-use crate::{Arguments, Result};
 
-pub fn run(mut arguments: Arguments) -> Result {
-    let brokers = arguments.optional::<i32>("BROKERS", 200)?.max(12);
-    let partitions = arguments.optional("PARTITIONS", 50_000)?;
-    arguments.finish()?;
+pub fn run(brokers: i32, partitions: usize) -> Result {
+    let brokers = brokers.max(12);
     println!("{brokers} brokers, {partitions} partitions of three replicas");
     let drawn = cluster(brokers, brokers, partitions);
     measure("placed at random", &drawn, plan);

@@ -13,26 +13,21 @@ use raftsman_records::{BatchBuilder, Compression};
 use raftsman_replica::{
     BoxFuture, ControllerLink, IsrChange, IsrChangeFailure, IsrChangeResult, ReplicaConfig, ReplicaManager,
 };
-use raftsman_testkit::target;
 use raftsman_types::{BrokerId, DirectoryId, LeaderEpoch, TopicId, Uuid, WallTime};
 use rustix::fs::FlockOperation;
 
+use crate::Result;
 use crate::meter::{Cost, Meter, resident_kib};
 use crate::report::figure;
 use crate::scratch::in_scratch_folder;
-use crate::{Arguments, Result};
 
 const NOW: WallTime = WallTime(1_700_000_000_000);
 const PARTITIONS_PER_TOPIC: usize = 100;
 const BATCHES: usize = 4;
 const AIM: &str = "10,000 in 2 s";
 
-pub fn run(mut arguments: Arguments) -> Result {
-    let replicas = arguments.option("--replicas", 10_000)?;
-    let threads = arguments.option("--threads", 2)?;
-    let parent = arguments.option("--directory", target())?;
-    arguments.finish()?;
-    in_scratch_folder(&parent, "bench-replicas", |directory| measure(directory, replicas, threads))
+pub fn run(replicas: usize, threads: usize, parent: &Path) -> Result {
+    in_scratch_folder(parent, "bench-replicas", |directory| measure(directory, replicas, threads))
 }
 
 fn measure(directory: &Path, replicas: usize, threads: usize) -> Result {

@@ -9,9 +9,9 @@ use raftsman_client::{Client, ClientOptions, History, Outcome, Producer, Produce
 use raftsman_testkit::{ClusterOptions, Tools, read_log};
 use tokio::task::JoinSet;
 
+use crate::Result;
 use crate::processes::start_cluster;
 use crate::report::figure;
-use crate::{Arguments, Result};
 
 const TOPIC: &str = "rolling";
 const TICK: Duration = Duration::from_millis(20);
@@ -26,12 +26,7 @@ struct Ack {
     wait: Duration,
 }
 
-pub fn run(mut arguments: Arguments) -> Result {
-    let partitions: i32 = arguments.optional("PARTITIONS", 10_000)?;
-    let rate: u32 = arguments.optional("RECORDS_A_SECOND", 1_000)?;
-    arguments.check((1..=10_000).contains(&partitions), "PARTITIONS must be from 1 to 10000")?;
-    arguments.check(rate > 0, "RECORDS_A_SECOND must be 1 or more")?;
-    arguments.finish()?;
+pub fn run(partitions: i32, rate: u32) -> Result {
     let mut cluster = start_cluster(ClusterOptions::new(3, &[]));
     let (tools, bootstrap) = (cluster.tools(), cluster.bootstrap_servers());
     tools.create_topic(TOPIC, partitions as usize, 3);

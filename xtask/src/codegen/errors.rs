@@ -5,8 +5,8 @@ use super::schema::{Field, File, Kind, Primitive, Struct, Type};
 
 const ERROR_CODE: &str = "error_code";
 
-/// A function that passes on the struct's error codes and those of its parts. Empty if it has none,
-/// or if no response has the struct.
+/// Generates the function that visits the error codes of a struct and its nested structs. Returns
+/// nothing if there are none, or if no response contains the struct.
 pub fn function(s: &Struct, file: &File) -> String {
     let mut responses = file.messages.iter().filter(|message| message.kind == Kind::Response);
     if !responses.any(|response| contains(file, &response.name, &s.name)) {
@@ -18,7 +18,7 @@ pub fn function(s: &Struct, file: &File) -> String {
     }
 }
 
-/// Whether a struct is or has the other one.
+/// Whether `outer` is `inner` or contains it.
 fn contains(file: &File, outer: &str, inner: &str) -> bool {
     outer == inner || parts(file, outer).any(|part| contains(file, part, inner))
 }

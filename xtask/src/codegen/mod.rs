@@ -24,15 +24,10 @@ const NOTICE: &str =
     "// Written by `cargo xtask codegen` from crates/protocol/schema: change the schema, not this file.\n\n";
 
 /// Writes the generated files. With `--check`, only compares them with those that are checked in.
-pub fn run(arguments: &[String]) -> Result<(), String> {
-    let check = match arguments {
-        [] => false,
-        [flag] if flag == "--check" => true,
-        _ => return Err("usage: cargo xtask codegen [--check]".to_owned()),
-    };
+pub fn run(check: bool) -> Result<(), String> {
     let protocol = crate::root::root().join("crates/protocol");
     let files = generate(&protocol)?;
-    let mut stale = strays(&protocol.join("src/messages"), &files)?;
+    let mut stale = orphans(&protocol.join("src/messages"), &files)?;
     if !check {
         for path in &stale {
             fs::remove_file(path).map_err(|e| format!("cannot remove {}: {e}", path.display()))?;
@@ -80,16 +75,16 @@ fn generate(protocol: &Path) -> Result<BTreeMap<PathBuf, String>, String> {
 }
 
 /// Generated files whose schema no longer exists.
-fn strays(directory: &Path, files: &BTreeMap<PathBuf, String>) -> Result<Vec<PathBuf>, String> {
+fn orphans(directory: &Path, files: &BTreeMap<PathBuf, String>) -> Result<Vec<PathBuf>, String> {
     let failed = |e| format!("cannot list {}: {e}", directory.display());
-    let mut strays = Vec::new();
+    let mut orphans = Vec::new();
     for entry in fs::read_dir(directory).map_err(failed)? {
         let path = entry.map_err(failed)?.path();
         if path.extension().is_some_and(|extension| extension == "rs") && !files.contains_key(&path) {
-            strays.push(path);
+            orphans.push(path);
         }
     }
-    Ok(strays)
+    Ok(orphans)
 }
 
 fn index<'a>(modules: impl Iterator<Item = &'a String>) -> String {
@@ -223,7 +218,7 @@ fn rustfmt(text: &str, directory: &Path) -> Result<String, String> {
     let text = text.to_owned();
     let feeder = std::thread::spawn(move || input.write_all(text.as_bytes()));
     let output = child.wait_with_output().map_err(|e| format!("rustfmt: {e}"))?;
-    // A rustfmt that stops reading says why on its standard error, which is the better message.
+    // If rustfmt stops reading, its standard error explains why better than the failed write does.
     let fed = feeder.join().map_err(|_| "feeding rustfmt failed")?;
     if !output.status.success() {
         return Err(format!("rustfmt: {}", String::from_utf8_lossy(&output.stderr)));

@@ -5,11 +5,11 @@
 //! request XRequest key=3 versions=0-13 flexible=9+
 //!   name type [versions] [null[=versions]] [tag=N] [default=V] [ignorable]
 //! ```
-//! `request`, `response` or `data` starts a message. Two spaces of indentation are one level: the
-//! fields below a field of struct type are its struct's, given at the struct's first mention. A
-//! type is a primitive, a struct's name, or either behind `[]`. Versions (`3+`, `0-12`, `1`) are
-//! the message's; left out, they are those of the enclosing struct. The order of the lines is that
-//! of Kafka's definition; on the wire tagged fields go last, by tag.
+//! `request`, `response` or `data` starts a message. Two spaces of indentation are one level: a
+//! struct's fields are indented below the first field of that type. A type is a primitive or a
+//! struct's name, with `[]` in front for an array. Versions (`3+`, `0-12`, `1`) are those of the
+//! message, and default to the versions of the enclosing struct. Lines are in the order of Kafka's
+//! definition; on the wire, tagged fields go last, ordered by tag.
 //!
 //! The protocol's tests compile this file too, to write random messages without the generated code.
 
@@ -140,7 +140,7 @@ pub enum Kind {
 pub struct Message {
     pub kind: Kind,
     pub key: Option<i16>,
-    /// The struct with this name in [`File::structs`] has the fields.
+    /// Also the name of the struct in [`File::structs`] that holds the fields.
     pub name: String,
 }
 
@@ -288,7 +288,7 @@ impl Parser {
         Ok(())
     }
 
-    /// A struct is used in these versions, too, and with it all of its fields that have no versions of their own.
+    /// Adds `used` to the versions of a struct, and of its fields that declare no versions.
     fn widen(&mut self, at: usize, used: Versions) {
         let of = &mut self.file.structs[at];
         let before = of.versions;

@@ -25,7 +25,7 @@ pub fn source(s: &Struct, file: &File) -> String {
 /// An expression for a field with its name, if the version has it. As in Kafka, a tagged field is
 /// left out if it has its default.
 fn listed(field: &Field, s: &Struct) -> String {
-    let pair = format!("(\"{}\", {})", kafkas_name(&field.name), value(field));
+    let pair = format!("(\"{}\", {})", camel_case(&field.name), value(field));
     let present = condition(field.versions, s.versions).into_iter().chain(field.tag.map(|_| differs(field)));
     match present.collect::<Vec<_>>().join(" && ") {
         always if always.is_empty() => format!("Some({pair}),\n"),
@@ -33,8 +33,8 @@ fn listed(field: &Field, s: &Struct) -> String {
     }
 }
 
-/// `leader_epoch` as `leaderEpoch`.
-fn kafkas_name(name: &str) -> String {
+/// Turns `leader_epoch` into `leaderEpoch`.
+fn camel_case(name: &str) -> String {
     let mut words = name.split('_');
     let first = words.next().unwrap_or_default().to_owned();
     words.fold(first, |text, word| text + &word[..1].to_uppercase() + &word[1..])

@@ -27,8 +27,8 @@ PrivateTmp=true
 WantedBy=multi-user.target
 ";
 
-/// Makes the user, and starts the service again after an upgrade. The first start is up to the administrator, who has to
-/// look at the advertised address before.
+/// Creates the user, and restarts the service after an upgrade. The administrator starts it the
+/// first time, after checking the advertised address.
 const AFTER_INSTALLATION: &str = "\
 #!/bin/sh
 set -e
@@ -78,14 +78,14 @@ pub(super) fn package(product: &Product) -> io::Result<Vec<u8>> {
          Installed-Size: {kib}\nSection: net\nPriority: optional\nConflicts: kafka\n\
          Description: Kafka as one binary\n Broker, controller and tools, without a JVM and without ZooKeeper.\n"
     );
-    let mut about = Tree::default();
-    about.file("control", control, 0o644);
-    about.file("conffiles", "/etc/raftsman/server.properties\n", 0o644);
-    about.file("postinst", AFTER_INSTALLATION, 0o755);
-    about.file("prerm", BEFORE_REMOVAL, 0o755);
+    let mut control_files = Tree::default();
+    control_files.file("control", control, 0o644);
+    control_files.file("conffiles", "/etc/raftsman/server.properties\n", 0o644);
+    control_files.file("postinst", AFTER_INSTALLATION, 0o755);
+    control_files.file("prerm", BEFORE_REMOVAL, 0o755);
     let mut archive = b"!<arch>\n".to_vec();
     member(&mut archive, "debian-binary", b"2.0\n");
-    member(&mut archive, "control.tar.gz", &gzip(&about.tar("./")?, product.level)?);
+    member(&mut archive, "control.tar.gz", &gzip(&control_files.tar("./")?, product.level)?);
     member(&mut archive, "data.tar.gz", &gzip(&installed.tar("./")?, product.level)?);
     Ok(archive)
 }

@@ -1,5 +1,5 @@
-//! The container image, as an archive for `docker load` and for everything that reads OCI images. Its files are
-//! those of `deploy/image/assemble.sh`, as in `deploy/Dockerfile`.
+//! The container image, as an archive for `docker load` and for everything that reads OCI images.
+//! Its files are those of `deploy/image/assemble.sh`, as in `deploy/Dockerfile`.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -34,7 +34,7 @@ pub(super) fn package(product: &Product, scratch: &Path) -> io::Result<Vec<u8>> 
         // Testcontainers and scripts wait for one of these lines of Kafka's log.
         "RAFTSMAN_READY_MESSAGE=Kafka Server started, [KafkaServer id=1] started, Transitioning from RECOVERY to RUNNING",
     ];
-    // `docker images` shows it.
+    // `docker images` shows this time.
     let now = Command::new("date").args(["-u", "+%Y-%m-%dT%H:%M:%SZ"]).output()?;
     let config = json!({
         "created": String::from_utf8_lossy(&now.stdout).trim(),
@@ -77,7 +77,7 @@ pub(super) fn package(product: &Product, scratch: &Path) -> io::Result<Vec<u8>> 
     archive.tar("")
 }
 
-/// Adds a part of the image under its digest, and returns how others refer to it.
+/// Adds a blob under its digest, and returns its OCI descriptor.
 fn blob(archive: &mut Tree, media_type: &str, bytes: Vec<u8>) -> io::Result<Value> {
     let digest = sha256(&bytes)?;
     let descriptor = json!({ "mediaType": media_type, "digest": format!("sha256:{digest}"), "size": bytes.len() });
@@ -85,22 +85,22 @@ fn blob(archive: &mut Tree, media_type: &str, bytes: Vec<u8>) -> io::Result<Valu
     Ok(descriptor)
 }
 
-/// A static busybox, the shell of the image: this machine's, or that of Debian's package.
+/// Finds a static busybox for the image's shell, on this machine or in Debian's package.
 fn busybox(scratch: &Path) -> io::Result<PathBuf> {
     let extracted = scratch.join("busybox");
     let is_static = |path: &Path| {
         let linked = Command::new("ldd").arg(path).output();
         path.is_file() && linked.is_ok_and(|output| !output.status.success())
     };
-    let places =
+    let candidates =
         [Path::new("/bin/busybox").to_owned(), extracted.join("bin/busybox"), extracted.join("usr/bin/busybox")];
-    if let Some(path) = places.iter().find(|path| is_static(path)) {
+    if let Some(path) = candidates.iter().find(|path| is_static(path)) {
         return Ok(path.clone());
     }
     std::fs::create_dir_all(&extracted)?;
     let fetch = "apt-get download busybox-static && dpkg-deb -x busybox-static_*.deb .";
     let fetched = Command::new("sh").args(["-c", fetch]).current_dir(&extracted).output()?;
-    let found = places.iter().find(|path| fetched.status.success() && is_static(path));
+    let found = candidates.iter().find(|path| fetched.status.success() && is_static(path));
     let missing = || {
         let why = String::from_utf8_lossy(&fetched.stderr).trim().to_owned();
         io::Error::other(format!("the image needs a static busybox: install the package busybox-static ({why})"))

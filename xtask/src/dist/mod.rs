@@ -1,4 +1,4 @@
-//! `cargo xtask dist`: makes what people install, and tries each as an ordinary user in an empty folder.
+//! `cargo xtask dist`: makes the packages, and tries each as an ordinary user in an empty folder.
 
 mod compress;
 mod debian;
@@ -18,57 +18,54 @@ use flate2::Compression;
 use self::tree::Tree;
 use crate::root::{root, target};
 
-const USAGE: &str = "cargo xtask dist [archive | deb | wheel | image]... [--binary FILE] [--no-trial]";
 const PACKAGES: [&str; 4] = ["archive", "deb", "wheel", "image"];
+
+#[derive(clap::Args)]
+#[command(args_override_self = true)]
+pub struct Arguments {
+    #[arg(value_parser = PACKAGES, default_values = PACKAGES)]
+    packages: Vec<String>,
+    /// Pack this program instead of a release build
+    #[arg(long, value_name = "FILE")]
+    binary: Option<PathBuf>,
+    /// Do not try the packages
+    #[arg(long)]
+    no_trial: bool,
+}
 
 /// What every package is made of.
 struct Product {
     version: String,
     binary: Vec<u8>,
-    /// Kafka's names of the tools, as `kafka-topics.sh`.
+    /// Kafka's names for the tools, such as `kafka-topics.sh`.
     tools: Vec<String>,
     manual: Vec<u8>,
     license: Vec<u8>,
     level: Compression,
-    /// The program itself, to ask for its completions.
+    /// The path of `binary`, which is run to get its shell completions.
     program: PathBuf,
 }
 
-/// Makes the named packages, or all of them, in `target/dist`.
-///
 /// # Errors
 /// The build, a package or its trial failed.
-pub(crate) fn run(arguments: &[String]) -> Result<(), String> {
-    let (mut wanted, mut binary, mut is_tried) = (Vec::new(), None, true);
-    let mut rest = arguments.iter();
-    while let Some(argument) = rest.next() {
-        match argument.as_str() {
-            "--binary" => binary = Some(PathBuf::from(rest.next().ok_or(USAGE)?)),
-            "--no-trial" => is_tried = false,
-            package if PACKAGES.contains(&package) => wanted.push(package),
-            _ => return Err(USAGE.to_owned()),
-        }
-    }
-    if wanted.is_empty() {
-        wanted = PACKAGES.to_vec();
-    }
+pub(crate) fn run(Arguments { packages, binary, no_trial }: Arguments) -> Result<(), String> {
     let level = if binary.is_some() { Compression::fast() } else { Compression::best() };
     let program = binary.map_or_else(build, Ok)?;
     let product = Product::of(&program, level).map_err(|error| format!("{}: {error}", program.display()))?;
     let folder = target().join("dist");
-    for package in wanted {
+    for package in &packages {
         let began = Instant::now();
         let path = make(&product, package, &folder).map_err(|error| format!("{package}: {error}"))?;
         let megabytes = path.metadata().map_or(0, |metadata| metadata.len()) as f64 / 1e6;
         println!("{}: {megabytes:.1} MB, made in {:.1} s", path.display(), began.elapsed().as_secs_f64());
-        if is_tried {
+        if !no_trial {
             println!("  {}", trial::run(package, &path)?);
         }
     }
     Ok(())
 }
 
-/// Builds the program for any Linux of this architecture: it needs no library of the system.
+/// Builds a statically linked program, which runs on any Linux of this architecture.
 fn build() -> Result<PathBuf, String> {
     let triple = format!("{}-unknown-linux-gnu", std::env::consts::ARCH);
     let cargo = std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
@@ -131,7 +128,7 @@ impl Product {
         let mut tree = Tree::default();
         tree.copy(&root().join("bin"), "bin")?;
         tree.file("bin/raftsman", self.binary.as_slice(), 0o755);
-        // As in Kafka's file the folder is one that everybody can make; but it outlives a restart of the machine.
+        // Any user can create this folder. Unlike Kafka's default in /tmp, it survives a reboot.
         tree.file("config/server.properties", self.properties("raftsman-data/server")?, 0o644);
         tree.file("share/raftsman.1", self.manual.as_slice(), 0o644);
         for (shell, name) in [("bash", "raftsman.bash"), ("zsh", "_raftsman"), ("fish", "raftsman.fish")] {

@@ -3,8 +3,10 @@ use std::fs;
 use std::io::{self, Write};
 use std::path::Path;
 
-/// The files of a package, by their paths without a leading slash. The same files always give the same bytes, because
-/// packages contain neither the time nor the user of the build.
+use tar::{Builder, EntryType, Header};
+
+/// The files of a package, by their paths without a leading slash. The same files always give the
+/// same bytes, because packages contain neither the time nor the user of the build.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Tree {
     entries: BTreeMap<String, Entry>,
@@ -17,14 +19,12 @@ enum Entry {
     Link(String),
 }
 
-const BLOCK: usize = 512;
-
 impl Tree {
     pub(super) fn file(&mut self, path: &str, bytes: impl Into<Vec<u8>>, mode: u32) {
         self.add(path, Entry::File { bytes: bytes.into(), mode });
     }
 
-    /// An empty folder. Those that files are in need not be added.
+    /// Adds a folder. The parents of any entry are added automatically.
     pub(super) fn folder(&mut self, path: &str, mode: u32) {
         self.add(path, Entry::Folder(mode));
     }
@@ -48,22 +48,32 @@ impl Tree {
         })
     }
 
-    /// Writes a tar archive (POSIX ustar). `prefix` is put before every path.
+    /// Returns a tar archive (POSIX ustar) with `prefix` before every path.
     pub(super) fn tar(&self, prefix: &str) -> io::Result<Vec<u8>> {
-        let mut archive = Vec::new();
+        let mut archive = Builder::new(Vec::new());
         for (path, entry) in &self.entries {
             let (kind, mode, bytes, target) = match entry {
-                Entry::Folder(mode) => (b'5', *mode, &[][..], ""),
-                Entry::File { bytes, mode } => (b'0', *mode, bytes.as_slice(), ""),
-                Entry::Link(target) => (b'2', 0o777, &[][..], target.as_str()),
+                Entry::Folder(mode) => (EntryType::Directory, *mode, &[][..], ""),
+                Entry::File { bytes, mode } => (EntryType::Regular, *mode, bytes.as_slice(), ""),
+                Entry::Link(target) => (EntryType::Symlink, 0o777, &[][..], target.as_str()),
             };
-            let slash = if kind == b'5' { "/" } else { "" };
-            archive.write_all(&header(&format!("{prefix}{path}{slash}"), kind, mode, bytes.len(), target)?)?;
-            archive.write_all(bytes)?;
-            archive.resize(archive.len().next_multiple_of(BLOCK), 0);
+            let path = format!("{prefix}{path}{}", if kind.is_dir() { "/" } else { "" });
+            let mut header = Header::new_ustar();
+            // `set_path` would drop the `./` with which the paths of a Debian package begin.
+            let named = header.as_old_mut().name.as_mut_slice().write_all(path.as_bytes());
+            named.map_err(|_| io::Error::other(format!("{path} is too long for a tar archive")))?;
+            header.set_link_name_literal(target)?;
+            header.set_entry_type(kind);
+            header.set_mode(mode);
+            header.set_size(bytes.len() as u64);
+            header.set_uid(0);
+            header.set_gid(0);
+            header.set_username("root")?;
+            header.set_groupname("root")?;
+            header.set_cksum();
+            archive.append(&header, bytes)?;
         }
-        archive.resize(archive.len() + 2 * BLOCK, 0);
-        Ok(archive)
+        archive.into_inner()
     }
 
     /// Adds everything below a folder on the disk, with its modes.
@@ -84,29 +94,4 @@ impl Tree {
         }
         Ok(())
     }
-}
-
-fn header(path: &str, kind: u8, mode: u32, size: usize, target: &str) -> io::Result<[u8; BLOCK]> {
-    const CHECKSUM: std::ops::Range<usize> = 148..156;
-    if path.len() > 100 || target.len() > 100 {
-        return Err(io::Error::other(format!("{path} is too long for a tar archive")));
-    }
-    let mut header = [0; BLOCK];
-    let mut put = |at: usize, text: &str| header[at..at + text.len()].copy_from_slice(text.as_bytes());
-    put(0, path);
-    put(100, &format!("{mode:07o}"));
-    put(108, "0000000");
-    put(116, "0000000");
-    put(124, &format!("{size:011o}"));
-    put(136, "00000000000");
-    put(157, target);
-    put(257, "ustar");
-    put(263, "00");
-    put(265, "root");
-    put(297, "root");
-    header[156] = kind;
-    header[CHECKSUM].fill(b' ');
-    let sum: u32 = header.iter().map(|byte| u32::from(*byte)).sum();
-    header[CHECKSUM].copy_from_slice(format!("{sum:06o}\0 ").as_bytes());
-    Ok(header)
 }

@@ -1,10 +1,12 @@
-//! Uses a package as people do: an ordinary user unpacks it in an empty folder, starts a node, writes a record and reads it.
+//! Tries a package: an ordinary user unpacks it in an empty folder, starts a node, writes a record
+//! and reads it.
 
 use std::path::Path;
 use std::process::{Command, Output};
 
-/// Starts a node and uses it. `$server` and `$tool` run the node and Kafka's tools of the package.
-const USE: &str = r#"
+/// Starts a node, writes a record and reads it. `$server`, `$health`, `$producer` and `$consumer`
+/// are the commands of the package.
+const ROUND_TRIP: &str = r#"
 port=$(python3 -c 'import socket; s = socket.socket(); s.bind(("127.0.0.1", 0)); print(s.getsockname()[1])')
 $server --override listeners=PLAINTEXT://127.0.0.1:$port,CONTROLLER://127.0.0.1:0 \
     --override advertised.listeners=PLAINTEXT://127.0.0.1:$port --override controller.quorum.voters= \
@@ -24,7 +26,7 @@ $consumer --bootstrap-server 127.0.0.1:$port --topic greetings --from-beginning 
 /// Runs a trial, and says what was done and how long it took.
 ///
 /// # Errors
-/// A command failed, with what it printed.
+/// A command failed. The error includes its output.
 pub(super) fn run(package: &str, path: &Path) -> Result<String, String> {
     let path = path.canonicalize().map_err(|error| format!("{}: {error}", path.display()))?;
     let folder = tempfile::tempdir().map_err(|error| format!("a temporary folder: {error}"))?;
@@ -47,11 +49,11 @@ pub(super) fn run(package: &str, path: &Path) -> Result<String, String> {
         _ => return image(&path, folder.path()),
     };
     let began = std::time::Instant::now();
-    check(package, &as_ordinary_user(&path, folder.path(), &format!("set -e\n{prepare}\n{USE}"))?)?;
+    check(package, &as_ordinary_user(&path, folder.path(), &format!("set -e\n{prepare}\n{ROUND_TRIP}"))?)?;
     Ok(format!("installed, started, and a record written and read: {:.1} s", began.elapsed().as_secs_f64()))
 }
 
-/// Root becomes `nobody`; everybody else stays who they are.
+/// Runs a script as the current user, or as `nobody` if the current user is root.
 fn as_ordinary_user(package: &Path, folder: &Path, script: &str) -> Result<Output, String> {
     const NOBODY: u32 = 65_534;
     let failed = |error: std::io::Error| error.to_string();
@@ -65,18 +67,18 @@ fn as_ordinary_user(package: &Path, folder: &Path, script: &str) -> Result<Outpu
         shell.args(["--reuid", &id, "--regid", &id, "--clear-groups", "sh"]);
     }
     shell.args(["-c", script]).current_dir(folder).env("HOME", folder).env("package", copy);
-    // The user's own settings must not have an effect.
+    // The user's own settings must not affect the node.
     for (name, _) in std::env::vars().filter(|(name, _)| name.starts_with("KAFKA_")) {
         shell.env_remove(name);
     }
     shell.output().map_err(failed)
 }
 
-/// Starts a container as Testcontainers does: the command waits for a script, which sets the address and calls the image's
-/// own start script.
+/// Starts a container as Testcontainers does: the command waits for a script, which sets the
+/// address and calls the image's own start script.
 fn image(path: &Path, folder: &Path) -> Result<String, String> {
-    let answers = Command::new("docker").arg("info").output().is_ok_and(|output| output.status.success());
-    if !answers {
+    let has_daemon = Command::new("docker").arg("info").output().is_ok_and(|output| output.status.success());
+    if !has_daemon {
         return Err("the image cannot be tried, because no docker daemon answers; --no-trial only makes it".to_owned());
     }
     let script = r#"set -e
@@ -108,10 +110,10 @@ docker exec $id kafka-console-consumer --bootstrap-server localhost:9093 --topic
 }
 
 fn check(package: &str, output: &Output) -> Result<(), String> {
-    let said = String::from_utf8_lossy(&output.stderr);
+    let stderr = String::from_utf8_lossy(&output.stderr);
     if output.status.success() {
         Ok(())
     } else {
-        Err(format!("the {package} cannot be used: {}\n{said}", output.status))
+        Err(format!("the {package} cannot be used: {}\n{stderr}", output.status))
     }
 }

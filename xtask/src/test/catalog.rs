@@ -1,4 +1,5 @@
-//! Lists the tests of the test programs. The reason in a test's `#[ignore]` says which command runs it.
+//! Lists the tests of the test programs. The reason in a test's `#[ignore]` says which command runs
+//! it.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -33,7 +34,7 @@ pub struct Test {
 }
 
 /// # Errors
-/// A program cannot be run, or a test is ignored for a reason that no command knows.
+/// A program cannot be run, or the reason in a test's `#[ignore]` fits no [`Tier`].
 pub fn list(programs: &[TestProgram]) -> Result<Vec<Test>, String> {
     let mut tests = Vec::new();
     for program in programs {

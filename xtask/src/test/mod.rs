@@ -15,41 +15,52 @@ use pool::Pool;
 use report::Report;
 use verdict::Verdict;
 
-const USAGE: &str = "cargo xtask test [--rest | --long] [-p CRATE] [PART OF A NAME]...
-  without a flag  the tests that need only Rust
-  --rest          those that need clients, Java, Docker or root; installs what is missing, if it may
-  --long          those that take minutes each";
-/// If more waits run out, the reason is hardly a busy machine.
+const SEE_HELP: &str = "see `cargo xtask test --help`";
+/// How many tests may be repeated after a timeout. More timeouts are unlikely to come from a busy
+/// machine.
 pub const REPEATS_MAX: usize = 5;
 
-#[derive(Debug)]
-struct Options {
-    tier: Tier,
-    package: Option<String>,
+#[derive(clap::Args)]
+pub struct Arguments {
+    /// Run only the tests that have one of these in their names
+    #[arg(value_name = "PART OF A NAME")]
     filters: Vec<String>,
+    /// Run the tests that need clients, Java, Docker or root; installs what is missing, if it may
+    #[arg(long, conflicts_with = "long")]
+    rest: bool,
+    /// Run the tests that take minutes each
+    #[arg(long)]
+    long: bool,
+    /// A folder of crates/, or tests, or xtask
+    #[arg(short, long, value_name = "CRATE")]
+    package: Option<String>,
 }
 
 /// # Errors
 /// The build or a test failed, or a test was skipped in CI.
-pub fn run(arguments: &[String]) -> Result<(), String> {
-    let options = parse(arguments)?;
-    let programs = crate::cargo::build(options.package.as_deref())?;
+pub fn run(Arguments { filters, rest, long, package }: &Arguments) -> Result<(), String> {
+    let tier = match (rest, long) {
+        (true, _) => Tier::Rest,
+        (_, true) => Tier::Long,
+        _ => Tier::OnlyRust,
+    };
+    let programs = crate::cargo::build(package.as_deref().map(|name| name.trim_start_matches("raftsman-")))?;
     let mut tests = catalog::list(&programs)?;
-    if options.package.is_none() {
+    if package.is_none() {
         tests.push(catalog::kafkas_own_tests()?);
     }
-    if let Some(part) = options.filters.iter().find(|part| tests.iter().all(|test| !test.name.contains(*part))) {
-        return Err(format!("no test has {part:?} in its name\n{USAGE}"));
+    if let Some(part) = filters.iter().find(|part| tests.iter().all(|test| !test.name.contains(*part))) {
+        return Err(format!("no test has {part:?} in its name\n{SEE_HELP}"));
     }
-    tests.retain(|test| options.filters.is_empty() || options.filters.iter().any(|part| test.name.contains(part)));
-    let (chosen, left_out): (Vec<Test>, Vec<Test>) = tests.into_iter().partition(|test| test.tier == options.tier);
+    tests.retain(|test| filters.is_empty() || filters.iter().any(|part| test.name.contains(part)));
+    let (chosen, left_out): (Vec<Test>, Vec<Test>) = tests.into_iter().partition(|test| test.tier == tier);
     if chosen.is_empty() {
-        return Err(format!("no test matches\n{}{USAGE}", report::left_out(&left_out)));
+        return Err(format!("no test matches\n{}{SEE_HELP}", report::left_out(&left_out)));
     }
     run_tests(chosen, &left_out, Pool::new(&programs)?)
 }
 
-/// Runs the tests of the whole system with exactly these names, one at a time, and shows their output.
+/// Runs the system tests with exactly these names, one at a time, and shows their output.
 ///
 /// # Errors
 /// The build or a test failed.
@@ -78,21 +89,4 @@ fn run_tests(tests: Vec<Test>, left_out: &[Test], mut pool: Pool) -> Result<(), 
     })?;
     pool.run(timed_out, pool::ALONE, |run| report.add(&run))?;
     report.finish(left_out, began.elapsed())
-}
-
-fn parse(arguments: &[String]) -> Result<Options, String> {
-    let mut options = Options { tier: Tier::OnlyRust, package: None, filters: Vec::new() };
-    let mut arguments = arguments.iter();
-    while let Some(argument) = arguments.next() {
-        match argument.as_str() {
-            "--rest" if options.tier == Tier::OnlyRust => options.tier = Tier::Rest,
-            "--long" if options.tier == Tier::OnlyRust => options.tier = Tier::Long,
-            "-p" | "--package" if options.package.is_none() => {
-                options.package = Some(arguments.next().ok_or(USAGE)?.trim_start_matches("raftsman-").to_owned());
-            }
-            flag if flag.starts_with('-') => return Err(USAGE.to_owned()),
-            filter => options.filters.push(filter.to_owned()),
-        }
-    }
-    Ok(options)
 }

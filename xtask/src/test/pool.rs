@@ -19,7 +19,7 @@ use super::verdict::{Verdict, judge};
 use crate::cargo::{TestProgram, binary};
 use crate::root::target;
 
-/// Tests at a time for each core. Those with clusters wait about half of their time.
+/// How many tests run at a time per core. Tests with clusters wait about half of the time.
 pub const SIDE_BY_SIDE: usize = 2;
 pub const ALONE: usize = 0;
 const POLL_INTERVAL: Duration = Duration::from_millis(4);
@@ -65,10 +65,11 @@ impl Pool {
         Ok(Pool { folder, environment, durations: durations.unwrap_or_default(), is_interrupted })
     }
 
-    /// Runs tests, this many at a time for each core and at least one, and reports each as it ends.
+    /// Runs `per_core` tests at a time per core, but at least one, and reports each as it ends.
     pub fn run(&mut self, mut tests: Vec<Test>, per_core: usize, mut ended: impl FnMut(Run)) -> Result<(), String> {
         let at_once = (per_core * std::thread::available_parallelism().map_or(1, usize::from)).max(1);
-        // The longest are taken first, from the end, so that no core is idle while the last one runs.
+        // The longest tests start first (`pop` takes from the end), so that no core is idle while
+        // the last one runs.
         tests.sort_by_key(|test| self.durations.get(&test.name).copied().unwrap_or_else(|| guess_ms(test)));
         let mut running: Vec<Running> = Vec::new();
         while !tests.is_empty() || !running.is_empty() {
@@ -110,7 +111,8 @@ impl Pool {
     }
 }
 
-/// For a test that has not run here yet: builds take longest, then the other tests of the whole system.
+/// Estimates the duration of a test that has not run here yet. Tests that build something take
+/// longest, then the other system tests.
 fn guess_ms(test: &Test) -> u64 {
     match &test.name {
         name if ["docker", "upgrade", "conformance/", "kafka_directory", "corpus"]
@@ -135,7 +137,7 @@ impl Running {
         Ok(Some(Run { test: self.test.clone(), verdict, took, log: self.log.clone() }))
     }
 
-    /// A test that takes longer hangs.
+    /// The time after which the test counts as hung.
     fn limit(&self) -> Duration {
         Duration::from_mins(match self.test.tier {
             Tier::OnlyRust => 10,
@@ -147,15 +149,15 @@ impl Running {
 
 impl Drop for Running {
     fn drop(&mut self) {
-        // Both fail only if nothing of the test is left.
+        // Both calls fail only if the test's processes have already ended.
         let _ = kill_process_group(Pid::from_child(&self.child), Signal::KILL);
         let _ = self.child.wait();
         // A test that was killed has not unmounted its disks.
         let mounts = fs::read_to_string("/proc/self/mounts").unwrap_or_default();
-        let places = mounts.lines().rev().filter_map(|line| line.split(' ').nth(1));
-        for place in places.filter(|place| Path::new(place).starts_with(self.temporary.path())) {
-            if !Command::new("umount").args(["--lazy", place]).status().is_ok_and(|status| status.success()) {
-                eprintln!("{place} stays mounted");
+        let mount_points = mounts.lines().rev().filter_map(|line| line.split(' ').nth(1));
+        for mount_point in mount_points.filter(|path| Path::new(path).starts_with(self.temporary.path())) {
+            if !Command::new("umount").args(["--lazy", mount_point]).status().is_ok_and(|status| status.success()) {
+                eprintln!("{mount_point} stays mounted");
             }
         }
     }

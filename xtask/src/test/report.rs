@@ -1,4 +1,4 @@
-//! Prints what became of the tests.
+//! Prints the results of the tests.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -8,7 +8,7 @@ use super::pool::Run;
 use super::verdict::Verdict;
 
 /// Tests that pass more quickly get no line of their own.
-const WORTH_A_LINE: Duration = Duration::from_secs(2);
+const SLOW: Duration = Duration::from_secs(2);
 /// How much of the start and of the end of a failed test's output is shown.
 const LINES_SHOWN: usize = 60;
 
@@ -24,7 +24,7 @@ pub struct Report {
 impl Report {
     /// In CI a skipped test fails.
     pub fn new(total: usize, is_ci: bool) -> Report {
-        println!("running {total} tests; those that take {WORTH_A_LINE:?} or fail are named");
+        println!("running {total} tests; those that take {SLOW:?} or fail are named");
         Report { total, is_ci, passed: 0, failed: Vec::new(), skipped: Vec::new(), repeated: Vec::new() }
     }
 
@@ -33,7 +33,7 @@ impl Report {
         let word = match &run.verdict {
             Verdict::Passed => {
                 self.passed += 1;
-                // Kafka's own tests are repeated one by one, by the same rule.
+                // `cargo xtask conformance` repeats its timed-out tests itself, and prints them.
                 let output = std::fs::read_to_string(&run.log).unwrap_or_default();
                 self.repeated.extend(output.lines().filter_map(|l| l.strip_prefix("repeated: ")).map(str::to_owned));
                 "ok"
@@ -52,7 +52,7 @@ impl Report {
                 "FAILED"
             }
         };
-        if run.verdict != Verdict::Passed || run.took >= WORTH_A_LINE {
+        if run.verdict != Verdict::Passed || run.took >= SLOW {
             let ended = self.passed + self.failed.len() + self.skipped.len();
             println!("{ended:>5}/{} {word:<7} {:>6.1} s  {name}", self.total, run.took.as_secs_f64());
         }

@@ -1,20 +1,22 @@
 //! Judges a test by its exit status and its output.
 //!
-//! Only a wait that ran out may be repeated, because a busy machine causes that. Every other failure
-//! is final, and so is a panic that the test has not noticed, such as one in a task of a node.
+//! Only a test that timed out may be repeated, because a busy machine can cause that. Every other
+//! failure is final, and so is a panic that the test has not noticed, such as one in a task of a
+//! node.
 
-/// Precedes the place of a panic. Its message is in the next line.
+/// Precedes the location of a panic. The panic's message is on the next line.
 const PANIC: &str = " panicked at ";
-/// Start the lines in which the testkit reports a crashed node or a wrong log, while a test fails for another reason.
+/// Prefixes of the lines in which the testkit reports a crashed node or a wrong log while a test
+/// fails for another reason.
 const FINDINGS: [&str; 2] = ["crashed: ", "broken: "];
 const SKIP: &str = "skipped: ";
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Verdict {
     Passed,
-    /// This machine lacks something.
+    /// This machine lacks something that the test needs.
     Skipped(String),
-    /// Nothing went wrong but this wait.
+    /// The only failure was this timeout.
     TimedOut(String),
     Failed(String),
 }
@@ -44,7 +46,8 @@ pub fn judge(exit_code: Option<i32>, output: &str) -> Verdict {
     }
 }
 
-/// Whether a panic's message is that of the testkit's waits, or of an expired `tokio::time::timeout`.
+/// Whether a panic's message is that of the testkit's waits, or of an expired
+/// `tokio::time::timeout`.
 fn is_timeout(message: &str) -> bool {
     (message.starts_with("waited ") && message.contains(" in vain for ")) || message.ends_with(": Elapsed(())")
 }
@@ -60,7 +63,7 @@ mod tests {
     }
 
     #[test]
-    fn a_wait_that_ran_out_may_be_repeated() {
+    fn a_test_that_timed_out_may_be_repeated() {
         for wait in [WAIT, "records come in time: Elapsed(())"] {
             assert_eq!(judge(Some(101), &panic(wait)), Verdict::TimedOut(wait.to_owned()));
         }

@@ -18,7 +18,7 @@ use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use tokio::time::sleep;
 
 use super::{Member, find_coordinator, spawn};
-use crate::{Arguments, Result};
+use crate::Result;
 
 pub const NAME: &str = "idle-consumers";
 /// The last version with topic names.
@@ -30,11 +30,7 @@ static FETCHING: AtomicUsize = AtomicUsize::new(0);
 static FETCHES: AtomicUsize = AtomicUsize::new(0);
 
 #[tokio::main(worker_threads = 1)]
-pub async fn run(mut arguments: Arguments) -> Result {
-    let bootstrap: String = arguments.required("BOOTSTRAP")?;
-    let topic: String = arguments.required("TOPIC")?;
-    let groups: usize = arguments.required("GROUPS")?;
-    arguments.finish()?;
+pub async fn run(bootstrap: String, topic: String, groups: usize) -> Result {
     // Thousands of connections exceed the usual soft limit of open files.
     let maximum = getrlimit(Resource::Nofile).maximum;
     setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum })?;

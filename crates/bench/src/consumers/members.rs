@@ -14,7 +14,7 @@ use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 
 use super::{Member, find_coordinator, spawn};
-use crate::{Arguments, Result};
+use crate::Result;
 
 pub const NAME: &str = "group-members";
 const GROUP: &str = "members";
@@ -55,13 +55,7 @@ struct Group {
 }
 
 #[tokio::main]
-pub async fn run(mut arguments: Arguments) -> Result {
-    let bootstrap: String = arguments.required("BOOTSTRAP")?;
-    let topic: String = arguments.required("TOPIC")?;
-    let partitions = arguments.required("PARTITIONS")?;
-    let count: usize = arguments.required("MEMBERS")?;
-    arguments.check(count >= 2, "MEMBERS must be 2 or more")?;
-    arguments.finish()?;
+pub async fn run(bootstrap: String, topic: String, partitions: usize, count: usize) -> Result {
     let group = Group::find(&bootstrap, &topic, partitions).await?;
     let began = group.start_measuring();
     let mut members: Vec<watch::Sender<MemberStatus>> = (0..count).map(|id| group.join(id)).collect();

@@ -15,12 +15,11 @@ use member::Kind::{Consumer, Share, Streams};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use trial::{Measured, Trial};
 
+use crate::Result;
 use crate::report::figure;
-use crate::{Arguments, Result};
 
-pub const USAGE: &str = "[--size N] [PART OF A SCENARIO'S NAME]...";
 /// The largest n: a share group has at most 1,000 members.
-const SIZE_MAX: usize = 1000;
+pub const SIZE_MAX: usize = 1000;
 /// A ratio counts as too high if it is more than this many times what the work needs. Larger trees
 /// and colder caches account for less.
 const TOLERANCE: f64 = 2.0;
@@ -50,14 +49,13 @@ const SCENARIOS: &[Scenario] = &[
     ("records in a share group's backlog", 1, share::backlog),
 ];
 
-pub fn run(mut arguments: Arguments) -> Result {
-    let n: usize = arguments.option("--size", SIZE_MAX)?;
-    arguments.check((1..=SIZE_MAX).contains(&n), &format!("--size must be 1 to {SIZE_MAX}"))?;
-    let parts = arguments.rest();
+pub fn run(n: usize, parts: &[String]) -> Result {
     let is_wanted = |name: &str| parts.is_empty() || parts.iter().any(|part| name.contains(part));
     let wanted: Vec<&Scenario> = SCENARIOS.iter().filter(|(name, ..)| is_wanted(name)).collect();
     let names: Vec<&str> = SCENARIOS.iter().map(|(name, ..)| *name).collect();
-    arguments.check(!wanted.is_empty(), &format!("the scenarios are: {}", names.join("; ")))?;
+    if wanted.is_empty() {
+        return Err(format!("the scenarios are: {}", names.join("; ")).into());
+    }
     // Some scenarios have a connection for each member.
     let maximum = getrlimit(Resource::Nofile).maximum;
     setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum })?;

@@ -17,27 +17,22 @@ use bytes::Bytes;
 use raftsman_log::fs::RealFs;
 use raftsman_log::{Log, LogConfig};
 use raftsman_records::{BatchBuilder, Compression};
-use raftsman_testkit::target;
 use raftsman_types::{LeaderEpoch, TopicId, Uuid, WallTime};
 
+use crate::Result;
 use crate::meter::{Cost, Meter};
 use crate::report::figure;
 use crate::scratch::in_scratch_folder;
-use crate::{Arguments, Result};
 use limits::Limits;
 
 const NOW: WallTime = WallTime(1_700_000_000_000);
 const EPOCH: LeaderEpoch = LeaderEpoch(1);
 const TOPIC_ID: TopicId = TopicId(Uuid([5; 16]));
+pub const PARTS: [&str; 4] = ["append", "read", "recovery", "compaction"];
 
-pub fn run(mut arguments: Arguments) -> Result {
-    let gigabytes = arguments.option("--gigabytes", 4)?;
-    arguments.check((1..=12).contains(&gigabytes), "--gigabytes must be 1 to 12")?;
-    let parent = arguments.option("--directory", target())?;
-    let named = ["append", "read", "recovery", "compaction"].map(|part| arguments.flag(part));
-    arguments.finish()?;
-    let [appends, reads, recovers, compacts] = if named.contains(&true) { named } else { [true; 4] };
-    in_scratch_folder(&parent, "bench-log", |directory| {
+pub fn run(gigabytes: u64, parent: &Path, parts: &[String]) -> Result {
+    let [appends, reads, recovers, compacts] = PARTS.map(|part| parts.iter().any(|named| named == part));
+    in_scratch_folder(parent, "bench-log", |directory| {
         let limits = Limits::measure(directory)?;
         if appends {
             append::run(directory, &limits)?;

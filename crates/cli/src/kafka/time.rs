@@ -1,47 +1,40 @@
 //! Points in time as Kafka's tools take them.
 
+use std::str::FromStr;
+
+use chrono::{NaiveDate, NaiveTime};
+
 /// Reads a time in ISO 8601 as milliseconds since 1970: `2024-05-17T08:30:00.000`, in UTC unless it
 /// ends with a zone like `+02:00` or `Z`. A blank may stand for the `T`, and the end of the time,
 /// or all of it, may be left out.
 pub fn parse_datetime(text: &str) -> Option<i64> {
     let text = text.trim();
     let (date, time) = text.split_once(['T', 't', ' ']).unwrap_or((text, ""));
-    let days = parse_date(date)?;
     let time = time.trim();
     let zone_at = time.find(['Z', 'z', '+', '-', '\u{2212}']).unwrap_or(time.len());
     let (clock, zone) = time.split_at(zone_at);
-    let time_ms = if clock.trim().is_empty() { 0 } else { parse_clock(clock.trim())? };
-    Some(days * 86_400_000 + time_ms - parse_zone(zone)?)
+    let clock = if clock.trim().is_empty() { NaiveTime::MIN } else { parse_clock(clock.trim())? };
+    Some(parse_date(date)?.and_time(clock).and_utc().timestamp_millis() - parse_zone(zone)?)
 }
 
-/// Days since 1970 of `2024-05-17`.
-fn parse_date(text: &str) -> Option<i64> {
-    let mut parts = text.split('-');
-    let [year, month, day] = [parts.next()?, parts.next()?, parts.next()?].map(digits);
-    let (year, month, day) = (year?, month?, day?);
-    let is_leap = year % 4 == 0 && (year % 100 != 0 || year % 400 == 0);
-    let lengths = [31, if is_leap { 29 } else { 28 }, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31];
-    let length = *lengths.get(usize::try_from(month).ok()?.checked_sub(1)?)?;
-    if parts.next().is_some() || !(1970..=9999).contains(&year) || !(1..=length).contains(&day) {
-        return None;
+/// Reads `2024-05-17`.
+fn parse_date(text: &str) -> Option<NaiveDate> {
+    match text.split('-').map(digits).collect::<Option<Vec<u32>>>()?[..] {
+        [year @ 1970..=9999, month, day] => NaiveDate::from_ymd_opt(year.cast_signed(), month, day),
+        _ => None,
     }
-    let leap_days = |year: i64| year / 4 - year / 100 + year / 400;
-    let before = lengths.iter().take(usize::try_from(month).ok()? - 1).sum::<i64>();
-    Some((year - 1970) * 365 + leap_days(year - 1) - leap_days(1969) + before + day - 1)
 }
 
-/// Milliseconds since midnight of `08:30`, `08:30:15` or `08:30:15.250`.
-fn parse_clock(text: &str) -> Option<i64> {
+/// Reads `08:30`, `08:30:15` or `08:30:15.250`.
+fn parse_clock(text: &str) -> Option<NaiveTime> {
     let (whole, fraction) = text.split_once(['.', ',']).unwrap_or((text, ""));
-    let mut parts = whole.split(':');
-    let (hours, minutes) = (digits(parts.next()?)?, digits(parts.next()?)?);
-    let seconds = parts.next().map_or(Some(0), digits)?;
-    if parts.next().is_some() || hours > 23 || minutes > 59 || seconds > 59 {
-        return None;
+    digits::<u64>(&format!("{fraction}0"))?;
+    let millis = digits(&format!("{fraction:0<3.3}"))?;
+    match whole.split(':').map(digits).collect::<Option<Vec<u32>>>()?[..] {
+        [hours, minutes] => NaiveTime::from_hms_milli_opt(hours, minutes, 0, millis),
+        [hours, minutes, seconds] => NaiveTime::from_hms_milli_opt(hours, minutes, seconds, millis),
+        _ => None,
     }
-    let millis = if fraction.is_empty() { 0 } else { digits(&format!("{fraction:0<3}")[..3])? };
-    digits(&format!("{fraction}0"))?;
-    Some(((hours * 60 + minutes) * 60 + seconds) * 1_000 + millis)
 }
 
 /// Milliseconds that a zone is ahead of UTC: `Z`, `+02`, `+0200` or `-02:30`.
@@ -54,15 +47,15 @@ fn parse_zone(text: &str) -> Option<i64> {
         Some(_) => -1,
     };
     let plain: String = rest.filter(|c| *c != ':').collect();
-    let (hours, minutes) = match plain.len() {
+    let (hours, minutes): (i64, i64) = match plain.len() {
         2 => (digits(&plain)?, 0),
-        4 => (digits(&plain[..2])?, digits(&plain[2..])?),
+        4 => (digits(plain.get(..2)?)?, digits(plain.get(2..)?)?),
         _ => return None,
     };
     (hours < 24 && minutes < 60).then_some(sign * (hours * 60 + minutes) * 60_000)
 }
 
-fn digits(text: &str) -> Option<i64> {
+fn digits<T: FromStr>(text: &str) -> Option<T> {
     (!text.is_empty() && text.len() <= 18 && text.bytes().all(|byte| byte.is_ascii_digit()))
         .then(|| text.parse().ok())
         .flatten()
@@ -71,6 +64,12 @@ fn digits(text: &str) -> Option<i64> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn other_letters_than_ascii_are_refused() {
+        assert_eq!(parse_datetime("2024-01-01T10:00:00.éé"), None);
+        assert_eq!(parse_datetime("2024-01-01T10:00+0é0"), None);
+    }
 
     #[test]
     fn points_in_time() {

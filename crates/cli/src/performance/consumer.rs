@@ -1,8 +1,9 @@
 use std::path::PathBuf;
 use std::process::ExitCode;
 use std::sync::Arc;
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, Instant, SystemTime};
 
+use chrono::{DateTime, Utc};
 use clap::Args;
 use raftsman_client::{Client, GroupConsumer};
 
@@ -223,29 +224,9 @@ fn columns(from: Progress, to: Progress) -> String {
 
 /// Writes a time, in UTC, by the letters of Java's SimpleDateFormat for its parts from the year to the millisecond.
 fn format_time(time: SystemTime, format: &str) -> String {
-    let ms = time.duration_since(UNIX_EPOCH).map_or(0, |since| since.as_millis() as u64);
-    let (mut year, mut day) = (1970, ms / 86_400_000);
-    let is_leap = |year: u64| year.is_multiple_of(4) && (!year.is_multiple_of(100) || year.is_multiple_of(400));
-    while day >= 365 + u64::from(is_leap(year)) {
-        day -= 365 + u64::from(is_leap(year));
-        year += 1;
-    }
-    let lengths = [31, 28 + u64::from(is_leap(year)), 31, 30, 31, 30, 31, 31, 30, 31, 30, 31];
-    let mut month = 0;
-    while day >= lengths[month] {
-        day -= lengths[month];
-        month += 1;
-    }
-    let parts = [
-        ("yyyy", format!("{year:04}")),
-        ("MM", format!("{:02}", month + 1)),
-        ("dd", format!("{:02}", day + 1)),
-        ("HH", format!("{:02}", ms / 3_600_000 % 24)),
-        ("mm", format!("{:02}", ms / 60_000 % 60)),
-        ("SSS", format!("{:03}", ms % 1000)),
-        ("ss", format!("{:02}", ms / 1000 % 60)),
-    ];
-    parts.iter().fold(format.to_owned(), |text, (letters, digits)| text.replace(letters, digits))
+    let time = DateTime::<Utc>::from(time);
+    let parts = [("yyyy", "%Y"), ("MM", "%m"), ("dd", "%d"), ("HH", "%H"), ("mm", "%M"), ("SSS", "%3f"), ("ss", "%S")];
+    parts.iter().fold(format.to_owned(), |text, (java, chrono)| text.replace(java, &time.format(chrono).to_string()))
 }
 
 #[cfg(test)]
@@ -254,7 +235,7 @@ mod tests {
 
     #[test]
     fn times_are_written_as_kafkas_tool_does() {
-        let at = |ms: u64| format_time(UNIX_EPOCH + Duration::from_millis(ms), "yyyy-MM-dd HH:mm:ss:SSS");
+        let at = |ms: u64| format_time(SystemTime::UNIX_EPOCH + Duration::from_millis(ms), "yyyy-MM-dd HH:mm:ss:SSS");
         assert_eq!(at(0), "1970-01-01 00:00:00:000");
         assert_eq!(at(951_782_400_007), "2000-02-29 00:00:00:007");
         assert_eq!(at(1_797_902_461_122), "2026-12-22 01:21:01:122");
