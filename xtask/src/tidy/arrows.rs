@@ -22,7 +22,7 @@ const ARROWS: &[(&str, &[&str])] = &[
     ),
     ("client", &["types", "records", "protocol", "net"]),
     ("http", &["types", "settings", "metadata", "net", "replica", "broker", "controller", "client"]),
-    ("server", &["types", "metadata", "log", "broker", "controller", "net", "http"]),
+    ("server", &["types", "settings", "metadata", "log", "broker", "controller", "net", "http"]),
     (
         "cli",
         &["types", "settings", "records", "protocol", "net", "client", "rpc", "log", "metadata", "balancer", "server"],
