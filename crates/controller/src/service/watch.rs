@@ -26,7 +26,7 @@ pub(super) async fn feed_watcher(
         versions.mark_unchanged();
         let sent = match feed.read_from(version, BATCHES_AT_ONCE) {
             FeedRead::Batches(batches) => send_batches(batches, &updates, &mut version).await,
-            FeedRead::Snapshot(image) => send_snapshot(image, &updates, &mut version).await,
+            FeedRead::Snapshot(image) => send_snapshot(*image, &updates, &mut version).await,
             FeedRead::UpToDate => tokio::select! {
                 changed = versions.changed() => changed.is_ok(),
                 () = updates.closed() => false,

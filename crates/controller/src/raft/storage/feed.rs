@@ -36,7 +36,7 @@ pub(crate) enum FeedRead {
     /// These batches, in order.
     Batches(Vec<Arc<Batch>>),
     /// The whole image, because the watcher's version is too old.
-    Snapshot(MetadataImage),
+    Snapshot(Box<MetadataImage>),
 }
 
 impl Default for MetadataFeed {
@@ -103,7 +103,7 @@ impl MetadataFeed {
             Some(skip) => FeedRead::Batches(
                 state.tail.iter().skip(skip).take(max_batches).map(|(batch, _)| batch.clone()).collect(),
             ),
-            None => FeedRead::Snapshot(state.image.clone()),
+            None => FeedRead::Snapshot(Box::new(state.image.clone())),
         }
     }
 }
