@@ -26,11 +26,11 @@ impl Peer {
     }
 }
 
-/// What a request is answered with.
 pub struct Reply {
     /// The response; `None` for a request that gets none.
     pub frame: Option<Frame>,
-    /// How long the connection is muted, because its client is over a quota: no further request begins.
+    /// How long the connection is muted, because its client is over a quota: no further request
+    /// begins.
     pub throttle: Duration,
 }
 
@@ -45,7 +45,6 @@ pub type Answer = Pin<Box<dyn Future<Output = Result<Reply, Close>>>>;
 
 /// A request that has been recognized but not begun. Its future does nothing before its first poll.
 pub struct Dispatched {
-    /// Does it.
     pub answer: Answer,
     /// Whether it may begin while earlier requests of its kind are not complete.
     pub overlaps: bool,
@@ -67,16 +66,19 @@ impl Dispatched {
     }
 }
 
-/// Knows what requests mean. A broker's registry of APIs is one; the tests of this crate have their own.
+/// Gives requests their meaning. A broker's registry of APIs is one; the tests of this crate have
+/// their own.
 pub trait Dispatcher: Send + Sync {
     /// Prepares for the requests of a new connection.
     fn connected(&self, peer: &Arc<Peer>) -> Box<dyn ConnectionDispatcher>;
 }
 
-/// Turns the frames of one connection into requests, and keeps what it has to remember between them.
+/// Turns the frames of one connection into requests, and keeps what it has to remember between
+/// them.
 pub trait ConnectionDispatcher: Send {
-    /// Reads the header of a frame (without its length) and prepares the request. `principal` is who sends it.
-    /// This must change nothing but the connection: a panic here ends only the connection.
+    /// Reads the header of a frame (without its length) and prepares the request. `principal` is
+    /// its sender. This must change nothing but the connection: a panic here ends only the
+    /// connection.
     ///
     /// # Errors
     /// [`Close`] for a frame that is no request this broker serves.

@@ -1,8 +1,8 @@
 //! Owns every socket of the product.
 //!
 //! - In: a [`listener`] accepts connections and passes each to its protocol. Kafka's is served by
-//!   the [`NetworkThreads`], which read frames, pass them to the [`Dispatcher`] and send the answers
-//!   in order.
+//!   the [`NetworkThreads`], which read frames, pass them to the [`Dispatcher`] and send the
+//!   answers in order.
 //! - Out: [`connect`] returns a connection that has passed the target's [`Security`]. Kafka's
 //!   requests are sent through an [`Exchange`] or a [`PipelinedExchange`]; gRPC uses an
 //!   [`endpoint`].

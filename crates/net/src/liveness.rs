@@ -1,10 +1,10 @@
 //! Tells a slow HTTP/2 connection from a dead one: every byte that arrives is a sign of life.
 //!
 //! A ping and its answer wait behind all data that was sent before them, which takes seconds for a
-//! large record on a slow link. So pings only make an idle peer send something, and their own timeout
-//! is not used. The sender of such a record would hear nothing until its ping gets through, so the
-//! receiver sends it receipts meanwhile. A receipt comes from the peer's process, unlike TCP's
-//! acknowledgements, which the kernel of a frozen process or a proxy also sends.
+//! large record on a slow link. So pings only make an idle peer send something, and their own
+//! timeout is not used. The sender of such a record would hear nothing until its ping gets through,
+//! so the receiver sends it receipts meanwhile. A receipt comes from the peer's process, unlike
+//! TCP's acknowledgements, which the kernel of a frozen process or a proxy also sends.
 
 use std::io::{self, IoSlice};
 use std::pin::Pin;
@@ -26,8 +26,8 @@ const RECEIPT: &[u8] = &[0, 0, 0, 0xf5, 0, 0, 0, 0, 0];
 /// The most bytes that are read before HTTP/2 asks for them.
 const READ_AHEAD_MAX: usize = 1 << 20;
 
-/// The socket of an HTTP/2 connection that pings every [`PING_INTERVAL`]. Reads and writes fail once
-/// nothing has arrived for the silence limit.
+/// The socket of an HTTP/2 connection that pings every [`PING_INTERVAL`]. Reads and writes fail
+/// once nothing has arrived for the silence limit.
 ///
 /// Receipts are written when the socket is flushed. The `h2` crate does that after each read, and
 /// only between two frames.

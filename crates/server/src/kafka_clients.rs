@@ -1,4 +1,5 @@
-//! Kafka's protocol on the controllers' listener, for tools that are given `--bootstrap-controller`.
+//! Kafka's protocol on the controllers' listener, for tools that are given
+//! `--bootstrap-controller`.
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;

@@ -1,5 +1,5 @@
-//! What happens in the cluster, as sentences the page can say: derived from the differences between two versions of the
-//! metadata.
+//! What happens in the cluster, as sentences the page can say: derived from the differences between
+//! two versions of the metadata.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -33,7 +33,8 @@ pub(super) enum Event {
     Controller {
         node: i32,
     },
-    /// This node lost or regained its contact to the controllers, on which everything else here depends.
+    /// This node lost or regained its contact to the controllers, on which everything else here
+    /// depends.
     Contact {
         is_there: bool,
     },
@@ -119,7 +120,8 @@ fn of_broker(id: BrokerId, before: &MetadataImage, after: &MetadataImage, delta:
     }
 }
 
-/// How many partitions of a topic were created, began to move, have moved, and stay where they were.
+/// How many partitions of a topic were created, began to move, have moved, and stay where they
+/// were.
 #[derive(Default)]
 struct TopicChange {
     created: usize,

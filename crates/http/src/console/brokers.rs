@@ -12,7 +12,7 @@ use super::disks::Disks;
 use super::query::Query;
 use super::topics::describe_settings;
 
-/// Partitions that move and are listed.
+/// The most moving partitions that are listed.
 const MOVES: usize = 200;
 
 /// The log directories of all brokers that answer.

@@ -1,5 +1,5 @@
-//! The state of the cluster, from this node's own metadata. It costs no request to anybody, so the page gets it with
-//! every change.
+//! The state of the cluster, from this node's own metadata. It needs no request, so the page gets
+//! it with every change.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -16,13 +16,13 @@ use super::answer::{Answer, Json};
 use super::feed::now_ms;
 use super::query::Query;
 
-/// How long the page waits for news before it asks again. Proxies give up after a minute.
+/// How long the page waits for a change before it asks again. Proxies give up after a minute.
 const PATIENCE: Duration = Duration::from_secs(25);
 /// Changes within this time are sent together.
 const GATHERING: Duration = Duration::from_millis(20);
-/// Topics that have a problem and are named.
+/// The most topics with a problem that are named.
 const NAMED: usize = 20;
-/// Partitions that are drawn one by one.
+/// The most partitions that are drawn one by one.
 const DRAWN: usize = 240;
 
 /// Answers at once without the parameter `seen`, else when something has changed since.
@@ -53,11 +53,11 @@ struct Counts {
     read_only: usize,
     leaderless: usize,
     moving: usize,
-    /// For each broker: partitions that it leads, replicas that it has, and those of them that are not in sync.
+    /// For each broker: partitions that it leads, replicas that it has, and those of them that are
+    /// not in sync.
     brokers: BTreeMap<BrokerId, (usize, usize, usize)>,
 }
 
-/// How a partition is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct PartitionHealth {
     pub is_under_replicated: bool,
@@ -152,8 +152,9 @@ fn describe(image: &MetadataImage) -> Value {
     })
 }
 
-/// A letter for each partition of the users' topics, in the order of their names: whether the broker leads it (`L`), has
-/// a replica that is in sync (`s`), being copied to it (`c`) or behind (`b`), or none (`.`). `None` if there are too many to draw.
+/// A letter for each partition of the users' topics, in the order of their names: whether the
+/// broker leads it (`L`), has a replica that is in sync (`s`), being copied to it (`c`) or behind
+/// (`b`), or none (`.`). `None` if there are too many to draw.
 fn raft(image: &MetadataImage, broker: BrokerId) -> Option<String> {
     let topics = image.topic_ids.iter().filter(|(name, _)| !is_internal_topic(name));
     let partitions = topics.filter_map(|(_, id)| image.topic(*id)).flat_map(|topic| topic.partitions.values());

@@ -1,5 +1,5 @@
-//! Sizes of replicas and disks, which every broker knows only of itself. One look at all brokers serves every page for
-//! a few seconds.
+//! Sizes of replicas and disks, which each broker knows only for itself. One survey of all brokers
+//! serves every page for a few seconds.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -24,7 +24,7 @@ pub(super) struct Disks {
 pub(super) struct Replica {
     pub broker: i32,
     pub bytes: i64,
-    /// Records that it lacks.
+    /// The number of records that the replica lacks.
     pub lag: i64,
 }
 
@@ -34,7 +34,7 @@ impl Disks {
         for (broker, directories) in &brokers {
             for (at, size) in directories.iter().flat_map(|directory| &directory.replicas) {
                 let replica = Replica { broker: *broker, bytes: size.size_bytes, lag: size.offset_lag };
-                // One that will take the place of another on the same broker is not counted twice.
+                // A future replica, which will replace another on the same broker, is not counted.
                 if !size.is_future {
                     replicas.entry(at.clone()).or_default().push(replica);
                 }
@@ -53,7 +53,7 @@ impl Disks {
     }
 }
 
-/// The last look at the disks. Pages that ask at the same time share one.
+/// The last survey of the disks. Pages that ask at the same time share one.
 #[derive(Default)]
 pub(super) struct DiskCache(Mutex<Option<(Instant, Arc<Disks>)>>);
 

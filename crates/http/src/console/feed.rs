@@ -12,7 +12,7 @@ use tokio::sync::watch;
 use super::activity::{Event, events};
 
 const KEPT: usize = 100;
-/// Events of one kind this close together are one.
+/// Events of one kind within this time are merged.
 const TOGETHER_MS: i64 = 2_000;
 
 #[derive(Debug, Clone, Serialize)]
@@ -49,7 +49,8 @@ impl Feed {
                         return;
                     }
                     let after = images.borrow_and_update().clone();
-                    // A starting node replays all metadata. Only changes after its own registration are events.
+                    // A starting node replays all metadata. Only changes after its own registration
+                    // are events.
                     let knows_present = before.broker_epoch(standing.node_id) == Some(standing.epoch());
                     if standing.is_admitted() && knows_present {
                         events(&before, &after).into_iter().for_each(|event| self.note(event));
@@ -89,10 +90,10 @@ impl Feed {
         *self.changes.borrow()
     }
 
-    /// Waits until there is something that a page that has `seen` this number does not know, or the time is over.
+    /// Waits until the number of changes differs from `seen`, or the time is over.
     pub async fn wait_for_news(&self, seen: u64, at_most: Duration) {
         let mut changes = self.changes.subscribe();
-        // Over or not, the page gets an answer.
+        // The page also gets an answer after a timeout.
         let _ = tokio::time::timeout(at_most, changes.wait_for(|changes| *changes != seen)).await;
     }
 }

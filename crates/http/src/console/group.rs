@@ -21,10 +21,10 @@ pub(super) enum Kind {
 pub(super) struct Group {
     pub kind: Kind,
     pub described: GroupDescription,
-    /// Of a share group the first records that are not finished.
+    /// For a share group, the offsets of the first unfinished records.
     pub committed: Committed,
-    /// Records that a share group has not finished, as its coordinator counts them. Some behind the first
-    /// unfinished one may be finished.
+    /// Records that a share group has not finished, as its coordinator counts them. Some behind the
+    /// first unfinished one may be finished.
     pub unfinished: BTreeMap<TopicPartition, i64>,
 }
 
@@ -49,7 +49,7 @@ impl Kind {
 /// Asks the group's coordinator.
 ///
 /// # Errors
-/// It does not answer, or refuses.
+/// The coordinator does not answer, or refuses.
 pub(super) async fn ask(client: Client, name: String, kind: Kind) -> Result<Group, ClientError> {
     let (described, committed, unfinished) = match kind {
         Kind::Consumer => {

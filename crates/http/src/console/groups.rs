@@ -35,7 +35,7 @@ pub(crate) async fn groups(State(console): State<Shared>, query: Query) -> Answe
         listed.retain(|group| details.contains_key(&group.group_id));
     }
     let mut unread = unread(&console, details.values().flat_map(|group| &group.committed)).await.into_iter();
-    // The answers are in the order of the questions, so each group takes its own.
+    // The answers are in the order of the requests, so each group takes its own.
     let behind: BTreeMap<&str, Vec<Option<Unread>>> = details
         .iter()
         .map(|(name, group)| (name.as_str(), unread.by_ref().take(group.committed.len()).collect()))
@@ -47,7 +47,7 @@ pub(crate) async fn groups(State(console): State<Shared>, query: Query) -> Answe
     Ok(Json(json!({ "groups": groups.collect::<Vec<_>>(), "found": found })))
 }
 
-/// What groups have not read from these offsets on, in the same order. `None` where nobody knows.
+/// The lags from these offsets, in the same order. `None` where a lag is unknown.
 async fn unread<'a>(
     console: &Shared,
     committed: impl Iterator<Item = (&'a TopicPartition, &'a CommittedOffset)>,

@@ -1,10 +1,10 @@
-//! Who may send requests to the console. It has no login, so pages of other sites must not be able to use it through
-//! the browser of somebody who reaches it.
+//! Decides which requests the console answers. It has no login, so pages of other sites must not be
+//! able to use it through the browser of somebody who reaches it.
 //!
-//! - A name that leads to this machine may belong to another site (DNS rebinding). So `Host` must be an address, or a
-//!   name that is known to be ours.
-//! - Requests for data need [`HEADER`]. Browsers do not let other sites send it, and neither do programs that can only
-//!   be made to open an address.
+//! - A name that leads to this machine may belong to another site (DNS rebinding). So `Host` must
+//!   be an address, or a name that is known to be ours.
+//! - Requests for data need [`HEADER`]. Browsers do not let other sites send it, and neither do
+//!   programs that can only be made to open an address.
 //! - `Origin` must be this site, if it is there.
 
 use std::collections::BTreeSet;
@@ -18,7 +18,8 @@ pub(super) const HEADER: &str = "x-raftsman-console";
 /// Set by browsers, and not by scripts: whether the request comes from a page of the same site.
 const FETCH_SITE: &str = "sec-fetch-site";
 
-/// Headers of every answer: only the page's own files are loaded and run, and no other site can embed them.
+/// Headers of every answer: only the page's own files are loaded and run, and no other site can
+/// embed them.
 pub(super) fn answer_headers() -> [(HeaderName, HeaderValue); 5] {
     let policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; \
                   base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; \
@@ -57,7 +58,7 @@ impl Guard {
         }
         let from_same_site = text(FETCH_SITE) == Some("same-origin");
         let is_foreign = |origin: &str| origin.split_once("://").is_none_or(|(_, site)| site != host);
-        // A proxy may have changed the host, then the browser's own word counts.
+        // A proxy may have changed the host, so the browser's `Sec-Fetch-Site` takes precedence.
         if text(ORIGIN.as_str()).is_some_and(is_foreign) && !from_same_site {
             return Some("requests of other sites are not answered".to_owned());
         }

@@ -60,7 +60,7 @@ pub(crate) async fn produce(State(console): State<Shared>, body: Body) -> Answer
         serde_json::from_slice(&body).map_err(|error| Failure::bad_request(format!("not a record: {error}")))?;
     let record = record(written)?;
     topics::find(&console.metadata.load(), &record.topic)?;
-    // One that is closed after each record costs a few requests, and no memory in between.
+    // A producer for each record costs a few requests, and no memory in between.
     let options =
         ProducerOptions { delivery_timeout: console.client.options().api_timeout, ..ProducerOptions::default() };
     let producer = Producer::new(console.client.clone(), options);

@@ -7,8 +7,8 @@ use raftsman_metadata::{
 };
 use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId, IncarnationId, LeaderEpoch, PartitionEpoch, TopicId, Uuid};
 
-/// A cluster of the brokers 1 to 3 with these topics. Each partition is given by its three replicas, of which the first
-/// leads.
+/// A cluster of the brokers 1 to 3 with these topics. Each partition is given by its three
+/// replicas, of which the first leads.
 pub(super) fn image(topics: &[(&str, &[[i32; 3]])]) -> MetadataImage {
     let mut image = MetadataImage { version: 7, cluster_id: Some("c".into()), ..MetadataImage::default() };
     image.controller = Some((BrokerId(1), 1));

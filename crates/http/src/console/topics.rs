@@ -110,7 +110,8 @@ pub(crate) async fn settings(State(console): State<Shared>, query: Query) -> Ans
     Ok(Json(describe_settings(entries.first().map_or(&[], Vec::as_slice), TopicConfig::key, own)))
 }
 
-/// Settings with their documentation, ordered by name. `is_own` tells those that were set for this resource.
+/// Settings with their documentation, ordered by name. `is_own` marks those that were set for this
+/// resource.
 pub(super) fn describe_settings(
     entries: &[ConfigEntry],
     key: impl Fn(&str) -> Option<&'static ConfigKey>,

@@ -12,7 +12,7 @@ use raftsman_types::Counter;
 use super::page::{Label, Page};
 use super::table::*;
 
-/// What has to be waited for, or nothing if that took too long.
+/// The figures of groups. Empty if collecting them took too long.
 pub(super) struct Groups {
     pub lags: Vec<GroupLag>,
     /// The number of groups by type and state.

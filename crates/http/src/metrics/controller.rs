@@ -6,7 +6,8 @@ use super::table::*;
 pub(super) fn write(page: &mut Page, controller: &ControllerMeasures) {
     let health = &controller.health;
     page.value(&ACTIVE_CONTROLLER, u8::from(health.is_active));
-    // Others know the same. With zeros from them, sums and maxima over all nodes are right.
+    // Only the active controller reports these. The others report zeros, so that sums and maxima
+    // over all nodes are right.
     let cluster = if health.is_active { controller.cluster.clone() } else { ClusterMeasures::default() };
     page.value(&ACTIVE_BROKERS, cluster.active_brokers);
     page.value(&FENCED_BROKERS, cluster.fenced_brokers);

@@ -1,4 +1,5 @@
-//! The answer to `GET /metrics`. The crates count and measure; here is only how that is written.
+//! The answer to `GET /metrics`. The other crates count and measure; this module writes their
+//! figures.
 //!
 //! Reading order: `table` (all metrics), [`text`], `page` (the format).
 
@@ -55,7 +56,8 @@ pub(crate) async fn text(node: Measured, is_ready: bool) -> Option<String> {
     };
     let (groups, controller) = tokio::join!(groups, controller);
     let Measured { started, broker, networks, .. } = node;
-    // Replicas may be locked while they write, so this must not run on the thread of the supervisor.
+    // Replicas may be locked while they write, so this must not run on the thread of the
+    // supervisor.
     let write = move || {
         let mut page = Page::default();
         page.value(&NODE_READY, u8::from(is_ready));

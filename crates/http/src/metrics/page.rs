@@ -48,7 +48,8 @@ impl Page {
         self.line(metric, "", &labels, None, value);
     }
 
-    /// Labels as they are in a sample. Metrics with the same labels share them, which saves most of the writing.
+    /// Labels as they are in a sample. Metrics with the same labels share them, which saves most of
+    /// the writing.
     pub fn labels<const N: usize>(metric: &'static Metric, labels: [Label<'_>; N]) -> String {
         let mut page = Page::default();
         page.labelled(metric, &labels, None);

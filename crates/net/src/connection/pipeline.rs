@@ -11,10 +11,12 @@ use crate::dispatcher::{Answer, Dispatched, Reply};
 
 /// The requests of one connection, from recognized to answered, in the order they came.
 ///
-/// A request begins when every earlier one is complete (Kafka's mute). Requests that overlap, produce that is, may
-/// begin while earlier ones of their kind wait: the first poll of each, which appends, still happens in order.
+/// A request begins when every earlier one is complete (Kafka's mute). Requests that overlap
+/// (Produce) may begin while earlier ones of their kind wait: the first poll of each, which
+/// appends, still happens in order.
 ///
-/// A reply that throttles its client mutes the pipeline: requests that have begun go on, and no other begins.
+/// A reply that throttles its client mutes the pipeline: requests that have begun go on, and no
+/// other begins.
 pub(crate) struct Pipeline {
     slots: VecDeque<Slot>,
     muted_until: Option<Instant>,
@@ -49,7 +51,8 @@ impl Pipeline {
         self.slots.is_empty()
     }
 
-    /// Queues a request. `charge` counts its frame against the byte budget until the request is complete.
+    /// Queues a request. `charge` counts its frame against the byte budget until the request is
+    /// complete.
     pub(crate) fn push(&mut self, request: Dispatched, charge: Charge) {
         self.slots.push_back(Slot::Waiting { request, charge });
     }
@@ -89,7 +92,8 @@ impl Pipeline {
         completed
     }
 
-    /// What came of the oldest request if that is complete; `None` inside is a request without a response.
+    /// The result of the oldest request, if it is complete; `None` inside is a request without a
+    /// response.
     pub(crate) fn pop_complete(&mut self) -> Option<Result<Option<Frame>, Close>> {
         if !matches!(self.slots.front(), Some(Slot::Complete { .. })) {
             return None;

@@ -20,7 +20,8 @@ use crate::stream::Stream;
 
 /// How long a lookup may take where addresses are known from before.
 const USE_KNOWN_AFTER: Duration = Duration::from_millis(20);
-/// How long a connection may take at first, and at most: each attempt that was too short doubles it.
+/// How long a connection may take at first, and at most: each attempt that was too short doubles
+/// it.
 const CONNECT_TIMEOUTS: (Duration, Duration) = (Duration::from_millis(300), Duration::from_millis(1200));
 /// More names than any cluster has; beyond it all are forgotten.
 const MAX_NAMES: usize = 4096;
@@ -36,7 +37,7 @@ fn system_lookup(host: &str) -> io::Result<Vec<IpAddr>> {
 /// What is known of a name.
 #[derive(Debug, Default, Clone)]
 struct Name {
-    is_looked_up: bool,
+    is_lookup_running: bool,
     addresses: Vec<IpAddr>,
     error: Option<String>,
 }
@@ -85,7 +86,7 @@ impl Dialer {
         }
         let mut name = self.look_up(host)?;
         let known = name.borrow().addresses.clone();
-        let done = name.wait_for(|name| !name.is_looked_up);
+        let done = name.wait_for(|name| !name.is_lookup_running);
         let found = if known.is_empty() {
             done.await.map(|name| name.clone())
         } else {
@@ -110,16 +111,16 @@ impl Dialer {
         }
         let sender = names.entry(host.to_owned()).or_default();
         let receiver = sender.subscribe();
-        if sender.borrow().is_looked_up {
+        if sender.borrow().is_lookup_running {
             return Ok(receiver);
         }
-        sender.send_modify(|name| name.is_looked_up = true);
+        sender.send_modify(|name| name.is_lookup_running = true);
         let (lookup, host, finished) = (self.lookup, host.to_owned(), sender.clone());
         let thread = std::thread::Builder::new().name("lookup".to_owned()).stack_size(256 << 10);
         let started = thread.spawn(move || {
             let found = lookup(&host);
             finished.send_modify(|name| {
-                name.is_looked_up = false;
+                name.is_lookup_running = false;
                 match found {
                     Ok(addresses) => (name.addresses, name.error) = (addresses, None),
                     // A resolver that fails says nothing about a node that was there before.
@@ -128,7 +129,7 @@ impl Dialer {
             });
         });
         if let Err(error) = started {
-            sender.send_modify(|name| name.is_looked_up = false);
+            sender.send_modify(|name| name.is_lookup_running = false);
             return Err(error);
         }
         Ok(receiver)

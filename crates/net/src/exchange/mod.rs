@@ -1,7 +1,7 @@
 //! The client's side of Kafka's protocol: sends requests and matches their answers.
 //!
-//! An [`Exchange`] has one request at a time and needs no task. A [`PipelinedExchange`] is shared by
-//! many callers. Both use `wire` for frames and correlation ids.
+//! An [`Exchange`] has one request at a time and needs no task. A [`PipelinedExchange`] is shared
+//! by many callers. Both use `wire` for frames and correlation ids.
 
 mod pipelined;
 mod wire;
@@ -34,7 +34,8 @@ impl Exchange {
     /// Sends a request and waits for its answer.
     ///
     /// # Errors
-    /// After [`ExchangeError::Io`], or if the future is dropped, the connection cannot be used again.
+    /// After [`ExchangeError::Io`], or if the future is dropped, the connection cannot be used
+    /// again.
     pub async fn ask<R: Request>(&mut self, request: &R, version: i16) -> Result<R::Response, ExchangeError> {
         let (correlation_id, frame) = self.encoder.encode(request, version)?;
         write_frame(&mut self.stream, frame).await?;

@@ -16,8 +16,8 @@ const IN_FLIGHT: usize = 64;
 /// A connection that many callers share. Requests are sent in the order of the calls, and answered
 /// in that order.
 ///
-/// Two tasks own the halves of the stream. So dropping the future of a call never leaves a part of a
-/// frame on the wire.
+/// Two tasks own the halves of the stream. So dropping the future of a call never leaves a part of
+/// a frame on the wire.
 #[derive(Debug)]
 pub struct PipelinedExchange {
     encoder: Encoder,

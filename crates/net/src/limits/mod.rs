@@ -3,7 +3,7 @@
 pub(crate) mod controller;
 pub(crate) mod creation_rate;
 mod per_address;
-mod seats;
+mod semaphore;
 
 use std::collections::HashMap;
 use std::net::IpAddr;
@@ -13,7 +13,7 @@ use parking_lot::{Mutex, RwLock};
 
 use crate::limits::creation_rate::CreationRate;
 use crate::limits::per_address::PerAddress;
-use crate::limits::seats::{Seat, Seats};
+use crate::limits::semaphore::{Permit, ResizableSemaphore};
 use crate::{LimitsOfListener, NetworkConfig};
 
 /// Places reserved for brokers that one address may use; at most half of them. Any client can use
@@ -24,8 +24,8 @@ const BROKERS_ROOM_PER_IP: usize = 32;
 /// listener, and from one address on any listener (`max.connections.per.ip`). Brokers always find
 /// room on their listener, however many clients are connected.
 pub(crate) struct ConnectionLimits {
-    clients: Seats,
-    brokers: Seats,
+    clients: ResizableSemaphore,
+    brokers: ResizableSemaphore,
     brokers_per_ip: usize,
     per_ip: RwLock<PerIp>,
     all: PerAddress,
@@ -36,14 +36,14 @@ pub(crate) struct ConnectionLimits {
 
 /// Enforces the limits of one listener.
 pub(crate) struct ListenerLimiter {
-    seats: Seats,
+    permits: ResizableSemaphore,
     pub(crate) rate: CreationRate,
 }
 
 impl ListenerLimiter {
     fn new(limits: LimitsOfListener) -> Arc<ListenerLimiter> {
         let rate = CreationRate::new(limits.max_connection_creation_rate);
-        Arc::new(ListenerLimiter { seats: Seats::new(limits.max_connections), rate })
+        Arc::new(ListenerLimiter { permits: ResizableSemaphore::new(limits.max_connections), rate })
     }
 }
 
@@ -62,21 +62,21 @@ impl PerIp {
 
 /// Permission to accept one more connection.
 pub(crate) struct Room {
-    /// The seats that it takes: of all listeners and of its own, or one of the brokers'.
-    permit: (Seat, Option<Seat>),
+    /// The permits that it takes: of all listeners and of its own, or one of the brokers'.
+    permit: (Permit, Option<Permit>),
     for_brokers: bool,
 }
 
 /// The place of one connection. It is returned on drop.
-pub(crate) struct Place {
+pub(crate) struct ConnectionPermit {
     _counted: Box<dyn Send>,
     is_for_brokers: bool,
 }
 
-impl Place {
-    /// A place that somebody else counts.
-    pub(crate) fn counted_elsewhere(place: Box<dyn Send>) -> Place {
-        Place { _counted: place, is_for_brokers: false }
+impl ConnectionPermit {
+    /// Wraps the permit of another limiter.
+    pub(crate) fn counted_elsewhere(place: Box<dyn Send>) -> ConnectionPermit {
+        ConnectionPermit { _counted: place, is_for_brokers: false }
     }
 
     /// Whether the place is one of those reserved for brokers.
@@ -90,8 +90,8 @@ impl ConnectionLimits {
         let listeners = config.listeners.iter().map(|(name, limits)| (name.clone(), ListenerLimiter::new(*limits)));
         ConnectionLimits {
             listeners: Mutex::new(listeners.collect()),
-            clients: Seats::new(config.max_connections),
-            brokers: Seats::new(config.brokers_room),
+            clients: ResizableSemaphore::new(config.max_connections),
+            brokers: ResizableSemaphore::new(config.brokers_room),
             brokers_per_ip: BROKERS_ROOM_PER_IP.min(config.brokers_room.div_ceil(2)),
             per_ip: RwLock::new(PerIp::of(config)),
             all: PerAddress::default(),
@@ -109,7 +109,7 @@ impl ConnectionLimits {
         }
         for (name, listener) in listeners.iter() {
             let limits = config.listeners.get(name).copied().unwrap_or_default();
-            listener.seats.resize(limits.max_connections);
+            listener.permits.resize(limits.max_connections);
             listener.rate.set(limits.max_connection_creation_rate);
         }
     }
@@ -128,14 +128,14 @@ impl ConnectionLimits {
     /// Waits until a listener may serve another connection. The inter-broker listener
     /// (`with_brokers`) can also use the reserved places.
     pub(crate) async fn room(&self, listener: &ListenerLimiter, with_brokers: bool) -> Option<Room> {
-        // In this order a full listener holds no seat that another one could use.
+        // In this order a full listener holds no permit that another one could use.
         let for_clients = async {
-            let own = listener.seats.take().await?;
+            let own = listener.permits.take().await?;
             Some(Room { permit: (self.clients.take().await?, Some(own)), for_brokers: false })
         };
         tokio::select! {
             biased;
-            // Tokio's budget must not make a free seat look taken.
+            // Tokio's budget must not make a free permit look taken.
             room = tokio::task::unconstrained(for_clients) => room,
             permit = self.brokers.take(), if with_brokers => Some(Room { permit: (permit?, None), for_brokers: true }),
         }
@@ -143,7 +143,7 @@ impl ConnectionLimits {
 
     /// Takes a place for an accepted connection. Returns `None` if its address has too many; on the
     /// inter-broker listener such a connection may still be a broker's.
-    pub(crate) fn admit(&self, address: IpAddr, room: Room, with_brokers: bool) -> Option<Place> {
+    pub(crate) fn admit(&self, address: IpAddr, room: Room, with_brokers: bool) -> Option<ConnectionPermit> {
         let limit = {
             let per_ip = self.per_ip.read();
             per_ip.overrides.get(&address.to_canonical()).copied().unwrap_or(per_ip.limit)
@@ -151,7 +151,7 @@ impl ConnectionLimits {
         let mut room = room;
         if !room.for_brokers {
             if let Some(of_address) = self.all.count(address, limit) {
-                return Some(Place { _counted: Box::new((room.permit, of_address)), is_for_brokers: false });
+                return Some(ConnectionPermit { _counted: Box::new((room.permit, of_address)), is_for_brokers: false });
             }
             if !with_brokers {
                 return None;
@@ -160,7 +160,7 @@ impl ConnectionLimits {
         }
         let of_brokers = self.in_brokers_room.count(address, self.brokers_per_ip)?;
         let of_address = self.all.count(address, usize::MAX)?;
-        Some(Place { _counted: Box::new((room.permit, of_address, of_brokers)), is_for_brokers: true })
+        Some(ConnectionPermit { _counted: Box::new((room.permit, of_address, of_brokers)), is_for_brokers: true })
     }
 }
 
@@ -179,7 +179,7 @@ mod tests {
             assert_eq!(place.is_some(), admitted, "after {}", places.len());
             places.extend(place);
         }
-        let for_brokers: Vec<bool> = places.iter().map(Place::is_for_brokers).collect();
+        let for_brokers: Vec<bool> = places.iter().map(ConnectionPermit::is_for_brokers).collect();
         assert_eq!(for_brokers, [false, true, true, true, true]);
         places.truncate(2);
         let room = limits.room(&listener, true).await.expect("there is room again");

@@ -4,7 +4,8 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 
-/// How many connections are open from each address. An IPv4 peer of a socket for both versions is the same peer.
+/// How many connections are open from each address. An IPv4 peer of a socket for both versions is
+/// the same peer.
 #[derive(Debug, Default)]
 pub(crate) struct PerAddress {
     open: Arc<Mutex<HashMap<IpAddr, usize>>>,
@@ -22,7 +23,7 @@ impl PerAddress {
     pub(crate) fn count(&self, address: IpAddr, limit: usize) -> Option<Counted> {
         let address = address.to_canonical();
         let mut open = self.open.lock();
-        // An address without a connection keeps no entry, or strangers would leave theirs.
+        // An address without a connection keeps no entry, or the map would grow without limit.
         if open.get(&address).copied().unwrap_or(0) >= limit {
             return None;
         }
@@ -48,7 +49,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_address_has_so_many_and_gets_back_what_it_gives_up() {
+    fn an_address_has_a_limit_and_closed_connections_do_not_count() {
         let per_address = PerAddress::default();
         let address = "192.0.2.1".parse().unwrap();
         let (first, second) = (per_address.count(address, 2), per_address.count(address, 2));
@@ -60,7 +61,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_is_kept_of_who_is_gone_or_was_refused() {
+    fn closed_and_refused_connections_leave_no_entry() {
         let per_address = PerAddress::default();
         drop(per_address.count("192.0.2.1".parse().unwrap(), 1));
         assert!(per_address.count("192.0.2.2".parse().unwrap(), 0).is_none());

@@ -40,8 +40,8 @@ pub(super) trait Protocol: Send {
 #[derive(PartialEq, Eq)]
 pub(super) enum Retry {
     After(Duration),
-    /// The pauses grow to a second. From then on, waiting clients are disconnected, so that they try
-    /// another node instead of waiting for their own timeouts.
+    /// The pauses grow to a second. From then on, waiting clients are disconnected, so that they
+    /// try another node instead of waiting for their own timeouts.
     BackOffAndDisconnect,
 }
 

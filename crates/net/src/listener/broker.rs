@@ -11,7 +11,7 @@ use socket2::TcpKeepalive;
 use super::acceptor::{Acceptor, Protocol, Refusal, Retry};
 use crate::connection::grpc::GrpcService;
 use crate::dispatcher::Peer;
-use crate::limits::{ListenerLimiter, Place};
+use crate::limits::{ConnectionPermit, ListenerLimiter};
 use crate::metrics::{ListenerMetrics, OpenConnection};
 use crate::sasl::SaslServer;
 use crate::stream::Stream;
@@ -22,8 +22,8 @@ const TOO_MANY: Refusal = Refusal {
     log: |listener, address| tracing::info!(%address, %listener, "refused: max.connections.per.ip is reached"),
 };
 
-/// Serves a listener until the threads are stopped. All listeners of a broker share the threads, and
-/// with them the limits. Only the inter-broker listener has `grpc`. Without `sasl`, clients are
+/// Serves a listener until the threads are stopped. All listeners of a broker share the threads,
+/// and with them the limits. Only the inter-broker listener has `grpc`. Without `sasl`, clients are
 /// anonymous.
 pub async fn serve_broker(
     acceptor: Acceptor,
@@ -45,7 +45,7 @@ struct BrokerProtocol {
 }
 
 impl Protocol for BrokerProtocol {
-    type Permit = Place;
+    type Permit = ConnectionPermit;
 
     const RETRY: Retry = Retry::BackOffAndDisconnect;
     /// A peer that vanishes without closing its connection is noticed after about 90 seconds.
@@ -53,7 +53,7 @@ impl Protocol for BrokerProtocol {
         TcpKeepalive::new().with_time(Duration::from_secs(60)).with_interval(Duration::from_secs(10)).with_retries(3),
     );
 
-    async fn admit(&mut self, address: IpAddr) -> Result<Place, Refusal> {
+    async fn admit(&mut self, address: IpAddr) -> Result<ConnectionPermit, Refusal> {
         let (limits, with_brokers) = (self.threads.limits(), self.grpc.is_some());
         // Taken after the accept, so that a listener without clients holds no place that another
         // could use.
@@ -66,7 +66,7 @@ impl Protocol for BrokerProtocol {
         place.ok_or(TOO_MANY)
     }
 
-    fn serve(&mut self, stream: Stream, peer: Arc<Peer>, place: Place) -> io::Result<ControlFlow<()>> {
+    fn serve(&mut self, stream: Stream, peer: Arc<Peer>, place: ConnectionPermit) -> io::Result<ControlFlow<()>> {
         let (socket, grpc, sasl) = (stream.detach()?, self.grpc.clone(), self.sasl.clone());
         let counted = OpenConnection::count(&self.metrics);
         let is_running = self.threads.assign(Accepted { socket, peer, place, grpc, sasl, counted });

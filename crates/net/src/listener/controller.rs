@@ -15,7 +15,7 @@ use tokio_stream::wrappers::ReceiverStream;
 use super::acceptor::{Acceptor, Protocol, Refusal, Retry};
 use super::controller_connection::GrpcConnection;
 use crate::dispatcher::Peer;
-use crate::limits::Place;
+use crate::limits::ConnectionPermit;
 use crate::limits::controller::{ControllerLimiter, ControllerPermit};
 use crate::liveness::{PING_INTERVAL, PING_TIMEOUT};
 use crate::metrics::OpenConnection;
@@ -117,7 +117,7 @@ impl Servers {
         match stream.detach() {
             Ok(socket) => {
                 let counted = OpenConnection::count(&threads.metrics().listener(&peer.listener));
-                let place = Place::counted_elsewhere(Box::new(permit));
+                let place = ConnectionPermit::counted_elsewhere(Box::new(permit));
                 // The threads end only with the controller.
                 threads.assign(Accepted { socket, peer, place, grpc: None, sasl: None, counted });
             }

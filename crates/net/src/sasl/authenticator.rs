@@ -11,7 +11,8 @@ use super::{PLAIN, SaslServer, plain};
 use crate::Close;
 use crate::connection::frame_reader::HEADER_BYTES_MIN;
 
-/// The first version of SaslHandshake whose tokens follow as SaslAuthenticate requests. Those of version 0 follow bare.
+/// The first version of SaslHandshake whose tokens follow as SaslAuthenticate requests. Those of
+/// version 0 follow bare.
 const TOKENS_AS_REQUESTS_FROM: i16 = 1;
 
 /// Authenticates the client of one connection.

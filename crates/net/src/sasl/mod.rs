@@ -19,11 +19,14 @@ pub const PLAIN: &str = "PLAIN";
 pub struct SaslServer {
     /// The password of each user.
     pub users: BTreeMap<String, String>,
-    /// `sasl.server.max.receive.size`: the largest request of a client that is not authenticated yet.
+    /// `sasl.server.max.receive.size`: the largest request of a client that is not authenticated
+    /// yet.
     pub max_receive_bytes: usize,
-    /// `connections.max.reauth.ms`: after this time a client has to authenticate again. `None` means never.
+    /// `connections.max.reauth.ms`: after this time a client has to authenticate again. `None`
+    /// means never.
     pub session_lifetime: Option<Duration>,
-    /// `connection.failed.authentication.delay.ms`: how long a refused connection stays open, to slow down guessing.
+    /// `connection.failed.authentication.delay.ms`: how long a refused connection stays open, to
+    /// slow down guessing.
     pub failure_delay: Duration,
 }
 

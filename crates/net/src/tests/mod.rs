@@ -1,4 +1,5 @@
-//! Connections end to end over real sockets, with a dispatcher that does what a frame's first bytes say.
+//! Connections end to end over real sockets, with a dispatcher that does what a frame's first bytes
+//! say.
 
 mod controller;
 mod exchange;
@@ -32,8 +33,9 @@ struct Log {
     released: Mutex<bool>,
 }
 
-/// A frame is `[kind, id, ...]` padded to 8 bytes: `e`cho, `w`ait (overlapping) until released, `s`ilent, `c`lose,
-/// `b`ig answer, `h`old the thread until released, `t`hrottle, `m`ute without an answer, `p`anic.
+/// A frame is `[kind, id, ...]` padded to 8 bytes: `e`cho, `w`ait (overlapping) until released,
+/// `s`ilent, `c`lose, `b`ig answer, `h`old the thread until released, `t`hrottle, `m`ute without an
+/// answer, `p`anic.
 #[derive(Clone)]
 struct TestDispatcher {
     log: Arc<Log>,
@@ -219,7 +221,8 @@ fn produce_overlaps_produce_and_everything_else_waits() {
     let requests = [request(b'w', 1), request(b'w', 2), request(b'w', 3), request(b'e', 4), request(b'w', 5)].concat();
     socket.write_all(&requests).unwrap();
     eventually("three waiting requests begin", || net.log.begun.lock().len() == 3);
-    // A second connection that gets its answer shows that the first had its turn, and began no more.
+    // A second connection that gets its answer shows that the first had its turn, and began no
+    // more.
     let mut other = net.connect();
     for id in 50..60 {
         other.write_all(&request(b'e', id)).unwrap();

@@ -66,7 +66,7 @@ fn who_says_nothing_may_stay_until_places_are_scarce() {
     let first_request_timeout = Duration::from_millis(50);
     let net = serve(NetworkConfig { first_request_timeout, max_connections: 8, ..config() });
     let mut silent = net.connect();
-    // Somebody who began later is hung up on: the time is over for the silent one, too, who is served all the same.
+    // A later connection is closed, so the silent one's time is over too. It is still served.
     let mut begun = net.connect();
     begun.write_all(&request(b'e', 1)[..3]).unwrap();
     assert!(is_closed(&mut begun));
@@ -166,7 +166,8 @@ fn a_spent_budget_is_won_back_from_who_does_not_go_on() {
         socket
     };
     let holders: RefCell<Vec<TcpStream>> = RefCell::new((0..3).map(|_| hold()).collect());
-    // They send as much as is taken, and then nothing. Who is too slow on a busy machine begins again.
+    // They send as much as is taken, and then nothing. One that is too slow on a busy machine
+    // begins again.
     eventually("the budget is spent", || {
         for socket in holders.borrow_mut().iter_mut() {
             let written = socket.write(&[1; 64 << 10]);
@@ -176,7 +177,8 @@ fn a_spent_budget_is_won_back_from_who_does_not_go_on() {
         }
         net.budget.is_spent()
     });
-    // A large request of somebody else gets through, because those who hold the budget are hung up on.
+    // Another client's large request gets through, because the connections that hold the budget are
+    // closed.
     let mut good = net.connect();
     let mut large = (1i32 << 20).to_be_bytes().to_vec();
     large.extend([b'e', 9]);

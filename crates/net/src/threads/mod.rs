@@ -19,7 +19,7 @@ use crate::connection::grpc::{GrpcService, serve_grpc};
 use crate::connection::{Admission, Connection, End, Shared};
 use crate::dispatcher::{Dispatcher, Peer};
 use crate::limits::creation_rate::CreationRate;
-use crate::limits::{ConnectionLimits, Place};
+use crate::limits::{ConnectionLimits, ConnectionPermit};
 use crate::metrics::{NetworkMetrics, OpenConnection};
 use crate::sasl::SaslServer;
 use crate::stream::{DetachedStream, OpenSockets};
@@ -32,7 +32,7 @@ const DISK_READERS_MAX: usize = 16;
 pub(crate) struct Accepted {
     pub(crate) socket: DetachedStream,
     pub(crate) peer: Arc<Peer>,
-    pub(crate) place: Place,
+    pub(crate) place: ConnectionPermit,
     pub(crate) grpc: Option<GrpcService>,
     pub(crate) sasl: Option<Arc<SaslServer>>,
     pub(crate) counted: OpenConnection,

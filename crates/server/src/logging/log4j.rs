@@ -15,8 +15,8 @@ pub(super) fn filter(level: &str) -> Option<&'static str> {
     }
 }
 
-/// Sets the levels of a list like `kafka.log.LogCleaner=DEBUG,kafka=WARN`. Returns the entries whose
-/// logger or level does not exist here.
+/// Sets the levels of a list like `kafka.log.LogCleaner=DEBUG,kafka=WARN`. Returns the entries
+/// whose logger or level does not exist here.
 pub(super) fn set_levels<'a>(list: &'a str, loggers: &dyn Loggers) -> Vec<&'a str> {
     let set = |entry: &str| {
         let (name, level) = entry.split_once('=')?;

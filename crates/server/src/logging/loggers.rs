@@ -28,8 +28,8 @@ const LOGGERS: &[(&str, &[&str])] = &[
 
 type Reload = Box<dyn Fn(EnvFilter) -> Result<(), String> + Send + Sync>;
 
-/// The log levels of this process. Clients can read and change them (KIP-412); a restart returns to those that the node was
-/// started with.
+/// The log levels of this process. Clients can read and change them (KIP-412); a restart returns to
+/// those that the node was started with.
 pub(super) struct ProcessLoggers {
     /// The filter that the node was started with.
     started: String,
@@ -42,7 +42,8 @@ impl ProcessLoggers {
         ProcessLoggers { started: started.to_owned(), altered: Mutex::default(), reload }
     }
 
-    /// The level that the node was started with. A filter may name only single modules; others log errors then.
+    /// The level that the node was started with. A filter may name only single modules; others log
+    /// errors then.
     fn started_level(&self) -> LogLevel {
         let general = self.started.split(',').filter(|directive| !directive.contains('='));
         general.filter_map(|level| LogLevel::parse(level.trim())).next_back().unwrap_or(LogLevel::Error)
@@ -97,7 +98,8 @@ fn level_of(name: &str, altered: &BTreeMap<&'static str, LogLevel>) -> Option<Lo
     altered.get(ROOT).copied()
 }
 
-/// The filter with the altered levels. Of two directives that fit, the one for the longer path counts.
+/// The filter with the altered levels. Of two directives that fit, the one for the longer path
+/// counts.
 fn filter(started: &str, altered: &BTreeMap<&'static str, LogLevel>) -> String {
     let base = altered.get(ROOT).map_or_else(|| directives(started), |level| directives(level.directive()));
     let named = LOGGERS.iter().filter_map(|(name, modules)| Some((altered.get(name)?, modules)));

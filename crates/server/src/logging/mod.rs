@@ -94,7 +94,8 @@ pub fn start(level: Option<&str>, default: &str) {
         }
     };
     let subscriber = tracing_subscriber::fmt()
-        // It would report them with `eprintln!`, which panics if the log's disk is full or its reader is gone.
+        // It would report them with `eprintln!`, which panics if the log's disk is full or its
+        // reader is gone.
         .log_internal_errors(false)
         .event_format(*formatter)
         .with_env_filter(filter)

@@ -17,7 +17,8 @@ enum KeyFilter {
 }
 
 impl Filter {
-    /// `text` may be in the value, the key or a header. Upper and lower case of ASCII letters are the same.
+    /// `text` may be in the value, the key or a header. Upper and lower case of ASCII letters are
+    /// the same.
     pub fn new(key: Option<&str>, text: Option<&str>) -> Filter {
         let quoted = |key: &str| key.strip_prefix('"').and_then(|key| key.strip_suffix('"')).map(str::to_owned);
         let key = key.map(|key| match quoted(key) {
@@ -83,7 +84,8 @@ impl Needle {
     }
 }
 
-/// Whether `bytes` contain `lower`, a text in lower case. Only its first byte is compared almost everywhere.
+/// Whether `bytes` contain `lower`, a text in lower case. Only its first byte is compared almost
+/// everywhere.
 fn contains(bytes: &[u8], lower: &[u8]) -> bool {
     let Some((first, rest)) = lower.split_first() else { return true };
     let Some(last_start) = bytes.len().checked_sub(lower.len()) else { return false };

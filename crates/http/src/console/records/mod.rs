@@ -1,7 +1,8 @@
-//! Records of a topic: searched from the newest back or from an offset or time on, and followed as they come.
+//! Records of a topic: searched from the newest back or from an offset or time on, and followed as
+//! they come.
 //!
-//! A search is answered in parts, each after a second or so, with a cursor from which the page goes on. So a page shows
-//! progress, and a search ends when nobody asks for the next part.
+//! A search is answered in parts, each after a second or so, with a cursor from which the page goes
+//! on. So a page shows progress, and a search ends when no page asks for the next part.
 
 mod filter;
 mod scan;
@@ -33,12 +34,12 @@ const RECORDS_MAX: usize = 500;
 const PART: Duration = Duration::from_millis(1_200);
 /// How long a page that follows a topic waits for the next record before it asks again.
 const TAIL: Duration = Duration::from_secs(15);
-/// Pause between two looks for new records.
+/// Pause between two checks for new records.
 const TAIL_PAUSE: Duration = Duration::from_millis(250);
 /// How long a search waits for others to end.
 const TURN: Duration = Duration::from_secs(10);
 
-/// Limits for everybody who uses this console together.
+/// Limits that all users of this console share.
 pub(super) struct Turns {
     searches: Semaphore,
     tails: Semaphore,

@@ -11,9 +11,10 @@ use serde_json::Value;
 use super::filter::Filter;
 use super::view::brief;
 
-/// About how many bytes a piece has. Memory for a search depends on it, and how soon it can be stopped.
+/// About how many bytes a piece has. Memory for a search depends on it, and how soon it can be
+/// stopped.
 const PIECE_BYTES: i64 = 2 << 20;
-/// The least that is asked for at once.
+/// The fewest bytes of one request.
 const LEAST_BYTES: i64 = 64 << 10;
 /// Offsets of the first piece, before the size of records is known.
 const FIRST_PIECE: i64 = 16;
@@ -22,7 +23,8 @@ const LARGEST_PIECE: i64 = 100_000;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Direction {
-    /// From the newest record to older ones. Kafka only reads forwards, so each piece is read forwards.
+    /// From the newest record to older ones. Kafka only reads forwards, so each piece is read
+    /// forwards.
     Back,
     Forward,
 }
@@ -32,7 +34,7 @@ pub(super) enum Direction {
 pub(super) struct Search {
     pub direction: Direction,
     pub filter: Filter,
-    /// Records that it ends with.
+    /// The search ends after this many records.
     pub limit: usize,
     pub read_committed: bool,
 }

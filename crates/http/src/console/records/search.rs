@@ -10,8 +10,8 @@ use super::scan::{Direction, Read, Scan, Search};
 /// Partitions that are read at the same time.
 const AT_ONCE: usize = 8;
 
-/// Searches until enough records are found, everything has been searched, or the time is over. What is left can be
-/// searched later from [`Scan::resume_at`].
+/// Searches until enough records are found, everything has been searched, or the time is over. What
+/// is left can be searched later from [`Scan::resume_at`].
 pub(super) async fn run(scans: &mut [Scan], search: &Search, read: &impl Read, at_most: Duration) -> Vec<Value> {
     let started = Instant::now();
     let direction = search.direction;
@@ -58,8 +58,8 @@ mod tests {
     use super::super::filter::Filter;
     use super::*;
 
-    /// Partitions whose record at offset `o` has the time `o * 10 + partition` and the value `o`. Every third offset is
-    /// empty, as after compaction.
+    /// Partitions whose record at offset `o` has the time `o * 10 + partition` and the value `o`.
+    /// Every third offset is empty, as after compaction.
     struct Fake {
         end: i64,
         reads: Cell<usize>,

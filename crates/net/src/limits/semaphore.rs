@@ -5,7 +5,7 @@ use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 /// A semaphore whose size can change while its permits are taken.
-pub(crate) struct Seats {
+pub(crate) struct ResizableSemaphore {
     semaphore: Arc<Semaphore>,
     size: Mutex<usize>,
     /// Permits that were taken when the size was reduced. They are not given back.
@@ -13,18 +13,23 @@ pub(crate) struct Seats {
 }
 
 /// A permit, given back when dropped.
-pub(crate) struct Seat {
+pub(crate) struct Permit {
     permit: Option<OwnedSemaphorePermit>,
     surplus: Arc<AtomicUsize>,
 }
 
-impl Seats {
-    pub(crate) fn new(size: usize) -> Seats {
+impl ResizableSemaphore {
+    pub(crate) fn new(size: usize) -> ResizableSemaphore {
         let size = size.min(Semaphore::MAX_PERMITS);
-        Seats { semaphore: Arc::new(Semaphore::new(size)), size: Mutex::new(size), surplus: Arc::default() }
+        ResizableSemaphore {
+            semaphore: Arc::new(Semaphore::new(size)),
+            size: Mutex::new(size),
+            surplus: Arc::default(),
+        }
     }
 
-    /// Changes the number of seats. If more are taken than there are now, the next ones that are given back are removed.
+    /// Changes the number of permits. If more are taken than there are now, the next ones that are
+    /// given back are removed.
     pub(crate) fn resize(&self, size: usize) {
         let size = size.min(Semaphore::MAX_PERMITS);
         let mut present = self.size.lock();
@@ -41,28 +46,28 @@ impl Seats {
         }
     }
 
-    pub(crate) fn try_take(&self) -> Option<Seat> {
-        Some(self.seat(self.semaphore.clone().try_acquire_owned().ok()?))
+    pub(crate) fn try_take(&self) -> Option<Permit> {
+        Some(self.permit(self.semaphore.clone().try_acquire_owned().ok()?))
     }
 
-    /// Waits for a free seat.
-    pub(crate) async fn take(&self) -> Option<Seat> {
+    /// Waits for a free permit.
+    pub(crate) async fn take(&self) -> Option<Permit> {
         // The semaphore is never closed, so this only waits.
-        Some(self.seat(self.semaphore.clone().acquire_owned().await.ok()?))
+        Some(self.permit(self.semaphore.clone().acquire_owned().await.ok()?))
     }
 
-    /// Whether more than half of the seats are taken.
+    /// Whether more than half of the permits are taken.
     pub(crate) fn is_crowded(&self) -> bool {
         let size = *self.size.lock();
         self.semaphore.available_permits() < size - size / 2
     }
 
-    fn seat(&self, permit: OwnedSemaphorePermit) -> Seat {
-        Seat { permit: Some(permit), surplus: Arc::clone(&self.surplus) }
+    fn permit(&self, permit: OwnedSemaphorePermit) -> Permit {
+        Permit { permit: Some(permit), surplus: Arc::clone(&self.surplus) }
     }
 }
 
-impl Drop for Seat {
+impl Drop for Permit {
     fn drop(&mut self) {
         if let Some(permit) = self.permit.take()
             && take_one(&self.surplus)
@@ -81,25 +86,25 @@ mod tests {
     use super::*;
 
     #[test]
-    fn seats_that_are_taken_count_against_a_smaller_size() {
-        let seats = Seats::new(3);
-        let mut taken: Vec<Seat> = (0..3).filter_map(|_| seats.try_take()).collect();
-        assert!(taken.len() == 3 && seats.try_take().is_none());
-        seats.resize(1);
+    fn permits_that_are_taken_count_against_a_smaller_size() {
+        let permits = ResizableSemaphore::new(3);
+        let mut taken: Vec<Permit> = (0..3).filter_map(|_| permits.try_take()).collect();
+        assert!(taken.len() == 3 && permits.try_take().is_none());
+        permits.resize(1);
         taken.truncate(1);
-        assert!(seats.try_take().is_none(), "two seats are gone, and one is taken");
+        assert!(permits.try_take().is_none(), "two permits are gone, and one is taken");
         taken.clear();
-        taken.extend(seats.try_take());
-        assert!(taken.len() == 1 && seats.try_take().is_none());
-        seats.resize(2);
-        taken.extend(seats.try_take());
-        assert!(taken.len() == 2 && seats.try_take().is_none());
+        taken.extend(permits.try_take());
+        assert!(taken.len() == 1 && permits.try_take().is_none());
+        permits.resize(2);
+        taken.extend(permits.try_take());
+        assert!(taken.len() == 2 && permits.try_take().is_none());
         // Made smaller and larger again before anything is given back.
-        seats.resize(0);
-        seats.resize(2);
-        assert!(seats.try_take().is_none());
+        permits.resize(0);
+        permits.resize(2);
+        assert!(permits.try_take().is_none());
         taken.clear();
-        let held: Vec<Option<Seat>> = (0..3).map(|_| seats.try_take()).collect();
+        let held: Vec<Option<Permit>> = (0..3).map(|_| permits.try_take()).collect();
         assert_eq!(held.iter().flatten().count(), 2);
     }
 }
