@@ -210,7 +210,10 @@ async fn one_address_does_not_keep_the_others_out() {
 #[tokio::test]
 async fn a_service_knows_the_peer_and_the_listener() {
     let (sender, mut seen) = mpsc::unbounded_channel();
-    let note = move |Extension(peer): Extension<Arc<crate::Peer>>| std::future::ready(sender.send(peer).unwrap());
+    let note = move |Extension(peer): Extension<Arc<crate::Peer>>| {
+        sender.send(peer).unwrap();
+        std::future::ready(())
+    };
     let address = listen_with(few_places(), Router::new().fallback(note).into());
     let connector = crate::connector(LIMIT, crate::Security::Plaintext);
     let channel = crate::endpoint(&address.to_string()).unwrap().connect_with_connector(connector).await.unwrap();
