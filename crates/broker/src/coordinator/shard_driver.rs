@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use parking_lot::{Mutex, MutexGuard};
 use raftsman_coordinator::runtime::{
-    Caller, DeletedTopic, Effect, Event, Machine, Now, Record, RequestId, Shard, Stored, TransactionEnd,
+    DeletedTopic, Effect, Event, Machine, Now, Origin, Record, RequestId, Shard, Stored, TransactionEnd,
     TransactionalProducer, WriteId,
 };
 use raftsman_metadata::MetadataImage;
@@ -125,7 +125,7 @@ impl<M: Machine> ShardDriver<M> {
         }
         inner.next_request += 1;
         let id = RequestId(inner.next_request);
-        let caller = Caller {
+        let origin = Origin {
             request: id,
             version: asker.version,
             client_id: asker.client_id.clone(),
@@ -133,7 +133,7 @@ impl<M: Machine> ShardDriver<M> {
         };
         let (sender, mut receiver) = oneshot::channel();
         inner.waiting.insert(id, sender);
-        let mut step = || self.step(&mut inner, Event::Request(&caller, request));
+        let mut step = || self.step(&mut inner, Event::Request(&origin, request));
         if !M::only_reads(request) {
             step();
         } else if contain("a request that only reads a coordinator", step).is_err() {

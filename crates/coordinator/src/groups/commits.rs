@@ -19,13 +19,13 @@ use super::offsets::{Keep, Outcome, decide_commit, pending_offsets_of, refused_c
 use super::serve::{has_epochs, only_stores_offsets};
 use super::streams::streams_group;
 use super::{Groups, Reply, State, Turn};
-use crate::runtime::{Caller, TransactionalProducer};
+use crate::runtime::{Origin, TransactionalProducer};
 
 /// The first version in which a member that commits to an unknown group is told so (KIP-848).
 const GROUP_ID_NOT_FOUND_FROM: i16 = 9;
 
 impl Groups {
-    pub(super) fn commit(&mut self, turn: &mut Turn<'_>, caller: &Caller, request: &OffsetCommitRequest) {
+    pub(super) fn commit(&mut self, turn: &mut Turn<'_>, origin: &Origin, request: &OffsetCommitRequest) {
         let generation_id = request.generation_id_or_member_epoch;
         let allowed = match self.classic.get_mut(&request.group_id) {
             Some(group) => {
@@ -38,10 +38,10 @@ impl Groups {
             }
             None if generation_id < 0 || has_epochs(turn.state, &request.group_id) => Ok(()),
             None if only_stores_offsets(turn.stored, &request.group_id) => Err(ErrorCode::UnknownMemberId),
-            None if caller.version >= GROUP_ID_NOT_FOUND_FROM => Err(ErrorCode::GroupIdNotFound),
+            None if origin.version >= GROUP_ID_NOT_FOUND_FROM => Err(ErrorCode::GroupIdNotFound),
             None => Err(ErrorCode::IllegalGeneration),
         };
-        let decided = allowed.and_then(|()| self.decide_checked_commit(turn, request, caller.version, false));
+        let decided = allowed.and_then(|()| self.decide_checked_commit(turn, request, origin.version, false));
         let reply = match decided {
             Ok(Outcome { records, reply }) => {
                 turn.write(records);
@@ -49,7 +49,7 @@ impl Groups {
             }
             Err(error) => refused_commit(request, error),
         };
-        turn.reply(caller.request, Reply::OffsetCommit(reply));
+        turn.reply(origin.request, Reply::OffsetCommit(reply));
     }
 
     /// Decides a TxnOffsetCommit. Member id and generation fence zombies, if the client sends them
@@ -58,7 +58,7 @@ impl Groups {
     pub(super) fn commit_in_transaction(
         &mut self,
         turn: &mut Turn<'_>,
-        caller: &Caller,
+        origin: &Origin,
         producer: TransactionalProducer,
         request: &OffsetCommitRequest,
     ) {
@@ -78,7 +78,7 @@ impl Groups {
             }
             Err(error) => refused_commit(request, error),
         };
-        turn.reply(caller.request, Reply::OffsetCommit(reply));
+        turn.reply(origin.request, Reply::OffsetCommit(reply));
     }
 
     /// Decides a commit. The sender is checked here for groups with epochs; classic groups have

@@ -140,7 +140,7 @@ impl Machine for Groups {
     fn step(&mut self, turn: &mut Turn<'_>, input: Input<'_, Groups>, rng: &mut dyn Rng) {
         self.deleted_topics.start_turn();
         match input {
-            Input::Request(caller, request) => self.serve(turn, caller, request, rng),
+            Input::Request(origin, request) => self.serve(turn, origin, request, rng),
             Input::Timer(first, Timer::Expiry) => self.expire_offsets(turn, &first),
             Input::Timer(group_id, Timer::Member(id, wait)) => self.member_timer_due(turn, &group_id, &id, wait),
             Input::Timer(group_id, Timer::DeletedTopics) => self.deleted_topics.retry(turn, &group_id),

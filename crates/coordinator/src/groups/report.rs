@@ -7,7 +7,7 @@ use super::consumer::consumer_group;
 use super::share::share_group;
 use super::streams::streams_group;
 use super::{Change, Groups, Record, Request, ShareChange, State, StreamsChange, Turn};
-use crate::runtime::Caller;
+use crate::runtime::Origin;
 use crate::{Client, Incident, RebalanceCause};
 
 /// A classic group before a request. A group that does not exist counts as empty.
@@ -32,7 +32,7 @@ impl Groups {
     pub(super) fn report_rebalance(
         &self,
         turn: &mut Turn<'_>,
-        caller: &Caller,
+        origin: &Origin,
         request: &Request,
         before: ClassicBefore,
     ) {
@@ -41,11 +41,11 @@ impl Groups {
             Some(group) => {
                 let has_begun =
                     group.state() == GroupState::PreparingRebalance || group.generation() != before.generation;
-                if has_begun && !before.is_rebalancing { classic_cause(caller, request, before) } else { None }
+                if has_begun && !before.is_rebalancing { classic_cause(origin, request, before) } else { None }
             }
             // An administrator's change of offsets may create a share group.
             None if matches!(request, Request::ShareGroupTopics(..)) => None,
-            None => epoch_cause(turn, caller, group_id),
+            None => epoch_cause(turn, origin, group_id),
         };
         if let Some(cause) = cause {
             turn.report(Incident::Rebalance { group: group_id.clone(), cause });
@@ -53,19 +53,19 @@ impl Groups {
     }
 }
 
-fn client(caller: &Caller, member: &Str) -> Client {
-    Client { member: member.clone(), client_id: caller.client_id.clone(), host: caller.client_host.clone() }
+fn client(origin: &Origin, member: &Str) -> Client {
+    Client { member: member.clone(), client_id: origin.client_id.clone(), host: origin.client_host.clone() }
 }
 
-fn classic_cause(caller: &Caller, request: &Request, before: ClassicBefore) -> Option<RebalanceCause> {
+fn classic_cause(origin: &Origin, request: &Request, before: ClassicBefore) -> Option<RebalanceCause> {
     Some(match request {
         Request::JoinGroup(join) if before.has_sender => {
             let reason = join.reason.clone().filter(|reason| !reason.is_empty());
-            RebalanceCause::Changed(client(caller, &join.member_id), reason)
+            RebalanceCause::Changed(client(origin, &join.member_id), reason)
         }
-        Request::JoinGroup(join) => RebalanceCause::Joined(client(caller, &join.member_id)),
+        Request::JoinGroup(join) => RebalanceCause::Joined(client(origin, &join.member_id)),
         Request::LeaveGroup(leave) => RebalanceCause::Left(client(
-            caller,
+            origin,
             leave.members.first().map_or(&leave.member_id, |first| &first.member_id),
         )),
         Request::OffsetCommit(_) | Request::TxnOffsetCommit(..) => RebalanceCause::TopicsChanged,
@@ -74,14 +74,14 @@ fn classic_cause(caller: &Caller, request: &Request, before: ClassicBefore) -> O
 }
 
 /// The cause of the epoch that this turn starts in a consumer, share or streams group.
-fn epoch_cause(turn: &Turn<'_>, caller: &Caller, group_id: &str) -> Option<RebalanceCause> {
+fn epoch_cause(turn: &Turn<'_>, origin: &Origin, group_id: &str) -> Option<RebalanceCause> {
     if !turn.written().iter().any(starts_epoch) || awaits_assignment(turn.state, group_id) {
         return None;
     }
     Some(match turn.written().iter().rev().find_map(membership) {
-        Some((id, false)) => RebalanceCause::Left(client(caller, id)),
-        Some((id, true)) if has_member(turn.state, group_id, id) => RebalanceCause::Changed(client(caller, id), None),
-        Some((id, true)) => RebalanceCause::Joined(client(caller, id)),
+        Some((id, false)) => RebalanceCause::Left(client(origin, id)),
+        Some((id, true)) if has_member(turn.state, group_id, id) => RebalanceCause::Changed(client(origin, id), None),
+        Some((id, true)) => RebalanceCause::Joined(client(origin, id)),
         None if streams_group(turn.state, group_id).is_some() => RebalanceCause::TasksChanged,
         None => RebalanceCause::TopicsChanged,
     })

@@ -20,12 +20,12 @@ use super::offsets::{
 use super::share::share_group;
 use super::streams::{self, streams_group};
 use super::{Groups, Reply, Request, State, Stored, StreamsGroup, Subject, Turn};
-use crate::runtime::Caller;
+use crate::runtime::Origin;
 
 impl Groups {
-    pub(super) fn serve(&mut self, turn: &mut Turn<'_>, caller: &Caller, request: &Request, rng: &mut dyn Rng) {
+    pub(super) fn serve(&mut self, turn: &mut Turn<'_>, origin: &Origin, request: &Request, rng: &mut dyn Rng) {
         if let Err(error) = request.check(turn.config) {
-            turn.reply(caller.request, request.refusal(caller.version, error));
+            turn.reply(origin.request, request.refusal(origin.version, error));
             return;
         }
         if let Some(group_id) = request.group_id() {
@@ -36,64 +36,64 @@ impl Groups {
             }
         }
         let before = self.classic_before(request);
-        self.dispatch(turn, caller, request, rng);
-        self.report_rebalance(turn, caller, request, before);
+        self.dispatch(turn, origin, request, rng);
+        self.report_rebalance(turn, origin, request, before);
         if let Some(group_id) = request.group_id() {
             self.forget_if_vacant(turn.state, group_id);
         }
     }
 
-    fn dispatch(&mut self, turn: &mut Turn<'_>, caller: &Caller, request: &Request, rng: &mut dyn Rng) {
+    fn dispatch(&mut self, turn: &mut Turn<'_>, origin: &Origin, request: &Request, rng: &mut dyn Rng) {
         let is_share_group = request.group_id().is_some_and(|group_id| share_group(turn.state, group_id).is_some());
         let streams = request.group_id().and_then(|group_id| streams_group(turn.state, group_id));
         match request {
             // The name is taken by a group of another kind.
             Request::JoinGroup(_) if is_share_group || streams.is_some_and(|group| !group.is_empty()) => {
-                turn.reply(caller.request, request.refusal(caller.version, ErrorCode::InconsistentGroupProtocol));
+                turn.reply(origin.request, request.refusal(origin.version, ErrorCode::InconsistentGroupProtocol));
             }
             Request::ConsumerGroupHeartbeat(..) if is_share_group || streams.is_some() => {
-                turn.reply(caller.request, request.refusal(caller.version, ErrorCode::GroupIdNotFound));
+                turn.reply(origin.request, request.refusal(origin.version, ErrorCode::GroupIdNotFound));
             }
             Request::ShareGroupHeartbeat(_) if streams.is_some() => {
-                turn.reply(caller.request, request.refusal(caller.version, ErrorCode::GroupIdNotFound));
+                turn.reply(origin.request, request.refusal(origin.version, ErrorCode::GroupIdNotFound));
             }
             Request::OffsetCommit(_) | Request::TxnOffsetCommit(..) | Request::OffsetDelete(_) if is_share_group => {
-                turn.reply(caller.request, request.refusal(caller.version, ErrorCode::GroupIdNotFound));
+                turn.reply(origin.request, request.refusal(origin.version, ErrorCode::GroupIdNotFound));
             }
-            Request::JoinGroup(join) => self.join(turn, caller, join, rng),
-            Request::SyncGroup(sync) => self.sync(turn, caller, sync),
-            Request::Heartbeat(heartbeat) => self.heartbeat(turn, caller, heartbeat),
-            Request::LeaveGroup(leave) => self.leave(turn, caller, leave),
-            Request::OffsetCommit(commit) => self.commit(turn, caller, commit),
-            Request::TxnOffsetCommit(producer, commit) => self.commit_in_transaction(turn, caller, *producer, commit),
-            Request::OffsetFetch(asked) => fetch_offsets(turn, caller, asked, |stored| fetch(stored.state(), asked)),
+            Request::JoinGroup(join) => self.join(turn, origin, join, rng),
+            Request::SyncGroup(sync) => self.sync(turn, origin, sync),
+            Request::Heartbeat(heartbeat) => self.heartbeat(turn, origin, heartbeat),
+            Request::LeaveGroup(leave) => self.leave(turn, origin, leave),
+            Request::OffsetCommit(commit) => self.commit(turn, origin, commit),
+            Request::TxnOffsetCommit(producer, commit) => self.commit_in_transaction(turn, origin, *producer, commit),
+            Request::OffsetFetch(asked) => fetch_offsets(turn, origin, asked, |stored| fetch(stored.state(), asked)),
             Request::StableOffsetFetch(asked) => {
-                fetch_offsets(turn, caller, asked, |stored| fetch_stable(stored, asked))
+                fetch_offsets(turn, origin, asked, |stored| fetch_stable(stored, asked))
             }
-            Request::OffsetDelete(delete) => self.delete_offsets(turn, caller, delete),
-            Request::DescribeGroup(group_id) => self.describe(turn, caller, group_id),
+            Request::OffsetDelete(delete) => self.delete_offsets(turn, origin, delete),
+            Request::DescribeGroup(group_id) => self.describe(turn, origin, group_id),
             Request::ConsumerGroupHeartbeat(heartbeat, principal) => {
-                self.consumer_heartbeat(turn, caller, heartbeat, principal, rng);
+                self.consumer_heartbeat(turn, origin, heartbeat, principal, rng);
             }
-            Request::DescribeConsumerGroup(group_id) => self.describe_consumer_group(turn, caller, group_id),
-            Request::ShareGroupHeartbeat(heartbeat) => self.share_heartbeat(turn, caller, heartbeat),
-            Request::DescribeShareGroup(group_id) => self.describe_share_group(turn, caller, group_id),
+            Request::DescribeConsumerGroup(group_id) => self.describe_consumer_group(turn, origin, group_id),
+            Request::ShareGroupHeartbeat(heartbeat) => self.share_heartbeat(turn, origin, heartbeat),
+            Request::DescribeShareGroup(group_id) => self.describe_share_group(turn, origin, group_id),
             Request::ShareGroupTopics(group_id, forgotten) => {
-                self.share_group_topics(turn, caller, group_id, forgotten);
+                self.share_group_topics(turn, origin, group_id, forgotten);
             }
             Request::StreamsGroupHeartbeat(heartbeat, creator) => {
-                self.streams_heartbeat(turn, caller, heartbeat, creator);
+                self.streams_heartbeat(turn, origin, heartbeat, creator);
             }
-            Request::DescribeStreamsGroup(group_id) => self.describe_streams_group(turn, caller, group_id),
+            Request::DescribeStreamsGroup(group_id) => self.describe_streams_group(turn, origin, group_id),
             Request::ListGroups => {
                 turn.judge_by_all();
-                turn.reply(caller.request, Reply::ListGroups(Ok(self.list(turn.stored))));
+                turn.reply(origin.request, Reply::ListGroups(Ok(self.list(turn.stored))));
             }
-            Request::DeleteGroup(group_id) => self.delete(turn, caller, group_id),
+            Request::DeleteGroup(group_id) => self.delete(turn, origin, group_id),
         }
     }
 
-    fn join(&mut self, turn: &mut Turn<'_>, caller: &Caller, request: &JoinGroupRequest, rng: &mut dyn Rng) {
+    fn join(&mut self, turn: &mut Turn<'_>, origin: &Origin, request: &JoinGroupRequest, rng: &mut dyn Rng) {
         let mut random = [0; 16];
         if request.member_id.is_empty() {
             rng.fill_bytes(&mut random);
@@ -108,7 +108,7 @@ impl Groups {
             } else if self.becomes_classic_group(turn, request, group) {
                 is_outdated = !group.can_go_on_with(request);
             } else {
-                return self.join_consumer_group(turn, caller, request, group, random);
+                return self.join_consumer_group(turn, origin, request, group, random);
             }
         }
         if request.member_id.is_empty() && streams_group(turn.state, &request.group_id).is_some() {
@@ -121,66 +121,66 @@ impl Groups {
         if !self.classic.contains_key(&request.group_id) {
             if !request.member_id.is_empty() {
                 let reply =
-                    classic::refused_join(caller.version, ErrorCode::UnknownMemberId, request.member_id.clone());
-                turn.reply(caller.request, Reply::JoinGroup(reply));
+                    classic::refused_join(origin.version, ErrorCode::UnknownMemberId, request.member_id.clone());
+                turn.reply(origin.request, Reply::JoinGroup(reply));
                 return;
             }
             let id = request.group_id.detached();
             self.classic.insert(id.clone(), Group::new(id, turn.now.wall));
         }
         if let Some(group) = self.classic.get_mut(&request.group_id) {
-            group.join(turn, caller, request, random);
+            group.join(turn, origin, request, random);
             if is_outdated {
                 group.rebalance(turn);
             }
         }
     }
 
-    fn sync(&mut self, turn: &mut Turn<'_>, caller: &Caller, request: &SyncGroupRequest) {
+    fn sync(&mut self, turn: &mut Turn<'_>, origin: &Origin, request: &SyncGroupRequest) {
         if let Some(group) = consumer_group(turn.state, &request.group_id) {
-            return self.sync_consumer_group(turn, caller, request, group);
+            return self.sync_consumer_group(turn, origin, request, group);
         }
         match self.classic.get_mut(&request.group_id) {
-            Some(group) => group.sync(turn, caller, request),
-            None => turn.reply(caller.request, Reply::SyncGroup(classic::refused_sync(ErrorCode::UnknownMemberId))),
+            Some(group) => group.sync(turn, origin, request),
+            None => turn.reply(origin.request, Reply::SyncGroup(classic::refused_sync(ErrorCode::UnknownMemberId))),
         }
     }
 
-    fn heartbeat(&mut self, turn: &mut Turn<'_>, caller: &Caller, request: &HeartbeatRequest) {
+    fn heartbeat(&mut self, turn: &mut Turn<'_>, origin: &Origin, request: &HeartbeatRequest) {
         if let Some(group) = consumer_group(turn.state, &request.group_id) {
             let error = self.heartbeat_in_consumer_group(turn, request, group);
-            turn.reply(caller.request, Request::Heartbeat(request.clone()).refusal(caller.version, error));
+            turn.reply(origin.request, Request::Heartbeat(request.clone()).refusal(origin.version, error));
             return;
         }
         match self.classic.get_mut(&request.group_id) {
-            Some(group) => group.heartbeat(turn, caller, request),
+            Some(group) => group.heartbeat(turn, origin, request),
             None => {
-                let refusal = Request::Heartbeat(request.clone()).refusal(caller.version, ErrorCode::UnknownMemberId);
-                turn.reply(caller.request, refusal);
+                let refusal = Request::Heartbeat(request.clone()).refusal(origin.version, ErrorCode::UnknownMemberId);
+                turn.reply(origin.request, refusal);
             }
         }
     }
 
-    fn leave(&mut self, turn: &mut Turn<'_>, caller: &Caller, request: &LeaveGroupRequest) {
+    fn leave(&mut self, turn: &mut Turn<'_>, origin: &Origin, request: &LeaveGroupRequest) {
         if let Some(group) = consumer_group(turn.state, &request.group_id) {
-            return self.leave_consumer_group(turn, caller, request, group);
+            return self.leave_consumer_group(turn, origin, request, group);
         }
         let unknown = ErrorCode::UnknownMemberId;
         match self.classic.get_mut(&request.group_id) {
-            Some(group) => group.leave(turn, caller, request),
+            Some(group) => group.leave(turn, origin, request),
             // The error is reported for each member, or at the top level in versions without a
             // member list.
             None if request.members.is_empty() => {
-                turn.reply(caller.request, Reply::LeaveGroup(classic::left(unknown, Vec::new())));
+                turn.reply(origin.request, Reply::LeaveGroup(classic::left(unknown, Vec::new())));
             }
             None => {
                 let members = request.members.iter().map(|member| classic::answer_to(member, unknown)).collect();
-                turn.reply(caller.request, Reply::LeaveGroup(classic::left(ErrorCode::None, members)));
+                turn.reply(origin.request, Reply::LeaveGroup(classic::left(ErrorCode::None, members)));
             }
         }
     }
 
-    fn delete_offsets(&mut self, turn: &mut Turn<'_>, caller: &Caller, request: &OffsetDeleteRequest) {
+    fn delete_offsets(&mut self, turn: &mut Turn<'_>, origin: &Origin, request: &OffsetDeleteRequest) {
         let group = self.classic.get(&request.group_id);
         let of_consumers = consumer_group(turn.state, &request.group_id).map(ConsumerGroup::subscribed_topics);
         let of_streams = streams_group(turn.state, &request.group_id).filter(|group| !group.is_empty());
@@ -202,22 +202,22 @@ impl Groups {
             }
             Err(error) => refused_delete(error),
         };
-        turn.reply(caller.request, Reply::OffsetDelete(reply));
+        turn.reply(origin.request, Reply::OffsetDelete(reply));
     }
 
-    fn describe(&self, turn: &mut Turn<'_>, caller: &Caller, group_id: &Str) {
+    fn describe(&self, turn: &mut Turn<'_>, origin: &Origin, group_id: &Str) {
         let described = match self.classic.get(group_id) {
             Some(group) => group.describe(),
             None if has_epochs(turn.state, group_id) || share_group(turn.state, group_id).is_some() => {
-                describe_absent(group_id, caller.version, "is not a classic group")
+                describe_absent(group_id, origin.version, "is not a classic group")
             }
             None if only_stores_offsets(turn.stored, group_id) => describe_stored(group_id),
-            None => describe_absent(group_id, caller.version, "not found"),
+            None => describe_absent(group_id, origin.version, "not found"),
         };
-        turn.reply(caller.request, Reply::DescribeGroup(Box::new(described)));
+        turn.reply(origin.request, Reply::DescribeGroup(Box::new(described)));
     }
 
-    fn describe_consumer_group(&self, turn: &mut Turn<'_>, caller: &Caller, group_id: &Str) {
+    fn describe_consumer_group(&self, turn: &mut Turn<'_>, origin: &Origin, group_id: &Str) {
         let refuse = |what: &str| {
             let message = Str::from(format!("Group {group_id} {what}."));
             refused_description(group_id, ErrorCode::GroupIdNotFound, Some(message))
@@ -229,7 +229,7 @@ impl Groups {
             }
             None => refuse("not found"),
         };
-        turn.reply(caller.request, Reply::DescribeConsumerGroup(Box::new(described)));
+        turn.reply(origin.request, Reply::DescribeConsumerGroup(Box::new(described)));
     }
 
     fn list(&self, stored: &Stored) -> Vec<ListedGroup> {
@@ -244,7 +244,7 @@ impl Groups {
         self.classic.values().map(Group::list).chain(others).collect()
     }
 
-    fn delete(&mut self, turn: &mut Turn<'_>, caller: &Caller, group_id: &Str) {
+    fn delete(&mut self, turn: &mut Turn<'_>, origin: &Origin, group_id: &Str) {
         let stored = turn.state.group(group_id);
         let group = self.classic.get_mut(group_id);
         let answer = match group {
@@ -272,14 +272,14 @@ impl Groups {
                 ErrorCode::None
             }
         };
-        turn.reply(caller.request, Reply::DeleteGroup(answer));
+        turn.reply(origin.request, Reply::DeleteGroup(answer));
     }
 }
 
 /// Answers with what `read` finds, after a check of the sender.
 fn fetch_offsets(
     turn: &mut Turn<'_>,
-    caller: &Caller,
+    origin: &Origin,
     asked: &OffsetFetchRequestGroup,
     read: impl FnOnce(&Stored) -> OffsetFetchResponseGroup,
 ) {
@@ -289,7 +289,7 @@ fn fetch_offsets(
         None => streams_group(turn.state, &asked.group_id).map_or(Ok(()), |group| group.check_fetch(member_id, epoch)),
     };
     let fetched = allowed.map_or_else(|error| refused_fetch(&asked.group_id, error), |()| read(turn.stored));
-    turn.reply(caller.request, Reply::OffsetFetch(fetched));
+    turn.reply(origin.request, Reply::OffsetFetch(fetched));
 }
 
 /// Whether members of the group have epochs, and not a generation.

@@ -138,7 +138,7 @@ pub enum RecordError {
 #[derive(Debug)]
 pub enum Input<'a, M: Machine> {
     /// A client's request. The machine answers it with exactly one [`Turn::reply`], now or later.
-    Request(&'a Caller, &'a M::Request),
+    Request(&'a Origin, &'a M::Request),
     /// The timer of this name is due.
     Timer(Str, M::Timer),
     /// Another broker has answered a call, or could not be asked.
@@ -156,7 +156,7 @@ pub struct RequestId(pub u64);
 
 /// The sender of a request, and the request's version.
 #[derive(Debug, Clone)]
-pub struct Caller {
+pub struct Origin {
     pub request: RequestId,
     pub version: i16,
     /// The header's client id; empty if there was none.

@@ -22,7 +22,7 @@ mod turn;
 mod versioned;
 
 pub use deadlines::Deadlines;
-pub use machine::{Caller, DeletedTopic, Input, Machine, Record, RecordError, RequestId};
+pub use machine::{DeletedTopic, Input, Machine, Origin, Record, RecordError, RequestId};
 pub use partition::partition_for;
 pub use shard::{Effect, Event, Now, Shard, WriteId};
 pub use stored::{Stored, TransactionEnd, TransactionalProducer};

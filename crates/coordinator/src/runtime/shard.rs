@@ -7,7 +7,7 @@ use rand::Rng;
 
 use super::parking::{Outgoing, Parking};
 use super::{
-    Caller, Deadlines, DeletedTopic, Input, Machine, Record, RequestId, Stored, TransactionEnd, TransactionalProducer,
+    Deadlines, DeletedTopic, Input, Machine, Origin, Record, RequestId, Stored, TransactionEnd, TransactionalProducer,
     Turn,
 };
 use crate::Incident;
@@ -30,7 +30,7 @@ pub struct Now {
 pub enum Event<'a, M: Machine> {
     /// A client's request. It is answered by exactly one [`Effect::Reply`] or [`Effect::Refuse`],
     /// now or later.
-    Request(&'a Caller, &'a M::Request),
+    Request(&'a Origin, &'a M::Request),
     /// The time of [`Shard::next_deadline`] has come. A tick handles one timer, so that a write
     /// that is refused is about one name only.
     Tick,
@@ -137,7 +137,7 @@ impl<M: Machine> Shard<M> {
     /// get wrong positions.
     pub fn step(&mut self, now: Now, event: Event<'_, M>, rng: &mut dyn Rng, effects: &mut Vec<Effect<M>>) {
         let input = match event {
-            Event::Request(caller, request) => Input::Request(caller, request),
+            Event::Request(origin, request) => Input::Request(origin, request),
             Event::TopicsDeleted(topics) => Input::TopicsDeleted(topics),
             Event::TopicsChanged(image) => Input::TopicsChanged(image),
             Event::CallResult(answer) => Input::CallResult(answer),

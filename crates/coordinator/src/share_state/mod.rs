@@ -164,11 +164,11 @@ impl Machine for ShareState {
 
     fn step(&mut self, turn: &mut Turn<'_>, input: Input<'_, ShareState>, _rng: &mut dyn Rng) {
         match input {
-            Input::Request(caller, request) => {
+            Input::Request(origin, request) => {
                 turn.judge_by([request.key.clone()]);
                 let (records, reply) = decide::decide(turn.state, turn.now.wall, request);
                 turn.write(records);
-                turn.reply(caller.request, reply);
+                turn.reply(origin.request, reply);
             }
             Input::TopicsDeleted(topics) => {
                 let (state, deleted) = (turn.state, topics.iter().map(|topic| topic.id).collect::<BTreeSet<Uuid>>());

@@ -4,7 +4,7 @@ use raftsman_protocol::Str;
 use raftsman_types::{ErrorCode, MonotonicTime};
 
 use super::{Partition, Record, Request, Status, Timer, Transactions, Turn};
-use crate::runtime::{Caller, Deadlines, RequestId, TransactionalProducer};
+use crate::runtime::{Deadlines, Origin, RequestId, TransactionalProducer};
 
 /// How long a request waits for a transaction to end. Then its client asks again.
 const PATIENCE: Duration = Duration::from_secs(1);
@@ -43,7 +43,7 @@ pub(super) struct Activity {
 /// A request that is decided later.
 #[derive(Debug)]
 pub(super) struct HeldRequest {
-    pub caller: Caller,
+    pub origin: Origin,
     pub request: Request,
     pub came_at: MonotonicTime,
     /// Whether the request waits for an unused producer id. That call always gets a result.
@@ -53,7 +53,7 @@ pub(super) struct HeldRequest {
 impl HeldRequest {
     /// When its client is told to ask again.
     fn until(&self) -> Option<MonotonicTime> {
-        let is_of_broker = matches!(self.request, Request::AddPartitions(_)) && self.caller.version >= OF_BROKERS_FROM;
+        let is_of_broker = matches!(self.request, Request::AddPartitions(_)) && self.origin.version >= OF_BROKERS_FROM;
         let patience = if is_of_broker { PATIENCE_OF_BROKERS } else { PATIENCE };
         (!self.awaits_producer_id).then(|| self.came_at + patience)
     }
@@ -174,11 +174,11 @@ impl Transactions {
         activity.awaits_producer_id = false;
         let held = std::mem::take(&mut activity.held);
         self.decided(turn, id);
-        held.into_iter().map(|held| held.caller.request).collect()
+        held.into_iter().map(|held| held.origin.request).collect()
     }
 
     /// Forgets everything and returns the requests that are held.
     pub(super) fn forget_all(&mut self) -> Vec<RequestId> {
-        self.activities.drain().flat_map(|(_, activity)| activity.held).map(|held| held.caller.request).collect()
+        self.activities.drain().flat_map(|(_, activity)| activity.held).map(|held| held.origin.request).collect()
     }
 }

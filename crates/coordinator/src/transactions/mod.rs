@@ -81,7 +81,7 @@ impl Machine for Transactions {
 
     fn step(&mut self, turn: &mut Turn<'_>, input: Input<'_, Transactions>, _rng: &mut dyn Rng) {
         match input {
-            Input::Request(caller, request) => self.serve(turn, caller, request),
+            Input::Request(origin, request) => self.serve(turn, origin, request),
             Input::Timer(id, Timer::Wake) => self.wake(turn, &id),
             Input::Timer(first, Timer::Expiry) => self.expire(turn, &first),
             Input::CallResult(CallResult::ProducerId(id, outcome)) => self.producer_id_answered(turn, &id, outcome),

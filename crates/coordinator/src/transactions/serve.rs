@@ -13,7 +13,7 @@ use super::list::{describe, list};
 use super::record::record_bytes;
 use super::{Call, Record, Reply, Request, Status, Transaction, Transactions, Turn};
 use crate::Incident;
-use crate::runtime::Caller;
+use crate::runtime::Origin;
 
 /// What is stored of a transactional id, with the changes of this turn.
 pub(super) type Current = Option<Arc<Transaction>>;
@@ -21,20 +21,20 @@ pub(super) type Current = Option<Arc<Transaction>>;
 /// A request that is being decided.
 #[derive(Clone, Copy)]
 struct OpenRequest<'a> {
-    caller: &'a Caller,
+    origin: &'a Origin,
     request: &'a Request,
     came_at: MonotonicTime,
 }
 
 impl Transactions {
     /// Answers a request, or holds it up until it can be answered.
-    pub(super) fn serve(&mut self, turn: &mut Turn<'_>, caller: &Caller, request: &Request) {
+    pub(super) fn serve(&mut self, turn: &mut Turn<'_>, origin: &Origin, request: &Request) {
         if let Request::List(filter) = request {
             turn.judge_by_all();
-            return turn.reply(caller.request, Reply::List(Ok(list(turn.state, filter, turn.now.wall))));
+            return turn.reply(origin.request, Reply::List(Ok(list(turn.state, filter, turn.now.wall))));
         }
         let Some(id) = request.transactional_id().filter(|id| !id.is_empty()).map(Str::detached) else {
-            return turn.reply(caller.request, request.refusal(ErrorCode::InvalidRequest));
+            return turn.reply(origin.request, request.refusal(ErrorCode::InvalidRequest));
         };
         turn.judge_by([id.clone()]);
         let mut current = turn.state.get(&id).cloned();
@@ -42,13 +42,13 @@ impl Transactions {
             (Request::Describe(_), Some(stored)) => {
                 let markers = self.activities.get(&id).and_then(|activity| activity.markers.as_ref());
                 let left = markers.and_then(|markers| markers.left.as_deref());
-                turn.reply(caller.request, Reply::Describe(Box::new(describe(&id, stored, left))));
+                turn.reply(origin.request, Reply::Describe(Box::new(describe(&id, stored, left))));
             }
             (Request::Describe(_), None) => {
-                turn.reply(caller.request, request.refusal(ErrorCode::TransactionalIdNotFound));
+                turn.reply(origin.request, request.refusal(ErrorCode::TransactionalIdNotFound));
             }
             _ => {
-                let asked = OpenRequest { caller, request, came_at: turn.now.monotonic };
+                let asked = OpenRequest { origin, request, came_at: turn.now.monotonic };
                 self.decide(turn, &id, &mut current, asked);
                 self.decided(turn, &id);
             }
@@ -72,7 +72,7 @@ impl Transactions {
             }
             Err(error) => {
                 for held in activity.held.extract_if(.., |held| held.awaits_producer_id) {
-                    turn.reply(held.caller.request, held.request.refusal(error));
+                    turn.reply(held.origin.request, held.request.refusal(error));
                 }
             }
         }
@@ -82,35 +82,35 @@ impl Transactions {
     /// Decides the held requests, in the order in which they came.
     pub(super) fn resume(&mut self, turn: &mut Turn<'_>, id: &Str, current: &mut Current) {
         for held in std::mem::take(&mut self.activity(id).held) {
-            let asked = OpenRequest { caller: &held.caller, request: &held.request, came_at: held.came_at };
+            let asked = OpenRequest { origin: &held.origin, request: &held.request, came_at: held.came_at };
             self.decide(turn, id, current, asked);
         }
     }
 
     fn decide(&mut self, turn: &mut Turn<'_>, id: &Str, current: &mut Current, asked: OpenRequest<'_>) {
-        let OpenRequest { caller, request, .. } = asked;
+        let OpenRequest { origin, request, .. } = asked;
         loop {
-            match self.judge(turn, current.as_deref(), caller, request) {
-                Err(error) => turn.reply(caller.request, request.refusal(error)),
-                Ok(Decision::Reply(reply)) => turn.reply(caller.request, reply),
+            match self.judge(turn, current.as_deref(), origin, request) {
+                Err(error) => turn.reply(origin.request, request.refusal(error)),
+                Ok(Decision::Reply(reply)) => turn.reply(origin.request, reply),
                 Ok(Decision::Write(next, _)) if is_too_large(turn, id, &next) => {
                     let (partitions, limit) = (next.partitions.len(), turn.max_record_bytes);
                     turn.report(Incident::TransactionTooLarge { id: id.clone(), partitions, limit });
-                    turn.reply(caller.request, request.refusal(ErrorCode::UnknownServerError));
+                    turn.reply(origin.request, request.refusal(ErrorCode::UnknownServerError));
                 }
                 Ok(Decision::Write(next, reply)) => {
                     self.write(turn, id, current, next);
-                    turn.reply(caller.request, reply);
+                    turn.reply(origin.request, reply);
                 }
                 Ok(Decision::EndFirst(next)) => {
-                    let (client_id, host) = (caller.client_id.clone(), caller.client_host.clone());
+                    let (client_id, host) = (origin.client_id.clone(), origin.client_host.clone());
                     turn.report(Incident::TransactionFenced { id: id.clone(), client_id, host });
                     self.write(turn, id, current, next);
                     continue;
                 }
                 Ok(Decision::IsEarly(sender)) => {
                     let error = self.activity(id).refuse_early_commit(sender, turn.now.monotonic);
-                    turn.reply(caller.request, request.refusal(error));
+                    turn.reply(origin.request, request.refusal(error));
                 }
                 Ok(Decision::AwaitEnd) => self.hold(id, asked, false),
                 Ok(Decision::AwaitProducerId) => {
@@ -124,19 +124,19 @@ impl Transactions {
         }
     }
 
-    fn judge(&mut self, turn: &Turn<'_>, stored: Option<&Transaction>, caller: &Caller, request: &Request) -> Decided {
+    fn judge(&mut self, turn: &Turn<'_>, stored: Option<&Transaction>, origin: &Origin, request: &Request) -> Decided {
         let (now, unused) = (turn.now.wall, &mut self.unused_ids);
         match request {
             Request::InitProducerId(request) => decide_init_producer_id(turn.config, stored, request, unused, now),
             Request::AddPartitions(request) => decide_add_partitions(stored, request, now),
-            Request::EndTransaction(request) => decide_end_transaction(stored, request, caller.version, unused, now),
+            Request::EndTransaction(request) => decide_end_transaction(stored, request, origin.version, unused, now),
             Request::Describe(_) | Request::List(_) => Err(ErrorCode::InvalidRequest),
         }
     }
 
     fn hold(&mut self, id: &Str, asked: OpenRequest<'_>, awaits_producer_id: bool) {
-        let OpenRequest { caller, request, came_at } = asked;
-        let held = HeldRequest { caller: caller.clone(), request: request.clone(), came_at, awaits_producer_id };
+        let OpenRequest { origin, request, came_at } = asked;
+        let held = HeldRequest { origin: origin.clone(), request: request.clone(), came_at, awaits_producer_id };
         self.activity(id).held.push(held);
     }
 

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use raftsman_coordinator::groups::{CoordinatorConfig, Groups, Record, Request};
-use raftsman_coordinator::runtime::{Caller, Effect, Event, Now, RequestId, Shard, Stored, WriteId};
+use raftsman_coordinator::runtime::{Effect, Event, Now, Origin, RequestId, Shard, Stored, WriteId};
 use raftsman_protocol::messages::heartbeat::HeartbeatRequest;
 use raftsman_protocol::messages::join_group::{JoinGroupRequest, JoinGroupRequestProtocol};
 use raftsman_protocol::messages::leave_group::LeaveGroupRequest;
@@ -120,8 +120,8 @@ impl DrivenShard {
         let id = RequestId(self.next_request);
         self.next_request += 1;
         self.open.insert(id);
-        let caller = Caller { request: id, version, client_id: "c".into(), client_host: "/127.0.0.1".into() };
-        self.step(Event::Request(&caller, request));
+        let origin = Origin { request: id, version, client_id: "c".into(), client_host: "/127.0.0.1".into() };
+        self.step(Event::Request(&origin, request));
     }
 
     fn pass(&mut self, ms: u64) {

@@ -6,7 +6,7 @@ use raftsman_types::{ErrorCode, MonotonicTime};
 
 use super::{Group, GroupState};
 use crate::groups::{Reply, Timer, Turn};
-use crate::runtime::Caller;
+use crate::runtime::Origin;
 
 /// How long a new member may wait for its first join to complete. It cannot send heartbeats yet. A client that gives up and
 /// joins again leaves such members behind.
@@ -14,7 +14,7 @@ const NEW_MEMBER_JOIN_TIMEOUT: Duration = Duration::from_secs(300);
 
 impl Group {
     /// Renews a member's session and tells it whether it has to join again.
-    pub(crate) fn heartbeat(&mut self, turn: &mut Turn<'_>, caller: &Caller, request: &HeartbeatRequest) {
+    pub(crate) fn heartbeat(&mut self, turn: &mut Turn<'_>, origin: &Origin, request: &HeartbeatRequest) {
         let error = match self.check_heartbeat(request) {
             Err(error) => error,
             Ok(answer) => {
@@ -23,7 +23,7 @@ impl Group {
             }
         };
         let reply = HeartbeatResponse { error_code: error.code(), ..HeartbeatResponse::default() };
-        turn.reply(caller.request, Reply::Heartbeat(reply));
+        turn.reply(origin.request, Reply::Heartbeat(reply));
     }
 
     fn check_heartbeat(&self, request: &HeartbeatRequest) -> Result<ErrorCode, ErrorCode> {

@@ -8,7 +8,7 @@ use raftsman_types::ErrorCode;
 use super::member::{AwaitingJoin, owned_protocols};
 use super::{Group, GroupState, Member};
 use crate::groups::{Reply, Timer, Turn};
-use crate::runtime::Caller;
+use crate::runtime::Origin;
 
 /// The first version whose clients take a member id from an error and join again with it (KIP-394).
 const MEMBER_ID_REQUIRED_FROM: i16 = 4;
@@ -21,11 +21,11 @@ pub(super) struct JoinRefusal {
 
 impl Group {
     /// Lets a member join, or join again. `random` makes its id if it has none.
-    pub(crate) fn join(&mut self, turn: &mut Turn<'_>, caller: &Caller, request: &JoinGroupRequest, random: u128) {
-        if let Err(refusal) = self.admit(turn, caller, request, random) {
+    pub(crate) fn join(&mut self, turn: &mut Turn<'_>, origin: &Origin, request: &JoinGroupRequest, random: u128) {
+        if let Err(refusal) = self.admit(turn, origin, request, random) {
             turn.reply(
-                caller.request,
-                Reply::JoinGroup(refused_join(caller.version, refusal.error, refusal.member_id)),
+                origin.request,
+                Reply::JoinGroup(refused_join(origin.version, refusal.error, refusal.member_id)),
             );
         }
     }
@@ -33,7 +33,7 @@ impl Group {
     fn admit(
         &mut self,
         turn: &mut Turn<'_>,
-        caller: &Caller,
+        origin: &Origin,
         request: &JoinGroupRequest,
         random: u128,
     ) -> Result<(), JoinRefusal> {
@@ -46,7 +46,7 @@ impl Group {
             return Err(refuse(ErrorCode::InconsistentGroupProtocol));
         }
         if request.member_id.is_empty() {
-            return self.admit_new(turn, caller, request, random);
+            return self.admit_new(turn, origin, request, random);
         }
         if self.pending.contains_key(&request.member_id) {
             if request.group_instance_id.is_some() {
@@ -54,11 +54,11 @@ impl Group {
                 return Err(refuse(ErrorCode::UnknownMemberId));
             }
             self.forget_pending(turn, &request.member_id);
-            self.add_member(turn, request.member_id.detached(), caller, request);
+            self.add_member(turn, request.member_id.detached(), origin, request);
             return Ok(());
         }
         self.check_member(&request.member_id, request.group_instance_id.as_ref()).map_err(refuse)?;
-        self.join_again(turn, caller, request).map_err(refuse)
+        self.join_again(turn, origin, request).map_err(refuse)
     }
 
     /// Whether `group.max.size` (KIP-389) leaves room for the member.
@@ -86,21 +86,21 @@ impl Group {
     fn admit_new(
         &mut self,
         turn: &mut Turn<'_>,
-        caller: &Caller,
+        origin: &Origin,
         request: &JoinGroupRequest,
         random: u128,
     ) -> Result<(), JoinRefusal> {
         if let Some(instance) = &request.group_instance_id {
             let member_id = new_member_id(instance, random);
             match self.static_members.get(instance).cloned() {
-                Some(old_id) => self.replace_static_member(turn, caller, request, &old_id, member_id),
-                None => self.add_member(turn, member_id, caller, request),
+                Some(old_id) => self.replace_static_member(turn, origin, request, &old_id, member_id),
+                None => self.add_member(turn, member_id, origin, request),
             }
             return Ok(());
         }
-        let member_id = new_member_id(&caller.client_id, random);
-        if caller.version < MEMBER_ID_REQUIRED_FROM {
-            self.add_member(turn, member_id, caller, request);
+        let member_id = new_member_id(&origin.client_id, random);
+        if origin.version < MEMBER_ID_REQUIRED_FROM {
+            self.add_member(turn, member_id, origin, request);
             return Ok(());
         }
         let until = turn.now.monotonic + super::member::millis(request.session_timeout_ms);
@@ -112,7 +112,7 @@ impl Group {
     fn join_again(
         &mut self,
         turn: &mut Turn<'_>,
-        caller: &Caller,
+        origin: &Origin,
         request: &JoinGroupRequest,
     ) -> Result<(), ErrorCode> {
         let Some(member) = self.members.get(&request.member_id) else { return Err(ErrorCode::UnknownMemberId) };
@@ -126,19 +126,19 @@ impl Group {
             GroupState::Stable => !unchanged || self.is_leader(&request.member_id),
         };
         if starts_rebalance {
-            self.await_join(turn, caller, request);
+            self.await_join(turn, origin, request);
             self.rebalance(turn);
         } else {
             self.touch(turn, &request.member_id);
-            let reply = self.joined_reply(&request.member_id, caller.version);
-            turn.reply(caller.request, Reply::JoinGroup(reply));
+            let reply = self.joined_reply(&request.member_id, origin.version);
+            turn.reply(origin.request, Reply::JoinGroup(reply));
         }
         Ok(())
     }
 
-    fn add_member(&mut self, turn: &mut Turn<'_>, id: Str, caller: &Caller, request: &JoinGroupRequest) {
-        let mut member = Member::joining(id.clone(), caller, request, turn.now.monotonic);
-        member.awaiting_join = Some(AwaitingJoin { request: caller.request, version: caller.version });
+    fn add_member(&mut self, turn: &mut Turn<'_>, id: Str, origin: &Origin, request: &JoinGroupRequest) {
+        let mut member = Member::joining(id.clone(), origin, request, turn.now.monotonic);
+        member.awaiting_join = Some(AwaitingJoin { request: origin.request, version: origin.version });
         if self.members.is_empty() {
             self.protocol_type = Some(request.protocol_type.detached());
         }
@@ -173,12 +173,12 @@ impl Group {
     }
 
     /// Updates a known member from its request, which is answered at the end of the join phase.
-    pub(super) fn await_join(&mut self, turn: &mut Turn<'_>, caller: &Caller, request: &JoinGroupRequest) {
+    pub(super) fn await_join(&mut self, turn: &mut Turn<'_>, origin: &Origin, request: &JoinGroupRequest) {
         let Some(mut member) = self.members.remove(&request.member_id) else { return };
         self.count_protocols(&member.protocols, false);
         member.take_timeouts(request);
         member.protocols = owned_protocols(&request.protocols);
-        let awaiting = AwaitingJoin { request: caller.request, version: caller.version };
+        let awaiting = AwaitingJoin { request: origin.request, version: origin.version };
         if let Some(earlier) = member.awaiting_join.replace(awaiting) {
             // The member asked again on another connection. The first request is answered so that its client may retry.
             self.joined -= 1;

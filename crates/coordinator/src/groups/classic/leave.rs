@@ -6,24 +6,24 @@ use super::join::refused_join;
 use super::sync::refused_sync;
 use super::{Group, GroupState};
 use crate::groups::{Reply, Turn};
-use crate::runtime::Caller;
+use crate::runtime::Origin;
 
 /// The first version that names several members (KIP-345).
 const SEVERAL_MEMBERS_FROM: i16 = 3;
 
 impl Group {
     /// Removes members, at their own request or an administrator's.
-    pub(crate) fn leave(&mut self, turn: &mut Turn<'_>, caller: &Caller, request: &LeaveGroupRequest) {
+    pub(crate) fn leave(&mut self, turn: &mut Turn<'_>, origin: &Origin, request: &LeaveGroupRequest) {
         let before = self.members.len();
-        if caller.version < SEVERAL_MEMBERS_FROM {
+        if origin.version < SEVERAL_MEMBERS_FROM {
             let error = self.remove_one(turn, &request.member_id, None);
-            turn.reply(caller.request, Reply::LeaveGroup(left(error, Vec::new())));
+            turn.reply(origin.request, Reply::LeaveGroup(left(error, Vec::new())));
         } else {
             let remove = |group: &mut Group, turn: &mut Turn<'_>, member: &MemberIdentity| {
                 group.remove_one(turn, &member.member_id, member.group_instance_id.as_ref())
             };
             let answers = request.members.iter().map(|member| answer_to(member, remove(self, turn, member))).collect();
-            turn.reply(caller.request, Reply::LeaveGroup(left(ErrorCode::None, answers)));
+            turn.reply(origin.request, Reply::LeaveGroup(left(ErrorCode::None, answers)));
         }
         if self.members.len() < before || self.state == GroupState::PreparingRebalance {
             self.rebalance_without_member(turn);

@@ -5,7 +5,7 @@ use raftsman_protocol::Str;
 use raftsman_protocol::messages::join_group::{JoinGroupRequest, JoinGroupRequestProtocol};
 use raftsman_types::MonotonicTime;
 
-use crate::runtime::{Caller, RequestId};
+use crate::runtime::{Origin, RequestId};
 
 #[derive(Debug)]
 pub(super) struct Member {
@@ -39,12 +39,12 @@ pub(super) struct AwaitingJoin {
 }
 
 impl Member {
-    pub fn joining(id: Str, caller: &Caller, request: &JoinGroupRequest, now: MonotonicTime) -> Member {
+    pub fn joining(id: Str, origin: &Origin, request: &JoinGroupRequest, now: MonotonicTime) -> Member {
         let mut member = Member {
             id,
             instance_id: request.group_instance_id.as_ref().map(Str::detached),
-            client_id: caller.client_id.detached(),
-            client_host: caller.client_host.detached(),
+            client_id: origin.client_id.detached(),
+            client_host: origin.client_host.detached(),
             rebalance_timeout: Duration::ZERO,
             session_timeout: Duration::ZERO,
             protocols: Vec::new(),

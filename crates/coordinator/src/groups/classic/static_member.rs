@@ -7,7 +7,7 @@ use super::member::{AwaitingJoin, owned_protocols};
 use super::sync::refused_sync;
 use super::{Group, GroupState};
 use crate::groups::{Reply, Turn};
-use crate::runtime::Caller;
+use crate::runtime::Origin;
 
 /// The first version that can tell a leader it leads but need not assign (KIP-814).
 const SKIP_ASSIGNMENT_FROM: i16 = 9;
@@ -19,7 +19,7 @@ impl Group {
     pub(super) fn replace_static_member(
         &mut self,
         turn: &mut Turn<'_>,
-        caller: &Caller,
+        origin: &Origin,
         request: &JoinGroupRequest,
         old_id: &Str,
         new_id: Str,
@@ -40,43 +40,43 @@ impl Group {
             self.leader = Some(new_id.clone());
         }
         member.id = new_id.clone();
-        member.client_id = caller.client_id.detached();
-        member.client_host = caller.client_host.detached();
+        member.client_id = origin.client_id.detached();
+        member.client_host = origin.client_host.detached();
         member.take_timeouts(request);
         member.protocols = owned_protocols(&request.protocols);
         self.insert_member(member);
         self.touch(turn, &new_id);
 
         if self.state == GroupState::Stable && self.select_protocol() == self.protocol {
-            self.hand_over(turn, caller, &new_id, old_leader);
+            self.hand_over(turn, origin, &new_id, old_leader);
             return;
         }
-        self.await_handed_over(caller, &new_id);
+        self.await_handed_over(origin, &new_id);
         self.rebalance(turn);
     }
 
-    fn await_handed_over(&mut self, caller: &Caller, member_id: &Str) {
+    fn await_handed_over(&mut self, origin: &Origin, member_id: &Str) {
         let Some(member) = self.members.get_mut(member_id) else { return };
-        member.awaiting_join = Some(AwaitingJoin { request: caller.request, version: caller.version });
+        member.awaiting_join = Some(AwaitingJoin { request: origin.request, version: origin.version });
         self.joined += 1;
     }
 
     /// Stores the group with the new member id, and answers with the current generation.
-    fn hand_over(&mut self, turn: &mut Turn<'_>, caller: &Caller, member_id: &Str, old_leader: Option<Str>) {
+    fn hand_over(&mut self, turn: &mut Turn<'_>, origin: &Origin, member_id: &Str, old_leader: Option<Str>) {
         if self.store_members(turn).is_err() {
             // The record has become too large. A new assignment may be smaller.
-            self.await_handed_over(caller, member_id);
+            self.await_handed_over(origin, member_id);
             self.rebalance(turn);
             return;
         }
-        let mut reply = self.joined_reply(member_id, caller.version);
-        if caller.version >= SKIP_ASSIGNMENT_FROM {
+        let mut reply = self.joined_reply(member_id, origin.version);
+        if origin.version >= SKIP_ASSIGNMENT_FROM {
             reply.skip_assignment = self.is_leader(member_id);
             reply.members = if reply.skip_assignment { self.joined_members() } else { Vec::new() };
         } else {
             // An older client that is told it leads would compute a new assignment, so it gets the old leader's id.
             reply = JoinGroupResponse { leader: old_leader.unwrap_or_default(), ..reply };
         }
-        turn.reply(caller.request, Reply::JoinGroup(reply));
+        turn.reply(origin.request, Reply::JoinGroup(reply));
     }
 }

@@ -8,14 +8,14 @@ use raftsman_types::ErrorCode;
 use super::{Group, GroupState};
 use crate::Missed;
 use crate::groups::{Reply, Timer, Turn};
-use crate::runtime::Caller;
+use crate::runtime::Origin;
 
 impl Group {
     /// Answers a member with its assignment, now or when the leader has sent it.
-    pub(crate) fn sync(&mut self, turn: &mut Turn<'_>, caller: &Caller, request: &SyncGroupRequest) {
-        match self.check_sync(caller.version, request) {
-            Err(error) => turn.reply(caller.request, Reply::SyncGroup(refused_sync(error))),
-            Ok(()) => self.await_sync(turn, caller, request),
+    pub(crate) fn sync(&mut self, turn: &mut Turn<'_>, origin: &Origin, request: &SyncGroupRequest) {
+        match self.check_sync(origin.version, request) {
+            Err(error) => turn.reply(origin.request, Reply::SyncGroup(refused_sync(error))),
+            Ok(()) => self.await_sync(turn, origin, request),
         }
     }
 
@@ -37,10 +37,10 @@ impl Group {
         }
     }
 
-    fn await_sync(&mut self, turn: &mut Turn<'_>, caller: &Caller, request: &SyncGroupRequest) {
+    fn await_sync(&mut self, turn: &mut Turn<'_>, origin: &Origin, request: &SyncGroupRequest) {
         let Some(member) = self.members.get_mut(&request.member_id) else { return };
         member.owes_sync = false;
-        let earlier = member.awaiting_sync.replace(caller.request);
+        let earlier = member.awaiting_sync.replace(origin.request);
         if let Some(earlier) = earlier {
             turn.reply(earlier, Reply::SyncGroup(refused_sync(ErrorCode::RebalanceInProgress)));
         }

@@ -26,7 +26,7 @@ use crate::groups::classic::{
 };
 use crate::groups::consumer_protocol::{self, CONSUMER_PROTOCOL_TYPE};
 use crate::groups::{Groups, Reply, Turn};
-use crate::runtime::Caller;
+use crate::runtime::Origin;
 
 /// The first version whose clients take a member id from an error and join again with it (KIP-394).
 const MEMBER_ID_REQUIRED_FROM: i16 = 4;
@@ -40,20 +40,20 @@ impl Groups {
     pub(in crate::groups) fn join_consumer_group(
         &mut self,
         turn: &mut Turn<'_>,
-        caller: &Caller,
+        origin: &Origin,
         request: &JoinGroupRequest,
         group: &ConsumerGroup,
         random: u128,
     ) {
-        let joined = self.admit_classic_member(turn, caller, request, group, random);
-        let reply = joined.unwrap_or_else(|(error, member_id)| refused_join(caller.version, error, member_id));
-        turn.reply(caller.request, Reply::JoinGroup(reply));
+        let joined = self.admit_classic_member(turn, origin, request, group, random);
+        let reply = joined.unwrap_or_else(|(error, member_id)| refused_join(origin.version, error, member_id));
+        turn.reply(origin.request, Reply::JoinGroup(reply));
     }
 
     fn admit_classic_member(
         &mut self,
         turn: &mut Turn<'_>,
-        caller: &Caller,
+        origin: &Origin,
         request: &JoinGroupRequest,
         group: &ConsumerGroup,
         random: u128,
@@ -69,9 +69,9 @@ impl Groups {
         let id = if has_id {
             request.member_id.detached()
         } else {
-            new_member_id(instance.unwrap_or(&caller.client_id), random)
+            new_member_id(instance.unwrap_or(&origin.client_id), random)
         };
-        if !has_id && instance.is_none() && caller.version >= MEMBER_ID_REQUIRED_FROM {
+        if !has_id && instance.is_none() && origin.version >= MEMBER_ID_REQUIRED_FROM {
             return Err((ErrorCode::MemberIdRequired, id));
         }
         let subscription = consumer_protocol::subscription(first.metadata.clone())
@@ -94,7 +94,7 @@ impl Groups {
         let after = ConsumerGroupMemberMetadataValue {
             rack_id: subscription.rack_id.as_ref().map(Str::detached),
             subscribed_topic_names: names,
-            ..subscription_of(caller, request)
+            ..subscription_of(origin, request)
         };
         let has_changed = note(&mut draft, &id, before.as_deref(), after);
         let may_differ = self.topics_may_differ(&request.group_id, group);
@@ -122,12 +122,12 @@ impl Groups {
     pub(in crate::groups) fn sync_consumer_group(
         &mut self,
         turn: &mut Turn<'_>,
-        caller: &Caller,
+        origin: &Origin,
         request: &SyncGroupRequest,
         group: &ConsumerGroup,
     ) {
-        let reply = self.assignment_of(turn, caller.version, request, group).unwrap_or_else(refused_sync);
-        turn.reply(caller.request, Reply::SyncGroup(reply));
+        let reply = self.assignment_of(turn, origin.version, request, group).unwrap_or_else(refused_sync);
+        turn.reply(origin.request, Reply::SyncGroup(reply));
     }
 
     fn assignment_of(
@@ -209,12 +209,12 @@ impl Groups {
     pub(in crate::groups) fn leave_consumer_group(
         &mut self,
         turn: &mut Turn<'_>,
-        caller: &Caller,
+        origin: &Origin,
         request: &LeaveGroupRequest,
         group: &ConsumerGroup,
     ) {
         let sole = [MemberIdentity { member_id: request.member_id.clone(), ..MemberIdentity::default() }];
-        let names_several = caller.version >= SEVERAL_MEMBERS_FROM;
+        let names_several = origin.version >= SEVERAL_MEMBERS_FROM;
         let named = if names_several { request.members.as_slice() } else { &sole[..] };
         let found: Vec<Result<Str, ErrorCode>> = named.iter().map(|member| find_leaving(group, member)).collect();
         let leaving: BTreeSet<Str> = found.iter().flatten().cloned().collect();
@@ -230,19 +230,19 @@ impl Groups {
             true => left(ErrorCode::None, answers.collect()),
             false => left(answers.next().map_or(ErrorCode::None, |a| ErrorCode::from_code(a.error_code)), Vec::new()),
         };
-        turn.reply(caller.request, Reply::LeaveGroup(reply));
+        turn.reply(origin.request, Reply::LeaveGroup(reply));
     }
 }
 
-fn subscription_of(caller: &Caller, request: &JoinGroupRequest) -> ConsumerGroupMemberMetadataValue {
+fn subscription_of(origin: &Origin, request: &JoinGroupRequest) -> ConsumerGroupMemberMetadataValue {
     let protocols = request.protocols.iter().map(|protocol| ClassicProtocol {
         name: protocol.name.detached(),
         metadata: bytes::Bytes::copy_from_slice(&protocol.metadata),
     });
     ConsumerGroupMemberMetadataValue {
         instance_id: request.group_instance_id.as_ref().map(Str::detached),
-        client_id: caller.client_id.detached(),
-        client_host: caller.client_host.detached(),
+        client_id: origin.client_id.detached(),
+        client_host: origin.client_host.detached(),
         rebalance_timeout_ms: as_millis(rebalance_timeout(request)),
         classic_member_metadata: Some(ClassicMemberMetadata {
             session_timeout_ms: request.session_timeout_ms,

@@ -20,7 +20,7 @@ use super::timers::{MemberOf, Wait};
 use super::{Change, ConsumerGroup, Member, Refusal, upgrade};
 use crate::groups::classic::Group;
 use crate::groups::{Groups, Record, Reply, State, Turn};
-use crate::runtime::Caller;
+use crate::runtime::Origin;
 use crate::{Client, Incident};
 
 /// The delay before checking that a late member is gone. If the log refused the removal, it is
@@ -45,20 +45,20 @@ impl Groups {
     pub(in crate::groups) fn consumer_heartbeat(
         &mut self,
         turn: &mut Turn<'_>,
-        caller: &Caller,
+        origin: &Origin,
         request: &ConsumerGroupHeartbeatRequest,
         principal: &str,
         rng: &mut dyn Rng,
     ) {
-        let reply = self.take_heartbeat(turn, caller, request, principal, rng);
+        let reply = self.take_heartbeat(turn, origin, request, principal, rng);
         let reply = reply.unwrap_or_else(|refusal| refused_heartbeat(refusal.code, Some(refusal.message.into())));
-        turn.reply(caller.request, Reply::ConsumerGroupHeartbeat(Box::new(reply)));
+        turn.reply(origin.request, Reply::ConsumerGroupHeartbeat(Box::new(reply)));
     }
 
     fn take_heartbeat(
         &mut self,
         turn: &mut Turn<'_>,
-        caller: &Caller,
+        origin: &Origin,
         request: &ConsumerGroupHeartbeatRequest,
         principal: &str,
         rng: &mut dyn Rng,
@@ -67,7 +67,7 @@ impl Groups {
         let image = Arc::clone(&self.image);
         let view = View { now: turn.now, config: turn.config, image: &image };
         let stored = consumer_group(turn.state, group_id);
-        check_heartbeat(turn.config, caller.version, request, stored)?;
+        check_heartbeat(turn.config, origin.version, request, stored)?;
         if request.member_epoch < JOINS {
             let mut draft = Draft::of(group_id, Some(stored.ok_or_else(|| not_found(group_id))?));
             let reply = leave(&mut draft, request)?;
@@ -85,8 +85,8 @@ impl Groups {
         let heard = Beat {
             request,
             member_id: &member_id,
-            client_id: &caller.client_id,
-            client_host: &caller.client_host,
+            client_id: &origin.client_id,
+            client_host: &origin.client_host,
             principal,
             topics_changed,
             hints: self.hints(group_id, &member_id),

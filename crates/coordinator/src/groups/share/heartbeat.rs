@@ -16,7 +16,7 @@ use super::state::Assigned;
 use super::{ShareChange, ShareGroup, ShareMember};
 use crate::groups::Record;
 use crate::groups::consumer::{Partitions, Refusal, hash_topics};
-use crate::runtime::Caller;
+use crate::runtime::Origin;
 
 /// The epoch with which a member joins.
 pub(super) const JOINS: i32 = 0;
@@ -63,7 +63,7 @@ impl Draft<'_> {
     pub fn beat(
         &mut self,
         request: &ShareGroupHeartbeatRequest,
-        caller: &Caller,
+        origin: &Origin,
         max_size: usize,
         interval: Duration,
         topics_differ: bool,
@@ -78,7 +78,7 @@ impl Draft<'_> {
             }
             None => {}
         }
-        let has_subscribed = self.subscribe(request, caller);
+        let has_subscribed = self.subscribe(request, origin);
         if has_subscribed {
             self.note_subscribed_topics(request.subscribed_topic_names.as_deref().unwrap_or_default());
         }
@@ -124,7 +124,7 @@ impl Draft<'_> {
     }
 
     /// Notes what a member subscribes to. Returns whether that has changed.
-    fn subscribe(&mut self, request: &ShareGroupHeartbeatRequest, caller: &Caller) -> bool {
+    fn subscribe(&mut self, request: &ShareGroupHeartbeatRequest, origin: &Origin) -> bool {
         let before = self.group.member(&request.member_id).and_then(|member| member.subscription.clone());
         let mut after = before.as_deref().cloned().unwrap_or_else(|| ShareGroupMemberMetadataValue {
             rack_id: None,
@@ -138,7 +138,7 @@ impl Draft<'_> {
             after.subscribed_topic_names.sort();
             after.subscribed_topic_names.dedup();
         }
-        (after.client_id, after.client_host) = (caller.client_id.detached(), caller.client_host.detached());
+        (after.client_id, after.client_host) = (origin.client_id.detached(), origin.client_host.detached());
         let has_changed =
             before.as_ref().is_none_or(|before| before.subscribed_topic_names != after.subscribed_topic_names);
         if before.as_deref() != Some(&after) {

@@ -12,7 +12,7 @@ use super::{ShareGroup, refused_share_description};
 use crate::groups::consumer::{MemberOf, Partitions, Refusal, Wait};
 use crate::groups::pace::{calming_interval, settling_interval};
 use crate::groups::{Groups, Reply, ShareTopicsChange, State, Turn};
-use crate::runtime::Caller;
+use crate::runtime::Origin;
 use crate::{Client, Incident, Missed};
 
 /// A group, if it is a share group.
@@ -36,18 +36,18 @@ impl Groups {
     pub(in crate::groups) fn share_heartbeat(
         &mut self,
         turn: &mut Turn<'_>,
-        caller: &Caller,
+        origin: &Origin,
         request: &ShareGroupHeartbeatRequest,
     ) {
-        let reply = self.take_share_heartbeat(turn, caller, request);
+        let reply = self.take_share_heartbeat(turn, origin, request);
         let reply = reply.unwrap_or_else(|refusal| refused_share_heartbeat(refusal.code, Some(refusal.message.into())));
-        turn.reply(caller.request, Reply::ShareGroupHeartbeat(Box::new(reply)));
+        turn.reply(origin.request, Reply::ShareGroupHeartbeat(Box::new(reply)));
     }
 
     fn take_share_heartbeat(
         &mut self,
         turn: &mut Turn<'_>,
-        caller: &Caller,
+        origin: &Origin,
         request: &ShareGroupHeartbeatRequest,
     ) -> Result<ShareGroupHeartbeatResponse, Refusal> {
         check(request)?;
@@ -76,7 +76,7 @@ impl Groups {
             turn.write(draft.records);
             return Ok(answer);
         }
-        let partitions = draft.beat(request, caller, config.max_size, assignments, topics_differ)?;
+        let partitions = draft.beat(request, origin, config.max_size, assignments, topics_differ)?;
         let member_id = request.member_id.detached();
         let (of, now) = (MemberOf(&draft.id, &member_id), turn.now.monotonic);
         let session = config.session_timeout(&image, group_id);
@@ -138,7 +138,7 @@ impl Groups {
         }
     }
 
-    pub(in crate::groups) fn describe_share_group(&self, turn: &mut Turn<'_>, caller: &Caller, group_id: &Str) {
+    pub(in crate::groups) fn describe_share_group(&self, turn: &mut Turn<'_>, origin: &Origin, group_id: &Str) {
         let described = match share_group(turn.state, group_id) {
             Some(group) => group.describe(group_id, &self.image),
             None => {
@@ -148,7 +148,7 @@ impl Groups {
                 refused_share_description(group_id, ErrorCode::GroupIdNotFound, Some(message))
             }
         };
-        turn.reply(caller.request, Reply::DescribeShareGroup(Box::new(described)));
+        turn.reply(origin.request, Reply::DescribeShareGroup(Box::new(described)));
     }
 
     /// Applies `change`, then answers with the topics for which partition leaders may have stored
@@ -157,7 +157,7 @@ impl Groups {
     pub(in crate::groups) fn share_group_topics(
         &self,
         turn: &mut Turn<'_>,
-        caller: &Caller,
+        origin: &Origin,
         group_id: &Str,
         change: &ShareTopicsChange,
     ) {
@@ -181,7 +181,7 @@ impl Groups {
                 Ok(reply)
             }
         };
-        turn.reply(caller.request, Reply::ShareGroupTopics(answer));
+        turn.reply(origin.request, Reply::ShareGroupTopics(answer));
     }
 }
 

@@ -12,7 +12,7 @@ use super::heartbeat::{Beat, beat, leave, shutdown_status};
 use super::{Creator, Draft, Member, StreamsGroup, TopicsToCreate, refused_description};
 use crate::groups::consumer::{JOINS, MemberOf, Refusal, View, Wait, consumer_group};
 use crate::groups::{Call, Groups, Record, Reply, State, Turn};
-use crate::runtime::Caller;
+use crate::runtime::Origin;
 use crate::{Client, Incident};
 
 /// A group, if it is a streams group.
@@ -34,23 +34,23 @@ impl Groups {
     pub(in crate::groups) fn streams_heartbeat(
         &mut self,
         turn: &mut Turn<'_>,
-        caller: &Caller,
+        origin: &Origin,
         request: &StreamsGroupHeartbeatRequest,
         creator: &Creator,
     ) {
         let taken = match check_heartbeat(request) {
             Ok(()) if request.member_epoch < JOINS => self.leave_streams_group(turn, request),
-            Ok(()) => self.take_streams_heartbeat(turn, caller, request, creator),
+            Ok(()) => self.take_streams_heartbeat(turn, origin, request, creator),
             Err(refusal) => Err(refusal),
         };
         let reply = taken.unwrap_or_else(|refusal| refused_heartbeat(refusal.code, Some(refusal.message.into())));
-        turn.reply(caller.request, Reply::StreamsGroupHeartbeat(Box::new(reply)));
+        turn.reply(origin.request, Reply::StreamsGroupHeartbeat(Box::new(reply)));
     }
 
     fn take_streams_heartbeat(
         &mut self,
         turn: &mut Turn<'_>,
-        caller: &Caller,
+        origin: &Origin,
         request: &StreamsGroupHeartbeatRequest,
         creator: &Creator,
     ) -> Result<StreamsGroupHeartbeatResponse, Refusal> {
@@ -77,8 +77,8 @@ impl Groups {
         let survey = survey.filter(|survey| !self.topic_changes.concern(group_id, |names| survey.needs_any(names)));
         let heard = Beat {
             request,
-            client_id: &caller.client_id,
-            client_host: &caller.client_host,
+            client_id: &origin.client_id,
+            client_host: &origin.client_host,
             first_assignment_in: first_assignment.since(now),
             failure: soft.and_then(|soft| soft.failure.as_deref()),
             progress: &progress,
@@ -87,7 +87,7 @@ impl Groups {
         };
         let taken = beat(&mut draft, view, heard)?;
         let mut response = taken.response;
-        if caller.version == 0 {
+        if origin.version == 0 {
             // Kafka does not send an interval to clients of that version either.
             response.task_offset_interval_ms = 0;
         }
@@ -225,7 +225,7 @@ impl Groups {
         draft.records.into_iter().for_each(|record| turn.write_remembered(record));
     }
 
-    pub(in crate::groups) fn describe_streams_group(&self, turn: &mut Turn<'_>, caller: &Caller, group_id: &Str) {
+    pub(in crate::groups) fn describe_streams_group(&self, turn: &mut Turn<'_>, origin: &Origin, group_id: &Str) {
         let nothing = std::collections::HashMap::new();
         let described = match streams_group(turn.state, group_id) {
             Some(group) => group.describe(group_id, self.streams.get(group_id).map_or(&nothing, |soft| &soft.progress)),
@@ -236,7 +236,7 @@ impl Groups {
                 refused_description(group_id, ErrorCode::GroupIdNotFound, Some(message))
             }
         };
-        turn.reply(caller.request, Reply::DescribeStreamsGroup(Box::new(described)));
+        turn.reply(origin.request, Reply::DescribeStreamsGroup(Box::new(described)));
     }
 
     /// Records whether internal topics were created. Members learn of it with their next

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use raftsman_coordinator::Incident;
 use raftsman_coordinator::runtime::{
-    Caller, DeletedTopic, Effect, Event, Machine, Now, Record, RequestId, Shard, Stored, TransactionEnd, WriteId,
+    DeletedTopic, Effect, Event, Machine, Now, Origin, Record, RequestId, Shard, Stored, TransactionEnd, WriteId,
 };
 use raftsman_metadata::MetadataImage;
 use raftsman_types::{ErrorCode, MonotonicTime, ProducerId, WallTime};
@@ -108,8 +108,8 @@ impl<M: Machine> Bench<M> {
     pub fn ask(&mut self, version: i16, client_id: &'static str, request: &M::Request) -> (RequestId, Vec<Seen<M>>) {
         let id = RequestId(self.next_request);
         self.next_request += 1;
-        let caller = Caller { request: id, version, client_id: client_id.into(), client_host: "/127.0.0.1".into() };
-        (id, self.step(Event::Request(&caller, request)))
+        let origin = Origin { request: id, version, client_id: client_id.into(), client_host: "/127.0.0.1".into() };
+        (id, self.step(Event::Request(&origin, request)))
     }
 
     /// Sends a request that must be answered at once.

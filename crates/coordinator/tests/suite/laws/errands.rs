@@ -69,15 +69,15 @@ impl Machine for Errands {
 
     fn step(&mut self, turn: &mut Turn<'_, Errands>, input: Input<'_, Errands>, _rng: &mut dyn Rng) {
         match input {
-            Input::Request(caller, Request::Run(name)) => self.run(turn, caller.request, name),
-            Input::Request(caller, Request::Set(name, result, producer)) => {
+            Input::Request(origin, Request::Run(name)) => self.run(turn, origin.request, name),
+            Input::Request(origin, Request::Set(name, result, producer)) => {
                 let progress = Some(Progress::Done(*result));
                 turn.write_in_transaction(*producer, vec![Errand { name: name.clone(), progress }]);
-                turn.reply(caller.request, Some(*result));
+                turn.reply(origin.request, Some(*result));
             }
-            Input::Request(caller, Request::Forget(name)) => {
+            Input::Request(origin, Request::Forget(name)) => {
                 self.finish(turn, name, None);
-                turn.reply(caller.request, None);
+                turn.reply(origin.request, None);
             }
             Input::Timer(name, SendAgain) => turn.call(name),
             Input::CallResult((name, result)) => match turn.state.get(&name) {
