@@ -44,6 +44,11 @@ impl ControllerMetrics {
         ControllerMetrics { quorum, health }
     }
 
+    /// The controller's metadata. `None` once it has stopped.
+    pub fn image(&self) -> Option<MetadataImage> {
+        Some(self.quorum.upgrade()?.feed().image())
+    }
+
     /// `None` once the controller has stopped.
     pub async fn measure(&self) -> Option<ControllerMeasures> {
         let quorum = self.quorum.upgrade()?;

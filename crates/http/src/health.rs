@@ -13,6 +13,7 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use axum::http::header::{CONTENT_TYPE, HeaderName};
 use raftsman_broker::cluster::Status as BrokerStatus;
+use raftsman_metadata::MetadataImage;
 use tokio::sync::watch;
 
 use crate::metrics::{self, Measured};
@@ -33,6 +34,16 @@ pub struct Status {
 pub struct NodeHandles {
     pub status: watch::Receiver<Status>,
     pub measured: Measured,
+}
+
+impl NodeHandles {
+    /// The node's metadata. Empty if it has no broker and its controller has stopped.
+    pub(crate) fn image(&self) -> Arc<MetadataImage> {
+        match &self.measured.broker {
+            Some(broker) => broker.metadata.load(),
+            None => Arc::new(self.measured.controller.as_ref().and_then(|it| it.image()).unwrap_or_default()),
+        }
+    }
 }
 
 pub(crate) async fn health(State(node): State<NodeHandles>) -> (StatusCode, String) {

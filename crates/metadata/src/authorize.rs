@@ -1,5 +1,7 @@
-//! What clients may do. Brokers and controllers ask the same function, each with the metadata it
-//! has.
+//! What callers may do. Kafka's handlers, gRPC services and HTTP routes ask the same function,
+//! [`MetadataImage::is_authorized`], each with the metadata of its node.
+
+use raftsman_types::{Caller, ErrorCode, Principal};
 
 use crate::MetadataImage;
 
@@ -33,7 +35,38 @@ pub enum Resource<'a> {
     TransactionalId(&'a str),
 }
 
+/// A [`Resource`] without its name.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ResourceType {
+    Cluster,
+    Topic,
+    Group,
+    TransactionalId,
+}
+
+/// A right that a kind of request needs.
+pub type Right = (Operation, ResourceType);
+
 impl Resource<'_> {
+    pub fn resource_type(self) -> ResourceType {
+        match self {
+            Resource::Cluster => ResourceType::Cluster,
+            Resource::Topic(_) => ResourceType::Topic,
+            Resource::Group(_) => ResourceType::Group,
+            Resource::TransactionalId(_) => ResourceType::TransactionalId,
+        }
+    }
+
+    /// Kafka's error for a caller that lacks a right on such a resource.
+    pub fn refusal(self) -> ErrorCode {
+        match self {
+            Resource::Cluster => ErrorCode::ClusterAuthorizationFailed,
+            Resource::Topic(_) => ErrorCode::TopicAuthorizationFailed,
+            Resource::Group(_) => ErrorCode::GroupAuthorizationFailed,
+            Resource::TransactionalId(_) => ErrorCode::TransactionalIdAuthorizationFailed,
+        }
+    }
+
     /// Kafka's operations on such a resource.
     pub fn operations(self) -> &'static [Operation] {
         match self {
@@ -77,19 +110,24 @@ const GROUP_OPERATIONS: &[Operation] = &[
 
 const TRANSACTIONAL_ID_OPERATIONS: &[Operation] = &[Operation::Write, Operation::Describe];
 
-/// Forbids a principal one operation on one resource. No record adds one, so every cluster allows
+/// Forbids a user one operation on one resource. No record adds one, so every cluster allows
 /// everything. Tests add them to an image, to see that each request is refused as Kafka refuses it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Denial {
-    pub principal: &'static str,
+    pub user: &'static str,
     pub operation: Operation,
     pub resource: Resource<'static>,
 }
 
 impl MetadataImage {
-    /// Whether a principal may do that. Without a [`Denial`] it may, as in Kafka without an authorizer.
-    pub fn is_authorized(&self, principal: &str, operation: Operation, resource: Resource<'_>) -> bool {
-        !self.denials.iter().any(|d| d.principal == principal && d.operation == operation && d.resource == resource)
+    /// Whether a caller may do that. Without a [`Denial`] it may, as in Kafka without an authorizer.
+    pub fn is_authorized(&self, caller: &Caller, operation: Operation, resource: Resource<'_>) -> bool {
+        match &caller.principal {
+            Principal::Node => true,
+            Principal::User(user) => {
+                !self.denials.iter().any(|d| d.user == &**user && d.operation == operation && d.resource == resource)
+            }
+        }
     }
 }
 

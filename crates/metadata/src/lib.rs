@@ -18,7 +18,7 @@ mod replay;
 mod settings;
 mod snapshot;
 
-pub use authorize::{Denial, Operation, Resource};
+pub use authorize::{Denial, Operation, Resource, ResourceType, Right};
 pub use config::{ConfigResource, ConfigResourceType, Settings};
 pub use delta::{MetadataDelta, PartitionDelta};
 pub use entry::{EntryOutcome, MetadataEntry};

@@ -6,11 +6,11 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use raftsman_protocol::Frame;
+use raftsman_types::{Caller, Principal};
 
 use crate::Close;
 
-/// The other end of an accepted connection. Handlers of gRPC and HTTP find it as `Arc<Peer>` in the
-/// extensions of their requests.
+/// The other end of an accepted connection.
 #[derive(Debug, Clone)]
 pub struct Peer {
     /// The listener it came in on.
@@ -20,6 +20,17 @@ pub struct Peer {
 }
 
 impl Peer {
+    /// The caller of a request on this connection. Handlers of gRPC and HTTP find it in the
+    /// extensions of their requests.
+    pub fn caller(&self, principal: Principal, client_id: Option<&str>) -> Caller {
+        Caller {
+            principal,
+            address: Some(self.address.ip()),
+            listener: Some(self.listener.clone()),
+            client_id: client_id.filter(|id| !id.is_empty()).map(Arc::from),
+        }
+    }
+
     /// A socket for both versions of IP reports IPv4 clients as `::ffff:a.b.c.d`. This undoes that.
     pub(crate) fn canonical(self) -> Peer {
         Peer { address: SocketAddr::new(self.address.ip().to_canonical(), self.address.port()), ..self }
@@ -80,5 +91,5 @@ pub trait ConnectionDispatcher: Send {
     ///
     /// # Errors
     /// [`Close`] for a frame that is no request this broker serves.
-    fn dispatch(&mut self, frame: Bytes, principal: &Arc<str>) -> Result<Dispatched, Close>;
+    fn dispatch(&mut self, frame: Bytes, principal: &Principal) -> Result<Dispatched, Close>;
 }

@@ -177,14 +177,15 @@ mod tests {
 
     use hyper::{Request, Response};
     use hyper_util::rt::TokioIo;
+    use raftsman_types::Caller;
     use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream, duplex};
     use tokio::time::{sleep, timeout};
     use tonic::body::Body;
     use tower::{ServiceExt, service_fn};
 
     use super::*;
+    use crate::GrpcService;
     use crate::connection::grpc::serve_grpc;
-    use crate::{GrpcService, Peer};
 
     const LIMIT: Duration = Duration::from_secs(1);
     const LARGE_BYTES: usize = 250_000;
@@ -224,13 +225,11 @@ mod tests {
     async fn exchange(buffer_bytes: usize) {
         let (client, server) = slow_link(buffer_bytes);
         let service = service_fn(|request: Request<hyper::body::Incoming>| async {
-            assert_eq!(request.extensions().get::<Arc<Peer>>().map(|peer| &*peer.listener), Some("TEST"));
+            assert_eq!(request.extensions().get::<Caller>(), Some(&Caller::NODE));
             assert_eq!(length_of(request.into_body()).await, LARGE_BYTES);
             Ok::<_, Infallible>(Response::new(large_body()))
         });
-        let (address, connected_at) = (([127, 0, 0, 1], 1).into(), std::time::Instant::now());
-        let peer = Arc::new(Peer { listener: "TEST".into(), address, connected_at });
-        tokio::spawn(serve_grpc(server, peer, GrpcService::new(service)));
+        tokio::spawn(serve_grpc(server, Caller::NODE, GrpcService::new(service)));
         let mut socket = Some(TokioIo::new(Liveness::new(client, LIMIT)));
         let connector = service_fn(move |_| std::future::ready(socket.take().ok_or("it was connected before")));
         let endpoint = crate::endpoint("127.0.0.1:1").unwrap().max_frame_size(1 << 20);

@@ -5,12 +5,14 @@
 //! the generated types every field may be missing. Therefore they are converted as soon as they
 //! arrive, and no rule uses them.
 
+mod authorize;
 mod convert;
 mod generated;
 
+pub use authorize::{Authorized, METHODS};
 pub use convert::{
-    ConvertError, RECORD_VERSION, features_from_pb, features_to_pb, id_bytes, id_from_bytes, partition_from_pb,
-    partition_to_pb,
+    ConvertError, RECORD_VERSION, UNNAMED_CALLER, caller_from_pb, caller_to_pb, features_from_pb, features_to_pb,
+    id_bytes, id_from_bytes, partition_from_pb, partition_to_pb,
 };
 pub use generated::controller::v1 as controller;
 pub use generated::metadata::v1 as metadata;

@@ -1,7 +1,9 @@
-//! The vocabulary of all other crates: ids, epochs, offsets, times and Kafka's error codes.
+//! The vocabulary of all other crates: ids, epochs, offsets, times, callers and Kafka's error
+//! codes.
 //!
 //! The crate does no I/O and reads no clock. A type belongs here only if two crates use it.
 
+mod caller;
 mod counter;
 mod epochs;
 mod error_code;
@@ -11,6 +13,7 @@ mod time;
 mod topic;
 mod uuid;
 
+pub use caller::{Caller, Principal};
 pub use counter::{Counter, Histogram};
 pub use epochs::{BrokerEpoch, LeaderEpoch, PartitionEpoch, ProducerEpoch};
 pub use error_code::ErrorCode;

@@ -29,7 +29,7 @@ impl<'a> ClusterView<'a> {
         let state = &ctx.state;
         ClusterView {
             image,
-            listener: ctx.listener.clone(),
+            listener: ctx.peer.listener.clone(),
             this_broker: state.standing.node_id,
             replicas: state.replicas.clone(),
             in_contact: state.replicas.is_in_contact(),

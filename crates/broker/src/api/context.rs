@@ -1,8 +1,9 @@
-use std::net::SocketAddr;
 use std::sync::{Arc, OnceLock};
-use std::time::Instant;
 
+use raftsman_metadata::Right;
+use raftsman_net::Peer;
 use raftsman_protocol::Str;
+use raftsman_types::Caller;
 
 use super::ClientQuotas;
 use super::data::{FetchSessions, ProduceHistory};
@@ -17,14 +18,10 @@ use raftsman_replica::ReplicaManager;
 /// What every handler gets besides its request. `S` is the node that serves it: a broker, or a
 /// controller.
 pub struct Context<S = BrokerState> {
-    /// The name of the connection's listener.
-    pub listener: Arc<str>,
-    /// The client's identity. `User:ANONYMOUS` without authentication.
-    pub principal: Arc<str>,
-    /// The client id of the request's header.
-    pub client_id: Option<Str>,
-    pub client_address: SocketAddr,
-    pub connected_at: Instant,
+    pub caller: Caller,
+    /// The rights that the API's line in the registry states.
+    pub rights: &'static [Right],
+    pub peer: Arc<Peer>,
     /// The name and version of the client's software, if it has said so.
     pub software: Arc<OnceLock<(Arc<str>, Arc<str>)>>,
     /// The connection's produce requests.
@@ -39,8 +36,8 @@ impl Context {
     pub fn asker(&self, version: i16) -> Asker {
         Asker {
             version,
-            client_id: self.client_id.clone().unwrap_or_default(),
-            client_host: Str::from(format!("/{}", self.client_address.ip())),
+            client_id: self.caller.client_id.as_deref().map(Str::copy_from).unwrap_or_default(),
+            client_host: Str::from(format!("/{}", self.peer.address.ip())),
         }
     }
 }

@@ -1,7 +1,8 @@
 //! Serves Kafka's requests: one file per API, and one line for each in [`registry`].
 //!
-//! A handler has no rules of its own. It authorizes, validates, delegates and responds. Kafka's
-//! errors go into the response; a handler returns `Err` only to end the connection.
+//! A handler has no rules of its own. It checks the rights that the registry leaves to it,
+//! validates, delegates and responds. Kafka's errors go into the response; a handler returns `Err`
+//! only to end the connection.
 
 mod admin;
 mod answered;

@@ -5,6 +5,7 @@ use std::time::Instant;
 
 use bytes::Bytes;
 use futures::FutureExt;
+use raftsman_metadata::{Operation, Right};
 use raftsman_net::panics::{contain, contain_future};
 use raftsman_net::{Answer, ConnectionDispatcher, Dispatched, Dispatcher, Peer, Reply};
 use raftsman_protocol::messages::add_raft_voter::AddRaftVoterRequest;
@@ -18,7 +19,9 @@ use raftsman_protocol::messages::remove_raft_voter::RemoveRaftVoterRequest;
 use raftsman_protocol::messages::unregister_broker::UnregisterBrokerRequest;
 use raftsman_protocol::messages::update_features::UpdateFeaturesRequest;
 use raftsman_protocol::{ApiKey, Frame, Message, Reader, Request, RequestHeader, encode_response};
+use raftsman_types::Principal;
 
+use super::authorize::Refusable;
 use super::{
     Answered, BrokerState, Close, Context, Node, admin, cluster, data, groups, security, share, transactions,
     waiting_room,
@@ -32,6 +35,8 @@ pub struct Api<S: 'static = BrokerState> {
     pub max_version: i16,
     /// Whether a request may start before earlier ones of this API on the connection are complete.
     pub(super) overlaps: bool,
+    /// The rights that are checked on this node, by the registry or the handler.
+    pub(super) rights: &'static [Right],
     pub(super) begin: fn(Arc<Context<S>>, Call) -> Answer,
 }
 
@@ -46,23 +51,49 @@ pub(super) struct Call {
 /// A panic in a `reading` request ends only its connection, so its handler must change no
 /// replicated state. Other handlers contain the parts that only read: see `Machine::only_reads`
 /// for those that ask a coordinator.
+///
+/// Every line states the rights that its request needs:
+/// - `needs Read Group`: the registry checks this right on the resource that the request names
+///   ([`Refusable`]), and calls the handler only if the caller has it.
+/// - `asks [Read Topic, ..]`: the handler checks these, because they depend on the request's items
+///   or come after another check. Debug builds panic if it asks for another right, and a test fails
+///   unless `tests::refusals` shows a refusal for each.
+/// - `open`: none.
+/// - `forwarded`: the active controller checks those in its own table, `decide/admin/forwarded.rs`.
+///   It does so as well for what a handler forwards.
 macro_rules! api {
-    (reading $key:path, $versions:expr, $handle:path) => {
-        api!(@ $key, $versions, false, |context, call| Box::pin($crate::api::registry::reading(call.serve(context, $handle))))
+    (forwarded $key:path, $versions:expr, $request:ty) => {
+        api!($key, $versions, admin::forward::<$request>, open)
     };
-    ($key:path, $versions:expr, $handle:path) => {
-        api!(@ $key, $versions, false, |context, call| Box::pin(call.serve(context, $handle)))
+    (reading $key:path, $versions:expr, $handle:path, $($rights:tt)+) => {
+        api!(@rights ($key, $versions, false, $crate::api::registry::reading) $handle, $($rights)+)
     };
-    (overlapping $key:path, $versions:expr, $handle:path) => {
-        api!(@ $key, $versions, true, |context, call| Box::pin(call.serve(context, $handle)))
+    (overlapping $key:path, $versions:expr, $handle:path, $($rights:tt)+) => {
+        api!(@rights ($key, $versions, true, std::convert::identity) $handle, $($rights)+)
     };
-    (@ $key:path, $versions:expr, $overlaps:expr, $begin:expr) => {
+    ($key:path, $versions:expr, $handle:path, $($rights:tt)+) => {
+        api!(@rights ($key, $versions, false, std::convert::identity) $handle, $($rights)+)
+    };
+    (@rights $line:tt $handle:path, open) => {
+        api!(@line $line [] serve() $handle)
+    };
+    (@rights $line:tt $handle:path, asks [$($asked:tt)+]) => {
+        api!(@line $line [$($asked)+] serve() $handle)
+    };
+    (@rights $line:tt $handle:path, needs $operation:ident $resource:ident $(, asks [$($asked:tt)+])?) => {
+        api!(@line $line [$operation $resource $(, $($asked)+)?] serve_if($operation) $handle)
+    };
+    (@line ($key:path, $versions:expr, $overlaps:expr, $wrap:path) [$($operation:ident $resource:ident),*]
+        $serve:ident($($first:ident)?) $handle:path) => {
         $crate::api::registry::Api {
             key: $key,
             min_version: *$versions.start(),
             max_version: *$versions.end(),
             overlaps: $overlaps,
-            begin: $begin,
+            rights: &[$((raftsman_metadata::Operation::$operation, raftsman_metadata::ResourceType::$resource)),*],
+            begin: |context, call| {
+                Box::pin($wrap(call.$serve($(raftsman_metadata::Operation::$first,)? context, $handle)))
+            },
         }
     };
 }
@@ -76,75 +107,97 @@ pub(super) async fn reading(answer: impl Future<Output = Result<Reply, Close>>) 
 
 /// All APIs that this broker serves. ApiVersions is computed from this table.
 pub static APIS: &[Api] = &[
-    api!(overlapping ApiKey::Produce, 0..=13, data::produce::handle),
-    api!(ApiKey::Fetch, 0..=18, data::fetch::handle),
-    api!(ApiKey::ListOffsets, 0..=11, data::list_offsets::handle),
-    api!(reading ApiKey::Metadata, 0..=13, cluster::metadata::handle),
-    api!(ApiKey::OffsetCommit, 0..=10, groups::offset_commit::handle),
-    api!(ApiKey::OffsetFetch, 0..=10, groups::offset_fetch::handle),
-    api!(ApiKey::FindCoordinator, 0..=6, groups::find_coordinator::handle),
-    api!(ApiKey::JoinGroup, 0..=9, groups::join_group::handle),
-    api!(ApiKey::Heartbeat, 0..=4, groups::heartbeat::handle),
-    api!(ApiKey::LeaveGroup, 0..=5, groups::leave_group::handle),
-    api!(ApiKey::SyncGroup, 0..=5, groups::sync_group::handle),
-    api!(ApiKey::DescribeGroups, 0..=6, groups::describe_groups::handle),
-    api!(ApiKey::ListGroups, 0..=5, groups::list_groups::handle),
-    api!(ApiKey::SaslHandshake, 0..=1, security::sasl::handshake),
-    api!(reading ApiKey::ApiVersions, 0..=5, cluster::api_versions::handle),
-    api!(ApiKey::CreateTopics, 0..=7, admin::forward::<CreateTopicsRequest>),
-    api!(ApiKey::DeleteTopics, 0..=6, admin::forward::<DeleteTopicsRequest>),
-    api!(ApiKey::DeleteRecords, 0..=2, data::delete_records::handle),
-    api!(ApiKey::InitProducerId, 0..=5, transactions::init_producer_id::handle),
-    api!(ApiKey::AddPartitionsToTxn, 0..=5, transactions::add_partitions_to_txn::handle),
-    api!(ApiKey::AddOffsetsToTxn, 0..=4, transactions::add_offsets_to_txn::handle),
-    api!(ApiKey::EndTxn, 0..=5, transactions::end_txn::handle),
-    api!(ApiKey::TxnOffsetCommit, 0..=6, groups::txn_offset_commit::handle),
-    api!(ApiKey::DescribeTransactions, 0..=0, transactions::describe_transactions::handle),
-    api!(overlapping ApiKey::WriteTxnMarkers, 1..=2, transactions::write_txn_markers::handle),
-    api!(ApiKey::ListTransactions, 0..=2, transactions::list_transactions::handle),
-    api!(ApiKey::OffsetForLeaderEpoch, 0..=4, data::offset_for_leader_epoch::handle),
-    api!(reading ApiKey::DescribeConfigs, 0..=4, admin::describe_configs::handle),
-    api!(ApiKey::AlterConfigs, 0..=2, admin::forward::<AlterConfigsRequest>),
-    api!(ApiKey::AlterReplicaLogDirs, 1..=2, admin::alter_replica_log_dirs::handle),
-    api!(reading ApiKey::DescribeLogDirs, 0..=5, admin::describe_log_dirs::handle),
-    api!(ApiKey::SaslAuthenticate, 0..=2, security::sasl::authenticate),
-    api!(ApiKey::CreatePartitions, 0..=3, admin::forward::<CreatePartitionsRequest>),
-    api!(ApiKey::DeleteGroups, 0..=3, groups::delete_groups::handle),
-    api!(ApiKey::OffsetDelete, 0..=0, groups::offset_delete::handle),
-    api!(ApiKey::ElectLeaders, 0..=2, admin::forward::<ElectLeadersRequest>),
-    api!(ApiKey::AlterPartitionReassignments, 0..=1, admin::forward::<AlterPartitionReassignmentsRequest>),
-    api!(ApiKey::IncrementalAlterConfigs, 0..=1, admin::incremental_alter_configs::handle),
-    api!(ApiKey::UpdateFeatures, 0..=2, admin::forward::<UpdateFeaturesRequest>),
-    api!(reading ApiKey::DescribeCluster, 0..=2, cluster::describe_cluster::handle),
-    api!(ApiKey::UnregisterBroker, 0..=0, admin::forward::<UnregisterBrokerRequest>),
-    api!(reading ApiKey::DescribeTopicPartitions, 0..=0, cluster::describe_topic_partitions::handle),
-    api!(ApiKey::ConsumerGroupHeartbeat, 0..=1, groups::consumer_group_heartbeat::handle),
-    api!(ApiKey::ConsumerGroupDescribe, 0..=1, groups::consumer_group_describe::handle),
-    api!(ApiKey::ShareGroupHeartbeat, 1..=1, share::share_group_heartbeat::handle),
-    api!(ApiKey::ShareGroupDescribe, 1..=1, share::share_group_describe::handle),
-    api!(ApiKey::ShareFetch, 1..=2, share::share_fetch::handle),
-    api!(ApiKey::ShareAcknowledge, 1..=2, share::share_acknowledge::handle),
-    api!(overlapping ApiKey::InitializeShareGroupState, 0..=0, share::state::initialize),
-    api!(overlapping ApiKey::ReadShareGroupState, 0..=0, share::state::read),
-    api!(overlapping ApiKey::WriteShareGroupState, 0..=1, share::state::write),
-    api!(overlapping ApiKey::DeleteShareGroupState, 0..=0, share::state::delete),
-    api!(overlapping ApiKey::ReadShareGroupStateSummary, 0..=1, share::state::summarize),
-    api!(ApiKey::StreamsGroupHeartbeat, 0..=1, groups::streams_group_heartbeat::handle),
-    api!(ApiKey::StreamsGroupDescribe, 0..=1, groups::streams_group_describe::handle),
-    api!(ApiKey::DescribeShareGroupOffsets, 0..=1, share::describe_share_group_offsets::handle),
-    api!(ApiKey::AlterShareGroupOffsets, 0..=0, share::alter_share_group_offsets::handle),
-    api!(ApiKey::DeleteShareGroupOffsets, 0..=0, share::delete_share_group_offsets::handle),
-    api!(reading ApiKey::DescribeAcls, 0..=3, security::describe_acls::handle),
-    api!(reading ApiKey::ListPartitionReassignments, 0..=0, admin::list_partition_reassignments::handle),
-    api!(reading ApiKey::DescribeClientQuotas, 0..=1, admin::describe_client_quotas::handle),
-    api!(reading ApiKey::DescribeUserScramCredentials, 0..=0, security::describe_user_scram_credentials::handle),
-    api!(reading ApiKey::DescribeQuorum, 0..=2, cluster::describe_quorum::handle),
-    api!(reading ApiKey::DescribeProducers, 0..=0, data::describe_producers::handle),
-    api!(reading ApiKey::GetTelemetrySubscriptions, 0..=0, cluster::telemetry::subscriptions),
-    api!(reading ApiKey::PushTelemetry, 0..=0, cluster::telemetry::push),
-    api!(reading ApiKey::ListConfigResources, 0..=1, admin::list_config_resources::handle),
-    api!(ApiKey::AddRaftVoter, 0..=1, admin::forward::<AddRaftVoterRequest>),
-    api!(ApiKey::RemoveRaftVoter, 0..=0, admin::forward::<RemoveRaftVoterRequest>),
+    api!(overlapping ApiKey::Produce, 0..=13, data::produce::handle, asks [Write Topic, Write TransactionalId]),
+    api!(ApiKey::Fetch, 0..=18, data::fetch::handle, asks [Read Topic]),
+    api!(ApiKey::ListOffsets, 0..=11, data::list_offsets::handle, asks [Describe Topic]),
+    api!(reading ApiKey::Metadata, 0..=13, cluster::metadata::handle,
+        asks [Describe Topic, Describe Cluster, Create Topic, Create Cluster]),
+    api!(ApiKey::OffsetCommit, 0..=10, groups::offset_commit::handle, needs Read Group, asks [Read Topic]),
+    api!(ApiKey::OffsetFetch, 0..=10, groups::offset_fetch::handle, asks [Describe Group, Describe Topic]),
+    api!(ApiKey::FindCoordinator, 0..=6, groups::find_coordinator::handle,
+        asks [Describe Group, Describe TransactionalId]),
+    api!(ApiKey::JoinGroup, 0..=9, groups::join_group::handle, needs Read Group),
+    api!(ApiKey::Heartbeat, 0..=4, groups::heartbeat::handle, needs Read Group),
+    api!(ApiKey::LeaveGroup, 0..=5, groups::leave_group::handle, needs Read Group),
+    api!(ApiKey::SyncGroup, 0..=5, groups::sync_group::handle, needs Read Group),
+    api!(ApiKey::DescribeGroups, 0..=6, groups::describe_groups::handle, asks [Describe Group]),
+    api!(ApiKey::ListGroups, 0..=5, groups::list_groups::handle, asks [Describe Cluster, Describe Group]),
+    api!(ApiKey::SaslHandshake, 0..=1, security::sasl::handshake, open),
+    api!(reading ApiKey::ApiVersions, 0..=5, cluster::api_versions::handle, open),
+    api!(forwarded ApiKey::CreateTopics, 0..=7, CreateTopicsRequest),
+    api!(forwarded ApiKey::DeleteTopics, 0..=6, DeleteTopicsRequest),
+    api!(ApiKey::DeleteRecords, 0..=2, data::delete_records::handle, asks [Delete Topic]),
+    api!(ApiKey::InitProducerId, 0..=5, transactions::init_producer_id::handle,
+        asks [IdempotentWrite Cluster, Write TransactionalId]),
+    api!(ApiKey::AddPartitionsToTxn, 0..=5, transactions::add_partitions_to_txn::handle,
+        asks [ClusterAction Cluster, Write TransactionalId, Write Topic]),
+    api!(ApiKey::AddOffsetsToTxn, 0..=4, transactions::add_offsets_to_txn::handle,
+        needs Write TransactionalId, asks [Read Group]),
+    api!(ApiKey::EndTxn, 0..=5, transactions::end_txn::handle, needs Write TransactionalId),
+    api!(ApiKey::TxnOffsetCommit, 0..=6, groups::txn_offset_commit::handle,
+        asks [Write TransactionalId, Read Group, Read Topic]),
+    api!(ApiKey::DescribeTransactions, 0..=0, transactions::describe_transactions::handle,
+        asks [Describe TransactionalId, Describe Topic]),
+    api!(overlapping ApiKey::WriteTxnMarkers, 1..=2, transactions::write_txn_markers::handle,
+        asks [ClusterAction Cluster, Alter Cluster]),
+    api!(ApiKey::ListTransactions, 0..=2, transactions::list_transactions::handle, asks [Describe TransactionalId]),
+    api!(ApiKey::OffsetForLeaderEpoch, 0..=4, data::offset_for_leader_epoch::handle,
+        asks [ClusterAction Cluster, Describe Topic]),
+    api!(reading ApiKey::DescribeConfigs, 0..=4, admin::describe_configs::handle,
+        asks [DescribeConfigs Cluster, DescribeConfigs Topic, DescribeConfigs Group]),
+    api!(forwarded ApiKey::AlterConfigs, 0..=2, AlterConfigsRequest),
+    api!(ApiKey::AlterReplicaLogDirs, 1..=2, admin::alter_replica_log_dirs::handle, asks [Alter Cluster]),
+    api!(reading ApiKey::DescribeLogDirs, 0..=5, admin::describe_log_dirs::handle, needs Describe Cluster),
+    api!(ApiKey::SaslAuthenticate, 0..=2, security::sasl::authenticate, open),
+    api!(forwarded ApiKey::CreatePartitions, 0..=3, CreatePartitionsRequest),
+    api!(ApiKey::DeleteGroups, 0..=3, groups::delete_groups::handle, asks [Delete Group]),
+    api!(ApiKey::OffsetDelete, 0..=0, groups::offset_delete::handle, needs Delete Group, asks [Read Topic]),
+    api!(forwarded ApiKey::ElectLeaders, 0..=2, ElectLeadersRequest),
+    api!(forwarded ApiKey::AlterPartitionReassignments, 0..=1, AlterPartitionReassignmentsRequest),
+    api!(ApiKey::IncrementalAlterConfigs, 0..=1, admin::incremental_alter_configs::handle, asks [AlterConfigs Cluster]),
+    api!(forwarded ApiKey::UpdateFeatures, 0..=2, UpdateFeaturesRequest),
+    api!(reading ApiKey::DescribeCluster, 0..=2, cluster::describe_cluster::handle, asks [Describe Cluster]),
+    api!(forwarded ApiKey::UnregisterBroker, 0..=0, UnregisterBrokerRequest),
+    api!(reading ApiKey::DescribeTopicPartitions, 0..=0, cluster::describe_topic_partitions::handle,
+        asks [Describe Topic]),
+    api!(ApiKey::ConsumerGroupHeartbeat, 0..=1, groups::consumer_group_heartbeat::handle,
+        asks [Read Group, Describe Topic]),
+    api!(ApiKey::ConsumerGroupDescribe, 0..=1, groups::consumer_group_describe::handle,
+        asks [Describe Group, Describe Topic]),
+    api!(ApiKey::ShareGroupHeartbeat, 1..=1, share::share_group_heartbeat::handle, asks [Read Group, Describe Topic]),
+    api!(ApiKey::ShareGroupDescribe, 1..=1, share::share_group_describe::handle, asks [Describe Group, Describe Topic]),
+    api!(ApiKey::ShareFetch, 1..=2, share::share_fetch::handle, asks [Read Group, Read Topic]),
+    api!(ApiKey::ShareAcknowledge, 1..=2, share::share_acknowledge::handle, asks [Read Group, Read Topic]),
+    api!(overlapping ApiKey::InitializeShareGroupState, 0..=0, share::state::initialize, asks [ClusterAction Cluster]),
+    api!(overlapping ApiKey::ReadShareGroupState, 0..=0, share::state::read, asks [ClusterAction Cluster]),
+    api!(overlapping ApiKey::WriteShareGroupState, 0..=1, share::state::write, asks [ClusterAction Cluster]),
+    api!(overlapping ApiKey::DeleteShareGroupState, 0..=0, share::state::delete, asks [ClusterAction Cluster]),
+    api!(overlapping ApiKey::ReadShareGroupStateSummary, 0..=1, share::state::summarize, asks [ClusterAction Cluster]),
+    api!(ApiKey::StreamsGroupHeartbeat, 0..=1, groups::streams_group_heartbeat::handle,
+        asks [Read Group, Describe Topic]),
+    api!(ApiKey::StreamsGroupDescribe, 0..=1, groups::streams_group_describe::handle,
+        asks [Describe Group, Describe Topic]),
+    api!(ApiKey::DescribeShareGroupOffsets, 0..=1, share::describe_share_group_offsets::handle,
+        asks [Describe Group, Describe Topic]),
+    api!(ApiKey::AlterShareGroupOffsets, 0..=0, share::alter_share_group_offsets::handle,
+        needs Read Group, asks [Read Topic]),
+    api!(ApiKey::DeleteShareGroupOffsets, 0..=0, share::delete_share_group_offsets::handle,
+        needs Delete Group, asks [Read Topic]),
+    api!(reading ApiKey::DescribeAcls, 0..=3, security::describe_acls::handle, needs Describe Cluster),
+    api!(reading ApiKey::ListPartitionReassignments, 0..=0, admin::list_partition_reassignments::handle,
+        needs Describe Cluster),
+    api!(reading ApiKey::DescribeClientQuotas, 0..=1, admin::describe_client_quotas::handle,
+        needs DescribeConfigs Cluster),
+    api!(reading ApiKey::DescribeUserScramCredentials, 0..=0, security::describe_user_scram_credentials::handle,
+        needs Describe Cluster),
+    api!(reading ApiKey::DescribeQuorum, 0..=2, cluster::describe_quorum::handle, needs Describe Cluster),
+    api!(reading ApiKey::DescribeProducers, 0..=0, data::describe_producers::handle, asks [Read Topic]),
+    api!(reading ApiKey::GetTelemetrySubscriptions, 0..=0, cluster::telemetry::subscriptions, open),
+    api!(reading ApiKey::PushTelemetry, 0..=0, cluster::telemetry::push, open),
+    api!(reading ApiKey::ListConfigResources, 0..=1, admin::list_config_resources::handle,
+        needs DescribeConfigs Cluster),
+    api!(forwarded ApiKey::AddRaftVoter, 0..=1, AddRaftVoterRequest),
+    api!(forwarded ApiKey::RemoveRaftVoter, 0..=0, RemoveRaftVoterRequest),
 ];
 
 impl<S> Api<S> {
@@ -169,6 +222,23 @@ impl Call {
             response.set_throttle_time_ms(i32::try_from(throttle.as_millis()).unwrap_or(i32::MAX));
         }
         Ok(Reply { frame: Some(self.respond(R::KEY, &response)?), throttle })
+    }
+
+    /// Serves a request if its caller has this right on the resource that it names.
+    pub(super) async fn serve_if<S: Node, R: Refusable, A: Into<Answered<R::Response>>>(
+        self,
+        operation: Operation,
+        context: Arc<Context<S>>,
+        handle: impl AsyncFnOnce(&Context<S>, R, i16) -> Result<A, Close>,
+    ) -> Result<Reply, Close> {
+        let checked = async move |ctx: &Context<S>, request: R, version: i16| -> Result<Answered<R::Response>, Close> {
+            if ctx.is_authorized(operation, request.resource()) {
+                return handle(ctx, request, version).await.map(Into::into);
+            }
+            let error = request.resource().refusal();
+            request.refusal(version, error).map(Answered::from)
+        };
+        self.serve::<S, R, Answered<R::Response>>(context, checked).await
     }
 
     pub(super) fn decode<R: Request>(&mut self) -> Result<R, Close> {
@@ -231,7 +301,7 @@ impl ClientConnection {
 }
 
 impl ConnectionDispatcher for ClientConnection {
-    fn dispatch(&mut self, frame: Bytes, principal: &Arc<str>) -> Result<Dispatched, Close> {
+    fn dispatch(&mut self, frame: Bytes, principal: &Principal) -> Result<Dispatched, Close> {
         let mut body = Reader::new(frame);
         let header =
             RequestHeader::decode(&mut body).map_err(|e| Close::because(format!("a malformed request header: {e}")))?;
@@ -246,11 +316,9 @@ impl ConnectionDispatcher for ClientConnection {
             return refuse_version(api, &header);
         }
         let context = Arc::new(Context {
-            listener: self.peer.listener.clone(),
-            principal: principal.clone(),
-            client_id: header.client_id.map(|id| id.detached()),
-            client_address: self.peer.address,
-            connected_at: self.peer.connected_at,
+            caller: self.peer.caller(principal.clone(), header.client_id.as_deref()),
+            rights: api.rights,
+            peer: self.peer.clone(),
             software: self.software.clone(),
             produced: self.produced.clone(),
             share: self.share.clone(),

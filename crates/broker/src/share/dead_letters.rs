@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use raftsman_coordinator::groups::{Creator, TopicsToCreate};
+use raftsman_coordinator::groups::TopicsToCreate;
 use raftsman_coordinator::share_partition::DeadLetters;
 use raftsman_metadata::{MetadataImage, StaticSettings, TopicImage};
 use raftsman_protocol::messages::create_topics::{CreatableTopic, CreatableTopicConfig};
@@ -17,7 +17,7 @@ use raftsman_protocol::{Records, Str};
 use raftsman_records::{BatchBuilder, Compression, Record, RecordHeader, split_batches};
 use raftsman_replica::{Clock, FetchError, FetchRead, Isolation};
 use raftsman_settings::{group, node, topic};
-use raftsman_types::{BrokerId, ErrorCode, LeaderEpoch, Offset};
+use raftsman_types::{BrokerId, Caller, ErrorCode, LeaderEpoch, Offset};
 
 use super::Driver;
 use crate::config::BrokerConfig;
@@ -139,10 +139,7 @@ impl DeadLetterTopics {
             ],
             ..Default::default()
         };
-        // The broker asks on its own behalf, so no client is named.
-        let nobody = || Arc::from("");
-        let creator = Creator { principal: nobody(), listener: nobody(), address: nobody() };
-        let asked = TopicsToCreate { group_id: group.detached(), topics: vec![topic], creator };
+        let asked = TopicsToCreate { group_id: group.detached(), topics: vec![topic], creator: Caller::NODE };
         match (self.create)(asked).await {
             Some(why) => Err(DeadLetterError::ForNow(format!("{name} cannot be created: {why}"))),
             None => {

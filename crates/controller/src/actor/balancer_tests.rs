@@ -2,10 +2,11 @@ use raftsman_protocol::messages::incremental_alter_configs::{
     AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,
 };
 use raftsman_settings::node;
+use raftsman_types::Caller;
 
 use super::tests::{Bench, create, register};
 use super::*;
-use crate::decide::{Client, Forwarded, KafkaRequest, LoadFigures, propose_moves};
+use crate::decide::{Forwarded, KafkaRequest, LoadFigures, propose_moves};
 use crate::heartbeat::{SessionEvent, StreamId};
 
 fn switch_balancer(bench: &mut Bench, value: &str) {
@@ -14,8 +15,8 @@ fn switch_balancer(bench: &mut Bench, value: &str) {
     let resources = vec![AlterConfigsResource { resource_type: 4, resource_name: "".into(), configs }];
     let request = IncrementalAlterConfigsRequest { resources, validate_only: false };
     let request = KafkaRequest::IncrementalAlterConfigs(request);
-    let (sender, client) = (bench.reference(1), Client::broker());
-    bench.ask(Request::Forwarded(Box::new(Forwarded { sender, client, version: 1, request })));
+    let (sender, caller) = (bench.reference(1), Caller::NODE);
+    bench.ask(Request::Forwarded(Box::new(Forwarded { sender, caller, version: 1, request })));
     bench.commit_all();
 }
 

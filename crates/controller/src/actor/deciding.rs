@@ -94,7 +94,7 @@ impl<R: Rng> Actor<R> {
                 self.sessions.expire_again(now, dead.broker);
                 format!("to fence broker {}", dead.broker)
             }
-            Request::Forwarded(forwarded) => format!("a request of the client at {}", forwarded.client.address),
+            Request::Forwarded(forwarded) => format!("a request of the client at {}", forwarded.caller.host()),
             _ => "a request of a broker".to_owned(),
         };
         let message = format!("the controller refused {refused} and changed nothing: {fault}");

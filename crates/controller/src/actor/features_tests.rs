@@ -1,9 +1,10 @@
 use raftsman_metadata::features::{self, RAFTSMAN_METADATA_VERSION};
 use raftsman_protocol::messages::update_features::{FeatureUpdateKey, UpdateFeaturesRequest};
+use raftsman_types::Caller;
 
 use super::tests::Bench;
 use super::*;
-use crate::decide::{Client, Forwarded, KafkaRequest};
+use crate::decide::{Forwarded, KafkaRequest};
 
 #[test]
 fn controllers_are_registered_as_soon_as_the_level_is_finalized() {
@@ -23,8 +24,8 @@ fn controllers_are_registered_as_soon_as_the_level_is_finalized() {
     let update = FeatureUpdateKey { feature, max_version_level: 1, upgrade_type: 1, ..Default::default() };
     let request =
         KafkaRequest::UpdateFeatures(UpdateFeaturesRequest { feature_updates: vec![update], ..Default::default() });
-    let (sender, client) = (bench.reference(-1), Client::broker());
-    bench.ask(Request::Forwarded(Box::new(Forwarded { sender, client, version: 2, request })));
+    let (sender, caller) = (bench.reference(-1), Caller::NODE);
+    bench.ask(Request::Forwarded(Box::new(Forwarded { sender, caller, version: 2, request })));
     bench.commit_all();
     assert_eq!((bench.log.feature_level(RAFTSMAN_METADATA_VERSION), bench.log.controllers.len()), (1, 2));
 

@@ -145,7 +145,7 @@ fn restart(request: &RegisterBroker, image: &MetadataImage) -> Option<(Severity,
 }
 
 fn by_client(forwarded: &Forwarded, image: &MetadataImage, changes: &Changes) -> Option<(Severity, String)> {
-    let client = &forwarded.client.address;
+    let client = forwarded.caller.host();
     let asked = match &forwarded.request {
         KafkaRequest::UnregisterBroker(request) => {
             let id = BrokerId(request.broker_id);

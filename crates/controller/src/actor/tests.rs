@@ -1,12 +1,12 @@
 use raftsman_metadata::{Durability, EntryOutcome, Listener, MetadataEntry, MetadataRecord, features};
 use raftsman_protocol::messages::create_topics::{CreatableReplicaAssignment, CreatableTopic, CreateTopicsRequest};
-use raftsman_types::{BrokerEpoch, DirectoryId, ErrorCode, IncarnationId, Uuid};
+use raftsman_types::{BrokerEpoch, Caller, DirectoryId, ErrorCode, IncarnationId, Uuid};
 use rand::SeedableRng;
 use rand::rngs::StdRng;
 
 use super::*;
 use crate::decide::{
-    self, BrokerReference, Client, Forwarded, KafkaRequest, KafkaResponse, RegisterBroker, Reply, RequestError,
+    self, BrokerReference, Forwarded, KafkaRequest, KafkaResponse, RegisterBroker, Reply, RequestError,
 };
 use crate::heartbeat::{Heartbeat, ProbeResult, SessionEvent, StreamId};
 
@@ -189,8 +189,8 @@ pub(super) fn create_on(bench: &Bench, name: &str, brokers: &[i32]) -> Request {
 
 pub(super) fn create_all(bench: &Bench, topics: Vec<CreatableTopic>) -> Request {
     let request = KafkaRequest::CreateTopics(CreateTopicsRequest { topics, ..Default::default() });
-    let (sender, client) = (bench.reference(1), Client::broker());
-    Request::Forwarded(Box::new(Forwarded { sender, client, version: 7, request }))
+    let (sender, caller) = (bench.reference(1), Caller::NODE);
+    Request::Forwarded(Box::new(Forwarded { sender, caller, version: 7, request }))
 }
 
 fn error_of(reply: &Result<Reply, NotDecided>) -> ErrorCode {

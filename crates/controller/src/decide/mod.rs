@@ -18,7 +18,6 @@ mod request;
 
 use rand::Rng;
 
-pub use admin::call::Client;
 pub use admin::forwarded::{Forwarded, KafkaRequest, KafkaResponse};
 pub use brokers::directories::{AssignDirectories, DirectoryAssignment};
 pub use brokers::producer_ids::ProducerIdBlock;

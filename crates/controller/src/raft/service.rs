@@ -7,7 +7,7 @@ use openraft::raft::InstallSnapshotRequest;
 use raftsman_metadata::features;
 use raftsman_rpc::raft as pb;
 use raftsman_rpc::raft::raft_server;
-use raftsman_rpc::{ConvertError, features_to_pb, raft::raft_server::RaftServer};
+use raftsman_rpc::{Authorized, ConvertError, features_to_pb, raft::raft_server::RaftServer};
 use tonic::{Request, Response, Status};
 
 use super::membership::changes::JoinOutcome;
@@ -25,8 +25,10 @@ pub(crate) struct RaftService {
 }
 
 impl RaftService {
-    pub fn server(quorum: Arc<Quorum>) -> RaftServer<RaftService> {
-        RaftServer::new(RaftService { quorum }).max_decoding_message_size(MAX_MESSAGE_BYTES)
+    pub fn server(quorum: Arc<Quorum>) -> Authorized<RaftServer<RaftService>> {
+        let feed = quorum.feed().clone();
+        let server = RaftServer::new(RaftService { quorum }).max_decoding_message_size(MAX_MESSAGE_BYTES);
+        Authorized::new(server, move || Arc::new(feed.image()))
     }
 
     /// Refuses messages for another cluster or member. Addresses may be reused by other nodes.

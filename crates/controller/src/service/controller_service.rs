@@ -7,7 +7,7 @@ use futures::Stream;
 use raftsman_protocol::ApiKey;
 use raftsman_rpc::controller as pb;
 use raftsman_rpc::controller::controller_server::{self, ControllerServer};
-use raftsman_rpc::{ConvertError, MAX_CONTROLLER_REQUEST_BYTES};
+use raftsman_rpc::{Authorized, ConvertError, MAX_CONTROLLER_REQUEST_BYTES};
 use raftsman_types::{BrokerId, ErrorCode};
 use tokio::runtime::Handle;
 use tokio::sync::{mpsc, oneshot, watch};
@@ -39,9 +39,11 @@ impl ControllerService {
         states: watch::Receiver<QuorumState>,
         inputs: mpsc::Sender<Input>,
         feeders: Handle,
-    ) -> ControllerServer<ControllerService> {
+    ) -> Authorized<ControllerServer<ControllerService>> {
+        let feed = quorum.feed().clone();
         let service = ControllerService { quorum, states, inputs, next_stream: AtomicU64::new(0), feeders };
-        ControllerServer::new(service).max_decoding_message_size(MAX_CONTROLLER_REQUEST_BYTES)
+        let server = ControllerServer::new(service).max_decoding_message_size(MAX_CONTROLLER_REQUEST_BYTES);
+        Authorized::new(server, move || Arc::new(feed.image()))
     }
 
     fn cluster_id(&self) -> Option<Arc<str>> {

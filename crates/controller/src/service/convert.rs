@@ -3,14 +3,14 @@
 use std::sync::Arc;
 
 use raftsman_metadata::{Durability, Listener};
-use raftsman_rpc::{ConvertError, controller as pb, features_from_pb, id_from_bytes, metadata};
+use raftsman_rpc::{ConvertError, caller_from_pb, controller as pb, features_from_pb, id_from_bytes, metadata};
 use raftsman_types::{
     BrokerEpoch, BrokerId, DirectoryId, IncarnationId, LeaderEpoch, PartitionEpoch, TopicIdPartition,
 };
 
 use crate::decide::{
-    AlterPartition, AssignDirectories, BrokerReference, Client, DirectoryAssignment, Forwarded, KafkaRequest,
-    PartitionIsr, RegisterBroker, Request,
+    AlterPartition, AssignDirectories, BrokerReference, DirectoryAssignment, Forwarded, KafkaRequest, PartitionIsr,
+    RegisterBroker, Request,
 };
 use crate::heartbeat::Heartbeat;
 
@@ -119,10 +119,6 @@ pub(super) fn forward(request: &pb::ForwardRequest) -> Result<Option<Request>> {
     let version = to_i16("api_version", request.api_version)?;
     let decoded = KafkaRequest::decode(key, version, request.body.clone());
     let decoded = decoded.map_err(|error| ConvertError::Malformed { field: "body", reason: error.to_string() })?;
-    let client = Client {
-        principal: (!request.principal.is_empty()).then(|| text(&request.principal)),
-        listener: text(&request.listener),
-        address: text(&request.client_address),
-    };
-    Ok(decoded.map(|request| Request::Forwarded(Box::new(Forwarded { sender, client, version, request }))))
+    let caller = caller_from_pb(request)?;
+    Ok(decoded.map(|request| Request::Forwarded(Box::new(Forwarded { sender, caller, version, request }))))
 }

@@ -1,4 +1,4 @@
-//! Changing the voters needs the right to alter the cluster.
+//! The rights that the controller's gRPC methods and changes of the voters need.
 
 use std::net::TcpListener;
 use std::sync::Arc;
@@ -8,13 +8,21 @@ use raftsman_metadata::{Denial, MetadataImage, Operation, Resource};
 use raftsman_protocol::messages::add_raft_voter::AddRaftVoterRequest;
 use raftsman_protocol::messages::remove_raft_voter::RemoveRaftVoterRequest;
 use raftsman_protocol::{Message, Reader, Request, Writer};
+use raftsman_rpc::METHODS;
 use raftsman_rpc::controller::ForwardRequest;
-use raftsman_types::{BrokerId, DirectoryId, ErrorCode, Uuid};
+use raftsman_types::{BrokerId, Caller, DirectoryId, ErrorCode, Principal, Uuid};
+use tempfile::TempDir;
+use tokio::runtime::Handle;
+use tokio::sync::mpsc;
+use tonic::body::Body;
+use tonic::codegen::{Service, http};
+use tonic::service::Routes;
+use tonic::{Code, Status};
 
-use super::voters;
+use super::{ControllerService, voters};
 use crate::config::{ControllerConfig, ListenerLimits, RaftTimings, Voter};
 use crate::decide::ClusterSettings;
-use crate::raft::{Quorum, Storage};
+use crate::raft::{Quorum, RaftService, Storage};
 
 async fn ask<R: Request>(quorum: &Quorum, principal: &str, request: &R) -> R::Response {
     let mut body = Writer::new();
@@ -25,8 +33,8 @@ async fn ask<R: Request>(quorum: &Quorum, principal: &str, request: &R) -> R::Re
     R::Response::decode(&mut Reader::new(reply.body), 0).unwrap()
 }
 
-#[tokio::test]
-async fn voters_are_changed_only_with_the_right_to_alter_the_cluster() {
+/// A quorum whose metadata denies alice an operation on the cluster.
+async fn denying(operation: Operation) -> (Arc<Quorum>, TempDir) {
     let (home, listener) = (tempfile::tempdir().unwrap(), TcpListener::bind("127.0.0.1:0").unwrap());
     let (node_id, directory_id) = (BrokerId(1), DirectoryId(Uuid([5; 16])));
     let config = ControllerConfig {
@@ -48,9 +56,33 @@ async fn voters_are_changed_only_with_the_right_to_alter_the_cluster() {
     };
     let storage = Storage::open(home.path(), node_id, directory_id, None).unwrap();
     let quorum = Quorum::start(&config, storage).await.unwrap();
-    let denial = Denial { principal: "User:alice", operation: Operation::Alter, resource: Resource::Cluster };
+    let denial = Denial { user: "alice", operation, resource: Resource::Cluster };
     quorum.feed().replace(MetadataImage { denials: Arc::new(vec![denial]), ..Default::default() });
+    (quorum, home)
+}
 
+#[tokio::test]
+async fn methods_are_served_only_with_the_right_to_act_as_the_cluster() {
+    let (quorum, _home) = denying(Operation::ClusterAction).await;
+    let controller =
+        ControllerService::server(quorum.clone(), quorum.watch_state(), mpsc::channel(1).0, Handle::current());
+    let mut routes = Routes::new(RaftService::server(quorum.clone())).add_service(controller);
+    for (path, _) in METHODS.iter().filter(|(path, _)| !path.starts_with("/raftsman.replica.")) {
+        for (user, is_refused) in [("alice", true), ("bob", false)] {
+            // The request has no message, so it fails in the service if it gets there.
+            let request = http::Request::post(*path).extension(Caller::of(Principal::User(user.into())));
+            let response = routes.call(request.body(Body::empty()).unwrap()).await.unwrap();
+            let code = Status::from_header_map(response.headers()).map(|status| status.code());
+            assert_eq!(code == Some(Code::PermissionDenied), is_refused, "{user}, {path}: {code:?}");
+            assert_ne!(code, Some(Code::Unimplemented), "{path}");
+        }
+    }
+    quorum.stop().await;
+}
+
+#[tokio::test]
+async fn voters_are_changed_only_with_the_right_to_alter_the_cluster() {
+    let (quorum, _home) = denying(Operation::Alter).await;
     // The requests name another cluster, so that those that are allowed end at the next check.
     let add = AddRaftVoterRequest { cluster_id: Some("other".into()), ..Default::default() };
     let remove = RemoveRaftVoterRequest { cluster_id: Some("other".into()), ..Default::default() };

@@ -15,13 +15,13 @@ use raftsman_protocol::messages::incremental_alter_configs::{
     AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,
 };
 use raftsman_rpc::controller::administer_request::Operation;
-use raftsman_rpc::{ConvertError, controller as pb, id_bytes, id_from_bytes};
+use raftsman_rpc::{ConvertError, UNNAMED_CALLER, controller as pb, id_bytes, id_from_bytes};
 use raftsman_types::{ErrorCode, Uuid};
 use tonic::Status;
 
 use super::convert::{reference, sender};
 use super::reply::mismatched;
-use crate::decide::{Client, Forwarded, KafkaRequest, KafkaResponse, Reply, Request, RequestError};
+use crate::decide::{Forwarded, KafkaRequest, KafkaResponse, Reply, Request, RequestError};
 
 type Result<T> = std::result::Result<T, ConvertError>;
 
@@ -42,7 +42,7 @@ pub(super) fn administer(request: &pb::AdministerRequest) -> Result<Request> {
         }
         Operation::AlterConfigs(r) => (2, KafkaRequest::AlterConfigs(alter_configs(r)?)),
     };
-    Ok(Request::Forwarded(Box::new(Forwarded { sender, client: Client::broker(), version, request })))
+    Ok(Request::Forwarded(Box::new(Forwarded { sender, caller: UNNAMED_CALLER, version, request })))
 }
 
 fn create_topics(request: &pb::CreateTopics) -> CreateTopicsRequest {

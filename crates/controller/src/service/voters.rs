@@ -7,10 +7,12 @@ use raftsman_metadata::{Operation, Resource};
 use raftsman_protocol::messages::add_raft_voter::{AddRaftVoterRequest, AddRaftVoterResponse};
 use raftsman_protocol::messages::remove_raft_voter::{RemoveRaftVoterRequest, RemoveRaftVoterResponse};
 use raftsman_protocol::{ApiKey, DecodeError, EncodeError, Message, Reader, Writer};
+use raftsman_rpc::caller_from_pb;
 use raftsman_rpc::controller::{ForwardReply, ForwardRequest};
-use raftsman_types::{BrokerId, DirectoryId, ErrorCode};
+use raftsman_types::{BrokerId, Caller, DirectoryId, ErrorCode};
 use tonic::Status;
 
+use super::reply;
 use crate::decide::RequestError;
 use crate::raft::Quorum;
 
@@ -30,9 +32,10 @@ pub(super) async fn change(
 ) -> Result<Option<ForwardReply>, Status> {
     let malformed = |error: DecodeError| Status::invalid_argument(error.to_string());
     let Some((change, version)) = decode(request).map_err(malformed)? else { return Ok(None) };
-    let done = carry_out(quorum, request, &change, limit).await;
+    let caller = caller_from_pb(request).map_err(|error| reply::malformed(&error))?;
+    let done = carry_out(quorum, &caller, &change, limit).await;
     if let Err(error) = &done {
-        tracing::info!(client = %request.client_address, "the voters are not changed: {}", error.message);
+        tracing::info!(client = %caller.host(), "the voters are not changed: {}", error.message);
     }
     let body = encode(&change, version, done).map_err(|error| {
         tracing::error!(%error, "a response does not fit into the version of its request");
@@ -58,17 +61,9 @@ fn decode(request: &ForwardRequest) -> Result<Option<(Change, i16)>, DecodeError
     Ok(Some((change, version)))
 }
 
-async fn carry_out(
-    quorum: &Quorum,
-    request: &ForwardRequest,
-    change: &Change,
-    limit: Duration,
-) -> Result<(), RequestError> {
+async fn carry_out(quorum: &Quorum, caller: &Caller, change: &Change, limit: Duration) -> Result<(), RequestError> {
     let image = quorum.feed().image();
-    // A broker that asks for itself may do everything.
-    let is_allowed =
-        request.principal.is_empty() || image.is_authorized(&request.principal, Operation::Alter, Resource::Cluster);
-    if !is_allowed {
+    if !image.is_authorized(caller, Operation::Alter, Resource::Cluster) {
         let message = "Cluster authorization failed.".to_owned();
         return Err(RequestError { code: ErrorCode::ClusterAuthorizationFailed, message });
     }

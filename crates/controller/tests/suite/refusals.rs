@@ -23,8 +23,8 @@ use raftsman_types::Uuid;
 
 use crate::support::{World, new_topic};
 
-/// The principal of [`World::forwarded`].
-const CLIENT: &str = "User:alice";
+/// The user of [`World::forwarded`].
+const CLIENT: &str = "alice";
 
 const C: Resource<'static> = Resource::Cluster;
 const T: Resource<'static> = Resource::Topic("orders");
@@ -43,8 +43,8 @@ fn world() -> World {
 }
 
 /// The response, and whether there are records.
-fn decide(world: &mut World, principal: &'static str, denied: &[Right], request: &Request) -> (KafkaResponse, bool) {
-    let denials = denied.iter().map(|&(operation, resource)| Denial { principal, operation, resource });
+fn decide(world: &mut World, user: &'static str, denied: &[Right], request: &Request) -> (KafkaResponse, bool) {
+    let denials = denied.iter().map(|&(operation, resource)| Denial { user, operation, resource });
     world.image.denials = Arc::new(denials.collect());
     let outcome = world.decide(request);
     let Reply::Forwarded(Ok(response)) = outcome.reply else { panic!("{:?}", outcome.reply) };
@@ -52,12 +52,12 @@ fn decide(world: &mut World, principal: &'static str, denied: &[Right], request:
 }
 
 /// Checks a row: the request is refused without the rights and yields no records. It is not refused
-/// if the client keeps one of them or if they are denied to another principal.
+/// if the client keeps one of them or if they are denied to another user.
 fn check(world: &mut World, rights: &[Right], request: &Request, is_refusal: fn(&KafkaResponse) -> bool) {
     let (response, has_records) = decide(world, CLIENT, rights, request);
     assert!(is_refusal(&response) && !has_records, "without {rights:?}: {response:?}, records: {has_records}");
-    let (response, _) = decide(world, "User:bob", rights, request);
-    assert!(!is_refusal(&response), "{rights:?} are denied to another principal: {response:?}");
+    let (response, _) = decide(world, "bob", rights, request);
+    assert!(!is_refusal(&response), "{rights:?} are denied to another user: {response:?}");
     for kept in rights {
         let denied: Vec<Right> = rights.iter().copied().filter(|right| right != kept).collect();
         let (response, _) = decide(world, CLIENT, &denied, request);
@@ -101,8 +101,8 @@ fn topics() {
 fn a_topic_is_created_without_showing_settings_that_may_not_be_described() {
     let mut world = world();
     let request = world.create_topic(new_topic("missing", 1, 1, &[]), false);
-    for (principal, code, shows_settings) in [(CLIENT, 29, false), ("User:bob", 0, true)] {
-        let (response, has_records) = decide(&mut world, principal, &[(DescribeConfigs, M)], &request);
+    for (user, code, shows_settings) in [(CLIENT, 29, false), ("bob", 0, true)] {
+        let (response, has_records) = decide(&mut world, user, &[(DescribeConfigs, M)], &request);
         let KafkaResponse::CreateTopics(response) = response else { panic!("{response:?}") };
         let topic = &response.topics[0];
         assert_eq!((topic.error_code, has_records), (0, true));

@@ -47,9 +47,7 @@ pub use request::{Reply, Request, ShareGroupTopics, ShareTopicsChange};
 pub use share::{NewSharePartitions, ShareChange, ShareGroup, ShareGroupConfig, ShareMember};
 pub use state::{State, StoredGroup};
 use streams::SoftState;
-pub use streams::{
-    Change as StreamsChange, Creator, Role, StreamsGroup, StreamsGroupConfig, Task, Tasks, TopicsToCreate,
-};
+pub use streams::{Change as StreamsChange, Role, StreamsGroup, StreamsGroupConfig, Task, Tasks, TopicsToCreate};
 use topic_changes::TopicChanges;
 
 /// The in-memory state of one partition's groups.

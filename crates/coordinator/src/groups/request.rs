@@ -1,5 +1,3 @@
-use std::sync::Arc;
-
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::consumer_group_describe;
 use raftsman_protocol::messages::consumer_group_heartbeat::{
@@ -20,14 +18,14 @@ use raftsman_protocol::messages::streams_group_heartbeat::{
     StreamsGroupHeartbeatRequest, StreamsGroupHeartbeatResponse,
 };
 use raftsman_protocol::messages::sync_group::{SyncGroupRequest, SyncGroupResponse};
-use raftsman_types::{ErrorCode, Uuid};
+use raftsman_types::{Caller, ErrorCode, Uuid};
 
 use super::CoordinatorConfig;
 use super::classic::{refused_join, refused_sync};
 use super::consumer::{refused_description, refused_heartbeat};
 use super::offsets::{refused_commit, refused_delete, refused_fetch};
 use super::share::{refused_share_description, refused_share_heartbeat};
-use super::streams::{self, Creator};
+use super::streams;
 use crate::runtime::TransactionalProducer;
 
 /// What clients ask about one group. Requests that name several groups are split before.
@@ -55,8 +53,8 @@ pub enum Request {
     OffsetDelete(OffsetDeleteRequest),
     /// Describes a group and its members.
     DescribeGroup(Str),
-    /// A heartbeat of a consumer group's member, also to join and to leave (KIP-848), with the client's principal.
-    ConsumerGroupHeartbeat(ConsumerGroupHeartbeatRequest, Arc<str>),
+    /// A heartbeat of a consumer group's member, also to join and to leave (KIP-848), with its caller.
+    ConsumerGroupHeartbeat(ConsumerGroupHeartbeatRequest, Caller),
     /// Describes a consumer group and its members.
     DescribeConsumerGroup(Str),
     /// A heartbeat of a share group's member, also to join and to leave (KIP-932).
@@ -68,7 +66,7 @@ pub enum Request {
     ShareGroupTopics(Str, ShareTopicsChange),
     /// A heartbeat of a streams group's member, also to join and to leave (KIP-1071), with the
     /// client's identity.
-    StreamsGroupHeartbeat(StreamsGroupHeartbeatRequest, Creator),
+    StreamsGroupHeartbeat(StreamsGroupHeartbeatRequest, Caller),
     /// Describes a streams group and its members.
     DescribeStreamsGroup(Str),
     /// Lists the partition's groups.

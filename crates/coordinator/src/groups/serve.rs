@@ -72,8 +72,8 @@ impl Groups {
             }
             Request::OffsetDelete(delete) => self.delete_offsets(turn, origin, delete),
             Request::DescribeGroup(group_id) => self.describe(turn, origin, group_id),
-            Request::ConsumerGroupHeartbeat(heartbeat, principal) => {
-                self.consumer_heartbeat(turn, origin, heartbeat, principal, rng);
+            Request::ConsumerGroupHeartbeat(heartbeat, caller) => {
+                self.consumer_heartbeat(turn, origin, heartbeat, caller, rng);
             }
             Request::DescribeConsumerGroup(group_id) => self.describe_consumer_group(turn, origin, group_id),
             Request::ShareGroupHeartbeat(heartbeat) => self.share_heartbeat(turn, origin, heartbeat),

@@ -10,7 +10,7 @@ use raftsman_coordinator::groups::{CoordinatorConfig, Reply, Request};
 use raftsman_metadata::MetadataImage;
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::consumer_group_heartbeat::{ConsumerGroupHeartbeatRequest, TopicPartitions};
-use raftsman_types::Uuid;
+use raftsman_types::{Caller, Principal, Uuid};
 
 const MEMBERS: usize = 100;
 const PARTITIONS: i32 = 200;
@@ -177,7 +177,7 @@ impl Group {
             topic_partitions: tells.then_some(owned),
             ..ConsumerGroupHeartbeatRequest::default()
         };
-        let request = Request::ConsumerGroupHeartbeat(request, "User:ANONYMOUS".into());
+        let request = Request::ConsumerGroupHeartbeat(request, Caller::of(Principal::anonymous()));
         let Reply::ConsumerGroupHeartbeat(reply) = self.bench.answer(1, "c", &request) else { panic!("another reply") };
         assert_eq!(reply.error_code, 0, "{:?}", reply.error_message);
         *reply

@@ -2,7 +2,8 @@ use axum::http::StatusCode;
 use axum::http::header::{CACHE_CONTROL, CONTENT_TYPE};
 use axum::response::{IntoResponse, Response};
 use raftsman_client::ClientError;
-use raftsman_types::ErrorCode;
+use raftsman_metadata::{MetadataImage, Operation, Resource};
+use raftsman_types::{Caller, ErrorCode};
 use serde_json::{Value, json};
 
 /// What a request of the page is answered with.
@@ -31,6 +32,20 @@ impl Failure {
     pub fn not_found(message: impl Into<String>) -> Failure {
         Failure::new(StatusCode::NOT_FOUND, message)
     }
+}
+
+/// # Errors
+/// The caller lacks the right.
+pub(crate) fn authorize(
+    image: &MetadataImage,
+    caller: &Caller,
+    operation: Operation,
+    resource: Resource<'_>,
+) -> Result<(), Failure> {
+    if image.is_authorized(caller, operation, resource) {
+        return Ok(());
+    }
+    Err(Failure::new(StatusCode::FORBIDDEN, format!("{} needs {operation:?} on {resource:?}", caller.principal)))
 }
 
 impl From<ClientError> for Failure {

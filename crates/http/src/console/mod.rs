@@ -6,7 +6,7 @@
 //! are answered.
 
 mod activity;
-mod answer;
+pub(crate) mod answer;
 pub(crate) mod brokers;
 pub(crate) mod cluster;
 mod disks;
@@ -16,7 +16,7 @@ pub(crate) mod groups;
 mod guard;
 pub(crate) mod page;
 pub(crate) mod produce;
-mod query;
+pub(crate) mod query;
 pub(crate) mod records;
 #[cfg(test)]
 mod sample;
@@ -62,7 +62,7 @@ pub(crate) type Shared = Arc<Parts>;
 
 pub(crate) struct Parts {
     node_id: BrokerId,
-    metadata: MetadataCache,
+    pub(crate) metadata: MetadataCache,
     replicas: ReplicaManager,
     standing: Arc<Standing>,
     client: Client,

@@ -1,16 +1,19 @@
 //! Writes a single record by hand.
 
+use axum::Extension;
 use axum::body::{Body, to_bytes};
 use axum::extract::State;
 use axum::http::StatusCode;
 use base64::prelude::{BASE64_STANDARD, Engine};
 use bytes::Bytes;
 use raftsman_client::{Producer, ProducerOptions, ProducerRecord};
+use raftsman_metadata::{MetadataImage, Operation, Resource};
+use raftsman_types::Caller;
 use serde::Deserialize;
 use serde_json::json;
 
 use super::Shared;
-use super::answer::{Answer, Failure, Json};
+use super::answer::{Answer, Failure, Json, authorize};
 use super::topics;
 
 /// A record larger than this is written with another tool.
@@ -47,7 +50,7 @@ impl Payload {
     }
 }
 
-pub(crate) async fn produce(State(console): State<Shared>, body: Body) -> Answer {
+pub(crate) async fn produce(State(console): State<Shared>, Extension(caller): Extension<Caller>, body: Body) -> Answer {
     if !console.may_write {
         let message =
             "the console may only read: set console.write.enable=true in server.properties and restart the node";
@@ -59,7 +62,7 @@ pub(crate) async fn produce(State(console): State<Shared>, body: Body) -> Answer
     let written =
         serde_json::from_slice(&body).map_err(|error| Failure::bad_request(format!("not a record: {error}")))?;
     let record = record(written)?;
-    topics::find(&console.metadata.load(), &record.topic)?;
+    check_topic(&console.metadata.load(), &caller, &record.topic)?;
     // One that is closed after each record costs a few requests, and no memory in between.
     let options =
         ProducerOptions { delivery_timeout: console.client.options().api_timeout, ..ProducerOptions::default() };
@@ -81,9 +84,29 @@ fn record(written: Written) -> Result<ProducerRecord, Failure> {
     })
 }
 
+/// Checks the right first, so that a refused caller does not learn whether the topic exists.
+fn check_topic(image: &MetadataImage, caller: &Caller, topic: &str) -> Result<(), Failure> {
+    authorize(image, caller, Operation::Write, Resource::Topic(topic))?;
+    topics::find(image, topic).map(drop)
+}
+
 #[cfg(test)]
 mod tests {
+    use axum::response::IntoResponse;
+    use raftsman_metadata::Denial;
+    use raftsman_types::Principal;
+
     use super::*;
+
+    #[test]
+    fn writing_needs_the_right_before_the_topic_is_looked_up() {
+        let denial = Denial { user: "alice", operation: Operation::Write, resource: Resource::Topic("t") };
+        let image = MetadataImage { denials: vec![denial].into(), ..Default::default() };
+        for (user, status) in [("alice", StatusCode::FORBIDDEN), ("bob", StatusCode::NOT_FOUND)] {
+            let failure = check_topic(&image, &Caller::of(Principal::User(user.into())), "t").unwrap_err();
+            assert_eq!(failure.into_response().status(), status);
+        }
+    }
 
     fn parse(text: &str) -> Result<ProducerRecord, String> {
         let written = serde_json::from_str(text).map_err(|error| error.to_string())?;

@@ -1,16 +1,15 @@
 use std::convert::Infallible;
-use std::sync::Arc;
 use std::time::Duration;
 
 use hyper::body::Incoming;
 use hyper::{Request, Response};
 use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
 use hyper_util::service::TowerToHyperService;
+use raftsman_types::Caller;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tower::ServiceExt;
 use tower::util::BoxCloneSyncService;
 
-use crate::dispatcher::Peer;
 use crate::liveness::{Liveness, PING_INTERVAL, PING_TIMEOUT};
 
 /// The gRPC services of the inter-broker listener.
@@ -24,12 +23,12 @@ const MAX_STREAMS: u32 = 256;
 const SILENCE_LIMIT: Duration = Duration::from_secs(2);
 
 /// Serves HTTP/2 on a connection until it ends.
-pub(crate) async fn serve_grpc<S>(socket: S, peer: Arc<Peer>, service: GrpcService) -> Result<(), hyper::Error>
+pub(crate) async fn serve_grpc<S>(socket: S, caller: Caller, service: GrpcService) -> Result<(), hyper::Error>
 where
     S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
 {
     let service = service.map_request(move |mut request: Request<Incoming>| {
-        request.extensions_mut().insert(peer.clone());
+        request.extensions_mut().insert(caller.clone());
         request
     });
     hyper::server::conn::http2::Builder::new(TokioExecutor::new())

@@ -14,6 +14,7 @@ use std::time::Duration;
 
 use bytes::{BufMut, Bytes};
 use raftsman_protocol::{Reader, RequestHeader};
+use raftsman_types::Principal;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite};
 use tokio::sync::futures::OwnedNotified;
 use tokio::time::{Instant, Sleep};
@@ -31,8 +32,6 @@ use crate::metrics::{ListenerMetrics, NetworkMetrics};
 use crate::panics::contain;
 use crate::sasl::{Authenticator, SaslServer, Step};
 
-/// Principal of clients that do not authenticate.
-const ANONYMOUS: &str = "User:ANONYMOUS";
 /// With this many unwritten bytes a connection starts no further request, so that a slow client
 /// only delays itself.
 const MAX_UNWRITTEN_BYTES: usize = 1 << 20;
@@ -127,7 +126,7 @@ pub(crate) struct Connection<S> {
     /// Whether a broker's request has arrived.
     is_from_broker: bool,
     /// The client's principal. It belongs to the connection because authentication changes it.
-    principal: Arc<str>,
+    principal: Principal,
     timer: Pin<Box<Sleep>>,
     /// Set while the budget is used up. Notified when a part is freed.
     freed: Option<Pin<Box<OwnedNotified>>>,
@@ -168,7 +167,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
             output: Output::new(shared.budget.charge()),
             authenticator,
             is_from_broker: false,
-            principal: ANONYMOUS.into(),
+            principal: Principal::anonymous(),
             timer: Box::pin(tokio::time::sleep_until(now + shared.config.first_request_timeout)),
             freed: None,
             admission,
@@ -182,11 +181,11 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
         connection
     }
 
-    /// Serves the connection until it ends. Returns the reason, the socket and the unused bytes, so
-    /// that another protocol can continue with them.
-    pub(crate) async fn serve(mut self) -> (End, S, Bytes) {
+    /// Serves the connection until it ends. Returns the reason, the socket, the unused bytes and
+    /// the principal, so that another protocol can continue with them.
+    pub(crate) async fn serve(mut self) -> (End, S, Bytes, Principal) {
         let end = std::future::poll_fn(|cx| self.poll(cx)).await;
-        (end, self.socket, self.reader.into_rest())
+        (end, self.socket, self.reader.into_rest(), self.principal)
     }
 
     fn poll(&mut self, cx: &mut Context<'_>) -> Poll<End> {

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
+use raftsman_types::{Caller, Principal};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::time::{Instant, Sleep};
 use tonic::transport::server::Connected;
@@ -49,10 +50,10 @@ impl GrpcConnection {
 }
 
 impl Connected for GrpcConnection {
-    type ConnectInfo = Arc<Peer>;
+    type ConnectInfo = Caller;
 
-    fn connect_info(&self) -> Arc<Peer> {
-        self.peer.clone()
+    fn connect_info(&self) -> Caller {
+        self.peer.caller(Principal::anonymous(), None)
     }
 }
 

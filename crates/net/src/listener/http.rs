@@ -16,6 +16,7 @@ use hyper::body::Incoming;
 use hyper::server::conn::http1;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::service::TowerToHyperService;
+use raftsman_types::Principal;
 use socket2::TcpKeepalive;
 use tokio::task::AbortHandle;
 use tokio::time::timeout;
@@ -70,8 +71,9 @@ impl Protocol for HttpProtocol {
     }
 
     fn serve(&mut self, stream: Stream, peer: Arc<Peer>, (): ()) -> io::Result<ControlFlow<()>> {
+        let caller = peer.caller(Principal::anonymous(), None);
         let service = MapRequest::new(self.router.clone(), move |mut request: Request<Incoming>| {
-            request.extensions_mut().insert(peer.clone());
+            request.extensions_mut().insert(caller.clone());
             request
         });
         let connection = http1::Builder::new()
@@ -96,6 +98,7 @@ mod tests {
 
     use axum::Extension;
     use axum::routing::get;
+    use raftsman_types::Caller;
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
     use tokio::net::TcpStream;
 
@@ -112,7 +115,9 @@ mod tests {
     async fn start(limits: HttpLimits) -> SocketAddr {
         let socket = ListeningSocket::bind("127.0.0.1", 0).unwrap();
         let address = socket.local_addr().unwrap();
-        let who = async |Extension(peer): Extension<Arc<Peer>>| format!("{} on {}", peer.address.ip(), peer.listener);
+        let who = async |Extension(caller): Extension<Caller>| {
+            format!("{} at {} on {}", caller.principal, caller.host(), caller.listener.as_deref().unwrap())
+        };
         let router = Router::new().route("/health", get(who));
         tokio::spawn(serve_http(Acceptor::new("TEST".into(), socket).unwrap(), router, limits));
         address
@@ -132,9 +137,9 @@ mod tests {
     const GOOD: &str = "GET /health HTTP/1.1\r\nHost: n\r\nConnection: close\r\n\r\n";
 
     #[tokio::test]
-    async fn a_handler_knows_the_peer_and_the_listener() {
+    async fn a_handler_knows_its_caller() {
         let answer = ask(start(LIMITS).await, GOOD).await;
-        assert!(answer.ends_with("127.0.0.1 on TEST"), "{answer}");
+        assert!(answer.ends_with("User:ANONYMOUS at 127.0.0.1 on TEST"), "{answer}");
     }
 
     #[tokio::test]

@@ -4,7 +4,7 @@ use bytes::Bytes;
 use raftsman_protocol::messages::sasl_authenticate::{SaslAuthenticateRequest, SaslAuthenticateResponse};
 use raftsman_protocol::messages::sasl_handshake::{SaslHandshakeRequest, SaslHandshakeResponse};
 use raftsman_protocol::{ApiKey, Frame, Message, Reader, RequestHeader, Str, Writer, encode_response};
-use raftsman_types::ErrorCode;
+use raftsman_types::{ErrorCode, Principal};
 use tokio::time::Instant;
 
 use super::{PLAIN, SaslServer, plain};
@@ -33,7 +33,7 @@ enum Stage {
 }
 
 struct Session {
-    principal: Arc<str>,
+    principal: Principal,
     ends: Option<Instant>,
 }
 
@@ -53,7 +53,7 @@ impl Authenticator {
     }
 
     /// The client's principal after authentication.
-    pub fn principal(&self) -> Option<&Arc<str>> {
+    pub fn principal(&self) -> Option<&Principal> {
         self.session.as_ref().map(|session| &session.principal)
     }
 
@@ -140,9 +140,9 @@ impl Authenticator {
     }
 
     fn authenticate(&mut self, token: &[u8], now: Instant) -> Result<(), &'static str> {
-        let principal = plain::check(&self.server, token).map(|name| Arc::from(format!("User:{name}")));
-        let checked = principal.and_then(|principal: Arc<str>| match self.principal() {
-            Some(earlier) if **earlier != *principal => Err("Cannot change principals during re-authentication"),
+        let principal = plain::check(&self.server, token).map(|name| Principal::User(name.into()));
+        let checked = principal.and_then(|principal| match self.principal() {
+            Some(earlier) if *earlier != principal => Err("Cannot change principals during re-authentication"),
             _ => Ok(principal),
         });
         self.stage = if checked.is_ok() { Stage::Begins } else { Stage::Refused };

@@ -13,6 +13,7 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 use parking_lot::Mutex;
 use raftsman_protocol::{Frame, Writer};
+use raftsman_types::Principal;
 use tokio::sync::Notify;
 
 use crate::Close;
@@ -54,7 +55,7 @@ impl Dispatcher for TestDispatcher {
 }
 
 impl ConnectionDispatcher for TestDispatcher {
-    fn dispatch(&mut self, frame: Bytes, _principal: &Arc<str>) -> Result<Dispatched, Close> {
+    fn dispatch(&mut self, frame: Bytes, _principal: &Principal) -> Result<Dispatched, Close> {
         let (kind, id, log) = (frame[0], frame[1], self.log.clone());
         if kind == b'x' {
             return Err(Close::because("refused by the test"));

@@ -209,11 +209,11 @@ async fn serve(accepted: Accepted, sockets: Arc<OpenSockets>, shared: Shared) {
     tracing::debug!(client = %peer.address, listener = %peer.listener, "connected");
     let metrics = counted.metrics().clone();
     let admission = Admission { takes_http2: grpc.is_some(), brokers_only: place.is_for_brokers(), sasl, metrics };
-    let (end, mut socket, rest) = Connection::new(socket, &peer, shared, admission).serve().await;
+    let (end, mut socket, rest, principal) = Connection::new(socket, &peer, shared, admission).serve().await;
     match (end, grpc) {
         (End::Frame(FrameError::Http2Preface), Some(grpc)) => {
             socket.put_back(rest);
-            if let Err(error) = serve_grpc(socket, peer.clone(), grpc).await {
+            if let Err(error) = serve_grpc(socket, peer.caller(principal, None), grpc).await {
                 tracing::debug!(peer = %peer.address, "a gRPC connection ended: {error}");
             }
         }

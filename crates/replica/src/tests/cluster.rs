@@ -16,10 +16,11 @@ use raftsman_metadata::{
 };
 use raftsman_records::{BatchBuilder, Compression};
 use raftsman_types::{
-    BrokerEpoch, BrokerId, DirectoryId, ErrorCode, IncarnationId, LeaderEpoch, PartitionEpoch, ProducerEpoch,
+    BrokerEpoch, BrokerId, Caller, DirectoryId, ErrorCode, IncarnationId, LeaderEpoch, PartitionEpoch, ProducerEpoch,
     ProducerId, TopicId, TopicIdPartition, Uuid,
 };
 use tokio::runtime::Runtime;
+use tonic::service::interceptor::InterceptedService;
 
 use crate::{
     Acks, AppendError, AppendOrigin, Appended, BoxFuture, ControllerLink, FetchRead, Isolation, IsrChange,
@@ -239,7 +240,8 @@ impl Cluster {
         let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
         let port = listener.local_addr().unwrap().port();
         listener.set_nonblocking(true).unwrap();
-        let server = tonic::transport::Server::builder().add_service(manager.service().server());
+        let service = InterceptedService::new(manager.service().server(), as_node);
+        let server = tonic::transport::Server::builder().add_service(service);
         runtime.spawn(async move {
             let incoming =
                 tokio_stream::wrappers::TcpListenerStream::new(tokio::net::TcpListener::from_std(listener).unwrap());
@@ -415,4 +417,10 @@ pub fn registration(id: i32, broker_epoch: BrokerEpoch, port: u16) -> BrokerRegi
         log_durability: Durability::Flushed,
         is_cordoned: false,
     }
+}
+
+/// Names the caller, as a listener does.
+fn as_node(mut request: tonic::Request<()>) -> Result<tonic::Request<()>, tonic::Status> {
+    request.extensions_mut().insert(Caller::NODE);
+    Ok(request)
 }

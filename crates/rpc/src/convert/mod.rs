@@ -2,6 +2,7 @@
 //! protobuf cannot fail. Converting from it checks every field, and the error names the field or
 //! says that a newer release wrote the record.
 
+mod caller;
 mod change;
 mod configs;
 mod entry;
@@ -18,6 +19,7 @@ use raftsman_types::{BrokerId, DirectoryId, TopicId, TopicIdPartition, Uuid};
 
 use crate::metadata as pb;
 
+pub use caller::{UNNAMED_CALLER, caller_from_pb, caller_to_pb};
 pub use partition::{partition_from_pb, partition_to_pb};
 pub use registration::{features_from_pb, features_to_pb};
 

@@ -20,7 +20,7 @@ pub async fn handle(
 ) -> Result<AlterReplicaLogDirsResponse, Close> {
     let wanted = directories(&request);
     let codes: Vec<ErrorCode> = if ctx.is_authorized(Operation::Alter, Resource::Cluster) {
-        let (replicas, asked, client) = (ctx.state.replicas.clone(), wanted.clone(), ctx.client_address);
+        let (replicas, asked, client) = (ctx.state.replicas.clone(), wanted.clone(), ctx.peer.address);
         let moving = move || {
             let one = |(replica, directory): &(TopicPartition, String)| {
                 let outcome = replicas.move_replica(replica, directory);

@@ -2,8 +2,8 @@ use std::time::Duration;
 
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::create_topics::{CreatableTopic, CreatableTopicConfig, CreateTopicsRequest};
-use raftsman_rpc::controller::ForwardRequest;
 use raftsman_settings::{Setting, node, topic};
+use raftsman_types::Caller;
 
 use super::forward::ask;
 use crate::api::BrokerState;
@@ -20,8 +20,7 @@ const CREATE_TOPICS_VERSION: i16 = 4;
 pub(crate) async fn create(state: &BrokerState, names: &[Str]) {
     let topics = names.iter().map(|name| new_topic(&state.config, name)).collect();
     let request = CreateTopicsRequest { topics, ..Default::default() };
-    // The broker asks on its own behalf, so no client is named.
-    let asked = ask(state, ForwardRequest::default(), &request, CREATE_TOPICS_VERSION, CREATE_TIMEOUT).await;
+    let asked = ask(state, &Caller::NODE, &request, CREATE_TOPICS_VERSION, CREATE_TIMEOUT).await;
     let response = match asked {
         Ok(Ok(response)) => response,
         Ok(Err(refusal)) => {

@@ -9,7 +9,7 @@ use raftsman_protocol::messages::describe_client_quotas::{
 use raftsman_types::ErrorCode;
 
 use crate::api::admin::forward::Outcome;
-use crate::api::authorize::{Operation, Resource};
+use crate::api::authorize::{CLUSTER_REFUSAL, refusable};
 use crate::api::{Close, Context};
 
 const MATCH_EXACT: i8 = 0;
@@ -20,17 +20,19 @@ const USER: &str = "user";
 const CLIENT_ID: &str = "client-id";
 const IP: &str = "ip";
 
+refusable!(
+    DescribeClientQuotasRequest,
+    Cluster,
+    DescribeClientQuotasResponse { error_message: Some(CLUSTER_REFUSAL.into()), entries: None }
+);
+
 /// Checks the filter and returns what it matches.
 pub async fn handle(
-    ctx: &Context,
+    _ctx: &Context,
     request: DescribeClientQuotasRequest,
     _version: i16,
 ) -> Result<DescribeClientQuotasResponse, Close> {
-    let checked = match ctx.is_authorized(Operation::DescribeConfigs, Resource::Cluster) {
-        true => check(&request.components),
-        false => Err(Outcome::of(ErrorCode::ClusterAuthorizationFailed, "Cluster authorization failed.")),
-    };
-    Ok(match checked {
+    Ok(match check(&request.components) {
         Ok(()) => DescribeClientQuotasResponse { entries: Some(Vec::new()), ..Default::default() },
         Err(Outcome { code, message }) => DescribeClientQuotasResponse {
             error_code: code.code(),

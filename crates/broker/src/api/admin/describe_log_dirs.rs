@@ -11,16 +11,14 @@ use raftsman_protocol::messages::describe_log_dirs::{
 };
 use raftsman_types::{ErrorCode, TopicIdPartition};
 
-use crate::api::authorize::{Operation, Resource};
+use crate::api::authorize::refusable;
 use crate::api::{Close, Context};
 use raftsman_replica::DirectoryDescription;
 
+refusable!(DescribeLogDirsRequest, Cluster, DescribeLogDirsResponse {});
+
 /// Describes every directory, even those without any of the replicas.
 pub async fn handle(ctx: &Context, request: DescribeLogDirsRequest, _: i16) -> Result<DescribeLogDirsResponse, Close> {
-    if !ctx.is_authorized(Operation::Describe, Resource::Cluster) {
-        let error_code = ErrorCode::ClusterAuthorizationFailed.code();
-        return Ok(DescribeLogDirsResponse { error_code, ..Default::default() });
-    }
     let directories = match &request.topics {
         Some(topics) => ctx.state.replicas.describe_directories_with(&resolve(&ctx.state.metadata.load(), topics)),
         None => ctx.state.replicas.describe_directories(),

@@ -8,10 +8,10 @@ use std::time::Duration;
 use bytes::Bytes;
 use prost::Message as _;
 use raftsman_protocol::{Message, Reader, Request, Str, Writer};
-use raftsman_rpc::MAX_CONTROLLER_REQUEST_BYTES;
 use raftsman_rpc::controller::administer_request::Operation;
 use raftsman_rpc::controller::{ForwardRequest, OperationResult};
-use raftsman_types::ErrorCode;
+use raftsman_rpc::{MAX_CONTROLLER_REQUEST_BYTES, caller_to_pb};
+use raftsman_types::{Caller, ErrorCode};
 use tokio::time::Instant;
 
 use crate::api::{Close, Context, Node};
@@ -67,42 +67,35 @@ pub(crate) async fn forward<R: Forwarded>(
     request: R,
     version: i16,
 ) -> Result<R::Response, Close> {
-    let client = ForwardRequest {
-        principal: ctx.principal.to_string(),
-        listener: ctx.listener.to_string(),
-        client_address: ctx.client_address.ip().to_string(),
-        ..Default::default()
-    };
     let asked = Duration::from_millis(u64::try_from(request.timeout_ms()).unwrap_or(0));
     let timeout = asked.clamp(SHORTEST_TIMEOUT, LONGEST_TIMEOUT);
     let answer = match request.forbidden(&*ctx.state, version) {
         Some(refusal) => Err(refusal),
-        None => ask(&*ctx.state, client, &request, version, timeout).await?,
+        None => ask(&*ctx.state, &ctx.caller, &request, version, timeout).await?,
     };
     match answer {
         Ok(response) => Ok(response),
         Err(refusal) => {
-            tracing::info!(client = %ctx.client_address, request = %R::KEY, "not done: {}", refusal.message.as_deref().unwrap_or_default());
+            tracing::info!(client = %ctx.peer.address, request = %R::KEY, "not done: {}", refusal.message.as_deref().unwrap_or_default());
             Ok(request.answered(version, &mut repeat(refusal.result())))
         }
     }
 }
 
-/// Asks the active controller and waits until this broker's metadata contains the change. `client`
-/// says who asks.
+/// Asks the active controller and waits until this broker's metadata contains the change.
 ///
 /// # Errors
 /// The active controller does not support the version, so the client has to ask for versions again.
 pub(crate) async fn ask<R: Forwarded>(
     state: &impl Node,
-    client: ForwardRequest,
+    caller: &Caller,
     request: &R,
     version: i16,
     timeout: Duration,
 ) -> Result<Result<R::Response, Outcome>, Close> {
     let deadline = Instant::now() + timeout;
     let (response, metadata_version) =
-        match ask_controller(state.controller(), client, request, version, timeout).await? {
+        match ask_controller(state.controller(), caller, request, version, timeout).await? {
             Ok(answered) => answered,
             Err(refusal) => return Ok(Err(refusal)),
         };
@@ -119,7 +112,7 @@ pub(crate) async fn ask<R: Forwarded>(
 /// The active controller does not support the version.
 pub(super) async fn ask_controller<R: Forwarded>(
     controller: &ControllerClient,
-    client: ForwardRequest,
+    caller: &Caller,
     request: &R,
     version: i16,
     timeout: Duration,
@@ -128,7 +121,7 @@ pub(super) async fn ask_controller<R: Forwarded>(
         api_key: R::KEY.code().into(),
         api_version: version.into(),
         body: body(request, version)?,
-        ..client
+        ..caller_to_pb(caller)
     };
     let released = request.released_form(version);
     // Leaves room for the fields that the gRPC client fills in.

@@ -78,7 +78,7 @@ fn alter_levels(ctx: &Context<impl Node>, resource: &AlterConfigsResource, valid
         return missing.map_or(Ok(()), |(name, _)| Err(unknown(name)));
     }
     loggers.alter(&changes).map_err(|error| unknown(&error.0))?;
-    tracing::info!(client = %ctx.client_address, "log levels were changed");
+    tracing::info!(client = %ctx.peer.address, "log levels were changed");
     Ok(())
 }
 

@@ -7,7 +7,7 @@ use raftsman_protocol::messages::list_config_resources::{
 };
 use raftsman_types::ErrorCode;
 
-use crate::api::authorize::{Operation, Resource};
+use crate::api::authorize::refusable;
 use crate::api::cluster_view::ClusterView;
 use crate::api::{Close, Context};
 
@@ -19,6 +19,8 @@ const ALL_TYPES: &[ConfigResourceType] = &[
     ConfigResourceType::Group,
 ];
 
+refusable!(ListConfigResourcesRequest, Cluster, ListConfigResourcesResponse {});
+
 /// Answers from the cached image. Lists all types unless the client names some.
 pub async fn handle(
     ctx: &Context,
@@ -26,9 +28,6 @@ pub async fn handle(
     version: i16,
 ) -> Result<ListConfigResourcesResponse, Close> {
     let refused = |code: ErrorCode| ListConfigResourcesResponse { error_code: code.code(), ..Default::default() };
-    if !ctx.is_authorized(Operation::DescribeConfigs, Resource::Cluster) {
-        return Ok(refused(ErrorCode::ClusterAuthorizationFailed));
-    }
     let named: Option<Vec<ConfigResourceType>> =
         request.resource_types.iter().map(|code| ConfigResourceType::from_code(*code)).collect();
     let Some(named) = named else { return Ok(refused(ErrorCode::UnsupportedVersion)) };

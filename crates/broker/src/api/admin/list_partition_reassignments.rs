@@ -9,11 +9,16 @@ use raftsman_protocol::messages::list_partition_reassignments::{
     ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse, OngoingPartitionReassignment,
     OngoingTopicReassignment,
 };
-use raftsman_types::ErrorCode;
 
-use crate::api::authorize::{Operation, Resource};
+use crate::api::authorize::{CLUSTER_REFUSAL, refusable};
 use crate::api::cluster_view::node_ids;
 use crate::api::{Close, Context, Node};
+
+refusable!(
+    ListPartitionReassignmentsRequest,
+    Cluster,
+    ListPartitionReassignmentsResponse { error_message: Some(CLUSTER_REFUSAL.into()) }
+);
 
 /// Answers from the cached image. As in Kafka, unknown partitions are left out.
 pub async fn handle(
@@ -21,13 +26,6 @@ pub async fn handle(
     request: ListPartitionReassignmentsRequest,
     _version: i16,
 ) -> Result<ListPartitionReassignmentsResponse, Close> {
-    if !ctx.is_authorized(Operation::Describe, Resource::Cluster) {
-        return Ok(ListPartitionReassignmentsResponse {
-            error_code: ErrorCode::ClusterAuthorizationFailed.code(),
-            error_message: Some(Str::from("Cluster authorization failed.")),
-            ..Default::default()
-        });
-    }
     let image = ctx.state.metadata().load();
     let mut wanted: BTreeMap<&str, BTreeSet<i32>> = BTreeMap::new();
     for topic in request.topics.iter().flatten() {

@@ -6,7 +6,6 @@ use std::time::Duration;
 use futures::FutureExt;
 use raftsman_coordinator::groups::TopicsToCreate;
 use raftsman_protocol::messages::create_topics::CreateTopicsRequest;
-use raftsman_rpc::controller::ForwardRequest;
 use raftsman_types::ErrorCode;
 
 use super::forward::ask_controller;
@@ -33,14 +32,8 @@ pub(crate) fn creator(controller: ControllerClient) -> Arc<TopicCreator> {
 }
 
 async fn create(controller: &ControllerClient, asked: TopicsToCreate) -> Option<String> {
-    let client = ForwardRequest {
-        principal: asked.creator.principal.to_string(),
-        listener: asked.creator.listener.to_string(),
-        client_address: asked.creator.address.to_string(),
-        ..Default::default()
-    };
     let request = CreateTopicsRequest { topics: asked.topics, ..Default::default() };
-    let response = match ask_controller(controller, client, &request, CREATE_TOPICS_VERSION, TIMEOUT).await {
+    let response = match ask_controller(controller, &asked.creator, &request, CREATE_TOPICS_VERSION, TIMEOUT).await {
         Ok(Ok((response, _))) => response,
         Ok(Err(refusal)) => return Some(refusal.message.map_or_else(|| refusal.code.name().to_owned(), String::from)),
         Err(error) => return Some(error.to_string()),

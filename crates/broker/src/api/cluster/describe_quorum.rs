@@ -13,12 +13,14 @@ use raftsman_rpc::controller::{DescribeQuorumReply, QuorumMember};
 use raftsman_settings::node;
 use raftsman_types::{BrokerId, ErrorCode, Uuid};
 
-use crate::api::authorize::{Operation, Resource};
+use crate::api::authorize::{CLUSTER_REFUSAL, refusable};
 use crate::api::{Close, Context, Node};
 
 const METADATA_TOPIC: &str = "__cluster_metadata";
 /// The first version with directory ids and the controllers' addresses.
 const DIRECTORIES_AND_NODES_FROM: i16 = 2;
+
+refusable!(DescribeQuorumRequest, Cluster, DescribeQuorumResponse { error_message: Some(CLUSTER_REFUSAL.into()) });
 
 /// Asks the active controller, because the others do not know the members' progress.
 pub async fn handle(
@@ -26,9 +28,6 @@ pub async fn handle(
     request: DescribeQuorumRequest,
     version: i16,
 ) -> Result<DescribeQuorumResponse, Close> {
-    if !ctx.is_authorized(Operation::Describe, Resource::Cluster) {
-        return Ok(refused(ErrorCode::ClusterAuthorizationFailed, "Cluster authorization failed."));
-    }
     if !asks_for_metadata(&request) {
         return Ok(unknown_partitions(request));
     }

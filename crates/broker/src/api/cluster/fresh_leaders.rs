@@ -24,7 +24,7 @@ const PATIENCE: Duration = Duration::from_millis(600);
 pub(crate) async fn await_fresh_leaders(ctx: &Context, topics: &[(Option<Str>, TopicId)]) -> Arc<MetadataImage> {
     let mut images = ctx.state.metadata.subscribe();
     let mut image = images.borrow_and_update().clone();
-    if ctx.connected_at.elapsed() < AGE_OF_A_REFRESH {
+    if ctx.peer.connected_at.elapsed() < AGE_OF_A_REFRESH {
         return image;
     }
     let asked_at = Instant::now();

@@ -31,7 +31,7 @@ impl<'a> LeaderHints<'a> {
     /// has no field for them.
     pub fn new(ctx: &'a Context, image: &'a MetadataImage, wanted: bool) -> LeaderHints<'a> {
         let this_broker = ctx.state.config.node_id;
-        LeaderHints { image, listener: &ctx.listener, this_broker, wanted, leaders: BTreeMap::new() }
+        LeaderHints { image, listener: &ctx.peer.listener, this_broker, wanted, leaders: BTreeMap::new() }
     }
 
     /// The partition's leader, if the client can be sent to it. This broker is never returned,

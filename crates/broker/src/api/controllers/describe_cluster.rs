@@ -5,13 +5,14 @@ use raftsman_protocol::messages::describe_cluster::{
     DescribeClusterBroker, DescribeClusterRequest, DescribeClusterResponse,
 };
 use raftsman_rpc::controller::QuorumMember;
-use raftsman_types::ErrorCode;
 
 use super::ControllerNode;
-use crate::api::authorize::{Operation, Resource};
+use crate::api::authorize::refusable;
 use crate::api::cluster::describe_cluster::{CONTROLLERS, check_endpoint_type, refused};
 use crate::api::cluster::describe_quorum::address_of;
 use crate::api::{Close, Context, Node};
+
+refusable!(DescribeClusterRequest, Cluster, |_request, _version, error| Ok(refused(error, "Authorization failed.")));
 
 /// Lists the controllers as this one knows them, also while none is active. As in Kafka, this needs
 /// the right to alter the cluster.
@@ -20,9 +21,6 @@ pub(super) async fn handle(
     request: DescribeClusterRequest,
     _version: i16,
 ) -> Result<DescribeClusterResponse, Close> {
-    if !ctx.is_authorized(Operation::Alter, Resource::Cluster) {
-        return Ok(refused(ErrorCode::ClusterAuthorizationFailed, "Authorization failed."));
-    }
     if let Some(refusal) = check_endpoint_type(&request, CONTROLLERS) {
         return Ok(refusal);
     }

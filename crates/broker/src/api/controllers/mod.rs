@@ -23,32 +23,37 @@ use raftsman_protocol::messages::remove_raft_voter::RemoveRaftVoterRequest;
 use raftsman_protocol::messages::unregister_broker::UnregisterBrokerRequest;
 use raftsman_protocol::messages::update_features::UpdateFeaturesRequest;
 use raftsman_protocol::{ApiKey, Reader, RequestHeader};
+use raftsman_types::Principal;
 
 use super::registry::{Api, Call, api, refuse_version};
 use super::{Close, Context, admin, cluster, security};
 pub use node::ControllerNode;
 
 /// All APIs that controllers serve.
-static APIS: &[Api<ControllerNode>] = &[
-    api!(ApiKey::SaslHandshake, 0..=1, security::sasl::handshake),
-    api!(reading ApiKey::ApiVersions, 0..=5, cluster::api_versions::handle),
-    api!(ApiKey::CreateTopics, 2..=7, admin::forward::<CreateTopicsRequest>),
-    api!(ApiKey::DeleteTopics, 1..=6, admin::forward::<DeleteTopicsRequest>),
-    api!(reading ApiKey::DescribeAcls, 1..=3, security::describe_acls::handle),
-    api!(reading ApiKey::DescribeConfigs, 1..=4, admin::describe_configs::handle),
-    api!(ApiKey::AlterConfigs, 0..=2, admin::forward::<AlterConfigsRequest>),
-    api!(ApiKey::SaslAuthenticate, 0..=2, security::sasl::authenticate),
-    api!(ApiKey::CreatePartitions, 0..=3, admin::forward::<CreatePartitionsRequest>),
-    api!(ApiKey::ElectLeaders, 0..=2, admin::forward::<ElectLeadersRequest>),
-    api!(ApiKey::IncrementalAlterConfigs, 0..=1, admin::incremental_alter_configs::handle),
-    api!(ApiKey::AlterPartitionReassignments, 0..=1, admin::forward::<AlterPartitionReassignmentsRequest>),
-    api!(reading ApiKey::ListPartitionReassignments, 0..=0, admin::list_partition_reassignments::handle),
-    api!(reading ApiKey::DescribeQuorum, 0..=2, cluster::describe_quorum::handle),
-    api!(ApiKey::UpdateFeatures, 0..=2, admin::forward::<UpdateFeaturesRequest>),
-    api!(reading ApiKey::DescribeCluster, 0..=2, describe_cluster::handle),
-    api!(ApiKey::UnregisterBroker, 0..=0, admin::forward::<UnregisterBrokerRequest>),
-    api!(ApiKey::AddRaftVoter, 0..=1, admin::forward::<AddRaftVoterRequest>),
-    api!(ApiKey::RemoveRaftVoter, 0..=0, admin::forward::<RemoveRaftVoterRequest>),
+pub(super) static APIS: &[Api<ControllerNode>] = &[
+    api!(ApiKey::SaslHandshake, 0..=1, security::sasl::handshake, open),
+    api!(reading ApiKey::ApiVersions, 0..=5, cluster::api_versions::handle, open),
+    api!(forwarded ApiKey::CreateTopics, 2..=7, CreateTopicsRequest),
+    api!(forwarded ApiKey::DeleteTopics, 1..=6, DeleteTopicsRequest),
+    api!(reading ApiKey::DescribeAcls, 1..=3, security::describe_acls::handle, needs Describe Cluster),
+    api!(reading ApiKey::DescribeConfigs, 1..=4, admin::describe_configs::handle,
+        asks [DescribeConfigs Cluster, DescribeConfigs Topic, DescribeConfigs Group]),
+    api!(forwarded ApiKey::AlterConfigs, 0..=2, AlterConfigsRequest),
+    api!(ApiKey::SaslAuthenticate, 0..=2, security::sasl::authenticate, open),
+    api!(forwarded ApiKey::CreatePartitions, 0..=3, CreatePartitionsRequest),
+    api!(forwarded ApiKey::ElectLeaders, 0..=2, ElectLeadersRequest),
+    api!(ApiKey::IncrementalAlterConfigs, 0..=1, admin::incremental_alter_configs::handle,
+        asks [ClusterAction Cluster]),
+    api!(forwarded ApiKey::AlterPartitionReassignments, 0..=1, AlterPartitionReassignmentsRequest),
+    api!(reading ApiKey::ListPartitionReassignments, 0..=0, admin::list_partition_reassignments::handle,
+        needs Describe Cluster),
+    api!(reading ApiKey::DescribeQuorum, 0..=2, cluster::describe_quorum::handle, needs Describe Cluster),
+    api!(forwarded ApiKey::UpdateFeatures, 0..=2, UpdateFeaturesRequest),
+    api!(reading ApiKey::DescribeCluster, 0..=2, describe_cluster::handle,
+        needs Alter Cluster, asks [Describe Cluster]),
+    api!(forwarded ApiKey::UnregisterBroker, 0..=0, UnregisterBrokerRequest),
+    api!(forwarded ApiKey::AddRaftVoter, 0..=1, AddRaftVoterRequest),
+    api!(forwarded ApiKey::RemoveRaftVoter, 0..=0, RemoveRaftVoterRequest),
 ];
 
 /// Serves the APIs on every connection of Kafka's clients to a controller.
@@ -74,7 +79,7 @@ struct ClientConnection {
 }
 
 impl ConnectionDispatcher for ClientConnection {
-    fn dispatch(&mut self, frame: Bytes, principal: &Arc<str>) -> Result<Dispatched, Close> {
+    fn dispatch(&mut self, frame: Bytes, principal: &Principal) -> Result<Dispatched, Close> {
         let mut body = Reader::new(frame);
         let header =
             RequestHeader::decode(&mut body).map_err(|e| Close::because(format!("a malformed request header: {e}")))?;
@@ -91,11 +96,9 @@ impl ConnectionDispatcher for ClientConnection {
             return Err(Close::because("this controller is not in its cluster yet; its log says what it waits for"));
         }
         let context = Arc::new(Context {
-            listener: self.peer.listener.clone(),
-            principal: principal.clone(),
-            client_id: header.client_id.map(|id| id.detached()),
-            client_address: self.peer.address,
-            connected_at: self.peer.connected_at,
+            caller: self.peer.caller(principal.clone(), header.client_id.as_deref()),
+            rights: api.rights,
+            peer: self.peer.clone(),
             software: Arc::default(),
             produced: Arc::default(),
             share: Arc::default(),

@@ -18,7 +18,7 @@ pub async fn handle(
     version: i16,
 ) -> Result<ConsumerGroupHeartbeatResponse, Close> {
     let refused = check(ctx, &request);
-    let request = Request::ConsumerGroupHeartbeat(request, ctx.principal.clone());
+    let request = Request::ConsumerGroupHeartbeat(request, ctx.caller.clone());
     let reply = match refused {
         Ok(()) => ctx.state.coordinator.ask(&ctx.asker(version), &request).await,
         Err(error) => request.refusal(version, error),

@@ -9,18 +9,18 @@ use raftsman_protocol::messages::offset_commit::{
 };
 use raftsman_types::{ErrorCode, TopicId};
 
-use crate::api::authorize::{Operation, Resource};
+use crate::api::authorize::{Operation, Resource, refusable};
 use crate::api::{Close, Context};
 
 /// From this version on topics are named by id.
 const TOPIC_IDS_FROM: i16 = 10;
 
+refusable!(OffsetCommitRequest, Group(group_id), |request, version, error| {
+    response(Request::OffsetCommit(request).refusal(version, error))
+});
+
 /// Answers once the offsets are committed on the in-sync replicas.
 pub async fn handle(ctx: &Context, request: OffsetCommitRequest, version: i16) -> Result<OffsetCommitResponse, Close> {
-    if !ctx.is_authorized(Operation::Read, Resource::Group(&request.group_id)) {
-        let refusal = Request::OffsetCommit(request).refusal(version, ErrorCode::GroupAuthorizationFailed);
-        return response(refusal);
-    }
     let names_ids = version >= TOPIC_IDS_FROM;
     let store =
         async |known| response(ctx.state.coordinator.ask(&ctx.asker(version), &Request::OffsetCommit(known)).await);

@@ -10,15 +10,14 @@ use raftsman_protocol::messages::offset_delete::{
 };
 use raftsman_types::ErrorCode;
 
-use crate::api::authorize::{Operation, Resource};
+use crate::api::authorize::{Operation, Resource, refusable};
 use crate::api::{Close, Context};
+
+refusable!(OffsetDeleteRequest, Group(group_id), OffsetDeleteResponse {});
 
 /// Answers once the deletions are committed. Partitions that may not be read or do not exist are
 /// refused here.
 pub async fn handle(ctx: &Context, request: OffsetDeleteRequest, version: i16) -> Result<OffsetDeleteResponse, Close> {
-    if !ctx.is_authorized(Operation::Delete, Resource::Group(&request.group_id)) {
-        return response(Request::OffsetDelete(request).refusal(version, ErrorCode::GroupAuthorizationFailed));
-    }
     let image = ctx.state.metadata.load();
     let refusal = |topic: &str, partition: i32| {
         if !ctx.is_authorized(Operation::Read, Resource::Topic(topic)) {

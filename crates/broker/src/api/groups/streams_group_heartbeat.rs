@@ -1,8 +1,6 @@
 //! StreamsGroupHeartbeat (key 88): a member of a streams group joins, stays, learns its tasks, and leaves (KIP-1071).
 
-use std::sync::Arc;
-
-use raftsman_coordinator::groups::{Creator, Reply, Request};
+use raftsman_coordinator::groups::{Reply, Request};
 use raftsman_protocol::messages::streams_group_heartbeat::{
     StreamsGroupHeartbeatRequest, StreamsGroupHeartbeatResponse,
 };
@@ -20,12 +18,7 @@ pub async fn handle(
     version: i16,
 ) -> Result<StreamsGroupHeartbeatResponse, Close> {
     let refused = check(ctx, &request);
-    let creator = Creator {
-        principal: Arc::clone(&ctx.principal),
-        listener: Arc::clone(&ctx.listener),
-        address: ctx.client_address.ip().to_string().into(),
-    };
-    let request = Request::StreamsGroupHeartbeat(request, creator);
+    let request = Request::StreamsGroupHeartbeat(request, ctx.caller.clone());
     let reply = match refused {
         Ok(()) => ctx.state.coordinator.ask(&ctx.asker(version), &request).await,
         Err(error) => request.refusal(version, error),

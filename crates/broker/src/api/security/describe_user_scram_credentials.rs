@@ -8,22 +8,21 @@ use raftsman_protocol::messages::describe_user_scram_credentials::{
 };
 use raftsman_types::ErrorCode;
 
-use crate::api::authorize::{Operation, Resource};
+use crate::api::authorize::{CLUSTER_REFUSAL, refusable};
 use crate::api::{Close, Context};
+
+refusable!(
+    DescribeUserScramCredentialsRequest,
+    Cluster,
+    DescribeUserScramCredentialsResponse { error_message: Some(CLUSTER_REFUSAL.into()) }
+);
 
 /// Answers for each user that is named; without names, for all that have credentials.
 pub async fn handle(
-    ctx: &Context,
+    _ctx: &Context,
     request: DescribeUserScramCredentialsRequest,
     _version: i16,
 ) -> Result<DescribeUserScramCredentialsResponse, Close> {
-    if !ctx.is_authorized(Operation::Describe, Resource::Cluster) {
-        return Ok(DescribeUserScramCredentialsResponse {
-            error_code: ErrorCode::ClusterAuthorizationFailed.code(),
-            error_message: Some(Str::from("Cluster authorization failed.")),
-            ..Default::default()
-        });
-    }
     let mut times_named: BTreeMap<Str, usize> = BTreeMap::new();
     for user in request.users.unwrap_or_default() {
         *times_named.entry(user.name).or_default() += 1;

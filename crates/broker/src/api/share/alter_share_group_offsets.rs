@@ -9,8 +9,10 @@ use raftsman_protocol::messages::alter_share_group_offsets::{
 use raftsman_types::{ErrorCode, Uuid};
 
 use super::offsets::{ask, topics_of};
-use crate::api::authorize::{Operation, Resource};
+use crate::api::authorize::{Operation, Resource, refusable};
 use crate::api::{Close, Context};
+
+refusable!(AlterShareGroupOffsetsRequest, Group(group_id), AlterShareGroupOffsetsResponse {});
 
 /// Answers once the offsets are stored.
 pub async fn handle(
@@ -20,9 +22,6 @@ pub async fn handle(
 ) -> Result<AlterShareGroupOffsetsResponse, Close> {
     let refuse = |error: ErrorCode| AlterShareGroupOffsetsResponse { error_code: error.code(), ..Default::default() };
     let group = request.group_id;
-    if !ctx.is_authorized(Operation::Read, Resource::Group(&group)) {
-        return Ok(refuse(ErrorCode::GroupAuthorizationFailed));
-    }
     let topics: Vec<(AlterShareGroupOffsetsRequestTopic, Result<Uuid, ErrorCode>)> = request
         .topics
         .into_iter()

@@ -8,8 +8,10 @@ use raftsman_types::{ErrorCode, Uuid};
 
 use super::alter_share_group_offsets::find;
 use super::offsets::{delete_partitions, topics_of};
-use crate::api::authorize::{Operation, Resource};
+use crate::api::authorize::refusable;
 use crate::api::{Close, Context};
+
+refusable!(DeleteShareGroupOffsetsRequest, Group(group_id), DeleteShareGroupOffsetsResponse {});
 
 /// Answers once nothing is stored of the topics.
 pub async fn handle(
@@ -19,9 +21,6 @@ pub async fn handle(
 ) -> Result<DeleteShareGroupOffsetsResponse, Close> {
     let refuse = |error: ErrorCode| DeleteShareGroupOffsetsResponse { error_code: error.code(), ..Default::default() };
     let group = request.group_id;
-    if !ctx.is_authorized(Operation::Delete, Resource::Group(&group)) {
-        return Ok(refuse(ErrorCode::GroupAuthorizationFailed));
-    }
     let known = match topics_of(ctx, &group, ShareTopicsChange::default()).await {
         Ok((true, _, known)) => known,
         Ok(_) => return Ok(refuse(ErrorCode::NonEmptyGroup)),

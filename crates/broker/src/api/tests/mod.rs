@@ -41,7 +41,9 @@ use raftsman_metadata::{
 };
 use raftsman_net::{ConnectionDispatcher, Dispatcher, Peer, Reply};
 use raftsman_protocol::{Request, RequestHeader, Str, decode_response, encode_request};
-use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId, IncarnationId, LeaderEpoch, ProducerId, TopicId, Uuid};
+use raftsman_types::{
+    BrokerEpoch, BrokerId, DirectoryId, IncarnationId, LeaderEpoch, Principal, ProducerId, TopicId, Uuid,
+};
 use tempfile::TempDir;
 use tokio::runtime::Handle;
 
@@ -159,7 +161,7 @@ impl TestBroker {
     }
 
     async fn dispatch(&self, frame: Bytes) -> Result<Reply, Close> {
-        let dispatched = self.client.lock().dispatch(frame, &"User:ANONYMOUS".into())?;
+        let dispatched = self.client.lock().dispatch(frame, &Principal::anonymous())?;
         dispatched.answer.await
     }
 

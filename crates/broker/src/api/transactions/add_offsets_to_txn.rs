@@ -6,7 +6,7 @@ use raftsman_protocol::messages::add_offsets_to_txn::{AddOffsetsToTxnRequest, Ad
 use raftsman_types::{ErrorCode, ProducerEpoch, ProducerId};
 
 use super::errors::known_error;
-use crate::api::authorize::{Operation, Resource};
+use crate::api::authorize::{Operation, Resource, refusable};
 use crate::api::internal_topics;
 use crate::api::{Close, Context};
 use crate::coordinator::OFFSETS_TOPIC;
@@ -15,6 +15,8 @@ use crate::coordinator::OFFSETS_TOPIC;
 const FENCED_FROM: i16 = 2;
 /// From this version on clients know TRANSACTION_ABORTABLE.
 const ABORTABLE_FROM: i16 = 4;
+
+refusable!(AddOffsetsToTxnRequest, TransactionalId(transactional_id), AddOffsetsToTxnResponse {});
 
 /// Adds the partition of `__consumer_offsets` that keeps the group. Clients ask this before they
 /// look for the group's coordinator, so the topic may still have to be created.
@@ -32,9 +34,6 @@ pub async fn handle(
 }
 
 async fn add(ctx: &Context, request: AddOffsetsToTxnRequest, version: i16) -> Result<Result<(), ErrorCode>, Close> {
-    if !ctx.is_authorized(Operation::Write, Resource::TransactionalId(&request.transactional_id)) {
-        return Ok(Err(ErrorCode::TransactionalIdAuthorizationFailed));
-    }
     if !ctx.is_authorized(Operation::Read, Resource::Group(&request.group_id)) {
         return Ok(Err(ErrorCode::GroupAuthorizationFailed));
     }

@@ -2,10 +2,9 @@
 
 use raftsman_coordinator::transactions::{Reply, Request};
 use raftsman_protocol::messages::end_txn::{EndTxnRequest, EndTxnResponse};
-use raftsman_types::ErrorCode;
 
 use super::errors::known_error;
-use crate::api::authorize::{Operation, Resource};
+use crate::api::authorize::refusable;
 use crate::api::{Close, Context};
 
 /// From this version on clients know PRODUCER_FENCED.
@@ -13,16 +12,11 @@ const FENCED_FROM: i16 = 2;
 /// From this version on clients know TRANSACTION_ABORTABLE.
 const ABORTABLE_FROM: i16 = 4;
 
+refusable!(EndTxnRequest, TransactionalId(transactional_id), EndTxnResponse {});
+
 /// Answers once the decision is committed. The markers are written after that.
 pub async fn handle(ctx: &Context, request: EndTxnRequest, version: i16) -> Result<EndTxnResponse, Close> {
-    let is_allowed = ctx.is_authorized(Operation::Write, Resource::TransactionalId(&request.transactional_id));
-    let request = Request::EndTransaction(request);
-    let reply = if is_allowed {
-        ctx.state.transactions.ask(&ctx.asker(version), &request).await
-    } else {
-        request.refusal(ErrorCode::TransactionalIdAuthorizationFailed)
-    };
-    match reply {
+    match ctx.state.transactions.ask(&ctx.asker(version), &Request::EndTransaction(request)).await {
         Reply::EndTransaction(mut response) => {
             response.error_code = known_error(response.error_code, version, FENCED_FROM, ABORTABLE_FROM);
             Ok(response)

@@ -29,7 +29,7 @@ pub async fn handle(
     match ctx.state.producer_ids.next().await {
         Ok(id) => Ok(InitProducerIdResponse { producer_id: id.0, producer_epoch: 0, ..Default::default() }),
         Err(error) => {
-            tracing::info!(client = %ctx.client_address, "no producer id could be given: {error}");
+            tracing::info!(client = %ctx.peer.address, "no producer id could be given: {error}");
             // Retriable, and what Kafka says while it waits for a block of ids.
             Ok(refused(ErrorCode::CoordinatorLoadInProgress))
         }

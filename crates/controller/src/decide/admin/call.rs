@@ -1,36 +1,22 @@
-use std::sync::Arc;
-
-use raftsman_metadata::{Operation, Resource};
+use raftsman_metadata::{Operation, Resource, Right};
+use raftsman_types::Caller;
 
 use crate::decide::context::Situation;
 
-/// The client of a forwarded request.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Client {
-    /// `User:name`; `None` if the broker asks for itself, which may do everything.
-    pub principal: Option<Arc<str>>,
-    pub listener: Arc<str>,
-    pub address: Arc<str>,
-}
-
-impl Client {
-    /// A broker that asks on its own behalf.
-    pub fn broker() -> Client {
-        Client { principal: None, listener: "".into(), address: "".into() }
-    }
-}
-
-/// The situation, the client and the API version of a forwarded request.
+/// The situation, the caller and the API version of a forwarded request.
 #[derive(Clone, Copy)]
 pub(super) struct Call<'a> {
     pub(super) situation: &'a Situation<'a>,
-    pub(super) client: &'a Client,
+    pub(super) caller: &'a Caller,
     pub(super) version: i16,
+    /// The rights that the API's line in the table states.
+    pub(super) rights: &'static [Right],
 }
 
 impl Call<'_> {
     pub(super) fn is_authorized(&self, operation: Operation, resource: Resource<'_>) -> bool {
-        let principal = self.client.principal.as_deref();
-        principal.is_none_or(|principal| self.situation.image.is_authorized(principal, operation, resource))
+        let right = (operation, resource.resource_type());
+        debug_assert!(self.rights.contains(&right), "the API's line does not state {right:?}");
+        self.situation.image.is_authorized(self.caller, operation, resource)
     }
 }

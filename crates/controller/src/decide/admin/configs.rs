@@ -145,7 +145,7 @@ fn warn_of_ineffective(call: &Call<'_>, alterations: &[Alteration<'_>]) {
     });
     let named: Vec<String> = ineffective.take(MOST_NAMED).collect();
     if !named.is_empty() {
-        tracing::warn!(client = %call.client.address, "altered broker settings without effect: {}", named.join(", "));
+        tracing::warn!(client = %call.caller.host(), "altered broker settings without effect: {}", named.join(", "));
     }
 }
 

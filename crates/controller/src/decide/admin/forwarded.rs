@@ -2,6 +2,7 @@
 //! each.
 
 use bytes::Bytes;
+use raftsman_metadata::{Operation, ResourceType, Right};
 use raftsman_protocol::messages::alter_configs::AlterConfigsRequest;
 use raftsman_protocol::messages::alter_partition_reassignments::AlterPartitionReassignmentsRequest;
 use raftsman_protocol::messages::create_partitions::CreatePartitionsRequest;
@@ -12,10 +13,10 @@ use raftsman_protocol::messages::incremental_alter_configs::IncrementalAlterConf
 use raftsman_protocol::messages::unregister_broker::UnregisterBrokerRequest;
 use raftsman_protocol::messages::update_features::UpdateFeaturesRequest;
 use raftsman_protocol::{ApiKey, DecodeError, EncodeError, Message, Reader, Request, Writer};
-use raftsman_types::BrokerId;
+use raftsman_types::{BrokerId, Caller};
 use rand::Rng;
 
-use super::call::{Call, Client};
+use super::call::Call;
 use super::{
     alter_configs, alter_partition_reassignments, create_partitions, create_topics, delete_topics, elect_leaders,
     incremental_alter_configs, unregister_broker, update_features,
@@ -27,14 +28,15 @@ use crate::decide::context::{BrokerReference, Decision, RequestError, Situation,
 pub struct Forwarded {
     /// The broker that forwards it; broker `NONE` if it came to a controller.
     pub sender: BrokerReference,
-    pub client: Client,
+    pub caller: Caller,
     pub version: i16,
     pub request: KafkaRequest,
 }
 
-/// Declares the table: each API with its request and the function that decides it.
+/// Declares the table: each API with its request, the function that decides it, and the rights
+/// that this function asks for.
 macro_rules! apis {
-    ($($api:ident: $request:ty => $decide:path;)*) => {
+    ($($api:ident: $request:ty => $decide:path, asks [$($operation:ident $resource:ident),+];)*) => {
         /// A request of one of the APIs that change the metadata.
         #[derive(Debug, Clone, PartialEq)]
         #[allow(missing_docs, reason = "the names are Kafka's")]
@@ -63,6 +65,12 @@ macro_rules! apis {
                     _ => Ok(None),
                 }
             }
+
+            fn rights(&self) -> &'static [Right] {
+                match self {
+                    $(KafkaRequest::$api(_) => &[$((Operation::$operation, ResourceType::$resource)),+],)*
+                }
+            }
         }
 
         impl KafkaResponse {
@@ -88,15 +96,20 @@ macro_rules! apis {
 }
 
 apis! {
-    CreateTopics: CreateTopicsRequest => create_topics::create_topics;
-    DeleteTopics: DeleteTopicsRequest => delete_topics::delete_topics;
-    AlterConfigs: AlterConfigsRequest => alter_configs::alter_configs;
-    AlterPartitionReassignments: AlterPartitionReassignmentsRequest => alter_partition_reassignments::alter_partition_reassignments;
-    CreatePartitions: CreatePartitionsRequest => create_partitions::create_partitions;
-    ElectLeaders: ElectLeadersRequest => elect_leaders::elect_leaders;
-    IncrementalAlterConfigs: IncrementalAlterConfigsRequest => incremental_alter_configs::incremental_alter_configs;
-    UpdateFeatures: UpdateFeaturesRequest => update_features::update_features;
-    UnregisterBroker: UnregisterBrokerRequest => unregister_broker::unregister_broker;
+    CreateTopics: CreateTopicsRequest => create_topics::create_topics,
+        asks [Create Cluster, Create Topic, DescribeConfigs Topic];
+    DeleteTopics: DeleteTopicsRequest => delete_topics::delete_topics,
+        asks [Delete Cluster, Delete Topic, Describe Topic];
+    AlterConfigs: AlterConfigsRequest => alter_configs::alter_configs,
+        asks [AlterConfigs Cluster, AlterConfigs Topic, AlterConfigs Group];
+    AlterPartitionReassignments: AlterPartitionReassignmentsRequest
+        => alter_partition_reassignments::alter_partition_reassignments, asks [Alter Cluster];
+    CreatePartitions: CreatePartitionsRequest => create_partitions::create_partitions, asks [Alter Topic];
+    ElectLeaders: ElectLeadersRequest => elect_leaders::elect_leaders, asks [Alter Cluster];
+    IncrementalAlterConfigs: IncrementalAlterConfigsRequest => incremental_alter_configs::incremental_alter_configs,
+        asks [AlterConfigs Cluster, AlterConfigs Topic, AlterConfigs Group];
+    UpdateFeatures: UpdateFeaturesRequest => update_features::update_features, asks [Alter Cluster];
+    UnregisterBroker: UnregisterBrokerRequest => unregister_broker::unregister_broker, asks [Alter Cluster];
 }
 
 pub(in crate::decide) fn decide(
@@ -107,6 +120,7 @@ pub(in crate::decide) fn decide(
     if forwarded.sender.broker != BrokerId::NONE {
         check_sender(situation.image, forwarded.sender)?;
     }
-    let call = Call { situation, client: &forwarded.client, version: forwarded.version };
+    let rights = forwarded.request.rights();
+    let call = Call { situation, caller: &forwarded.caller, version: forwarded.version, rights };
     Ok(decide_one(&call, &forwarded.request, rng))
 }

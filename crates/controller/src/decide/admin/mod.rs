@@ -3,7 +3,7 @@
 
 mod alter_configs;
 mod alter_partition_reassignments;
-pub(super) mod call;
+mod call;
 mod configs;
 mod create_partitions;
 mod create_topics;

@@ -7,8 +7,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use raftsman_controller::decide::{
-    self, AlterPartition, BrokerReference, Client, ClusterSettings, Controllers, Forwarded, KafkaRequest, Liveness,
-    Outcome, PartitionIsr, RegisterBroker, Reply, Request, Situation,
+    self, AlterPartition, BrokerReference, ClusterSettings, Controllers, Forwarded, KafkaRequest, Liveness, Outcome,
+    PartitionIsr, RegisterBroker, Reply, Request, Situation,
 };
 use raftsman_metadata::{Durability, EntryOutcome, Listener, MetadataEntry, MetadataImage, PartitionImage, features};
 use raftsman_protocol::Str;
@@ -16,7 +16,9 @@ use raftsman_protocol::messages::alter_partition_reassignments::{
     AlterPartitionReassignmentsRequest, ReassignablePartition, ReassignableTopic,
 };
 use raftsman_protocol::messages::create_topics::{CreatableTopic, CreatableTopicConfig, CreateTopicsRequest};
-use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId, IncarnationId, PartitionEpoch, TopicIdPartition, Uuid};
+use raftsman_types::{
+    BrokerEpoch, BrokerId, Caller, DirectoryId, IncarnationId, PartitionEpoch, Principal, TopicIdPartition, Uuid,
+};
 use rand::SeedableRng;
 use rand::rngs::StdRng;
 
@@ -126,8 +128,9 @@ impl World {
 
     /// A client's request.
     pub fn forwarded(&self, version: i16, request: KafkaRequest) -> Request {
-        let client = Client { principal: Some("User:alice".into()), listener: "L".into(), address: "192.0.2.1".into() };
-        Request::Forwarded(Box::new(Forwarded { sender: self.any_sender(), client, version, request }))
+        let alice = Caller::of(Principal::User("alice".into()));
+        let caller = Caller { address: Some([192, 0, 2, 1].into()), listener: Some("L".into()), ..alice };
+        Request::Forwarded(Box::new(Forwarded { sender: self.any_sender(), caller, version, request }))
     }
 
     pub fn create_topic(&self, topic: CreatableTopic, validate_only: bool) -> Request {

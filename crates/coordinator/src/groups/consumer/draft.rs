@@ -10,7 +10,7 @@ use raftsman_protocol::messages::consumer_group_heartbeat::TopicPartitions;
 use raftsman_protocol::messages::consumer_group_records::{
     ConsumerGroupMetadataValue, ConsumerGroupRegularExpressionValue, ConsumerGroupTargetAssignmentMetadataValue,
 };
-use raftsman_types::{ErrorCode, Uuid, WallTime};
+use raftsman_types::{Caller, ErrorCode, Uuid, WallTime};
 
 use super::assignor::{Candidate, ReplicaRacks};
 use super::hints::AssignmentHints;
@@ -109,11 +109,11 @@ impl<'a> Draft<'a> {
         }
     }
 
-    /// Finds the topics that match a regular expression now, as far as this principal may know of them.
-    pub fn match_pattern(&mut self, view: View<'_>, principal: &str, pattern: Str) {
+    /// Finds the topics that match a regular expression now, as far as this caller may know of them.
+    pub fn match_pattern(&mut self, view: View<'_>, caller: &Caller, pattern: Str) {
         // Every pattern that this or an earlier version has accepted compiles.
         let Ok(compiled) = ClientPattern::of_topics(&pattern) else { return };
-        let topics = topics::matching(view.image, principal, &compiled);
+        let topics = topics::matching(view.image, caller, &compiled);
         if self.group.patterns.get(&pattern).is_none_or(|known| known.topics != topics) {
             let version = i64::try_from(view.image.version).unwrap_or(i64::MAX);
             let resolved = ConsumerGroupRegularExpressionValue { topics, version, timestamp: view.now.wall.0 };

@@ -7,7 +7,7 @@ use raftsman_protocol::messages::consumer_group_heartbeat::{
     Assignment, ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse, TopicPartitions,
 };
 use raftsman_protocol::messages::consumer_group_records::ConsumerGroupMemberMetadataValue;
-use raftsman_types::{ErrorCode, Uuid};
+use raftsman_types::{Caller, ErrorCode, Uuid};
 
 use super::check::{JOINS, LEAVES_FOR_NOW};
 use super::draft::{Draft, View};
@@ -28,7 +28,7 @@ pub(in crate::groups) struct Beat<'a> {
     pub member_id: &'a Str,
     pub client_id: &'a Str,
     pub client_host: &'a Str,
-    pub principal: &'a str,
+    pub caller: &'a Caller,
     /// Whether topics may have changed since the group last checked them.
     pub topics_changed: bool,
     pub hints: AssignmentHints<'a>,
@@ -47,9 +47,9 @@ pub(in crate::groups) fn beat(
     let has_changed = update(draft, beat);
     let pattern = draft.group.member(id).and_then(Member::pattern);
     if let Some(pattern) = pattern.filter(|pattern| !draft.group.patterns.contains_key(*pattern)).cloned() {
-        draft.match_pattern(view, beat.principal, pattern);
+        draft.match_pattern(view, beat.caller, pattern);
     }
-    follow(draft, view, beat.hints, Some(beat.principal), has_changed, beat.topics_changed);
+    follow(draft, view, beat.hints, Some(beat.caller), has_changed, beat.topics_changed);
     let owned = request.topic_partitions.as_deref();
     draft.reconcile(id, owned);
     let current = draft.group.member(id).and_then(|member| member.current.clone()).unwrap_or_default();
@@ -84,14 +84,14 @@ pub(super) fn is_other(given: &Assignment, named: Option<&[TopicPartitions]>) ->
 }
 
 /// Starts a new epoch if subscriptions or their topics have changed, and makes its target
-/// assignment. Regular expressions are matched again for `principal`, whose rights decide which
+/// assignment. Regular expressions are matched again for `caller`, whose rights decide which
 /// topics the group may see. A group that waits for its assignment checks its topics only when the
 /// assignment is due, so that the cost of a join does not grow with all subscriptions.
 pub(super) fn follow(
     draft: &mut Draft<'_>,
     view: View<'_>,
     hints: AssignmentHints<'_>,
-    principal: Option<&str>,
+    caller: Option<&Caller>,
     has_changed: bool,
     may_differ: bool,
 ) {
@@ -105,9 +105,9 @@ pub(super) fn follow(
         return;
     }
     let written = draft.records.len();
-    if let Some(principal) = principal.filter(|_| may_differ) {
+    if let Some(caller) = caller.filter(|_| may_differ) {
         let patterns: Vec<Str> = draft.group.totals().patterns.keys().cloned().collect();
-        patterns.into_iter().for_each(|pattern| draft.match_pattern(view, principal, pattern));
+        patterns.into_iter().for_each(|pattern| draft.match_pattern(view, caller, pattern));
     }
     let hash = draft.hash(view);
     if has_changed || hash != draft.group.metadata_hash() {

@@ -7,7 +7,7 @@ use raftsman_protocol::messages::consumer_group_heartbeat::{
 };
 use raftsman_protocol::messages::consumer_group_records::ConsumerGroupMetadataValue;
 use raftsman_protocol::messages::join_group::JoinGroupRequest;
-use raftsman_types::{ErrorCode, MonotonicTime, Uuid};
+use raftsman_types::{Caller, ErrorCode, MonotonicTime, Uuid};
 use rand::Rng;
 
 use super::check::{JOINS, check_heartbeat};
@@ -47,10 +47,10 @@ impl Groups {
         turn: &mut Turn<'_>,
         origin: &Origin,
         request: &ConsumerGroupHeartbeatRequest,
-        principal: &str,
+        caller: &Caller,
         rng: &mut dyn Rng,
     ) {
-        let reply = self.take_heartbeat(turn, origin, request, principal, rng);
+        let reply = self.take_heartbeat(turn, origin, request, caller, rng);
         let reply = reply.unwrap_or_else(|refusal| refused_heartbeat(refusal.code, Some(refusal.message.into())));
         turn.reply(origin.request, Reply::ConsumerGroupHeartbeat(Box::new(reply)));
     }
@@ -60,7 +60,7 @@ impl Groups {
         turn: &mut Turn<'_>,
         origin: &Origin,
         request: &ConsumerGroupHeartbeatRequest,
-        principal: &str,
+        caller: &Caller,
         rng: &mut dyn Rng,
     ) -> Result<ConsumerGroupHeartbeatResponse, Refusal> {
         let group_id = &request.group_id;
@@ -87,7 +87,7 @@ impl Groups {
             member_id: &member_id,
             client_id: &origin.client_id,
             client_host: &origin.client_host,
-            principal,
+            caller,
             topics_changed,
             hints: self.hints(group_id, &member_id),
         };

@@ -4,15 +4,15 @@ use std::collections::BTreeSet;
 
 use raftsman_metadata::{MetadataImage, Operation, Resource};
 use raftsman_protocol::Str;
-use raftsman_types::BrokerId;
+use raftsman_types::{BrokerId, Caller};
 
 use super::assignor::ReplicaRacks;
 use crate::ClientPattern;
 
 /// The topics that match, of those that the member may know of.
-pub(super) fn matching(image: &MetadataImage, principal: &str, pattern: &ClientPattern) -> Vec<Str> {
+pub(super) fn matching(image: &MetadataImage, caller: &Caller, pattern: &ClientPattern) -> Vec<Str> {
     let names = image.topic_ids.keys().filter(|name| pattern.matches(name));
-    let names = names.filter(|name| image.is_authorized(principal, Operation::Describe, Resource::Topic(name)));
+    let names = names.filter(|name| image.is_authorized(caller, Operation::Describe, Resource::Topic(name)));
     names.map(|name| Str::copy_from(name)).collect()
 }
 

@@ -35,5 +35,5 @@ pub(super) use draft::Draft;
 pub(super) use outdated::decide_outdated_tasks;
 pub(super) use serve::{refused_heartbeat, streams_group};
 pub(super) use soft::SoftState;
-pub use soft::{Creator, TopicsToCreate};
+pub use soft::TopicsToCreate;
 pub use state::{Current, Held, Member, Role, StreamsGroup, Task, Tasks};

@@ -5,11 +5,11 @@ use raftsman_protocol::Str;
 use raftsman_protocol::messages::streams_group_heartbeat::{
     StreamsGroupHeartbeatRequest, StreamsGroupHeartbeatResponse,
 };
-use raftsman_types::ErrorCode;
+use raftsman_types::{Caller, ErrorCode};
 
 use super::check::check_heartbeat;
 use super::heartbeat::{Beat, beat, leave, shutdown_status};
-use super::{Creator, Draft, Member, StreamsGroup, TopicsToCreate, refused_description};
+use super::{Draft, Member, StreamsGroup, TopicsToCreate, refused_description};
 use crate::groups::consumer::{JOINS, MemberOf, Refusal, View, Wait, consumer_group};
 use crate::groups::{Call, Groups, Record, Reply, State, Turn};
 use crate::runtime::Origin;
@@ -36,7 +36,7 @@ impl Groups {
         turn: &mut Turn<'_>,
         origin: &Origin,
         request: &StreamsGroupHeartbeatRequest,
-        creator: &Creator,
+        creator: &Caller,
     ) {
         let taken = match check_heartbeat(request) {
             Ok(()) if request.member_epoch < JOINS => self.leave_streams_group(turn, request),
@@ -52,7 +52,7 @@ impl Groups {
         turn: &mut Turn<'_>,
         origin: &Origin,
         request: &StreamsGroupHeartbeatRequest,
-        creator: &Creator,
+        creator: &Caller,
     ) -> Result<StreamsGroupHeartbeatResponse, Refusal> {
         let (group_id, now) = (&request.group_id, turn.now.monotonic);
         let image = Arc::clone(&self.image);

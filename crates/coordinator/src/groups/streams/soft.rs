@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::create_topics::CreatableTopic;
-use raftsman_types::MonotonicTime;
+use raftsman_types::{Caller, MonotonicTime};
 
 use super::progress::Progress;
 use super::survey::Survey;
@@ -36,15 +36,7 @@ pub struct TopicsToCreate {
     pub group_id: Str,
     pub topics: Vec<CreatableTopic>,
     /// The client whose rights are checked for creating them.
-    pub creator: Creator,
-}
-
-/// The client whose heartbeat makes internal topics necessary.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Creator {
-    pub principal: Arc<str>,
-    pub listener: Arc<str>,
-    pub address: Arc<str>,
+    pub creator: Caller,
 }
 
 impl SoftState {

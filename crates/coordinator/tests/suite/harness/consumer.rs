@@ -14,7 +14,7 @@ use raftsman_protocol::messages::consumer_group_describe::{Assignment, Described
 use raftsman_protocol::messages::consumer_group_heartbeat::{
     ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse, TopicPartitions,
 };
-use raftsman_types::{BrokerEpoch, BrokerId, ErrorCode, IncarnationId, TopicId, Uuid};
+use raftsman_types::{BrokerEpoch, BrokerId, Caller, ErrorCode, IncarnationId, Principal, TopicId, Uuid};
 
 use super::script::Line;
 
@@ -116,7 +116,7 @@ pub fn heartbeat(line: &Line) -> Request {
         server_assignor: line.text("assignor"),
         topic_partitions: owned.or((epoch == 0).then(Vec::new)),
     };
-    Request::ConsumerGroupHeartbeat(request, "User:ANONYMOUS".into())
+    Request::ConsumerGroupHeartbeat(request, Caller::of(Principal::anonymous()))
 }
 
 pub fn show_change(group: &str, change: &Change) -> String {

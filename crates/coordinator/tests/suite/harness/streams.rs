@@ -5,20 +5,20 @@
 
 use std::collections::BTreeMap;
 
-use raftsman_coordinator::groups::{Creator, Reply, Request, Role, StreamsChange, Task, TopicsToCreate};
+use raftsman_coordinator::groups::{Reply, Request, Role, StreamsChange, Task, TopicsToCreate};
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::streams_group_describe::{Assignment, DescribedGroup};
 use raftsman_protocol::messages::streams_group_heartbeat::{
     StreamsGroupHeartbeatRequest, StreamsGroupHeartbeatResponse, Subtopology, TaskIds, TaskOffset, TopicInfo, Topology,
 };
-use raftsman_types::ErrorCode;
+use raftsman_types::{Caller, ErrorCode, Principal};
 
 use super::script::Line;
 
 pub fn request(line: &Line) -> Option<Request> {
     match line.verb.as_str() {
         "thread" => {
-            let creator = Creator { principal: "User:me".into(), listener: "PLAINTEXT".into(), address: "::1".into() };
+            let creator = Caller::of(Principal::User("me".into()));
             Some(Request::StreamsGroupHeartbeat(heartbeat(line), creator))
         }
         "describe-streams" => Some(Request::DescribeStreamsGroup(line.subject.clone())),

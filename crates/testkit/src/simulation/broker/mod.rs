@@ -22,13 +22,13 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftsman_controller::decide::{Client, Forwarded, KafkaRequest, Request};
+use raftsman_controller::decide::{Forwarded, KafkaRequest, Request};
 use raftsman_log::fs::MemoryFs;
 use raftsman_metadata::{Durability, MetadataImage};
 use raftsman_protocol::messages::unregister_broker::UnregisterBrokerRequest;
 use raftsman_replica::stepped::{AcceptedStream, Cleaning, Flush, IsrRequest, SteppedReplicas};
 use raftsman_replica::{Clock, OpenError, RefusedBatches, ReplicaConfig};
-use raftsman_types::{BrokerId, DirectoryId, IncarnationId, MonotonicTime, TopicIdPartition};
+use raftsman_types::{BrokerId, Caller, DirectoryId, IncarnationId, MonotonicTime, TopicIdPartition};
 
 use self::asks::{AskPurpose, Asks};
 use self::deletions::Deletions;
@@ -206,8 +206,8 @@ impl BrokerProcess {
     /// Asks the controller to unregister a broker, as an administrator would. Ignores the answer.
     pub fn unregister(&mut self, broker: BrokerId, env: &mut Environment) {
         let request = KafkaRequest::UnregisterBroker(UnregisterBrokerRequest { broker_id: broker.0 });
-        let (sender, client) = (self.sender(), Client::broker());
-        let request = Request::Forwarded(Box::new(Forwarded { sender, client, version: 0, request }));
+        let (sender, caller) = (self.sender(), Caller::NODE);
+        let request = Request::Forwarded(Box::new(Forwarded { sender, caller, version: 0, request }));
         self.ask(request, AskPurpose::Unregister, (UNREGISTER_TIMEOUT, false), env);
     }
 

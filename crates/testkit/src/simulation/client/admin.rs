@@ -1,6 +1,6 @@
 use std::time::Duration;
 
-use raftsman_controller::decide::{BrokerReference, Client, Forwarded, KafkaRequest, Request};
+use raftsman_controller::decide::{BrokerReference, Forwarded, KafkaRequest, Request};
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::alter_partition_reassignments::{
     AlterPartitionReassignmentsRequest, ReassignablePartition, ReassignableTopic,
@@ -11,7 +11,7 @@ use raftsman_protocol::messages::delete_topics::{DeleteTopicState, DeleteTopicsR
 use raftsman_protocol::messages::incremental_alter_configs::{
     AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,
 };
-use raftsman_types::{BrokerEpoch, BrokerId};
+use raftsman_types::{BrokerEpoch, BrokerId, Caller};
 
 use super::ClientContext;
 use super::connections::{ClientConnections, ConnectionOutcome};
@@ -215,7 +215,7 @@ impl Admin {
 /// The broker that forwards the request fills in its own id and epoch.
 fn forwarded(version: i16, request: KafkaRequest) -> Request {
     let sender = BrokerReference { broker: BrokerId(-1), broker_epoch: BrokerEpoch::NONE };
-    Request::Forwarded(Box::new(Forwarded { sender, client: Client::broker(), version, request }))
+    Request::Forwarded(Box::new(Forwarded { sender, caller: Caller::NODE, version, request }))
 }
 
 fn create(plans: Vec<TopicPlan>, written: bool) -> Request {

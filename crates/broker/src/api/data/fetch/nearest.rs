@@ -15,7 +15,7 @@ pub(super) fn nearest(ctx: &Context, at: TopicIdPartition, fetch_offset: Offset,
     let mut near = ctx.state.replicas.followers_with(at, fetch_offset);
     near.retain(|broker| {
         let registered = image.broker(*broker).filter(|broker| broker.rack.as_deref() == Some(rack));
-        registered.is_some_and(|broker| broker.listener(&ctx.listener).is_some())
+        registered.is_some_and(|broker| broker.listener(&ctx.peer.listener).is_some())
     });
     // Spreads a topic's partitions over several near followers.
     near.get(at.partition as usize % near.len().max(1)).copied()

@@ -8,7 +8,7 @@ use super::*;
 use crate::api::controllers::{ControllerApis, ControllerNode};
 
 #[tokio::test]
-async fn cluster() {
+pub(super) async fn cluster() {
     let sole = coordinator();
     table! { &sole.broker;
         alter_replica_log_dirs::AlterReplicaLogDirsRequest 2
@@ -36,7 +36,7 @@ async fn cluster() {
 }
 
 #[tokio::test]
-async fn settings() {
+pub(super) async fn settings() {
     let sole = coordinator();
     table! { &sole.broker;
         describe_configs::DescribeConfigsRequest 4 { resources: [{ resource_type: 2, resource_name: TOPIC }] }
@@ -58,7 +58,7 @@ async fn settings() {
 }
 
 #[tokio::test]
-async fn at_a_controller() {
+pub(super) async fn at_a_controller() {
     let broker = TestBroker::of_cluster();
     let node = ControllerNode::new((*broker.state.config).clone(), broker.state.metadata.clone());
     let address = "127.0.0.1:5000".parse().unwrap();

@@ -16,7 +16,7 @@ async fn with_offset() -> SoleBroker {
 }
 
 #[tokio::test]
-async fn classic_groups() {
+pub(super) async fn classic_groups() {
     let sole = with_offset().await;
     table! { &sole.broker;
         find_coordinator::FindCoordinatorRequest 3 { key: GROUP }
@@ -42,7 +42,7 @@ async fn classic_groups() {
 }
 
 #[tokio::test]
-async fn offsets() {
+pub(super) async fn offsets() {
     let sole = with_offset().await;
     table! { &sole.broker;
         offset_commit::OffsetCommitRequest 9 { group_id: GROUP, topics: [{ name: TOPIC, partitions: [{}] }] }
@@ -80,7 +80,7 @@ async fn offsets_that_outlive_their_topic() {
 }
 
 #[tokio::test]
-async fn consumer_groups() {
+pub(super) async fn consumer_groups() {
     let sole = coordinator();
     let join = message!(consumer_group_heartbeat::ConsumerGroupHeartbeatRequest {
         group_id: GROUP,
@@ -105,11 +105,11 @@ async fn consumer_groups() {
 /// The coordinator checks this right itself, and remembers what a pattern matched.
 #[tokio::test]
 async fn patterns_match_only_describable_topics() {
-    for (principal, assigned) in [(CLIENT, 0), (STRANGER, 1)] {
+    for (user, assigned) in [(CLIENT, 0), (STRANGER, 1)] {
         let sole = coordinator();
         let state = &sole.broker.state;
         let before = state.metadata.load();
-        deny(&sole.broker, principal, &[(Operation::Describe, T)]);
+        deny(&sole.broker, user, &[(Operation::Describe, T)]);
         let after = state.metadata.load();
         state.coordinator.publish(&MetadataDelta::between(&before, &after), &after);
         let join = message!(consumer_group_heartbeat::ConsumerGroupHeartbeatRequest {
@@ -120,7 +120,7 @@ async fn patterns_match_only_describable_topics() {
             topic_partitions: Some(Vec::new())
         });
         let joined = prepare(&sole.broker, join, 1, |r| r.error_code).await;
-        assert_eq!(joined.assignment.unwrap().topic_partitions.len(), assigned, "denied to {principal}");
+        assert_eq!(joined.assignment.unwrap().topic_partitions.len(), assigned, "denied to {user}");
     }
 }
 
@@ -129,7 +129,7 @@ fn topology(subtopology: Subtopology) -> Option<Topology> {
 }
 
 #[tokio::test]
-async fn streams_groups() {
+pub(super) async fn streams_groups() {
     let sole = coordinator();
     let reads =
         || topology(message!(streams_group_heartbeat::Subtopology { subtopology_id: "0", source_topics: TOPIC }));

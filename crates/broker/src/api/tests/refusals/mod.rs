@@ -50,18 +50,20 @@ mod share;
 mod topics;
 mod transactions;
 
+use std::cell::RefCell;
 use std::fmt::Debug;
 use std::sync::Arc;
 
-use raftsman_metadata::{Denial, MetadataImage, Operation, Resource, features};
-use raftsman_protocol::{Request, Str};
+use raftsman_metadata::{Denial, MetadataImage, Operation, Resource, ResourceType, features};
+use raftsman_protocol::{ApiKey, Request, Str};
 use raftsman_types::{ErrorCode, TopicId, Uuid};
 
 use super::TestBroker;
 use super::sole::{AT, SoleBroker};
+use crate::api::{controllers, registry};
 
-const CLIENT: &str = "User:ANONYMOUS";
-const STRANGER: &str = "User:stranger";
+const CLIENT: &str = "ANONYMOUS";
+const STRANGER: &str = "stranger";
 
 const TOPIC: &str = "orders";
 const TOPIC_ID: Uuid = AT.topic_id.0;
@@ -77,6 +79,36 @@ const G: Resource<'static> = Resource::Group(GROUP);
 const X: Resource<'static> = Resource::TransactionalId(TRANSACTION);
 
 type Right = (Operation, Resource<'static>);
+
+thread_local! {
+    /// The rights that this thread's tables have checked.
+    static CHECKED: RefCell<Vec<(ApiKey, (Operation, ResourceType))>> = const { RefCell::new(Vec::new()) };
+}
+
+/// Runs the tables on this thread, to show that handlers ask for all that their lines state.
+#[test]
+fn every_right_in_the_registry_has_a_row() {
+    cluster::cluster();
+    cluster::settings();
+    cluster::at_a_controller();
+    groups::classic_groups();
+    groups::offsets();
+    groups::consumer_groups();
+    groups::streams_groups();
+    share::members();
+    share::offsets();
+    share::state();
+    topics::records();
+    topics::descriptions();
+    transactions::producers();
+    transactions::descriptions();
+    let checked = CHECKED.take();
+    let of_brokers = registry::APIS.iter().map(|api| (api.key, api.rights));
+    let lines = of_brokers.chain(controllers::APIS.iter().map(|api| (api.key, api.rights)));
+    let stated = lines.flat_map(|(key, rights)| rights.iter().map(move |right| (key, *right)));
+    let unchecked: Vec<_> = stated.filter(|right| !checked.contains(right)).collect();
+    assert!(unchecked.is_empty(), "{unchecked:?}");
+}
 
 /// A broker that leads `orders` and has all coordinators. It knows no controller, so what it asks
 /// of one fails at once.
@@ -100,13 +132,13 @@ fn change_metadata(broker: &TestBroker, change: impl FnOnce(&mut MetadataImage))
 }
 
 /// Replaces all denials.
-fn deny(broker: &TestBroker, principal: &'static str, rights: &[Right]) {
-    let denials = rights.iter().map(|&(operation, resource)| Denial { principal, operation, resource });
+fn deny(broker: &TestBroker, user: &'static str, rights: &[Right]) {
+    let denials = rights.iter().map(|&(operation, resource)| Denial { user, operation, resource });
     change_metadata(broker, |image| image.denials = Arc::new(denials.collect()));
 }
 
 /// Checks a row: the request is refused without the rights, but not if the client keeps one of them
-/// or if they are denied to another principal. Returns the answers that differ.
+/// or if they are denied to another user. Returns the answers that differ.
 async fn check<R: Request<Response: Debug>>(
     broker: &TestBroker,
     request: &dyn Fn() -> R,
@@ -114,14 +146,17 @@ async fn check<R: Request<Response: Debug>>(
     rights: &[Right],
     is_refusal: fn(&R::Response) -> bool,
 ) -> Vec<String> {
+    CHECKED.with_borrow_mut(|checked| {
+        checked.extend(rights.iter().map(|(operation, resource)| (R::KEY, (*operation, resource.resource_type()))));
+    });
     let mut cases = vec![(CLIENT, rights.to_vec(), true), (STRANGER, rights.to_vec(), false)];
     cases.extend(rights.iter().map(|kept| (CLIENT, rights.iter().copied().filter(|r| r != kept).collect(), false)));
     let mut failures = Vec::new();
-    for (principal, denied, is_refused) in cases {
-        deny(broker, principal, &denied);
+    for (user, denied, is_refused) in cases {
+        deny(broker, user, &denied);
         let answer = broker.ask(&request(), version).await.unwrap();
         if is_refusal(&answer) != is_refused {
-            failures.push(format!("version {version}, row {rights:?}, {principal} without {denied:?}: {answer:?}"));
+            failures.push(format!("version {version}, row {rights:?}, {user} without {denied:?}: {answer:?}"));
         }
     }
     failures

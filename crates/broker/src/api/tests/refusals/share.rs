@@ -15,7 +15,7 @@ async fn heartbeat(broker: &TestBroker, epoch: i32) {
 }
 
 #[tokio::test]
-async fn members() {
+pub(super) async fn members() {
     let sole = coordinator();
     heartbeat(&sole.broker, 0).await;
     let epoch = Cell::new(1);
@@ -43,7 +43,7 @@ async fn members() {
 }
 
 #[tokio::test]
-async fn offsets() {
+pub(super) async fn offsets() {
     let sole = coordinator();
     // Offsets can only be changed once the last member has left.
     heartbeat(&sole.broker, 0).await;
@@ -67,7 +67,7 @@ async fn offsets() {
 }
 
 #[tokio::test]
-async fn state() {
+pub(super) async fn state() {
     let sole = coordinator();
     table! { &sole.broker;
         initialize_share_group_state::InitializeShareGroupStateRequest 0

@@ -7,7 +7,7 @@ use super::*;
 use crate::api::tests::sole::batch;
 
 #[tokio::test]
-async fn records() {
+pub(super) async fn records() {
     let sole = coordinator();
     let records = || Some(Records::from(batch(Compression::None, &["a"])));
     table! { &sole.broker;
@@ -36,7 +36,7 @@ async fn records() {
 }
 
 #[tokio::test]
-async fn descriptions() {
+pub(super) async fn descriptions() {
     let sole = coordinator();
     table! { &sole.broker;
         metadata::MetadataRequest 12 { topics: None }

@@ -15,7 +15,7 @@ fn transactional_batch() -> Option<Records> {
 }
 
 #[tokio::test]
-async fn producers() {
+pub(super) async fn producers() {
     let sole = coordinator();
     table! { &sole.broker;
         find_coordinator::FindCoordinatorRequest 4 { key_type: 1, coordinator_keys: TRANSACTION }
@@ -56,7 +56,7 @@ async fn producers() {
 }
 
 #[tokio::test]
-async fn descriptions() {
+pub(super) async fn descriptions() {
     let sole = coordinator();
     let init = message!(init_producer_id::InitProducerIdRequest {
         transactional_id: TRANSACTION,

@@ -6,7 +6,7 @@ use raftsman_protocol::Str;
 use raftsman_protocol::messages::consumer_group_heartbeat::{
     ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse, TopicPartitions,
 };
-use raftsman_types::ErrorCode;
+use raftsman_types::{Caller, ErrorCode, Principal};
 
 use super::{Member, MemberRequest, MemberStage, TIMEOUT};
 use crate::simulation::client::ClientContext;
@@ -47,7 +47,7 @@ impl Member {
             topic_partitions: says_all.then(|| if self.owned.is_empty() { Vec::new() } else { vec![owned] }),
             ..ConsumerGroupHeartbeatRequest::default()
         };
-        Request::ConsumerGroupHeartbeat(request, "User:ANONYMOUS".into())
+        Request::ConsumerGroupHeartbeat(request, Caller::of(Principal::anonymous()))
     }
 
     pub(super) fn told_partitions(

@@ -1,0 +1,68 @@
+//! The caller of a request that is forwarded to the active controller.
+
+use raftsman_types::{Caller, Principal};
+
+use super::ConvertError;
+use crate::controller::ForwardRequest;
+
+/// The caller of a forwarded request that names no principal. No other place turns a missing
+/// identity into rights.
+///
+/// Brokers of release `30cb773` leave `ForwardRequest.principal` empty when they ask for
+/// themselves, and `Administer`, which release `d5a8b3b` sends, has no such field. Both methods need
+/// ClusterAction, with which a sender could also name `Node`. This release always names a
+/// principal. A controller of `30cb773` takes `Node` for a user, and refuses no user anything.
+pub const UNNAMED_CALLER: Caller = Caller::NODE;
+
+/// A request in which only the caller's fields are set. The client id is not forwarded.
+pub fn caller_to_pb(caller: &Caller) -> ForwardRequest {
+    ForwardRequest {
+        principal: caller.principal.to_string(),
+        listener: caller.listener.as_deref().unwrap_or_default().to_owned(),
+        client_address: caller.host(),
+        ..Default::default()
+    }
+}
+
+/// # Errors
+/// The principal is of an unknown type, or the address is none.
+pub fn caller_from_pb(request: &ForwardRequest) -> Result<Caller, ConvertError> {
+    let malformed =
+        |field, text: &str| ConvertError::Malformed { field, reason: format!("{text:?} is not understood") };
+    let principal = match request.principal.as_str() {
+        "" => return Ok(UNNAMED_CALLER),
+        "Node" => Principal::Node,
+        text => Principal::User(text.strip_prefix("User:").ok_or_else(|| malformed("principal", text))?.into()),
+    };
+    let address = match request.client_address.as_str() {
+        "" => None,
+        text => Some(text.parse().map_err(|_| malformed("client_address", text))?),
+    };
+    let listener = (!request.listener.is_empty()).then(|| request.listener.as_str().into());
+    Ok(Caller { principal, address, listener, client_id: None })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn no_user_becomes_a_node_on_the_way() {
+        for (name, sent) in [("alice", "User:alice"), ("", "User:"), ("Node", "User:Node")] {
+            let user = Caller::of(Principal::User(name.into()));
+            let caller = Caller { address: Some([192, 0, 2, 1].into()), listener: Some("L".into()), ..user };
+            let request = caller_to_pb(&caller);
+            assert_eq!([&request.principal, &request.listener, &request.client_address], [sent, "L", "192.0.2.1"]);
+            assert_eq!(caller_from_pb(&request), Ok(caller));
+        }
+        assert!(caller_from_pb(&ForwardRequest { principal: "alice".to_owned(), ..Default::default() }).is_err());
+    }
+
+    #[test]
+    fn a_node_names_itself_and_one_of_an_earlier_release_need_not() {
+        let request = caller_to_pb(&Caller::NODE);
+        assert_eq!(request.principal, "Node");
+        assert_eq!(caller_from_pb(&request), Ok(Caller::NODE));
+        assert_eq!(caller_from_pb(&ForwardRequest::default()), Ok(Caller::NODE));
+    }
+}

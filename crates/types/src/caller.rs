@@ -1,0 +1,55 @@
+use std::fmt;
+use std::net::IpAddr;
+use std::sync::Arc;
+
+/// Whose rights apply to a request.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Principal {
+    /// One of our nodes that acts on its own behalf. It may do everything, so no login yields it.
+    Node,
+    /// A user, by its name without Kafka's prefix `User:`.
+    User(Arc<str>),
+}
+
+impl Principal {
+    /// The user of connections that do not authenticate.
+    pub fn anonymous() -> Principal {
+        Principal::User("ANONYMOUS".into())
+    }
+}
+
+impl fmt::Display for Principal {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Principal::Node => f.write_str("Node"),
+            Principal::User(name) => write!(f, "User:{name}"),
+        }
+    }
+}
+
+/// Who sends a request, in Kafka's protocol, gRPC or HTTP.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Caller {
+    pub principal: Principal,
+    /// `None` if the request did not come from a connection.
+    pub address: Option<IpAddr>,
+    /// The name of the connection's listener.
+    pub listener: Option<Arc<str>>,
+    /// The client id of a Kafka request, unless it is empty. The client chooses it freely.
+    pub client_id: Option<Arc<str>>,
+}
+
+impl Caller {
+    /// A node that acts on its own behalf.
+    pub const NODE: Caller = Caller::of(Principal::Node);
+
+    /// A caller of which only the principal is known.
+    pub const fn of(principal: Principal) -> Caller {
+        Caller { principal, address: None, listener: None, client_id: None }
+    }
+
+    /// The address as text, which is empty if there is none.
+    pub fn host(&self) -> String {
+        self.address.map(|address| address.to_string()).unwrap_or_default()
+    }
+}
