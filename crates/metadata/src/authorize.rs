@@ -120,7 +120,8 @@ pub struct Denial {
 }
 
 impl MetadataImage {
-    /// Whether a caller may do that. Without a [`Denial`] it may, as in Kafka without an authorizer.
+    /// Whether a caller may do that. Without a [`Denial`] it may, as in Kafka without an
+    /// authorizer.
     pub fn is_authorized(&self, caller: &Caller, operation: Operation, resource: Resource<'_>) -> bool {
         match &caller.principal {
             Principal::Node => true,

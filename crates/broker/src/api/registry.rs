@@ -8,16 +8,6 @@ use futures::FutureExt;
 use raftsman_metadata::{Operation, Right};
 use raftsman_net::panics::{contain, contain_future};
 use raftsman_net::{Answer, ConnectionDispatcher, Dispatched, Dispatcher, Peer, Reply};
-use raftsman_protocol::messages::add_raft_voter::AddRaftVoterRequest;
-use raftsman_protocol::messages::alter_configs::AlterConfigsRequest;
-use raftsman_protocol::messages::alter_partition_reassignments::AlterPartitionReassignmentsRequest;
-use raftsman_protocol::messages::create_partitions::CreatePartitionsRequest;
-use raftsman_protocol::messages::create_topics::CreateTopicsRequest;
-use raftsman_protocol::messages::delete_topics::DeleteTopicsRequest;
-use raftsman_protocol::messages::elect_leaders::ElectLeadersRequest;
-use raftsman_protocol::messages::remove_raft_voter::RemoveRaftVoterRequest;
-use raftsman_protocol::messages::unregister_broker::UnregisterBrokerRequest;
-use raftsman_protocol::messages::update_features::UpdateFeaturesRequest;
 use raftsman_protocol::{ApiKey, Frame, Message, Reader, Request, RequestHeader, encode_response};
 use raftsman_types::Principal;
 
@@ -59,11 +49,11 @@ pub(super) struct Call {
 ///   or come after another check. Debug builds panic if it asks for another right, and a test fails
 ///   unless `tests::refusals` shows a refusal for each.
 /// - `open`: none.
-/// - `forwarded`: the active controller checks those in its own table, `decide/admin/forwarded.rs`.
+/// - `forwarded`: the active controller checks those in its own table, `decide/admin/mod.rs`.
 ///   It does so as well for what a handler forwards.
 macro_rules! api {
-    (forwarded $key:path, $versions:expr, $request:ty) => {
-        api!($key, $versions, admin::forward::<$request>, open)
+    (forwarded $key:path, $versions:expr, $module:ident::$request:ident) => {
+        api!($key, $versions, admin::forward::<raftsman_protocol::messages::$module::$request>, open)
     };
     (reading $key:path, $versions:expr, $handle:path, $($rights:tt)+) => {
         api!(@rights ($key, $versions, false, $crate::api::registry::reading) $handle, $($rights)+)
@@ -106,7 +96,7 @@ pub(super) async fn reading(answer: impl Future<Output = Result<Reply, Close>>) 
 }
 
 /// All APIs that this broker serves. ApiVersions is computed from this table.
-pub static APIS: &[Api] = &[
+pub static APIS: &[Api] = admin::with_forwarded![
     api!(overlapping ApiKey::Produce, 0..=13, data::produce::handle, asks [Write Topic, Write TransactionalId]),
     api!(ApiKey::Fetch, 0..=18, data::fetch::handle, asks [Read Topic]),
     api!(ApiKey::ListOffsets, 0..=11, data::list_offsets::handle, asks [Describe Topic]),
@@ -124,8 +114,8 @@ pub static APIS: &[Api] = &[
     api!(ApiKey::ListGroups, 0..=5, groups::list_groups::handle, asks [Describe Cluster, Describe Group]),
     api!(ApiKey::SaslHandshake, 0..=1, security::sasl::handshake, open),
     api!(reading ApiKey::ApiVersions, 0..=5, cluster::api_versions::handle, open),
-    api!(forwarded ApiKey::CreateTopics, 0..=7, CreateTopicsRequest),
-    api!(forwarded ApiKey::DeleteTopics, 0..=6, DeleteTopicsRequest),
+    api!(forwarded ApiKey::CreateTopics, 0..=7, create_topics::CreateTopicsRequest),
+    api!(forwarded ApiKey::DeleteTopics, 0..=6, delete_topics::DeleteTopicsRequest),
     api!(ApiKey::DeleteRecords, 0..=2, data::delete_records::handle, asks [Delete Topic]),
     api!(ApiKey::InitProducerId, 0..=5, transactions::init_producer_id::handle,
         asks [IdempotentWrite Cluster, Write TransactionalId]),
@@ -145,19 +135,13 @@ pub static APIS: &[Api] = &[
         asks [ClusterAction Cluster, Describe Topic]),
     api!(reading ApiKey::DescribeConfigs, 0..=4, admin::describe_configs::handle,
         asks [DescribeConfigs Cluster, DescribeConfigs Topic, DescribeConfigs Group]),
-    api!(forwarded ApiKey::AlterConfigs, 0..=2, AlterConfigsRequest),
     api!(ApiKey::AlterReplicaLogDirs, 1..=2, admin::alter_replica_log_dirs::handle, asks [Alter Cluster]),
     api!(reading ApiKey::DescribeLogDirs, 0..=5, admin::describe_log_dirs::handle, needs Describe Cluster),
     api!(ApiKey::SaslAuthenticate, 0..=2, security::sasl::authenticate, open),
-    api!(forwarded ApiKey::CreatePartitions, 0..=3, CreatePartitionsRequest),
     api!(ApiKey::DeleteGroups, 0..=3, groups::delete_groups::handle, asks [Delete Group]),
     api!(ApiKey::OffsetDelete, 0..=0, groups::offset_delete::handle, needs Delete Group, asks [Read Topic]),
-    api!(forwarded ApiKey::ElectLeaders, 0..=2, ElectLeadersRequest),
-    api!(forwarded ApiKey::AlterPartitionReassignments, 0..=1, AlterPartitionReassignmentsRequest),
     api!(ApiKey::IncrementalAlterConfigs, 0..=1, admin::incremental_alter_configs::handle, asks [AlterConfigs Cluster]),
-    api!(forwarded ApiKey::UpdateFeatures, 0..=2, UpdateFeaturesRequest),
     api!(reading ApiKey::DescribeCluster, 0..=2, cluster::describe_cluster::handle, asks [Describe Cluster]),
-    api!(forwarded ApiKey::UnregisterBroker, 0..=0, UnregisterBrokerRequest),
     api!(reading ApiKey::DescribeTopicPartitions, 0..=0, cluster::describe_topic_partitions::handle,
         asks [Describe Topic]),
     api!(ApiKey::ConsumerGroupHeartbeat, 0..=1, groups::consumer_group_heartbeat::handle,
@@ -196,8 +180,6 @@ pub static APIS: &[Api] = &[
     api!(reading ApiKey::PushTelemetry, 0..=0, cluster::telemetry::push, open),
     api!(reading ApiKey::ListConfigResources, 0..=1, admin::list_config_resources::handle,
         needs DescribeConfigs Cluster),
-    api!(forwarded ApiKey::AddRaftVoter, 0..=1, AddRaftVoterRequest),
-    api!(forwarded ApiKey::RemoveRaftVoter, 0..=0, RemoveRaftVoterRequest),
 ];
 
 impl<S> Api<S> {

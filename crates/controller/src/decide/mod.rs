@@ -18,7 +18,7 @@ mod request;
 
 use rand::Rng;
 
-pub use admin::forwarded::{Forwarded, KafkaRequest, KafkaResponse};
+pub use admin::{Forwarded, KafkaRequest, KafkaResponse};
 pub use brokers::directories::{AssignDirectories, DirectoryAssignment};
 pub use brokers::producer_ids::ProducerIdBlock;
 pub use brokers::registration::{RegisterBroker, Registered};
@@ -33,7 +33,6 @@ pub use partitions::rebalance::{LEADERS_MOVED_AT_ONCE, is_imbalanced};
 pub use reply::Reply;
 pub use request::Request;
 
-use admin::forwarded;
 use brokers::{directories, fencing, producer_ids, registration};
 use partitions::{alter_partition, balance, rebalance};
 
@@ -61,6 +60,6 @@ pub fn decide(situation: &Situation<'_>, request: &Request, rng: &mut impl Rng) 
         Request::RegisterControllers => done(Ok(formation::register_controllers(situation))),
         Request::RebalanceLeaders => done(Ok(rebalance::rebalance(situation))),
         Request::Balance(proposed) => done(Ok(balance::balance(situation, proposed))),
-        Request::Forwarded(request) => Outcome::of(forwarded::decide(situation, request, rng), Reply::Forwarded),
+        Request::Forwarded(request) => Outcome::of(admin::decide(situation, request, rng), Reply::Forwarded),
     }
 }

@@ -1,4 +1,4 @@
-use super::admin::forwarded::KafkaResponse;
+use super::admin::KafkaResponse;
 use super::brokers::producer_ids::ProducerIdBlock;
 use super::brokers::registration::Registered;
 use super::context::RequestError;

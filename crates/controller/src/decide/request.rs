@@ -1,6 +1,6 @@
 use raftsman_types::DirectoryId;
 
-use super::admin::forwarded::Forwarded;
+use super::admin::Forwarded;
 use super::brokers::directories::AssignDirectories;
 use super::brokers::registration::RegisterBroker;
 use super::context::{BrokerReference, RequestError};

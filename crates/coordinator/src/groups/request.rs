@@ -53,7 +53,8 @@ pub enum Request {
     OffsetDelete(OffsetDeleteRequest),
     /// Describes a group and its members.
     DescribeGroup(Str),
-    /// A heartbeat of a consumer group's member, also to join and to leave (KIP-848), with its caller.
+    /// A heartbeat of a consumer group's member, also to join and to leave (KIP-848), with its
+    /// caller.
     ConsumerGroupHeartbeat(ConsumerGroupHeartbeatRequest, Caller),
     /// Describes a consumer group and its members.
     DescribeConsumerGroup(Str),

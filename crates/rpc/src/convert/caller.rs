@@ -9,8 +9,8 @@ use crate::controller::ForwardRequest;
 /// identity into rights.
 ///
 /// Brokers of release `30cb773` leave `ForwardRequest.principal` empty when they ask for
-/// themselves, and `Administer`, which release `d5a8b3b` sends, has no such field. Both methods need
-/// ClusterAction, with which a sender could also name `Node`. This release always names a
+/// themselves, and `Administer`, which release `d5a8b3b` sends, has no such field. Both methods
+/// need ClusterAction, with which a sender could also name `Node`. This release always names a
 /// principal. A controller of `30cb773` takes `Node` for a user, and refuses no user anything.
 pub const UNNAMED_CALLER: Caller = Caller::NODE;
 

@@ -1,5 +1,5 @@
-//! The requests that are forwarded. Says how to answer each if the controller does not answer it
-//! itself.
+//! The requests that are forwarded: their lines in the listeners' tables, and how to answer each if
+//! the controller does not answer it itself.
 
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::add_raft_voter::{AddRaftVoterRequest, AddRaftVoterResponse};
@@ -31,6 +31,27 @@ use super::cordons::{self, NewValue};
 use super::forward::{Forwarded, Outcome};
 use super::released;
 use crate::api::Node;
+
+/// Makes a listener's table from its own lines and those that brokers and controllers share. Each
+/// has its own for CreateTopics and DeleteTopics, because controllers lack the oldest versions.
+macro_rules! with_forwarded {
+    ($($own:expr,)*) => {
+        &[
+            $($own,)*
+            api!(forwarded ApiKey::AddRaftVoter, 0..=1, add_raft_voter::AddRaftVoterRequest),
+            api!(forwarded ApiKey::AlterConfigs, 0..=2, alter_configs::AlterConfigsRequest),
+            api!(forwarded ApiKey::AlterPartitionReassignments, 0..=1,
+                alter_partition_reassignments::AlterPartitionReassignmentsRequest),
+            api!(forwarded ApiKey::CreatePartitions, 0..=3, create_partitions::CreatePartitionsRequest),
+            api!(forwarded ApiKey::ElectLeaders, 0..=2, elect_leaders::ElectLeadersRequest),
+            api!(forwarded ApiKey::RemoveRaftVoter, 0..=0, remove_raft_voter::RemoveRaftVoterRequest),
+            api!(forwarded ApiKey::UnregisterBroker, 0..=0, unregister_broker::UnregisterBrokerRequest),
+            api!(forwarded ApiKey::UpdateFeatures, 0..=2, update_features::UpdateFeaturesRequest),
+        ]
+    };
+}
+
+pub(in crate::api) use with_forwarded;
 
 /// From this version on clients know TOPIC_DELETION_DISABLED.
 const DELETION_DISABLED_FROM: i16 = 3;

@@ -13,3 +13,4 @@ mod released;
 pub(super) mod streams_topics;
 
 pub(super) use forward::forward;
+pub(super) use forwarded::with_forwarded;

@@ -12,16 +12,6 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use raftsman_net::{ConnectionDispatcher, Dispatched, Dispatcher, Peer};
-use raftsman_protocol::messages::add_raft_voter::AddRaftVoterRequest;
-use raftsman_protocol::messages::alter_configs::AlterConfigsRequest;
-use raftsman_protocol::messages::alter_partition_reassignments::AlterPartitionReassignmentsRequest;
-use raftsman_protocol::messages::create_partitions::CreatePartitionsRequest;
-use raftsman_protocol::messages::create_topics::CreateTopicsRequest;
-use raftsman_protocol::messages::delete_topics::DeleteTopicsRequest;
-use raftsman_protocol::messages::elect_leaders::ElectLeadersRequest;
-use raftsman_protocol::messages::remove_raft_voter::RemoveRaftVoterRequest;
-use raftsman_protocol::messages::unregister_broker::UnregisterBrokerRequest;
-use raftsman_protocol::messages::update_features::UpdateFeaturesRequest;
 use raftsman_protocol::{ApiKey, Reader, RequestHeader};
 use raftsman_types::Principal;
 
@@ -30,30 +20,22 @@ use super::{Close, Context, admin, cluster, security};
 pub use node::ControllerNode;
 
 /// All APIs that controllers serve.
-pub(super) static APIS: &[Api<ControllerNode>] = &[
+pub(super) static APIS: &[Api<ControllerNode>] = admin::with_forwarded![
     api!(ApiKey::SaslHandshake, 0..=1, security::sasl::handshake, open),
     api!(reading ApiKey::ApiVersions, 0..=5, cluster::api_versions::handle, open),
-    api!(forwarded ApiKey::CreateTopics, 2..=7, CreateTopicsRequest),
-    api!(forwarded ApiKey::DeleteTopics, 1..=6, DeleteTopicsRequest),
+    api!(forwarded ApiKey::CreateTopics, 2..=7, create_topics::CreateTopicsRequest),
+    api!(forwarded ApiKey::DeleteTopics, 1..=6, delete_topics::DeleteTopicsRequest),
     api!(reading ApiKey::DescribeAcls, 1..=3, security::describe_acls::handle, needs Describe Cluster),
     api!(reading ApiKey::DescribeConfigs, 1..=4, admin::describe_configs::handle,
         asks [DescribeConfigs Cluster, DescribeConfigs Topic, DescribeConfigs Group]),
-    api!(forwarded ApiKey::AlterConfigs, 0..=2, AlterConfigsRequest),
     api!(ApiKey::SaslAuthenticate, 0..=2, security::sasl::authenticate, open),
-    api!(forwarded ApiKey::CreatePartitions, 0..=3, CreatePartitionsRequest),
-    api!(forwarded ApiKey::ElectLeaders, 0..=2, ElectLeadersRequest),
     api!(ApiKey::IncrementalAlterConfigs, 0..=1, admin::incremental_alter_configs::handle,
         asks [ClusterAction Cluster]),
-    api!(forwarded ApiKey::AlterPartitionReassignments, 0..=1, AlterPartitionReassignmentsRequest),
     api!(reading ApiKey::ListPartitionReassignments, 0..=0, admin::list_partition_reassignments::handle,
         needs Describe Cluster),
     api!(reading ApiKey::DescribeQuorum, 0..=2, cluster::describe_quorum::handle, needs Describe Cluster),
-    api!(forwarded ApiKey::UpdateFeatures, 0..=2, UpdateFeaturesRequest),
     api!(reading ApiKey::DescribeCluster, 0..=2, describe_cluster::handle,
         needs Alter Cluster, asks [Describe Cluster]),
-    api!(forwarded ApiKey::UnregisterBroker, 0..=0, UnregisterBrokerRequest),
-    api!(forwarded ApiKey::AddRaftVoter, 0..=1, AddRaftVoterRequest),
-    api!(forwarded ApiKey::RemoveRaftVoter, 0..=0, RemoveRaftVoterRequest),
 ];
 
 /// Serves the APIs on every connection of Kafka's clients to a controller.

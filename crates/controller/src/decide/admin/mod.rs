@@ -1,5 +1,5 @@
-//! Decisions on requests of Kafka's clients. `forwarded` has the table of them, and each API has
-//! its own file.
+//! Decisions on the Kafka requests that change the metadata and that brokers forward. Each API has
+//! a line in the table below and its own file.
 
 mod alter_configs;
 mod alter_partition_reassignments;
@@ -9,8 +9,127 @@ mod create_partitions;
 mod create_topics;
 mod delete_topics;
 mod elect_leaders;
-pub(super) mod forwarded;
 mod incremental_alter_configs;
 mod thread_counts;
 mod unregister_broker;
 mod update_features;
+
+use bytes::Bytes;
+use raftsman_metadata::{Operation, ResourceType, Right};
+use raftsman_protocol::messages::alter_configs::AlterConfigsRequest;
+use raftsman_protocol::messages::alter_partition_reassignments::AlterPartitionReassignmentsRequest;
+use raftsman_protocol::messages::create_partitions::CreatePartitionsRequest;
+use raftsman_protocol::messages::create_topics::CreateTopicsRequest;
+use raftsman_protocol::messages::delete_topics::DeleteTopicsRequest;
+use raftsman_protocol::messages::elect_leaders::ElectLeadersRequest;
+use raftsman_protocol::messages::incremental_alter_configs::IncrementalAlterConfigsRequest;
+use raftsman_protocol::messages::unregister_broker::UnregisterBrokerRequest;
+use raftsman_protocol::messages::update_features::UpdateFeaturesRequest;
+use raftsman_protocol::{ApiKey, DecodeError, EncodeError, Message, Reader, Request, Writer};
+use raftsman_types::{BrokerId, Caller};
+use rand::Rng;
+
+use self::call::Call;
+use crate::decide::context::{BrokerReference, Decision, RequestError, Situation, check_sender};
+
+/// A client's request, with what the controller has to know about the client.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Forwarded {
+    /// The broker that forwards it; broker `NONE` if it came to a controller.
+    pub sender: BrokerReference,
+    pub caller: Caller,
+    pub version: i16,
+    pub request: KafkaRequest,
+}
+
+/// Declares the table: each API with its request, the function that decides it, and the rights
+/// that this function asks for.
+macro_rules! apis {
+    ($($api:ident: $request:ty => $decide:path, asks [$($operation:ident $resource:ident),+];)*) => {
+        /// A request of one of the APIs that change the metadata.
+        #[derive(Debug, Clone, PartialEq)]
+        #[allow(missing_docs, reason = "the names are Kafka's")]
+        pub enum KafkaRequest {
+            $($api($request),)*
+        }
+
+        /// The response to a [`KafkaRequest`].
+        #[derive(Debug, Clone, PartialEq)]
+        #[allow(missing_docs, reason = "the names are Kafka's")]
+        pub enum KafkaResponse {
+            $($api(<$request as Request>::Response),)*
+        }
+
+        impl KafkaRequest {
+            /// Reads a request's body. `None` if this controller does not serve the API, or not in
+            /// that version.
+            ///
+            /// # Errors
+            /// The body is malformed.
+            pub fn decode(key: i16, version: i16, body: Bytes) -> Result<Option<KafkaRequest>, DecodeError> {
+                match ApiKey::from_code(key) {
+                    $(Some(ApiKey::$api) if <$request>::VERSIONS.contains(&version) => {
+                        <$request>::decode(&mut Reader::new(body), version).map(|r| Some(KafkaRequest::$api(r)))
+                    })*
+                    _ => Ok(None),
+                }
+            }
+
+            fn rights(&self) -> &'static [Right] {
+                match self {
+                    $(KafkaRequest::$api(_) => &[$((Operation::$operation, ResourceType::$resource)),+],)*
+                }
+            }
+        }
+
+        impl KafkaResponse {
+            /// Writes the response's body.
+            ///
+            /// # Errors
+            /// The version cannot hold it.
+            pub fn encode(&self, version: i16) -> Result<Bytes, EncodeError> {
+                let mut writer = Writer::new();
+                match self {
+                    $(KafkaResponse::$api(response) => response.encode(&mut writer, version)?,)*
+                }
+                Ok(writer.into_bytes())
+            }
+        }
+
+        fn decide_one(call: &Call<'_>, request: &KafkaRequest, rng: &mut impl Rng) -> Decision<KafkaResponse> {
+            match request {
+                $(KafkaRequest::$api(request) => $decide(call, request, rng).map(KafkaResponse::$api),)*
+            }
+        }
+    };
+}
+
+apis! {
+    CreateTopics: CreateTopicsRequest => create_topics::create_topics,
+        asks [Create Cluster, Create Topic, DescribeConfigs Topic];
+    DeleteTopics: DeleteTopicsRequest => delete_topics::delete_topics,
+        asks [Delete Cluster, Delete Topic, Describe Topic];
+    AlterConfigs: AlterConfigsRequest => alter_configs::alter_configs,
+        asks [AlterConfigs Cluster, AlterConfigs Topic, AlterConfigs Group];
+    AlterPartitionReassignments: AlterPartitionReassignmentsRequest
+        => alter_partition_reassignments::alter_partition_reassignments, asks [Alter Cluster];
+    CreatePartitions: CreatePartitionsRequest => create_partitions::create_partitions, asks [Alter Topic];
+    ElectLeaders: ElectLeadersRequest => elect_leaders::elect_leaders, asks [Alter Cluster];
+    IncrementalAlterConfigs: IncrementalAlterConfigsRequest => incremental_alter_configs::incremental_alter_configs,
+        asks [AlterConfigs Cluster, AlterConfigs Topic, AlterConfigs Group];
+    UpdateFeatures: UpdateFeaturesRequest => update_features::update_features, asks [Alter Cluster];
+    UnregisterBroker: UnregisterBrokerRequest => unregister_broker::unregister_broker, asks [Alter Cluster];
+}
+
+pub(super) fn decide(
+    situation: &Situation<'_>,
+    forwarded: &Forwarded,
+    rng: &mut impl Rng,
+) -> Result<Decision<KafkaResponse>, RequestError> {
+    if forwarded.sender.broker != BrokerId::NONE {
+        check_sender(situation.image, forwarded.sender)?;
+    }
+    let rights = forwarded.request.rights();
+    let call = Call { situation, caller: &forwarded.caller, version: forwarded.version, rights };
+    Ok(decide_one(&call, &forwarded.request, rng))
+}

@@ -109,7 +109,7 @@ impl<'a> Draft<'a> {
         }
     }
 
-    /// Finds the topics that match a regular expression now, as far as this caller may know of them.
+    /// Finds the topics that match a regular expression now, of those that the caller may know of.
     pub fn match_pattern(&mut self, view: View<'_>, caller: &Caller, pattern: Str) {
         // Every pattern that this or an earlier version has accepted compiles.
         let Ok(compiled) = ClientPattern::of_topics(&pattern) else { return };
