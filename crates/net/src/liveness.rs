@@ -173,7 +173,6 @@ impl<S: AsyncRead + AsyncWrite + Unpin> AsyncWrite for Liveness<S> {
 #[cfg(test)]
 mod tests {
     use std::convert::Infallible;
-    use std::sync::Arc;
 
     use hyper::{Request, Response};
     use hyper_util::rt::TokioIo;

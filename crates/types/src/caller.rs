@@ -1,5 +1,5 @@
+use core::net::IpAddr;
 use std::fmt;
-use std::net::IpAddr;
 use std::sync::Arc;
 
 /// Whose rights apply to a request.

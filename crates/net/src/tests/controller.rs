@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::{Extension, Router};
+use raftsman_types::{Caller, Principal};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
 use tokio::net::{TcpSocket, TcpStream};
@@ -208,14 +209,18 @@ async fn one_address_does_not_keep_the_others_out() {
 }
 
 #[tokio::test]
-async fn a_service_knows_the_peer_and_the_listener() {
+async fn a_service_knows_its_caller() {
     let (sender, mut seen) = mpsc::unbounded_channel();
-    let note = move |Extension(peer): Extension<Arc<crate::Peer>>| std::future::ready(sender.send(peer).unwrap());
+    let note = move |Extension(caller): Extension<Caller>| {
+        sender.send(caller).unwrap();
+        std::future::ready(())
+    };
     let address = listen_with(few_places(), Router::new().fallback(note).into());
     let connector = crate::connector(LIMIT, crate::Security::Plaintext);
     let channel = crate::endpoint(&address.to_string()).unwrap().connect_with_connector(connector).await.unwrap();
     let answer = channel.oneshot(hyper::Request::new(tonic::body::Body::empty())).await.unwrap();
     assert!(answer.status().is_success(), "{answer:?}");
-    let peer = seen.recv().await.unwrap();
-    assert_eq!((&*peer.listener, peer.address.ip()), ("TEST", IpAddr::from(VOTER)));
+    let caller = seen.recv().await.unwrap();
+    assert_eq!(caller.principal, Principal::anonymous());
+    assert_eq!((caller.listener.as_deref(), caller.address), (Some("TEST"), Some(IpAddr::from(VOTER))));
 }
