@@ -61,11 +61,6 @@ pub const FINALIZED_AT_FORMATION: &[(&str, i16)] = &[
     (RAFTSMAN_METADATA_VERSION, 1),
 ];
 
-/// What a controller that reports no features counts as supporting: the features of the first
-/// release, because the releases that report none cannot be told apart.
-pub const SUPPORTED_BY_FIRST_RELEASE: &[(&str, i16, i16)] =
-    &[(METADATA_VERSION, 30, 30), (ELIGIBLE_LEADER_REPLICAS_VERSION, 0, 1)];
-
 /// A feature's name, with the lowest and highest level that a node supports.
 pub type FeatureRange = (Arc<str>, i16, i16);
 

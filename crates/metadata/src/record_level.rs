@@ -10,7 +10,8 @@
 //! that a new one does not compile until its level is stated. For a new field, add an arm that
 //! matches when the field is set.
 
-use crate::{BrokerRegistration, MetadataRecord, PartitionChange, PartitionImage};
+use crate::{BrokerRegistration, BrokerState, ConfigResource, ConfigResourceType, Durability, Listener};
+use crate::{MetadataRecord, PartitionChange, PartitionImage, RecoveryState};
 
 impl MetadataRecord {
     #[rustfmt::skip]
@@ -26,7 +27,11 @@ impl MetadataRecord {
             | Self::StartControlledShutdown { broker: _, broker_epoch: _ }
             | Self::CreateTopic { name: _, topic_id: _ }
             | Self::DeleteTopic { topic_id: _ }
-            | Self::SetConfig { resource: _, key: _, value: _ }
+            | Self::SetConfig { key: _, value: _, resource: ConfigResource {
+                name: _,
+                resource_type: ConfigResourceType::Topic | ConfigResourceType::Broker | ConfigResourceType::BrokerLogger
+                    | ConfigResourceType::ClientMetrics | ConfigResourceType::Group,
+            } }
             | Self::AllocateProducerIds { broker: _, broker_epoch: _, next_producer_id: _ }
             | Self::ChangePartition(PartitionChange {
                 topic_id: _, partition: _, leader: _, bump_leader_epoch: _, isr: _, elr: _, last_known_leader: _,
@@ -34,17 +39,18 @@ impl MetadataRecord {
             }) => 0,
             Self::RegisterBroker(registration) => {
                 let BrokerRegistration {
-                    id: _, broker_epoch: _, incarnation: _, listeners: _, inter_broker_listener: _, rack: _,
-                    directories: _, offline_directories: _, state: _, features: _, boot_id: _, log_durability: _,
-                    is_cordoned: _,
-                } = **registration;
-                0
+                    id: _, broker_epoch: _, incarnation: _, listeners, inter_broker_listener: _, rack: _,
+                    directories: _, offline_directories: _, features: _, boot_id: _, log_durability: _, is_cordoned: _,
+                    state: BrokerState::Fenced | BrokerState::Unfenced | BrokerState::ControlledShutdown,
+                } = &**registration;
+                listeners.iter().map(|Listener { name: _, host: _, port: _, security_protocol: _ }| 0).max().unwrap_or(0)
             }
             Self::CreatePartition { topic_id: _, partition: _, state } => {
                 let PartitionImage {
                     replicas: _, directories: _, adding_replicas: _, removing_replicas: _, isr: _, elr: _,
-                    last_known_leader: _, leader: _, leader_epoch: _, partition_epoch: _, recovery_state: _,
-                    durability: _,
+                    last_known_leader: _, leader: _, leader_epoch: _, partition_epoch: _,
+                    recovery_state: RecoveryState::Recovered | RecoveryState::Recovering,
+                    durability: Durability::Written | Durability::Flushed,
                 } = **state;
                 0
             }

@@ -1,6 +1,7 @@
 use super::source::SourceFile;
 
-const SOCKETS: &[&str] = &["TcpStream", "TcpListener", "TcpSocket", "UdpSocket", "socket2"];
+const SOCKETS: &[&str] =
+    &["TcpStream", "TcpListener", "TcpSocket", "UdpSocket", "socket2", ".connect_lazy()", "transport::Server"];
 
 /// Finds sockets in shipped code outside of `net`. They would bypass its limits and its security.
 pub fn check(files: &[SourceFile]) -> Vec<String> {

@@ -87,6 +87,7 @@ pub fn print_dependencies(features: &[String]) -> Result<(), Failure> {
         let highest = match feature {
             // Level 2 came with 4.4, which is newer than the releases above.
             "share.version" => Some(2),
+            "raftsman.metadata.version" => Some(1),
             _ => SINCE.iter().find(|(known, ..)| *known == feature).map(|(_, level, _)| *level),
         };
         match (feature, metadata_version(level)) {

@@ -81,12 +81,12 @@ fn a_controller_that_does_not_answer_counts_with_its_registration() {
 }
 
 #[test]
-fn a_controller_of_an_earlier_release_allows_only_levels_that_it_is_known_to_support() {
+fn nodes_of_an_earlier_release_only_hold_back_new_records() {
     let mut world = formed_with(EARLIER_RELEASE);
-    assert!(update(&mut world, SHARE_VERSION, 2, UPGRADE).contains("earlier release"));
-    assert_eq!(update(&mut world, SHARE_VERSION, 1, UPGRADE), "", "it is finalized already");
-    assert_eq!(update(&mut world, features::ELIGIBLE_LEADER_REPLICAS_VERSION, 0, UNSAFE_DOWNGRADE), "");
-    assert_eq!(update(&mut world, features::ELIGIBLE_LEADER_REPLICAS_VERSION, 1, UPGRADE), "");
+    assert_eq!(update(&mut world, SHARE_VERSION, 2, UPGRADE), "");
+    let request = RegisterBroker { features: vec![(features::METADATA_VERSION.into(), 30, 30)], ..registration(5, 0) };
+    let outcome = world.run(&Request::RegisterBroker(request));
+    assert!(matches!(outcome.reply, Reply::RegisterBroker(Ok(_))), "{outcome:?}");
 }
 
 #[test]

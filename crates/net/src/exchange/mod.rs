@@ -39,7 +39,8 @@ impl Exchange {
     pub async fn ask<R: Request>(&mut self, request: &R, version: i16) -> Result<R::Response, ExchangeError> {
         let (correlation_id, frame) = self.encoder.encode(request, version)?;
         write_frame(&mut self.stream, frame).await?;
-        let mut buffer = BytesMut::new();
+        // Most answers are small, and what is decoded from one keeps its buffer.
+        let mut buffer = BytesMut::with_capacity(512);
         let answer = read_frame(&mut self.stream, &mut buffer, self.answer_bytes_max).await?;
         if !buffer.is_empty() {
             return Err(ExchangeError::invalid("an answer without a request"));

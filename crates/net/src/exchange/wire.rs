@@ -96,7 +96,9 @@ pub(super) async fn read_frame(
 /// The buffer grows with the received bytes, never because of an announced length alone.
 async fn fill(socket: &mut (impl AsyncRead + Unpin), buffer: &mut BytesMut, length: usize) -> io::Result<()> {
     while buffer.len() < length {
-        buffer.reserve(READ_BYTES);
+        if buffer.capacity() < length.min(buffer.len() + READ_BYTES) {
+            buffer.reserve(READ_BYTES);
+        }
         if socket.read_buf(buffer).await? == 0 {
             return Err(io::ErrorKind::UnexpectedEof.into());
         }

@@ -10,7 +10,8 @@ pub fn parse_duration(text: &str) -> Option<i64> {
     }
     let seconds = sum(days, &[('D', 86_400.0)])? + sum(time, &[('H', 3_600.0), ('M', 60.0), ('S', 1.0)])?;
     let ms = (sign * seconds * 1_000.0).round();
-    (ms.abs() < i64::MAX as f64).then_some(ms as i64)
+    // The conversion saturates.
+    Some(ms as i64)
 }
 
 /// Adds up numbers that are each followed by one of these units.
@@ -34,10 +35,11 @@ mod tests {
             ("-PT10M", -600_000),
             ("PT1.5H", 5_400_000),
             ("PT1.005S", 1_005),
+            ("P999999999999999D", i64::MAX),
         ] {
             assert_eq!(parse_duration(text), Some(ms), "{text}");
         }
-        for text in ["", "P", "PT", "1h", "PT1X", "PT1H2", "P1H", "P1M", "PTS", "PTinfS", "P999999999999999D"] {
+        for text in ["", "P", "PT", "1h", "PT1X", "PT1H2", "P1H", "P1M", "PTS", "PTinfS"] {
             assert_eq!(parse_duration(text), None, "{text}");
         }
     }

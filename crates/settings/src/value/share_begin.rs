@@ -25,6 +25,8 @@ impl FromStr for ShareBegin {
             "latest" => Some(ShareBegin::Latest),
             _ => value
                 .strip_prefix("by_duration:")
+                // Brokers of earlier releases read no sign.
+                .filter(|text| text.starts_with('p'))
                 .and_then(|text| u64::try_from(parse_duration(text)?).ok())
                 .map(|ms| ShareBegin::Ago(Duration::from_millis(ms))),
         };

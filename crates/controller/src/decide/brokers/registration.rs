@@ -177,7 +177,11 @@ fn check(situation: &Situation<'_>, request: &RegisterBroker) -> Result<(), Requ
     {
         return invalid(format!("the registration of broker {id} is larger than any broker's can be"));
     }
-    features::check_supported(situation.image, &format!("broker {id}"), &request.features)
+    // A broker may lack one of Kafka's features altogether: see `features::brokers_without`.
+    let kafkas = situation.image.features.iter().filter(|(name, _)| &***name != features::RAFTSMAN_METADATA_VERSION);
+    let unnamed = kafkas.map(|(name, level)| (Arc::clone(name), *level, *level));
+    let supported: Vec<FeatureRange> = request.features.iter().cloned().chain(unnamed).collect();
+    features::check_supported(situation.image, &format!("broker {id}"), &supported)
         .map_err(|message| refusal(ErrorCode::UnsupportedVersion, message))
 }
 

@@ -15,9 +15,9 @@ impl Controllers {
     /// Why a controller prevents finalizing a level, if one does. A controller that does not answer
     /// counts with its registration.
     pub(in crate::decide) fn objection(&self, image: &MetadataImage, feature: &str, level: i16) -> Option<String> {
-        // A controller with unknown features already runs with the finalized level.
-        let is_safe_for_all = level <= image.feature_level(feature)
-            || features::levels(features::SUPPORTED_BY_FIRST_RELEASE, feature).contains(&level);
+        // Kafka's features add no metadata record, so a controller with unknown features can replay
+        // the log at any of their levels.
+        let is_safe_for_all = level <= image.feature_level(feature) || feature != features::RAFTSMAN_METADATA_VERSION;
         self.0.iter().find_map(|(id, reported)| match reported.as_ref().or(image.controllers.get(id)) {
             Some(supported) if !supported.is_empty() => {
                 unsupported(&format!("Controller {id}"), supported, feature, level)

@@ -188,12 +188,19 @@ impl Quorum {
     }
 
     async fn replace_voters(&self, voters: BTreeSet<RaftId>) -> Result<(), RequestError> {
-        self.change(ChangeMembers::ReplaceAllVoters(voters.clone()), true).await;
         // A leader that removes itself may get no answer, although the change is made.
         let is_made = |metrics: &Metrics| {
             let stored = &metrics.membership_config;
             *stored.log_id() <= metrics.last_applied && *stored.membership().get_joint_config() == [voters.clone()]
         };
+        // Raft refuses while another change is not committed, such as that of a member's address.
+        let deadline = Instant::now() + CONFIRM_TIMEOUT;
+        while !self.change(ChangeMembers::ReplaceAllVoters(voters.clone()), true).await
+            && !is_made(&self.metrics().borrow())
+            && Instant::now() < deadline
+        {
+            tokio::time::sleep(CONFIRM_TIMEOUT / 10).await;
+        }
         match timeout(CONFIRM_TIMEOUT, self.metrics().wait_for(is_made)).await {
             Ok(Ok(_)) => Ok(()),
             Ok(Err(_)) | Err(_) => {

@@ -49,14 +49,19 @@ async fn add(nodes: &[&Node], added: &Node, timeout_ms: i32) -> (ErrorCode, Stri
         ..Default::default()
     };
     let response = forward(nodes, &request).await;
-    (ErrorCode::from_code(response.error_code), response.error_message.as_deref().unwrap_or_default().to_owned())
+    outcome(response.error_code, response.error_message.as_deref().unwrap_or_default())
 }
 
 async fn remove(nodes: &[&Node], removed: &Node) -> (ErrorCode, String) {
     let request =
         RemoveRaftVoterRequest { cluster_id: None, voter_id: removed.id.0, voter_directory_id: removed.directory_id.0 };
     let response = forward(nodes, &request).await;
-    (ErrorCode::from_code(response.error_code), response.error_message.as_deref().unwrap_or_default().to_owned())
+    outcome(response.error_code, response.error_message.as_deref().unwrap_or_default())
+}
+
+fn outcome(code: i16, message: &str) -> (ErrorCode, String) {
+    assert!(!message.contains("not confirmed in time"), "waited 2s in vain for the voters to change");
+    (ErrorCode::from_code(code), message.to_owned())
 }
 
 const DONE: (ErrorCode, String) = (ErrorCode::None, String::new());
