@@ -7,7 +7,7 @@ use std::sync::{Arc, LazyLock};
 use bytes::Bytes;
 use raftsman_log::fs::{FileSystem, MemoryFs, OpenMode};
 use raftsman_log::{Log, LogConfig, LogError, ReadError};
-use raftsman_records::{BatchBuilder, Compression, RecordBatch, end_transaction_marker, split_batches};
+use raftsman_records::{BatchBuilder, Compression, end_transaction_marker, split_batches};
 use raftsman_types::{LeaderEpoch, ProducerEpoch, ProducerId, TopicId, Uuid, WallTime};
 
 use crate::memory::bounded;
@@ -104,7 +104,7 @@ pub(super) fn check(files: &Files, clean: bool, recovery_point: i64) {
     assert!(0 <= start && start <= end, "a log from {start} to {end}");
     assert!(log.flushed_offset() <= end, "flushed past the end");
     assert!(log.last_stable_offset() <= end, "stable past the end");
-    bounded(length, BESIDE, || read_through(&log, !clean));
+    bounded(length, BESIDE, || read_through(&log));
     for timestamp in [i64::MIN, 0, 1005, 1_000_000, i64::MAX] {
         if let Ok(Some((offset, _, _))) = log.offset_for_timestamp(timestamp) {
             assert!((start..end).contains(&offset), "a record outside of the log");
@@ -127,7 +127,7 @@ pub(super) fn check(files: &Files, clean: bool, recovery_point: i64) {
 
 /// Reads up to 64 batches from the log's start. Each read must advance, or fail with another error
 /// than `OutOfRange`.
-fn read_through(log: &Log, scanned: bool) {
+fn read_through(log: &Log) {
     let mut offset = log.log_start_offset();
     for _ in 0..64 {
         if offset >= log.log_end_offset() {
@@ -143,17 +143,8 @@ fn read_through(log: &Log, scanned: bool) {
             return;
         };
         let Ok(first) = first else { panic!("a read at {offset} gives no batch") };
-        check_batch(&first, offset, scanned);
+        assert!(first.last_offset() >= offset, "a read at {offset} gives a batch before it");
         assert!(data.next_offset > offset, "a read at {offset} does not go on");
         offset = data.next_offset;
-    }
-}
-
-fn check_batch(batch: &RecordBatch, offset: i64, scanned: bool) {
-    assert!(batch.last_offset() >= offset, "a read at {offset} gives a batch before it");
-    if scanned {
-        // Only what lies above the recovery point was scanned, but damage below it would have been
-        // an error.
-        let _ = batch.crc_is_valid();
     }
 }

@@ -53,7 +53,7 @@ impl ReplicaManager {
         self.inspect_disks_once(&mut publishing, image);
         // Creating thousands of replicas takes longer than a session. One that does not exist leads
         // nothing, so the controller's answers count before that.
-        let (existing, new) = affected.into_iter().partition(|at| self.partition(*at).is_some());
+        let (existing, new) = affected.into_iter().partition(|at| self.inner.partitions.read().contains_key(at));
         self.apply_states(&existing, image);
         self.inner.core.contact.metadata_applied(image.version);
         self.apply_states(&new, image);
