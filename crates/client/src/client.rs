@@ -111,8 +111,8 @@ impl Client {
     /// # Errors
     /// The broker is unknown or cannot be reached.
     pub async fn connection(&self, node_id: i32, lane: Lane) -> Result<Arc<Connection>, ClientError> {
-        let metadata = self.metadata();
-        let Some(broker) = metadata.brokers.get(&node_id) else {
+        // Metadata that is held while dialling would have to be copied for each new leader.
+        let Some(broker) = self.metadata().brokers.get(&node_id).cloned() else {
             return Err(ClientError::Connection {
                 address: format!("broker {node_id}"),
                 cause: "not among the live brokers".to_owned(),
