@@ -86,8 +86,9 @@ fn a_node_starts_without_a_failed_directory_and_uses_it_again_when_it_works() {
     shown_by(&["health"], [&format!("Failed directories: {path} of node 2"), "NOT OK"]);
     // New replicas are created in the directories that work.
     tools.create_topic("later", 4, 3);
-    tools.wait_until_in_sync("later", 3);
-    assert_eq!(well.iter().map(|directory| replicas(directory, "later").len()).sum::<usize>(), 4);
+    // A new partition's replicas count as in sync before their brokers have created them.
+    let created = || well.iter().map(|directory| replicas(directory, "later").len()).sum::<usize>();
+    wait_until("the new replicas to be in the directories that work", PATIENCE, || created() == 4);
 
     cluster.nodes[1].kill();
     put_back(failed);
