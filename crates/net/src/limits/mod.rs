@@ -1,4 +1,4 @@
-//! How many connections are accepted, how fast, and from whom. This file has the brokers' limits.
+//! Limits on the number, rate and source addresses of connections. This file has those of brokers.
 
 pub(crate) mod controller;
 pub(crate) mod creation_rate;
