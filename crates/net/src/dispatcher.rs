@@ -28,6 +28,7 @@ impl Peer {
             address: Some(self.address.ip()),
             listener: Some(self.listener.clone()),
             client_id: client_id.filter(|id| !id.is_empty()).map(Arc::from),
+            is_by_token: false,
         }
     }
 

@@ -37,6 +37,8 @@ pub struct Caller {
     pub listener: Option<Arc<str>>,
     /// The client id of a Kafka request, unless it is empty. The client chooses it freely.
     pub client_id: Option<Arc<str>>,
+    /// Whether the login used a delegation token. Such a caller may not manage tokens.
+    pub is_by_token: bool,
 }
 
 impl Caller {
@@ -45,7 +47,7 @@ impl Caller {
 
     /// A caller of which only the principal is known.
     pub const fn of(principal: Principal) -> Caller {
-        Caller { principal, address: None, listener: None, client_id: None }
+        Caller { principal, address: None, listener: None, client_id: None, is_by_token: false }
     }
 
     /// The address as text, which is empty if there is none.

@@ -12,7 +12,9 @@ const ARROWS: &[(&str, &[&str])] = &[
     ("replication", &["types"]),
     ("coordinator", &["types", "settings", "records", "protocol", "metadata"]),
     ("log", &["types", "records"]),
-    ("net", &["types", "protocol"]),
+    ("tls", &["types", "settings"]),
+    ("sasl", &["types", "settings"]),
+    ("net", &["types", "protocol", "tls", "sasl"]),
     ("rpc", &["types", "metadata"]),
     ("controller", &["types", "settings", "protocol", "metadata", "balancer", "rpc", "net"]),
     ("replica", &["types", "settings", "records", "metadata", "replication", "log", "rpc", "net"]),
@@ -32,7 +34,7 @@ const ARROWS: &[(&str, &[&str])] = &[
 /// External crates that pure crates must not depend on.
 const IMPURE_CRATES: &[&str] = &["tokio", "tonic", "openraft", "sled", "rustix", "socket2", "hyper"];
 const PURE_CRATES: &[&str] =
-    &["types", "settings", "records", "protocol", "metadata", "balancer", "replication", "coordinator"];
+    &["types", "settings", "records", "protocol", "metadata", "balancer", "replication", "coordinator", "sasl"];
 
 /// Finds forbidden dependencies in the crates' manifests.
 pub fn check(root: &Path) -> Vec<String> {

@@ -39,7 +39,7 @@ pub fn caller_from_pb(request: &ForwardRequest) -> Result<Caller, ConvertError> 
         text => Some(text.parse().map_err(|_| malformed("client_address", text))?),
     };
     let listener = (!request.listener.is_empty()).then(|| request.listener.as_str().into());
-    Ok(Caller { principal, address, listener, client_id: None })
+    Ok(Caller { principal, address, listener, client_id: None, is_by_token: false })
 }
 
 #[cfg(test)]

@@ -1,0 +1,20 @@
+use std::sync::Arc;
+
+use raftsman_types::{ScramCredential, ScramMechanism, WallTime};
+
+/// The users and delegation tokens in a node's metadata. Both methods are called on network
+/// threads, so they must be quick.
+pub trait Credentials: Send + Sync {
+    fn user(&self, mechanism: ScramMechanism, name: &str) -> Option<ScramCredential>;
+
+    fn token(&self, token_id: &str) -> Option<TokenCredential>;
+}
+
+/// What is needed to check a login with a delegation token.
+pub struct TokenCredential {
+    /// The user whose rights the login gets.
+    pub owner: Arc<str>,
+    /// The token's HMAC in base64, which is its SCRAM password.
+    pub password: String,
+    pub expires: WallTime,
+}
