@@ -5,8 +5,8 @@ use std::sync::Arc;
 use raftsman_log::ActiveProducer;
 use raftsman_types::{DirectoryId, TopicIdPartition};
 
-use crate::disk::directory::Directory;
-use crate::moves::request::absolute;
+use crate::manager::moving::absolute;
+use crate::partition::directory::Directory;
 use crate::partition::{Partition, ReplicaDescription};
 use crate::{FetchError, ReplicaManager};
 

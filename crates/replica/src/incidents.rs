@@ -10,8 +10,6 @@ use parking_lot::Mutex;
 use raftsman_types::{BrokerId, MonotonicTime, TopicIdPartition};
 use tracing::Level;
 
-use crate::core::Core;
-
 /// An incident is logged when it has not happened again for this long.
 const QUIET: Duration = Duration::from_millis(500);
 /// An incident that keeps happening is logged at this interval.
@@ -189,50 +187,46 @@ impl Incidents {
     pub fn log_all(&self, now: MonotonicTime) {
         self.log_due(now + QUIET);
     }
-}
 
-impl Core {
-    /// Counts a partition that something happened to. `example` names it, with any details.
-    pub fn incident(&self, incident: Incident, example: impl FnOnce() -> String) {
-        self.count_incident(None, incident, example);
-    }
-
-    /// Like [`incident`](Self::incident), for one that may hit a partition repeatedly. Each log
-    /// line counts the partition once.
-    pub fn incident_in(&self, at: TopicIdPartition, incident: Incident, example: impl FnOnce() -> String) {
-        self.count_incident(Some(at), incident, example);
-    }
-
-    fn count_incident(&self, at: Option<TopicIdPartition>, incident: Incident, example: impl FnOnce() -> String) {
-        let now = self.now();
-        let mut tallies = self.incidents.tallies.lock();
+    /// Counts a partition that something happened to, and only once for each log line if `at` is
+    /// given. `example` names it, with any details. Returns whether the line has a new example.
+    pub fn count(
+        &self,
+        now: MonotonicTime,
+        at: Option<TopicIdPartition>,
+        incident: Incident,
+        example: impl FnOnce() -> String,
+    ) -> bool {
+        let mut tallies = self.tallies.lock();
         let empty = IncidentCount { count: 0, counted: BTreeSet::new(), examples: Vec::new(), first: now, last: now };
         let tally = tallies.entry(incident).or_insert(empty);
         tally.count += usize::from(at.is_none_or(|at| tally.counted.insert(at)));
         tally.last = now;
         let example = (tally.examples.len() < EXAMPLES_MAX).then(example);
-        if let Some(example) = example.filter(|example| !tally.examples.contains(example)) {
-            tally.examples.push(example);
-            drop(tallies);
-            self.housekeeping.wake();
-        }
+        let example = example.filter(|example| !tally.examples.contains(example));
+        example.map(|example| tally.examples.push(example)).is_some()
     }
 
     /// Logs that a stream to or from another broker broke or cannot be opened. It logs once for
-    /// both directions, and only at debug level if the metadata already says that one of the two
-    /// brokers is stopping or fenced.
-    pub fn connection_lost(&self, broker: BrokerId, cause: &str) {
-        let (image, now) = (self.image(), self.now());
-        let mut connections = self.incidents.connections.lock();
+    /// both directions, and only at debug level if the loss is expected.
+    pub fn connection_lost(
+        &self,
+        now: MonotonicTime,
+        broker: BrokerId,
+        cause: &str,
+        is_expected: bool,
+        has_contact: bool,
+    ) {
+        let mut connections = self.connections.lock();
         let is_news = connections.get(&broker).is_none_or(|lost| lost.is_back && now.since(lost.at) >= LOST_INTERVAL);
-        if !is_news || !image.is_active(broker) || !image.is_active(self.me()) {
+        if !is_news || is_expected {
             return tracing::debug!(%broker, "no replication stream: {cause}");
         }
         connections.insert(broker, LostConnection { at: now, is_back: false });
         drop(connections);
         // HTTP/2 and the operating system use these words for a socket that the other side closed.
         let is_closed = ["broken pipe", "connection reset"].iter().any(|words| cause.to_lowercase().contains(words));
-        let cause = match (is_closed, self.contact.is_live(now)) {
+        let cause = match (is_closed, has_contact) {
             (false, _) => cause,
             (true, true) => "it closed the connection without notice, as a killed process does",
             (true, false) => "it closed the connection, perhaps because this broker stood still or was cut off",
@@ -241,11 +235,11 @@ impl Core {
     }
 
     /// Logs that a stream to or from another broker is open again, if its loss was logged.
-    pub fn connection_opened(&self, broker: BrokerId) {
-        let mut connections = self.incidents.connections.lock();
+    pub fn connection_opened(&self, now: MonotonicTime, broker: BrokerId) {
+        let mut connections = self.connections.lock();
         if let Some(lost) = connections.get_mut(&broker).filter(|lost| !lost.is_back) {
             lost.is_back = true;
-            let seconds = self.now().since(lost.at).as_secs_f64();
+            let seconds = now.since(lost.at).as_secs_f64();
             tracing::info!("replicating with broker {broker} again, after {seconds:.1} s");
         }
     }

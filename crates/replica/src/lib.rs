@@ -1,37 +1,33 @@
 //! The replicas of a broker: their logs, their roles as leader or follower, and the streams between
 //! brokers.
 //!
-//! This crate drives the state machines of `raftsman-replication`, which hold all rules. It has
-//! three layers, and no layer imports from one above it. In reading order:
+//! This crate drives the state machines of `raftsman-replication`, which hold all rules. No folder
+//! imports from one above it. From the top:
 //!
-//! - All replicas together: [`manager`] (what request handlers and followers call), `publish`
-//!   (metadata becomes roles), `startup` (opening and closing), `moves` (between log directories),
-//!   `background` (compaction and periodic work).
-//! - One replica and what it uses: `partition` (a replica behind its lock), `leader_stream` and
-//!   `follower_stream` (the two ends of replication), `disk` (log directories and their group
-//!   commit), `isr_queue` (proposals to the controller), `incidents` (log lines for operators),
-//!   `core` (what they share).
+//! - Work on all replicas: `startup` (opening and closing), `publish` (metadata becomes roles),
+//!   `streams` (the transport between brokers), `background` (flushes, compaction, periodic work).
+//! - [`manager`]: the set of replicas, and what request handlers call. It keeps `bookkeeping` and
+//!   the `moves` between log directories.
+//! - `partition`: a replica behind its lock, and all that both holds replicas and is held by them:
+//!   its log directory, the two ends of replication, and the queues in `core`.
 //! - Types and state without replicas: `requests` (requests, answers and waiting), `contact`
-//!   (whether a controller answers), `throttle`, `settings`, `metrics`.
+//!   (whether a controller answers), `disk`, `incidents` (log lines for operators), `throttle`,
+//!   `settings`, `metrics`.
 //!
-//! All of that is synchronous. The threads, the tasks and the transport around it are in
-//! `background::drivers`, `manager::service` and `follower_stream::dialer`. In a simulation
+//! All of that is synchronous, except for `background::drivers` and `streams`. In a simulation
 //! [`stepped`] replaces them.
 
 #![allow(missing_docs, reason = "an item whose name says it all has no comment")]
 
 mod activity;
 mod background;
+mod bookkeeping;
 mod clock;
 mod config;
 mod contact;
-mod core;
 mod description;
 mod disk;
-mod follower_stream;
 mod incidents;
-mod isr_queue;
-mod leader_stream;
 mod log_interval;
 mod manager;
 mod metrics;
@@ -42,22 +38,23 @@ mod requests;
 mod settings;
 mod startup;
 pub mod stepped;
+mod streams;
 #[cfg(test)]
 mod tests;
 mod throttle;
 mod unread;
 
+pub use bookkeeping::absent::MissingReplicas;
 pub use clock::{Clock, SystemClock};
 pub use config::{CleanerConfig, ReplicaConfig};
 pub use contact::heartbeats::HeartbeatAnswer;
 pub use contact::link::{BoxFuture, ControllerLink, IsrChange, IsrChangeFailure, IsrChangeResult};
 pub use description::{DirectoryDescription, DirectoryState};
+pub use manager::ReplicaManager;
 pub use manager::data_waiter::{DataWaiter, DataWaker};
 pub use manager::leadership::ProofOfLeadership;
-pub use manager::service::{LeaderStream, ReplicationService};
-pub use manager::{OpenError, ReplicaManager};
+pub use manager::moving::MoveReplicaError;
 pub use metrics::{AssignedPartitions, LedPartition, ReplicaMeasures, ReplicaMetrics, TopicTraffic};
-pub use moves::request::MoveReplicaError;
 pub use partition::ReplicaDescription;
 pub use raftsman_log::TransactionMarker;
 pub use requests::append::{Acks, AppendError, AppendOrigin, Appended};
@@ -67,5 +64,6 @@ pub use requests::read::{
 };
 pub use requests::refused_batches::RefusedBatches;
 pub use requests::transactions::{TransactionGuard, TransactionStatus, TransactionalBatch};
-pub use startup::absent::MissingReplicas;
+pub use startup::replicas::OpenError;
+pub use streams::service::{LeaderStream, ReplicationService};
 pub use unread::Unread;

@@ -29,15 +29,15 @@ use tokio::sync::oneshot;
 use tonic::Status;
 
 use crate::background::cleaner::Cleaner;
-use crate::background::drivers::Drivers;
+use crate::background::flusher::FlushRound;
 use crate::background::housekeeping::Housekeeping;
-use crate::disk::flusher::FlushRound;
-use crate::follower_stream::follower_connection::{FollowerConnection, FollowerFrames};
-use crate::isr_queue::IsrBatch;
-use crate::manager::leader_connection::{LeaderConnection, LeaderFrames};
+use crate::manager::Drivers;
+use crate::partition::isr_queue::IsrBatch;
 use crate::partition::{CompactionRun, Partition};
 pub use crate::partition::{LeaderInspection, ReplicaInspection};
 use crate::requests::waiters::CommitOutcome;
+use crate::streams::follower_connection::{FollowerConnection, FollowerFrames};
+use crate::streams::leader_connection::{LeaderConnection, LeaderFrames};
 use crate::{
     AppendError, Clock, ControllerLink, DeleteRecordsError, HeartbeatAnswer, IsrChange, IsrChangeFailure,
     IsrChangeResult, OpenError, RecordsDeleted, ReplicaConfig, ReplicaManager, TransactionMarker,
@@ -126,7 +126,7 @@ impl SteppedReplicas {
     ) -> Result<SteppedReplicas, OpenError> {
         // A fixed hash key: a random one would order the keys differently in each run.
         let cleaner = Cleaner::new(config.cleaner, [0x5e; 16]);
-        let manager = ReplicaManager::open_in(Drivers::Stepped, config, directories, link, clock)?;
+        let manager = ReplicaManager::open_in(ByHand, config, directories, link, clock)?;
         let housekeeping = Housekeeping::new(manager.core());
         Ok(SteppedReplicas { manager, housekeeping, cleaner })
     }
@@ -250,7 +250,7 @@ impl SteppedReplicas {
     pub fn step_move(&self) -> bool {
         let inner = &self.manager.inner;
         let due = inner.moves.take_due(inner.core.now());
-        due.map(|due| inner.moves.step(due, inner)).is_some()
+        due.map(|due| inner.moves.step(due, &inner.core, &inner.directories)).is_some()
     }
 
     /// The next request for the controller, if any leader wants an ISR change.
@@ -393,3 +393,8 @@ fn ready<T>(frame: Poll<Option<T>>) -> Option<T> {
         Poll::Pending => None,
     }
 }
+
+/// No thread and no task runs.
+pub(crate) struct ByHand;
+
+impl Drivers for ByHand {}

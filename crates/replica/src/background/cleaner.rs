@@ -9,7 +9,7 @@ use raftsman_log::{CompactionError, CompactionLimits, Stopped, Throttler};
 
 use crate::background::compaction_queue::CompactionQueue;
 use crate::config::CleanerConfig;
-use crate::manager::Inner;
+use crate::manager::Replicas;
 use crate::partition::{CompactionRun, Partition};
 
 /// The longest wait between two checks whether the thread should stop.
@@ -84,7 +84,7 @@ impl Cleaner {
     }
 
     /// Compacts the next log. Returns false if none is due, or if the cleaner should pause.
-    fn clean_one(&self, inner: &Inner) -> bool {
+    fn clean_one(&self, inner: &Replicas) -> bool {
         let Some(mut run) = self.choose(inner) else { return false };
         let outcome = loop {
             match run.step(self) {
@@ -103,7 +103,7 @@ impl Cleaner {
     }
 
     /// Returns a compaction of the next due log that no other thread is compacting.
-    pub fn choose(&self, inner: &Inner) -> Option<CompactionRun> {
+    pub fn choose(&self, inner: &Replicas) -> Option<CompactionRun> {
         let partition = self.next_of_round(inner).or_else(|| {
             let replicas = inner.replicas();
             let due = replicas.iter().filter_map(|replica| Some((replica.at, replica.compaction_due()?))).collect();
@@ -114,7 +114,7 @@ impl Cleaner {
     }
 
     /// Reserves the next log of the round that is still due.
-    fn next_of_round(&self, inner: &Inner) -> Option<Arc<Partition>> {
+    fn next_of_round(&self, inner: &Replicas) -> Option<Arc<Partition>> {
         loop {
             let at = self.state.lock().queue.take_next()?;
             let partition = inner.partitions.read().get(&at).cloned();
@@ -177,7 +177,7 @@ impl Throttler for Cleaner {
 
 /// Compacts logs until the cleaner is stopped, this thread is no longer needed, or the replicas are
 /// dropped.
-pub(crate) fn drive(cleaner: &Cleaner, thread: usize, inner: &Weak<Inner>) {
+pub(crate) fn drive(cleaner: &Cleaner, thread: usize, inner: &Weak<Replicas>) {
     while !cleaner.leaves(thread) {
         let Some(replicas) = inner.upgrade() else { return };
         let cleaned = cleaner.clean_one(&replicas);

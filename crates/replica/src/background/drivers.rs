@@ -10,23 +10,16 @@ use tokio::task::AbortHandle;
 
 use super::{cleaner, housekeeping};
 use crate::background::cleaner::Cleaner;
+use crate::background::flusher;
 use crate::config::CleanerConfig;
-use crate::core::Core;
-use crate::disk::flusher;
-use crate::follower_stream::dialer;
-use crate::follower_stream::fetch_stream::FetchStream;
-use crate::manager::Inner;
-use crate::{isr_queue, moves};
+use crate::manager::{Drivers, Replicas};
+use crate::partition::core::Core;
+use crate::partition::fetch_stream::FetchStream;
+use crate::partition::isr_queue;
+use crate::streams::dialer;
 
-/// Threads and tasks, or a simulation that takes each step by hand.
-pub(crate) enum Drivers {
-    /// Threads flush, compact and do the housekeeping; tasks on this runtime talk to other nodes.
-    Running(RunningDrivers),
-    /// Nothing happens except through [`stepped`](crate::stepped).
-    Stepped,
-}
-
-pub(crate) struct RunningDrivers {
+/// Threads flush, compact and do the housekeeping; tasks on the runtime talk to other nodes.
+pub(crate) struct Threads {
     runtime: Handle,
     threads: Mutex<Vec<JoinHandle<()>>>,
     isr_task: Mutex<Option<AbortHandle>>,
@@ -35,108 +28,86 @@ pub(crate) struct RunningDrivers {
     has_movers: AtomicBool,
 }
 
-impl Drivers {
-    pub fn on(runtime: Handle, cleaner: CleanerConfig) -> Drivers {
+impl Threads {
+    pub fn on(runtime: Handle, cleaner: CleanerConfig) -> Threads {
         let cleaner = Arc::new(Cleaner::new(cleaner, rand::random()));
-        Drivers::Running(RunningDrivers {
+        Threads {
             runtime,
             threads: Mutex::default(),
             isr_task: Mutex::default(),
             cleaner,
             has_movers: AtomicBool::new(false),
-        })
-    }
-
-    /// Whether work may run on several threads at the same time.
-    pub fn has_threads(&self) -> bool {
-        matches!(self, Drivers::Running(_))
-    }
-
-    /// Starts the threads, and the task that sends ISR changes.
-    ///
-    /// # Errors
-    /// If a thread cannot be started.
-    pub fn start(&self, inner: &Arc<Inner>) -> std::io::Result<()> {
-        let Drivers::Running(running) = self else { return Ok(()) };
-        let isr_task = running.runtime.spawn(isr_queue::drive(Arc::clone(&inner.core)));
-        *running.isr_task.lock() = Some(isr_task.abort_handle());
-        let mut threads = running.threads.lock();
-        for directory in inner.directories.iter() {
-            let (core, directory) = (Arc::clone(&inner.core), Arc::clone(directory));
-            let thread = std::thread::Builder::new().name("flusher".to_owned());
-            threads.push(thread.spawn(move || flusher::drive(&core, &directory))?);
-        }
-        running.start_cleaners(&mut threads, inner)?;
-        let (core, inner) = (Arc::clone(&inner.core), Arc::downgrade(inner));
-        let thread = std::thread::Builder::new().name("replica-keeper".to_owned());
-        threads.push(thread.spawn(move || housekeeping::drive(&core, &inner))?);
-        Ok(())
-    }
-
-    /// Applies new cleaner settings, and starts or ends its threads.
-    ///
-    /// # Errors
-    /// If a thread cannot be started.
-    pub fn reconfigure_cleaner(&self, inner: &Arc<Inner>, config: CleanerConfig) -> std::io::Result<()> {
-        let Drivers::Running(running) = self else { return Ok(()) };
-        running.cleaner.reconfigure(config);
-        let mut threads = running.threads.lock();
-        threads.retain(|thread| !thread.is_finished());
-        running.start_cleaners(&mut threads, inner)
-    }
-
-    /// Starts the threads that move replicas between log directories, at the first move.
-    ///
-    /// # Errors
-    /// If a thread cannot be started.
-    pub fn start_movers(&self, inner: &Arc<Inner>) -> std::io::Result<()> {
-        let Drivers::Running(running) = self else { return Ok(()) };
-        let mut threads = running.threads.lock();
-        if running.has_movers.swap(true, Ordering::AcqRel) {
-            return Ok(());
-        }
-        for _ in 0..inner.core.config.mover_threads.unwrap_or(inner.directories.len()).max(1) {
-            let (moves, core, inner) = (Arc::clone(&inner.moves), Arc::clone(&inner.core), Arc::downgrade(inner));
-            let thread = std::thread::Builder::new().name("replica-mover".to_owned());
-            threads.push(thread.spawn(move || moves::drive(&moves, &core, &inner))?);
-        }
-        Ok(())
-    }
-
-    /// Starts the task that keeps a stream to a leader open.
-    pub fn stream_begun(&self, core: &Arc<Core>, stream: &Arc<FetchStream>) {
-        if let Drivers::Running(running) = self {
-            running.runtime.spawn(dialer::drive(Arc::clone(core), Arc::clone(stream)));
         }
     }
 
-    /// Stops the cleaner and the ISR task. The other threads end with their queues.
-    pub fn stop(&self) {
-        let Drivers::Running(running) = self else { return };
-        running.cleaner.stop();
-        if let Some(task) = running.isr_task.lock().take() {
-            task.abort();
-        }
-    }
-
-    /// Waits until the threads have ended. They must have been stopped before.
-    pub fn join(&self) {
-        let Drivers::Running(running) = self else { return };
-        for thread in running.threads.lock().drain(..) {
-            if thread.join().is_err() {
-                tracing::error!("a background thread of the replicas panicked: its work stopped then");
-            }
-        }
-    }
-}
-
-impl RunningDrivers {
-    fn start_cleaners(&self, threads: &mut Vec<JoinHandle<()>>, inner: &Arc<Inner>) -> std::io::Result<()> {
+    fn start_cleaners(&self, threads: &mut Vec<JoinHandle<()>>, inner: &Arc<Replicas>) -> std::io::Result<()> {
         for number in self.cleaner.threads_to_start() {
             let (cleaner, inner) = (Arc::clone(&self.cleaner), Arc::downgrade(inner));
             let thread = std::thread::Builder::new().name("log-cleaner".to_owned());
             threads.push(thread.spawn(move || cleaner::drive(&cleaner, number, &inner))?);
         }
         Ok(())
+    }
+}
+
+impl Drivers for Threads {
+    fn has_threads(&self) -> bool {
+        true
+    }
+
+    fn start(&self, inner: &Arc<Replicas>) -> std::io::Result<()> {
+        let isr_task = self.runtime.spawn(isr_queue::drive(Arc::clone(&inner.core)));
+        *self.isr_task.lock() = Some(isr_task.abort_handle());
+        let mut threads = self.threads.lock();
+        for directory in inner.directories.iter() {
+            let (core, directory) = (Arc::clone(&inner.core), Arc::clone(directory));
+            let thread = std::thread::Builder::new().name("flusher".to_owned());
+            threads.push(thread.spawn(move || flusher::drive(&core, &directory))?);
+        }
+        self.start_cleaners(&mut threads, inner)?;
+        let (core, inner) = (Arc::clone(&inner.core), Arc::downgrade(inner));
+        let thread = std::thread::Builder::new().name("replica-keeper".to_owned());
+        threads.push(thread.spawn(move || housekeeping::drive(&core, &inner))?);
+        Ok(())
+    }
+
+    fn reconfigure_cleaner(&self, inner: &Arc<Replicas>, config: CleanerConfig) -> std::io::Result<()> {
+        self.cleaner.reconfigure(config);
+        let mut threads = self.threads.lock();
+        threads.retain(|thread| !thread.is_finished());
+        self.start_cleaners(&mut threads, inner)
+    }
+
+    fn start_movers(&self, inner: &Replicas) -> std::io::Result<()> {
+        let mut threads = self.threads.lock();
+        if self.has_movers.swap(true, Ordering::AcqRel) {
+            return Ok(());
+        }
+        for _ in 0..inner.core.config.mover_threads.unwrap_or(inner.directories.len()).max(1) {
+            let (moves, core, directories) =
+                (Arc::clone(&inner.moves), Arc::clone(&inner.core), Arc::clone(&inner.directories));
+            let thread = std::thread::Builder::new().name("replica-mover".to_owned());
+            threads.push(thread.spawn(move || moves.drive(&core, &directories))?);
+        }
+        Ok(())
+    }
+
+    fn stream_begun(&self, core: &Arc<Core>, stream: &Arc<FetchStream>) {
+        self.runtime.spawn(dialer::drive(Arc::clone(core), Arc::clone(stream)));
+    }
+
+    fn stop(&self) {
+        self.cleaner.stop();
+        if let Some(task) = self.isr_task.lock().take() {
+            task.abort();
+        }
+    }
+
+    fn join(&self) {
+        for thread in self.threads.lock().drain(..) {
+            if thread.join().is_err() {
+                tracing::error!("a background thread of the replicas panicked: its work stopped then");
+            }
+        }
     }
 }

@@ -8,10 +8,10 @@ use raftsman_replication::FollowerConfirmation;
 use raftsman_types::MonotonicTime;
 
 use crate::ReplicaManager;
-use crate::core::{Core, HousekeepingWork};
-use crate::follower_stream::fetch_stream::FetchStream;
-use crate::manager::Inner;
-use crate::startup::replicas::write_checkpoints;
+use crate::background::checkpoints::write_checkpoints;
+use crate::manager::Replicas;
+use crate::partition::core::{Core, HousekeepingWork};
+use crate::partition::fetch_stream::FetchStream;
 
 /// The interval between checks of leaders that have to act when time passes, and of streams that
 /// wait for a quota or have a new high watermark to send.
@@ -52,7 +52,7 @@ impl Housekeeping {
     }
 
     /// Does the queued work and everything that is due.
-    pub fn run(&mut self, inner: &Inner, work: HousekeepingWork) {
+    pub fn run(&mut self, inner: &Replicas, work: HousekeepingWork) {
         let core = &inner.core;
         check_cut_off_leaders(inner);
         self.report_lost_contact(core);
@@ -139,7 +139,7 @@ impl Housekeeping {
 
     /// Removes files of deleted replicas whose delay is over, for a limited time. It goes on with the
     /// rest after the other work that is due.
-    fn remove_retired(&mut self, inner: &Inner) {
+    fn remove_retired(&mut self, inner: &Replicas) {
         let online = || inner.directories.iter().filter(|directory| !directory.is_offline());
         let until = inner.core.now() + REMOVAL_TIME;
         for directory in online() {
@@ -151,7 +151,7 @@ impl Housekeeping {
 
 /// Without a controller, leaders depend on their followers. This asks the followers whether they
 /// still follow, and fails the requests that wait on a leader that cannot continue.
-fn check_cut_off_leaders(inner: &Inner) {
+fn check_cut_off_leaders(inner: &Replicas) {
     let (core, now) = (&inner.core, inner.core.now());
     let was_paused = core.contact.detect_pause(now);
     if was_paused || core.contact.is_stale(now) {
@@ -165,7 +165,7 @@ fn check_cut_off_leaders(inner: &Inner) {
 }
 
 /// Runs until the replicas are shut down or dropped.
-pub(crate) fn drive(core: &Core, inner: &Weak<Inner>) {
+pub(crate) fn drive(core: &Core, inner: &Weak<Replicas>) {
     let mut housekeeping = Housekeeping::new(core);
     loop {
         let idle = housekeeping.next_deadline(core).since(core.now());

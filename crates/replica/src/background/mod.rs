@@ -1,4 +1,6 @@
+pub(crate) mod checkpoints;
 pub(crate) mod cleaner;
 pub(crate) mod compaction_queue;
 pub(crate) mod drivers;
+pub(crate) mod flusher;
 pub(crate) mod housekeeping;

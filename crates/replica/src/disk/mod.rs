@@ -1,8 +1,25 @@
-pub(crate) mod directory;
+//! The parts of a log directory that know no replica.
+
 pub(crate) mod flush_queue;
-pub(crate) mod flusher;
 pub(crate) mod log_memory;
 pub(crate) mod retired;
 pub(crate) mod space;
 pub(crate) mod watch;
 pub(crate) mod writes;
+
+use raftsman_metadata::PartitionImage;
+use raftsman_types::{BrokerId, DirectoryId};
+
+/// The log directory that the metadata records for a broker's replica.
+pub(crate) fn recorded_directory(state: &PartitionImage, broker: BrokerId) -> Option<DirectoryId> {
+    let index = state.replicas.iter().position(|id| *id == broker)?;
+    state.directories.get(index).copied()
+}
+
+/// Logs a failed sync at debug level. The ticket keeps the result, and its log decides what it
+/// means: a file may be missing because the log was truncated or deleted meanwhile.
+pub(crate) fn log_sync_error(outcome: std::io::Result<()>) {
+    if let Err(error) = outcome {
+        tracing::debug!("a sync failed: {error}");
+    }
+}

@@ -7,8 +7,8 @@ use raftsman_types::{MonotonicTime, TopicIdPartition};
 
 use crate::ReplicaManager;
 use crate::contact::heartbeats::HeartbeatAnswer;
-use crate::core::Core;
 use crate::partition::Partition;
+use crate::partition::core::Core;
 
 impl ReplicaManager {
     /// Records the controller's answer to a heartbeat that was sent at `sent`. This broker is

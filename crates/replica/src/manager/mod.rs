@@ -1,9 +1,8 @@
 pub(crate) mod data_waiter;
-pub(crate) mod leader_connection;
 pub(crate) mod leadership;
 mod measuring;
+pub(crate) mod moving;
 mod offsets;
-pub(crate) mod service;
 mod transactions;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
@@ -14,55 +13,36 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use parking_lot::{Mutex, RwLock};
-use raftsman_log::dir::{DirectoryError, LogDirectory};
-use raftsman_metadata::MetadataImage;
 use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId, LeaderEpoch, Offset, TopicIdPartition};
 use tokio::sync::watch;
 
-use self::service::ReplicationService;
-use crate::background::drivers::Drivers;
-use crate::contact::link::ControllerLink;
-use crate::core::Core;
-use crate::disk::directory::Directory;
+use crate::bookkeeping::absent::{AbsentReplicas, DamagedReplica};
+use crate::bookkeeping::awaited::AwaitedReplicas;
+use crate::bookkeeping::record_times::RecordTimes;
+use crate::bookkeeping::shared::SharedPartitions;
 use crate::disk::log_memory::LogMemory;
-use crate::follower_stream::fetch_stream::FetchStream;
 use crate::moves::Moves;
 use crate::partition::Partition;
-use crate::publish::{AwaitedReplicas, SharedPartitions};
+use crate::partition::core::Core;
+use crate::partition::directory::Directory;
+use crate::partition::fetch_stream::FetchStream;
 use crate::requests::absence::Absence;
-use crate::startup::absent::AbsentReplicas;
-use crate::startup::opening::DamagedReplica;
-use crate::startup::replicas;
-use crate::unread::RecordTimes;
 use crate::{
-    Acks, AppendError, AppendOrigin, Appended, CleanerConfig, Clock, DeleteRecordsError, FetchError, FetchRead,
-    FetchSettings, Fetched, PartitionState, RecordsDeleted, ReplicaConfig, ReplicaRole, SystemClock,
+    Acks, AppendError, AppendOrigin, Appended, CleanerConfig, DeleteRecordsError, FetchError, FetchRead, FetchSettings,
+    Fetched, PartitionState, RecordsDeleted, ReplicaRole,
 };
 
 /// How long DeleteRecords waits for this broker's own disk, whatever timeout the client sets. The
 /// client's timeout is for the followers.
 const OWN_DISK_TIMEOUT: Duration = Duration::from_secs(5);
 
-#[derive(Debug, thiserror::Error)]
-pub enum OpenError {
-    #[error(transparent)]
-    Directory(#[from] DirectoryError),
-    /// The log directory has no `directory.id` yet.
-    #[error("{0} is not formatted: it has no directory.id in meta.properties")]
-    NotFormatted(String),
-    #[error("none of the directories in log.dirs can be used: the log lines above say why")]
-    NoDirectory,
-    #[error("cannot start a thread: {0}")]
-    Thread(#[from] std::io::Error),
-}
-
 /// All replicas on this broker. Clones refer to the same manager.
 #[derive(Clone)]
 pub struct ReplicaManager {
-    pub(crate) inner: Arc<Inner>,
+    pub(crate) inner: Arc<Replicas>,
 }
 
-pub(crate) struct Inner {
+pub(crate) struct Replicas {
     pub core: Arc<Core>,
     pub directories: Arc<[Arc<Directory>]>,
     /// Log directories that could not be opened.
@@ -82,9 +62,42 @@ pub(crate) struct Inner {
     /// Locked while the set of replicas or their roles change.
     pub publishing: Mutex<PublishState>,
     pub awaited: AwaitedReplicas,
-    stuck_writes: watch::Sender<bool>,
-    clean_shutdown_epoch: BrokerEpoch,
-    drivers: Drivers,
+    pub stuck_writes: watch::Sender<bool>,
+    pub clean_shutdown_epoch: BrokerEpoch,
+    pub drivers: Box<dyn Drivers>,
+}
+
+/// What runs the background work: threads and tasks, or a simulation that takes each step by hand
+/// and needs none of these methods.
+pub(crate) trait Drivers: Send + Sync {
+    /// Starts the threads, and the task that sends ISR changes.
+    fn start(&self, _: &Arc<Replicas>) -> std::io::Result<()> {
+        Ok(())
+    }
+
+    /// Whether work may run on several threads at the same time.
+    fn has_threads(&self) -> bool {
+        false
+    }
+
+    /// Applies new cleaner settings, and starts or ends its threads.
+    fn reconfigure_cleaner(&self, _: &Arc<Replicas>, _: CleanerConfig) -> std::io::Result<()> {
+        Ok(())
+    }
+
+    /// Starts the threads that move replicas between log directories, unless they are running.
+    fn start_movers(&self, _: &Replicas) -> std::io::Result<()> {
+        Ok(())
+    }
+
+    /// Starts the task that keeps a stream to a leader open.
+    fn stream_begun(&self, _: &Arc<Core>, _: &Arc<FetchStream>) {}
+
+    /// Stops the cleaner and the ISR task. The other threads end with their queues.
+    fn stop(&self) {}
+
+    /// Waits until the threads have ended. They must have been stopped before.
+    fn join(&self) {}
 }
 
 /// What [`publish`](ReplicaManager::publish) remembers between calls.
@@ -98,72 +111,19 @@ pub(crate) struct PublishState {
 }
 
 impl ReplicaManager {
-    /// Opens the replicas in these directories and recovers from an unclean stop. Blocks until that
-    /// is done. The replicas neither lead nor follow before [`publish`](ReplicaManager::publish)
-    /// and [`registered`](ReplicaManager::registered) are called. Tasks run on `runtime`.
-    ///
-    /// A directory that is not formatted, or whose files cannot be read, stays offline.
-    ///
-    /// # Errors
-    /// If no directory can be used. A damaged replica is not an error: see
-    /// [`damaged`](ReplicaManager::damaged).
-    pub fn open(
-        config: ReplicaConfig,
-        directories: Vec<LogDirectory>,
-        link: Arc<dyn ControllerLink>,
-        runtime: tokio::runtime::Handle,
-    ) -> Result<ReplicaManager, OpenError> {
-        let manager = Self::open_in(
-            Drivers::on(runtime, config.cleaner),
-            config,
-            directories,
-            link,
-            Arc::new(SystemClock::start()),
-        )?;
-        manager.inner.drivers.start(&manager.inner)?;
-        Ok(manager)
-    }
-
-    /// Opens the replicas without starting background work.
-    pub(crate) fn open_in(
-        drivers: Drivers,
-        config: ReplicaConfig,
-        directories: Vec<LogDirectory>,
-        link: Arc<dyn ControllerLink>,
-        clock: Arc<dyn Clock>,
-    ) -> Result<ReplicaManager, OpenError> {
-        let memory = LogMemory::new(&config);
-        let core = Arc::new(Core::new(config, link, clock));
-        let opened = replicas::open(&core, directories, &memory, drivers.has_threads())?;
-        let manager = ReplicaManager {
-            inner: Arc::new(Inner {
-                core,
-                directories: opened.directories.into(),
-                moves: Arc::default(),
-                unusable: opened.unusable,
-                absent: AbsentReplicas::new(opened.gone, opened.incomplete),
-                partitions: RwLock::new(opened.partitions),
-                damaged: Mutex::new(opened.damaged),
-                pending_replicas: Mutex::default(),
-                streams: Mutex::default(),
-                memory,
-                record_times: RecordTimes::default(),
-                publishing: Mutex::default(),
-                awaited: AwaitedReplicas::default(),
-                stuck_writes: watch::Sender::new(false),
-                clean_shutdown_epoch: opened.clean_shutdown_epoch,
-                drivers,
-            }),
-        };
-        manager.take_copies(opened.copies);
-        manager.apply_cordons(&MetadataImage::default());
-        Ok(manager)
-    }
-
     /// Replicas that are damaged below the flushed offset. This broker must not claim them when it
     /// registers.
     pub fn damaged(&self) -> Vec<TopicIdPartition> {
         self.inner.damaged.lock().keys().copied().collect()
+    }
+
+    /// How many replicas have not been in sync since this broker started; `None` until it knows its
+    /// replicas. Those on a failed or full disk do not count, because waiting does not help them.
+    pub fn catching_up(&self) -> Option<usize> {
+        self.inner.awaited.count(|at| match self.inner.partitions.read().get(at) {
+            Some(replica) => replica.directory().is_offline() || replica.directory().is_full(),
+            None => self.offline_directories() > 0 || !self.full_directories().is_empty(),
+        })
     }
 
     /// The ids of the log directories that are online.
@@ -376,11 +336,6 @@ impl ReplicaManager {
         partitions
     }
 
-    /// The gRPC service for followers of this broker's partitions.
-    pub fn service(&self) -> ReplicationService {
-        ReplicationService::new(self.clone())
-    }
-
     /// Applies new compaction settings, from the next compaction on. `log.cleaner.enable` stays as
     /// it is.
     ///
@@ -388,24 +343,6 @@ impl ReplicaManager {
     /// If a thread cannot be started.
     pub fn reconfigure_cleaner(&self, config: CleanerConfig) -> std::io::Result<()> {
         self.inner.drivers.reconfigure_cleaner(&self.inner, config)
-    }
-
-    /// Answers everything that waits, flushes and closes all logs, and marks the directories as
-    /// cleanly closed. Blocks; call it after the last request. Returns whether the stop was clean.
-    pub fn shutdown(&self) -> bool {
-        {
-            let mut publishing = self.inner.publishing.lock();
-            if std::mem::replace(&mut publishing.stopped, true) {
-                return false;
-            }
-        }
-        self.inner.stop_working();
-        self.inner.drivers.join();
-        self.inner.moves.finish(&self.inner);
-        let clean = replicas::close(&self.inner);
-        self.inner.partitions.write().clear();
-        self.inner.core.incidents.log_all(self.inner.core.now());
-        clean
     }
 
     pub(crate) fn core(&self) -> &Arc<Core> {
@@ -427,7 +364,7 @@ impl ReplicaManager {
     }
 }
 
-impl Inner {
+impl Replicas {
     /// The stream to a leader, which is opened if there is none.
     pub fn stream(&self, leader: BrokerId) -> Arc<FetchStream> {
         let mut streams = self.streams.lock();
@@ -453,13 +390,8 @@ impl Inner {
         all
     }
 
-    /// Starts the threads that move replicas between log directories, unless they are running.
-    pub fn start_movers(self: &Arc<Self>) -> std::io::Result<()> {
-        self.drivers.start_movers(self)
-    }
-
     /// Ends the tasks and threads and drops the work that is queued for them.
-    fn stop_working(&self) {
+    pub fn stop_working(&self) {
         self.moves.stop();
         let streams = std::mem::take(&mut *self.streams.lock());
         for stream in streams.values() {
@@ -474,7 +406,7 @@ impl Inner {
     }
 }
 
-impl Drop for Inner {
+impl Drop for Replicas {
     fn drop(&mut self) {
         // Without a shutdown no directory is marked as cleanly closed, but all work ends and the
         // directories are unlocked.

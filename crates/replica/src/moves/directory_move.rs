@@ -4,11 +4,11 @@ use std::time::Duration;
 
 use raftsman_types::{DirectoryId, MonotonicTime};
 
-use crate::core::Core;
-use crate::disk::directory::Directory;
-use crate::manager::Inner;
+use crate::disk::recorded_directory;
+use crate::moves::Moves;
+use crate::partition::core::Core;
+use crate::partition::directory::Directory;
 use crate::partition::{COLD_READS_MAX, CopyError, CopyRead, LogVersion, Partition};
-use crate::publish::recorded_directory;
 
 /// The most bytes that one step copies.
 const STEP_BYTES_MAX: usize = 1 << 20;
@@ -70,13 +70,13 @@ impl DirectoryMove {
         matches!(self.stage, MoveStage::TakenOver { .. })
     }
 
-    pub fn step(&mut self, inner: &Inner) -> MoveProgress {
+    pub fn step(&mut self, moves: &Moves, core: &Core, directories: &Arc<[Arc<Directory>]>) -> MoveProgress {
         let wait = match std::mem::replace(&mut self.stage, MoveStage::Comparing) {
             MoveStage::Comparing => self.compare(),
-            MoveStage::Copying => self.copy_some(&inner.core).and_then(|wait| self.or_take_over(inner, wait)),
-            MoveStage::TakingOver => self.take_over(inner),
+            MoveStage::Copying => self.copy_some(core).and_then(|wait| self.or_take_over(moves, core, wait)),
+            MoveStage::TakingOver => self.take_over(moves, core, directories),
             MoveStage::TakenOver { old, from } => {
-                if self.finish(inner, &old, &from) {
+                if self.finish(core, &old, &from) {
                     return MoveProgress::Over;
                 }
                 self.stage = MoveStage::TakenOver { old, from };
@@ -84,13 +84,13 @@ impl DirectoryMove {
             }
         };
         match wait {
-            Ok(wait) => MoveProgress::Next(inner.core.now() + wait),
+            Ok(wait) => MoveProgress::Next(core.now() + wait),
             Err(error) if error.is_out_of_files() => {
-                self.copy.directory().out_of_files(&inner.core, &error);
-                MoveProgress::Next(inner.core.now() + OUT_OF_FILES)
+                self.copy.directory().out_of_files(core, &error);
+                MoveProgress::Next(core.now() + OUT_OF_FILES)
             }
             Err(error) => {
-                inner.move_failed(&self.replica, &self.copy, &error);
+                moves.failed(core, &self.replica, &self.copy, &error);
                 MoveProgress::Over
             }
         }
@@ -161,17 +161,17 @@ impl DirectoryMove {
 
     /// Once the copy is complete, tells the controller the replica's new directory. Until the
     /// metadata shows it, the copy keeps following the replica.
-    fn or_take_over(&mut self, inner: &Inner, wait: Option<Duration>) -> Result<Duration, CopyError> {
+    fn or_take_over(&mut self, moves: &Moves, core: &Core, wait: Option<Duration>) -> Result<Duration, CopyError> {
         if let Some(wait) = wait {
             return Ok(wait);
         }
-        let (core, at, target) = (&inner.core, self.copy.at, self.copy.directory().id);
-        if inner.moves.announced(at) != Some(target) {
+        let (at, target) = (self.copy.at, self.copy.directory().id);
+        if moves.announced(at) != Some(target) {
             // If the old directory is lost from now on, the next start must notice that the copy is
             // not the whole replica. The copy's flushed offset will show that a replica existed.
             self.flush()?;
             self.copy.directory().queue_checkpoint(core);
-            inner.moves.announce(&self.copy);
+            moves.announce(&self.copy);
         }
         let image = core.image();
         let recorded = image.partition(at).and_then(|state| recorded_directory(state, core.me()));
@@ -185,18 +185,23 @@ impl DirectoryMove {
 
     /// Makes the copy the replica's log. The copy is flushed twice, so that the second flush is
     /// short: acks for flushed records wait for that one.
-    fn take_over(&mut self, inner: &Inner) -> Result<Duration, CopyError> {
+    fn take_over(
+        &mut self,
+        moves: &Moves,
+        core: &Core,
+        directories: &Arc<[Arc<Directory>]>,
+    ) -> Result<Duration, CopyError> {
         let Some(version) = self.version else { return Ok(Duration::ZERO) };
         self.flush()?;
-        self.copy_some(&inner.core)?;
+        self.copy_some(core)?;
         self.replica.hold_flushes();
         let from = Arc::clone(self.replica.directory());
-        let flushed = self.copy_some(&inner.core).and_then(|_| self.flush());
-        let taken = flushed.and_then(|()| self.replica.take_over(&self.copy, version, (&inner.directories, self.to)));
+        let flushed = self.copy_some(core).and_then(|_| self.flush());
+        let taken = flushed.and_then(|()| self.replica.take_over(&self.copy, version, (directories, self.to)));
         self.replica.release_flushes();
         match taken? {
             Some(old) => {
-                inner.moves.forget(&self.copy);
+                moves.forget(&self.copy);
                 self.stage = MoveStage::TakenOver { old, from };
                 Ok(Duration::ZERO)
             }
@@ -206,8 +211,8 @@ impl DirectoryMove {
 
     /// Deletes the old log, once the new one would be found after a crash. Returns false if that
     /// has to be tried again.
-    fn finish(&self, inner: &Inner, old: &Path, from: &Arc<Directory>) -> bool {
-        let (core, to) = (&inner.core, self.replica.directory());
+    fn finish(&self, core: &Core, old: &Path, from: &Arc<Directory>) -> bool {
+        let to = self.replica.directory();
         match to.files.sync_names() {
             Err(error) if error.is_out_of_files() => {
                 to.out_of_files(core, &error);

@@ -2,24 +2,24 @@
 //!
 //! A copy is made in the other directory while the replica keeps working in its own. When the copy
 //! is complete and the controller knows where the replica will be, the copy takes over, and the old
-//! files are deleted. Reading order: `directory_move` (the steps), `request` (how moves begin and
-//! end), `leftovers` (what a start finds after a crash).
+//! files are deleted. Reading order: `directory_move` (the steps), `manager::moving` (how moves
+//! begin and end), `startup::leftover_copies` (what a start finds after a crash).
 
 pub(crate) mod directory_move;
-mod leftovers;
-pub(crate) mod request;
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Weak};
+use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::{Condvar, Mutex};
+use raftsman_log::LogError;
 use raftsman_types::{DirectoryId, MonotonicTime, TopicIdPartition, TopicPartition};
 
-use crate::core::Core;
-use crate::manager::Inner;
+use crate::disk::recorded_directory;
 use crate::moves::directory_move::{DirectoryMove, MoveProgress};
-use crate::partition::Partition;
+use crate::partition::core::Core;
+use crate::partition::directory::Directory;
+use crate::partition::{CopyError, Partition};
 
 /// The most entries in `MovesState::chosen`.
 const CHOSEN_MAX: usize = 100_000;
@@ -58,7 +58,7 @@ impl Moves {
         self.state.lock().copies.iter().find(|copy| copy.at == at).cloned()
     }
 
-    fn begin(&self, begun: DirectoryMove, now: MonotonicTime) {
+    pub fn begin(&self, begun: DirectoryMove, now: MonotonicTime) {
         let mut state = self.state.lock();
         if !state.copies.iter().any(|copy| Arc::ptr_eq(copy, begun.copy())) {
             state.copies.push(Arc::clone(begun.copy()));
@@ -69,7 +69,7 @@ impl Moves {
     }
 
     /// Removes a copy from the list. Its files are not touched.
-    fn forget(&self, copy: &Arc<Partition>) {
+    pub fn forget(&self, copy: &Arc<Partition>) {
         let mut state = self.state.lock();
         state.copies.retain(|other| !Arc::ptr_eq(other, copy));
         if !state.copies.iter().any(|other| other.at == copy.at) {
@@ -93,7 +93,7 @@ impl Moves {
 
     /// Chooses the directory for a replica that is not here yet. Returns false if too many choices
     /// are stored.
-    fn choose(&self, replica: TopicPartition, directory: DirectoryId) -> bool {
+    pub fn choose(&self, replica: TopicPartition, directory: DirectoryId) -> bool {
         let mut state = self.state.lock();
         let is_allowed = state.chosen.len() < CHOSEN_MAX || state.chosen.contains_key(&replica);
         if is_allowed {
@@ -118,10 +118,10 @@ impl Moves {
     }
 
     /// Deletes the old files of replicas that have just moved. Call it when the threads have ended.
-    pub fn finish(&self, inner: &Inner) {
+    pub fn finish(&self, core: &Core, directories: &Arc<[Arc<Directory>]>) {
         let left = std::mem::take(&mut self.state.lock().waiting);
         for (_, mut moved) in left.into_iter().filter(|(_, left)| left.has_taken_over()) {
-            moved.step(inner);
+            moved.step(self, core, directories);
         }
     }
 
@@ -134,14 +134,67 @@ impl Moves {
     }
 
     /// Takes one step of a move.
-    pub fn step(&self, mut taken: DirectoryMove, inner: &Inner) {
-        match taken.step(inner) {
+    pub fn step(&self, mut taken: DirectoryMove, core: &Core, directories: &Arc<[Arc<Directory>]>) {
+        match taken.step(self, core, directories) {
             MoveProgress::Next(due) => {
                 self.state.lock().waiting.push((due, taken));
                 // Another thread may wait for a later step.
                 self.wake.notify_one();
             }
             MoveProgress::Over => {}
+        }
+    }
+
+    /// Returns false if the copy has taken over, or its directory has failed.
+    pub fn remove_copy(&self, core: &Core, replica: Option<&Partition>, copy: &Arc<Partition>) -> bool {
+        let is_left = copy.end_copy();
+        self.forget(copy);
+        if is_left {
+            copy.directory().retire(core, &[copy.path()], Duration::ZERO);
+        }
+        let Some(replica) = replica else { return is_left };
+        replica.set_copied(false);
+        // The controller may have been told that the copy takes over.
+        let image = core.image();
+        if let Some(recorded) = image.partition(replica.at).and_then(|s| recorded_directory(s, core.me())) {
+            core.link.replica_is_in(replica.at, replica.directory().id, recorded);
+        }
+        is_left
+    }
+
+    /// Handles a move that cannot continue. The replica stays where it is.
+    fn failed(&self, core: &Core, replica: &Arc<Partition>, copy: &Arc<Partition>, error: &CopyError) {
+        let to = copy.directory();
+        match error {
+            CopyError::Ended if !to.is_offline() => {}
+            // If the replica's directory works again after a restart, the move continues.
+            CopyError::SourceGone => {
+                if self.retract(copy.at) && replica.directory().is_offline() {
+                    core.link.replica_is_in(replica.at, replica.directory().id, DirectoryId::ZERO);
+                }
+            }
+            _ => {
+                let reason: &dyn std::fmt::Display = if to.is_offline() { &"its disk has failed" } else { error };
+                tracing::error!(
+                    partition = %replica.name(),
+                    to = %to.path.display(),
+                    "the replica does not move to another log directory and stays in its own: {reason}"
+                );
+                if let CopyError::Target(LogError::Storage(storage)) = error
+                    && !storage.is_transient()
+                    && !storage.is_damage()
+                {
+                    to.fail(core, storage);
+                }
+                self.remove_copy(core, Some(&**replica), copy);
+            }
+        }
+    }
+
+    /// Moves replicas until the broker stops.
+    pub fn drive(&self, core: &Core, directories: &Arc<[Arc<Directory>]>) {
+        while let Some(due) = self.wait_for_due(core) {
+            self.step(due, core, directories);
         }
     }
 
@@ -167,13 +220,5 @@ impl Moves {
                 None => self.wake.wait(&mut state),
             }
         }
-    }
-}
-
-/// Moves replicas until the broker stops.
-pub(crate) fn drive(moves: &Moves, core: &Core, inner: &Weak<Inner>) {
-    while let Some(due) = moves.wait_for_due(core) {
-        let Some(inner) = inner.upgrade() else { return };
-        moves.step(due, &inner);
     }
 }

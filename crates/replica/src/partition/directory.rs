@@ -1,45 +1,210 @@
-use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, OnceLock};
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::time::Duration;
 
-use crate::disk::directory::Directory;
+use parking_lot::Mutex;
+use raftsman_log::LogError;
+use raftsman_log::dir::LogDirectory;
+use raftsman_types::{DirectoryId, Offset, TopicPartition};
 
-/// The log directory that a replica is in. Every request needs it, so it is read without a lock:
-/// one atomic load for a replica that has never moved.
-pub(super) struct ReplicaDirectory {
-    first: Arc<Directory>,
-    moved: OnceLock<MovedDirectory>,
+use crate::AppendError;
+use crate::disk::flush_queue::FlushQueue;
+use crate::disk::retired::RetiredReplicas;
+use crate::disk::space::{DiskSpace, SpaceLevel};
+use crate::disk::watch::DiskWatch;
+use crate::incidents::Incident;
+use crate::log_interval::LogInterval;
+use crate::partition::Partition;
+use crate::partition::core::Core;
+
+/// One log directory of the broker. It is online until a write or a flush in it fails.
+pub(crate) struct Directory {
+    pub id: DirectoryId,
+    pub path: PathBuf,
+    /// Access to its files, except for those inside partitions.
+    pub files: LogDirectory,
+    pub flushes: FlushQueue<Arc<Partition>>,
+    pub disk: DiskWatch,
+    /// What its checkpoint files contain, if this process has written them.
+    pub checkpointed: Mutex<Option<CheckpointedOffsets>>,
+    /// Whether its checkpoint files will be written at the next tick.
+    pub checkpoint_queued: AtomicBool,
+    /// Recovery points of replicas that had been flushed but could not be opened. They stay in the
+    /// checkpoint file, as proof for the next start that these replicas existed.
+    pub unopened: Mutex<BTreeMap<TopicPartition, Offset>>,
+    /// Deleted replicas whose files still exist.
+    pub retired: RetiredReplicas,
+    /// The number of replicas and copies in it.
+    pub replicas: AtomicUsize,
+    space: DiskSpace,
+    /// Limits how often too many open files are logged.
+    open_files_log: Mutex<LogInterval>,
+    offline: AtomicBool,
+    cordoned: AtomicBool,
 }
 
-struct MovedDirectory {
-    directories: Arc<[Arc<Directory>]>,
-    current: AtomicUsize,
+/// The interval between log lines about too many open files.
+const OPEN_FILES_LOG_INTERVAL: Duration = Duration::from_secs(10);
+/// This many logs may be flushed together even if the limit of open files is low. With this many,
+/// one sync of the whole volume costs little per log.
+const FLUSHED_TOGETHER_MIN: usize = 16;
+
+/// The offsets of all replicas in a directory, as written to its checkpoint files.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(crate) struct CheckpointedOffsets {
+    pub recovery_points: BTreeMap<TopicPartition, Offset>,
+    pub log_starts: BTreeMap<TopicPartition, Offset>,
+    pub high_watermarks: BTreeMap<TopicPartition, Offset>,
+    pub compacted: BTreeMap<TopicPartition, Offset>,
 }
 
-impl ReplicaDirectory {
-    pub fn new(directory: Arc<Directory>) -> ReplicaDirectory {
-        directory.replicas.fetch_add(1, Ordering::Relaxed);
-        ReplicaDirectory { first: directory, moved: OnceLock::new() }
-    }
-
-    pub fn get(&self) -> &Arc<Directory> {
-        match self.moved.get() {
-            None => &self.first,
-            Some(moved) => &moved.directories[moved.current.load(Ordering::Acquire)],
+impl Directory {
+    /// `disk_patience` is how long one step of a flush may take.
+    pub fn new(id: DirectoryId, files: LogDirectory, reserve_bytes: u64, disk_patience: Duration) -> Directory {
+        Directory {
+            id,
+            path: files.path().to_owned(),
+            files,
+            flushes: FlushQueue::default(),
+            disk: DiskWatch::new(disk_patience),
+            checkpointed: Mutex::default(),
+            checkpoint_queued: AtomicBool::new(false),
+            unopened: Mutex::default(),
+            retired: RetiredReplicas::default(),
+            replicas: AtomicUsize::new(0),
+            space: DiskSpace::new(reserve_bytes),
+            open_files_log: Mutex::new(LogInterval::starting_now(OPEN_FILES_LOG_INTERVAL)),
+            offline: AtomicBool::new(false),
+            cordoned: AtomicBool::new(false),
         }
     }
 
-    /// Records that the replica is now in `directories[index]`. Every call must pass the same list:
-    /// all of the broker's directories.
-    pub fn move_to(&self, directories: &Arc<[Arc<Directory>]>, index: usize) {
-        self.get().replicas.fetch_sub(1, Ordering::Relaxed);
-        directories[index].replicas.fetch_add(1, Ordering::Relaxed);
-        let moved = || MovedDirectory { directories: Arc::clone(directories), current: AtomicUsize::new(index) };
-        self.moved.get_or_init(moved).current.store(index, Ordering::Release);
+    pub fn is_offline(&self) -> bool {
+        self.offline.load(Ordering::Acquire)
     }
-}
 
-impl Drop for ReplicaDirectory {
-    fn drop(&mut self) {
-        self.get().replicas.fetch_sub(1, Ordering::Relaxed);
+    /// Whether it gets no new replicas (KIP-1066).
+    pub fn is_cordoned(&self) -> bool {
+        self.cordoned.load(Ordering::Acquire)
+    }
+
+    pub fn set_cordoned(&self, is_cordoned: bool) {
+        if self.cordoned.swap(is_cordoned, Ordering::AcqRel) != is_cordoned {
+            let change = if is_cordoned { "cordoned: it gets no new replicas" } else { "not cordoned any more" };
+            tracing::info!(directory = %self.path.display(), "the log directory is {change}");
+        }
+    }
+
+    /// Whether there is space to write this many bytes. A part of the reserve is for the broker
+    /// itself. Call it before each write.
+    pub fn has_space(&self, bytes: usize, for_client: bool) -> bool {
+        let needed = if for_client { SpaceLevel::Sufficient } else { SpaceLevel::Reserve };
+        self.space.before_write(bytes, &**self.files.file_system(), &self.path) >= needed
+    }
+
+    /// Whether clients' writes were refused at the last check.
+    pub fn is_full(&self) -> bool {
+        self.space.last_level() < SpaceLevel::Sufficient
+    }
+
+    /// Free bytes at the last check, if there was one.
+    pub fn free_bytes(&self) -> Option<u64> {
+        self.space.free_bytes()
+    }
+
+    /// Schedules writing the checkpoint files, because somebody waits until a new log start would
+    /// survive a crash.
+    pub fn queue_checkpoint(self: &Arc<Self>, core: &Core) {
+        if !self.checkpoint_queued.swap(true, Ordering::AcqRel) {
+            core.housekeeping.checkpoint(Arc::clone(self));
+        }
+    }
+
+    pub fn check_space(&self) {
+        self.space.check(&**self.files.file_system(), &self.path);
+    }
+
+    /// Records that a write failed because the disk is full. Nothing was left half-written, and the
+    /// write may be tried again.
+    pub fn out_of_space(&self) {
+        self.space.exhausted(&self.path);
+    }
+
+    /// The error for a client whose write was refused.
+    pub fn disk_full_error(&self) -> AppendError {
+        AppendError::DiskFull {
+            directory: self.path.display().to_string(),
+            free_bytes: self.space.free_bytes().unwrap_or(0),
+        }
+    }
+
+    /// Logs that a file could not be opened because too many are open. The disk is fine, and the
+    /// operation may be tried again.
+    pub fn out_of_files(&self, core: &Core, error: &dyn std::fmt::Display) {
+        if self.open_files_log.lock().is_due(core.now()) {
+            tracing::error!(
+                directory = %self.path.display(),
+                "too many files are open, so operations that need another one are refused or postponed; raise the process's \
+                 limit of open files: {error}"
+            );
+        }
+    }
+
+    /// How many logs may be flushed together. Each keeps its files open until all are synced.
+    pub fn flushed_together_max(&self) -> usize {
+        let bound = self.files.file_system().open_files().map_or(usize::MAX, |files| files.limit() / 2);
+        bound.max(FLUSHED_TOGETHER_MIN)
+    }
+
+    /// Handles a failed change of a log: the disk is full, too many files are open, or the disk is
+    /// broken.
+    pub fn log_failed(self: &Arc<Self>, core: &Core, error: &LogError) {
+        if error.is_out_of_files() {
+            self.out_of_files(core, error);
+        } else if error.is_out_of_space() {
+            tracing::debug!(directory = %self.path.display(), "postponed until the disk has space: {error}");
+            self.out_of_space();
+        } else {
+            self.fail(core, error);
+        }
+    }
+
+    /// Deletes replicas that are no longer in use. Their files are removed after `delay`. Returns
+    /// whether their paths are free.
+    pub fn retire(self: &Arc<Self>, core: &Core, replicas: &[PathBuf], delay: Duration) -> bool {
+        let Ok(retired) = self.files.retire_partitions(replicas).inspect_err(|error| self.fail(core, error)) else {
+            return false;
+        };
+        let due = core.now() + delay;
+        retired.into_iter().for_each(|path| self.retired.add(path, due));
+        core.housekeeping.wake();
+        true
+    }
+
+    /// Renames replicas whose topics the metadata does not know, and keeps them. Returns whether
+    /// their paths are free.
+    pub fn set_strays_aside(self: &Arc<Self>, core: &Core, replicas: &[PathBuf]) -> bool {
+        let Ok(kept) = self.files.set_strays_aside(replicas).inspect_err(|error| self.fail(core, error)) else {
+            return false;
+        };
+        kept.iter().for_each(|path| core.incident(Incident::SetAside, || path.display().to_string()));
+        true
+    }
+
+    /// Takes the directory offline until the broker restarts. After a failed write or flush the
+    /// state of the disk is unknown, and a second try may only seem to succeed. The housekeeping
+    /// thread takes the partitions offline, because the caller may hold the lock of one.
+    pub fn fail(self: &Arc<Self>, core: &Core, reason: &dyn std::fmt::Display) {
+        if self.offline.swap(true, Ordering::AcqRel) {
+            return;
+        }
+        tracing::error!(
+            directory = %self.path.display(),
+            "the log directory is offline until the broker restarts: {reason}"
+        );
+        core.link.directory_offline(self.id);
+        core.housekeeping.failed(Arc::clone(self));
     }
 }

@@ -9,8 +9,8 @@ use raftsman_replication::{FollowerEvent, LeaderEvent};
 use raftsman_types::{Offset, WallTime};
 
 use super::{Availability, Partition, ReplicaState, Role};
-use crate::disk::directory::Directory;
 use crate::disk::flush_queue::FlushUrgency;
+use crate::partition::directory::Directory;
 
 impl Partition {
     /// Called periodically. Closes the files of a log that was not written to since the last call.

@@ -10,8 +10,8 @@ use raftsman_types::{BrokerId, ErrorCode, LeaderEpoch, Offset};
 use super::{Availability, FollowerRole, Partition, ReplicaState, Role};
 use crate::AppendError;
 use crate::disk::flush_queue::FlushUrgency;
-use crate::follower_stream::fetch_stream::FetchStream;
 use crate::incidents::Incident;
+use crate::partition::fetch_stream::FetchStream;
 
 impl Partition {
     /// Starts to follow a leader, or continues with changed settings.

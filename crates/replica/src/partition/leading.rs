@@ -14,7 +14,7 @@ use tokio::sync::oneshot;
 use super::{Availability, LeaderRole, Partition, ReplicaState, Role};
 use crate::AppendError;
 use crate::disk::flush_queue::FlushUrgency;
-use crate::leader_stream::send_stream::SendStream;
+use crate::partition::send_stream::SendStream;
 use crate::requests::waiters::CommitOutcome;
 
 impl Partition {

@@ -12,7 +12,7 @@ use raftsman_types::{MonotonicTime, Offset};
 
 use super::leading::producers_for;
 use super::{Availability, Partition, ReplicaState};
-use crate::disk::directory::Directory;
+use crate::partition::directory::Directory;
 use crate::settings::TopicSettings;
 
 /// The longest time that flushed records are not counted as flushed while a copy takes over.
@@ -329,7 +329,7 @@ impl Partition {
             state.log.begin_flush()
         };
         let Some(ticket) = ticket else { return Ok(()) };
-        crate::disk::flusher::log_sync_error(ticket.sync());
+        crate::disk::log_sync_error(ticket.sync());
         let mut state = self.state.lock();
         state.check_copy()?;
         state.log.complete_flush(ticket)?;

@@ -9,10 +9,10 @@ use raftsman_log::Log;
 use raftsman_metadata::{MetadataImage, PartitionImage, TopicImage};
 use raftsman_types::{TopicIdPartition, TopicPartition};
 
-use super::recorded_directory;
 use crate::ReplicaManager;
-use crate::disk::directory::Directory;
+use crate::disk::recorded_directory;
 use crate::partition::Partition;
+use crate::partition::directory::Directory;
 use crate::settings::TopicSettings;
 
 impl ReplicaManager {

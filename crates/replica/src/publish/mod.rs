@@ -2,14 +2,12 @@
 //! only on the partitions that it touches.
 //!
 //! This file gives replicas their roles. `creating`, `removing` and `reconfiguring` do the rest,
-//! `isr_changes` reports what happened, and `awaited` says whether the broker has caught up.
+//! and `isr_changes` reports what happened.
 
-mod awaited;
 mod creating;
 mod isr_changes;
 mod reconfiguring;
 mod removing;
-mod shared;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -19,11 +17,10 @@ use raftsman_metadata::{RecoveryState, TopicImage};
 use raftsman_replication::{LeadershipView, ReplicaView};
 use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId, TopicIdPartition};
 
-pub(crate) use self::awaited::AwaitedReplicas;
-pub(crate) use self::shared::SharedPartitions;
 use crate::ReplicaManager;
-use crate::follower_stream::fetch_stream::LeaderAddress;
+use crate::disk::recorded_directory;
 use crate::manager::PublishState;
+use crate::partition::fetch_stream::LeaderAddress;
 
 impl ReplicaManager {
     /// Applies a change of the metadata: replicas are created or deleted, and start to lead or to
@@ -171,12 +168,6 @@ impl ReplicaManager {
             None => partition.become_idle(state.leader_epoch),
         }
     }
-}
-
-/// The log directory that the metadata records for a broker's replica.
-pub(crate) fn recorded_directory(state: &PartitionImage, broker: BrokerId) -> Option<DirectoryId> {
-    let index = state.replicas.iter().position(|id| *id == broker)?;
-    state.directories.get(index).copied()
 }
 
 pub(crate) fn address_of(image: &MetadataImage, broker: BrokerId) -> Option<LeaderAddress> {

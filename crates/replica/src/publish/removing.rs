@@ -10,9 +10,9 @@ use raftsman_metadata::{MetadataDelta, MetadataImage};
 use raftsman_types::{DirectoryId, TopicIdPartition};
 
 use crate::ReplicaManager;
-use crate::disk::directory::Directory;
 use crate::incidents::Incident;
 use crate::partition::Partition;
+use crate::partition::directory::Directory;
 
 impl ReplicaManager {
     pub(super) fn delete_with_topics(&self, delta: &MetadataDelta, image: &MetadataImage) {

@@ -1,5 +1,106 @@
-pub(crate) mod absent;
+//! Opens the manager with all its replicas, and closes it.
+
+mod absent;
+mod leftover_copies;
 pub(crate) mod opening;
 pub(crate) mod parallel_map;
 pub(crate) mod progress;
 pub(crate) mod replicas;
+
+use std::sync::Arc;
+
+use parking_lot::{Mutex, RwLock};
+use raftsman_log::dir::LogDirectory;
+use raftsman_metadata::MetadataImage;
+use tokio::sync::watch;
+
+use crate::background::drivers::Threads;
+use crate::bookkeeping::absent::AbsentReplicas;
+use crate::bookkeeping::awaited::AwaitedReplicas;
+use crate::bookkeeping::record_times::RecordTimes;
+use crate::disk::log_memory::LogMemory;
+use crate::manager::{Drivers, Replicas};
+use crate::partition::core::Core;
+use crate::{Clock, ControllerLink, OpenError, ReplicaConfig, ReplicaManager, SystemClock};
+
+impl ReplicaManager {
+    /// Opens the replicas in these directories and recovers from an unclean stop. Blocks until that
+    /// is done. The replicas neither lead nor follow before [`publish`](ReplicaManager::publish)
+    /// and [`registered`](ReplicaManager::registered) are called. Tasks run on `runtime`.
+    ///
+    /// A directory that is not formatted, or whose files cannot be read, stays offline.
+    ///
+    /// # Errors
+    /// If no directory can be used. A damaged replica is not an error: see
+    /// [`damaged`](ReplicaManager::damaged).
+    pub fn open(
+        config: ReplicaConfig,
+        directories: Vec<LogDirectory>,
+        link: Arc<dyn ControllerLink>,
+        runtime: tokio::runtime::Handle,
+    ) -> Result<ReplicaManager, OpenError> {
+        let manager = Self::open_in(
+            Threads::on(runtime, config.cleaner),
+            config,
+            directories,
+            link,
+            Arc::new(SystemClock::start()),
+        )?;
+        manager.inner.drivers.start(&manager.inner)?;
+        Ok(manager)
+    }
+
+    /// Opens the replicas without starting background work.
+    pub(crate) fn open_in(
+        drivers: impl Drivers + 'static,
+        config: ReplicaConfig,
+        directories: Vec<LogDirectory>,
+        link: Arc<dyn ControllerLink>,
+        clock: Arc<dyn Clock>,
+    ) -> Result<ReplicaManager, OpenError> {
+        let memory = LogMemory::new(&config);
+        let core = Arc::new(Core::new(config, link, clock));
+        let opened = replicas::open(&core, directories, &memory, drivers.has_threads())?;
+        let manager = ReplicaManager {
+            inner: Arc::new(Replicas {
+                core,
+                directories: opened.directories.into(),
+                moves: Arc::default(),
+                unusable: opened.unusable,
+                absent: AbsentReplicas::new(opened.gone, opened.incomplete),
+                partitions: RwLock::new(opened.partitions),
+                damaged: Mutex::new(opened.damaged),
+                pending_replicas: Mutex::default(),
+                streams: Mutex::default(),
+                memory,
+                record_times: RecordTimes::default(),
+                publishing: Mutex::default(),
+                awaited: AwaitedReplicas::default(),
+                stuck_writes: watch::Sender::new(false),
+                clean_shutdown_epoch: opened.clean_shutdown_epoch,
+                drivers: Box::new(drivers),
+            }),
+        };
+        manager.take_copies(opened.copies);
+        manager.apply_cordons(&MetadataImage::default());
+        Ok(manager)
+    }
+
+    /// Answers everything that waits, flushes and closes all logs, and marks the directories as
+    /// cleanly closed. Blocks; call it after the last request. Returns whether the stop was clean.
+    pub fn shutdown(&self) -> bool {
+        {
+            let mut publishing = self.inner.publishing.lock();
+            if std::mem::replace(&mut publishing.stopped, true) {
+                return false;
+            }
+        }
+        self.inner.stop_working();
+        self.inner.drivers.join();
+        self.inner.moves.finish(&self.inner.core, &self.inner.directories);
+        let clean = replicas::close(&self.inner);
+        self.inner.partitions.write().clear();
+        self.inner.core.incidents.log_all(self.inner.core.now());
+        clean
+    }
+}

@@ -9,11 +9,12 @@ use raftsman_log::dir::{LogDirectory, PartitionDirectory};
 use raftsman_log::{FlushTicket, Log, LogError, LogOpening, PreviousShutdown};
 use raftsman_types::{Offset, TopicIdPartition, TopicPartition};
 
-use crate::core::Core;
-use crate::disk::directory::Directory;
-use crate::disk::flusher::log_sync_error;
+use crate::bookkeeping::absent::DamagedReplica;
 use crate::disk::log_memory::LogMemory;
+use crate::disk::log_sync_error;
 use crate::partition::Partition;
+use crate::partition::core::Core;
+use crate::partition::directory::Directory;
 use crate::settings::TopicSettings;
 use crate::startup::parallel_map::parallel_map;
 use crate::startup::progress::{OpeningProgress, ProgressReport};
@@ -29,15 +30,6 @@ const TOGETHER_MIN: usize = 4;
 pub(crate) fn opened_together(files: &LogDirectory, threads: usize) -> usize {
     let limit = files.file_system().open_files().map_or(usize::MAX, |files| files.limit());
     (limit / 2 / threads.max(1)).clamp(TOGETHER_MIN, TOGETHER_MAX)
-}
-
-/// A replica whose log is damaged below the flushed offset or has an unsupported format.
-pub(crate) struct DamagedReplica {
-    pub directory: Arc<Directory>,
-    pub path: PathBuf,
-    /// Whether its files are fine, but of an unsupported format. They are kept when the replica is
-    /// copied again.
-    pub is_intact: bool,
 }
 
 /// What the checkpoint files of one directory say.

@@ -4,24 +4,38 @@ use std::collections::hash_map::Entry;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 
 use parking_lot::Mutex;
 use raftsman_log::dir::{CleanShutdown, DirectoryError, LogDirectory, PartitionDirectory};
 use raftsman_log::{FlushTicket, LogError};
 use raftsman_types::{BrokerEpoch, Offset, TopicIdPartition, TopicPartition};
 
-use crate::core::Core;
-use crate::disk::directory::{CheckpointedOffsets, Directory};
+use crate::background::checkpoints::write_checkpoints;
+use crate::bookkeeping::absent::DamagedReplica;
 use crate::disk::log_memory::LogMemory;
-use crate::manager::{Inner, OpenError};
+use crate::manager::Replicas;
 use crate::partition::Partition;
-use crate::startup::opening::{Checkpoints, DamagedReplica, OpenedReplica, Opening, opened_together};
+use crate::partition::core::Core;
+use crate::partition::directory::Directory;
+use crate::startup::opening::{Checkpoints, OpenedReplica, Opening, opened_together};
 use crate::startup::parallel_map::parallel_map;
 use crate::startup::progress::OpeningProgress;
 
+#[derive(Debug, thiserror::Error)]
+pub enum OpenError {
+    #[error(transparent)]
+    Directory(#[from] DirectoryError),
+    /// The log directory has no `directory.id` yet.
+    #[error("{0} is not formatted: it has no directory.id in meta.properties")]
+    NotFormatted(String),
+    #[error("none of the directories in log.dirs can be used: the log lines above say why")]
+    NoDirectory,
+    #[error("cannot start a thread: {0}")]
+    Thread(#[from] std::io::Error),
+}
+
 /// The replicas found in all log directories.
-pub(crate) struct Opened {
+pub(crate) struct FoundReplicas {
     pub directories: Vec<Arc<Directory>>,
     /// Log directories that could not be opened, including those that were known to be unusable
     /// before.
@@ -57,8 +71,8 @@ pub(crate) fn open(
     directories: Vec<LogDirectory>,
     memory: &LogMemory,
     in_parallel: bool,
-) -> Result<Opened, OpenError> {
-    let mut opened = Opened {
+) -> Result<FoundReplicas, OpenError> {
+    let mut opened = FoundReplicas {
         directories: Vec::new(),
         unusable: core.config.unusable_directories.clone(),
         partitions: HashMap::new(),
@@ -107,7 +121,7 @@ pub(crate) fn open(
     Ok(opened)
 }
 
-impl Opened {
+impl FoundReplicas {
     fn add(&mut self, part: OpenedDirectory) {
         self.gone.extend(part.gone);
         self.incomplete.extend(part.incomplete);
@@ -255,73 +269,6 @@ fn name_of(found: &PartitionDirectory) -> TopicPartition {
     TopicPartition { topic: found.topic.as_str().into(), partition: found.partition }
 }
 
-/// Writes the checkpoint files of a directory, if its replicas' offsets have changed.
-pub(crate) fn write_checkpoints(directory: &Arc<Directory>, replicas: &[Arc<Partition>], core: &Core) {
-    // Cleared first: a request from now on may be too late for this write and causes another one.
-    directory.checkpoint_queued.store(false, Ordering::Release);
-    let mut offsets = CheckpointedOffsets::default();
-    let mut checkpoints = Vec::new();
-    for replica in replicas.iter().filter(|r| Arc::ptr_eq(r.directory(), directory)) {
-        if let Some(checkpoint) = replica.checkpoint() {
-            checkpoints.push((replica, checkpoint));
-            let name = TopicPartition { topic: Arc::clone(&replica.topic), partition: replica.at.partition };
-            offsets.recovery_points.insert(name.clone(), checkpoint.recovery_point);
-            if checkpoint.log_start_offset > 0 {
-                offsets.log_starts.insert(name.clone(), checkpoint.log_start_offset);
-            }
-            if checkpoint.compacted_upto > 0 {
-                offsets.compacted.insert(name.clone(), checkpoint.compacted_upto);
-            }
-            offsets.high_watermarks.insert(name, checkpoint.high_watermark);
-        }
-    }
-    let mut unopened = directory.unopened.lock();
-    // A replica of this name has been created since.
-    unopened.retain(|name, _| !offsets.recovery_points.contains_key(name));
-    offsets.recovery_points.extend(unopened.iter().map(|(name, recovery_point)| (name.clone(), *recovery_point)));
-    drop(unopened);
-    if directory.is_offline() {
-        return;
-    }
-    let mut last = directory.checkpointed.lock();
-    if last.as_ref() != Some(&offsets) {
-        // After a failure, the next interval tries again.
-        match write_changed(&directory.files, &offsets, last.as_ref()).inspect_err(|_| core.activity.note()) {
-            // Nothing is lost: with the older files, recovery after a crash only has more to check.
-            Err(error) if error.is_out_of_space() => return directory.out_of_space(),
-            Err(error) if error.is_out_of_files() => return directory.out_of_files(core, &error),
-            Err(error) => return directory.fail(core, &error),
-            Ok(()) => {}
-        }
-        *last = Some(offsets);
-    }
-    drop(last);
-    for (replica, checkpoint) in checkpoints {
-        replica.checkpointed(checkpoint);
-    }
-}
-
-/// Writes the files whose content has changed.
-fn write_changed(
-    files: &LogDirectory,
-    now: &CheckpointedOffsets,
-    last: Option<&CheckpointedOffsets>,
-) -> Result<(), DirectoryError> {
-    if last.is_none_or(|last| last.recovery_points != now.recovery_points) {
-        files.write_recovery_points(&now.recovery_points)?;
-    }
-    if last.is_none_or(|last| last.log_starts != now.log_starts) {
-        files.write_log_start_offsets(&now.log_starts)?;
-    }
-    if last.is_none_or(|last| last.compacted != now.compacted) {
-        files.write_compacted_offsets(&now.compacted)?;
-    }
-    if last.is_none_or(|last| last.high_watermarks != now.high_watermarks) {
-        files.write_high_watermarks(&now.high_watermarks)?;
-    }
-    Ok(())
-}
-
 /// Closes the logs of a directory with one sync for all of them.
 fn close_logs(directory: &Arc<Directory>, replicas: &[Arc<Partition>]) -> Result<(), LogError> {
     let mut worst = Ok(());
@@ -354,7 +301,7 @@ fn keep_worst(worst: &mut Result<(), LogError>, error: LogError) {
 }
 
 /// Closes all replicas and marks the directories as cleanly closed if that succeeded.
-pub(crate) fn close(inner: &Inner) -> bool {
+pub(crate) fn close(inner: &Replicas) -> bool {
     let replicas = inner.replicas_and_copies();
     let mut all_clean = true;
     for directory in inner.directories.iter() {

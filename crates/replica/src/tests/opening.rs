@@ -15,7 +15,8 @@ use raftsman_types::{
     BrokerId, DirectoryId, LeaderEpoch, MonotonicTime, TopicId, TopicIdPartition, TopicPartition, Uuid, WallTime,
 };
 
-use crate::background::drivers::Drivers;
+use crate::background::drivers::Threads;
+use crate::stepped::ByHand;
 use crate::{
     BoxFuture, Clock, ControllerLink, IsrChange, IsrChangeFailure, IsrChangeResult, OpenError, ReplicaConfig,
     ReplicaManager,
@@ -204,7 +205,7 @@ fn directories_are_opened_in_parallel_and_a_failed_one_does_not_affect_the_other
     // With one thread for each directory, none has to wait for another.
     let config = ReplicaConfig { recovery_threads: 1, ..ReplicaConfig::new(BrokerId(1)) };
     let (link, clock) = (Arc::new(NoController::default()), BarrierClock::of(3));
-    let drivers = Drivers::on(runtime.handle().clone(), config.cleaner);
+    let drivers = Threads::on(runtime.handle().clone(), config.cleaner);
     let manager = ReplicaManager::open_in(drivers, config, files, link, clock.clone()).unwrap();
 
     let ids = [4, 3, 1].map(|number| DirectoryId(Uuid([number; 16])));
@@ -227,7 +228,7 @@ fn a_simulation_opens_its_directories_one_by_one_on_its_own_thread() {
     // Everything runs on this thread, even if the configuration allows more threads.
     let config = ReplicaConfig { recovery_threads: 3, ..ReplicaConfig::new(BrokerId(1)) };
     let (link, clock) = (Arc::new(NoController::default()), BarrierClock::of(1));
-    let manager = ReplicaManager::open_in(Drivers::Stepped, config, files, link, clock.clone()).unwrap();
+    let manager = ReplicaManager::open_in(ByHand, config, files, link, clock.clone()).unwrap();
     assert_eq!(manager.directory_ids(), DIRECTORIES.map(|(_, number)| DirectoryId(Uuid([number; 16]))));
     assert_eq!(*clock.asked.lock(), [std::thread::current().id(); 4]);
 }

@@ -6,7 +6,6 @@
 //! the next request.
 
 mod remote;
-mod times;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -14,12 +13,12 @@ use std::time::{Duration, Instant};
 
 use futures::future::join_all;
 use raftsman_net::panics::contain;
-use raftsman_types::{BrokerId, Offset, TopicIdPartition};
+use raftsman_types::{BrokerId, Offset};
 use tokio::sync::oneshot;
 
 pub(crate) use self::remote::{positions_from_pb, reply_to_pb};
-pub(crate) use self::times::RecordTimes;
 use crate::ReplicaManager;
+use crate::bookkeeping::record_times::Position;
 use crate::partition::Partition;
 use crate::publish::address_of;
 
@@ -27,9 +26,6 @@ use crate::publish::address_of;
 const FILE_LOOKUPS: Duration = Duration::from_millis(20);
 /// The longest time spent on lookups from the disk after an answer.
 const LATE_LOOKUPS: Duration = Duration::from_millis(500);
-
-/// The offset that a consumer reads next.
-pub(crate) type Position = (TopicIdPartition, Offset);
 
 /// What a consumer has not read yet in a partition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -7,8 +7,8 @@ use raftsman_types::{BrokerId, TopicId, TopicIdPartition};
 use tonic::Status;
 
 use super::{Position, Unread};
-use crate::core::Core;
-use crate::follower_stream::fetch_stream::LeaderAddress;
+use crate::partition::core::Core;
+use crate::partition::fetch_stream::LeaderAddress;
 
 /// How long a leader may take to answer. It can be short, because metrics are requested again soon.
 const TIMEOUT: Duration = Duration::from_millis(500);

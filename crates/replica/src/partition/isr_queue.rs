@@ -7,9 +7,9 @@ use raftsman_types::{ErrorCode, TopicIdPartition};
 use tokio::sync::Notify;
 
 use crate::contact::link::{IsrChange, IsrChangeFailure, IsrChangeResult};
-use crate::core::Core;
 use crate::incidents::Incident;
 use crate::partition::Partition;
+use crate::partition::core::Core;
 
 /// The most changes in one request, so that they fit into one metadata entry.
 const BATCH_MAX: usize = 1000;

@@ -13,7 +13,7 @@ use raftsman_rpc::replica::subscription_state::State as Answer;
 use raftsman_types::{BrokerEpoch, BrokerId, ErrorCode, LeaderEpoch, MonotonicTime, Offset};
 
 use crate::contact::heartbeats::{from_micros, micros};
-use crate::core::Core;
+use crate::partition::core::Core;
 use crate::partition::{COLD_READS_MAX, FollowerRead, Partition, SendDelay};
 
 /// The most answers in one frame.

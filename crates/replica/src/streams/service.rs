@@ -10,7 +10,7 @@ use raftsman_rpc::replica::replication_server::{Replication, ReplicationServer};
 use tonic::{Request, Response, Status, Streaming};
 
 use crate::ReplicaManager;
-use crate::manager::leader_connection::{LeaderConnection, LeaderFrames};
+use crate::streams::leader_connection::{LeaderConnection, LeaderFrames};
 use crate::unread::{positions_from_pb, reply_to_pb};
 
 /// The largest frame that a follower may send. It has positions and acks, but no records.
@@ -23,11 +23,14 @@ pub struct ReplicationService {
     manager: ReplicaManager,
 }
 
-impl ReplicationService {
-    pub(crate) fn new(manager: ReplicaManager) -> ReplicationService {
-        ReplicationService { manager }
+impl ReplicaManager {
+    /// The gRPC service for followers of this broker's partitions.
+    pub fn service(&self) -> ReplicationService {
+        ReplicationService { manager: self.clone() }
     }
+}
 
+impl ReplicationService {
     /// The service with its size limits set. The HTTP/2 server needs stream and connection windows
     /// of at least 1 MiB, for the acks of many partitions.
     pub fn server(self) -> Authorized<ReplicationServer<ReplicationService>> {

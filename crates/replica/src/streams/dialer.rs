@@ -11,9 +11,9 @@ use raftsman_rpc::replica::replication_client::ReplicationClient;
 use raftsman_types::MonotonicTime;
 use tonic::Status;
 
-use crate::core::Core;
-use crate::follower_stream::fetch_stream::{FetchStream, LeaderAddress};
-use crate::follower_stream::follower_connection::{FollowerConnection, FollowerFrames};
+use crate::partition::core::Core;
+use crate::partition::fetch_stream::{FetchStream, LeaderAddress};
+use crate::streams::follower_connection::{FollowerConnection, FollowerFrames};
 
 const CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
 const FIRST_BACKOFF: Duration = Duration::from_millis(2);

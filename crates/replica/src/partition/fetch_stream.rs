@@ -11,8 +11,8 @@ use raftsman_rpc::replica as pb;
 use raftsman_types::{BrokerId, LeaderEpoch, Offset, TopicIdPartition};
 use tokio::sync::Notify;
 
-use crate::core::Core;
 use crate::partition::Partition;
+use crate::partition::core::Core;
 
 /// The most subscriptions, and the most acks, in one frame.
 const PER_FRAME_MAX: usize = 1000;

@@ -9,9 +9,9 @@ use raftsman_metadata::{MetadataImage, PartitionImage};
 use raftsman_types::Offset;
 
 use crate::ReplicaManager;
-use crate::manager::Inner;
+use crate::disk::recorded_directory;
+use crate::manager::Replicas;
 use crate::partition::Partition;
-use crate::publish::recorded_directory;
 
 impl ReplicaManager {
     /// Keeps the copies that were found when the replicas were opened. Their replicas are not
@@ -41,7 +41,7 @@ impl ReplicaManager {
     }
 }
 
-impl Inner {
+impl Replicas {
     fn resolve_copy(self: &Arc<Self>, replica: Arc<Partition>, copy: Arc<Partition>, state: &PartitionImage) {
         let Some(to) = self.directories.iter().position(|directory| Arc::ptr_eq(directory, copy.directory())) else {
             return;

@@ -2,9 +2,10 @@ use std::collections::HashMap;
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use raftsman_types::MonotonicTime;
+use raftsman_types::{MonotonicTime, Offset, TopicIdPartition};
 
-use super::Position;
+/// The offset that a consumer reads next.
+pub(crate) type Position = (TopicIdPartition, Offset);
 
 /// How long an unused time is kept. Longer than the usual interval between two requests for
 /// metrics.
@@ -40,7 +41,7 @@ impl RecordTimes {
 
 #[cfg(test)]
 mod tests {
-    use raftsman_types::{TopicId, TopicIdPartition};
+    use raftsman_types::TopicId;
 
     use super::*;
 

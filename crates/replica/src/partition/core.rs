@@ -9,14 +9,14 @@ use raftsman_types::{BrokerEpoch, BrokerId, MonotonicTime, TopicIdPartition, Wal
 use crate::activity::Activity;
 use crate::contact::heartbeats::{Contact, HeartbeatAnswer};
 use crate::contact::link::ControllerLink;
-use crate::disk::directory::Directory;
-use crate::follower_stream::fetch_stream::FetchStream;
-use crate::incidents::Incidents;
-use crate::isr_queue::IsrQueue;
-use crate::leader_stream::follower_streams::FollowerStreams;
-use crate::leader_stream::send_stream::SendStream;
+use crate::incidents::{Incident, Incidents};
 use crate::metrics::ReplicaMetrics;
 use crate::partition::Partition;
+use crate::partition::directory::Directory;
+use crate::partition::fetch_stream::FetchStream;
+use crate::partition::follower_streams::FollowerStreams;
+use crate::partition::isr_queue::IsrQueue;
+use crate::partition::send_stream::SendStream;
 use crate::throttle::Throttle;
 use crate::{Clock, ReplicaConfig};
 
@@ -112,6 +112,34 @@ impl Core {
             self.contact.heartbeat_answered(sent, answer)
         }
         !is_behind
+    }
+
+    /// Counts a partition that something happened to. `example` names it, with any details.
+    pub fn incident(&self, incident: Incident, example: impl FnOnce() -> String) {
+        self.count_incident(None, incident, example);
+    }
+
+    /// Like [`incident`](Self::incident), for one that may hit a partition repeatedly. Each log
+    /// line counts the partition once.
+    pub fn incident_in(&self, at: TopicIdPartition, incident: Incident, example: impl FnOnce() -> String) {
+        self.count_incident(Some(at), incident, example);
+    }
+
+    fn count_incident(&self, at: Option<TopicIdPartition>, incident: Incident, example: impl FnOnce() -> String) {
+        if self.incidents.count(self.now(), at, incident, example) {
+            self.housekeeping.wake();
+        }
+    }
+
+    /// Logs a broken stream. That is expected if one of the two brokers is stopping or fenced.
+    pub fn connection_lost(&self, broker: BrokerId, cause: &str) {
+        let (image, now) = (self.image(), self.now());
+        let is_expected = !image.is_active(broker) || !image.is_active(self.me());
+        self.incidents.connection_lost(now, broker, cause, is_expected, self.contact.is_live(now));
+    }
+
+    pub fn connection_opened(&self, broker: BrokerId) {
+        self.incidents.connection_opened(self.now(), broker);
     }
 
     /// An id that no other stream or waiter of this process has.

@@ -2,18 +2,16 @@
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::time::Duration;
 
-use raftsman_log::{Log, LogError};
+use raftsman_log::Log;
 use raftsman_metadata::MetadataImage;
-use raftsman_types::{DirectoryId, ErrorCode, TopicIdPartition, TopicPartition};
+use raftsman_types::{ErrorCode, TopicIdPartition, TopicPartition};
 
 use crate::ReplicaManager;
-use crate::disk::directory::Directory;
-use crate::manager::Inner;
+use crate::manager::Replicas;
 use crate::moves::directory_move::DirectoryMove;
-use crate::partition::{CopyError, Partition};
-use crate::publish::recorded_directory;
+use crate::partition::Partition;
+use crate::partition::directory::Directory;
 
 /// Why a replica does not move to another log directory.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -138,7 +136,7 @@ pub(crate) fn absolute(path: &Path) -> PathBuf {
     std::path::absolute(path).unwrap_or_else(|_| path.to_owned()).components().collect()
 }
 
-impl Inner {
+impl Replicas {
     /// Creates an empty copy of a replica in another log directory.
     fn create_copy(&self, replica: &Partition, to: &Arc<Directory>) -> Result<Arc<Partition>, MoveReplicaError> {
         let core = &self.core;
@@ -168,9 +166,9 @@ impl Inner {
         }
     }
 
-    pub(super) fn begin_move(self: &Arc<Self>, replica: Arc<Partition>, copy: Arc<Partition>, to: usize) {
+    pub fn begin_move(&self, replica: Arc<Partition>, copy: Arc<Partition>, to: usize) {
         self.moves.begin(DirectoryMove::new(replica, copy, to), self.core.now());
-        if let Err(error) = self.start_movers() {
+        if let Err(error) = self.drivers.start_movers(self) {
             tracing::error!("a replica does not move to another log directory yet: cannot start a thread: {error}");
         }
     }
@@ -179,58 +177,12 @@ impl Inner {
     pub fn end_move(&self, at: TopicIdPartition) {
         while let Some(copy) = self.moves.copy_of(at) {
             let replica = self.partitions.read().get(&at).cloned();
-            if self.remove_copy(replica.as_deref(), &copy) {
+            if self.moves.remove_copy(&self.core, replica.as_deref(), &copy) {
                 tracing::info!(
                     partition = %copy.name(),
                     to = %copy.directory().path.display(),
                     "ended the replica's move to another log directory"
                 );
-            }
-        }
-    }
-
-    /// Returns false if the copy has taken over, or its directory has failed.
-    fn remove_copy(&self, replica: Option<&Partition>, copy: &Arc<Partition>) -> bool {
-        let is_left = copy.end_copy();
-        self.moves.forget(copy);
-        if is_left {
-            copy.directory().retire(&self.core, &[copy.path()], Duration::ZERO);
-        }
-        let Some(replica) = replica else { return is_left };
-        replica.set_copied(false);
-        // The controller may have been told that the copy takes over.
-        let image = self.core.image();
-        if let Some(recorded) = image.partition(replica.at).and_then(|s| recorded_directory(s, self.core.me())) {
-            self.core.link.replica_is_in(replica.at, replica.directory().id, recorded);
-        }
-        is_left
-    }
-
-    /// Handles a move that cannot continue. The replica stays where it is.
-    pub(super) fn move_failed(&self, replica: &Arc<Partition>, copy: &Arc<Partition>, error: &CopyError) {
-        let to = copy.directory();
-        match error {
-            CopyError::Ended if !to.is_offline() => {}
-            // If the replica's directory works again after a restart, the move continues.
-            CopyError::SourceGone => {
-                if self.moves.retract(copy.at) && replica.directory().is_offline() {
-                    self.core.link.replica_is_in(replica.at, replica.directory().id, DirectoryId::ZERO);
-                }
-            }
-            _ => {
-                let reason: &dyn std::fmt::Display = if to.is_offline() { &"its disk has failed" } else { error };
-                tracing::error!(
-                    partition = %replica.name(),
-                    to = %to.path.display(),
-                    "the replica does not move to another log directory and stays in its own: {reason}"
-                );
-                if let CopyError::Target(LogError::Storage(storage)) = error
-                    && !storage.is_transient()
-                    && !storage.is_damage()
-                {
-                    to.fail(&self.core, storage);
-                }
-                self.remove_copy(Some(&**replica), copy);
             }
         }
     }

@@ -7,7 +7,7 @@ use raftsman_types::{BrokerEpoch, BrokerId, ErrorCode, LeaderEpoch, TopicId, Top
 use tonic::Status;
 
 use crate::ReplicaManager;
-use crate::leader_stream::send_stream::SendStream;
+use crate::partition::send_stream::SendStream;
 
 /// A leader's end of one follower's connection, without the transport: frames go in and come out.
 pub(crate) struct LeaderConnection {

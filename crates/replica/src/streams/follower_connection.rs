@@ -7,9 +7,9 @@ use raftsman_replication::FollowerEvent;
 use raftsman_rpc::replica as pb;
 use raftsman_types::{MonotonicTime, TopicIdPartition};
 
-use crate::core::Core;
-use crate::follower_stream::fetch_stream::FetchStream;
 use crate::partition::Partition;
+use crate::partition::core::Core;
+use crate::partition::fetch_stream::FetchStream;
 
 /// The interval between checks of followers that wait for time to pass.
 const RETRY_TICK: Duration = Duration::from_millis(10);

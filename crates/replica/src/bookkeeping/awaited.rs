@@ -6,8 +6,6 @@ use parking_lot::Mutex;
 use raftsman_metadata::{MetadataDelta, MetadataImage, PartitionImage};
 use raftsman_types::{BrokerId, TopicIdPartition};
 
-use crate::ReplicaManager;
-
 /// The replicas that have not been in sync since this broker started. The set only shrinks; it is
 /// `None` until the metadata has this broker's registration.
 #[derive(Default)]
@@ -28,28 +26,20 @@ impl AwaitedReplicas {
             }
         }
     }
-}
 
-/// Without a leader there is nothing to copy. A replica that a move is adding was never counted on.
-fn is_catching_up(state: &PartitionImage, me: BrokerId) -> bool {
-    state.leader.is_some() && state.has_replica(me) && !state.isr.contains(&me) && !state.adding_replicas.contains(&me)
-}
-
-impl ReplicaManager {
-    /// How many replicas have not been in sync since this broker started; `None` until it knows its
-    /// replicas. Those on a failed or full disk do not count, because waiting does not help them.
-    /// Once this is zero it stays so.
-    pub fn catching_up(&self) -> Option<usize> {
-        let mut awaited = self.inner.awaited.0.lock();
+    /// The number of replicas for which waiting may help. Once that is zero it stays so.
+    pub fn count(&self, is_hopeless: impl Fn(&TopicIdPartition) -> bool) -> Option<usize> {
+        let mut awaited = self.0.lock();
         let awaited = awaited.as_mut()?;
-        let is_hopeless = |at: &TopicIdPartition| match self.inner.partitions.read().get(at) {
-            Some(replica) => replica.directory().is_offline() || replica.directory().is_full(),
-            None => self.offline_directories() > 0 || !self.full_directories().is_empty(),
-        };
         let count = awaited.iter().filter(|at| !is_hopeless(at)).count();
         if count == 0 {
             awaited.clear();
         }
         Some(count)
     }
+}
+
+/// Without a leader there is nothing to copy. A replica that a move is adding was never counted on.
+fn is_catching_up(state: &PartitionImage, me: BrokerId) -> bool {
+    state.leader.is_some() && state.has_replica(me) && !state.isr.contains(&me) && !state.adding_replicas.contains(&me)
 }

@@ -2,7 +2,7 @@ use std::sync::{Arc, Weak};
 
 use parking_lot::Mutex;
 
-use crate::leader_stream::send_stream::SendStream;
+use crate::partition::send_stream::SendStream;
 
 /// The open streams of this broker's followers.
 #[derive(Default)]

@@ -6,9 +6,10 @@ use std::time::Instant;
 
 use raftsman_log::FlushTicket;
 
-use crate::core::Core;
-use crate::disk::directory::Directory;
+use crate::disk::log_sync_error;
 use crate::partition::Partition;
+use crate::partition::core::Core;
+use crate::partition::directory::Directory;
 
 /// One group commit: the records that a directory's logs had when it began.
 pub(crate) struct FlushRound {
@@ -52,13 +53,5 @@ pub(crate) fn drive(core: &Arc<Core>, directory: &Arc<Directory>) {
                 FlushRound::begin(core, directory, together.to_vec()).complete();
             }
         }
-    }
-}
-
-/// Logs a failed sync at debug level. The ticket keeps the result, and its log decides what it
-/// means: a file may be missing because the log was truncated or deleted meanwhile.
-pub(crate) fn log_sync_error(outcome: std::io::Result<()>) {
-    if let Err(error) = outcome {
-        tracing::debug!("a sync failed: {error}");
     }
 }

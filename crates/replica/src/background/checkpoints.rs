@@ -1,0 +1,78 @@
+//! Writes the checkpoint files of a log directory.
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+use raftsman_log::dir::{DirectoryError, LogDirectory};
+use raftsman_types::TopicPartition;
+
+use crate::partition::Partition;
+use crate::partition::core::Core;
+use crate::partition::directory::{CheckpointedOffsets, Directory};
+
+/// Writes the checkpoint files of a directory, if its replicas' offsets have changed.
+pub(crate) fn write_checkpoints(directory: &Arc<Directory>, replicas: &[Arc<Partition>], core: &Core) {
+    // Cleared first: a request from now on may be too late for this write and causes another one.
+    directory.checkpoint_queued.store(false, Ordering::Release);
+    let mut offsets = CheckpointedOffsets::default();
+    let mut checkpoints = Vec::new();
+    for replica in replicas.iter().filter(|r| Arc::ptr_eq(r.directory(), directory)) {
+        if let Some(checkpoint) = replica.checkpoint() {
+            checkpoints.push((replica, checkpoint));
+            let name = TopicPartition { topic: Arc::clone(&replica.topic), partition: replica.at.partition };
+            offsets.recovery_points.insert(name.clone(), checkpoint.recovery_point);
+            if checkpoint.log_start_offset > 0 {
+                offsets.log_starts.insert(name.clone(), checkpoint.log_start_offset);
+            }
+            if checkpoint.compacted_upto > 0 {
+                offsets.compacted.insert(name.clone(), checkpoint.compacted_upto);
+            }
+            offsets.high_watermarks.insert(name, checkpoint.high_watermark);
+        }
+    }
+    let mut unopened = directory.unopened.lock();
+    // A replica of this name has been created since.
+    unopened.retain(|name, _| !offsets.recovery_points.contains_key(name));
+    offsets.recovery_points.extend(unopened.iter().map(|(name, recovery_point)| (name.clone(), *recovery_point)));
+    drop(unopened);
+    if directory.is_offline() {
+        return;
+    }
+    let mut last = directory.checkpointed.lock();
+    if last.as_ref() != Some(&offsets) {
+        // After a failure, the next interval tries again.
+        match write_changed(&directory.files, &offsets, last.as_ref()).inspect_err(|_| core.activity.note()) {
+            // Nothing is lost: with the older files, recovery after a crash only has more to check.
+            Err(error) if error.is_out_of_space() => return directory.out_of_space(),
+            Err(error) if error.is_out_of_files() => return directory.out_of_files(core, &error),
+            Err(error) => return directory.fail(core, &error),
+            Ok(()) => {}
+        }
+        *last = Some(offsets);
+    }
+    drop(last);
+    for (replica, checkpoint) in checkpoints {
+        replica.checkpointed(checkpoint);
+    }
+}
+
+/// Writes the files whose content has changed.
+fn write_changed(
+    files: &LogDirectory,
+    now: &CheckpointedOffsets,
+    last: Option<&CheckpointedOffsets>,
+) -> Result<(), DirectoryError> {
+    if last.is_none_or(|last| last.recovery_points != now.recovery_points) {
+        files.write_recovery_points(&now.recovery_points)?;
+    }
+    if last.is_none_or(|last| last.log_starts != now.log_starts) {
+        files.write_log_start_offsets(&now.log_starts)?;
+    }
+    if last.is_none_or(|last| last.compacted != now.compacted) {
+        files.write_compacted_offsets(&now.compacted)?;
+    }
+    if last.is_none_or(|last| last.high_watermarks != now.high_watermarks) {
+        files.write_high_watermarks(&now.high_watermarks)?;
+    }
+    Ok(())
+}

@@ -1,0 +1,77 @@
+//! Replicas that are not on this broker's disks, or cannot be used. `startup::absent` finds them.
+
+use std::collections::BTreeSet;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use parking_lot::Mutex;
+use raftsman_types::{TopicIdPartition, TopicPartition};
+
+use crate::partition::directory::Directory;
+use crate::requests::absence::Absence;
+
+/// A replica whose log is damaged below the flushed offset or has an unsupported format.
+pub(crate) struct DamagedReplica {
+    pub directory: Arc<Directory>,
+    pub path: PathBuf,
+    /// Whether its files are fine, but of an unsupported format. They are kept when the replica is
+    /// copied again.
+    pub is_intact: bool,
+}
+
+#[derive(Default)]
+pub(crate) struct AbsentReplicas {
+    /// Replicas that are lost although their log directory works: they had been flushed, or their
+    /// topic id cannot be read.
+    pub gone: BTreeSet<TopicPartition>,
+    /// Replicas with a directory but without a topic id. Their creation was interrupted and is
+    /// completed later.
+    pub incomplete: BTreeSet<TopicPartition>,
+    /// Replicas that existed before this broker started, and whose directory the metadata does not
+    /// name.
+    pub directory_unknown: Mutex<BTreeSet<TopicIdPartition>>,
+    /// Replicas that are not created because they may be in a failed directory.
+    pub in_failed_directory: Mutex<BTreeSet<TopicIdPartition>>,
+    pub missing: Mutex<MissingReplicas>,
+    pub is_missing_some: AtomicBool,
+}
+
+/// Replicas that the metadata counts on but that do not exist, and cannot be in a failed directory.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct MissingReplicas {
+    /// They existed, so records in them may be lost.
+    pub gone: BTreeSet<TopicIdPartition>,
+    /// Nothing shows that they ever existed. No record was acknowledged while the metadata counted
+    /// on them.
+    pub never_made: BTreeSet<TopicIdPartition>,
+}
+
+impl AbsentReplicas {
+    pub fn new(gone: BTreeSet<TopicPartition>, incomplete: BTreeSet<TopicPartition>) -> AbsentReplicas {
+        AbsentReplicas { gone, incomplete, ..AbsentReplicas::default() }
+    }
+
+    /// Why this broker has no replica of a partition.
+    pub fn reason(&self, at: TopicIdPartition) -> Absence {
+        if self.in_failed_directory.lock().contains(&at) { Absence::Offline } else { Absence::NotHere }
+    }
+
+    /// Forgets a replica that no longer belongs on this broker.
+    pub fn forget(&self, at: TopicIdPartition) {
+        self.directory_unknown.lock().remove(&at);
+        self.in_failed_directory.lock().remove(&at);
+    }
+
+    /// Clears the missing replicas after a new registration. The image with that registration will
+    /// show which replicas the metadata counts on.
+    pub fn registered(&self) {
+        self.set_missing(MissingReplicas::default());
+    }
+
+    pub fn set_missing(&self, missing: MissingReplicas) {
+        let is_some = missing != MissingReplicas::default();
+        *self.missing.lock() = missing;
+        self.is_missing_some.store(is_some, Ordering::Release);
+    }
+}

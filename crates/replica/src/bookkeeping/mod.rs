@@ -1,0 +1,6 @@
+//! What the manager remembers about its replicas, besides the replicas themselves.
+
+pub(crate) mod absent;
+pub(crate) mod awaited;
+pub(crate) mod record_times;
+pub(crate) mod shared;

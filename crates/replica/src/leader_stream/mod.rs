@@ -1,2 +1,0 @@
-pub(crate) mod follower_streams;
-pub(crate) mod send_stream;

@@ -1,0 +1,45 @@
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Arc, OnceLock};
+
+use crate::partition::directory::Directory;
+
+/// The log directory that a replica is in. Every request needs it, so it is read without a lock:
+/// one atomic load for a replica that has never moved.
+pub(super) struct ReplicaDirectory {
+    first: Arc<Directory>,
+    moved: OnceLock<MovedDirectory>,
+}
+
+struct MovedDirectory {
+    directories: Arc<[Arc<Directory>]>,
+    current: AtomicUsize,
+}
+
+impl ReplicaDirectory {
+    pub fn new(directory: Arc<Directory>) -> ReplicaDirectory {
+        directory.replicas.fetch_add(1, Ordering::Relaxed);
+        ReplicaDirectory { first: directory, moved: OnceLock::new() }
+    }
+
+    pub fn get(&self) -> &Arc<Directory> {
+        match self.moved.get() {
+            None => &self.first,
+            Some(moved) => &moved.directories[moved.current.load(Ordering::Acquire)],
+        }
+    }
+
+    /// Records that the replica is now in `directories[index]`. Every call must pass the same list:
+    /// all of the broker's directories.
+    pub fn move_to(&self, directories: &Arc<[Arc<Directory>]>, index: usize) {
+        self.get().replicas.fetch_sub(1, Ordering::Relaxed);
+        directories[index].replicas.fetch_add(1, Ordering::Relaxed);
+        let moved = || MovedDirectory { directories: Arc::clone(directories), current: AtomicUsize::new(index) };
+        self.moved.get_or_init(moved).current.store(index, Ordering::Release);
+    }
+}
+
+impl Drop for ReplicaDirectory {
+    fn drop(&mut self) {
+        self.get().replicas.fetch_sub(1, Ordering::Relaxed);
+    }
+}
