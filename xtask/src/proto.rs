@@ -44,6 +44,8 @@ fn generate(protos: &Path) -> Result<BTreeMap<String, String>, String> {
     let scratch = env::temp_dir().join(format!("raftsman-xtask-proto-{}", std::process::id()));
     fs::create_dir_all(&scratch).map_err(|e| format!("cannot create {}: {e}", scratch.display()))?;
     let outcome = tonic_prost_build::configure()
+        // Only `net` dials.
+        .build_transport(false)
         .out_dir(&scratch)
         .bytes(".")
         .compile_fds(descriptors)

@@ -8,10 +8,9 @@ use std::time::Duration;
 
 use raftsman_testkit::{ClusterOptions, ENDS_WITH_PARENT, Need, ProcessCluster, installed_clients, target, wait_until};
 
-use crate::Result;
 use crate::meter::monotonic_ms;
 use crate::processes::{output, raftsman_and_kafka, start_cluster};
-use crate::report::figure;
+use crate::report::{Result, figure};
 use crate::scratch::in_scratch_folder;
 use crate::steady::{SteadyProducer, TOPIC};
 

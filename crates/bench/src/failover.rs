@@ -6,10 +6,9 @@ use std::time::{Duration, Instant};
 
 use raftsman_testkit::{ClusterOptions, PATIENCE, Tools, wait_until};
 
-use crate::Result;
 use crate::meter::monotonic_ms;
 use crate::processes::start_cluster;
-use crate::report::{figure, spread};
+use crate::report::{Result, figure, spread};
 use crate::steady::{SteadyProducer, TOPIC};
 
 const PARTITIONS: i32 = 6;

@@ -3,10 +3,9 @@ use std::time::Duration;
 
 use raftsman_testkit::ClusterOptions;
 
-use crate::Result;
 use crate::meter::{Meter, memory_mib};
 use crate::processes::start_cluster;
-use crate::report::{figure, spread};
+use crate::report::{Result, figure, spread};
 
 pub fn run() -> Result {
     for (nodes, which) in [(1, "one node"), (3, "each of three nodes")] {

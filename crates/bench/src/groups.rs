@@ -6,9 +6,9 @@ use std::process::Stdio;
 
 use raftsman_testkit::{ClusterOptions, java};
 
+use crate::consumers;
 use crate::processes::{numbers, output, raftsman_and_kafka, start_cluster, subcommand};
-use crate::report::figure;
-use crate::{Result, consumers};
+use crate::report::{Result, figure};
 
 const TOPIC: &str = "members";
 /// The kinds of members, with the `group.protocol` for `Members.java`. The first kind uses almost

@@ -8,10 +8,10 @@ use std::time::{Duration, Instant};
 
 use raftsman_testkit::{ClusterOptions, PATIENCE, ProcessCluster, java, wait_until};
 
+use crate::consumers;
 use crate::meter::{Meter, memory_mib};
 use crate::processes::{numbers, raftsman_and_kafka, start_cluster, subcommand};
-use crate::report::figure;
-use crate::{Result, consumers};
+use crate::report::{Result, figure};
 
 const TOPIC: &str = "idle";
 const GROUP_SIZE: usize = 100;

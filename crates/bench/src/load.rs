@@ -2,10 +2,9 @@
 
 use raftsman_testkit::{ClusterOptions, Need, ProcessCluster, python};
 
-use crate::Result;
 use crate::meter::{Cost, Meter, memory_mib};
 use crate::processes::{numbers, output, start_cluster};
-use crate::report::{figure, spread};
+use crate::report::{Result, figure, spread};
 
 const TOPIC: &str = "load";
 const RECORD_BYTES: u64 = 1024;

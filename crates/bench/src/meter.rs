@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use raftsman_testkit::{ProcessCluster, ProcessNode};
 use rustix::time::{ClockId, clock_gettime};
 
-use crate::Result;
+use crate::report::Result;
 
 /// Measures elapsed time and CPU time from its start.
 pub struct Meter {

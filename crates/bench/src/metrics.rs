@@ -7,10 +7,9 @@ use std::time::{Duration, Instant};
 
 use raftsman_testkit::{ClusterOptions, ProcessCluster, free_ports};
 
-use crate::Result;
 use crate::meter::Meter;
 use crate::processes::start_cluster;
-use crate::report::{figure, spread};
+use crate::report::{Result, figure, spread};
 
 const TOPICS: usize = 10;
 const PARTITIONS: usize = 1_000;

@@ -7,9 +7,8 @@ use raftsman_types::BrokerId;
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 
-use crate::Result;
 use crate::meter::Meter;
-use crate::report::figure;
+use crate::report::{Result, figure};
 
 pub fn run(brokers: i32, partitions: usize) -> Result {
     let brokers = brokers.max(12);

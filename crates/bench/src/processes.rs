@@ -5,7 +5,7 @@ use std::process::Command;
 
 use raftsman_testkit::{ClusterOptions, ENDS_WITH_PARENT, ProcessCluster, apache_kafka};
 
-use crate::Result;
+use crate::report::Result;
 
 /// Starts nodes that end with this program, also if it is killed.
 pub fn start_cluster(options: ClusterOptions) -> ProcessCluster {

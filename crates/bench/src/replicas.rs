@@ -16,9 +16,8 @@ use raftsman_replica::{
 use raftsman_types::{BrokerId, DirectoryId, LeaderEpoch, TopicId, Uuid, WallTime};
 use rustix::fs::FlockOperation;
 
-use crate::Result;
 use crate::meter::{Cost, Meter, resident_kib};
-use crate::report::figure;
+use crate::report::{Result, figure};
 use crate::scratch::in_scratch_folder;
 
 const NOW: WallTime = WallTime(1_700_000_000_000);

@@ -1,3 +1,6 @@
+/// Any error ends the program with its message.
+pub type Result<T = (), E = Box<dyn std::error::Error>> = std::result::Result<T, E>;
+
 /// Prints a result. `aim` is empty if it has none.
 pub fn figure(what: &str, measured: String, aim: &str) {
     let label = if aim.is_empty() { "" } else { "   aim " };

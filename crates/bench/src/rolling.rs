@@ -9,9 +9,8 @@ use raftsman_client::{Client, ClientOptions, History, Outcome, Producer, Produce
 use raftsman_testkit::{ClusterOptions, Tools, read_log};
 use tokio::task::JoinSet;
 
-use crate::Result;
 use crate::processes::start_cluster;
-use crate::report::figure;
+use crate::report::{Result, figure};
 
 const TOPIC: &str = "rolling";
 const TICK: Duration = Duration::from_millis(20);

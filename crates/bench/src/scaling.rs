@@ -4,9 +4,8 @@ use std::process::Stdio;
 
 use raftsman_testkit::{ClusterOptions, java};
 
-use crate::Result;
 use crate::processes::{numbers, output, raftsman_and_kafka, start_cluster};
-use crate::report::figure;
+use crate::report::{Result, figure};
 
 const TOPIC: &str = "scaling";
 const TASKS: usize = 6;

@@ -1,7 +1,7 @@
 use std::fs;
 use std::path::Path;
 
-use crate::Result;
+use crate::report::Result;
 
 /// Runs `measure` in an empty folder `name` below `parent`, and removes that folder afterwards.
 pub fn in_scratch_folder<T>(parent: &Path, name: &str, measure: impl FnOnce(&Path) -> Result<T>) -> Result<T> {

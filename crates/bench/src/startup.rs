@@ -7,8 +7,7 @@ use std::time::Instant;
 
 use raftsman_testkit::{ClusterOptions, PATIENCE, ProcessCluster, raftsman_binary};
 
-use crate::Result;
-use crate::report::{figure, spread};
+use crate::report::{Result, figure, spread};
 
 const RUNS: usize = 5;
 

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use raftsman_testkit::{Need, PATIENCE, ProcessCluster, python};
 
-use crate::Result;
 use crate::meter::monotonic_ms;
+use crate::report::Result;
 
 pub const TOPIC: &str = "steady";
 

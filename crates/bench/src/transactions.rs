@@ -7,10 +7,9 @@ use std::process::{Command, Stdio};
 
 use raftsman_testkit::{ClusterOptions, ProcessCluster, java};
 
-use crate::Result;
 use crate::meter::{Meter, monotonic_ms};
 use crate::processes::{numbers, raftsman_and_kafka, start_cluster};
-use crate::report::{figure, spread};
+use crate::report::{Result, figure, spread};
 use crate::steady::SteadyProducer;
 
 const TOPIC: &str = "transactions";

@@ -18,7 +18,7 @@ use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use tokio::time::sleep;
 
 use super::{Member, find_coordinator, spawn};
-use crate::Result;
+use crate::report::Result;
 
 pub const NAME: &str = "idle-consumers";
 /// The last version with topic names.

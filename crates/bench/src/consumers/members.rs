@@ -14,7 +14,7 @@ use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 
 use super::{Member, find_coordinator, spawn};
-use crate::Result;
+use crate::report::Result;
 
 pub const NAME: &str = "group-members";
 const GROUP: &str = "members";

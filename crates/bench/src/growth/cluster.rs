@@ -27,7 +27,7 @@ use super::member::{Kind, Member};
 use super::requests::{BROKER, FETCH, GROUP, PRODUCE, TIMEOUT_MS, TOPIC, batch, fetch, new_topic, produce};
 use super::trial::Needs::{Same, Tenfold};
 use super::trial::Trial;
-use crate::Result;
+use crate::report::Result;
 use crate::scratch::in_scratch_folder;
 
 /// The topic that operations touch. Its one partition is led by the first node.

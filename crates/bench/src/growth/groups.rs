@@ -22,7 +22,7 @@ use super::requests::{TIMEOUT_MS, new_topic};
 use super::share::{self, ShareSession};
 use super::trial::Needs::{Same, Tenfold};
 use super::trial::{Needs, Trial};
-use crate::Result;
+use crate::report::Result;
 
 const TOPIC: &str = "events";
 const GROUP: &str = "large";

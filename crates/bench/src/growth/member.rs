@@ -10,7 +10,7 @@ use raftsman_protocol::messages::streams_group_heartbeat::{
 
 use super::requests::{GROUP, TIMEOUT_MS};
 use super::trial::Trial;
-use crate::Result;
+use crate::report::Result;
 
 const JOINS: i32 = 0;
 const LEAVES: i32 = -1;

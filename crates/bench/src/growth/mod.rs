@@ -15,8 +15,7 @@ use member::Kind::{Consumer, Share, Streams};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use trial::{Measured, Trial};
 
-use crate::Result;
-use crate::report::figure;
+use crate::report::{Result, figure};
 
 /// The largest n: a share group has at most 1,000 members.
 pub const SIZE_MAX: usize = 1000;

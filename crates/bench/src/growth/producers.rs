@@ -14,7 +14,7 @@ use raftsman_types::{ProducerEpoch, ProducerId};
 use super::requests::{FETCH, PRODUCE, batch, fetch, new_topic, produce};
 use super::trial::Needs::{Same, Tenfold};
 use super::trial::Trial;
-use crate::Result;
+use crate::report::Result;
 
 const TOPIC: &str = "events";
 

@@ -16,7 +16,7 @@ use raftsman_records::{BatchBuilder, Compression};
 use raftsman_types::{LeaderEpoch, Uuid};
 
 use super::trial::Trial;
-use crate::Result;
+use crate::report::Result;
 
 /// The last versions that name topics by their names.
 pub const PRODUCE: i16 = 11;

@@ -8,7 +8,7 @@ use super::member::{Kind, Member};
 use super::requests::{GROUP, PRODUCE, TIMEOUT_MS, batch, new_topic, produce};
 use super::trial::Needs::{Same, Tenfold};
 use super::trial::Trial;
-use crate::Result;
+use crate::report::Result;
 
 const BUSY: &str = "busy";
 const WORKERS: &str = "workers";

@@ -10,9 +10,9 @@ use raftsman_types::ErrorCode;
 use tokio::runtime::{Builder, Runtime};
 use tokio::task::JoinHandle;
 
-use crate::Result;
 use crate::meter::ThreadTimes;
 use crate::processes::start_cluster;
+use crate::report::Result;
 
 /// An operation is repeated in rounds, and the cheapest round counts: others may include periodic
 /// work such as checkpoints.

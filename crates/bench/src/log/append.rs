@@ -9,8 +9,8 @@ use raftsman_log::fs::{FileSystem, OpenMode, RealFs};
 use raftsman_log::{CacheBudget, FlushTicket, Log, LogConfig};
 
 use super::{EPOCH, Limits, NOW, Throughput, batch, open};
-use crate::Result;
 use crate::meter::Meter;
+use crate::report::Result;
 
 /// The most unflushed data: requests of a few clients.
 const UNFLUSHED_BYTES: u64 = 4 << 20;

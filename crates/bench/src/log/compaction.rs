@@ -5,8 +5,8 @@ use raftsman_log::{CompactionLimits, LogConfig, Stopped, Throttler};
 use raftsman_records::{BatchBuilder, Compression};
 
 use super::{EPOCH, Limits, NOW, Throughput, open};
-use crate::Result;
 use crate::meter::Meter;
+use crate::report::Result;
 
 const BYTES: u64 = 1_000_000_000;
 /// Each key is written about ten times.

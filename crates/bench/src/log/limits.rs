@@ -6,8 +6,8 @@ use std::path::Path;
 use rustix::fs::{Advice, fadvise};
 
 use super::Throughput;
-use crate::Result;
 use crate::meter::Meter;
+use crate::report::Result;
 
 const FILE_BYTES: usize = 1 << 30;
 const BLOCK_BYTES: usize = 1 << 20;

@@ -19,9 +19,8 @@ use raftsman_log::{Log, LogConfig};
 use raftsman_records::{BatchBuilder, Compression};
 use raftsman_types::{LeaderEpoch, TopicId, Uuid, WallTime};
 
-use crate::Result;
 use crate::meter::{Cost, Meter};
-use crate::report::figure;
+use crate::report::{Result, figure};
 use crate::scratch::in_scratch_folder;
 use limits::Limits;
 

@@ -5,8 +5,8 @@ use raftsman_log::{Log, LogConfig};
 use raftsman_types::Offset;
 
 use super::{EPOCH, NOW, Throughput, batch, open};
-use crate::Result;
 use crate::meter::Meter;
+use crate::report::Result;
 
 const TAIL_BYTES: usize = 32 << 20;
 const FETCH_BYTES: usize = 1 << 20;

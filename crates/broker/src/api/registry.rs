@@ -323,14 +323,13 @@ impl ConnectionDispatcher for ClientConnection {
 /// version 0 (KIP-511).
 pub(super) fn refuse_version<S>(api: &Api<S>, header: &RequestHeader) -> Result<Dispatched, Close> {
     let (key, version) = (api.key, header.api_version);
+    let (min, max) = (api.min_version, api.max_version);
     if key != ApiKey::ApiVersions {
-        let (min, max) = (api.min_version, api.max_version);
         return Err(Close::because(format!("{key} version {version} is not served, {min} to {max} are")));
     }
     let correlation_id = header.correlation_id;
     let answer = async move {
-        let frame =
-            encode_response(ApiKey::ApiVersions, 0, correlation_id, &cluster::api_versions::unsupported_version());
+        let frame = encode_response(key, 0, correlation_id, &cluster::api_versions::unsupported_version(min, max));
         frame.map(Reply::from).map_err(|e| Close::because(e.to_string()))
     };
     Ok(Dispatched { answer: Box::pin(answer), overlaps: false })

@@ -9,23 +9,19 @@ use raftsman_types::{BrokerId, TopicPartition};
 use super::BalanceArguments;
 use super::drain;
 use super::interrupt::{INTERRUPTED, Interrupt};
-use super::limits;
+use super::limits::{self, LOOK_EVERY, PATIENCE};
 use super::progress::Progress;
-use super::survey::Survey;
-use super::tables::{self, count};
+use super::survey::ClusterSnapshot;
+use super::tables;
 use crate::failure::Failure;
-use crate::output::{complain, say};
+use crate::output::{complain, count, say};
 
 /// Partitions that move at the same time. Few, so that an interrupted command has little to cancel.
 const AT_ONCE: usize = 20;
-/// How often the cluster is asked which moves are over.
-pub(super) const LOOK_EVERY: Duration = Duration::from_millis(250);
 /// How often brokers are asked how much of a replica they have.
 const MEASURE_EVERY: Duration = Duration::from_secs(2);
 /// A partition that has not arrived and that no broker moves for so long is not moving any more.
 const LOST_AFTER: Duration = Duration::from_secs(10);
-/// How long a cluster that does not answer is asked again.
-pub(super) const PATIENCE: Duration = Duration::from_secs(60);
 /// The load changes while replicas move. After this many plans it is even enough; only brokers that
 /// leave are emptied further.
 const PLANS: usize = 3;
@@ -34,14 +30,14 @@ const PLANS: usize = 3;
 /// so this goes on where an earlier command ended.
 pub async fn execute(client: &Client, arguments: &BalanceArguments, servers: &str) -> Result<ExitCode, Failure> {
     let mut interrupt = Interrupt::watch()?;
-    let mut survey = Survey::take(client, arguments).await?;
+    let mut survey = ClusterSnapshot::take(client, arguments).await?;
     let mut planned = survey.plan();
     tables::show(&survey, &planned);
     drain::cordon(client, &arguments.drain, &planned, servers).await;
     let mut plans = 1;
     while !interrupt.is_asked() && (!planned.moves.is_empty() || !survey.moving.is_empty()) {
         say!("");
-        let mut run = Run::new(client, &survey, &planned);
+        let mut run = PlanExecution::new(client, &survey, &planned);
         let ended = match arguments.throttle {
             Some(rate) => run.limit(rate).await,
             None => Ok(()),
@@ -60,7 +56,7 @@ pub async fn execute(client: &Client, arguments: &BalanceArguments, servers: &st
         }
         // The next broker that is asked may know of the last move a little later.
         interrupt.pause(LOOK_EVERY).await;
-        survey = Survey::take(client, arguments).await?;
+        survey = ClusterSnapshot::take(client, arguments).await?;
         planned = survey.plan();
         plans += 1;
         if plans > PLANS {
@@ -77,7 +73,7 @@ pub async fn execute(client: &Client, arguments: &BalanceArguments, servers: &st
 }
 
 /// Says how the cluster is now, and how brokers that are empty leave it.
-fn finish(survey: &Survey, planned: &Plan, arguments: &BalanceArguments, servers: &str) -> ExitCode {
+fn finish(survey: &ClusterSnapshot, planned: &Plan, arguments: &BalanceArguments, servers: &str) -> ExitCode {
     let mut code = ExitCode::SUCCESS;
     if plan(&survey.cluster).moves.iter().any(|moved| survey.leaderless.contains(&moved.partition)) {
         say!("\nThe cluster is balanced, except for partitions without a leader.");
@@ -157,9 +153,9 @@ struct Moving {
 }
 
 /// Carries out one plan.
-struct Run<'a> {
+struct PlanExecution<'a> {
     client: &'a Client,
-    survey: &'a Survey,
+    survey: &'a ClusterSnapshot,
     waiting: VecDeque<(TopicPartition, Vec<i32>)>,
     under_way: BTreeMap<TopicPartition, Moving>,
     partitions: usize,
@@ -171,15 +167,15 @@ struct Run<'a> {
     progress: Progress,
 }
 
-impl<'a> Run<'a> {
-    fn new(client: &'a Client, survey: &'a Survey, planned: &Plan) -> Run<'a> {
+impl<'a> PlanExecution<'a> {
+    fn new(client: &'a Client, survey: &'a ClusterSnapshot, planned: &Plan) -> PlanExecution<'a> {
         let wanted = survey.reassignment(planned);
         let in_order = planned.moves.iter().map(|moved| {
             let at = &survey.partitions[moved.partition];
             (at.clone(), wanted.get(at).cloned().unwrap_or_default())
         });
         let waiting: VecDeque<(TopicPartition, Vec<i32>)> = in_order.collect();
-        let mut run = Run {
+        let mut run = PlanExecution {
             client,
             survey,
             partitions: waiting.len() + survey.moving.len(),

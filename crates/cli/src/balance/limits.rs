@@ -1,15 +1,19 @@
 //! Limits for how fast replicas move, in Kafka's settings of topics and brokers (KIP-73).
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use raftsman_client::{Client, ClientError, ConfigChange, ConfigEntry, ConfigResource, ConfigSource, ResourceKind};
 use raftsman_types::ErrorCode;
 
-use super::execute::{LOOK_EVERY, PATIENCE};
 use crate::failure::Failure;
 use crate::reassign_partitions::plan::Plan as Assignment;
 use crate::reassign_partitions::throttle::{FOLLOWERS, LEADERS, RATES, throttled_replicas};
+
+/// How often the cluster is asked which moves are over.
+pub(super) const LOOK_EVERY: Duration = Duration::from_millis(250);
+/// How long a cluster that does not answer is asked again.
+pub(super) const PATIENCE: Duration = Duration::from_secs(60);
 
 /// Topics whose settings are asked for at once.
 const TOPICS_AT_ONCE: usize = 200;

@@ -23,7 +23,7 @@ use crate::failure::Failure;
 use crate::output::say;
 use crate::reassign_partitions::plan::to_json;
 use arguments::Action;
-use survey::Survey;
+use survey::ClusterSnapshot;
 
 /// Runs the command.
 pub fn run(arguments: &BalanceArguments) -> Result<ExitCode, Failure> {
@@ -33,7 +33,7 @@ pub fn run(arguments: &BalanceArguments) -> Result<ExitCode, Failure> {
         Action::Cancel => execute::cancel(&client, connection.bootstrap_server()?).await,
         Action::Execute => execute::execute(&client, arguments, connection.bootstrap_server()?).await,
         Action::WriteJson => {
-            let survey = Survey::take(&client, arguments).await?;
+            let survey = ClusterSnapshot::take(&client, arguments).await?;
             let planned = survey.plan();
             if planned.moves.is_empty() {
                 // Kafka's tool refuses an empty list, and a file without one would only puzzle.
@@ -43,7 +43,7 @@ pub fn run(arguments: &BalanceArguments) -> Result<ExitCode, Failure> {
             Ok(ExitCode::SUCCESS)
         }
         Action::Show => {
-            let survey = Survey::take(&client, arguments).await?;
+            let survey = ClusterSnapshot::take(&client, arguments).await?;
             let planned = survey.plan();
             tables::show(&survey, &planned);
             drain::warn_of_votes(&client, &arguments.drain, connection.bootstrap_server()?).await;

@@ -1,7 +1,8 @@
 use std::io::{IsTerminal, Write, stdout};
 use std::time::{Duration, Instant};
 
-use super::tables::{count, size};
+use super::tables::size;
+use crate::output::count;
 use crate::output::say;
 
 /// How often a line is printed where nobody can rewrite it.

@@ -11,14 +11,14 @@ use raftsman_settings::node;
 use raftsman_types::{BrokerId, ErrorCode, TopicPartition};
 
 use super::BalanceArguments;
-use super::tables::count;
 use crate::failure::Failure;
 use crate::output::complain;
+use crate::output::count;
 use crate::reassign_partitions::plan::Plan as Assignment;
 
 /// A cluster at one moment, as far as balancing needs it.
 #[derive(Debug, Clone, Default)]
-pub struct Survey {
+pub struct ClusterSnapshot {
     pub cluster: Cluster,
     /// The names of the cluster's partitions, in the same order.
     pub partitions: Vec<TopicPartition>,
@@ -32,12 +32,12 @@ pub struct Survey {
     pub max_disk_usage: u64,
 }
 
-impl Survey {
+impl ClusterSnapshot {
     /// Asks the brokers.
     ///
     /// # Errors
     /// The cluster does not answer, or a broker that is to leave is unknown.
-    pub async fn take(client: &Client, arguments: &BalanceArguments) -> Result<Survey, Failure> {
+    pub async fn take(client: &Client, arguments: &BalanceArguments) -> Result<ClusterSnapshot, Failure> {
         let metadata = client.describe_topics(None).await?;
         let registered = client.registered_brokers().await?;
         let moving = client.list_reassignments().await?;
@@ -107,17 +107,17 @@ fn survey(
     moving: Vec<Reassignment>,
     disks: &BTreeMap<i32, Vec<Disk>>,
     (max_disk_usage, leaving): (u64, &[i32]),
-) -> Result<Survey, Failure> {
+) -> Result<ClusterSnapshot, Failure> {
     let mut sizes: BTreeMap<&TopicPartition, u64> = BTreeMap::new();
     for (at, bytes) in disks.values().flatten().flat_map(|disk| &disk.replicas) {
         let size = sizes.entry(at).or_default();
         *size = (*size).max(*bytes).min(MOST_BYTES);
     }
     let targets: BTreeMap<&TopicPartition, Vec<i32>> = moving.iter().map(|moved| (&moved.at, target(moved))).collect();
-    let mut found = Survey {
+    let mut found = ClusterSnapshot {
         disks: disks.iter().filter_map(|(id, of)| Some((BrokerId(*id), space(of)?))).collect(),
         max_disk_usage,
-        ..Survey::default()
+        ..ClusterSnapshot::default()
     };
     let topics = metadata.topics.iter().filter(|(_, topic)| topic.error == ErrorCode::None);
     for (number, (name, topic)) in topics.enumerate() {

@@ -5,15 +5,16 @@ use std::collections::BTreeMap;
 use raftsman_balancer::{Broker, BrokerAvailability, Load, Move, Plan, Reason, Space, loads};
 use raftsman_types::BrokerId;
 
-use super::survey::Survey;
+use super::survey::ClusterSnapshot;
 use crate::kafka::{Table, TableStyle};
+use crate::output::count;
 use crate::output::say;
 
 /// More moves than this are counted, not listed.
 const MOST_ROWS: usize = 20;
 
 /// Prints what would move, and what that changes.
-pub fn show(survey: &Survey, plan: &Plan) {
+pub fn show(survey: &ClusterSnapshot, plan: &Plan) {
     brokers(survey, plan).print();
     if !survey.moving.is_empty() {
         say!("\n{} are being moved already. They count where they go.", count(survey.moving.len(), "partition"));
@@ -41,7 +42,7 @@ pub fn show(survey: &Survey, plan: &Plan) {
 }
 
 /// The brokers without room for anything, with the used part of their disks in percent.
-fn full(survey: &Survey) -> impl Iterator<Item = (BrokerId, u64)> {
+fn full(survey: &ClusterSnapshot) -> impl Iterator<Item = (BrokerId, u64)> {
     let full = survey.disks.iter().filter(|(_, space)| space.capacity(0, survey.max_disk_usage) == 0);
     full.map(|(id, space)| (*id, percent(space.used, *space)))
 }
@@ -51,7 +52,7 @@ fn percent(used: u64, space: Space) -> u64 {
 }
 
 /// How much moves, in one sentence.
-fn summary(survey: &Survey, plan: &Plan) -> String {
+fn summary(survey: &ClusterSnapshot, plan: &Plan) -> String {
     let moved = plan.moves.iter().filter(|moved| moved.reason != Reason::Leaders);
     let (mut replicas, mut bytes) = (0, 0);
     for moved in moved {
@@ -70,7 +71,7 @@ fn summary(survey: &Survey, plan: &Plan) -> String {
     }
 }
 
-fn brokers(survey: &Survey, plan: &Plan) -> Table {
+fn brokers(survey: &ClusterSnapshot, plan: &Plan) -> Table {
     let all = &survey.cluster.brokers;
     let (before, after) = (loads(&survey.cluster, &[]), loads(&survey.cluster, &plan.moves));
     let has_racks = all.iter().any(|broker| broker.rack.is_some());
@@ -98,7 +99,7 @@ fn brokers(survey: &Survey, plan: &Plan) -> Table {
 
 type Loads = BTreeMap<BrokerId, Load>;
 
-fn broker_cells(survey: &Survey, broker: &Broker, (before, after): (&Loads, &Loads)) -> [String; 7] {
+fn broker_cells(survey: &ClusterSnapshot, broker: &Broker, (before, after): (&Loads, &Loads)) -> [String; 7] {
     let [now, then] = [before, after].map(|loads| loads.get(&broker.id).copied().unwrap_or_default());
     let disk = survey.disks.get(&broker.id).map(|space| {
         let percent = |used: u64| format!("{}%", percent(used, *space));
@@ -125,7 +126,7 @@ fn change(before: String, after: String) -> String {
     if before == after { before } else { format!("{before} → {after}") }
 }
 
-fn moves(survey: &Survey, moves: &[Move]) -> Table {
+fn moves(survey: &ClusterSnapshot, moves: &[Move]) -> Table {
     let mut table =
         Table::new(TableStyle::Blanks, &[("PARTITION", 0), ("FROM", 0), ("TO", 0), ("SIZE", 0), ("WHY", 0)]);
     for moved in moves.iter().take(MOST_ROWS) {
@@ -156,7 +157,7 @@ fn why(reason: Reason) -> &'static str {
 }
 
 /// The brokers that a partition leaves, and those that it comes to.
-fn changes(survey: &Survey, moved: &Move) -> (Vec<BrokerId>, Vec<BrokerId>) {
+fn changes(survey: &ClusterSnapshot, moved: &Move) -> (Vec<BrokerId>, Vec<BrokerId>) {
     let before = &survey.cluster.partitions[moved.partition].replicas;
     let without =
         |these: &[BrokerId], those: &[BrokerId]| these.iter().copied().filter(|id| !those.contains(id)).collect();
@@ -165,11 +166,6 @@ fn changes(survey: &Survey, moved: &Move) -> (Vec<BrokerId>, Vec<BrokerId>) {
 
 fn list(ids: &[BrokerId]) -> String {
     ids.iter().map(ToString::to_string).collect::<Vec<_>>().join(",")
-}
-
-/// `1 replica`, `2 replicas`.
-pub fn count(number: usize, what: &str) -> String {
-    format!("{number} {what}{}", if number == 1 { "" } else { "s" })
 }
 
 /// Bytes with three digits and a unit.
@@ -221,7 +217,7 @@ mod tests {
         let cluster = Cluster { brokers: (100..104).map(broker).collect(), partitions: partitions.collect() };
         let partitions = (0..1_800).map(|partition| TopicPartition { topic: "orders".into(), partition }).collect();
         let disks = (100..104).map(|id| (BrokerId(id), Space { used: 900 << 30, total: 1 << 40 })).collect();
-        let survey = Survey { cluster, partitions, disks, ..Survey::default() };
+        let survey = ClusterSnapshot { cluster, partitions, disks, ..ClusterSnapshot::default() };
         let planned = plan(&survey.cluster);
         for table in [brokers(&survey, &planned), moves(&survey, &planned.moves)] {
             let lines = table.lines();

@@ -187,10 +187,6 @@ impl Log {
         self.epochs.latest().map(|entry| entry.epoch)
     }
 
-    pub fn latest_epoch_start(&self) -> Option<Offset> {
-        self.epochs.latest().map(|entry| entry.start_offset)
-    }
-
     /// The leader epoch that wrote `offset`.
     pub fn epoch_of(&self, offset: Offset) -> Option<LeaderEpoch> {
         self.epochs.epoch_of(offset)

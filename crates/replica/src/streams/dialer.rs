@@ -31,7 +31,7 @@ const SILENCE_LIMIT: Duration = Duration::from_millis(1500);
 /// Space in a frame for everything but batches.
 const FRAME_OVERHEAD_BYTES_MAX: usize = 1 << 20;
 
-enum Ended {
+enum StreamEnd {
     /// This side closed it: a newer connection is needed, or none.
     Superseded,
     /// The leader refused with a status, so it is alive.
@@ -52,12 +52,12 @@ pub(crate) async fn drive(core: Arc<Core>, stream: Arc<FetchStream>) {
         connection.ended();
         backoff = if was_connected { Duration::ZERO } else { next_backoff(backoff, core.config.reconnect_backoff_max) };
         match ended {
-            Ended::Superseded => {}
-            Ended::Refused(status) => {
+            StreamEnd::Superseded => {}
+            StreamEnd::Refused(status) => {
                 core.connection_lost(stream.leader, &format!("it refuses this broker: {}", status.message()));
                 backoff = core.config.reconnect_backoff_max;
             }
-            Ended::Broken(reason) => {
+            StreamEnd::Broken(reason) => {
                 if was_connected || reported.is_none_or(|at| at.elapsed() >= REPORT_INTERVAL) {
                     core.connection_lost(stream.leader, &reason);
                     core.link.report_unreachable(stream.leader);
@@ -78,7 +78,7 @@ async fn run_connection(
     connection: &mut FollowerConnection,
     address: &LeaderAddress,
     was_connected: &mut bool,
-) -> Ended {
+) -> StreamEnd {
     let superseded = connection.superseded();
     tokio::pin!(superseded);
     let mut incoming = tokio::select! {
@@ -86,7 +86,7 @@ async fn run_connection(
             Ok(incoming) => incoming,
             Err(ended) => return ended,
         },
-        () = &mut superseded => return Ended::Superseded,
+        () = &mut superseded => return StreamEnd::Superseded,
     };
     *was_connected = true;
     tracing::debug!(host = %address.host, port = address.port, "replicates from the leader");
@@ -95,11 +95,11 @@ async fn run_connection(
         tokio::select! {
             received = incoming.message() => match received {
                 Ok(Some(frame)) => connection.receive(frame),
-                Ok(None) => return Ended::Broken("it ended the stream".to_owned()),
+                Ok(None) => return StreamEnd::Broken("it ended the stream".to_owned()),
                 Err(status) => return ended(status),
             },
             () = until(core, connection.retry_at()) => connection.retry(),
-            () = &mut superseded => return Ended::Superseded,
+            () = &mut superseded => return StreamEnd::Superseded,
         }
     }
 }
@@ -115,9 +115,9 @@ async fn connect(
     core: &Core,
     address: &LeaderAddress,
     frames: Frames,
-) -> Result<tonic::Streaming<pb::LeaderFrame>, Ended> {
+) -> Result<tonic::Streaming<pb::LeaderFrame>, StreamEnd> {
     let host_port = raftsman_net::join_host_port(&address.host, address.port);
-    let broken = |error: &(dyn std::error::Error + 'static)| Ended::Broken(raftsman_net::root_cause(error));
+    let broken = |error: &(dyn std::error::Error + 'static)| StreamEnd::Broken(raftsman_net::root_cause(error));
     let channel = raftsman_net::endpoint(&host_port)
         .map_err(|e| broken(&e))?
         .initial_stream_window_size(STREAM_WINDOW_BYTES)
@@ -133,16 +133,16 @@ async fn connect(
     match replied {
         Ok(Ok(response)) => Ok(response.into_inner()),
         Ok(Err(status)) => Err(ended(status)),
-        Err(_) => Err(Ended::Broken("it did not answer in time".to_owned())),
+        Err(_) => Err(StreamEnd::Broken("it did not answer in time".to_owned())),
     }
 }
 
 /// A status with a source is an error of the transport. One without was sent by the leader.
-fn ended(status: Status) -> Ended {
+fn ended(status: Status) -> StreamEnd {
     if std::error::Error::source(&status).is_some() {
-        Ended::Broken(raftsman_net::root_cause(&status))
+        StreamEnd::Broken(raftsman_net::root_cause(&status))
     } else {
-        Ended::Refused(status)
+        StreamEnd::Refused(status)
     }
 }
 

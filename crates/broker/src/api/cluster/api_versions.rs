@@ -10,7 +10,6 @@ use raftsman_protocol::messages::api_versions::{
 use raftsman_protocol::{ApiKey, Str};
 use raftsman_types::ErrorCode;
 
-use crate::api::registry::APIS;
 use crate::api::{Close, Context, Node};
 
 /// From this version on a supported feature may start at level 0. Earlier clients refuse that
@@ -46,9 +45,8 @@ pub async fn handle(
 
 /// The answer to a request in an unknown version: an error in version 0, with the supported
 /// versions of ApiVersions, so that the client can ask again (KIP-511).
-pub(crate) fn unsupported_version() -> ApiVersionsResponse {
-    let own = APIS.iter().filter(|api| api.key == ApiKey::ApiVersions);
-    let api_keys = own.map(|api| api_version(api.key, api.min_version, api.max_version)).collect();
+pub(crate) fn unsupported_version(min_version: i16, max_version: i16) -> ApiVersionsResponse {
+    let api_keys = vec![api_version(ApiKey::ApiVersions, min_version, max_version)];
     ApiVersionsResponse { api_keys, ..refusal(ErrorCode::UnsupportedVersion) }
 }
 

@@ -139,7 +139,8 @@ impl Node {
     }
 
     pub async fn client(&self) -> ControllerClient<Channel> {
-        ControllerClient::connect(format!("http://{}:{}", self.host, self.port)).await.unwrap()
+        let endpoint = raftsman_net::endpoint(&format!("{}:{}", self.host, self.port)).unwrap();
+        ControllerClient::new(endpoint.connect().await.unwrap())
     }
 }
 

@@ -16,7 +16,7 @@ use raftsman_protocol::messages::leave_group::{LeaveGroupRequest, MemberIdentity
 use raftsman_protocol::messages::sync_group::{SyncGroupRequest, SyncGroupResponse};
 use raftsman_types::ErrorCode;
 
-use super::draft::{Draft, View};
+use super::draft::{DecisionInputs, Draft};
 use super::heartbeat::{check_room, follow, is_assignment_due, note, nothing_known, replace};
 use super::state::partitions_of;
 use super::timers::{MemberOf, Wait};
@@ -77,7 +77,7 @@ impl Groups {
         let subscription = consumer_protocol::subscription(first.metadata.clone())
             .ok_or_else(|| refuse(ErrorCode::InconsistentGroupProtocol))?;
         let image = Arc::clone(&self.image);
-        let view = View { now: turn.now, config: turn.config, image: &image };
+        let view = DecisionInputs { now: turn.now, config: turn.config, image: &image };
         let mut draft = Draft::of(&request.group_id, Some(group));
         match instance.map(|instance| group.static_member(instance)) {
             Some(Some((holder, _))) if !has_id => replace(&mut draft, holder, &id),
@@ -185,7 +185,7 @@ impl Groups {
         let session = member.classic_session_timeout().unwrap_or_default();
         self.member_timers.restart(turn.deadlines, of, Wait::Session, turn.now.monotonic, session);
         let may_differ = self.topics_may_differ(&request.group_id, group);
-        let view = View { now: turn.now, config: turn.config, image: &self.image };
+        let view = DecisionInputs { now: turn.now, config: turn.config, image: &self.image };
         let is_due = is_assignment_due(group, &request.group_id, view, self.orphaned.contains(&request.group_id));
         // Members of the new protocol would notice new partitions, but there may be none.
         let topics_differ = may_differ

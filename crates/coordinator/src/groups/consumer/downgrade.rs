@@ -8,7 +8,7 @@ use raftsman_protocol::messages::consumer_group_records::ClassicProtocol;
 use raftsman_protocol::messages::group_metadata_record::{GroupMetadataValue, MemberMetadata};
 use raftsman_protocol::messages::join_group::JoinGroupRequest;
 
-use super::draft::{Draft, View};
+use super::draft::{DecisionInputs, Draft};
 use super::state::partitions_of;
 use super::{Change, ConsumerGroup, Member};
 use crate::groups::classic::{as_millis, millis};
@@ -30,7 +30,11 @@ impl Draft<'_> {
 
     /// The record of a classic group with the same members and partitions. `None` if they share no
     /// protocol. Without any classic member, the protocol is that of the `joining` one.
-    pub fn to_classic_group(&self, view: View<'_>, joining: Option<&JoinGroupRequest>) -> Option<GroupMetadataValue> {
+    pub fn to_classic_group(
+        &self,
+        view: DecisionInputs<'_>,
+        joining: Option<&JoinGroupRequest>,
+    ) -> Option<GroupMetadataValue> {
         let of_joining = || joining?.protocols.first().map(|protocol| protocol.name.detached());
         let protocol = self.common_protocol().or_else(of_joining)?;
         let session = view.config.consumer.session_timeout(view.image, &self.id);

@@ -22,7 +22,7 @@ use crate::runtime::Now;
 
 /// The inputs of a decision about a group, besides the group itself.
 #[derive(Debug, Clone, Copy)]
-pub(in crate::groups) struct View<'a> {
+pub(in crate::groups) struct DecisionInputs<'a> {
     pub now: Now,
     pub config: &'a CoordinatorConfig,
     pub image: &'a MetadataImage,
@@ -90,7 +90,7 @@ impl<'a> Draft<'a> {
         self.write(Change::Epoch(Some(ConsumerGroupMetadataValue { epoch, metadata_hash })));
     }
 
-    pub fn hash(&self, view: View<'_>) -> i64 {
+    pub fn hash(&self, view: DecisionInputs<'_>) -> i64 {
         let of_topics = topics::hash(view.image, &self.group.subscribed_topics());
         topics::hash_racks(of_topics, &self.replica_racks(view.image))
     }
@@ -110,7 +110,7 @@ impl<'a> Draft<'a> {
     }
 
     /// Finds the topics that match a regular expression now, of those that the caller may know of.
-    pub fn match_pattern(&mut self, view: View<'_>, caller: &Caller, pattern: Str) {
+    pub fn match_pattern(&mut self, view: DecisionInputs<'_>, caller: &Caller, pattern: Str) {
         // Every pattern that this or an earlier version has accepted compiles.
         let Ok(compiled) = ClientPattern::of_topics(&pattern) else { return };
         let topics = topics::matching(view.image, caller, &compiled);
@@ -122,7 +122,7 @@ impl<'a> Draft<'a> {
     }
 
     /// Makes the target assignment of the group's epoch.
-    pub fn assign(&mut self, view: View<'_>, hints: AssignmentHints<'_>) {
+    pub fn assign(&mut self, view: DecisionInputs<'_>, hints: AssignmentHints<'_>) {
         let (assignor, counts) = (preferred_assignor(&self.group, view.config), self.partition_counts(view.image));
         let reached_in = |member_id: &Str| hints.reached_in(&self.id, member_id, view.now.monotonic);
         let candidates = candidates(&self.group, view.image, reached_in);

@@ -10,7 +10,7 @@ use raftsman_protocol::messages::consumer_group_records::ConsumerGroupMemberMeta
 use raftsman_types::{Caller, ErrorCode, Uuid};
 
 use super::check::{JOINS, LEAVES_FOR_NOW};
-use super::draft::{Draft, View};
+use super::draft::{DecisionInputs, Draft};
 use super::hints::AssignmentHints;
 use super::state::partitions_of;
 use super::timers::MemberOf;
@@ -22,7 +22,7 @@ const NAMED_WITHIN: Duration = Duration::from_secs(5);
 
 /// The heartbeat of a member that joins or stays.
 #[derive(Debug, Clone, Copy)]
-pub(in crate::groups) struct Beat<'a> {
+pub(in crate::groups) struct MemberHeartbeat<'a> {
     pub request: &'a ConsumerGroupHeartbeatRequest,
     /// The request's member id, or a generated one if the request has none.
     pub member_id: &'a Str,
@@ -38,8 +38,8 @@ pub(in crate::groups) struct Beat<'a> {
 /// member towards its target. The answer has no heartbeat interval yet.
 pub(in crate::groups) fn beat(
     draft: &mut Draft<'_>,
-    view: View<'_>,
-    beat: Beat<'_>,
+    view: DecisionInputs<'_>,
+    beat: MemberHeartbeat<'_>,
 ) -> Result<ConsumerGroupHeartbeatResponse, Refusal> {
     let (request, id) = (beat.request, beat.member_id);
     admit(draft, view, beat)?;
@@ -66,7 +66,7 @@ pub(in crate::groups) fn beat(
 
 /// Whether the member sends an old epoch, or has not listed its new partitions in time. librdkafka drops an answer that is not there when its next heartbeat
 /// is due, and that heartbeat lists no partitions.
-fn has_missed_answer(view: View<'_>, beat: Beat<'_>, epoch: i32) -> bool {
+fn has_missed_answer(view: DecisionInputs<'_>, beat: MemberHeartbeat<'_>, epoch: i32) -> bool {
     if beat.request.member_epoch != epoch {
         return true;
     }
@@ -89,7 +89,7 @@ pub(super) fn is_other(given: &Assignment, named: Option<&[TopicPartitions]>) ->
 /// assignment is due, so that the cost of a join does not grow with all subscriptions.
 pub(super) fn follow(
     draft: &mut Draft<'_>,
-    view: View<'_>,
+    view: DecisionInputs<'_>,
     hints: AssignmentHints<'_>,
     caller: Option<&Caller>,
     has_changed: bool,
@@ -120,14 +120,19 @@ pub(super) fn follow(
 }
 
 /// Whether the newest epoch has no assignment, and has waited long enough for it.
-pub(super) fn is_assignment_due(group: &ConsumerGroup, group_id: &str, view: View<'_>, has_orphans: bool) -> bool {
+pub(super) fn is_assignment_due(
+    group: &ConsumerGroup,
+    group_id: &str,
+    view: DecisionInputs<'_>,
+    has_orphans: bool,
+) -> bool {
     group.epoch() != group.assignment_epoch() && next_assignment_in(group, group_id, view, has_orphans).is_zero()
 }
 
 /// The time until the next assignment may be made. Changes soon after an assignment are batched
 /// into the next one. The wait is shorter if some partitions have no reader, or if one member reads
 /// them all, as in a new group after its first join.
-fn next_assignment_in(group: &ConsumerGroup, group_id: &str, view: View<'_>, has_orphans: bool) -> Duration {
+fn next_assignment_in(group: &ConsumerGroup, group_id: &str, view: DecisionInputs<'_>, has_orphans: bool) -> Duration {
     let interval = view.config.consumer.assignment_interval(view.image, group_id);
     let interval = match has_orphans {
         true => interval.min(settling_interval(group.size())),
@@ -138,13 +143,13 @@ fn next_assignment_in(group: &ConsumerGroup, group_id: &str, view: View<'_>, has
 }
 
 /// The time since the last assignment. If the clock was set back, the assignment counts as old.
-fn since_assignment(group: &ConsumerGroup, view: View<'_>) -> Duration {
+fn since_assignment(group: &ConsumerGroup, view: DecisionInputs<'_>) -> Duration {
     u64::try_from(view.now.wall.0.saturating_sub(group.assigned_at_ms())).map_or(Duration::MAX, Duration::from_millis)
 }
 
 /// The heartbeat interval that a group wants: short while it settles, growing afterwards. A group
 /// without partitions gains nothing from a short one.
-pub(super) fn wanted_interval(group: &ConsumerGroup, view: View<'_>) -> Duration {
+pub(super) fn wanted_interval(group: &ConsumerGroup, view: DecisionInputs<'_>) -> Duration {
     let (members, oldest_classic) = (group.size(), group.totals().classic_epochs.keys().next());
     match group.is_settled() {
         true if group.has_partitions() => calming_interval(members, since_assignment(group, view)),
@@ -164,7 +169,7 @@ pub(super) fn assignment(held: &Held) -> Assignment {
 }
 
 /// Makes sure that the sender is a member or may become one.
-fn admit(draft: &mut Draft<'_>, view: View<'_>, beat: Beat<'_>) -> Result<(), Refusal> {
+fn admit(draft: &mut Draft<'_>, view: DecisionInputs<'_>, beat: MemberHeartbeat<'_>) -> Result<(), Refusal> {
     let (request, id) = (beat.request, beat.member_id);
     let owned = request.topic_partitions.as_deref();
     let known = draft.group.member(id);
@@ -198,7 +203,7 @@ pub(super) fn fenced(id: &str, instance: &str, holder: &str) -> Refusal {
 }
 
 /// Lets a member join under an id that the group does not know. It takes the place of a static member that has left for now.
-fn join(draft: &mut Draft<'_>, view: View<'_>, id: &Str, instance: Option<&Str>) -> Result<(), Refusal> {
+fn join(draft: &mut Draft<'_>, view: DecisionInputs<'_>, id: &Str, instance: Option<&Str>) -> Result<(), Refusal> {
     let place = instance.and_then(|instance| draft.group.static_member(instance));
     let Some((holder, member)) = place else { return check_room(draft, view) };
     if !member.is_classic() && member.epoch() != LEAVES_FOR_NOW {
@@ -214,7 +219,7 @@ fn join(draft: &mut Draft<'_>, view: View<'_>, id: &Str, instance: Option<&Str>)
     Ok(())
 }
 
-pub(super) fn check_room(draft: &Draft<'_>, view: View<'_>) -> Result<(), Refusal> {
+pub(super) fn check_room(draft: &Draft<'_>, view: DecisionInputs<'_>) -> Result<(), Refusal> {
     let max = view.config.consumer.max_size;
     if draft.group.size() < max {
         return Ok(());
@@ -240,7 +245,7 @@ fn start_over(draft: &mut Draft<'_>, id: &Str, current: Option<&Current>) {
 
 /// Stores what the request says about the member; fields that it leaves out stay. Returns whether
 /// the subscription has changed.
-fn update(draft: &mut Draft<'_>, beat: Beat<'_>) -> bool {
+fn update(draft: &mut Draft<'_>, beat: MemberHeartbeat<'_>) -> bool {
     let request = beat.request;
     let before = draft.group.member(beat.member_id).and_then(|member| member.subscription.clone());
     if before.as_deref().is_some_and(|before| says_nothing_new(before, beat)) {
@@ -281,7 +286,7 @@ pub(super) fn nothing_known() -> ConsumerGroupMemberMetadataValue {
 
 /// Whether the heartbeat changes nothing about the member. That is the common case, and saves
 /// copying long subscriptions.
-fn says_nothing_new(before: &ConsumerGroupMemberMetadataValue, beat: Beat<'_>) -> bool {
+fn says_nothing_new(before: &ConsumerGroupMemberMetadataValue, beat: MemberHeartbeat<'_>) -> bool {
     let request = beat.request;
     let texts = [&request.instance_id, &request.rack_id, &request.server_assignor, &request.subscribed_topic_regex];
     texts.iter().all(|text| text.is_none())

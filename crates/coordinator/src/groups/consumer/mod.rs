@@ -35,7 +35,7 @@ pub use change::{Change, ChangeKey};
 pub(super) use check::{Committer, JOINS, LEAVES_FOR_NOW, check_known_epoch};
 pub use config::{Bounded, ConsumerGroupConfig};
 pub(super) use describe::refused_description;
-pub(super) use draft::{Draft, Refusal, View};
+pub(super) use draft::{DecisionInputs, Draft, Refusal};
 pub(super) use serve::{consumer_group, refused_heartbeat};
 pub use state::{ConsumerGroup, Current, Held, Member, MemberState};
 pub use timers::Wait;

@@ -12,8 +12,8 @@ use rand::Rng;
 
 use super::check::{JOINS, check_heartbeat};
 use super::classic_members::supports;
-use super::draft::{Draft, View};
-use super::heartbeat::{Beat, assignment, beat, is_other, wanted_interval};
+use super::draft::{DecisionInputs, Draft};
+use super::heartbeat::{MemberHeartbeat, assignment, beat, is_other, wanted_interval};
 use super::hints::AssignmentHints;
 use super::leave::leave;
 use super::timers::{MemberOf, Wait};
@@ -65,7 +65,7 @@ impl Groups {
     ) -> Result<ConsumerGroupHeartbeatResponse, Refusal> {
         let group_id = &request.group_id;
         let image = Arc::clone(&self.image);
-        let view = View { now: turn.now, config: turn.config, image: &image };
+        let view = DecisionInputs { now: turn.now, config: turn.config, image: &image };
         let stored = consumer_group(turn.state, group_id);
         check_heartbeat(turn.config, origin.version, request, stored)?;
         if request.member_epoch < JOINS {
@@ -82,7 +82,7 @@ impl Groups {
         let member_id = if request.member_id.is_empty() { new_id(rng) } else { request.member_id.detached() };
         let before = draft.group.member(&member_id).cloned();
         let topics_changed = stored.is_none_or(|group| self.topics_may_differ(group_id, group));
-        let heard = Beat {
+        let heard = MemberHeartbeat {
             request,
             member_id: &member_id,
             client_id: &origin.client_id,
@@ -208,7 +208,7 @@ impl Groups {
     }
 
     /// Starts a consumer group. If there is a classic group of this name, its members come along (KIP-848).
-    fn become_consumer_group(&self, view: View<'_>, group_id: &Str) -> Result<Draft<'static>, Refusal> {
+    fn become_consumer_group(&self, view: DecisionInputs<'_>, group_id: &Str) -> Result<Draft<'static>, Refusal> {
         let mut draft = Draft::of(group_id, None);
         let Some(classic) = self.classic.get(group_id).filter(|classic| classic.is_in_use()) else { return Ok(draft) };
         let refuse = |why: &str| {
@@ -279,7 +279,7 @@ impl Groups {
     /// answered first.
     fn become_classic_group(&mut self, turn: &mut Turn<'_>, mut draft: Draft<'_>, joining: Option<&JoinGroupRequest>) {
         let image = Arc::clone(&self.image);
-        let view = View { now: turn.now, config: turn.config, image: &image };
+        let view = DecisionInputs { now: turn.now, config: turn.config, image: &image };
         let fits = draft.group.size() <= turn.config.max_size;
         let value = draft.to_classic_group(view, joining).filter(|_| turn.config.consumer.allows_downgrade && fits);
         let Some(value) = value else { return turn.write(draft.records) };

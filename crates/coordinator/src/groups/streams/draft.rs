@@ -14,7 +14,7 @@ use super::survey::Survey;
 use super::topology::TaskPlan;
 use super::{Change, Current, StreamsGroup, Task, Tasks};
 use crate::groups::Record;
-use crate::groups::consumer::View;
+use crate::groups::consumer::DecisionInputs;
 
 /// Kafka's names, in records, of the settings that assignments depend on.
 const STANDBY_REPLICAS: &str = "num.standby.replicas";
@@ -67,7 +67,7 @@ impl<'a> Draft<'a> {
     }
 
     /// Starts the next epoch if members, topics or settings have changed since the last one.
-    pub(super) fn follow(&mut self, view: View<'_>, has_changed: bool, survey: &Survey) {
+    pub(super) fn follow(&mut self, view: DecisionInputs<'_>, has_changed: bool, survey: &Survey) {
         let topology_epoch = self.group.topology.as_ref().map_or(-1, |topology| topology.epoch);
         let standbys = view.config.streams.standbys(view.image, &self.id);
         let setting = |key: &'static str, value: String| LastAssignmentConfig { key: key.into(), value: value.into() };
@@ -93,7 +93,7 @@ impl<'a> Draft<'a> {
     /// Makes the target assignment of the group's epoch. Without a plan there are no tasks.
     pub(super) fn assign<'s>(
         &mut self,
-        view: View<'_>,
+        view: DecisionInputs<'_>,
         plan: Option<&TaskPlan>,
         progress_of: &dyn Fn(&Str) -> Option<&'s Progress>,
     ) {

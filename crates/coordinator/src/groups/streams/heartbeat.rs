@@ -15,7 +15,7 @@ use super::state::of_role;
 use super::survey::Survey;
 use super::topology::{Obstacle, listed};
 use super::{Change, Current, Draft, Held, Member, Role, StreamsGroup, Tasks, check, describe, endpoints};
-use crate::groups::consumer::{JOINS, LEAVES_FOR_NOW, Refusal, View};
+use crate::groups::consumer::{DecisionInputs, JOINS, LEAVES_FOR_NOW, Refusal};
 use crate::groups::pace::{calming_interval, settling_interval};
 use crate::runtime::Now;
 
@@ -35,7 +35,7 @@ enum Condition {
 
 /// A member that joins or goes on.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Beat<'a> {
+pub(super) struct MemberHeartbeat<'a> {
     pub request: &'a StreamsGroupHeartbeatRequest,
     pub client_id: &'a Str,
     pub client_host: &'a Str,
@@ -51,7 +51,7 @@ pub(super) struct Beat<'a> {
     pub survey: Option<&'a Arc<Survey>>,
 }
 
-impl<'a> Beat<'a> {
+impl<'a> MemberHeartbeat<'a> {
     fn progress_of(&self, member_id: &Str) -> Option<&'a Progress> {
         if *member_id == self.request.member_id { Some(self.progress) } else { self.others?.get(member_id) }
     }
@@ -68,7 +68,11 @@ pub(super) struct Taken {
 }
 
 /// Takes a member's heartbeat: notes what is new, assigns tasks if anything is, and leads the member on.
-pub(super) fn beat(draft: &mut Draft<'_>, view: View<'_>, beat: Beat<'_>) -> Result<Taken, Refusal> {
+pub(super) fn beat(
+    draft: &mut Draft<'_>,
+    view: DecisionInputs<'_>,
+    beat: MemberHeartbeat<'_>,
+) -> Result<Taken, Refusal> {
     let (request, id) = (beat.request, &beat.request.member_id.detached());
     let owned = check::owned(request);
     admit(draft, view, request, owned.as_ref())?;
@@ -128,14 +132,14 @@ pub(super) fn beat(draft: &mut Draft<'_>, view: View<'_>, beat: Beat<'_>) -> Res
 
 /// Whether the sender is ready for a task that it warms up, and no assignment is due that would
 /// give it the task.
-fn has_warmed_up(group: &StreamsGroup, beat: Beat<'_>, acceptable_lag: i64) -> bool {
+fn has_warmed_up(group: &StreamsGroup, beat: MemberHeartbeat<'_>, acceptable_lag: i64) -> bool {
     let mut warmups = group.member(&beat.request.member_id).into_iter().flat_map(Member::warmups);
     group.epoch() == group.assignment_epoch()
         && warmups.any(|task| beat.progress.caught_up(acceptable_lag).contains(&task.id()))
 }
 
 /// How often a member says how far its tasks have come.
-fn report_interval_ms(draft: &Draft<'_>, view: View<'_>, member_id: &str) -> i32 {
+fn report_interval_ms(draft: &Draft<'_>, view: DecisionInputs<'_>, member_id: &str) -> i32 {
     let configured = view.config.streams.task_offset_interval(view.image, &draft.id);
     let is_warming = draft.group.member(member_id).is_some_and(|member| member.warmups().next().is_some());
     let interval = if is_warming { configured.min(WARMING_REPORTS) } else { configured };
@@ -184,7 +188,7 @@ fn obstacle_status(status: &mut Vec<Status>, obstacle: Option<Obstacle>, failure
 }
 
 /// How long changes have to wait because the group has just assigned tasks. Members rarely start or stop alone.
-fn next_assignment_in(draft: &Draft<'_>, view: View<'_>) -> Duration {
+fn next_assignment_in(draft: &Draft<'_>, view: DecisionInputs<'_>) -> Duration {
     if draft.group.totals().owners == 0 {
         return Duration::ZERO;
     }
@@ -213,7 +217,7 @@ fn wanted_interval(group: &StreamsGroup, now: Now, delay: Duration, creates_topi
 /// Makes sure that the sender is a member or may become one.
 fn admit(
     draft: &mut Draft<'_>,
-    view: View<'_>,
+    view: DecisionInputs<'_>,
     request: &StreamsGroupHeartbeatRequest,
     owned: Option<&Tasks>,
 ) -> Result<(), Refusal> {
@@ -249,7 +253,7 @@ fn find<'a>(draft: &'a Draft<'_>, id: &Str, instance: Option<&Str>) -> Result<&'
 }
 
 /// Lets a member join under an id that the group does not know. It takes the place of a static member that has left for now.
-fn join(draft: &mut Draft<'_>, view: View<'_>, id: &Str, instance: Option<&Str>) -> Result<(), Refusal> {
+fn join(draft: &mut Draft<'_>, view: DecisionInputs<'_>, id: &Str, instance: Option<&Str>) -> Result<(), Refusal> {
     let place = instance.and_then(|instance| draft.group.static_member(instance));
     let Some((holder, member)) = place else {
         let max = view.config.streams.max_size;
@@ -319,7 +323,7 @@ fn note_topology(draft: &mut Draft<'_>, request: &StreamsGroupHeartbeatRequest) 
 
 /// Notes what the request says about the member. What it leaves out stays as it is. Returns whether the group has to assign tasks
 /// because of it.
-fn note_member(draft: &mut Draft<'_>, beat: Beat<'_>) -> bool {
+fn note_member(draft: &mut Draft<'_>, beat: MemberHeartbeat<'_>) -> bool {
     let (request, id) = (beat.request, &beat.request.member_id.detached());
     let before = draft.group.member(id).and_then(|member| member.metadata.clone());
     let unknown = || StreamsGroupMemberMetadataValue {

@@ -8,9 +8,9 @@ use raftsman_protocol::messages::streams_group_heartbeat::{
 use raftsman_types::{Caller, ErrorCode};
 
 use super::check::check_heartbeat;
-use super::heartbeat::{Beat, beat, leave, shutdown_status};
+use super::heartbeat::{MemberHeartbeat, beat, leave, shutdown_status};
 use super::{Draft, Member, StreamsGroup, TopicsToCreate, refused_description};
-use crate::groups::consumer::{JOINS, MemberOf, Refusal, View, Wait, consumer_group};
+use crate::groups::consumer::{DecisionInputs, JOINS, MemberOf, Refusal, Wait, consumer_group};
 use crate::groups::{Call, Groups, Record, Reply, State, Turn};
 use crate::runtime::Origin;
 use crate::{Client, Incident};
@@ -56,7 +56,7 @@ impl Groups {
     ) -> Result<StreamsGroupHeartbeatResponse, Refusal> {
         let (group_id, now) = (&request.group_id, turn.now.monotonic);
         let image = Arc::clone(&self.image);
-        let view = View { now: turn.now, config: turn.config, image: &image };
+        let view = DecisionInputs { now: turn.now, config: turn.config, image: &image };
         let stored = streams_group(turn.state, group_id);
         if stored.is_none() {
             self.check_name_is_free(turn.state, request)?;
@@ -75,7 +75,7 @@ impl Groups {
         progress.update(request, before.as_ref(), now);
         let survey = soft.and_then(|soft| soft.survey.as_ref());
         let survey = survey.filter(|survey| !self.topic_changes.concern(group_id, |names| survey.needs_any(names)));
-        let heard = Beat {
+        let heard = MemberHeartbeat {
             request,
             client_id: &origin.client_id,
             client_host: &origin.client_host,
