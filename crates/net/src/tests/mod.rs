@@ -177,7 +177,7 @@ pub(super) fn is_closed(socket: &mut TcpStream) -> bool {
 pub(super) fn eventually(what: &str, condition: impl Fn() -> bool) {
     let deadline = Instant::now() + Duration::from_secs(60);
     while !condition() {
-        assert!(Instant::now() < deadline, "never: {what}");
+        assert!(Instant::now() < deadline, "waited too long in vain for {what}");
         std::thread::yield_now();
     }
 }

@@ -392,7 +392,7 @@ fn now_ms() -> i64 {
 pub fn await_condition(what: &str, condition: impl Fn() -> bool) {
     let until = Instant::now() + 3 * PATIENCE;
     while !condition() {
-        assert!(Instant::now() < until, "gave up waiting until {what}");
+        assert!(Instant::now() < until, "waited too long in vain for this: {what}");
         std::thread::yield_now();
     }
 }

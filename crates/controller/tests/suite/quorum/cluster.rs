@@ -134,7 +134,7 @@ impl Node {
         match reached {
             Ok(Ok(health)) => health.clone(),
             Ok(Err(_)) => panic!("controller {} ended before {what}", self.id),
-            Err(_) => panic!("controller {} in {LIMIT:?} not {what}: {:?}", self.id, self.health()),
+            Err(_) => panic!("waited {LIMIT:?} in vain for controller {} to be {what}: {:?}", self.id, self.health()),
         }
     }
 

@@ -39,7 +39,7 @@ async fn is_let_in(from: IpAddr, to: SocketAddr) -> bool {
 /// Connects until the other side begins HTTP/2, as it does with everybody who may stay.
 async fn until_let_in(from: IpAddr, to: SocketAddr) {
     let trying = async { while !is_let_in(from, to).await {} };
-    timeout(LIMIT, trying).await.unwrap_or_else(|_| panic!("{from} is not let in"));
+    timeout(LIMIT, trying).await.unwrap_or_else(|_| panic!("waited {LIMIT:?} in vain for {from} to be let in"));
 }
 
 /// Connects until the stranger has `places` and is hung up on whenever it comes again. What is answered holds the places.

@@ -99,7 +99,9 @@ async fn until_known(node: &Node, other: &Node) {
             tokio::time::sleep(Duration::from_millis(20)).await;
         }
     };
-    tokio::time::timeout(LIMIT, asking).await.unwrap_or_else(|_| panic!("{} does not know {address}", node.id));
+    tokio::time::timeout(LIMIT, asking)
+        .await
+        .unwrap_or_else(|_| panic!("waited {LIMIT:?} in vain for {} to know {address}", node.id));
 }
 
 #[tokio::test(flavor = "multi_thread")]
