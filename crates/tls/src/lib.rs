@@ -1,1 +1,33 @@
 //! Keys, certificates and their checks, under Kafka's `ssl.*` settings. The crate has no sockets.
+//!
+//! [`TlsSettings`] are read from a listener's settings or a client's properties. [`ServerTls`] and
+//! [`ClientTls`] turn them into configurations for rustls, and replace those when the settings or
+//! the files change. What works with Java works here, unless its cryptography is outdated.
+//!
+//! Reading order: `settings`; `store` (the file formats); `identity` (our own key and chain);
+//! `trust` (whether a peer's chain is accepted); `reload`; `server` and `client`.
+
+mod authority;
+mod certificate;
+mod client;
+mod error;
+mod explain;
+mod identity;
+mod mapping;
+mod provider;
+mod reload;
+mod server;
+mod settings;
+mod store;
+mod subject;
+mod trust;
+
+pub use authority::{Authority, Issued, days_from_now};
+pub use client::ClientTls;
+pub use error::TlsError;
+pub use explain::{Side, explain, explain_io};
+pub use mapping::MappingRules;
+pub use rustls;
+pub use server::ServerTls;
+pub use settings::{ClientAuth, TlsSettings};
+pub use store::count_jks_entries;

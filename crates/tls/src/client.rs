@@ -1,0 +1,54 @@
+use std::sync::Arc;
+
+use rustls::ClientConfig;
+use rustls::client::Resumption;
+use rustls::pki_types::ServerName;
+
+use crate::certificate::without_brackets;
+use crate::error::TlsError;
+use crate::identity::Identities;
+use crate::reload::{Inputs, Reloadable};
+use crate::settings::TlsSettings;
+use crate::trust::ServerVerifier;
+
+/// The dialling side of TLS, for a node or a tool.
+#[derive(Debug)]
+pub struct ClientTls(Reloadable<ClientConfig>);
+
+impl ClientTls {
+    /// Reads the stores, and so blocks. `label` begins its lines in the log.
+    pub fn new(label: &str, settings: TlsSettings) -> Result<ClientTls, TlsError> {
+        Reloadable::new(label, settings, build).map(ClientTls)
+    }
+
+    /// The configuration for a new connection.
+    pub fn config(&self) -> Arc<ClientConfig> {
+        self.0.current().config.clone()
+    }
+
+    /// The name that the server's certificate must have, for a host name or an address.
+    pub fn server_name(&self, host: &str) -> Result<ServerName<'static>, TlsError> {
+        // No certificate names the zone of an IPv6 address.
+        let name = without_brackets(host).split('%').next().unwrap_or_default();
+        ServerName::try_from(name.to_owned())
+            .map_err(|_| TlsError::new(format!("{host} is neither a host name nor an address, which TLS needs")))
+    }
+
+    /// Like [`crate::ServerTls::reload_if_changed`].
+    pub fn reload_if_changed(&self, settings: &TlsSettings) -> bool {
+        self.0.reload_if_changed(settings)
+    }
+}
+
+fn build(inputs: &Inputs, identities: Arc<Identities>) -> Result<ClientConfig, TlsError> {
+    let verifier = ServerVerifier { trust: inputs.trust()?, accepts_any_host: inputs.settings.accepts_any_host };
+    let (provider, versions) = inputs.settings.provider();
+    let mut config = ClientConfig::builder_with_provider(provider)
+        .with_protocol_versions(&versions)
+        .map_err(|error| TlsError::new(error.to_string()))?
+        .dangerous()
+        .with_custom_certificate_verifier(Arc::new(verifier))
+        .with_client_cert_resolver(identities);
+    config.resumption = Resumption::disabled();
+    Ok(config)
+}

@@ -1,0 +1,120 @@
+//! Puts the errors of a handshake into words that name cause and remedy.
+
+use std::io;
+
+use rustls::{AlertDescription, CertificateError, Error, InvalidMessage, PeerIncompatible};
+
+use crate::certificate::print_time;
+use crate::error::TlsError;
+
+/// Our own side of a connection.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Side {
+    Server,
+    Client,
+}
+
+const NO_VERSION: &str =
+    "the two sides have no version of TLS in common; allow TLSv1.2 or TLSv1.3 in ssl.enabled.protocols on both";
+const NO_SUITE: &str =
+    "the two sides have no cipher suite in common that fits the key; compare their ssl.cipher.suites";
+
+/// Like [`explain`], for an error of a stream. `None` if TLS was not the cause.
+pub fn explain_io(error: &io::Error, side: Side) -> Option<String> {
+    Some(explain(error.get_ref()?.downcast_ref()?, side))
+}
+
+/// A sentence in lower case and without a full stop.
+pub fn explain(error: &Error, side: Side) -> String {
+    let text = match error {
+        Error::InvalidMessage(InvalidMessage::InvalidContentType | InvalidMessage::UnknownProtocolVersion) => {
+            match side {
+                Side::Server => "the client sent plaintext to a TLS port; set its security.protocol to SSL or SASL_SSL",
+                Side::Client => "the server does not speak TLS on this port; check the port and security.protocol",
+            }
+        }
+        Error::NoCertificatesPresented if side == Side::Server => {
+            "the client showed no certificate, and ssl.client.auth is required; give it one from an authority in \
+             this listener's truststore"
+        }
+        Error::PeerIncompatible(
+            PeerIncompatible::ServerDoesNotSupportTls12Or13
+            | PeerIncompatible::ServerTlsVersionIsDisabledByOurConfig
+            | PeerIncompatible::SupportedVersionsExtensionRequired
+            | PeerIncompatible::SignatureAlgorithmsExtensionRequired
+            | PeerIncompatible::Tls12NotOffered
+            | PeerIncompatible::Tls12NotOfferedOrEnabled,
+        ) => NO_VERSION,
+        Error::PeerIncompatible(
+            PeerIncompatible::NoCipherSuitesInCommon
+            | PeerIncompatible::NoKxGroupsInCommon
+            | PeerIncompatible::NoSignatureSchemesInCommon,
+        ) => NO_SUITE,
+        Error::AlertReceived(alert) => return of_alert(*alert, side),
+        Error::InvalidCertificate(error) => return TlsError::new(of_certificate(error, side)).to_string(),
+        _ => return format!("TLS failed: {error}"),
+    };
+    text.to_owned()
+}
+
+fn of_alert(alert: AlertDescription, side: Side) -> String {
+    let text = match (alert, side) {
+        (AlertDescription::ProtocolVersion, _) => NO_VERSION,
+        (AlertDescription::CertificateRequired, _) => "the server requires a certificate; set ssl.keystore.location",
+        (AlertDescription::CertificateExpired, _) => {
+            "the peer says that our certificate has expired or is not valid yet; renew it, or check the clocks"
+        }
+        (AlertDescription::HandshakeFailure | AlertDescription::InsufficientSecurity, _) => {
+            "the peer gave up the handshake; compare ssl.cipher.suites and ssl.enabled.protocols, and whether it \
+             requires a certificate"
+        }
+        (
+            AlertDescription::UnknownCA
+            | AlertDescription::CertificateUnknown
+            | AlertDescription::BadCertificate
+            | AlertDescription::UnsupportedCertificate
+            | AlertDescription::DecryptError,
+            _,
+        ) => match side {
+            Side::Server => {
+                "the client refused our certificate; its truststore needs our authority, and the certificate needs \
+                 the host that the client dialled"
+            }
+            Side::Client => {
+                "the server refused our certificate, or needs one; set ssl.keystore.location to one from an authority \
+                 in its truststore"
+            }
+        },
+        _ => "the peer ended TLS; its log has the reason",
+    };
+    format!("{text} (alert {alert:?})")
+}
+
+fn of_certificate(error: &CertificateError, side: Side) -> String {
+    match error {
+        CertificateError::ExpiredContext { not_after, .. } => {
+            format!("the peer's certificate has expired on {}; renew it", print_time(*not_after))
+        }
+        CertificateError::NotValidYetContext { not_before, .. } => {
+            format!("the peer's certificate is not valid before {}; check the clocks", print_time(*not_before))
+        }
+        CertificateError::NotValidForNameContext { expected, presented } => format!(
+            "the server's certificate is for [{}] and lacks the host {}; dial one of its names, add the host to its \
+             subject alternative names, or leave ssl.endpoint.identification.algorithm empty",
+            presented.join(", "),
+            expected.to_str()
+        ),
+        CertificateError::InvalidPurpose | CertificateError::InvalidPurposeContext { .. } => format!(
+            "the peer's certificate lacks the extended key usage {}; a node's needs both serverAuth and clientAuth",
+            if side == Side::Server { "clientAuth" } else { "serverAuth" }
+        ),
+        CertificateError::UnsupportedSignatureAlgorithmContext { .. }
+        | CertificateError::UnsupportedSignatureAlgorithmForPublicKeyContext { .. } => {
+            "the peer's chain has a key or signature that is not supported; use RSA, P-256, P-384 or Ed25519, with \
+             SHA-256 or SHA-384"
+                .to_owned()
+        }
+        CertificateError::Other(other) if other.0.is::<TlsError>() => other.0.to_string(),
+        _ => format!("the peer's certificate is invalid ({error}); check its chain with openssl verify"),
+    }
+}

@@ -1,0 +1,158 @@
+//! Keeps a configuration in step with its settings and files. Connections that exist keep theirs.
+//!
+//! Files are compared by their contents. They are small, and times of modification miss a change
+//! within one tick of the clock, or a link that points elsewhere.
+
+use std::fmt;
+use std::sync::Arc;
+use std::time::SystemTime;
+
+use parking_lot::{Mutex, RwLock};
+use tracing::{info, warn};
+
+use crate::error::TlsError;
+use crate::identity::{Identities, date_warning};
+use crate::settings::TlsSettings;
+use crate::store;
+use crate::trust::Trust;
+
+/// Everything that a configuration is made of.
+#[derive(PartialEq)]
+pub(crate) struct Inputs {
+    pub settings: TlsSettings,
+    keystore: Vec<u8>,
+    truststore: Vec<u8>,
+}
+
+impl Inputs {
+    fn read(settings: TlsSettings) -> Result<Inputs, TlsError> {
+        let keystore = settings.keystore.as_ref().map_or(Ok(Vec::new()), store::read)?;
+        let truststore = settings.truststore.as_ref().map_or(Ok(Vec::new()), store::read)?;
+        Ok(Inputs { settings, keystore, truststore })
+    }
+
+    fn identities(&self) -> Result<Identities, TlsError> {
+        let Some(settings) = &self.settings.keystore else { return Ok(Identities::default()) };
+        let keys = store::keys(&self.keystore, settings);
+        keys.and_then(|keys| Identities::new(&keys, SystemTime::now())).map_err(|error| error.about(settings))
+    }
+
+    pub fn trust(&self) -> Result<Trust, TlsError> {
+        let Some(settings) = &self.settings.truststore else { return Trust::of_system() };
+        store::trusted(&self.truststore, settings).and_then(Trust::new).map_err(|error| error.about(settings))
+    }
+}
+
+pub(crate) struct Loaded<C> {
+    pub inputs: Inputs,
+    pub identities: Arc<Identities>,
+    pub config: Arc<C>,
+}
+
+type Build<C> = fn(&Inputs, Arc<Identities>) -> Result<C, TlsError>;
+
+impl<C> Loaded<C> {
+    fn new(inputs: Inputs, build: Build<C>) -> Result<Loaded<C>, TlsError> {
+        let identities = Arc::new(inputs.identities()?);
+        let config = Arc::new(build(&inputs, identities.clone())?);
+        Ok(Loaded { inputs, identities, config })
+    }
+
+    /// Peers know a node by its subject and hosts, so a replacement that loses them locks it out.
+    fn check_follows(&self, old: &Loaded<C>) -> Result<(), TlsError> {
+        let (settings, before) = (&self.inputs.settings, &old.inputs.settings);
+        if (before.keystore.is_some() && settings.keystore.is_none())
+            || (before.truststore.is_some() && settings.truststore.is_none())
+        {
+            return Err(TlsError::new("a keystore or truststore can be replaced, but not removed without a restart"));
+        }
+        if self.inputs.keystore == old.inputs.keystore || before.keystore.is_none() {
+            return Ok(());
+        }
+        let now = SystemTime::now();
+        let invalid = self.identities.leaves().next().filter(|leaf| leaf.check_dates(now).is_err());
+        if let Some(problem) = invalid.and_then(|leaf| date_warning(&leaf, now)) {
+            return Err(TlsError::new(problem));
+        }
+        let [subjects, old_subjects] = [self, old].map(|loaded| {
+            let mut subjects: Vec<String> = loaded.identities.leaves().map(|leaf| leaf.subject_name()).collect();
+            subjects.sort();
+            subjects.dedup();
+            subjects.join("; ")
+        });
+        if !settings.allows_dn_changes && subjects != old_subjects {
+            return Err(TlsError::new(format!(
+                "the subject would change from {old_subjects} to {subjects}; keep it, restart, or set \
+                 ssl.allow.dn.changes=true"
+            )));
+        }
+        let hosts: Vec<String> = self.identities.leaves().flat_map(|leaf| leaf.alternative_hosts()).collect();
+        match old.identities.leaves().flat_map(|leaf| leaf.alternative_hosts()).find(|host| !hosts.contains(host)) {
+            Some(lost) if !settings.allows_san_changes => Err(TlsError::new(format!(
+                "the new certificate lacks the host {lost}; add it, restart, or set ssl.allow.san.changes=true"
+            ))),
+            _ => Ok(()),
+        }
+    }
+}
+
+pub(crate) struct Reloadable<C> {
+    pub label: String,
+    build: Build<C>,
+    current: RwLock<Arc<Loaded<C>>>,
+    /// The failure that was logged last. Its lock also lets only one reload run at a time.
+    logged: Mutex<Option<TlsError>>,
+}
+
+impl<C> fmt::Debug for Reloadable<C> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.label)
+    }
+}
+
+impl<C> Reloadable<C> {
+    pub fn new(label: &str, settings: TlsSettings, build: Build<C>) -> Result<Reloadable<C>, TlsError> {
+        let current = RwLock::new(Arc::new(Loaded::new(Inputs::read(settings)?, build)?));
+        Ok(Reloadable { label: label.to_owned(), build, current, logged: Mutex::new(None) })
+    }
+
+    pub fn current(&self) -> Arc<Loaded<C>> {
+        self.current.read().clone()
+    }
+
+    /// `None` if nothing has changed.
+    pub fn replacement(&self, settings: &TlsSettings) -> Result<Option<Loaded<C>>, TlsError> {
+        let (old, inputs) = (self.current(), Inputs::read(settings.clone())?);
+        if inputs == old.inputs {
+            return Ok(None);
+        }
+        let new = Loaded::new(inputs, self.build)?;
+        new.check_follows(&old)?;
+        Ok(Some(new))
+    }
+
+    /// A replacement that fails is tried again with each call: its file may become readable, or its
+    /// certificate valid.
+    pub fn reload_if_changed(&self, settings: &TlsSettings) -> bool {
+        let mut logged = self.logged.lock();
+        match self.replacement(settings) {
+            Ok(replacement) => {
+                *logged = None;
+                let Some(new) = replacement else { return false };
+                *self.current.write() = Arc::new(new);
+                info!("{}: new connections use the changed certificates and TLS settings", self.label);
+                true
+            }
+            Err(error) => {
+                if logged.as_ref() != Some(&error) {
+                    warn!(
+                        "{}: keeps its certificates and TLS settings, as the new ones are unusable: {error}",
+                        self.label
+                    );
+                }
+                *logged = Some(error);
+                false
+            }
+        }
+    }
+}

@@ -1,0 +1,99 @@
+use std::sync::Arc;
+use std::time::{SystemTime, UNIX_EPOCH};
+
+use rustls::ServerConfig;
+use rustls::pki_types::CertificateDer;
+use rustls::server::NoServerSessionStorage;
+
+use crate::certificate::Certificate;
+use crate::error::TlsError;
+use crate::identity::Identities;
+use crate::reload::{Inputs, Reloadable};
+use crate::settings::{ClientAuth, KEYSTORE_CHAIN, KEYSTORE_KEY, KEYSTORE_LOCATION, TRUSTSTORE_LOCATION, TlsSettings};
+use crate::trust::ClientVerifier;
+
+/// The accepting side of TLS for one listener.
+#[derive(Debug)]
+pub struct ServerTls(Reloadable<ServerConfig>);
+
+impl ServerTls {
+    /// Reads the stores, and so blocks. `label` begins its lines in the log.
+    pub fn new(label: &str, settings: TlsSettings) -> Result<ServerTls, TlsError> {
+        Reloadable::new(label, settings, build).map(ServerTls)
+    }
+
+    /// The configuration for a new connection.
+    pub fn config(&self) -> Arc<ServerConfig> {
+        self.0.current().config.clone()
+    }
+
+    /// The user's name for the chain of a finished handshake; `None` if the peer showed none. After
+    /// an error the connection must be closed.
+    pub fn peer_principal(&self, chain: Option<&[CertificateDer<'_>]>) -> Result<Option<String>, TlsError> {
+        let Some(leaf) = chain.and_then(<[_]>::first) else { return Ok(None) };
+        let subject = Certificate::parse(leaf)?.subject_name();
+        self.0.current().inputs.settings.mapping_rules.apply(&subject).map(Some)
+    }
+
+    /// The user's name that this listener would give its own certificate.
+    pub fn own_principal(&self) -> Option<String> {
+        let current = self.0.current();
+        let subject = current.identities.leaves().next()?.subject_name();
+        current.inputs.settings.mapping_rules.apply(&subject).ok()
+    }
+
+    /// Reads the stores, and returns whether it took new ones or new settings. If these are
+    /// unusable it keeps the old ones, and logs the reason once.
+    pub fn reload_if_changed(&self, settings: &TlsSettings) -> bool {
+        self.0.reload_if_changed(settings)
+    }
+
+    /// Why [`ServerTls::reload_if_changed`] would refuse these settings.
+    pub fn check_replacement(&self, settings: &TlsSettings) -> Result<(), TlsError> {
+        self.0.replacement(settings).map(drop)
+    }
+
+    /// Lines for the log about what makes handshakes fail now or soon.
+    pub fn warnings(&self, advertised_hosts: &[&str], now: SystemTime) -> Vec<String> {
+        let current = self.0.current();
+        let settings = &current.inputs.settings;
+        let mut warnings = current.identities.warnings(advertised_hosts, now);
+        if settings.client_auth() != ClientAuth::None && settings.truststore.is_none() {
+            warnings.push(format!(
+                "every authority that this system trusts can issue certificates for clients; set {TRUSTSTORE_LOCATION}"
+            ));
+        }
+        warnings.iter().map(|warning| format!("{}: {warning}", self.0.label)).collect()
+    }
+
+    /// When the first certificate of the chain expires.
+    pub fn expires_at(&self) -> SystemTime {
+        self.0.current().identities.first_chain().map(|own| own.expires_at()).min().unwrap_or(UNIX_EPOCH)
+    }
+}
+
+fn build(inputs: &Inputs, identities: Arc<Identities>) -> Result<ServerConfig, TlsError> {
+    let settings = &inputs.settings;
+    if settings.keystore.is_none() {
+        return Err(TlsError::new(format!(
+            "TLS needs a key and a certificate; set {KEYSTORE_LOCATION}, or {KEYSTORE_KEY} and {KEYSTORE_CHAIN} \
+             (`raftsman secure` makes them)"
+        )));
+    }
+    let (provider, versions) = settings.provider();
+    let builder = ServerConfig::builder_with_provider(provider.clone())
+        .with_protocol_versions(&versions)
+        .map_err(|error| TlsError::new(error.to_string()))?;
+    let builder = match settings.client_auth() {
+        ClientAuth::None => builder.with_no_client_auth(),
+        auth => {
+            let verifier = ClientVerifier::new(inputs.trust()?, provider, auth == ClientAuth::Required);
+            builder.with_client_cert_verifier(Arc::new(verifier))
+        }
+    };
+    let mut config = builder.with_cert_resolver(identities);
+    // A resumed session would skip the check of the client's certificate, which may have expired.
+    config.session_storage = Arc::new(NoServerSessionStorage {});
+    config.send_tls13_tickets = 0;
+    Ok(config)
+}

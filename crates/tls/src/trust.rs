@@ -1,0 +1,266 @@
+//! Decides whether a peer's chain is accepted.
+//!
+//! webpki, the verifier of rustls, judges all ordinary chains. It refuses some that Java accepts
+//! and that the usual recipes for Kafka produce, so these pass, too, if their dates are valid:
+//! - a certificate that is itself in the truststore;
+//! - one of version 1, or one marked as an authority, that a trusted authority signed directly;
+//! - a host that only the CN names.
+
+use std::sync::Arc;
+use std::time::{Duration, UNIX_EPOCH};
+
+use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
+use rustls::client::verify_server_cert_signed_by_trust_anchor;
+use rustls::crypto::{CryptoProvider, WebPkiSupportedAlgorithms, verify_tls13_signature_with_raw_key};
+use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
+use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
+use rustls::server::{ParsedCertificate, WebPkiClientVerifier};
+use rustls::{
+    CertificateError, DigitallySignedStruct, DistinguishedName, Error, OtherError, RootCertStore, SignatureScheme,
+};
+use x509_parser::extensions::{ExtendedKeyUsage, ParsedExtension, X509Extension};
+
+use crate::certificate::Certificate;
+use crate::error::TlsError;
+use crate::provider::ring_provider;
+
+/// Java refuses handshake messages above 32 KiB. Without the list, clients choose for themselves.
+const MAX_HINT_BYTES: usize = 30_000;
+
+/// The certificates of a truststore.
+#[derive(Debug)]
+pub(crate) struct Trust {
+    trusted: Vec<(DistinguishedName, CertificateDer<'static>)>,
+    /// Those of them that may vouch for others.
+    authorities: Arc<RootCertStore>,
+    algorithms: WebPkiSupportedAlgorithms,
+}
+
+impl Trust {
+    pub fn new(certificates: Vec<CertificateDer<'static>>) -> Result<Trust, TlsError> {
+        let (mut trusted, mut authorities) = (Vec::new(), RootCertStore::empty());
+        for der in certificates {
+            let certificate = Certificate::parse(&der)?;
+            let subject = DistinguishedName::from(certificate.subject().as_raw().to_vec());
+            if is_authority(&certificate) {
+                let unusable = |error| TlsError::new(format!("cannot use {}: {error}", certificate.subject_name()));
+                authorities.add(der.clone()).map_err(unusable)?;
+            }
+            drop(certificate);
+            trusted.push((subject, der));
+        }
+        if trusted.is_empty() {
+            return Err(TlsError::new("there is no certificate in it; add that of the authority"));
+        }
+        let algorithms = ring_provider().signature_verification_algorithms;
+        Ok(Trust { trusted, authorities: Arc::new(authorities), algorithms })
+    }
+
+    pub fn of_system() -> Result<Trust, TlsError> {
+        let mut certificates = rustls_native_certs::load_native_certs().certs;
+        // One odd certificate among the system's must not make the others useless.
+        certificates.retain(|der| Certificate::parse(der).is_ok() && RootCertStore::empty().add(der.clone()).is_ok());
+        Trust::new(certificates)
+            .map_err(|_| TlsError::new("this system has no certificates of authorities; set ssl.truststore.location"))
+    }
+
+    /// The trusted certificates that have the name of this one's issuer.
+    fn issuers_of<'a>(&'a self, certificate: &'a Certificate<'_>) -> impl Iterator<Item = Certificate<'a>> {
+        let named = self.trusted.iter().filter(|(subject, _)| subject.as_ref() == certificate.issuer().as_raw());
+        named.filter_map(|(_, der)| Certificate::parse(der).ok())
+    }
+
+    fn verify(
+        &self,
+        leaf: &Certificate<'_>,
+        now: UnixTime,
+        allows_purpose: fn(&ExtendedKeyUsage<'_>) -> bool,
+        webpki: impl FnOnce() -> Result<(), Error>,
+    ) -> Result<(), Error> {
+        leaf.check_dates(UNIX_EPOCH + Duration::from_secs(now.as_secs()))?;
+        if self.trusted.iter().any(|(_, der)| der.as_ref() == leaf.as_raw()) {
+            return Ok(());
+        }
+        if !leaf.is_version_1() && !leaf.is_ca() {
+            return webpki().map_err(|error| match error {
+                Error::InvalidCertificate(CertificateError::UnknownIssuer | CertificateError::BadSignature) => {
+                    untrusted(leaf)
+                }
+                _ if leaf.unsupported_signature().is_some() => untrusted(leaf),
+                error => error,
+            });
+        }
+        let vouches =
+            |issuer: Certificate<'_>| is_authority(&issuer) && !issuer.constrains_names() && issuer.has_issued(leaf);
+        if !self.issuers_of(leaf).any(vouches) {
+            return Err(untrusted(leaf));
+        }
+        let check = |extension: &X509Extension<'_>| match extension.parsed_extension() {
+            ParsedExtension::ExtendedKeyUsage(usage) if allows_purpose(usage) => Ok(()),
+            ParsedExtension::ExtendedKeyUsage(_) => Err(CertificateError::InvalidPurpose),
+            ParsedExtension::ParseError { .. } => Err(CertificateError::BadEncoding),
+            ParsedExtension::BasicConstraints(_)
+            | ParsedExtension::KeyUsage(_)
+            | ParsedExtension::SubjectAlternativeName(_) => Ok(()),
+            _ if extension.critical => Err(CertificateError::UnhandledCriticalExtension),
+            _ => Ok(()),
+        };
+        Ok(leaf.extensions().iter().try_for_each(check)?)
+    }
+
+    /// webpki applies an authority's name constraints to alternative names only. A host in the CN
+    /// would escape them.
+    fn has_name_constraints(&self, leaf: &CertificateDer<'_>, intermediates: &[CertificateDer<'_>]) -> bool {
+        intermediates.iter().chain([leaf]).any(|der| match Certificate::parse(der) {
+            Ok(link) => link.constrains_names() || self.issuers_of(&link).any(|issuer| issuer.constrains_names()),
+            Err(_) => true,
+        })
+    }
+
+    fn verify_tls12(&self, message: &[u8], der: &[u8], signed: &DigitallySignedStruct) -> Signed {
+        let certificate = parse(der)?;
+        let mut of_scheme = self.algorithms.mapping.iter().filter(|(scheme, _)| *scheme == signed.scheme);
+        if of_scheme.any(|(_, algorithms)| certificate.has_signed(message, signed.signature(), algorithms)) {
+            Ok(HandshakeSignatureValid::assertion())
+        } else {
+            Err(CertificateError::BadSignature.into())
+        }
+    }
+
+    fn verify_tls13(&self, message: &[u8], der: &[u8], signed: &DigitallySignedStruct) -> Signed {
+        verify_tls13_signature_with_raw_key(message, &parse(der)?.public_key().raw.into(), signed, &self.algorithms)
+    }
+}
+
+type Signed = Result<HandshakeSignatureValid, Error>;
+
+/// A trusted certificate of a single peer must not vouch for others: its holder could take any
+/// name. Version 1 has no mark for authorities.
+fn is_authority(certificate: &Certificate<'_>) -> bool {
+    certificate.is_ca() || (certificate.is_version_1() && certificate.is_self_issued())
+}
+
+fn parse(der: &[u8]) -> Result<Certificate<'_>, Error> {
+    Certificate::parse(der).map_err(|_| CertificateError::BadEncoding.into())
+}
+
+/// An error that names the certificate, which those of rustls do not.
+fn untrusted(leaf: &Certificate<'_>) -> Error {
+    let [subject, issuer] =
+        [leaf.subject_name(), leaf.issuer_name()].map(|name| name.chars().take(300).collect::<String>());
+    let reason = match leaf.unsupported_signature() {
+        _ if leaf.is_self_issued() => "is self-signed and not trusted; add it to the truststore".to_owned(),
+        Some(algorithm) => {
+            format!("is signed with {algorithm}, which is not supported; have it signed with RSA or ECDSA and SHA-256")
+        }
+        None => format!(
+            "is issued by {issuer}, which is not a trusted authority; add that authority's certificate to the \
+             truststore (ssl.truststore.location)"
+        ),
+    };
+    let error = TlsError::new(format!("the peer's certificate {subject} {reason}"));
+    CertificateError::Other(OtherError(Arc::new(error))).into()
+}
+
+/// Checks servers, for a client.
+#[derive(Debug)]
+pub(crate) struct ServerVerifier {
+    pub trust: Trust,
+    pub accepts_any_host: bool,
+}
+
+impl ServerCertVerifier for ServerVerifier {
+    fn verify_server_cert(
+        &self,
+        der: &CertificateDer<'_>,
+        intermediates: &[CertificateDer<'_>],
+        name: &ServerName<'_>,
+        _ocsp_response: &[u8],
+        now: UnixTime,
+    ) -> Result<ServerCertVerified, Error> {
+        let (trust, leaf) = (&self.trust, parse(der)?);
+        let webpki = || {
+            let (leaf, algorithms) = (ParsedCertificate::try_from(der)?, trust.algorithms.all);
+            verify_server_cert_signed_by_trust_anchor(&leaf, &trust.authorities, intermediates, now, algorithms)
+        };
+        trust.verify(&leaf, now, |usage| usage.any || usage.server_auth, webpki)?;
+        let host = name.to_str();
+        if self.accepts_any_host
+            || leaf.has_alternative_host(&host)
+            || (leaf.has_host(&host) && !trust.has_name_constraints(der, intermediates))
+        {
+            return Ok(ServerCertVerified::assertion());
+        }
+        Err(CertificateError::NotValidForNameContext { expected: name.to_owned(), presented: leaf.hosts() }.into())
+    }
+
+    fn verify_tls12_signature(&self, message: &[u8], der: &CertificateDer<'_>, dss: &DigitallySignedStruct) -> Signed {
+        self.trust.verify_tls12(message, der, dss)
+    }
+
+    fn verify_tls13_signature(&self, message: &[u8], der: &CertificateDer<'_>, dss: &DigitallySignedStruct) -> Signed {
+        self.trust.verify_tls13(message, der, dss)
+    }
+
+    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
+        self.trust.algorithms.supported_schemes()
+    }
+}
+
+/// Checks clients, for a server.
+#[derive(Debug)]
+pub(crate) struct ClientVerifier {
+    trust: Trust,
+    /// `None` if the truststore has no authority.
+    webpki: Option<Arc<dyn ClientCertVerifier>>,
+    /// Java's clients show only a certificate whose issuer is in this list.
+    hints: Vec<DistinguishedName>,
+    is_required: bool,
+}
+
+impl ClientVerifier {
+    pub fn new(trust: Trust, provider: Arc<CryptoProvider>, is_required: bool) -> ClientVerifier {
+        let webpki = WebPkiClientVerifier::builder_with_provider(trust.authorities.clone(), provider).build().ok();
+        let mut hints: Vec<DistinguishedName> = trust.trusted.iter().map(|(subject, _)| subject.clone()).collect();
+        if hints.iter().map(|hint| hint.as_ref().len() + 2).sum::<usize>() > MAX_HINT_BYTES {
+            hints.clear();
+        }
+        ClientVerifier { trust, webpki, hints, is_required }
+    }
+}
+
+impl ClientCertVerifier for ClientVerifier {
+    fn client_auth_mandatory(&self) -> bool {
+        self.is_required
+    }
+
+    fn root_hint_subjects(&self) -> &[DistinguishedName] {
+        &self.hints
+    }
+
+    fn verify_client_cert(
+        &self,
+        der: &CertificateDer<'_>,
+        intermediates: &[CertificateDer<'_>],
+        now: UnixTime,
+    ) -> Result<ClientCertVerified, Error> {
+        let webpki = || match &self.webpki {
+            Some(webpki) => webpki.verify_client_cert(der, intermediates, now).map(drop),
+            None => Err(CertificateError::UnknownIssuer.into()),
+        };
+        self.trust.verify(&parse(der)?, now, |usage| usage.any || usage.client_auth, webpki)?;
+        Ok(ClientCertVerified::assertion())
+    }
+
+    fn verify_tls12_signature(&self, message: &[u8], der: &CertificateDer<'_>, dss: &DigitallySignedStruct) -> Signed {
+        self.trust.verify_tls12(message, der, dss)
+    }
+
+    fn verify_tls13_signature(&self, message: &[u8], der: &CertificateDer<'_>, dss: &DigitallySignedStruct) -> Signed {
+        self.trust.verify_tls13(message, der, dss)
+    }
+
+    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
+        self.trust.algorithms.supported_schemes()
+    }
+}

@@ -1,0 +1,116 @@
+use std::fs;
+use std::sync::Arc;
+
+use raftsman_tls::rustls::crypto::ring::sign::any_supported_type;
+use raftsman_tls::rustls::pki_types::pem::PemObject;
+use raftsman_tls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
+use raftsman_tls::rustls::sign::{CertifiedKey, SingleCertAndKey};
+
+use crate::rig::*;
+
+/// What a server says to a client's certificate, and a client to a server's.
+fn both_ways(name: &str, trusted: &str) -> [Result<Option<String>, String>; 2] {
+    let (own, trust) = (keystore(name), format!("truststore.location=@{trusted}"));
+    let checking = server(&[&keystore("ec.pem"), &trust, "client.auth=required"]);
+    [
+        connect(&checking, &client(&[&own, TRUST_CA]), "localhost"),
+        connect(&server(&[&own]), &client(&[&trust]), "localhost"),
+    ]
+}
+
+#[test]
+fn what_java_accepts_is_accepted() {
+    for (name, trusted) in [
+        ("version1.pem", "ca.crt"),
+        ("marked-as-ca.pem", "ca.crt"),
+        ("cn-only.pem", "ca.crt"),
+        ("self-signed.pem", "self-signed.pem"),
+        ("rsa.pem", "rsa.pem"),
+        ("version1.pem", "version1.pem"),
+    ] {
+        connect_to_itself(&[&keystore(name), &format!("truststore.location=@{trusted}")]);
+    }
+}
+
+#[test]
+fn foreign_and_expired_certificates_are_refused() {
+    for (name, trusted, part) in [
+        ("rsa.pem", "self-signed.pem", "CN=rsa is issued by CN=ca, which is not a trusted authority"),
+        ("self-signed.pem", "ca.crt", "is self-signed and not trusted"),
+        ("rsa.pem", "ec.pem", "not a trusted authority"),
+        ("by-same-name.pem", "ca.crt", "not a trusted authority"),
+        ("by-leaf.pem", "ec.pem", "not a trusted authority"),
+        ("by-leaf-version1.pem", "ec.pem", "not a trusted authority"),
+        ("by-version1.pem", "version1.pem", "not a trusted authority"),
+        ("constrained-version1.pem", "constrained.crt", "not a trusted authority"),
+        ("sha1.pem", "ca.crt", "is signed with SHA-1"),
+        ("expired-version1.pem", "ca.crt", "certificate has expired on 20"),
+        ("expired-version1.pem", "expired-version1.pem", "certificate has expired on 20"),
+    ] {
+        both_ways(name, trusted).into_iter().for_each(|result| assert_fails(result, part));
+    }
+}
+
+#[test]
+fn a_certificate_for_servers_is_none_for_clients() {
+    for name in ["server-only.pem", "marked-server-only.pem"] {
+        let [as_client, as_server] = both_ways(name, "ca.crt");
+        assert_fails(as_client, "lacks the extended key usage clientAuth");
+        assert_eq!(as_server, Ok(None));
+    }
+}
+
+#[test]
+fn a_certificate_is_useless_without_its_key() {
+    let read = |name| fs::read(format!("{STORES}/{name}")).unwrap();
+    let chain = vec![CertificateDer::from_pem_slice(&read("version1.pem")).unwrap()];
+    let key = any_supported_type(&PrivateKeyDer::from_pem_slice(&read("ec.pem")).unwrap()).unwrap();
+    let mismatched = Arc::new(SingleCertAndKey::from(CertifiedKey::new(chain, key)));
+    for version in ["enabled.protocols=TLSv1.2", "enabled.protocols=TLSv1.3"] {
+        let lines = [&keystore("ec.pem"), TRUST_CA, "client.auth=required", version];
+        let (server, client) = (server(&lines), client(&lines));
+        let (mut accepting, mut dialling) = ((*server.config()).clone(), (*client.config()).clone());
+        accepting.cert_resolver = mismatched.clone();
+        dialling.client_auth_cert_resolver = mismatched.clone();
+        let name = || client.server_name("localhost").unwrap();
+        assert_fails(
+            shake_hands(Arc::new(accepting), client.config(), name()),
+            "Client: the peer's certificate is invalid",
+        );
+        assert_fails(
+            shake_hands(server.config(), Arc::new(dialling), name()),
+            "Server: the peer's certificate is invalid",
+        );
+    }
+}
+
+#[test]
+fn the_host_is_checked_unless_that_is_turned_off() {
+    let (checking, any_host) = (client(&[TRUST_CA]), client(&[TRUST_CA, "endpoint.identification.algorithm="]));
+    assert_eq!(connect(&server(&[&keystore("ec.pem")]), &checking, "127.0.0.1"), Ok(None));
+    for (name, host, part) in [
+        ("ec.pem", "ec", "is for [localhost, 127.0.0.1] and lacks the host ec"),
+        ("ec.pem", "[::1]", "lacks the host ::1"),
+        ("cn-and-san.pem", "localhost", "is for [other]"),
+        ("version1.pem", "127.0.0.1", "is for [localhost]"),
+    ] {
+        let server = server(&[&keystore(name)]);
+        assert_fails(connect(&server, &checking, host), part);
+        assert_eq!(connect(&server, &any_host, host), Ok(None));
+    }
+    assert_fails(connect(&server(&[&keystore("self-signed.pem")]), &any_host, "localhost"), "not trusted");
+}
+
+#[test]
+fn a_host_in_the_cn_does_not_escape_name_constraints() {
+    let [_, as_server] = both_ways("constrained-cn.pem", "constrained.crt");
+    assert_fails(as_server, "lacks the host localhost");
+}
+
+/// The expected text is what Java 17 prints for this certificate.
+#[test]
+fn a_subject_is_printed_as_by_java() {
+    let [principal, _] = both_ways("subject.pem", "ca.crt");
+    let java = r"1.2.840.113549.1.9.1=#16056140622e63,CN=al\=ce \#1,2.5.4.12=#0c0174,OU=x+UID=u,O=A\, B,STREET=a\;b,L=\ x\ ,ST=Köln,C=DE,DC=org";
+    assert_eq!(principal.unwrap().as_deref(), Some(java));
+}

@@ -1,0 +1,78 @@
+use raftsman_tls::rustls::ServerConnection;
+use raftsman_tls::{Side, explain};
+
+use crate::rig::*;
+
+const EC: &str = "keystore.location=@ec.pem";
+
+#[test]
+fn client_auth_decides_who_needs_a_certificate() {
+    let (anonymous, known) = (client(&[TRUST_CA]), client(&[TRUST_CA, &keystore("rsa.pem")]));
+    let foreign = client(&[TRUST_CA, &keystore("self-signed.pem")]);
+    let dial = |auth, client| connect(&server(&[EC, TRUST_CA, auth]), client, "localhost");
+    assert_eq!(dial("client.auth=none", &known), Ok(None));
+    assert_eq!(dial("client.auth=requested", &anonymous), Ok(None));
+    assert_eq!(dial("client.auth=requested", &known), Ok(Some("CN=rsa".into())));
+    assert_fails(dial("client.auth=requested", &foreign), "Client: the server refused our certificate");
+    assert_fails(dial("client.auth=REQUIRED", &anonymous), "Server: the client showed no certificate");
+    assert_fails(dial("client.auth=required", &anonymous), "Client: the server requires a certificate");
+}
+
+#[test]
+fn mapping_rules_name_peers_and_refuse_the_rest() {
+    let server = server(&[EC, TRUST_CA, "client.auth=required", "principal.mapping.rules=RULE:^CN=(e.)$/$1/U"]);
+    assert_eq!(server.own_principal().as_deref(), Some("EC"));
+    assert_eq!(connect(&server, &client(&[TRUST_CA, EC]), "localhost"), Ok(Some("EC".into())));
+    assert_fails(connect(&server, &client(&[TRUST_CA, &keystore("rsa.pem")]), "localhost"), "no rule applies");
+}
+
+#[test]
+fn only_the_allowed_versions_and_suites_are_used() {
+    let agreed = |ours, theirs| {
+        let client = client(&[TRUST_CA, theirs]);
+        let connection =
+            shake_hands(server(&[EC, ours]).config(), client.config(), client.server_name("localhost").unwrap());
+        connection.map(|connection| format!("{:?}", connection.negotiated_cipher_suite().unwrap()))
+    };
+    let chacha = "cipher.suites=TLS_CHACHA20_POLY1305_SHA256";
+    assert_eq!(agreed(chacha, "").unwrap(), "TLS13_CHACHA20_POLY1305_SHA256");
+    let old = "cipher.suites=TLS_RSA_WITH_AES_128_CBC_SHA, TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256";
+    assert_eq!(agreed("", old).unwrap(), "TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256");
+    assert!(agreed("enabled.protocols=TLSv1.2,TLSv1.1,TLSv1", "").unwrap().starts_with("TLS_ECDHE"));
+    assert_fails(agreed(chacha, "cipher.suites=TLS_AES_128_GCM_SHA256"), "Server: the two sides have no cipher suite");
+    assert_fails(
+        agreed("enabled.protocols=TLSv1.3", "enabled.protocols=TLSv1.2"),
+        "Server: the two sides have no version",
+    );
+}
+
+#[test]
+fn a_setting_that_would_have_no_effect_is_refused() {
+    for (line, part) in [
+        ("provider=BCJSSE", "ssl.provider=BCJSSE is not supported"),
+        ("engine.factory.class=com.example.Engines", "ssl.engine.factory.class"),
+        ("security.providers=com.example.Fips", "Java classes are not run"),
+        ("trustmanager.algorithm=SPIFFE", "ssl.trustmanager.algorithm"),
+        ("keystore.type=PKCS11", "use JKS or PKCS12 or PEM"),
+        ("client.auth=true", "use required or requested or none"),
+        ("endpoint.identification.algorithm=none", "ssl.endpoint.identification.algorithm"),
+        ("enabled.protocols=TLSv1.1", "only outdated versions"),
+        ("enabled.protocols=TLS1.3", "TLS1.3 is unknown"),
+        ("cipher.suites=TLS_RSA_WITH_AES_128_CBC_SHA", "add one of TLS_AES_256_GCM_SHA384"),
+        ("principal.mapping.rules=RULE:a", "ssl.principal.mapping.rules: invalid rule"),
+        ("truststore.password=store-secret", "set ssl.truststore.location"),
+        ("keystore.key=key-secret", "set both"),
+        ("keystore.location=-----BEGIN key-secret", "takes the name of a file"),
+    ] {
+        assert_fails(try_settings(&[line]), part);
+    }
+    assert_fails(try_settings(&[TRUST_CA, "truststore.certificates=x"]), "keep one");
+}
+
+#[test]
+fn plaintext_on_a_tls_port_is_named() {
+    let mut connection = ServerConnection::new(server(&[EC]).config()).unwrap();
+    let api_versions = [0, 0, 0, 10, 0, 18, 0, 0, 0, 0, 0, 1, 0xff, 0xff];
+    connection.read_tls(&mut api_versions.as_slice()).unwrap();
+    assert_fails(connection.process_new_packets().map_err(|error| explain(&error, Side::Server)), "sent plaintext");
+}
