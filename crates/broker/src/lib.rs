@@ -13,6 +13,7 @@ pub mod coordinator;
 pub mod lag;
 pub mod metrics;
 pub mod peers;
+pub mod quotas;
 pub mod share;
 pub mod telemetry;
 

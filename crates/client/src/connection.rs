@@ -3,9 +3,10 @@ use std::time::Duration;
 
 use raftsman_net::{ExchangeError, PipelinedExchange, ServedVersions};
 use raftsman_protocol::messages::api_versions::ApiVersionsRequest;
-use raftsman_protocol::{ApiKey, Request, Str};
+use raftsman_protocol::{ApiKey, Message, Request, Str};
 use raftsman_types::ErrorCode;
 
+use crate::throttle::Throttle;
 use crate::{ClientError, ClientOptions};
 
 /// Limit for an answer. Kafka's default limit for requests is 100 MiB.
@@ -19,6 +20,7 @@ pub struct Connection {
     request_timeout: Duration,
     exchange: PipelinedExchange,
     versions: ServedVersions,
+    throttle: Throttle,
 }
 
 impl Connection {
@@ -46,6 +48,7 @@ impl Connection {
             request_timeout: options.request_timeout,
             exchange: PipelinedExchange::start(stream, Some(Str::copy_from(&options.client_id)), LONGEST_ANSWER),
             versions: ServedVersions::default(),
+            throttle: Throttle::new(options.api_timeout),
         };
         connection.versions = connection.ask_versions(options.connect_timeout).await?;
         Ok(connection)
@@ -115,7 +118,10 @@ impl Connection {
         version: i16,
         timeout: Duration,
     ) -> Result<R::Response, ClientError> {
-        self.exchange.ask(request, version, timeout).await.map_err(|error| self.error(error))
+        self.throttle.wait().await;
+        let response = self.exchange.ask(request, version, timeout).await.map_err(|error| self.error(error))?;
+        self.throttle.note(response.throttle_time_ms());
+        Ok(response)
     }
 
     /// Sends a request that the server does not answer (Produce with acks=0).
@@ -123,6 +129,7 @@ impl Connection {
     /// # Errors
     /// The connection is broken.
     pub async fn send_unanswered<R: Request>(&self, request: &R, highest: i16) -> Result<(), ClientError> {
+        self.throttle.wait().await;
         self.exchange.send_unanswered(request, self.version_of::<R>(highest)?).await.map_err(|error| self.error(error))
     }
 

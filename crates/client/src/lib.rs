@@ -24,6 +24,7 @@ mod producer;
 mod record;
 mod retry;
 mod share;
+mod throttle;
 mod transaction;
 
 pub use admin::{

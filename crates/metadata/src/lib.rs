@@ -12,6 +12,7 @@ mod entry;
 pub mod features;
 mod image;
 mod name_pattern;
+mod quota;
 mod record;
 mod record_level;
 mod replay;
@@ -24,6 +25,7 @@ pub use delta::{MetadataDelta, PartitionDelta};
 pub use entry::{EntryOutcome, MetadataEntry};
 pub use image::{BrokerRegistration, BrokerState, Listener, MetadataImage, PartitionImage, RecoveryState, TopicImage};
 pub use name_pattern::NamePattern;
+pub use quota::{QuotaEntity, QuotaKind, QuotaName};
 /// Part of partitions and registrations, besides being the type of a setting.
 pub use raftsman_settings::Durability;
 pub use record::{MetadataRecord, PartitionChange};

@@ -3,7 +3,7 @@ use std::sync::Arc;
 use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId, TopicId};
 
 use crate::features::FeatureRange;
-use crate::{BrokerRegistration, ConfigResource, Durability, PartitionImage, RecoveryState};
+use crate::{BrokerRegistration, ConfigResource, Durability, PartitionImage, QuotaEntity, QuotaKind, RecoveryState};
 
 /// A change of the metadata. Records are stored in the metadata log, in the format of
 /// `proto/metadata.proto`. New ones may be added, but the meaning of an existing one never changes.
@@ -80,6 +80,12 @@ pub enum MetadataRecord {
         key: Arc<str>,
         value: Option<Arc<str>>,
     },
+    /// A quota was set, or removed if `value` is `None`.
+    SetQuota {
+        entity: QuotaEntity,
+        kind: QuotaKind,
+        value: Option<f64>,
+    },
     /// A block of producer ids was allocated to a broker (KIP-730).
     AllocateProducerIds {
         broker: BrokerId,
@@ -150,6 +156,9 @@ impl MetadataRecord {
                     members.map(|list| list.as_ref().map_or(0, Vec::len)).iter().sum::<usize>() * NUMBER
                         + change.directories.as_ref().map_or(0, Vec::len) * ID
                         + 16 * NUMBER
+                }
+                MetadataRecord::SetQuota { entity, .. } => {
+                    entity.parts().iter().flat_map(|(_, name)| name).map(String::len).sum::<usize>() + 8 * NUMBER
                 }
                 MetadataRecord::SetConfig { resource, key, value } => {
                     resource.name.len() + key.len() + value.as_ref().map_or(0, |value| value.len()) + 4 * NUMBER

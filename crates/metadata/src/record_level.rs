@@ -3,7 +3,7 @@
 //! | level | adds |
 //! |---|---|
 //! | 0 | everything that releases without this feature write |
-//! | 1 | `RegisterController` |
+//! | 1 | `RegisterController`, `SetQuota` |
 //!
 //! An older node stops at an unknown record and silently drops an unknown field. So both need a new
 //! level, in `features::SUPPORTED` and here. The patterns name every record and every field, so
@@ -11,7 +11,7 @@
 //! matches when the field is set.
 
 use crate::{BrokerRegistration, BrokerState, ConfigResource, ConfigResourceType, Durability, Listener};
-use crate::{MetadataRecord, PartitionChange, PartitionImage, RecoveryState};
+use crate::{MetadataRecord, PartitionChange, PartitionImage, QuotaEntity, QuotaKind, RecoveryState};
 
 impl MetadataRecord {
     #[rustfmt::skip]
@@ -37,6 +37,12 @@ impl MetadataRecord {
                 topic_id: _, partition: _, leader: _, bump_leader_epoch: _, isr: _, elr: _, last_known_leader: _,
                 replicas: _, directories: _, adding_replicas: _, removing_replicas: _, recovery_state: _, durability: _,
             }) => 0,
+            Self::SetQuota {
+                entity: QuotaEntity::Client { user: _, client_id: _ } | QuotaEntity::Address(_),
+                kind: QuotaKind::Produce | QuotaKind::Fetch | QuotaKind::RequestTime | QuotaKind::Mutations
+                    | QuotaKind::Connections,
+                value: _,
+            } => 1,
             Self::RegisterBroker(registration) => {
                 let BrokerRegistration {
                     id: _, broker_epoch: _, incarnation: _, listeners, inter_broker_listener: _, rack: _,

@@ -14,7 +14,7 @@ use raftsman_types::{BrokerEpoch, BrokerId, TopicId, TopicIdPartition};
 use crate::features::RAFTSMAN_METADATA_VERSION;
 use crate::{
     BrokerRegistration, BrokerState, ConfigResource, EntryOutcome, MetadataEntry, MetadataImage, MetadataRecord,
-    PartitionChange, PartitionImage, Settings, TopicImage,
+    PartitionChange, PartitionImage, QuotaEntity, QuotaKind, Settings, TopicImage,
 };
 
 /// Why a record cannot be replayed.
@@ -96,6 +96,7 @@ impl MetadataImage {
                 self.create_partition(*topic_id, *partition, state)?;
             }
             MetadataRecord::ChangePartition(change) => self.change_partition(change)?,
+            MetadataRecord::SetQuota { entity, kind, value } => self.set_quota(entity, *kind, *value)?,
             MetadataRecord::SetConfig { resource, key, value } => self.set_config(resource, key, value.as_ref()),
             MetadataRecord::AllocateProducerIds { next_producer_id, .. } => {
                 ensure!(*next_producer_id >= self.next_producer_id, "producer ids must never be handed out twice");
@@ -194,6 +195,15 @@ impl MetadataImage {
             self.moving.remove(&at);
         }
         Arc::make_mut(topic).partitions.insert(change.partition, Arc::new(after));
+        Ok(())
+    }
+
+    fn set_quota(&mut self, entity: &QuotaEntity, kind: QuotaKind, value: Option<f64>) -> Result<(), BrokenInvariant> {
+        ensure!(value.is_none_or(|value| value.is_finite() && value > 0.0), "a quota cannot be {value:?}");
+        match value {
+            Some(value) => self.quotas.insert((entity.clone(), kind), value),
+            None => self.quotas.remove(&(entity.clone(), kind)),
+        };
         Ok(())
     }
 

@@ -31,6 +31,11 @@ impl MetadataImage {
             });
             std::iter::once(created).chain(partitions)
         });
+        let quotas = self.quotas.iter().map(|((entity, kind), value)| MetadataRecord::SetQuota {
+            entity: entity.clone(),
+            kind: *kind,
+            value: Some(*value),
+        });
         let configs = self.configs.iter().flat_map(|(resource, settings)| {
             settings.iter().map(|(key, value)| MetadataRecord::SetConfig {
                 resource: resource.clone(),
@@ -49,6 +54,7 @@ impl MetadataImage {
             .chain(controllers)
             .chain(brokers)
             .chain(topics)
+            .chain(quotas)
             .chain(configs)
             .chain(producer_ids)
     }

@@ -1,5 +1,5 @@
 use std::future::Future;
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::pin::Pin;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -81,6 +81,14 @@ impl Dispatched {
 /// Gives requests their meaning. A broker's registry of APIs is one; the tests of this crate have
 /// their own.
 pub trait Dispatcher: Send + Sync {
+    /// Counts a new connection against the quota of its address.
+    ///
+    /// # Errors
+    /// It was not counted. It may ask once more after this time.
+    fn admit(&self, _address: IpAddr) -> Result<(), Duration> {
+        Ok(())
+    }
+
     /// Prepares for the requests of a new connection.
     fn connected(&self, peer: &Arc<Peer>) -> Box<dyn ConnectionDispatcher>;
 }
@@ -95,4 +103,10 @@ pub trait ConnectionDispatcher: Send {
     /// # Errors
     /// [`Close`] for a frame that is no request this broker serves.
     fn dispatch(&mut self, frame: Bytes, principal: &Principal) -> Result<Dispatched, Close>;
+
+    /// Whether the next request may be read before the earlier ones are answered. Not if one of them
+    /// is likely to mute the connection: later ones would run too early, or wait in memory.
+    fn may_read_ahead(&self) -> bool {
+        true
+    }
 }

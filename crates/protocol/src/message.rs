@@ -19,6 +19,11 @@ pub trait Message: Sized {
     /// has its default value; otherwise this is an [`EncodeError::UnsupportedField`].
     fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError>;
 
+    /// The field `throttle_time_ms`, or 0 if the message has none.
+    fn throttle_time_ms(&self) -> i32 {
+        0
+    }
+
     /// Sets the field `throttle_time_ms`. Does nothing if the message has none.
     fn set_throttle_time_ms(&mut self, _throttle_time_ms: i32) {}
 

@@ -7,6 +7,7 @@ use std::time::Duration;
 use raftsman_broker::BrokerConfig;
 use raftsman_broker::config::{
     CleanerConfig, GroupConfig, ListenerConfig, Security, SecurityProtocol, TransactionConfig, TransactionsConfig,
+    Window,
 };
 use raftsman_controller::decide::ClusterSettings;
 use raftsman_controller::{ControllerConfig, ListenerLimits, RaftTimings, Voter};
@@ -66,6 +67,7 @@ pub fn broker_config(config: &ServerConfig, cluster_id: Option<&str>) -> Result<
             .get(node::REPLICA_SELECTOR_CLASS)
             .is_some_and(|class| class.trim().ends_with(NEAREST)),
         fetch_sessions_max: settings.number(node::MAX_INCREMENTAL_FETCH_SESSION_CACHE_SLOTS)?,
+        quota_window: quota_window(settings, node::QUOTA_WINDOW_NUM, node::QUOTA_WINDOW_SIZE_SECONDS)?,
         recovery_threads: settings.number(node::NUM_RECOVERY_THREADS_PER_DATA_DIR)?,
         log_retention_check_interval: interval(settings, node::LOG_RETENTION_CHECK_INTERVAL_MS),
         producer_id_check_interval: interval(settings, node::PRODUCER_ID_EXPIRATION_CHECK_INTERVAL_MS),
@@ -132,6 +134,11 @@ pub fn controller_config(config: &ServerConfig, directories: &Directories) -> Re
                 settings.number(node::LEADER_IMBALANCE_CHECK_INTERVAL_SECONDS)?,
             ),
             delete_topic: settings.flag(node::DELETE_TOPIC_ENABLE),
+            quota_window: quota_window(
+                settings,
+                node::CONTROLLER_QUOTA_WINDOW_NUM,
+                node::CONTROLLER_QUOTA_WINDOW_SIZE_SECONDS,
+            )?,
             file: settings.given(),
         },
         raft: RaftTimings::with_fetch_timeout(settings.number(node::CONTROLLER_QUORUM_FETCH_TIMEOUT_MS)?),
@@ -139,6 +146,10 @@ pub fn controller_config(config: &ServerConfig, directories: &Directories) -> Re
         listener_limits: listener_limits(config)?,
         joins_as_voter: settings.flag(node::CONTROLLER_QUORUM_AUTO_JOIN_ENABLE),
     })
+}
+
+fn quota_window(settings: &Settings, samples: Setting<i32>, seconds: Setting<i32>) -> Result<Window, ConfigError> {
+    Ok(Window { samples: settings.number(samples)?, sample: Duration::from_secs(settings.number(seconds)?) })
 }
 
 /// What the machine allows, or `listener.name.NAME.max.connections` if that is less.

@@ -49,7 +49,7 @@ impl MissingProtection {
         },
         MissingProtection {
             name: node::CLIENT_QUOTA_CALLBACK_CLASS.name(),
-            consequence: "there are no quotas yet, so no client would be throttled",
+            consequence: "Java classes are not run, so only the quotas set with kafka-configs would apply",
             harmless: &[],
         },
     ];

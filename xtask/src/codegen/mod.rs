@@ -155,6 +155,7 @@ fn conversion(s: &Struct, file: &File) -> String {
          check_encode_version::<Self>(version)?;\n{encode}}}\n"
     );
     if s.fields.iter().any(|field| field.name == THROTTLE_TIME) {
+        text += &format!("\nfn {THROTTLE_TIME}(&self) -> i32 {{ self.{THROTTLE_TIME} }}\n");
         text += &format!(
             "\nfn set_{THROTTLE_TIME}(&mut self, {THROTTLE_TIME}: i32) {{ self.{THROTTLE_TIME} = {THROTTLE_TIME}; }}\n"
         );

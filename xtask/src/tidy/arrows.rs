@@ -9,6 +9,7 @@ const ARROWS: &[(&str, &[&str])] = &[
     ("protocol", &["types", "records"]),
     ("metadata", &["types", "settings"]),
     ("balancer", &["types"]),
+    ("quota", &["types", "metadata"]),
     ("replication", &["types"]),
     ("coordinator", &["types", "settings", "records", "protocol", "metadata"]),
     ("log", &["types", "records"]),
@@ -16,11 +17,23 @@ const ARROWS: &[(&str, &[&str])] = &[
     ("sasl", &["types", "settings"]),
     ("net", &["types", "protocol", "tls", "sasl"]),
     ("rpc", &["types", "metadata"]),
-    ("controller", &["types", "settings", "protocol", "metadata", "balancer", "rpc", "net"]),
+    ("controller", &["types", "settings", "protocol", "metadata", "quota", "balancer", "rpc", "net"]),
     ("replica", &["types", "settings", "records", "metadata", "replication", "log", "rpc", "net"]),
     (
         "broker",
-        &["types", "settings", "records", "protocol", "metadata", "coordinator", "log", "replica", "rpc", "net"],
+        &[
+            "types",
+            "settings",
+            "records",
+            "protocol",
+            "metadata",
+            "quota",
+            "coordinator",
+            "log",
+            "replica",
+            "rpc",
+            "net",
+        ],
     ),
     ("client", &["types", "records", "protocol", "net"]),
     ("http", &["types", "settings", "metadata", "net", "replica", "broker", "controller", "client"]),
@@ -33,8 +46,18 @@ const ARROWS: &[(&str, &[&str])] = &[
 
 /// External crates that pure crates must not depend on.
 const IMPURE_CRATES: &[&str] = &["tokio", "tonic", "openraft", "sled", "rustix", "socket2", "hyper"];
-const PURE_CRATES: &[&str] =
-    &["types", "settings", "records", "protocol", "metadata", "balancer", "replication", "coordinator", "sasl"];
+const PURE_CRATES: &[&str] = &[
+    "types",
+    "settings",
+    "records",
+    "protocol",
+    "metadata",
+    "quota",
+    "balancer",
+    "replication",
+    "coordinator",
+    "sasl",
+];
 
 /// Finds forbidden dependencies in the crates' manifests.
 pub fn check(root: &Path) -> Vec<String> {

@@ -9,6 +9,7 @@ const PURE: &[&str] = &[
     "crates/protocol/",
     "crates/metadata/",
     "crates/balancer/",
+    "crates/quota/",
     "crates/replication/",
     "crates/coordinator/",
     "crates/controller/src/decide",

@@ -10,6 +10,10 @@ pub struct Answered<R> {
     pub throttle: Duration,
 }
 
+impl<R> Answered<R> {
+    pub const NOTHING: Answered<R> = Answered { response: None, throttle: Duration::ZERO };
+}
+
 impl<R> From<R> for Answered<R> {
     fn from(response: R) -> Answered<R> {
         Answered { response: Some(response), throttle: Duration::ZERO }

@@ -5,12 +5,12 @@ use raftsman_net::Peer;
 use raftsman_protocol::Str;
 use raftsman_types::Caller;
 
-use super::ClientQuotas;
 use super::data::{FetchSessions, ProduceHistory};
 use crate::cluster::{ControllerClient, MetadataCache, ProducerIds, Standing};
 use crate::config::BrokerConfig;
 use crate::coordinator::{Asker, CoordinatorService, MarkerWriter, ShareStateService, TransactionService};
 use crate::metrics::RequestMetrics;
+use crate::quotas::{CallerQuotas, ClientQuotas};
 use crate::share::{ShareConnection, ShareService};
 use crate::telemetry::ClientMetrics;
 use raftsman_replica::ReplicaManager;
@@ -28,6 +28,7 @@ pub struct Context<S = BrokerState> {
     pub produced: Arc<ProduceHistory>,
     /// The connection's sessions of share groups.
     pub share: Arc<ShareConnection>,
+    pub quotas: CallerQuotas,
     pub state: Arc<S>,
 }
 
@@ -64,6 +65,6 @@ pub struct BrokerState {
     pub share_states: ShareStateService,
     /// The share groups' state of the partitions that this broker leads.
     pub share: ShareService,
-    pub quotas: Arc<dyn ClientQuotas>,
+    pub quotas: Arc<ClientQuotas>,
     pub requests: RequestMetrics,
 }

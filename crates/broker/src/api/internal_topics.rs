@@ -94,7 +94,7 @@ async fn create(ctx: &Context, topic: &InternalTopic, creation: &Mutex<Option<In
         let registered = ctx.state.metadata.load().brokers.len();
         let has_brokers = !usize::try_from(*wanted).is_ok_and(|wanted| registered < wanted);
         if has_brokers && asked_at.elapsed() < PATIENCE {
-            auto_topics::create(&ctx.state, &[(*name).into()]).await;
+            auto_topics::create(&ctx.state, &raftsman_types::Caller::NODE, &[(*name).into()]).await;
         }
         if !exists(&ctx.state.metadata.load()) && (last_complaint.is_some() || asked_at.elapsed() >= PATIENCE) {
             if last_complaint.is_none_or(|last| last.elapsed() > COMPLAINT_INTERVAL) {

@@ -1,7 +1,9 @@
 //! All APIs that this broker serves, and how a frame reaches its handler.
 
+use std::net::IpAddr;
+use std::pin::pin;
 use std::sync::{Arc, OnceLock};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use futures::FutureExt;
@@ -16,7 +18,12 @@ use super::{
     Answered, BrokerState, Close, Context, Node, admin, cluster, data, groups, security, share, transactions,
     waiting_room,
 };
+use crate::quotas::ConnectionQuotas;
 use crate::share::ShareConnection;
+
+/// The longest time for which a connection is muted. A muted connection is not read, so it would
+/// not notice that its client has left, or that the quota has been raised.
+const MUTE_MAX: Duration = Duration::from_secs(300);
 
 /// An API as a listener of the node `S` serves it.
 pub struct Api<S: 'static = BrokerState> {
@@ -189,21 +196,27 @@ impl<S> Api<S> {
 }
 
 impl Call {
-    /// Decodes the request, calls its handler, and encodes the answer.
+    /// Decodes the request, calls its handler, and encodes the answer. In every version the answer
+    /// leaves at once, with the longest pause that a quota asks for (KIP-219).
     pub(super) async fn serve<S: Node, R: Request, A: Into<Answered<R::Response>>>(
         mut self,
         context: Arc<Context<S>>,
         handle: impl AsyncFnOnce(&Context<S>, R, i16) -> Result<A, Close>,
     ) -> Result<Reply, Close> {
         let began = Instant::now();
-        let request = self.decode()?;
-        let Answered { response, throttle } = handle(&context, request, self.version).await?.into();
+        let quotas = &context.quotas;
+        let for_bytes =
+            if R::KEY == ApiKey::Produce { quotas.charge_produce(self.body.remaining()) } else { Duration::ZERO };
+        let handling = async { handle(&context, self.decode()?, self.version).await.map(Into::into) };
+        let (answered, for_time) = quotas.charge_time(pin!(handling)).await;
+        let Answered { response, throttle } = answered?;
         context.state.requests().answered(R::KEY, began.elapsed(), response.as_ref());
+        let for_mutations = quotas.told_by_controller(response.as_ref().map_or(0, Message::throttle_time_ms));
+        let pause = throttle.max(for_bytes).max(for_time).max(for_mutations);
+        let throttle = pause.min(MUTE_MAX);
         let Some(mut response) = response else { return Ok(Reply { frame: None, throttle }) };
-        if !throttle.is_zero() {
-            response.set_throttle_time_ms(i32::try_from(throttle.as_millis()).unwrap_or(i32::MAX));
-        }
-        Ok(Reply { frame: Some(self.respond(R::KEY, &response)?), throttle })
+        response.set_throttle_time_ms(i32::try_from(pause.as_millis()).unwrap_or(i32::MAX));
+        Ok(Reply { frame: Some(quotas.charge_time_later(|| self.respond(R::KEY, &response))?), throttle })
     }
 
     /// Serves a request if its caller has this right on the resource that it names.
@@ -251,6 +264,9 @@ struct ClientConnection {
     software: Arc<OnceLock<(Arc<str>, Arc<str>)>>,
     produced: Arc<data::ProduceHistory>,
     share: Arc<ShareConnection>,
+    quotas: ConnectionQuotas,
+    /// Whether the last request did not fit into `producer_byte_rate`.
+    is_near_quota: bool,
 }
 
 impl Registry {
@@ -264,6 +280,10 @@ impl Registry {
 }
 
 impl Dispatcher for Registry {
+    fn admit(&self, address: IpAddr) -> Result<(), Duration> {
+        self.state.quotas.admit_connection(address)
+    }
+
     fn connected(&self, peer: &Arc<Peer>) -> Box<dyn ConnectionDispatcher> {
         Box::new(ClientConnection {
             state: self.state.clone(),
@@ -272,6 +292,11 @@ impl Dispatcher for Registry {
             software: Arc::default(),
             produced: Arc::default(),
             share: Arc::default(),
+            quotas: ConnectionQuotas::new(
+                self.state.quotas.clone(),
+                peer.listener == self.state.config.inter_broker_listener,
+            ),
+            is_near_quota: false,
         })
     }
 }
@@ -283,6 +308,10 @@ impl ClientConnection {
 }
 
 impl ConnectionDispatcher for ClientConnection {
+    fn may_read_ahead(&self) -> bool {
+        !self.is_near_quota
+    }
+
     fn dispatch(&mut self, frame: Bytes, principal: &Principal) -> Result<Dispatched, Close> {
         let mut body = Reader::new(frame);
         let header =
@@ -297,8 +326,12 @@ impl ConnectionDispatcher for ClientConnection {
         if !api.serves(version) {
             return refuse_version(api, &header);
         }
+        let caller = self.peer.caller(principal.clone(), header.client_id.as_deref());
+        let quotas = self.quotas.of(&caller)?;
+        self.is_near_quota = !quotas.fits_produce(if api.key == ApiKey::Produce { body.remaining() } else { 0 });
         let context = Arc::new(Context {
-            caller: self.peer.caller(principal.clone(), header.client_id.as_deref()),
+            caller,
+            quotas,
             rights: api.rights,
             peer: self.peer.clone(),
             software: self.software.clone(),

@@ -16,7 +16,7 @@ use super::handle::BrokerHandle;
 use super::parts::Parts;
 use super::{BoundListener, StartError};
 use crate::api::registry::Registry;
-use crate::api::{BrokerState, FetchSessions, Unlimited, topic_creator};
+use crate::api::{BrokerState, FetchSessions, topic_creator};
 use crate::cluster::{
     ControllerClient, MetadataCache, MetadataSubscriber, MetadataWatch, ProducerIds, Publisher, Registration, Session,
     SessionObserver, Standing, Status, kernel_boot_id,
@@ -25,6 +25,7 @@ use crate::config::BrokerConfig;
 use crate::coordinator::{CoordinatorService, ShareStateService, TransactionService};
 use crate::metrics::RequestMetrics;
 use crate::peers::Peers;
+use crate::quotas::ClientQuotas;
 use crate::share::{DeadLetterTopics, ShareService};
 use crate::telemetry::ClientMetrics;
 use raftsman_replica::{HeartbeatAnswer, MissingReplicas, ReplicaConfig, ReplicaManager};
@@ -88,6 +89,7 @@ pub(super) fn start(
     let transactions = TransactionService::new(&config, replicas.clone(), peers.clone(), groups, ids, tokio.clone());
     let dead_letters = DeadLetterTopics::new(&config, peers, create_topics);
     let share = ShareService::new(&config.share, replicas.clone(), share_states.clone(), dead_letters, tokio);
+    let metadata = MetadataCache::default();
     let state = Arc::new(BrokerState {
         share_states,
         share,
@@ -95,14 +97,14 @@ pub(super) fn start(
         fetch_sessions: FetchSessions::new(config.fetch_sessions_max),
         config: config.clone(),
         standing,
-        metadata: MetadataCache::default(),
+        quotas: Arc::new(ClientQuotas::new(metadata.clone(), config.quota_window)),
+        metadata,
         producer_ids,
         controller,
         replicas,
         coordinator,
         markers: transactions.markers().clone(),
         transactions,
-        quotas: Arc::new(Unlimited),
         requests: RequestMetrics::default(),
     });
     let threads = Arc::new(NetworkThreads::start(config.network.clone(), Arc::new(Registry::new(state.clone())))?);

@@ -1,4 +1,5 @@
 use std::collections::HashMap;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
@@ -11,6 +12,8 @@ use tokio::sync::watch;
 #[derive(Clone)]
 pub struct MetadataCache {
     image: Arc<watch::Sender<Arc<MetadataImage>>>,
+    /// See [`MetadataCache::quota_generation`]; 0 stands for `None`.
+    quota_generation: Arc<AtomicU64>,
     /// When each broker that is fenced now was lost.
     lost_at: Arc<Mutex<HashMap<BrokerId, Instant>>>,
     /// The images that this broker receives. It applies them before requests see them.
@@ -25,12 +28,23 @@ impl Default for MetadataCache {
 
 impl MetadataCache {
     pub fn new(image: Arc<MetadataImage>) -> MetadataCache {
-        MetadataCache { image: Arc::new(watch::Sender::new(image)), lost_at: Arc::default(), received: Arc::default() }
+        let quota_generation = Arc::new(AtomicU64::new(quota_generation(&image)));
+        MetadataCache {
+            image: Arc::new(watch::Sender::new(image)),
+            quota_generation,
+            lost_at: Arc::default(),
+            received: Arc::default(),
+        }
     }
 
     /// The current image. Load it once per request, so that the answer is consistent.
     pub fn load(&self) -> Arc<MetadataImage> {
         self.image.borrow().clone()
+    }
+
+    /// A number that changes with the image, or `None` if the image has no quotas. Takes no lock.
+    pub fn quota_generation(&self) -> Option<u64> {
+        Some(self.quota_generation.load(Ordering::Acquire)).filter(|generation| *generation > 0)
     }
 
     /// Sets the channel of received images. Later calls have no effect.
@@ -52,7 +66,13 @@ impl MetadataCache {
     /// image.
     pub fn publish(&self, image: Arc<MetadataImage>) {
         self.note_lost(&image);
-        self.image.send_replace(image);
+        let mut other = image;
+        // Under the image's lock, so that a reader of the new number loads the new image. The old
+        // one is dropped after the lock is released.
+        self.image.send_modify(|shown| {
+            std::mem::swap(shown, &mut other);
+            self.quota_generation.store(quota_generation(shown), Ordering::Release);
+        });
     }
 
     /// Whether the broker was lost within the last `lately`. Does not count controlled shutdowns.
@@ -76,4 +96,8 @@ impl MetadataCache {
         let reached = images.wait_for(|image| image.version >= version);
         matches!(tokio::time::timeout(timeout, reached).await, Ok(Ok(_)))
     }
+}
+
+fn quota_generation(image: &MetadataImage) -> u64 {
+    if image.quotas.is_empty() { 0 } else { image.version.saturating_add(1) }
 }

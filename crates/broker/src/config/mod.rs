@@ -18,6 +18,7 @@ pub use group::{Assignor, Bounded, ConsumerGroupConfig, GroupConfig, StreamsGrou
 pub use listener::{ListenerConfig, SecurityProtocol};
 pub use loggers::{LogLevel, Loggers, NoLoggers, NoSuchLogger};
 pub use raftsman_net::{BROKERS_ROOM, Login, MAX_CONNECTIONS, NetworkConfig, PLAIN, SaslServer, Security};
+pub use raftsman_quota::Window;
 pub use raftsman_replica::CleanerConfig;
 pub use share::{Limit, ShareConfig, ShareGroupConfig};
 pub use transactions::{TransactionConfig, TransactionsConfig};
@@ -79,6 +80,8 @@ pub struct BrokerConfig {
     pub reads_from_nearest: bool,
     /// `max.incremental.fetch.session.cache.slots`: clients that need not name all partitions with each fetch.
     pub fetch_sessions_max: usize,
+    /// `quota.window.num` and `quota.window.size.seconds`.
+    pub quota_window: Window,
     /// `num.recovery.threads.per.data.dir`.
     pub recovery_threads: usize,
     /// `log.retention.check.interval.ms`.
@@ -133,6 +136,7 @@ impl Default for BrokerConfig {
             fetch_max_bytes: 55 << 20,
             reads_from_nearest: false,
             fetch_sessions_max: 1000,
+            quota_window: Window::default(),
             recovery_threads: 2,
             log_retention_check_interval: Duration::from_secs(300),
             producer_id_check_interval: Duration::from_secs(600),

@@ -7,6 +7,7 @@
 //! `share_state`.
 
 mod batches;
+mod client_id;
 mod connection;
 mod error;
 mod markers;
@@ -17,6 +18,7 @@ mod share_state;
 mod tests;
 
 pub(crate) use batches::Batches;
+pub(crate) use client_id::is_of_broker;
 pub use error::PeerError;
 pub(crate) use markers::Marker;
 pub use pool::Peers;

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use raftsman_metadata::{BrokerState, MetadataImage};
-use raftsman_net::{BROKER_CLIENT_PREFIX, Security};
-use raftsman_protocol::{Request, Str};
+use raftsman_net::Security;
+use raftsman_protocol::Request;
 use raftsman_types::BrokerId;
 use tokio::sync::watch;
 
@@ -18,7 +18,7 @@ const IDLE_MAX: usize = 4;
 /// The way to the other brokers of the cluster. Cheap to clone.
 #[derive(Clone)]
 pub struct Peers {
-    client_id: Str,
+    own_id: BrokerId,
     security: Security,
     image: Arc<watch::Sender<Arc<MetadataImage>>>,
     idle: Arc<Mutex<HashMap<BrokerId, Vec<Connection>>>>,
@@ -29,8 +29,7 @@ pub struct Peers {
 impl Peers {
     /// Nobody is dialled before something is asked. [`Peers::publish`] says where the others are.
     pub fn new(own_id: BrokerId, security: Security) -> Peers {
-        let client_id = format!("{BROKER_CLIENT_PREFIX}{own_id}").into();
-        Peers { client_id, security, image: Arc::default(), idle: Arc::default(), silent: Arc::default() }
+        Peers { own_id, security, image: Arc::default(), idle: Arc::default(), silent: Arc::default() }
     }
 
     /// Takes the cluster's metadata, before those who ask others are told of it.
@@ -98,7 +97,8 @@ impl Peers {
                 answered => return self.keep(kept, answered),
             }
         }
-        let mut fresh = Connection::open(broker, &host, port, self.client_id.clone(), &self.security).await?;
+        let client_id = super::client_id::of_broker(&self.image(), self.own_id).into();
+        let mut fresh = Connection::open(broker, &host, port, client_id, &self.security).await?;
         let answered = fresh.ask(request, version).await;
         self.keep(fresh, answered)
     }

@@ -1,30 +1,28 @@
 use raftsman_client::{Client, ConfigChange, ConfigResource};
 
 use super::entity::{Entity, EntityType};
+use super::quotas;
 use crate::failure::Failure;
 use crate::output::say;
 
 /// Changes the settings of one entity.
 pub async fn alter(client: &Client, entities: &[Entity], changes: &[ConfigChange]) -> Result<(), Failure> {
-    let [Entity { entity_type, name }] = entities else { return Err(no_quotas()) };
-    let kind = entity_type.resource().ok_or_else(no_quotas)?;
+    let Some(Entity { entity_type, name }) = entities.first() else { return Ok(()) };
     let name = name.clone().unwrap_or_default();
-    let resource = ConfigResource { kind, name: name.clone() };
-    if *entity_type == EntityType::BrokerLoggers {
-        check_loggers(client, &resource, changes).await?;
+    if let Some(kind) = entity_type.resource() {
+        let resource = ConfigResource { kind, name: name.clone() };
+        if *entity_type == EntityType::BrokerLoggers {
+            check_loggers(client, &resource, changes).await?;
+        }
+        client.alter_configs(&resource, changes).await?;
+    } else {
+        quotas::alter(client, entities, changes).await?;
     }
-    client.alter_configs(&resource, changes).await?;
     match name.is_empty() {
         true => say!("Completed updating default config for {} in the cluster.", entity_type.name()),
         false => say!("Completed updating config for {} {name}.", entity_type.singular()),
     }
     Ok(())
-}
-
-fn no_quotas() -> Failure {
-    let words =
-        "quotas and SCRAM credentials of users, clients and addresses cannot be changed yet; they can be described";
-    Failure::Said(words.to_owned())
 }
 
 async fn check_loggers(client: &Client, resource: &ConfigResource, changes: &[ConfigChange]) -> Result<(), Failure> {

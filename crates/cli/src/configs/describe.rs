@@ -1,6 +1,6 @@
 use std::collections::BTreeSet;
 
-use raftsman_client::{Client, ConfigEntry, ConfigResource, ConfigSource, QuotaEntity, QuotaFilter, ResourceKind};
+use raftsman_client::{Client, ConfigEntry, ConfigResource, ConfigSource, ResourceKind};
 use raftsman_types::ErrorCode;
 
 use super::entity::{Entity, EntityType};
@@ -90,21 +90,7 @@ fn line(entry: &ConfigEntry) -> String {
 
 /// Prints quotas, and for users without clients their SCRAM credentials.
 async fn quotas(client: &Client, entities: &[Entity]) -> Result<(), Failure> {
-    let filters: Vec<(&str, QuotaFilter)> = entities
-        .iter()
-        .map(|entity| {
-            let filter = match entity.name.as_deref() {
-                None => QuotaFilter::Any,
-                Some("") => QuotaFilter::Default,
-                Some(name) => QuotaFilter::Named(name.to_owned()),
-            };
-            (entity.entity_type.quota_name(), filter)
-        })
-        .collect();
-    for (entity, values) in client.describe_quotas(&filters).await? {
-        let values = values.iter().map(|(key, value)| format!("{key}={value:?}"));
-        say!("Quota configs for {} are {}", whose(&entity), values.collect::<Vec<_>>().join(", "));
-    }
+    super::quotas::describe(client, entities).await?;
     let [Entity { entity_type: EntityType::Users, name }] = entities else { return Ok(()) };
     if name.as_deref() == Some("") {
         return Ok(());
@@ -126,17 +112,6 @@ async fn quotas(client: &Client, entities: &[Entity]) -> Result<(), Failure> {
         }
     }
     Ok(())
-}
-
-fn whose(entity: &QuotaEntity) -> String {
-    let kinds = [("user", "user-principal"), ("client-id", "client-id"), ("ip", "ip")];
-    let names = kinds.iter().filter_map(|(kind, shown)| {
-        Some(match entity.get(*kind)? {
-            Some(name) => format!("{shown} '{name}'"),
-            None => format!("the default {shown}"),
-        })
-    });
-    names.collect::<Vec<_>>().join(", ")
 }
 
 #[cfg(test)]
@@ -165,7 +140,5 @@ mod tests {
         let expected = "retention.ms=5 sensitive=false \
                         synonyms={DYNAMIC_TOPIC_CONFIG:retention.ms=5, DEFAULT_CONFIG:log.retention.ms=7}";
         assert_eq!(line(&entry), expected);
-        let default = [("user".to_owned(), None), ("client-id".to_owned(), Some("c".to_owned()))];
-        assert_eq!(whose(&default.into()), "the default user-principal, client-id 'c'");
     }
 }

@@ -5,6 +5,7 @@ mod alter;
 mod arguments;
 mod describe;
 mod entity;
+mod quotas;
 
 use std::process::ExitCode;
 

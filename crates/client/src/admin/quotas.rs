@@ -3,12 +3,14 @@
 use std::collections::BTreeMap;
 
 use raftsman_protocol::Str;
+use raftsman_protocol::messages::alter_client_quotas::{AlterClientQuotasRequest, EntityData, EntryData, OpData};
 use raftsman_protocol::messages::describe_client_quotas::{ComponentData, DescribeClientQuotasRequest};
 use raftsman_protocol::messages::describe_user_scram_credentials::{DescribeUserScramCredentialsRequest, UserName};
 
 use crate::connection::check;
 use crate::{Client, ClientError};
 
+const ALTER_CLIENT_QUOTAS_VERSION: i16 = 1;
 const DESCRIBE_CLIENT_QUOTAS_VERSION: i16 = 1;
 const DESCRIBE_USER_SCRAM_CREDENTIALS_VERSION: i16 = 0;
 
@@ -39,6 +41,27 @@ pub struct ScramDescription {
 pub type UserScram = (String, Result<Vec<ScramDescription>, ClientError>);
 
 impl Client {
+    /// Sets quotas of an entity by their keys, and removes those whose value is `None`.
+    ///
+    /// # Errors
+    /// The controller's refusal, or no server answered.
+    pub async fn alter_quotas(&self, entity: &QuotaEntity, changes: &[(&str, Option<f64>)]) -> Result<(), ClientError> {
+        let entity = entity.iter().map(|(entity_type, name)| EntityData {
+            entity_type: Str::copy_from(entity_type),
+            entity_name: name.as_deref().map(Str::copy_from),
+        });
+        let ops = changes.iter().map(|(key, value)| OpData {
+            key: Str::copy_from(key),
+            value: value.unwrap_or_default(),
+            remove: value.is_none(),
+        });
+        let entries = vec![EntryData { entity: entity.collect(), ops: ops.collect() }];
+        let request = AlterClientQuotasRequest { entries, validate_only: false };
+        let answer = self.ask_any(&request, ALTER_CLIENT_QUOTAS_VERSION, "changing quotas").await?;
+        let result = answer.entries.first().ok_or_else(|| self.silent("AlterClientQuotas"))?;
+        check(result.error_code, result.error_message.as_deref(), || "changing quotas".to_owned())
+    }
+
     /// The quotas that were set for exactly these types of entities, in bytes or shares per second
     /// by key.
     ///

@@ -12,9 +12,10 @@ use raftsman_protocol::messages::create_topics::{
 };
 use raftsman_protocol::messages::delete_topics::{DeleteTopicState, DeleteTopicsRequest};
 use raftsman_protocol::messages::describe_topic_partitions::{DescribeTopicPartitionsRequest, TopicRequest};
-use raftsman_types::Uuid;
+use raftsman_types::{ErrorCode, Uuid};
 
 use crate::connection::check;
+use crate::retry::Retry;
 use crate::{Client, ClientError, Metadata};
 
 const CREATE_TOPICS_VERSION: i16 = 7;
@@ -70,9 +71,12 @@ impl Client {
             configs: topic.configs.iter().map(config).collect(),
         };
         let request = CreateTopicsRequest { topics: vec![creatable], timeout_ms: self.timeout_ms(), validate_only };
-        let answer = self.ask_any(&request, CREATE_TOPICS_VERSION, "creating a topic").await?;
-        let result = answer.topics.first().ok_or_else(|| self.silent("CreateTopics"))?;
-        check(result.error_code, result.error_message.as_deref(), || format!("creating topic {}", topic.name))
+        self.within_quota(|| async {
+            let answer = self.ask_any(&request, CREATE_TOPICS_VERSION, "creating a topic").await?;
+            let result = answer.topics.first().ok_or_else(|| self.silent("CreateTopics"))?;
+            check(result.error_code, result.error_message.as_deref(), || format!("creating topic {}", topic.name))
+        })
+        .await
     }
 
     /// Deletes a topic.
@@ -92,9 +96,12 @@ impl Client {
                 ..Default::default()
             },
         };
-        let answer = connection.request(&request, version).await?;
-        let result = answer.responses.first().ok_or_else(|| self.silent("DeleteTopics"))?;
-        check(result.error_code, result.error_message.as_deref(), || format!("deleting topic {name}"))
+        self.within_quota(|| async {
+            let answer = connection.request(&request, version).await?;
+            let result = answer.responses.first().ok_or_else(|| self.silent("DeleteTopics"))?;
+            check(result.error_code, result.error_message.as_deref(), || format!("deleting topic {name}"))
+        })
+        .await
     }
 
     /// Raises the number of a topic's partitions to `count`.
@@ -121,9 +128,28 @@ impl Client {
         let topic = CreatePartitionsTopic { name: Str::copy_from(name), count, assignments };
         let request =
             CreatePartitionsRequest { topics: vec![topic], timeout_ms: self.timeout_ms(), validate_only: false };
-        let answer = self.any_connection().await?.request(&request, CREATE_PARTITIONS_VERSION).await?;
-        let result = answer.results.first().ok_or_else(|| self.silent("CreatePartitions"))?;
-        check(result.error_code, result.error_message.as_deref(), || format!("adding partitions to topic {name}"))
+        self.within_quota(|| async {
+            let answer = self.any_connection().await?.request(&request, CREATE_PARTITIONS_VERSION).await?;
+            let result = answer.results.first().ok_or_else(|| self.silent("CreatePartitions"))?;
+            check(result.error_code, result.error_message.as_deref(), || format!("adding partitions to topic {name}"))
+        })
+        .await
+    }
+
+    /// Repeats a call while `controller_mutation_rate` refuses it, until the API timeout is over.
+    async fn within_quota<F: Future<Output = Result<(), ClientError>>>(
+        &self,
+        call: impl Fn() -> F,
+    ) -> Result<(), ClientError> {
+        let mut retry = Retry::new(self.options(), self.options().api_timeout);
+        loop {
+            match call().await {
+                Err(error) if error.code() == Some(ErrorCode::ThrottlingQuotaExceeded) && !retry.is_over() => {
+                    retry.pause(|| error.to_string()).await?;
+                }
+                done => return done,
+            }
+        }
     }
 
     /// Every topic there is, or the named ones, with their partitions.

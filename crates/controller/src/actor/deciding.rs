@@ -1,6 +1,6 @@
 //! Turns waiting requests into entries, and plans what follows from a decision.
 
-use raftsman_metadata::MetadataEntry;
+use raftsman_metadata::{MetadataEntry, QuotaKind};
 use raftsman_net::panics::contain;
 use raftsman_types::{ErrorCode, MonotonicTime};
 use rand::Rng;
@@ -70,6 +70,12 @@ impl<R: Rng> Actor<R> {
     /// Decides a request, or refuses it if no node could replay its records. Deciding changes no
     /// state, so a panic in it ends only this request.
     fn checked_outcome(&mut self, now: MonotonicTime, request: &Request, effects: &mut Vec<Effect>) -> Outcome {
+        let quota = match request {
+            Request::Forwarded(forwarded) => {
+                self.meters.of_caller(self.pipeline.image(), now, QuotaKind::Mutations, &forwarded.caller)
+            }
+            _ => None,
+        };
         let situation = Situation {
             settings: &self.config.settings,
             image: self.pipeline.image(),
@@ -78,11 +84,17 @@ impl<R: Rng> Actor<R> {
             is_just_back: &|broker| self.returns.is_just_back(now, broker),
             is_stopping: &|broker| self.sessions.is_stopping(broker),
             is_offline: &|broker, directory| self.sessions.is_offline(broker, directory),
+            mutations: quota.as_ref().map(|quota| quota.balance(now)),
         };
         let fault = match contain("a decision of the controller", || decide::decide(&situation, request, &mut self.rng))
         {
             Ok(outcome) => match outcome.check(situation.image) {
-                Ok(()) => return outcome,
+                Ok(()) => {
+                    if let Some(quota) = quota {
+                        quota.spend(now, outcome.mutations(situation.image) as f64);
+                    }
+                    return outcome;
+                }
                 Err(broken) => {
                     format!("it would have made the metadata invalid ({broken}), which is a bug in Raftsman")
                 }

@@ -58,6 +58,8 @@ mod handover_tests;
 mod incident;
 mod pacing;
 mod pipeline;
+#[cfg(test)]
+mod quota_tests;
 mod returns;
 #[cfg(test)]
 mod tests;
@@ -67,6 +69,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use raftsman_metadata::MetadataImage;
+use raftsman_quota::Meters;
 use raftsman_types::{BrokerId, MonotonicTime};
 use rand::Rng;
 
@@ -137,6 +140,8 @@ pub struct Actor<R> {
     sessions: Sessions,
     controllers: Controllers,
     returns: Returns,
+    /// What clients have used of `controller_mutation_rate`.
+    meters: Meters,
     rebalance_at: Option<MonotonicTime>,
     pacing: Pacing,
     balancer: Balancer,
@@ -148,6 +153,7 @@ impl<R: Rng> Actor<R> {
     pub fn new(config: ActorConfig, rng: R) -> Actor<R> {
         let sessions = Sessions::new(config.session_timeout, config.settings.unclean_leader_election);
         Actor {
+            meters: Meters::new(config.settings.quota_window),
             config,
             rng,
             phase: Phase::Inactive,

@@ -50,6 +50,18 @@ impl Outcome {
         }
     }
 
+    /// The number of partitions that it creates or deletes. It was decided on `image`.
+    pub fn mutations(&self, image: &MetadataImage) -> usize {
+        let each = self.records().map(|record| match record {
+            MetadataRecord::CreatePartition { .. } => 1,
+            MetadataRecord::DeleteTopic { topic_id } => {
+                image.topic(*topic_id).map_or(0, |topic| topic.partitions.len())
+            }
+            _ => 0,
+        });
+        each.sum()
+    }
+
     /// The records of all entries.
     pub fn records(&self) -> impl Iterator<Item = &MetadataRecord> {
         self.entries.iter().flatten()

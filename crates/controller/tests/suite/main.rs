@@ -5,6 +5,7 @@
 mod features;
 mod properties;
 mod quorum;
+mod quotas;
 mod refusals;
 mod support;
 mod transcripts;

@@ -21,7 +21,7 @@ use raftsman_protocol::messages::update_features::{FeatureUpdateKey, UpdateFeatu
 use raftsman_protocol::messages::{alter_configs, incremental_alter_configs};
 use raftsman_types::Uuid;
 
-use crate::support::{World, new_topic};
+use crate::support::{World, alter_quotas, new_topic};
 
 /// The user of [`World::forwarded`].
 const CLIENT: &str = "alice";
@@ -153,6 +153,8 @@ fn cluster() {
         [(Alter, C)], AlterPartitionReassignments 1 reassign => |r| r.error_code == 31;
         [(Alter, C)], ElectLeaders 2 elect
             => |r| r.error_code == 31 && r.replica_election_results[0].partition_result[0].error_code == 31;
+        [(AlterConfigs, C)], AlterClientQuotas 1 alter_quotas(&[(&[("user", None)], &[("request_percentage", Some(1.0))])])
+            => |r| r.entries[0].error_code == 31;
         [(Alter, C)], UpdateFeatures 2 update => |r| r.error_code == 31;
         [(Alter, C)], UnregisterBroker 0 UnregisterBrokerRequest { broker_id: 2 } => |r| r.error_code == 31;
     }

@@ -49,6 +49,7 @@ macro_rules! for_each_request {
             add_offsets_to_txn::AddOffsetsToTxnRequest,
             add_partitions_to_txn::AddPartitionsToTxnRequest,
             add_raft_voter::AddRaftVoterRequest,
+            alter_client_quotas::AlterClientQuotasRequest,
             alter_configs::AlterConfigsRequest,
             alter_partition_reassignments::AlterPartitionReassignmentsRequest,
             alter_replica_log_dirs::AlterReplicaLogDirsRequest,

@@ -10,6 +10,7 @@ mod controller;
 mod documentation;
 mod page;
 mod process;
+mod quotas;
 mod table;
 
 use std::sync::Arc;
@@ -69,6 +70,7 @@ pub(crate) async fn text(node: Measured, is_ready: bool) -> Option<String> {
             let none = Groups { lags: Vec::new(), counts: Default::default() };
             broker::write(&mut page, &broker, &groups.unwrap_or(none));
             clients::write(&mut page, &broker.client_metrics);
+            quotas::write(&mut page, &broker.quotas);
         }
         if let Some(controller) = controller {
             controller::write(&mut page, &controller);

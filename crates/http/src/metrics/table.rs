@@ -70,6 +70,12 @@ metrics! {
         MAX_FILES = Gauge "process_max_fds" []
             "How many may be open.";
     }
+    "Quotas" {
+        THROTTLED = Counter "raftsman_quota_throttled_total" ["quota", "user", "client_id", "address"]
+            "Requests and connections that were over a quota, for the 100 quotas that were exceeded last within an hour.";
+        THROTTLED_SECONDS = Counter "raftsman_quota_throttled_seconds_total" ["quota", "user", "client_id", "address"]
+            "The pauses that these were given, added up.";
+    }
     "Connections" {
         CONNECTIONS = Gauge "kafka_server_socket_server_metrics_connections" ["listener"]
             "Open connections, those of other brokers included.";

@@ -12,7 +12,7 @@ pub use partition::{PartitionImage, RecoveryState};
 pub use topic::TopicImage;
 
 use crate::features::FeatureRange;
-use crate::{ConfigResource, ConfigResourceType, Denial, Settings};
+use crate::{ConfigResource, ConfigResourceType, Denial, QuotaEntity, QuotaKind, Settings};
 
 /// All metadata at one version. It consists of persistent maps, so cloning it is cheap at any size.
 #[derive(Debug, Clone, Default, PartialEq)]
@@ -36,6 +36,8 @@ pub struct MetadataImage {
     pub moving: OrdSet<TopicIdPartition>,
     /// The dynamic settings.
     pub configs: OrdMap<ConfigResource, Arc<Settings>>,
+    /// The limit of each quota that is set. All are finite and greater than 0.
+    pub quotas: OrdMap<(QuotaEntity, QuotaKind), f64>,
     /// The first producer id that has not been allocated to a broker.
     pub next_producer_id: i64,
     pub denials: Arc<Vec<Denial>>,

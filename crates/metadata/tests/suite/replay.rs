@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use raftsman_metadata::{
     BrokerRegistration, BrokerState, ConfigResource, Durability, EntryOutcome, MetadataDelta, MetadataEntry,
-    MetadataImage, MetadataRecord, PartitionChange, PartitionImage, RecoveryState,
+    MetadataImage, MetadataRecord, PartitionChange, PartitionImage, QuotaEntity, QuotaKind, RecoveryState,
 };
 use raftsman_types::{
     BrokerEpoch, BrokerId, DirectoryId, IncarnationId, LeaderEpoch, PartitionEpoch, TopicId, TopicIdPartition, Uuid,
@@ -73,6 +73,11 @@ fn sample() -> MetadataImage {
         vec![
             set(ConfigResource::topic("a"), "retention.ms", Some("5")),
             set(ConfigResource::cluster(), "min.insync.replicas", Some("2")),
+            MetadataRecord::SetQuota {
+                entity: QuotaEntity::Address(None),
+                kind: QuotaKind::Connections,
+                value: Some(5.0),
+            },
             MetadataRecord::AllocateProducerIds {
                 broker: BrokerId(1),
                 broker_epoch: BrokerEpoch(3),

@@ -60,7 +60,9 @@ pub(crate) enum End {
     FirstRequest(Duration),
     #[error("nothing came within {0:?} of connecting, and more than half of max.connections are taken")]
     Silent(Duration),
-    #[error("max.connections or max.connections.per.ip is reached, and what room is left is for brokers alone")]
+    #[error(
+        "max.connections or max.connections.per.ip is reached, and what room is left is for brokers alone; or the address exceeds connection_creation_rate"
+    )]
     Full,
     #[error("the byte budget is spent, and answers were not taken for {STALLED_WHEN_SPENT:?}")]
     Stalled,
@@ -251,6 +253,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
     fn has_room(&self) -> bool {
         self.ending.is_none()
             && self.pipeline.muted_until().is_none()
+            && (self.pipeline.is_empty() || self.dispatcher.may_read_ahead())
             && self.pipeline.len() < self.shared.config.max_in_flight_requests
             && self.output.len() < MAX_UNWRITTEN_BYTES
     }

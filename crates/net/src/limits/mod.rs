@@ -2,6 +2,7 @@
 
 pub(crate) mod controller;
 pub(crate) mod creation_rate;
+pub(crate) mod held;
 mod per_address;
 mod semaphore;
 
@@ -12,6 +13,7 @@ use std::sync::Arc;
 use parking_lot::{Mutex, RwLock};
 
 use crate::limits::creation_rate::CreationRate;
+use crate::limits::held::HeldConnections;
 use crate::limits::per_address::PerAddress;
 use crate::limits::semaphore::{Permit, ResizableSemaphore};
 use crate::{LimitsOfListener, NetworkConfig};
@@ -30,6 +32,7 @@ pub(crate) struct ConnectionLimits {
     per_ip: RwLock<PerIp>,
     all: PerAddress,
     in_brokers_room: PerAddress,
+    pub(crate) held: HeldConnections,
     /// By name in lower case.
     listeners: Mutex<HashMap<String, Arc<ListenerLimiter>>>,
 }
@@ -96,6 +99,7 @@ impl ConnectionLimits {
             per_ip: RwLock::new(PerIp::of(config)),
             all: PerAddress::default(),
             in_brokers_room: PerAddress::default(),
+            held: HeldConnections::new(config.max_connections),
         }
     }
 
@@ -148,7 +152,6 @@ impl ConnectionLimits {
             let per_ip = self.per_ip.read();
             per_ip.overrides.get(&address.to_canonical()).copied().unwrap_or(per_ip.limit)
         };
-        let mut room = room;
         if !room.for_brokers {
             if let Some(of_address) = self.all.count(address, limit) {
                 return Some(ConnectionPermit { _counted: Box::new((room.permit, of_address)), is_for_brokers: false });
@@ -156,8 +159,17 @@ impl ConnectionLimits {
             if !with_brokers {
                 return None;
             }
-            room = Room { permit: (self.brokers.try_take()?, None), for_brokers: true };
+            return self.admit_broker(address);
         }
+        self.in_brokers_room(address, room)
+    }
+
+    /// Takes one of the places reserved for brokers, if one is free.
+    pub(crate) fn admit_broker(&self, address: IpAddr) -> Option<ConnectionPermit> {
+        self.in_brokers_room(address, Room { permit: (self.brokers.try_take()?, None), for_brokers: true })
+    }
+
+    fn in_brokers_room(&self, address: IpAddr, room: Room) -> Option<ConnectionPermit> {
         let of_brokers = self.in_brokers_room.count(address, self.brokers_per_ip)?;
         let of_address = self.all.count(address, usize::MAX)?;
         Some(ConnectionPermit { _counted: Box::new((room.permit, of_address, of_brokers)), is_for_brokers: true })

@@ -9,6 +9,7 @@ use std::time::Duration;
 use socket2::TcpKeepalive;
 
 use super::acceptor::{Acceptor, Protocol, Refusal, Retry};
+use super::address_rate::AddressRate;
 use crate::connection::grpc::GrpcService;
 use crate::dispatcher::Peer;
 use crate::limits::{ConnectionPermit, ListenerLimiter};
@@ -33,9 +34,12 @@ pub async fn serve_broker(
 ) {
     let limiter = threads.limits().of_listener(&acceptor.name);
     let metrics = threads.metrics().listener(&acceptor.name);
-    acceptor.run(BrokerProtocol { threads, grpc, sasl, limiter, metrics }).await;
+    let with_brokers = grpc.is_some();
+    let inner = BrokerProtocol { threads: threads.clone(), grpc, sasl, limiter, metrics: metrics.clone() };
+    acceptor.run(AddressRate { inner, threads, with_brokers, metrics }).await;
 }
 
+#[derive(Clone)]
 struct BrokerProtocol {
     threads: Arc<NetworkThreads>,
     grpc: Option<GrpcService>,

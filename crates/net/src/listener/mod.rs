@@ -3,6 +3,7 @@
 //! A protocol implements `acceptor::Protocol`: its limits, and where an admitted connection goes.
 
 mod acceptor;
+mod address_rate;
 mod broker;
 mod controller;
 mod controller_connection;

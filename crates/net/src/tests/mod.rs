@@ -3,9 +3,11 @@
 
 mod controller;
 mod exchange;
+mod quotas;
 mod sasl;
 mod strangers;
 
+use std::collections::VecDeque;
 use std::io::{Read, Write};
 use std::net::{Shutdown, SocketAddr, TcpStream};
 use std::sync::Arc;
@@ -32,6 +34,8 @@ struct Log {
     completed: Mutex<Vec<u8>>,
     release: Notify,
     released: Mutex<bool>,
+    /// The next answers about the quotas of addresses.
+    admissions: Mutex<VecDeque<Result<(), Duration>>>,
 }
 
 /// A frame is `[kind, id, ...]` padded to 8 bytes: `e`cho, `w`ait (overlapping) until released,
@@ -51,6 +55,10 @@ fn frame_of(body: &[u8]) -> Frame {
 }
 
 impl Dispatcher for TestDispatcher {
+    fn admit(&self, _address: std::net::IpAddr) -> Result<(), Duration> {
+        self.log.admissions.lock().pop_front().unwrap_or(Ok(()))
+    }
+
     fn connected(&self, _peer: &Arc<Peer>) -> Box<dyn ConnectionDispatcher> {
         Box::new(self.clone())
     }

@@ -102,6 +102,10 @@ impl NetworkThreads {
         &self.shared.metrics
     }
 
+    pub(crate) fn dispatcher(&self) -> &dyn Dispatcher {
+        &*self.shared.dispatcher
+    }
+
     /// The limits that all listeners share.
     pub(crate) fn limits(&self) -> &ConnectionLimits {
         &self.shared.limits

@@ -40,6 +40,7 @@ fn requests_agree() {
         DescribeGroupsRequest ListGroupsRequest SaslHandshakeRequest SaslAuthenticateRequest ApiVersionsRequest
         CreateTopicsRequest DeleteTopicsRequest DeleteRecordsRequest InitProducerIdRequest
         OffsetForLeaderEpochRequest DescribeConfigsRequest AlterConfigsRequest CreatePartitionsRequest
+        AlterClientQuotasRequest
         DeleteGroupsRequest IncrementalAlterConfigsRequest DescribeClusterRequest DescribeTopicPartitionsRequest
         DescribeLogDirsRequest ListConfigResourcesRequest DescribeQuorumRequest DescribeProducersRequest
         DescribeAclsRequest DescribeClientQuotasRequest DescribeUserScramCredentialsRequest
@@ -56,6 +57,7 @@ fn responses_agree() {
         DescribeGroupsResponse ListGroupsResponse SaslHandshakeResponse SaslAuthenticateResponse ApiVersionsResponse
         CreateTopicsResponse DeleteTopicsResponse DeleteRecordsResponse InitProducerIdResponse
         OffsetForLeaderEpochResponse DescribeConfigsResponse AlterConfigsResponse CreatePartitionsResponse
+        AlterClientQuotasResponse
         DeleteGroupsResponse IncrementalAlterConfigsResponse DescribeClusterResponse DescribeTopicPartitionsResponse
         DescribeLogDirsResponse ListConfigResourcesResponse DescribeQuorumResponse DescribeProducersResponse
         DescribeAclsResponse DescribeClientQuotasResponse DescribeUserScramCredentialsResponse

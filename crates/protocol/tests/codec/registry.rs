@@ -12,6 +12,8 @@ pub const ENTRIES: &[Entry] = &[
     Entry::of::<add_partitions_to_txn::AddPartitionsToTxnResponse>(),
     Entry::of::<add_raft_voter::AddRaftVoterRequest>(),
     Entry::of::<add_raft_voter::AddRaftVoterResponse>(),
+    Entry::of::<alter_client_quotas::AlterClientQuotasRequest>(),
+    Entry::of::<alter_client_quotas::AlterClientQuotasResponse>(),
     Entry::of::<alter_configs::AlterConfigsRequest>(),
     Entry::of::<alter_configs::AlterConfigsResponse>(),
     Entry::of::<alter_partition_reassignments::AlterPartitionReassignmentsRequest>(),

@@ -7,6 +7,7 @@ mod change;
 mod configs;
 mod entry;
 mod partition;
+mod quota;
 mod record;
 mod registration;
 #[cfg(test)]

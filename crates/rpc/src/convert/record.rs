@@ -4,6 +4,7 @@ use raftsman_metadata::{BrokerRegistration, MetadataRecord, PartitionChange};
 use raftsman_types::{BrokerEpoch, BrokerId, TopicIdPartition};
 
 use super::configs::resource_from_pb;
+use super::quota::{quota_from_pb, quota_to_pb};
 use super::{
     ConvertError, RECORD_VERSION, features_from_pb, features_to_pb, id_bytes, narrow, partition_from_pb,
     partition_to_pb, text, topic_id,
@@ -68,6 +69,7 @@ fn kind_to_pb(record: &MetadataRecord) -> Kind {
             state: Some(partition_to_pb(state)),
         }),
         MetadataRecord::ChangePartition(change) => Kind::ChangePartition(change.into()),
+        MetadataRecord::SetQuota { entity, kind, value } => Kind::SetQuota(quota_to_pb(entity, *kind, *value)),
         MetadataRecord::SetConfig { resource, key, value } => Kind::SetConfig(pb::SetConfig {
             resource_type: resource.resource_type.code().into(),
             resource_name: resource.name.to_string(),
@@ -148,6 +150,7 @@ fn kind_from_pb(kind: &Kind) -> Result<MetadataRecord, ConvertError> {
             }
         }
         Kind::ChangePartition(r) => MetadataRecord::ChangePartition(PartitionChange::try_from(r)?),
+        Kind::SetQuota(r) => quota_from_pb(r)?,
         Kind::SetConfig(r) => MetadataRecord::SetConfig {
             resource: resource_from_pb(r.resource_type, &r.resource_name)?,
             key: text(&r.key),

@@ -13,7 +13,7 @@ pub struct Record {
     pub record_version: u32,
     #[prost(
         oneof = "record::Record",
-        tags = "2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16"
+        tags = "2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 22"
     )]
     pub record: ::core::option::Option<record::Record>,
 }
@@ -51,6 +51,8 @@ pub mod record {
         AllocateProducerIds(super::ProducerIdBlock),
         #[prost(message, tag = "16")]
         RegisterController(super::ControllerRegistration),
+        #[prost(message, tag = "22")]
+        SetQuota(super::SetQuota),
     }
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
@@ -235,6 +237,26 @@ pub struct PartitionChange {
     pub recovery_state: ::core::option::Option<i32>,
     #[prost(enumeration = "Durability", optional, tag = "12")]
     pub durability: ::core::option::Option<i32>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct QuotaEntityPart {
+    /// "user", "client-id" or "ip".
+    #[prost(string, tag = "1")]
+    pub entity_type: ::prost::alloc::string::String,
+    /// Absent: the default.
+    #[prost(string, optional, tag = "2")]
+    pub name: ::core::option::Option<::prost::alloc::string::String>,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct SetQuota {
+    #[prost(message, repeated, tag = "1")]
+    pub entity: ::prost::alloc::vec::Vec<QuotaEntityPart>,
+    /// Kafka's key, such as "producer_byte_rate".
+    #[prost(string, tag = "2")]
+    pub key: ::prost::alloc::string::String,
+    /// Absent: the quota is removed.
+    #[prost(double, optional, tag = "3")]
+    pub value: ::core::option::Option<f64>,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct SetConfig {

@@ -16,11 +16,11 @@ const CREATE_TIMEOUT: Duration = Duration::from_secs(3);
 const CREATE_TOPICS_VERSION: i16 = 4;
 
 /// Creates topics that clients or this broker itself need, and waits until the image contains them.
-/// Failures are logged. The caller looks at the image again.
-pub(crate) async fn create(state: &BrokerState, names: &[Str]) {
+/// They count against the caller's quota, which never refuses them. Failures are only logged.
+pub(crate) async fn create(state: &BrokerState, caller: &Caller, names: &[Str]) {
     let topics = names.iter().map(|name| new_topic(&state.config, name)).collect();
     let request = CreateTopicsRequest { topics, ..Default::default() };
-    let asked = ask(state, &Caller::NODE, &request, CREATE_TOPICS_VERSION, CREATE_TIMEOUT).await;
+    let asked = ask(state, caller, &request, CREATE_TOPICS_VERSION, CREATE_TIMEOUT).await;
     let response = match asked {
         Ok(Ok(response)) => response,
         Ok(Err(refusal)) => {

@@ -1,10 +1,11 @@
-//! DescribeClientQuotas (key 48, KIP-546). The metadata has no client quotas yet, so every valid filter matches none.
+//! DescribeClientQuotas (key 48, KIP-546). Answers with the quotas that match a filter.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
+use raftsman_metadata::{MetadataImage, QuotaEntity};
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::describe_client_quotas::{
-    ComponentData, DescribeClientQuotasRequest, DescribeClientQuotasResponse,
+    ComponentData, DescribeClientQuotasRequest, DescribeClientQuotasResponse, EntityData, EntryData, ValueData,
 };
 use raftsman_types::ErrorCode;
 
@@ -16,10 +17,6 @@ const MATCH_EXACT: i8 = 0;
 const MATCH_DEFAULT: i8 = 1;
 const MATCH_SPECIFIED: i8 = 2;
 
-const USER: &str = "user";
-const CLIENT_ID: &str = "client-id";
-const IP: &str = "ip";
-
 refusable!(
     DescribeClientQuotasRequest,
     Cluster,
@@ -28,12 +25,15 @@ refusable!(
 
 /// Checks the filter and returns what it matches.
 pub async fn handle(
-    _ctx: &Context,
+    ctx: &Context,
     request: DescribeClientQuotasRequest,
     _version: i16,
 ) -> Result<DescribeClientQuotasResponse, Close> {
     Ok(match check(&request.components) {
-        Ok(()) => DescribeClientQuotasResponse { entries: Some(Vec::new()), ..Default::default() },
+        Ok(()) => {
+            let entries = Some(matching(&ctx.state.metadata.load(), &request));
+            DescribeClientQuotasResponse { entries, ..Default::default() }
+        }
         Err(Outcome { code, message }) => DescribeClientQuotasResponse {
             error_code: code.code(),
             error_message: message,
@@ -41,6 +41,39 @@ pub async fn handle(
             ..Default::default()
         },
     })
+}
+
+fn matching(image: &MetadataImage, filter: &DescribeClientQuotasRequest) -> Vec<EntryData> {
+    let mut found: BTreeMap<&QuotaEntity, Vec<ValueData>> = BTreeMap::new();
+    for ((entity, kind), value) in image.quotas.iter().filter(|((entity, _), _)| matches(filter, entity)) {
+        found.entry(entity).or_default().push(ValueData { key: kind.key().into(), value: *value });
+    }
+    let part = |(entity_type, name): (&'static str, Option<String>)| EntityData {
+        entity_type: entity_type.into(),
+        entity_name: name.map(Str::from),
+    };
+    let entry = |(entity, values): (&QuotaEntity, _)| EntryData {
+        entity: entity.parts().into_iter().map(part).collect(),
+        values,
+    };
+    found.into_iter().map(entry).collect()
+}
+
+/// An entity needs a part for each component. With a strict filter it has no others. As in Kafka,
+/// MATCH_SPECIFIED includes the default.
+fn matches(filter: &DescribeClientQuotasRequest, entity: &QuotaEntity) -> bool {
+    let parts = entity.parts();
+    let has = |component: &ComponentData| {
+        let Some((_, name)) = parts.iter().find(|(entity_type, _)| *entity_type == &*component.entity_type) else {
+            return false;
+        };
+        match (entity, component.r#match.as_deref()) {
+            _ if component.match_type == MATCH_SPECIFIED => true,
+            (QuotaEntity::Address(Some(address)), Some(text)) => QuotaEntity::parse_address(text) == Some(*address),
+            (_, wanted) => name.as_deref() == wanted,
+        }
+    };
+    filter.components.iter().all(has) && (!filter.strict || parts.len() == filter.components.len())
 }
 
 /// Kafka's rules for a filter, with its error messages.
@@ -55,7 +88,7 @@ fn check(components: &[ComponentData]) -> Result<(), Outcome> {
         if !types.insert(entity_type) {
             return invalid(format!("Entity type {entity_type} cannot appear more than once in the filter."));
         }
-        if ![USER, CLIENT_ID, IP].contains(&entity_type) {
+        if ![QuotaEntity::USER, QuotaEntity::CLIENT_ID, QuotaEntity::IP].contains(&entity_type) {
             return Err(Outcome::of(ErrorCode::UnsupportedVersion, format!("Unsupported entity type {entity_type}")));
         }
         let with_string = |name: &str| format!("Request specified {name}, but also specified a match string.");
@@ -69,7 +102,7 @@ fn check(components: &[ComponentData]) -> Result<(), Outcome> {
             (other, _) => return invalid(format!("Unknown match type {other}")),
         }
     }
-    if types.contains(IP) && types.len() > 1 {
+    if types.contains(QuotaEntity::IP) && types.len() > 1 {
         let message = "Invalid entity filter component combination. IP filter component should not be used with user or \
                        clientId filter component.";
         return invalid(message.to_owned());

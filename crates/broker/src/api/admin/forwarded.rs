@@ -3,6 +3,9 @@
 
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::add_raft_voter::{AddRaftVoterRequest, AddRaftVoterResponse};
+use raftsman_protocol::messages::alter_client_quotas::{
+    AlterClientQuotasRequest, AlterClientQuotasResponse, EntityResult, EntryResult,
+};
 use raftsman_protocol::messages::alter_configs::{self as replacing, AlterConfigsRequest, AlterConfigsResponse};
 use raftsman_protocol::messages::alter_partition_reassignments::{
     AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse,
@@ -39,6 +42,7 @@ macro_rules! with_forwarded {
         &[
             $($own,)*
             api!(forwarded ApiKey::AddRaftVoter, 0..=1, add_raft_voter::AddRaftVoterRequest),
+            api!(forwarded ApiKey::AlterClientQuotas, 0..=1, alter_client_quotas::AlterClientQuotasRequest),
             api!(forwarded ApiKey::AlterConfigs, 0..=2, alter_configs::AlterConfigsRequest),
             api!(forwarded ApiKey::AlterPartitionReassignments, 0..=1,
                 alter_partition_reassignments::AlterPartitionReassignmentsRequest),
@@ -191,6 +195,22 @@ impl Forwarded for IncrementalAlterConfigsRequest {
 
     fn released_form(&self, _version: i16) -> Option<Operation> {
         Some(released::incremental_alter_configs(self))
+    }
+}
+
+impl Forwarded for AlterClientQuotasRequest {
+    fn timeout_ms(&self) -> i32 {
+        TIMEOUT_MS
+    }
+
+    fn answered(&self, _version: i16, results: Results<'_>) -> AlterClientQuotasResponse {
+        let entries = self.entries.iter().zip(results).map(|(entry, result)| {
+            let (error_code, error_message) = outcome(result);
+            let parts = entry.entity.iter().cloned();
+            let parts = parts.map(|part| EntityResult { entity_type: part.entity_type, entity_name: part.entity_name });
+            EntryResult { error_code, error_message, entity: parts.collect() }
+        });
+        AlterClientQuotasResponse { entries: entries.collect(), ..Default::default() }
     }
 }
 

@@ -37,7 +37,7 @@ pub async fn handle(ctx: &Context, request: MetadataRequest, version: i16) -> Re
     {
         let missing = missing_topics(ctx, &image, wanted);
         if !missing.is_empty() {
-            auto_topics::create(&ctx.state, &missing).await;
+            auto_topics::create(&ctx.state, &ctx.caller, &missing).await;
             image = ctx.state.metadata.load();
         }
     }

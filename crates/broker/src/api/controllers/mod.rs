@@ -17,6 +17,7 @@ use raftsman_types::Principal;
 
 use super::registry::{Api, Call, api, refuse_version};
 use super::{Close, Context, admin, cluster, security};
+use crate::quotas::CallerQuotas;
 pub use node::ControllerNode;
 
 /// All APIs that controllers serve.
@@ -84,6 +85,7 @@ impl ConnectionDispatcher for ClientConnection {
             software: Arc::default(),
             produced: Arc::default(),
             share: Arc::default(),
+            quotas: CallerQuotas::default(),
             state: self.node.clone(),
         });
         let call = Call { body, version, correlation_id: header.correlation_id };

@@ -7,14 +7,14 @@ use raftsman_protocol::messages::produce::{
     BatchIndexAndErrorMessage, LeaderIdAndEpoch, NodeEndpoint, PartitionProduceData, PartitionProduceResponse,
     ProduceRequest, ProduceResponse, TopicProduceData, TopicProduceResponse,
 };
-use raftsman_protocol::{Records, Str};
+use raftsman_protocol::Str;
 use raftsman_records::{BatchHeader, Compression, RecordError};
 use raftsman_types::{ErrorCode, TopicId, TopicIdPartition, Uuid};
 use tokio::time::Instant;
 
 use crate::api::cluster::leader_hints::LeaderHints;
 use crate::api::metadata_lag::await_metadata;
-use crate::api::{Answered, Close, Context, Usage};
+use crate::api::{Answered, Close, Context};
 use raftsman_replica::{Acks, AppendError, AppendOrigin, Appended, RefusedBatches};
 
 use super::produce_queue::AppendTurn;
@@ -77,7 +77,6 @@ pub async fn handle(ctx: &Context, request: ProduceRequest, version: i16) -> Res
     };
     let deadline = Instant::now() + Duration::from_millis(request.timeout_ms.max(0) as u64);
     let terms = ProduceParameters { acks, version };
-    let throttle = ctx.state.quotas.throttle(ctx, Usage::Produced(record_bytes(&request.topic_data)));
     let transactions = Transactions::of(ctx, &request, version);
     let mut topics = match ctx.produced.queue.is_empty() && !transactions.are_unsure() {
         true => append_all(ctx, request.topic_data, terms, &transactions, None).await,
@@ -94,7 +93,7 @@ pub async fn handle(ctx: &Context, request: ProduceRequest, version: i16) -> Res
         let failed = topics.iter().flat_map(|topic| &topic.appends).find_map(|a| a.outcome.as_ref().err());
         return match failed {
             Some(refusal) => Err(Close::because(format!("an acks=0 produce request failed with {}", refusal.code))),
-            None => Ok(Answered { response: None, throttle }),
+            None => Ok(Answered::NOTHING),
         };
     }
     let refusals = topics.iter().flat_map(|topic| &topic.appends).filter_map(|append| append.outcome.as_ref().err());
@@ -111,16 +110,7 @@ pub async fn handle(ctx: &Context, request: ProduceRequest, version: i16) -> Res
         })
         .collect();
     let response = ProduceResponse { responses, node_endpoints: node_endpoints(&hints), ..Default::default() };
-    Ok(Answered { response: Some(response), throttle })
-}
-
-fn record_bytes(topics: &[TopicProduceData]) -> usize {
-    topics
-        .iter()
-        .flat_map(|topic| &topic.partition_data)
-        .filter_map(|data| data.records.as_ref())
-        .map(Records::len)
-        .sum()
+    Ok(response.into())
 }
 
 /// Appends after the connection's earlier requests, and after checking whether the batches belong

@@ -19,7 +19,7 @@ use super::acknowledging::{PartitionAcknowledgements, batch, check_renewals, not
 use super::{check_member, resolve};
 use crate::api::cluster::leader_hints::LeaderHints;
 use crate::api::internal_topics;
-use crate::api::{Close, Context};
+use crate::api::{Answered, Close, Context};
 use crate::share::{FINAL, FIRST, Portion, SessionPartitions, ShareGroupSettings};
 
 /// The mode in which a member gets at most as many records as it asks for (KIP-1206).
@@ -32,13 +32,24 @@ const LOADING_MAX: usize = 256;
 /// What was found in each partition.
 type Portions = BTreeMap<TopicIdPartition, Result<Portion, ErrorCode>>;
 
-/// Answers as soon as there are records, or when the member's time is over.
-pub async fn handle(ctx: &Context, request: ShareFetchRequest, _version: i16) -> Result<ShareFetchResponse, Close> {
+/// Answers as soon as there are records, or when the member's time is over. A member over its
+/// quota acquires no records, but its acknowledgements are carried out.
+pub async fn handle(
+    ctx: &Context,
+    request: ShareFetchRequest,
+    _version: i16,
+) -> Result<Answered<ShareFetchResponse>, Close> {
     let (group, member) = (request.group_id.clone(), request.member_id.clone());
-    Ok(match check_member(ctx, group.as_ref(), member.as_ref()) {
-        Ok(who) => fetch(ctx, who, &request).await.unwrap_or_else(refusal),
+    let room = ctx.quotas.fetch_room();
+    let response = match check_member(ctx, group.as_ref(), member.as_ref()) {
+        Ok(who) => fetch(ctx, who, &request, room.ok()).await.unwrap_or_else(refusal),
         Err(error) => refusal(error),
-    })
+    };
+    // Acquired records are always sent. Otherwise they would be locked for nobody.
+    let partitions = response.responses.iter().flat_map(|topic| &topic.partitions);
+    let bytes = partitions.filter_map(|partition| partition.records.as_ref()).map(Records::len).sum();
+    let throttle = room.err().unwrap_or_else(|| ctx.quotas.charge_fetch(bytes));
+    Ok(Answered { response: Some(response), throttle })
 }
 
 fn refusal(error: ErrorCode) -> ShareFetchResponse {
@@ -49,6 +60,7 @@ async fn fetch(
     ctx: &Context,
     (group, member): (&Str, &Str),
     request: &ShareFetchRequest,
+    quota_bytes: Option<usize>,
 ) -> Result<ShareFetchResponse, ErrorCode> {
     let terms = ShareGroupSettings::of(&ctx.state.metadata.load(), &ctx.state.config.share, group);
     let said = said(request)?;
@@ -78,7 +90,9 @@ async fn fetch(
             let failed = load(ctx, group, &terms, &added).await;
             let mut fetch =
                 Fetch { ctx, group, member, request, terms: &terms, partitions: &mut partitions, portions, failed };
-            fetch.read_until(deadline).await;
+            if let Some(quota_bytes) = quota_bytes {
+                fetch.read_until(deadline, quota_bytes).await;
+            }
             portions = fetch.portions;
             // As in Kafka, the first answer names all partitions.
             for at in added.into_iter().filter(|_| epoch == FIRST) {
@@ -163,11 +177,11 @@ struct Fetch<'a> {
 
 impl Fetch<'_> {
     /// Acquires records until there is something to answer, or the member's time is over.
-    async fn read_until(&mut self, deadline: Instant) {
+    async fn read_until(&mut self, deadline: Instant, quota_bytes: usize) {
         self.partitions.use_terms(self.terms);
         loop {
             self.partitions.collect_due(Instant::now());
-            self.read_due().await;
+            self.read_due(quota_bytes).await;
             if !self.portions.is_empty() || self.partitions.is_empty() || Instant::now() >= deadline {
                 return;
             }
@@ -177,9 +191,10 @@ impl Fetch<'_> {
 
     /// Reads each partition that is due once, until a batch does not fit into the answer. A
     /// partition that got nothing for that reason is the first of the next answer.
-    async fn read_due(&mut self) {
+    async fn read_due(&mut self, quota_bytes: usize) {
         let Fetch { ctx, request, .. } = *self;
-        let bytes_max = usize::try_from(request.max_bytes).unwrap_or(0).min(ctx.state.config.fetch_max_bytes);
+        let bytes_max =
+            usize::try_from(request.max_bytes).unwrap_or(0).min(ctx.state.config.fetch_max_bytes).min(quota_bytes);
         let (mut bytes, mut room, mut is_full) = (0, i64::from(request.max_records), false);
         while room > 0
             && !is_full

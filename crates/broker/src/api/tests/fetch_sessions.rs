@@ -1,10 +1,11 @@
 //! Fetch sessions (KIP-227) as clients use them.
 
+use raftsman_metadata::QuotaKind;
 use raftsman_protocol::messages::fetch::{FetchPartition, FetchRequest, FetchResponse, FetchTopic, ForgottenTopic};
 use raftsman_records::Compression;
 use raftsman_types::{ErrorCode, TopicId, Uuid};
 
-use super::quotas::NoRecords;
+use super::quotas::EACH_CLIENT;
 use super::sole::{AT, SoleBroker, batch};
 
 const QUIET: TopicId = TopicId(Uuid([5; 16]));
@@ -123,18 +124,23 @@ async fn a_session_hears_of_deleted_records() {
 #[tokio::test]
 async fn a_session_hears_later_what_a_throttled_answer_left_out() {
     let mut sole = with_two_topics();
-    sole.broker = sole.broker.with_quotas(NoRecords);
+    sole.set_quota(EACH_CLIENT, QuotaKind::Fetch, Some(1.0));
     let (mut reader, _) = Reader::start(&sole).await;
-    sole.produce(batch(Compression::None, &["a"]), 13).await;
+    for value in ["uses up the quota", "waits"] {
+        sole.produce(batch(Compression::None, &[value]), 13).await;
+    }
     sole.committed().await;
-    // It reads one topic, and starts to read the other one again.
+    assert_eq!(told(&reader.fetch(vec![], 0).await), [(AT.topic_id, true)]);
+    // It reads on in one topic, and starts to read the other one again.
     let forgotten = ForgottenTopic { topic_id: QUIET.0, partitions: vec![0], ..Default::default() };
-    let (topics, forgotten_topics_data) = (vec![from(QUIET, 0)], vec![forgotten]);
-    let request = FetchRequest { topics, forgotten_topics_data, ..reader.request() };
+    let request = FetchRequest { forgotten_topics_data: vec![forgotten], ..reader.request() };
     assert_eq!(told(&sole.broker.ask(&request, VERSION).await.unwrap()), []);
     reader.epoch += 1;
-    let response = reader.fetch(vec![from(AT.topic_id, 1)], 0).await;
-    assert_eq!(told(&response), [(AT.topic_id, false), (QUIET, false)]);
+    assert_eq!(told(&reader.fetch(vec![from(AT.topic_id, 1), from(QUIET, 0)], 0).await), []);
+    let Reader { id, epoch, .. } = reader;
+    sole.set_quota(EACH_CLIENT, QuotaKind::Fetch, None);
+    let response = Reader { sole: &sole, id, epoch }.fetch(vec![], 0).await;
+    assert_eq!(told(&response), [(AT.topic_id, true), (QUIET, false)]);
 }
 
 #[tokio::test]

@@ -48,12 +48,13 @@ use tempfile::TempDir;
 use tokio::runtime::Handle;
 
 use super::registry::Registry;
-use super::{BrokerState, ClientQuotas, Close, FetchSessions, Unlimited, topic_creator};
+use super::{BrokerState, Close, FetchSessions, topic_creator};
 use crate::cluster::{ControllerClient, MetadataCache, ProducerIds, Standing};
 use crate::config::BrokerConfig;
 use crate::coordinator::{CoordinatorService, NewProducerId, ShareStateService, TransactionService};
 use crate::metrics::RequestMetrics;
 use crate::peers::Peers;
+use crate::quotas::ClientQuotas;
 use crate::share::{DeadLetterTopics, ShareService};
 use crate::telemetry::ClientMetrics;
 use raftsman_replica::{ReplicaConfig, ReplicaManager};
@@ -109,21 +110,22 @@ impl TestBroker {
         let transactions = TransactionService::new(&config, replicas.clone(), peers, groups, ids, Handle::current());
         let share =
             ShareService::new(&config.share, replicas.clone(), share_states.clone(), dead_letters, Handle::current());
+        let metadata = MetadataCache::new(Arc::new(image));
         let state = Arc::new(BrokerState {
             share_states,
             share,
             client_metrics: ClientMetrics::default(),
             fetch_sessions: FetchSessions::new(config.fetch_sessions_max),
+            quotas: Arc::new(ClientQuotas::new(metadata.clone(), config.quota_window)),
             config: Arc::new(config),
             standing,
-            metadata: MetadataCache::new(Arc::new(image)),
+            metadata,
             producer_ids,
             controller,
             replicas,
             coordinator,
             markers: transactions.markers().clone(),
             transactions,
-            quotas: Arc::new(Unlimited),
             requests: RequestMetrics::default(),
         });
         TestBroker { client: Mutex::new(client(&state, Instant::now())), state, directory: temporary }
@@ -139,23 +141,18 @@ impl TestBroker {
         TestBroker::new(cluster(), BrokerConfig { node_id: BrokerId(1), ..BrokerConfig::default() })
     }
 
-    /// Gives its clients quotas.
-    pub(super) fn with_quotas(self, quotas: impl ClientQuotas + 'static) -> TestBroker {
-        let TestBroker { client: connected, state, directory } = self;
-        drop(connected);
-        let mut state = Arc::into_inner(state).expect("no request is under way");
-        state.quotas = Arc::new(quotas);
-        let state = Arc::new(state);
-        TestBroker { client: Mutex::new(client(&state, Instant::now())), state, directory }
-    }
-
     /// Sends a request in a version.
     pub(super) async fn request<R: Request>(&self, request: &R, version: i16) -> Result<Reply, Close> {
+        self.request_as("test", request, version).await
+    }
+
+    /// Sends a request with this client id.
+    pub(super) async fn request_as<R: Request>(&self, id: &str, request: &R, version: i16) -> Result<Reply, Close> {
         let header = RequestHeader {
             api_key: R::KEY.code(),
             api_version: version,
             correlation_id: 77,
-            client_id: Some(Str::from("test")),
+            client_id: Some(Str::copy_from(id)),
         };
         self.dispatch(encode_request(&header, request).unwrap().into_contiguous().slice(4..)).await
     }

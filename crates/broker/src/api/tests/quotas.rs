@@ -2,31 +2,23 @@
 
 use std::time::Duration;
 
-use raftsman_protocol::messages::fetch::{FetchPartition, FetchRequest, FetchTopic};
+use raftsman_metadata::QuotaKind;
+use raftsman_protocol::messages::describe_client_quotas::{ComponentData, DescribeClientQuotasRequest};
+use raftsman_protocol::messages::fetch::{FetchPartition, FetchRequest, FetchResponse, FetchTopic};
+use raftsman_protocol::messages::metadata::MetadataRequest;
 use raftsman_protocol::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
 use raftsman_protocol::{Records, Str};
-use raftsman_records::Compression;
+use raftsman_records::{Compression, split_batches};
+use raftsman_types::BrokerId;
 
 use super::sole::{SoleBroker, batch};
-use crate::api::{ClientQuotas, Context, Usage};
 
-const PAUSE: Duration = Duration::from_millis(1234);
+pub(super) const EACH_CLIENT: &[(&str, Option<&str>)] = &[("client-id", None)];
 
-/// Each request that moves records is over the quota.
-pub(super) struct NoRecords;
-
-impl ClientQuotas for NoRecords {
-    fn throttle(&self, _context: &Context, usage: Usage) -> Duration {
-        match usage {
-            Usage::Produced(0) | Usage::Fetched(0) => Duration::ZERO,
-            Usage::Produced(_) | Usage::Fetched(_) => PAUSE,
-        }
-    }
-}
-
-fn broker() -> SoleBroker {
+/// A broker on which any request that uses this quota exceeds it.
+fn broker(kind: QuotaKind) -> SoleBroker {
     let mut sole = SoleBroker::new(&[]);
-    sole.broker = sole.broker.with_quotas(NoRecords);
+    sole.set_quota(EACH_CLIENT, kind, Some(if kind == QuotaKind::RequestTime { 1e-12 } else { 1.0 }));
     sole
 }
 
@@ -43,31 +35,95 @@ fn fetch(fetch_offset: i64) -> FetchRequest {
     FetchRequest { topics: vec![topic], ..Default::default() }
 }
 
+fn batches(response: &FetchResponse) -> usize {
+    let records = response.responses[0].partitions[0].records.clone().unwrap().into_contiguous();
+    split_batches(records, false).count()
+}
+
 #[tokio::test]
-async fn throttled_records_are_taken_and_the_client_is_told_to_pause() {
-    let sole = broker();
+async fn throttled_records_are_taken_and_the_client_is_told_to_pause_until_the_quota_is_raised() {
+    let mut sole = broker(QuotaKind::Produce);
     let response = sole.broker.ask(&produce(1), 9).await.unwrap();
-    assert_eq!(response.throttle_time_ms, 1234);
+    assert!(response.throttle_time_ms > 60_000, "{response:?}");
     let partition = &response.responses[0].partition_responses[0];
     assert_eq!((partition.error_code, partition.base_offset), (0, 0));
+    let throttled = sole.broker.state.quotas.throttled();
+    assert_eq!((throttled[0].subject.client_id.as_deref(), throttled[0].count), (Some("test"), 1));
+    sole.set_quota(EACH_CLIENT, QuotaKind::Produce, Some(1e6));
+    assert_eq!(sole.broker.ask(&produce(1), 9).await.unwrap().throttle_time_ms, 0);
 }
 
 #[tokio::test]
 async fn acks_0_has_no_response_and_is_muted_all_the_same() {
-    let sole = broker();
-    let reply = sole.broker.request(&produce(0), 9).await.unwrap();
-    assert!(reply.frame.is_none());
-    assert_eq!(reply.throttle, PAUSE);
+    let reply = broker(QuotaKind::Produce).broker.request(&produce(0), 9).await.unwrap();
+    assert!(reply.frame.is_none() && reply.throttle > Duration::from_secs(60));
 }
 
 #[tokio::test]
-async fn a_throttled_fetch_carries_no_records() {
-    let sole = broker();
-    sole.broker.ask(&produce(1), 9).await.unwrap();
+async fn one_batch_beyond_the_quota_is_fetched_and_then_nothing() {
+    let sole = broker(QuotaKind::Fetch);
+    for _ in 0..3 {
+        assert_eq!(sole.broker.ask(&produce(1), 9).await.unwrap().throttle_time_ms, 0);
+    }
     sole.committed().await;
-    let throttled = sole.broker.ask(&fetch(0), 12).await.unwrap();
-    assert_eq!((throttled.error_code, throttled.throttle_time_ms), (0, 1234));
-    assert!(throttled.responses.is_empty());
-    let at_the_end = sole.broker.ask(&fetch(1), 12).await.unwrap();
-    assert_eq!((at_the_end.throttle_time_ms, at_the_end.responses.len()), (0, 1));
+    let first = sole.broker.ask(&fetch(0), 12).await.unwrap();
+    assert_eq!((first.throttle_time_ms, batches(&first)), (0, 1));
+    let throttled = sole.broker.ask(&fetch(1), 12).await.unwrap();
+    assert!(throttled.error_code == 0 && throttled.responses.is_empty() && throttled.throttle_time_ms > 50_000);
+}
+
+#[tokio::test]
+async fn request_time_throttles_any_api_and_mutes_versions_without_the_field() {
+    let sole = broker(QuotaKind::RequestTime);
+    assert_eq!(sole.broker.ask(&MetadataRequest::default(), 9).await.unwrap().throttle_time_ms, 1000);
+    assert_eq!(sole.broker.request(&MetadataRequest::default(), 1).await.unwrap().throttle, Duration::from_secs(1));
+}
+
+#[tokio::test]
+async fn brokers_are_exempt_and_clients_that_call_themselves_so_are_not() {
+    let mut sole = broker(QuotaKind::Produce);
+    let incarnation = sole.broker.state.metadata.load().broker(BrokerId(1)).unwrap().incarnation.0;
+    let of_broker = format!("broker-1-{incarnation}");
+    for (id, is_exempt) in [(&*of_broker, true), ("broker-1", false), ("broker-1-guess", false), ("broker-2-", false)] {
+        assert_eq!(sole.broker.request_as(id, &produce(1), 9).await.unwrap().throttle.is_zero(), is_exempt, "{id}");
+    }
+    // The quota of their address holds for them as well.
+    sole.set_quota(&[("ip", None)], QuotaKind::Connections, Some(1e-6));
+    assert_eq!(sole.broker.state.quotas.admit_connection([127, 0, 0, 1].into()), Ok(()));
+    for (id, is_served) in [(&*of_broker, true), ("broker-1", false)] {
+        sole.broker.reconnect(std::time::Instant::now());
+        assert_eq!(sole.broker.request_as(id, &produce(1), 9).await.is_ok(), is_served, "{id}");
+    }
+}
+
+#[tokio::test]
+async fn filters_match_as_in_kafka() {
+    let mut sole = SoleBroker::new(&[]);
+    let entities: [&[_]; 4] = [
+        &[("user", None)],
+        &[("user", Some("ann"))],
+        &[("user", Some("ann")), ("client-id", None)],
+        &[("ip", Some("::1"))],
+    ];
+    for (entity, value) in entities.into_iter().zip([1.0, 2.0, 3.0, 4.0]) {
+        sole.set_quota(entity, if value == 4.0 { QuotaKind::Connections } else { QuotaKind::Fetch }, Some(value));
+    }
+    for (components, strict, expected) in [
+        (vec![], false, vec![1.0, 2.0, 3.0, 4.0]),
+        (vec![], true, vec![]),
+        (vec![("user", 0, Some("ann"))], false, vec![2.0, 3.0]),
+        (vec![("user", 0, Some("ann"))], true, vec![2.0]),
+        (vec![("user", 1, None)], false, vec![1.0]),
+        (vec![("user", 2, None)], true, vec![1.0, 2.0]),
+        (vec![("client-id", 1, None), ("user", 2, None)], true, vec![3.0]),
+        (vec![("ip", 0, Some("0:0:0:0:0:0:0:1"))], true, vec![4.0]),
+        (vec![("ip", 1, None)], true, vec![]),
+    ] {
+        let components = components.into_iter().map(|(entity_type, match_type, name): (&str, i8, Option<&str>)| {
+            ComponentData { entity_type: Str::copy_from(entity_type), match_type, r#match: name.map(Str::copy_from) }
+        });
+        let request = DescribeClientQuotasRequest { components: components.collect(), strict };
+        let entries = sole.broker.ask(&request, 1).await.unwrap().entries.unwrap();
+        assert_eq!(entries.iter().map(|entry| entry.values[0].value).collect::<Vec<_>>(), expected, "{request:?}");
+    }
 }

@@ -1,7 +1,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use raftsman_metadata::{ConfigResource, MetadataDelta, MetadataImage};
+use raftsman_metadata::{ConfigResource, MetadataDelta, MetadataImage, MetadataRecord, QuotaEntity, QuotaKind};
 use raftsman_protocol::messages::fetch::{FetchPartition, FetchRequest, FetchTopic, PartitionData};
 use raftsman_protocol::messages::list_offsets::{
     ListOffsetsPartition, ListOffsetsPartitionResponse, ListOffsetsRequest, ListOffsetsTopic,
@@ -75,6 +75,13 @@ impl SoleBroker {
         let mut registration = (**self.image.broker(BrokerId(1)).unwrap()).clone();
         registration.features = features.iter().map(|(name, low, high)| ((*name).into(), *low, *high)).collect();
         self.image.brokers.insert(BrokerId(1), Arc::new(registration));
+        self.publish();
+    }
+
+    /// Sets or removes a quota.
+    pub fn set_quota(&mut self, entity: &[(&str, Option<&str>)], kind: QuotaKind, value: Option<f64>) {
+        let entity = QuotaEntity::from_parts(entity.iter().copied()).unwrap();
+        self.image.replay_record(&MetadataRecord::SetQuota { entity, kind, value });
         self.publish();
     }
 

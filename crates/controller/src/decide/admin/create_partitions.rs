@@ -11,6 +11,7 @@ use raftsman_protocol::messages::create_partitions::{
 use raftsman_types::{BrokerId, ErrorCode};
 use rand::Rng;
 
+use super::allowance::Allowance;
 use super::call::Call;
 use crate::decide::context::{Decision, Draft, RequestError, refusal};
 use crate::decide::partitions::assignment::{
@@ -18,6 +19,9 @@ use crate::decide::partitions::assignment::{
 };
 use crate::decide::partitions::placement::Placement;
 use crate::decide::partitions::reassignment::remaining;
+
+/// From this version on clients know THROTTLING_QUOTA_EXCEEDED.
+const QUOTA_ERROR_FROM: i16 = 3;
 
 pub(super) fn create_partitions(
     call: &Call<'_>,
@@ -30,6 +34,7 @@ pub(super) fn create_partitions(
     }
     let mut draft = Draft::new(call.situation.image);
     let mut room = MAX_PARTITIONS_PER_REQUEST;
+    let mut allowance = Allowance::new(call, QUOTA_ERROR_FROM, request.validate_only);
     let mut results = Vec::with_capacity(request.topics.len());
     for topic in &request.topics {
         let planned = if !call.is_authorized(Operation::Alter, Resource::Topic(&topic.name)) {
@@ -39,7 +44,7 @@ pub(super) fn create_partitions(
         } else {
             plan(draft.image(), topic, &mut room, rng)
         };
-        let (code, message) = match planned {
+        let (code, message) = match planned.and_then(|plan| allowance.take(plan.1.len()).map(|()| plan)) {
             Ok((known, added)) => {
                 draft.as_one_entry(|draft| {
                     for (partition, replicas) in (known.partitions.len() as i32..).zip(added) {
@@ -56,7 +61,8 @@ pub(super) fn create_partitions(
             error_message: message,
         });
     }
-    draft.with_response(CreatePartitionsResponse { results, ..Default::default() }, request.validate_only)
+    let throttle_time_ms = allowance.throttle_time_ms();
+    draft.with_response(CreatePartitionsResponse { throttle_time_ms, results }, request.validate_only)
 }
 
 type Plan = (Arc<TopicImage>, Vec<Vec<BrokerId>>);

@@ -13,6 +13,7 @@ use raftsman_settings::{TopicConfig, topic};
 use raftsman_types::{BrokerId, ErrorCode, TopicId, Uuid, validate_topic_name};
 use rand::Rng;
 
+use super::allowance::Allowance;
 use super::call::Call;
 use super::configs::check_size;
 use crate::decide::context::{Decision, Draft, RequestError, Situation, refusal};
@@ -23,6 +24,8 @@ use crate::decide::partitions::placement::Placement;
 
 /// From this version on the response contains the topic's settings (KIP-525).
 const CONFIGS_FROM: i16 = 5;
+/// From this version on clients know THROTTLING_QUOTA_EXCEEDED.
+const QUOTA_ERROR_FROM: i16 = 6;
 
 /// A checked topic with its replicas.
 struct Plan {
@@ -42,6 +45,7 @@ pub(super) fn create_topics(
     }
     let mut draft = Draft::new(call.situation.image);
     let mut room = MAX_PARTITIONS_PER_REQUEST;
+    let mut allowance = Allowance::new(call, QUOTA_ERROR_FROM, request.validate_only);
     let mut topics = Vec::with_capacity(request.topics.len());
     for topic in &request.topics {
         let may = call.is_authorized(Operation::Create, Resource::Cluster)
@@ -53,7 +57,7 @@ pub(super) fn create_topics(
         } else {
             plan(call.situation, draft.image(), topic, &mut room, rng)
         };
-        topics.push(match planned {
+        topics.push(match planned.and_then(|plan| allowance.take(plan.replicas.len()).map(|()| plan)) {
             Ok(plan) => draft.as_one_entry(|draft| carry_out(call, draft, topic, plan, rng)),
             Err(RequestError { code, message }) => CreatableTopicResult {
                 name: topic.name.clone(),
@@ -67,7 +71,8 @@ pub(super) fn create_topics(
     if request.validate_only {
         topics.iter_mut().for_each(|topic| topic.topic_id = Uuid::default());
     }
-    draft.with_response(CreateTopicsResponse { topics, ..Default::default() }, request.validate_only)
+    let throttle_time_ms = allowance.throttle_time_ms();
+    draft.with_response(CreateTopicsResponse { throttle_time_ms, topics }, request.validate_only)
 }
 
 fn carry_out(

@@ -11,6 +11,7 @@ use raftsman_protocol::messages::delete_topics::{
 use raftsman_types::{ErrorCode, TopicId, Uuid};
 use rand::Rng;
 
+use super::allowance::Allowance;
 use super::call::Call;
 use crate::decide::context::{Decision, Draft, RequestError, refusal};
 
@@ -19,6 +20,8 @@ use crate::decide::context::{Decision, Draft, RequestError, refusal};
 const TOPIC_IDS_FROM: i16 = 6;
 /// From this version on clients know TOPIC_DELETION_DISABLED.
 const DELETION_DISABLED_FROM: i16 = 3;
+/// From this version on clients know THROTTLING_QUOTA_EXCEEDED.
+const QUOTA_ERROR_FROM: i16 = 5;
 
 pub(super) fn delete_topics(
     call: &Call<'_>,
@@ -38,12 +41,13 @@ pub(super) fn delete_topics(
     }
     let mut draft = Draft::new(image);
     let mut deleted = BTreeSet::new();
+    let mut allowance = Allowance::new(call, QUOTA_ERROR_FROM, false);
     let mut responses = Vec::with_capacity(topics.len());
     for topic in &topics {
         let is_repeated = times.get(&(&topic.name, topic.topic_id)).is_some_and(|times| *times > 1);
         let found = if is_repeated { Err(duplicate()) } else { find(call, topic) };
         let found = found.and_then(|found| if deleted.insert(found.id) { Ok(found) } else { Err(duplicate()) });
-        responses.push(match found {
+        responses.push(match found.and_then(|found| allowance.take(found.partitions.len()).map(|()| found)) {
             Ok(found) => {
                 draft.push(MetadataRecord::DeleteTopic { topic_id: found.id });
                 draft.may_split();
@@ -52,7 +56,7 @@ pub(super) fn delete_topics(
             Err(error) => result(call, topic, error.code, Some(error.message.into())),
         });
     }
-    draft.finish(DeleteTopicsResponse { responses, ..Default::default() })
+    draft.finish(DeleteTopicsResponse { throttle_time_ms: allowance.throttle_time_ms(), responses })
 }
 
 fn duplicate() -> RequestError {

@@ -1,6 +1,8 @@
 //! Decisions on the Kafka requests that change the metadata and that brokers forward. Each API has
 //! a line in the table below and its own file.
 
+mod allowance;
+mod alter_client_quotas;
 mod alter_configs;
 mod alter_partition_reassignments;
 mod call;
@@ -16,6 +18,7 @@ mod update_features;
 
 use bytes::Bytes;
 use raftsman_metadata::{Operation, ResourceType, Right};
+use raftsman_protocol::messages::alter_client_quotas::AlterClientQuotasRequest;
 use raftsman_protocol::messages::alter_configs::AlterConfigsRequest;
 use raftsman_protocol::messages::alter_partition_reassignments::AlterPartitionReassignmentsRequest;
 use raftsman_protocol::messages::create_partitions::CreatePartitionsRequest;
@@ -114,6 +117,8 @@ apis! {
     AlterPartitionReassignments: AlterPartitionReassignmentsRequest
         => alter_partition_reassignments::alter_partition_reassignments, asks [Alter Cluster];
     CreatePartitions: CreatePartitionsRequest => create_partitions::create_partitions, asks [Alter Topic];
+    AlterClientQuotas: AlterClientQuotasRequest => alter_client_quotas::alter_client_quotas,
+        asks [AlterConfigs Cluster];
     ElectLeaders: ElectLeadersRequest => elect_leaders::elect_leaders, asks [Alter Cluster];
     IncrementalAlterConfigs: IncrementalAlterConfigsRequest => incremental_alter_configs::incremental_alter_configs,
         asks [AlterConfigs Cluster, AlterConfigs Topic, AlterConfigs Group];

@@ -1,6 +1,7 @@
 use std::time::Duration;
 
 use raftsman_metadata::StaticSettings;
+use raftsman_quota::Window;
 
 /// The cluster's settings in the controller's own file. They apply if there is no dynamic setting.
 #[derive(Debug, Clone, PartialEq)]
@@ -18,6 +19,8 @@ pub struct ClusterSettings {
     /// reconnect earlier to a broker that it found dead, and would have to wait for its new leader.
     pub leader_rebalance_delay: Duration,
     pub delete_topic: bool,
+    /// `controller.quota.window.*`.
+    pub quota_window: Window,
     /// All settings of the file by Kafka's keys. Topic settings are checked together with them.
     pub file: StaticSettings,
 }
@@ -32,6 +35,7 @@ impl Default for ClusterSettings {
             auto_leader_rebalance: true,
             leader_rebalance_delay: Duration::from_secs(10),
             delete_topic: true,
+            quota_window: Window::default(),
             file: StaticSettings::new(),
         }
     }

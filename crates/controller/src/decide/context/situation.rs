@@ -1,4 +1,5 @@
 use raftsman_metadata::MetadataImage;
+use raftsman_quota::Balance;
 use raftsman_types::{BrokerId, DirectoryId};
 
 use super::controllers::Controllers;
@@ -19,6 +20,8 @@ pub struct Situation<'a> {
     pub is_stopping: &'a dyn Fn(BrokerId) -> bool,
     /// Whether a broker has reported that one of its log directories went offline.
     pub is_offline: &'a dyn Fn(BrokerId, DirectoryId) -> bool,
+    /// The tokens that a forwarded request's client has for partitions. `None` if it has no quota.
+    pub mutations: Option<Balance>,
 }
 
 /// What the controller knows about the process of a registered broker.

@@ -84,6 +84,7 @@ fn check(case: &Case<'_>) {
         is_just_back: &|broker| case.just_back.contains(&broker.0),
         is_stopping: &|_| false,
         is_offline: &|_, _| false,
+        mutations: None,
     };
     let draft = Draft::new(&image);
     let election = Election { situation: &situation, draft: &draft, acceptable: &|broker| fit.contains(&broker) };

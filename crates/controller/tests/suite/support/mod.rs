@@ -12,6 +12,7 @@ use raftsman_controller::decide::{
 };
 use raftsman_metadata::{Durability, EntryOutcome, Listener, MetadataEntry, MetadataImage, PartitionImage, features};
 use raftsman_protocol::Str;
+use raftsman_protocol::messages::alter_client_quotas::{AlterClientQuotasRequest, EntityData, EntryData, OpData};
 use raftsman_protocol::messages::alter_partition_reassignments::{
     AlterPartitionReassignmentsRequest, ReassignablePartition, ReassignableTopic,
 };
@@ -83,6 +84,7 @@ impl World {
             is_just_back: &|broker| self.just_back.contains(&broker),
             is_stopping: &|broker| self.stopping.contains(&broker),
             is_offline: &|broker, directory| self.offline.contains(&(broker, directory)),
+            mutations: None,
         };
         decide::decide(&situation, request, &mut self.rng)
     }
@@ -199,6 +201,25 @@ pub fn registration(broker: i32, start: u8) -> RegisterBroker {
         log_durability: Durability::Flushed,
         is_cordoned: false,
     }
+}
+
+/// The parts of an entity, and its keys with their new values.
+pub type QuotaChange<'a> = (&'a [(&'a str, Option<&'a str>)], &'a [(&'a str, Option<f64>)]);
+
+pub fn alter_quotas(changes: &[QuotaChange<'_>]) -> AlterClientQuotasRequest {
+    let entries = changes.iter().map(|(entity, ops)| {
+        let entity = entity.iter().map(|(entity_type, name)| EntityData {
+            entity_type: Str::copy_from(entity_type),
+            entity_name: name.map(Str::copy_from),
+        });
+        let ops = ops.iter().map(|(key, value)| OpData {
+            key: Str::copy_from(key),
+            value: value.unwrap_or_default(),
+            remove: value.is_none(),
+        });
+        EntryData { entity: entity.collect(), ops: ops.collect() }
+    });
+    AlterClientQuotasRequest { entries: entries.collect(), validate_only: false }
 }
 
 pub fn directory(broker: i32, number: u8) -> DirectoryId {

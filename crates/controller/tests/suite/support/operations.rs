@@ -2,7 +2,7 @@
 
 use proptest::prelude::*;
 use raftsman_controller::decide::{AssignDirectories, DirectoryAssignment, KafkaRequest, ProposedMove, Request};
-use raftsman_metadata::{Durability, features};
+use raftsman_metadata::{Durability, QuotaKind, features};
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::create_partitions::{CreatePartitionsRequest, CreatePartitionsTopic};
 use raftsman_protocol::messages::delete_topics::{DeleteTopicState, DeleteTopicsRequest};
@@ -14,7 +14,7 @@ use raftsman_protocol::messages::unregister_broker::UnregisterBrokerRequest;
 use raftsman_protocol::messages::update_features::{FeatureUpdateKey, UpdateFeaturesRequest};
 use raftsman_types::{BrokerId, TopicIdPartition};
 
-use super::{World, directory, new_topic, registration};
+use super::{World, alter_quotas, directory, new_topic, registration};
 
 /// The log directories that a broker starts with.
 #[derive(Debug, Clone, Copy)]
@@ -53,6 +53,7 @@ pub enum Op {
     Rebalance,
     Elect { unclean: bool },
     ProducerIds(i32),
+    Quota { entity: u8, kind: usize, value: Option<f64> },
 }
 
 fn broker() -> impl Strategy<Value = i32> {
@@ -96,6 +97,8 @@ pub fn op() -> impl Strategy<Value = Op> {
         1 => Just(Op::Rebalance),
         1 => flag.prop_map(|unclean| Op::Elect { unclean }),
         1 => broker().prop_map(Op::ProducerIds),
+        2 => (0..4u8, 0..5usize, prop::option::of(prop_oneof![(1..9u8).prop_map(f64::from), prop::num::f64::ANY]))
+            .prop_map(|(entity, kind, value)| Op::Quota { entity, kind, value }),
     ]
 }
 
@@ -213,6 +216,16 @@ pub fn request(world: &World, op: &Op) -> Option<Request> {
         Op::Isr { pick, members, stale, recovered } => return isr_request(world, *pick, *members, *stale, *recovered),
         Op::Rebalance => Request::RebalanceLeaders,
         Op::ProducerIds(broker) => Request::AllocateProducerIds(world.reference(*broker)),
+        Op::Quota { entity, kind, value } => {
+            let entity: &[_] = match entity {
+                0 => &[("user", Some("ann")), ("client-id", None)],
+                1 => &[("user", None)],
+                2 => &[("ip", Some("::1"))],
+                _ => &[("ip", None)],
+            };
+            let request = alter_quotas(&[(entity, &[(QuotaKind::ALL[*kind].key(), *value)])]);
+            world.forwarded(1, KafkaRequest::AlterClientQuotas(request))
+        }
         _ => return topic_request(world, op),
     })
 }

@@ -143,6 +143,9 @@ fn kafka_response(response: &KafkaResponse) -> Vec<String> {
         KafkaResponse::IncrementalAlterConfigs(r) => {
             r.responses.iter().map(|c| line(&c.resource_name, c.error_code, c.error_message.as_deref())).collect()
         }
+        KafkaResponse::AlterClientQuotas(r) => {
+            r.entries.iter().map(|entry| line("quotas", entry.error_code, entry.error_message.as_deref())).collect()
+        }
         KafkaResponse::ElectLeaders(r) => {
             let topics = r.replica_election_results.iter();
             let partitions = topics.flat_map(|t| t.partition_result.iter().map(|p| (&t.topic, p)));

@@ -2,13 +2,13 @@ use crate::table::*;
 
 settings! {
     OfNode:
-    QUOTA_WINDOW_NUM: i32 = "quota.window.num", int(1), "11", AtStart, Idle;
+    QUOTA_WINDOW_NUM: i32 = "quota.window.num", int(1), "11", AtStart, Live;
         "Samples that clients' quotas are measured with."
-    QUOTA_WINDOW_SIZE_SECONDS: i32 = "quota.window.size.seconds", int(1), "1", AtStart, Idle;
+    QUOTA_WINDOW_SIZE_SECONDS: i32 = "quota.window.size.seconds", int(1), "1", AtStart, Live;
         "Seconds that a sample of a client's quota covers."
-    CONTROLLER_QUOTA_WINDOW_NUM: i32 = "controller.quota.window.num", int(1), "11", AtStart, Idle;
+    CONTROLLER_QUOTA_WINDOW_NUM: i32 = "controller.quota.window.num", int(1), "11", AtStart, Live;
         "Samples that quotas for creating and deleting topics are measured with."
-    CONTROLLER_QUOTA_WINDOW_SIZE_SECONDS: i32 = "controller.quota.window.size.seconds", int(1), "1", AtStart, Idle;
+    CONTROLLER_QUOTA_WINDOW_SIZE_SECONDS: i32 = "controller.quota.window.size.seconds", int(1), "1", AtStart, Live;
         "Seconds that a sample of those quotas covers."
     CLIENT_QUOTA_CALLBACK_CLASS: String = "client.quota.callback.class", CLASS, none, AtStart, Idle;
         "Class that decides about clients' quotas."

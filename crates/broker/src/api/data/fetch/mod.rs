@@ -8,6 +8,8 @@ mod reading;
 mod response;
 mod sessions;
 
+use std::time::Duration;
+
 use raftsman_protocol::messages::fetch::{FetchRequest, FetchResponse};
 use raftsman_records::LegacyFormat;
 use raftsman_replica::Fetched;
@@ -15,10 +17,11 @@ use raftsman_types::ErrorCode;
 
 use self::partitions::Partitions;
 use self::reading::{FetchParameters, PartitionRead, PartitionReads};
+use self::sessions::Fetch;
 pub use self::sessions::FetchSessions;
 use crate::api::data::down_conversion;
 use crate::api::metadata_lag::await_metadata;
-use crate::api::{Answered, Close, Context, Usage};
+use crate::api::{Answered, Close, Context};
 
 /// Answers a consumer's fetch.
 pub async fn handle(ctx: &Context, mut request: FetchRequest, version: i16) -> Result<Answered<FetchResponse>, Close> {
@@ -27,24 +30,24 @@ pub async fn handle(ctx: &Context, mut request: FetchRequest, version: i16) -> R
         return Ok(FetchResponse { error_code: ErrorCode::InvalidRequest.code(), ..Default::default() }.into());
     }
     let rack = std::mem::take(&mut request.rack_id);
-    let terms = FetchParameters::new(ctx, &request, &rack, version);
+    let room = ctx.quotas.fetch_room();
+    let terms = FetchParameters::new(ctx, &request, &rack, version, room.unwrap_or(0));
     let mut fetch = match ctx.state.fetch_sessions.begin(&mut request, version) {
         Ok(fetch) => fetch,
         Err(error) => return Ok(FetchResponse { error_code: error.code(), ..Default::default() }.into()),
     };
+    if let Err(pause) = room {
+        return Ok(throttled(fetch, pause));
+    }
     let is_kept = fetch.is_kept();
     let mut answers = reading::read(ctx, &mut fetch.session, terms, is_kept).await;
     if let Some(format) = down_conversion::format_of(version) {
         convert(ctx, &fetch.session.partitions, &mut answers, terms, format).await;
     }
     let bytes = answers.values().flat_map(|answer| &answer.result).map(Fetched::bytes).sum();
-    let throttle = ctx.state.quotas.throttle(ctx, Usage::Fetched(bytes));
-    if !throttle.is_zero() {
-        // An answer without partitions tells clients that the fetch was throttled (KIP-219). The
-        // partitions that it leaves out stay due.
+    if let Err(pause) = ctx.quotas.admit_fetch(bytes) {
         answers.keys().for_each(|number| fetch.session.partitions.make_due(*number));
-        let session_id = if fetch.is_incremental() { fetch.close() } else { 0 };
-        return Ok(Answered { response: Some(FetchResponse { session_id, ..Default::default() }), throttle });
+        return Ok(throttled(fetch, pause));
     }
     for answer in answers.values() {
         if let (Some(at), Ok(fetched)) = (answer.at, &answer.result)
@@ -55,6 +58,13 @@ pub async fn handle(ctx: &Context, mut request: FetchRequest, version: i16) -> R
     }
     await_metadata(ctx, answers.values().filter_map(|answer| answer.result.as_ref().err().copied())).await;
     Ok(response::respond(ctx, fetch, answers, version).into())
+}
+
+/// An answer without partitions tells clients that the fetch was throttled (KIP-219). The
+/// partitions that it leaves out stay due in the session.
+fn throttled(fetch: Fetch<'_>, throttle: Duration) -> Answered<FetchResponse> {
+    let session_id = if fetch.is_incremental() { fetch.close() } else { 0 };
+    Answered { response: Some(FetchResponse { session_id, ..Default::default() }), throttle }
 }
 
 /// Converts what was read for a consumer that does not know format v2, within the same limits.

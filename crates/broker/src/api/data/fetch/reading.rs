@@ -38,8 +38,9 @@ pub(super) struct FetchParameters<'a> {
 }
 
 impl<'a> FetchParameters<'a> {
-    pub fn new(ctx: &Context, request: &FetchRequest, rack: &'a str, version: i16) -> FetchParameters<'a> {
-        let bytes_max = (request.max_bytes.max(0) as usize).min(ctx.state.config.fetch_max_bytes);
+    /// `room` is the number of bytes that the client's quota has left.
+    pub fn new(ctx: &Context, request: &FetchRequest, rack: &'a str, version: i16, room: usize) -> FetchParameters<'a> {
+        let bytes_max = (request.max_bytes.max(0) as usize).min(ctx.state.config.fetch_max_bytes).min(room);
         FetchParameters {
             version,
             rack,

@@ -1,0 +1,69 @@
+use std::net::IpAddr;
+use std::time::{Duration, Instant};
+
+use raftsman_metadata::{MetadataImage, QuotaKind};
+use raftsman_quota::{Meters, Quota, Throttled, Window};
+use raftsman_types::{Caller, MonotonicTime};
+
+use crate::cluster::MetadataCache;
+
+/// The longest time for which a new connection is held back.
+const CONNECTION_PAUSE_MAX: Duration = Duration::from_secs(1);
+
+/// The usage of all clients of this broker.
+pub struct ClientQuotas {
+    pub(super) metadata: MetadataCache,
+    meters: Meters,
+    started: Instant,
+}
+
+impl ClientQuotas {
+    pub fn new(metadata: MetadataCache, window: Window) -> ClientQuotas {
+        ClientQuotas { metadata, meters: Meters::new(window), started: Instant::now() }
+    }
+
+    /// The clients that were throttled last, for metrics.
+    pub fn throttled(&self) -> Vec<Throttled> {
+        self.meters.throttled(self.now())
+    }
+
+    /// Counts a new connection.
+    ///
+    /// # Errors
+    /// Its address is over its quota. It was not counted, and has to wait for this long.
+    pub(crate) fn admit_connection(&self, address: IpAddr) -> Result<(), Duration> {
+        let Some(quota) = self.of_address(address) else { return Ok(()) };
+        quota.admit(self.now(), 1.0).map_err(|pause| self.paused(&quota, pause.min(CONNECTION_PAUSE_MAX)))
+    }
+
+    pub(super) fn of_address(&self, address: IpAddr) -> Option<Quota> {
+        self.metadata.quota_generation()?;
+        self.meters.of_address(&self.metadata.load(), self.now(), address)
+    }
+
+    pub(super) fn of_caller(&self, image: &MetadataImage, kind: QuotaKind, caller: &Caller) -> Option<Quota> {
+        self.meters.of_caller(image, self.now(), kind, caller)
+    }
+
+    pub(super) fn now(&self) -> MonotonicTime {
+        MonotonicTime::from_start(self.started.elapsed())
+    }
+
+    /// Notes a pause, if it is one, for the metrics and the log. Returns it.
+    pub(super) fn paused(&self, quota: &Quota, pause: Duration) -> Duration {
+        if !pause.is_zero()
+            && let Some(Throttled { kind, subject, .. }) = self.meters.count_pause(self.now(), quota, pause)
+        {
+            tracing::info!(
+                user = subject.user.as_deref(),
+                client_id = subject.client_id.as_deref(),
+                address = subject.address.as_deref(),
+                pause_ms = pause.as_millis(),
+                "a client is throttled, because it exceeds {}={}",
+                kind.key(),
+                quota.limit()
+            );
+        }
+        pause
+    }
+}

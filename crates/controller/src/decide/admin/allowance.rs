@@ -1,0 +1,42 @@
+//! How many partitions one request may create or delete under `controller_mutation_rate`
+//! (KIP-599). The actor charges the client's bucket afterwards, for the records that result.
+
+use raftsman_quota::Balance;
+use raftsman_types::ErrorCode;
+
+use super::call::Call;
+use crate::decide::context::{RequestError, refusal};
+
+pub(super) struct Allowance {
+    /// `None` if there is no limit.
+    balance: Option<Balance>,
+    /// Whether the request's version knows THROTTLING_QUOTA_EXCEEDED. Older ones are carried out in
+    /// full, and then pause.
+    is_strict: bool,
+    has_refused: bool,
+}
+
+impl Allowance {
+    /// `strict_from` is the first version of the API that can be refused. A request that only
+    /// validates has no limit.
+    pub fn new(call: &Call<'_>, strict_from: i16, validate_only: bool) -> Allowance {
+        let balance = call.situation.mutations.filter(|_| !validate_only);
+        Allowance { balance, is_strict: call.version >= strict_from, has_refused: false }
+    }
+
+    /// Admits the partitions of one topic, however many, unless the client is in debt.
+    pub fn take(&mut self, partitions: usize) -> Result<(), RequestError> {
+        let Some(balance) = &mut self.balance else { return Ok(()) };
+        if self.is_strict && balance.tokens < 0.0 {
+            self.has_refused = true;
+            return Err(refusal(ErrorCode::ThrottlingQuotaExceeded, "The throttling quota has been exceeded."));
+        }
+        balance.tokens -= partitions as f64;
+        Ok(())
+    }
+
+    pub fn throttle_time_ms(&self) -> i32 {
+        let told = self.balance.filter(|_| self.has_refused || !self.is_strict);
+        told.map_or(0, |balance| i32::try_from(balance.pause().as_millis()).unwrap_or(i32::MAX))
+    }
+}

@@ -1,0 +1,30 @@
+use std::net::IpAddr;
+
+use super::per_address::{Counted, PerAddress};
+use super::semaphore::{Permit, ResizableSemaphore};
+
+const PER_ADDRESS: usize = 16;
+const IN_ALL: usize = 256;
+
+/// Limits the connections that wait because their address exceeds `connection_creation_rate`. They
+/// have no place of `max.connections` yet, but each has a file.
+pub(crate) struct HeldConnections {
+    all: ResizableSemaphore,
+    per_address: PerAddress,
+}
+
+/// The place of one waiting connection. It is returned on drop.
+pub(crate) struct Hold {
+    _counted: (Permit, Counted),
+}
+
+impl HeldConnections {
+    pub(super) fn new(max_connections: usize) -> HeldConnections {
+        let all = ResizableSemaphore::new(IN_ALL.min(max_connections.div_ceil(16)));
+        HeldConnections { all, per_address: PerAddress::default() }
+    }
+
+    pub(crate) fn hold(&self, address: IpAddr) -> Option<Hold> {
+        Some(Hold { _counted: (self.all.try_take()?, self.per_address.count(address, PER_ADDRESS)?) })
+    }
+}

@@ -1,0 +1,90 @@
+//! Enforces `connection_creation_rate` (KIP-612) before the other limits of a broker's listener.
+//!
+//! A connection over the quota waits in its own task, so other addresses are not delayed. If its
+//! address is still over the quota then, it is closed. On the inter-broker listener it may be a
+//! broker's, and gets one of the places that only brokers can keep.
+
+use std::io;
+use std::net::IpAddr;
+use std::ops::ControlFlow;
+use std::sync::Arc;
+use std::time::Duration;
+
+use socket2::TcpKeepalive;
+
+use super::acceptor::{Protocol, Refusal, Retry};
+use crate::dispatcher::Peer;
+use crate::limits::ConnectionPermit;
+use crate::limits::held::Hold;
+use crate::metrics::ListenerMetrics;
+use crate::stream::Stream;
+use crate::threads::NetworkThreads;
+
+const TOO_FAST: Refusal = Refusal {
+    answer: &[],
+    log: |listener, address| tracing::info!(%address, %listener, "refused: connection_creation_rate is exceeded"),
+};
+
+#[derive(Clone)]
+pub(super) struct AddressRate<P> {
+    pub inner: P,
+    pub threads: Arc<NetworkThreads>,
+    pub with_brokers: bool,
+    pub metrics: Arc<ListenerMetrics>,
+}
+
+pub(super) enum Arrival {
+    Admitted(ConnectionPermit),
+    Held(Hold, Duration),
+}
+
+impl<P: Protocol<Permit = ConnectionPermit> + Clone + 'static> Protocol for AddressRate<P> {
+    type Permit = Arrival;
+
+    const RETRY: Retry = P::RETRY;
+    const KEEP_ALIVE: Option<TcpKeepalive> = P::KEEP_ALIVE;
+
+    async fn admit(&mut self, address: IpAddr) -> Result<Arrival, Refusal> {
+        let Err(pause) = self.threads.dispatcher().admit(address) else {
+            return self.inner.admit(address).await.map(Arrival::Admitted);
+        };
+        match self.threads.limits().held.hold(address) {
+            Some(hold) => Ok(Arrival::Held(hold, pause)),
+            None => self.admit_if_broker(address).map(Arrival::Admitted),
+        }
+    }
+
+    fn serve(&mut self, stream: Stream, peer: Arc<Peer>, arrival: Arrival) -> io::Result<ControlFlow<()>> {
+        match arrival {
+            Arrival::Admitted(permit) => self.inner.serve(stream, peer, permit),
+            Arrival::Held(hold, pause) => {
+                tokio::spawn(self.clone().serve_later(stream, peer, hold, pause));
+                Ok(ControlFlow::Continue(()))
+            }
+        }
+    }
+}
+
+impl<P: Protocol<Permit = ConnectionPermit>> AddressRate<P> {
+    async fn serve_later(mut self, stream: Stream, peer: Arc<Peer>, _hold: Hold, pause: Duration) {
+        tokio::time::sleep(pause).await;
+        let client = peer.address;
+        let admitted = match self.threads.dispatcher().admit(client.ip()) {
+            Ok(()) => self.inner.admit(client.ip()).await,
+            Err(_) => self.admit_if_broker(client.ip()),
+        };
+        match admitted.map(|permit| self.inner.serve(stream, peer, permit)) {
+            Ok(Ok(_)) => {}
+            Ok(Err(error)) => tracing::debug!(%client, "a connection ended while it was held back: {error}"),
+            Err(_) => tracing::debug!(%client, "refused a connection that was held back"),
+        }
+    }
+
+    fn admit_if_broker(&self, address: IpAddr) -> Result<ConnectionPermit, Refusal> {
+        let permit = self.with_brokers.then(|| self.threads.limits().admit_broker(address)).flatten();
+        permit.ok_or_else(|| {
+            self.metrics.refused.add(1);
+            TOO_FAST
+        })
+    }
+}
