@@ -2,7 +2,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftsman_metadata::MetadataImage;
+use raftsman_metadata::{Authorizer, MetadataImage};
 use raftsman_net::{NetworkThreads, Security};
 use raftsman_types::{BrokerId, DirectoryId};
 
@@ -33,6 +33,7 @@ pub struct ControllerConfig {
     pub session_timeout_ms: u64,
     /// The cluster's settings in this node's file.
     pub defaults: ClusterSettings,
+    pub authorizer: Authorizer,
     pub raft: RaftTimings,
     /// How the balancer authenticates at brokers, if their listener for other brokers needs it.
     pub inter_broker_security: Security,

@@ -177,6 +177,7 @@ fn actor_config(config: &ControllerConfig) -> ActorConfig {
         // The driver fills it in once the cluster is known.
         cluster_id: "".into(),
         settings: config.defaults.clone(),
+        authorizer: config.authorizer.clone(),
         session_timeout: Duration::from_millis(config.session_timeout_ms),
         queue_limit: INPUT_LIMIT,
     }

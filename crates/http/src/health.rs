@@ -13,7 +13,7 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use axum::http::header::{CONTENT_TYPE, HeaderName};
 use raftsman_broker::cluster::Status as BrokerStatus;
-use raftsman_metadata::MetadataImage;
+use raftsman_metadata::{Authorizer, MetadataImage};
 use tokio::sync::watch;
 
 use crate::metrics::{self, Measured};
@@ -34,6 +34,7 @@ pub struct Status {
 pub struct NodeHandles {
     pub status: watch::Receiver<Status>,
     pub measured: Measured,
+    pub authorizer: Authorizer,
 }
 
 impl NodeHandles {
@@ -88,7 +89,9 @@ pub(crate) async fn metrics(
     State(node): State<NodeHandles>,
 ) -> Result<([(HeaderName, &'static str); 1], String), StatusCode> {
     let is_ready = node.status.borrow().is_ready;
-    let text = metrics::text(node.measured, is_ready).await.ok_or(StatusCode::INTERNAL_SERVER_ERROR)?;
+    let text = metrics::text(node.measured, is_ready, node.authorizer.refusals())
+        .await
+        .ok_or(StatusCode::INTERNAL_SERVER_ERROR)?;
     Ok(([(CONTENT_TYPE, metrics::CONTENT_TYPE)], text))
 }
 

@@ -9,7 +9,7 @@ use axum::response::Response;
 use axum::routing::{MethodRouter, get, post};
 use axum::{Extension, Router};
 use raftsman_metadata::Operation::{self, Describe, DescribeConfigs, Read};
-use raftsman_metadata::{MetadataImage, Resource};
+use raftsman_metadata::{Authorizer, MetadataImage, Resource};
 use raftsman_types::Caller;
 
 use crate::console::answer::{Failure, authorize};
@@ -67,26 +67,26 @@ fn data_routes() -> Table<Shared> {
 
 pub(crate) fn health(node: NodeHandles) -> Router {
     let handles = node.clone();
-    router(health_routes(), Arc::new(move || handles.image())).with_state(node)
+    router(health_routes(), &node.authorizer, Arc::new(move || handles.image())).with_state(node)
 }
 
 pub(crate) fn console(console: Shared) -> Router {
     let metadata = console.metadata.clone();
     let images: Images = Arc::new(move || metadata.load());
-    router(page_routes(), images.clone())
-        .nest("/api", router(data_routes(), images).fallback(unknown_request))
+    router(page_routes(), &console.authorizer, images.clone())
+        .nest("/api", router(data_routes(), &console.authorizer, images).fallback(unknown_request))
         .layer(from_fn_with_state(console.clone(), protect))
         .with_state(console)
 }
 
-fn router<S: Clone + Send + Sync + 'static>(table: Table<S>, images: Images) -> Router<S> {
+fn router<S: Clone + Send + Sync + 'static>(table: Table<S>, authorizer: &Authorizer, images: Images) -> Router<S> {
     table.into_iter().fold(Router::new(), |router, (path, handler, needs)| {
-        router.route(path, handler.route_layer(from_fn_with_state((needs, images.clone()), check)))
+        router.route(path, handler.route_layer(from_fn_with_state((needs, authorizer.clone(), images.clone()), check)))
     })
 }
 
 async fn check(
-    State((needs, images)): State<(Needs, Images)>,
+    State((needs, authorizer, images)): State<(Needs, Authorizer, Images)>,
     Extension(caller): Extension<Caller>,
     query: Query,
     request: Request,
@@ -99,7 +99,7 @@ async fn check(
         Needs::Topic(operation, parameter) => (operation, Resource::Topic(name(parameter))),
         Needs::Group(operation, parameter) => (operation, Resource::Group(name(parameter))),
     };
-    authorize(&images(), &caller, operation, resource)?;
+    authorize(&authorizer, &images(), &caller, operation, resource)?;
     Ok(next.run(request).await)
 }
 
@@ -108,7 +108,7 @@ mod tests {
     use std::time::SystemTime;
 
     use axum::body::{Body, to_bytes};
-    use raftsman_metadata::Denial;
+    use raftsman_metadata::AuthorizerSettings;
     use raftsman_types::Principal;
     use tokio::sync::watch;
     use tower::ServiceExt;
@@ -138,9 +138,11 @@ mod tests {
                 Needs::Topic(operation, name) => (operation, Resource::Topic("a b"), format!("{path}?{name}=a+b")),
                 Needs::Group(operation, name) => (operation, Resource::Group("a b"), format!("{path}?{name}=a+b")),
             };
-            let denials = Arc::new(vec![Denial { user: "alice", operation, resource }]);
-            let image = Arc::new(MetadataImage { denials, ..Default::default() });
-            let router: Router = router(vec![(path, get(async || ()), needs)], Arc::new(move || image.clone()));
+            let (authorizer, mut image) =
+                (Authorizer::standard(AuthorizerSettings::default()), MetadataImage::default());
+            image.allow_all_but("alice", &[(operation, resource)]);
+            let router: Router =
+                router(vec![(path, get(async || ()), needs)], &authorizer, Arc::new(move || Arc::new(image.clone())));
             for (user, code) in [("alice", 403), ("bob", 200)] {
                 let answer = router.clone().oneshot(request(&uri, user)).await.unwrap();
                 assert_eq!(answer.status().as_u16(), code, "{user}, {uri}");
@@ -153,7 +155,7 @@ mod tests {
     async fn the_health_listener_answers_its_own_paths_only() {
         let (_, status) = watch::channel(Status { is_ready: true, ..Status::default() });
         let measured = Measured { started: SystemTime::now(), broker: None, networks: Vec::new(), controller: None };
-        let router = health(NodeHandles { status, measured });
+        let router = health(NodeHandles { status, measured, authorizer: Authorizer::NONE });
         for (path, code, expected) in [
             ("/health", 200, "ready\n"),
             ("/ready", 200, "ready\n"),

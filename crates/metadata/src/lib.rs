@@ -5,7 +5,7 @@
 //! them. This crate is the only one that brokers and controllers share for it. `replay` never
 //! decides anything and never fails.
 
-mod authorize;
+mod acl;
 mod config;
 mod delta;
 mod entry;
@@ -19,7 +19,10 @@ mod replay;
 mod settings;
 mod snapshot;
 
-pub use authorize::{Denial, Operation, Resource, ResourceType, Right};
+pub use acl::{
+    Acl, AclFilter, Acls, Authorizer, AuthorizerSettings, Operation, PatternType, Permission, Refusal, RefusalCause,
+    Resource, ResourceType, Right,
+};
 pub use config::{ConfigResource, ConfigResourceType, Settings};
 pub use delta::{MetadataDelta, PartitionDelta};
 pub use entry::{EntryOutcome, MetadataEntry};

@@ -1,9 +1,11 @@
 use std::sync::Arc;
 
-use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId, TopicId};
+use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId, TopicId, Uuid};
 
 use crate::features::FeatureRange;
-use crate::{BrokerRegistration, ConfigResource, Durability, PartitionImage, QuotaEntity, QuotaKind, RecoveryState};
+use crate::{
+    Acl, BrokerRegistration, ConfigResource, Durability, PartitionImage, QuotaEntity, QuotaKind, RecoveryState,
+};
 
 /// A change of the metadata. Records are stored in the metadata log, in the format of
 /// `proto/metadata.proto`. New ones may be added, but the meaning of an existing one never changes.
@@ -86,6 +88,14 @@ pub enum MetadataRecord {
         kind: QuotaKind,
         value: Option<f64>,
     },
+    /// An ACL was created. The record has no effect if the id or an equal ACL exists.
+    CreateAcl {
+        id: Uuid,
+        acl: Arc<Acl>,
+    },
+    DeleteAcl {
+        id: Uuid,
+    },
     /// A block of producer ids was allocated to a broker (KIP-730).
     AllocateProducerIds {
         broker: BrokerId,
@@ -139,6 +149,7 @@ impl MetadataRecord {
                         + (broker.directories.len() + broker.offline_directories.len()) * ID
                         + 8 * NUMBER
                 }
+                MetadataRecord::CreateAcl { acl, .. } => acl.principal.len() + acl.name.len() + acl.host.len() + ID,
                 MetadataRecord::CreateTopic { name, .. } => name.len(),
                 MetadataRecord::CreatePartition { state, .. } => {
                     let members =

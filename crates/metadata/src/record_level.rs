@@ -3,15 +3,17 @@
 //! | level | adds |
 //! |---|---|
 //! | 0 | everything that releases without this feature write |
-//! | 1 | `RegisterController`, `SetQuota` |
+//! | 1 | `RegisterController`, `SetQuota`, ACLs |
 //!
 //! An older node stops at an unknown record and silently drops an unknown field. So both need a new
 //! level, in `features::SUPPORTED` and here. The patterns name every record and every field, so
 //! that a new one does not compile until its level is stated. For a new field, add an arm that
 //! matches when the field is set.
 
-use crate::{BrokerRegistration, BrokerState, ConfigResource, ConfigResourceType, Durability, Listener};
-use crate::{MetadataRecord, PartitionChange, PartitionImage, QuotaEntity, QuotaKind, RecoveryState};
+use crate::{
+    Acl, BrokerRegistration, BrokerState, ConfigResource, ConfigResourceType, Durability, Listener, MetadataRecord,
+    PartitionChange, PartitionImage, QuotaEntity, QuotaKind, RecoveryState,
+};
 
 impl MetadataRecord {
     #[rustfmt::skip]
@@ -43,6 +45,11 @@ impl MetadataRecord {
                     | QuotaKind::Connections,
                 value: _,
             } => 1,
+            Self::CreateAcl { id: _, acl } => {
+                let Acl { principal: _, resource_type: _, name: _, pattern_type: _, host: _, operation: _, permission: _ } = **acl;
+                1
+            }
+            Self::DeleteAcl { id: _ } => 1,
             Self::RegisterBroker(registration) => {
                 let BrokerRegistration {
                     id: _, broker_epoch: _, incarnation: _, listeners, inter_broker_listener: _, rack: _,

@@ -98,6 +98,8 @@ impl MetadataImage {
             MetadataRecord::ChangePartition(change) => self.change_partition(change)?,
             MetadataRecord::SetQuota { entity, kind, value } => self.set_quota(entity, *kind, *value)?,
             MetadataRecord::SetConfig { resource, key, value } => self.set_config(resource, key, value.as_ref()),
+            MetadataRecord::CreateAcl { id, acl } => self.acls.insert(*id, acl),
+            MetadataRecord::DeleteAcl { id } => self.acls.remove(*id),
             MetadataRecord::AllocateProducerIds { next_producer_id, .. } => {
                 ensure!(*next_producer_id >= self.next_producer_id, "producer ids must never be handed out twice");
                 self.next_producer_id = *next_producer_id;

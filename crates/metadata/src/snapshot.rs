@@ -55,6 +55,7 @@ impl MetadataImage {
             .chain(brokers)
             .chain(topics)
             .chain(quotas)
+            .chain(self.acls.iter().map(|(id, acl)| MetadataRecord::CreateAcl { id, acl: acl.clone() }))
             .chain(configs)
             .chain(producer_ids)
     }

@@ -4,14 +4,17 @@ use std::convert::Infallible;
 use std::sync::Arc;
 use std::task::{Context, Poll};
 
+use bytes::Bytes;
 use raftsman_metadata::Operation::{self, ClusterAction};
-use raftsman_metadata::{MetadataImage, Resource};
+use raftsman_metadata::{Authorizer, MetadataImage, Resource};
 use raftsman_types::Caller;
 use tonic::body::Body;
 use tonic::codegen::http::{Request, Response};
-use tonic::codegen::{BoxFuture, Service};
+use tonic::codegen::{BoxFuture, Service, StdError};
 use tonic::server::NamedService;
 use tonic::{Code, Status};
+
+use crate::revocable::{Check, Revocable};
 
 /// The path of each method, and the right on the cluster that it needs. A method without a line is
 /// not served.
@@ -39,30 +42,51 @@ pub const METHODS: &[(&str, Operation)] = &[
 ];
 
 /// A service that only callers with the right in [`METHODS`] reach. The listener puts the
-/// [`Caller`] into the extensions of each request. A stream is checked once, when it is opened.
+/// [`Caller`] into the extensions of each request. A stream ends at its first message after the
+/// right is revoked.
 #[derive(Clone)]
 pub struct Authorized<S> {
     service: S,
+    authorizer: Authorizer,
     image: Arc<dyn Fn() -> Arc<MetadataImage> + Send + Sync>,
 }
 
 impl<S> Authorized<S> {
     /// `image` returns the node's current metadata.
-    pub fn new(service: S, image: impl Fn() -> Arc<MetadataImage> + Send + Sync + 'static) -> Authorized<S> {
-        Authorized { service, image: Arc::new(image) }
+    pub fn new(
+        service: S,
+        authorizer: Authorizer,
+        image: impl Fn() -> Arc<MetadataImage> + Send + Sync + 'static,
+    ) -> Authorized<S> {
+        Authorized { service, authorizer, image: Arc::new(image) }
     }
 
-    fn refusal<B>(&self, request: &Request<B>) -> Option<Status> {
+    /// Checks a call. Returns the check for its messages if the caller's right can be revoked.
+    fn admit<B>(&self, request: &Request<B>) -> Result<Option<Check>, Status> {
         let Some(&(path, operation)) = METHODS.iter().find(|(path, _)| *path == request.uri().path()) else {
             // Newer nodes recognize a method that this release lacks by this code.
-            return Some(Status::new(Code::Unimplemented, ""));
+            return Err(Status::new(Code::Unimplemented, ""));
         };
         let Some(caller) = request.extensions().get::<Caller>() else {
-            return Some(Status::unauthenticated("the listener has not named the caller"));
+            return Err(Status::unauthenticated("the listener has not named the caller"));
         };
-        (!(self.image)().is_authorized(caller, operation, Resource::Cluster)).then(|| {
-            Status::permission_denied(format!("{} needs {operation:?} on the cluster for {path}", caller.principal))
-        })
+        if !self.authorizer.is_configured() {
+            return Ok(None);
+        }
+        let is_revocable = self.authorizer.may_revoke_cluster_action(caller);
+        let (authorizer, image, caller) = (self.authorizer.clone(), self.image.clone(), caller.clone());
+        let check = move || {
+            (!authorizer.is_authorized(&image(), &caller, operation, Resource::Cluster)).then(|| {
+                Status::permission_denied(format!(
+                    "{} needs {operation:?} on the cluster for {path}: add it to super.users on all nodes",
+                    caller.principal
+                ))
+            })
+        };
+        match check() {
+            Some(refusal) => Err(refusal),
+            None => Ok(is_revocable.then(|| Arc::new(check) as Check)),
+        }
     }
 }
 
@@ -73,11 +97,13 @@ impl<S: NamedService> NamedService for Authorized<S> {
 impl<S, B> Service<Request<B>> for Authorized<S>
 where
     S: Service<
-            Request<B>,
+            Request<Body>,
             Response = Response<Body>,
             Error = Infallible,
             Future = BoxFuture<Response<Body>, Infallible>,
         >,
+    B: hyper::body::Body<Data = Bytes> + Send + 'static,
+    B::Error: Into<StdError>,
 {
     type Response = Response<Body>;
     type Error = Infallible;
@@ -88,16 +114,26 @@ where
     }
 
     fn call(&mut self, request: Request<B>) -> Self::Future {
-        match self.refusal(&request) {
-            None => self.service.call(request),
-            Some(status) => Box::pin(std::future::ready(Ok(status.into_http()))),
+        match self.admit(&request) {
+            Ok(None) => self.service.call(request.map(Body::new)),
+            Ok(Some(check)) => {
+                let response =
+                    self.service.call(request.map(|body| Revocable::request(Body::new(body), check.clone())));
+                Box::pin(async move { Ok(response.await?.map(|body| Revocable::response(body, check))) })
+            }
+            Err(status) => Box::pin(std::future::ready(Ok(status.into_http()))),
         }
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use raftsman_metadata::Denial;
+    use std::pin::Pin;
+    use std::sync::Mutex;
+    use std::task::Waker;
+
+    use hyper::body::Body as _;
+    use raftsman_metadata::AuthorizerSettings;
     use raftsman_types::Principal;
 
     use super::*;
@@ -121,17 +157,44 @@ mod tests {
         assert_eq!(paths, METHODS.iter().map(|(path, _)| *path).collect::<Vec<_>>());
     }
 
+    fn denying(user: &str) -> Arc<MetadataImage> {
+        let mut image = MetadataImage::default();
+        image.allow_all_but(user, &[(ClusterAction, Resource::Cluster)]);
+        Arc::new(image)
+    }
+
+    #[test]
+    fn no_message_passes_after_the_right_is_revoked() {
+        let denied = Arc::new(Mutex::new("bob"));
+        let (seen, authorizer) = (denied.clone(), Authorizer::standard(AuthorizerSettings::default()));
+        let service = Authorized::new((), authorizer, move || denying(&seen.lock().unwrap()));
+        let request = Request::post(METHODS[0].0).extension(Caller::of(Principal::User("alice".into())));
+        let check = service.admit(&request.body(()).unwrap()).unwrap().unwrap();
+        let first_frame = |wrap: fn(Body, Check) -> Body| {
+            let mut body = wrap(Body::new("message".to_owned()), check.clone());
+            match Pin::new(&mut body).poll_frame(&mut Context::from_waker(Waker::noop())) {
+                Poll::Ready(Some(frame)) => frame,
+                other => panic!("{other:?}"),
+            }
+        };
+        assert!(
+            first_frame(Revocable::request).unwrap().is_data() && first_frame(Revocable::response).unwrap().is_data()
+        );
+        *denied.lock().unwrap() = "alice";
+        assert_eq!(first_frame(Revocable::request).unwrap_err().code(), Code::PermissionDenied);
+        let trailers = first_frame(Revocable::response).unwrap().into_trailers().unwrap();
+        assert_eq!(Status::from_header_map(&trailers).unwrap().code(), Code::PermissionDenied);
+    }
+
     #[test]
     fn denied_and_unnamed_callers_and_unknown_methods_are_refused() {
-        let denial = Denial { user: "alice", operation: ClusterAction, resource: Resource::Cluster };
-        let image = Arc::new(MetadataImage { denials: Arc::new(vec![denial]), ..Default::default() });
-        let service = Authorized::new((), move || image.clone());
+        let service = Authorized::new((), Authorizer::standard(AuthorizerSettings::default()), || denying("alice"));
         let refusal = |path: &str, user: Option<&str>| {
             let mut request = Request::post(path).body(()).unwrap();
             if let Some(user) = user {
                 request.extensions_mut().insert(Caller::of(Principal::User(user.into())));
             }
-            service.refusal(&request).map(|status| status.code())
+            service.admit(&request).err().map(|status| status.code())
         };
         for (path, _) in METHODS {
             assert_eq!(refusal(path, Some("alice")), Some(Code::PermissionDenied), "{path}");

@@ -8,6 +8,7 @@
 mod authorize;
 mod convert;
 mod generated;
+mod revocable;
 
 pub use authorize::{Authorized, METHODS};
 pub use convert::{

@@ -47,7 +47,7 @@ pub(crate) fn start(
         in_force: in_force(config, &of_brokers),
         raw: settings.given(),
         loggers: logging::loggers(),
-        ..BrokerConfig::default()
+        ..BrokerConfig::new(config.authorizer.clone())
     };
     let metadata = MetadataCache::default();
     let apis = ControllerApis::new(Arc::new(ControllerNode::new(node, metadata.clone())));

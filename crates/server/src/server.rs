@@ -91,9 +91,17 @@ impl Server {
         tracing::info!("{}", start_line(&config, &addresses, &advertised, &directories, console.as_ref()));
         let (stop, stopped) = oneshot::channel();
         let (status_sender, status) = watch::channel(Status::default());
-        let settings = config.settings;
-        let supervisor =
-            Supervisor { controller, broker, console, directories, settings, advertised, status: status_sender };
+        let (settings, authorizer) = (config.settings, config.authorizer);
+        let supervisor = Supervisor {
+            controller,
+            broker,
+            console,
+            directories,
+            settings,
+            authorizer,
+            advertised,
+            status: status_sender,
+        };
         let thread = supervisor.start(config.health_listener, stopped)?;
         Ok(ServerHandle { addresses, status, stop: Some(stop), thread: Some(thread) })
     }

@@ -5,6 +5,7 @@ use std::time::SystemTime;
 use raftsman_broker::BrokerHandle;
 use raftsman_controller::ControllerHandle;
 use raftsman_http::{Console, Measured, NodeHandles, Status};
+use raftsman_metadata::Authorizer;
 use tokio::sync::{oneshot, watch};
 
 use crate::config::Settings;
@@ -21,6 +22,7 @@ pub(crate) struct Supervisor {
     pub directories: Directories,
     /// The settings that the node was started with.
     pub settings: Settings,
+    pub authorizer: Authorizer,
     /// Checked once the node is ready.
     pub advertised: Vec<AdvertisedAddress>,
     pub status: watch::Sender<Status>,
@@ -38,7 +40,11 @@ impl Supervisor {
         std::thread::Builder::new().name("supervisor".to_owned()).spawn(move || {
             runtime.block_on(async move {
                 if let Some((host, port)) = health_listener {
-                    let node = NodeHandles { status: self.status.subscribe(), measured: self.measured() };
+                    let node = NodeHandles {
+                        status: self.status.subscribe(),
+                        measured: self.measured(),
+                        authorizer: self.authorizer.clone(),
+                    };
                     health_endpoint::start(&host, port, node);
                 }
                 // If the handle was dropped, the node stops without moving its leaderships.

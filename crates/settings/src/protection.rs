@@ -14,14 +14,8 @@ pub struct MissingProtection {
     harmless: &'static [&'static str],
 }
 
-const NO_ACLS: &str = "there are no ACLs yet, so everybody who can connect could do everything";
-
 impl MissingProtection {
     pub const ALL: &'static [MissingProtection] = &[
-        MissingProtection { name: node::AUTHORIZER_CLASS_NAME.name(), consequence: NO_ACLS, harmless: &[] },
-        // These two belong to Kafka's authorizer, so the table has no rows for them.
-        MissingProtection { name: "allow.everyone.if.no.acl.found", consequence: NO_ACLS, harmless: &["true"] },
-        MissingProtection { name: "super.users", consequence: NO_ACLS, harmless: &[] },
         MissingProtection {
             name: node::SSL_CLIENT_AUTH.name(),
             consequence: "there is no TLS yet, so clients could connect without a certificate",

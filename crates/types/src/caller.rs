@@ -3,7 +3,7 @@ use std::fmt;
 use std::sync::Arc;
 
 /// Whose rights apply to a request.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub enum Principal {
     /// One of our nodes that acts on its own behalf. It may do everything, so no login yields it.
     Node,

@@ -1,5 +1,6 @@
 //! Checks the caller's rights. The line of each API in [`registry`](super::registry) states them.
 
+use raftsman_metadata::{Authorizer, MetadataImage, ResourceType};
 pub use raftsman_metadata::{Operation, Resource};
 use raftsman_protocol::Request;
 use raftsman_types::ErrorCode;
@@ -40,16 +41,40 @@ pub(super) use refusable;
 pub(super) const CLUSTER_REFUSAL: &str = "Cluster authorization failed.";
 
 impl<S: Node> Context<S> {
+    pub fn authorizer(&self) -> &Authorizer {
+        &self.state.config().authorizer
+    }
+
+    /// Whether the caller has the right. A refusal is logged.
     pub fn is_authorized(&self, operation: Operation, resource: Resource<'_>) -> bool {
-        let right = (operation, resource.resource_type());
-        debug_assert!(self.rights.contains(&right), "the API's line in the registry does not state {right:?}");
-        self.state.metadata().load().is_authorized(&self.caller, operation, resource)
+        self.assert_stated(operation, resource.resource_type());
+        self.judged(|authorizer, image| authorizer.is_authorized(image, &self.caller, operation, resource))
+    }
+
+    /// Whether the caller has a right that it has not asked for, as for the items of a list.
+    /// Nothing is logged.
+    pub fn permits(&self, operation: Operation, resource: Resource<'_>) -> bool {
+        self.assert_stated(operation, resource.resource_type());
+        self.judged(|authorizer, image| authorizer.permits(image, &self.caller, operation, resource))
+    }
+
+    /// Whether the caller has one of two rights. A refusal is logged for the second.
+    pub fn is_authorized_by_either(&self, first: (Operation, Resource<'_>), second: (Operation, Resource<'_>)) -> bool {
+        self.assert_stated(first.0, first.1.resource_type());
+        self.assert_stated(second.0, second.1.resource_type());
+        self.judged(|authorizer, image| authorizer.is_authorized_by_either(image, &self.caller, first, second))
+    }
+
+    /// Whether the caller has the right on some resource of the type. A refusal is logged.
+    pub fn is_authorized_for_any(&self, operation: Operation, resource_type: ResourceType) -> bool {
+        self.assert_stated(operation, resource_type);
+        self.judged(|authorizer, image| authorizer.is_authorized_for_any(image, &self.caller, operation, resource_type))
     }
 
     /// The bit field of authorized operations on the cluster. It is 0 for a client that may not
     /// describe the cluster.
     pub fn cluster_operations(&self) -> i32 {
-        match self.is_authorized(Operation::Describe, Resource::Cluster) {
+        match self.permits(Operation::Describe, Resource::Cluster) {
             true => self.authorized_operations(Resource::Cluster),
             false => 0,
         }
@@ -57,8 +82,16 @@ impl<S: Node> Context<S> {
 
     /// The bit field of what this client may do to the resource (KIP-430).
     pub fn authorized_operations(&self, resource: Resource<'_>) -> i32 {
-        let image = self.state.metadata().load();
-        let is_allowed = |operation: &&Operation| image.is_authorized(&self.caller, **operation, resource);
-        resource.operations().iter().filter(is_allowed).fold(0, |bits, operation| bits | 1 << (*operation as u8))
+        self.authorizer().authorized_operations(&self.state.metadata().load(), &self.caller, resource)
+    }
+
+    /// A node without an authorizer does not even load the image.
+    fn judged(&self, judge: impl FnOnce(&Authorizer, &MetadataImage) -> bool) -> bool {
+        !self.authorizer().is_configured() || judge(self.authorizer(), &self.state.metadata().load())
+    }
+
+    fn assert_stated(&self, operation: Operation, resource_type: ResourceType) {
+        let right = (operation, resource_type);
+        debug_assert!(self.rights.contains(&right), "the API's line in the registry does not state {right:?}");
     }
 }

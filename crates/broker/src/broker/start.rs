@@ -78,7 +78,8 @@ pub(super) fn start(
     let endpoints = config.controller_endpoints.clone();
     let controller = ControllerClient::new(lifecycle.handle().clone(), standing.clone(), endpoints);
     let replicas = open_replicas(&config, directories, &controller, background.handle())?;
-    let create_topics = topic_creator(controller.clone());
+    let metadata = MetadataCache::default();
+    let create_topics = topic_creator(controller.clone(), config.authorizer.clone(), metadata.clone());
     let (peers, tokio) =
         (Peers::new(config.node_id, config.inter_broker_security.clone()), background.handle().clone());
     let share_states = ShareStateService::new(&config, replicas.clone(), peers.clone(), tokio.clone());
@@ -89,7 +90,6 @@ pub(super) fn start(
     let transactions = TransactionService::new(&config, replicas.clone(), peers.clone(), groups, ids, tokio.clone());
     let dead_letters = DeadLetterTopics::new(&config, peers, create_topics);
     let share = ShareService::new(&config.share, replicas.clone(), share_states.clone(), dead_letters, tokio);
-    let metadata = MetadataCache::default();
     let state = Arc::new(BrokerState {
         share_states,
         share,
@@ -186,7 +186,7 @@ fn acceptors(
     listeners: Vec<BoundListener>,
     threads: &Arc<NetworkThreads>,
 ) -> Result<(Bound, Vec<impl Future<Output = ()> + Send + use<>>), StartError> {
-    let replication = BoxCloneSyncService::new(state.replicas.service().server());
+    let replication = BoxCloneSyncService::new(state.replicas.service().server(state.config.authorizer.clone()));
     let (mut addresses, mut acceptors) = (Bound::new(), Vec::new());
     for bound in listeners {
         addresses.push((bound.name.clone(), bound.listener.local_addr()?));

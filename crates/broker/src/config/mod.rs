@@ -11,7 +11,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftsman_metadata::Durability;
+use raftsman_metadata::{Authorizer, Durability};
 use raftsman_types::BrokerId;
 
 pub use group::{Assignor, Bounded, ConsumerGroupConfig, GroupConfig, StreamsGroupConfig};
@@ -37,6 +37,7 @@ pub struct BrokerConfig {
     pub inter_broker_listener: Arc<str>,
     /// How this broker authenticates at the others' inter-broker listeners, if these need it.
     pub inter_broker_security: Security,
+    pub authorizer: Authorizer,
     /// Where controllers listen: `controller.quorum.voters` or `controller.quorum.bootstrap.servers`, host and port.
     pub controller_endpoints: Vec<(String, u16)>,
     /// `log.dirs`. The server has formatted them; the broker locks them.
@@ -107,9 +108,19 @@ pub struct BrokerConfig {
     pub loggers: Arc<dyn Loggers>,
 }
 
+/// Only for tests, because it has no authorizer.
+#[cfg(test)]
 impl Default for BrokerConfig {
     fn default() -> BrokerConfig {
+        BrokerConfig::new(Authorizer::NONE)
+    }
+}
+
+impl BrokerConfig {
+    /// The default of every setting but the authorizer.
+    pub fn new(authorizer: Authorizer) -> BrokerConfig {
         BrokerConfig {
+            authorizer,
             node_id: BrokerId(1),
             cluster_id: None,
             listeners: Vec::new(),
@@ -150,9 +161,7 @@ impl Default for BrokerConfig {
             loggers: Arc::new(NoLoggers),
         }
     }
-}
 
-impl BrokerConfig {
     /// The listener of a name.
     pub fn listener(&self, name: &str) -> Option<&ListenerConfig> {
         self.listeners.iter().find(|l| &*l.name == name)

@@ -78,6 +78,7 @@ impl<R: Rng> Actor<R> {
         };
         let situation = Situation {
             settings: &self.config.settings,
+            authorizer: &self.config.authorizer,
             image: self.pipeline.image(),
             controllers: &self.controllers,
             liveness: &|broker| self.sessions.liveness(broker),

@@ -68,7 +68,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftsman_metadata::MetadataImage;
+use raftsman_metadata::{Authorizer, MetadataImage};
 use raftsman_quota::Meters;
 use raftsman_types::{BrokerId, MonotonicTime};
 use rand::Rng;
@@ -93,6 +93,7 @@ pub struct ActorConfig {
     pub cluster_id: Arc<str>,
     /// The cluster's settings in this controller's file.
     pub settings: ClusterSettings,
+    pub authorizer: Authorizer,
     /// `broker.session.timeout.ms`.
     pub session_timeout: Duration,
     /// The most requests that may wait. Further ones are refused as overloaded.

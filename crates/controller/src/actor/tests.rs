@@ -32,6 +32,7 @@ impl Bench {
             node_id: BrokerId(1),
             cluster_id: "cluster".into(),
             settings,
+            authorizer: raftsman_metadata::Authorizer::NONE,
             session_timeout: Duration::from_secs(1),
             queue_limit: 8,
         };

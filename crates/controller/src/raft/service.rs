@@ -26,9 +26,9 @@ pub(crate) struct RaftService {
 
 impl RaftService {
     pub fn server(quorum: Arc<Quorum>) -> Authorized<RaftServer<RaftService>> {
-        let feed = quorum.feed().clone();
+        let (feed, authorizer) = (quorum.feed().clone(), quorum.authorizer.clone());
         let server = RaftServer::new(RaftService { quorum }).max_decoding_message_size(MAX_MESSAGE_BYTES);
-        Authorized::new(server, move || Arc::new(feed.image()))
+        Authorized::new(server, authorizer, move || Arc::new(feed.image()))
     }
 
     /// Refuses messages for another cluster or member. Addresses may be reused by other nodes.

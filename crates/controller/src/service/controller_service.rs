@@ -8,14 +8,14 @@ use raftsman_protocol::ApiKey;
 use raftsman_rpc::controller as pb;
 use raftsman_rpc::controller::controller_server::{self, ControllerServer};
 use raftsman_rpc::{Authorized, ConvertError, MAX_CONTROLLER_REQUEST_BYTES};
-use raftsman_types::{BrokerId, ErrorCode};
+use raftsman_types::{BrokerId, Caller, ErrorCode};
 use tokio::runtime::Handle;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Response, Status, Streaming};
 
 use super::driver::{Input, RequestResult};
-use super::{convert, released, reply, session, voters, watch as watcher};
+use super::{convert, forwarded_caller, released, reply, session, voters, watch as watcher};
 use crate::decide::{self, RequestError};
 use crate::heartbeat::{BrokerPosition, SessionEvent, StreamId};
 use crate::raft::{Quorum, QuorumState};
@@ -40,10 +40,10 @@ impl ControllerService {
         inputs: mpsc::Sender<Input>,
         feeders: Handle,
     ) -> Authorized<ControllerServer<ControllerService>> {
-        let feed = quorum.feed().clone();
+        let (feed, authorizer) = (quorum.feed().clone(), quorum.authorizer.clone());
         let service = ControllerService { quorum, states, inputs, next_stream: AtomicU64::new(0), feeders };
         let server = ControllerServer::new(service).max_decoding_message_size(MAX_CONTROLLER_REQUEST_BYTES);
-        Authorized::new(server, move || Arc::new(feed.image()))
+        Authorized::new(server, authorizer, move || Arc::new(feed.image()))
     }
 
     fn cluster_id(&self) -> Option<Arc<str>> {
@@ -212,11 +212,15 @@ impl controller_server::Controller for ControllerService {
     }
 
     async fn forward(&self, request: Request<pb::ForwardRequest>) -> Result<Response<pb::ForwardReply>, Status> {
-        let request = request.into_inner();
+        let (_, extensions, mut request) = request.into_parts();
         self.check(request.sender.as_ref())?;
         if self.states.borrow().leads_in_term.is_none() {
             // The active controller may support more versions.
             return Err(reply::not_active(self.leader_address().as_deref()));
+        }
+        let peer = extensions.get::<Caller>().ok_or_else(|| Status::unauthenticated("the caller is not named"))?;
+        if let Err(error) = forwarded_caller::settle(&self.quorum.authorizer, peer, &mut request) {
+            return Ok(Response::new(reply::not_forwarded(error)));
         }
         if let Some(answer) = voters::change(&self.quorum, &request, limit(request.timeout_ms)).await? {
             return Ok(Response::new(answer));
@@ -239,6 +243,11 @@ impl controller_server::Controller for ControllerService {
         &self,
         request: Request<pb::AdministerRequest>,
     ) -> Result<Response<pb::AdministerReply>, Status> {
+        if self.quorum.authorizer.is_enforcing() {
+            let reason =
+                "the controller has an authorizer, and this broker's release does not say who asks: upgrade it";
+            return Err(Status::permission_denied(reason));
+        }
         let request = request.into_inner();
         self.check(request.sender.as_ref())?;
         let (decided, version) = self.decide(released::administer(&request), limit(request.timeout_ms)).await?;

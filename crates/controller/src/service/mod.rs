@@ -8,6 +8,7 @@
 mod controller_service;
 mod convert;
 mod driver;
+mod forwarded_caller;
 #[cfg(feature = "fuzzing")]
 pub(crate) mod hostile;
 mod known;

@@ -4,7 +4,7 @@ use std::net::TcpListener;
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftsman_metadata::{Denial, MetadataImage, Operation, Resource};
+use raftsman_metadata::{Authorizer, AuthorizerSettings, MetadataImage, Operation, Resource};
 use raftsman_protocol::messages::add_raft_voter::AddRaftVoterRequest;
 use raftsman_protocol::messages::remove_raft_voter::RemoveRaftVoterRequest;
 use raftsman_protocol::{Message, Reader, Request, Writer};
@@ -49,6 +49,7 @@ async fn denying(operation: Operation) -> (Arc<Quorum>, TempDir) {
         earlier_life: None,
         session_timeout_ms: 1000,
         defaults: ClusterSettings::default(),
+        authorizer: Authorizer::standard(AuthorizerSettings::default()),
         raft: RaftTimings::default(),
         inter_broker_security: raftsman_net::Security::Plaintext,
         listener_limits: ListenerLimits::default(),
@@ -56,8 +57,9 @@ async fn denying(operation: Operation) -> (Arc<Quorum>, TempDir) {
     };
     let storage = Storage::open(home.path(), node_id, directory_id, None).unwrap();
     let quorum = Quorum::start(&config, storage).await.unwrap();
-    let denial = Denial { user: "alice", operation, resource: Resource::Cluster };
-    quorum.feed().replace(MetadataImage { denials: Arc::new(vec![denial]), ..Default::default() });
+    let mut image = MetadataImage::default();
+    image.allow_all_but("alice", &[(operation, Resource::Cluster)]);
+    quorum.feed().replace(image);
     (quorum, home)
 }
 

@@ -63,7 +63,7 @@ fn decode(request: &ForwardRequest) -> Result<Option<(Change, i16)>, DecodeError
 
 async fn carry_out(quorum: &Quorum, caller: &Caller, change: &Change, limit: Duration) -> Result<(), RequestError> {
     let image = quorum.feed().image();
-    if !image.is_authorized(caller, Operation::Alter, Resource::Cluster) {
+    if !quorum.authorizer.is_authorized(&image, caller, Operation::Alter, Resource::Cluster) {
         let message = "Cluster authorization failed.".to_owned();
         return Err(RequestError { code: ErrorCode::ClusterAuthorizationFailed, message });
     }

@@ -4,11 +4,9 @@
 //! mean that any one of them is enough. The codes are Kafka's: 29 for topics, 30 for groups, 31 for
 //! the cluster.
 
-use std::sync::Arc;
-
 use raftsman_controller::decide::{ClusterSettings, KafkaRequest, KafkaResponse, Reply, Request};
 use raftsman_metadata::Operation::{self, Alter, AlterConfigs, Create, Delete, Describe, DescribeConfigs};
-use raftsman_metadata::{Denial, Resource, features};
+use raftsman_metadata::{Authorizer, AuthorizerSettings, Resource, features};
 use raftsman_protocol::messages::alter_partition_reassignments::{
     AlterPartitionReassignmentsRequest, ReassignablePartition, ReassignableTopic,
 };
@@ -44,8 +42,8 @@ fn world() -> World {
 
 /// The response, and whether there are records.
 fn decide(world: &mut World, user: &'static str, denied: &[Right], request: &Request) -> (KafkaResponse, bool) {
-    let denials = denied.iter().map(|&(operation, resource)| Denial { user, operation, resource });
-    world.image.denials = Arc::new(denials.collect());
+    world.authorizer = Authorizer::standard(AuthorizerSettings::default());
+    world.image.allow_all_but(user, denied);
     let outcome = world.decide(request);
     let Reply::Forwarded(Ok(response)) = outcome.reply else { panic!("{:?}", outcome.reply) };
     (response, !outcome.entries.is_empty())

@@ -39,7 +39,7 @@ use crate::CoordinatorMetrics;
 use crate::runtime::{self, Deadlines, Input, Machine, RequestId};
 use classic::Group;
 pub use config::CoordinatorConfig;
-pub use consumer::{Assignor, Bounded, Change, ConsumerGroup, ConsumerGroupConfig, Current, Wait};
+pub use consumer::{Assignor, Bounded, Change, ConsumerGroup, ConsumerGroupConfig, Current, Subscriber, Wait};
 use consumer::{MemberOf, MemberTimers};
 use deleted_topics::DeletedTopics;
 pub use record::{Record, RecordKey, Subject};

@@ -22,7 +22,7 @@ use raftsman_types::{Caller, ErrorCode, Uuid};
 
 use super::CoordinatorConfig;
 use super::classic::{refused_join, refused_sync};
-use super::consumer::{refused_description, refused_heartbeat};
+use super::consumer::{Subscriber, refused_description, refused_heartbeat};
 use super::offsets::{refused_commit, refused_delete, refused_fetch};
 use super::share::{refused_share_description, refused_share_heartbeat};
 use super::streams;
@@ -55,7 +55,7 @@ pub enum Request {
     DescribeGroup(Str),
     /// A heartbeat of a consumer group's member, also to join and to leave (KIP-848), with its
     /// caller.
-    ConsumerGroupHeartbeat(ConsumerGroupHeartbeatRequest, Caller),
+    ConsumerGroupHeartbeat(ConsumerGroupHeartbeatRequest, Subscriber),
     /// Describes a consumer group and its members.
     DescribeConsumerGroup(Str),
     /// A heartbeat of a share group's member, also to join and to leave (KIP-932).

@@ -27,7 +27,7 @@ impl TopicChanges {
             names.dedup();
             self.names.extend(names);
         }
-        if self.names.len() > NAMES_MAX || !racks(before).eq(racks(after)) || before.denials != after.denials {
+        if self.names.len() > NAMES_MAX || !racks(before).eq(racks(after)) || before.acls != after.acls {
             *self = TopicChanges::default();
         }
     }

@@ -6,7 +6,8 @@ use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
 
 use crate::harness::script::Line;
 use crate::harness::{Bench, consumer};
-use raftsman_coordinator::groups::{CoordinatorConfig, Reply, Request};
+use raftsman_coordinator::groups::{CoordinatorConfig, Reply, Request, Subscriber};
+use raftsman_metadata::Authorizer;
 use raftsman_metadata::MetadataImage;
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::consumer_group_heartbeat::{ConsumerGroupHeartbeatRequest, TopicPartitions};
@@ -177,7 +178,10 @@ impl Group {
             topic_partitions: tells.then_some(owned),
             ..ConsumerGroupHeartbeatRequest::default()
         };
-        let request = Request::ConsumerGroupHeartbeat(request, Caller::of(Principal::anonymous()));
+        let request = Request::ConsumerGroupHeartbeat(
+            request,
+            Subscriber { caller: Caller::of(Principal::anonymous()), authorizer: Authorizer::NONE },
+        );
         let Reply::ConsumerGroupHeartbeat(reply) = self.bench.answer(1, "c", &request) else { panic!("another reply") };
         assert_eq!(reply.error_code, 0, "{:?}", reply.error_message);
         *reply

@@ -2,7 +2,7 @@ use axum::http::StatusCode;
 use axum::http::header::{CACHE_CONTROL, CONTENT_TYPE};
 use axum::response::{IntoResponse, Response};
 use raftsman_client::ClientError;
-use raftsman_metadata::{MetadataImage, Operation, Resource};
+use raftsman_metadata::{Authorizer, MetadataImage, Operation, Resource};
 use raftsman_types::{Caller, ErrorCode};
 use serde_json::{Value, json};
 
@@ -37,12 +37,13 @@ impl Failure {
 /// # Errors
 /// The caller lacks the right.
 pub(crate) fn authorize(
+    authorizer: &Authorizer,
     image: &MetadataImage,
     caller: &Caller,
     operation: Operation,
     resource: Resource<'_>,
 ) -> Result<(), Failure> {
-    if image.is_authorized(caller, operation, resource) {
+    if authorizer.is_authorized(image, caller, operation, resource) {
         return Ok(());
     }
     Err(Failure::new(StatusCode::FORBIDDEN, format!("{} needs {operation:?} on {resource:?}", caller.principal)))

@@ -33,6 +33,7 @@ use axum::response::{IntoResponse, Response};
 use raftsman_broker::api::BrokerState;
 use raftsman_broker::cluster::{MetadataCache, Standing};
 use raftsman_client::{Client, ClientError, ClientOptions, Security};
+use raftsman_metadata::Authorizer;
 use raftsman_net::panics::contain_future;
 use raftsman_replica::ReplicaManager;
 use raftsman_types::BrokerId;
@@ -63,6 +64,7 @@ pub(crate) type Shared = Arc<Parts>;
 pub(crate) struct Parts {
     node_id: BrokerId,
     pub(crate) metadata: MetadataCache,
+    pub(crate) authorizer: Authorizer,
     replicas: ReplicaManager,
     standing: Arc<Standing>,
     client: Client,
@@ -87,6 +89,7 @@ impl Parts {
         Ok(Parts {
             node_id: broker.config.node_id,
             metadata: broker.metadata.clone(),
+            authorizer: broker.config.authorizer.clone(),
             replicas: broker.replicas.clone(),
             standing: broker.standing.clone(),
             client: Client::unconnected(&options.bootstrap.to_string(), client_options)?,

@@ -7,7 +7,7 @@ use axum::http::StatusCode;
 use base64::prelude::{BASE64_STANDARD, Engine};
 use bytes::Bytes;
 use raftsman_client::{Producer, ProducerOptions, ProducerRecord};
-use raftsman_metadata::{MetadataImage, Operation, Resource};
+use raftsman_metadata::{Authorizer, MetadataImage, Operation, Resource};
 use raftsman_types::Caller;
 use serde::Deserialize;
 use serde_json::json;
@@ -62,7 +62,7 @@ pub(crate) async fn produce(State(console): State<Shared>, Extension(caller): Ex
     let written =
         serde_json::from_slice(&body).map_err(|error| Failure::bad_request(format!("not a record: {error}")))?;
     let record = record(written)?;
-    check_topic(&console.metadata.load(), &caller, &record.topic)?;
+    check_topic(&console.authorizer, &console.metadata.load(), &caller, &record.topic)?;
     // A producer for each record costs a few requests, and no memory in between.
     let options =
         ProducerOptions { delivery_timeout: console.client.options().api_timeout, ..ProducerOptions::default() };
@@ -85,25 +85,25 @@ fn record(written: Written) -> Result<ProducerRecord, Failure> {
 }
 
 /// Checks the right first, so that a refused caller does not learn whether the topic exists.
-fn check_topic(image: &MetadataImage, caller: &Caller, topic: &str) -> Result<(), Failure> {
-    authorize(image, caller, Operation::Write, Resource::Topic(topic))?;
+fn check_topic(authorizer: &Authorizer, image: &MetadataImage, caller: &Caller, topic: &str) -> Result<(), Failure> {
+    authorize(authorizer, image, caller, Operation::Write, Resource::Topic(topic))?;
     topics::find(image, topic).map(drop)
 }
 
 #[cfg(test)]
 mod tests {
     use axum::response::IntoResponse;
-    use raftsman_metadata::Denial;
+    use raftsman_metadata::AuthorizerSettings;
     use raftsman_types::Principal;
 
     use super::*;
 
     #[test]
     fn writing_needs_the_right_before_the_topic_is_looked_up() {
-        let denial = Denial { user: "alice", operation: Operation::Write, resource: Resource::Topic("t") };
-        let image = MetadataImage { denials: vec![denial].into(), ..Default::default() };
+        let (authorizer, mut image) = (Authorizer::standard(AuthorizerSettings::default()), MetadataImage::default());
+        image.allow_all_but("alice", &[(Operation::Write, Resource::Topic("t"))]);
         for (user, status) in [("alice", StatusCode::FORBIDDEN), ("bob", StatusCode::NOT_FOUND)] {
-            let failure = check_topic(&image, &Caller::of(Principal::User(user.into())), "t").unwrap_err();
+            let failure = check_topic(&authorizer, &image, &Caller::of(Principal::User(user.into())), "t").unwrap_err();
             assert_eq!(failure.into_response().status(), status);
         }
     }

@@ -23,7 +23,7 @@ use raftsman_net::panics::{contain, contained};
 
 use self::broker::Groups;
 use self::page::Page;
-use self::table::{BUILD_INFO, NODE_READY, PANICS};
+use self::table::{BUILD_INFO, NODE_READY, PANICS, REFUSALS};
 
 /// The content type of [`text`].
 pub(crate) const CONTENT_TYPE: &str = "text/plain; version=0.0.4; charset=utf-8";
@@ -42,7 +42,7 @@ pub struct Measured {
 }
 
 /// All metrics of the node, in Prometheus' text format. `None` after a panic, or if the node stops.
-pub(crate) async fn text(node: Measured, is_ready: bool) -> Option<String> {
+pub(crate) async fn text(node: Measured, is_ready: bool, refusals: u64) -> Option<String> {
     let groups = async {
         match &node.broker {
             Some(broker) => tokio::time::timeout(GROUPS_TIMEOUT, groups(broker)).await.ok(),
@@ -64,6 +64,7 @@ pub(crate) async fn text(node: Measured, is_ready: bool) -> Option<String> {
         page.value(&NODE_READY, u8::from(is_ready));
         page.sample(&BUILD_INFO, [env!("CARGO_PKG_VERSION").into()], 1);
         page.value(&PANICS, contained());
+        page.value(&REFUSALS, refusals);
         process::write(&mut page, started);
         broker::connections(&mut page, &networks);
         if let Some(broker) = broker {
@@ -93,7 +94,7 @@ mod tests {
     #[tokio::test]
     async fn a_node_without_broker_and_controller_reports_itself() {
         let node = Measured { started: SystemTime::now(), broker: None, networks: Vec::new(), controller: None };
-        let text = text(node, false).await.unwrap();
+        let text = text(node, false, 0).await.unwrap();
         assert!(text.lines().any(|line| line == "raftsman_node_ready 0"), "{text}");
         assert!(!text.contains("{directory=") && !text.contains("\nraftsman_transactions"), "{text}");
     }

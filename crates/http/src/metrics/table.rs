@@ -57,6 +57,8 @@ metrics! {
             "Always 1. The label is the version of Raftsman.";
         PANICS = Counter "raftsman_contained_panics_total" []
             "Bugs that ended a request or a connection, and not the node. Should be 0; the log has each with `panicked at`.";
+        REFUSALS = Counter "raftsman_authorizer_refusals_total" []
+            "Times that a caller lacked a right that it asked for, also with `authorizer.log.only`. The audit log names them.";
         BROKER_STATE = Gauge "kafka_server_kafkaserver_brokerstate" []
             "3 while the broker is part of the cluster, 1 before and while the controller has fenced it, 6 while it stops.";
         START_TIME = Gauge "process_start_time_seconds" []

@@ -12,7 +12,7 @@ pub use partition::{PartitionImage, RecoveryState};
 pub use topic::TopicImage;
 
 use crate::features::FeatureRange;
-use crate::{ConfigResource, ConfigResourceType, Denial, QuotaEntity, QuotaKind, Settings};
+use crate::{Acls, ConfigResource, ConfigResourceType, QuotaEntity, QuotaKind, Settings};
 
 /// All metadata at one version. It consists of persistent maps, so cloning it is cheap at any size.
 #[derive(Debug, Clone, Default, PartialEq)]
@@ -40,7 +40,7 @@ pub struct MetadataImage {
     pub quotas: OrdMap<(QuotaEntity, QuotaKind), f64>,
     /// The first producer id that has not been allocated to a broker.
     pub next_producer_id: i64,
-    pub denials: Arc<Vec<Denial>>,
+    pub acls: Acls,
 }
 
 impl MetadataImage {

@@ -1,4 +1,5 @@
 //! Tests of metadata and settings through their public interface.
 
+mod acls;
 mod replay;
 mod settings;

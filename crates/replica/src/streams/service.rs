@@ -4,6 +4,7 @@ use std::pin::Pin;
 use std::task::{Context, Poll};
 
 use futures::Stream;
+use raftsman_metadata::Authorizer;
 use raftsman_rpc::Authorized;
 use raftsman_rpc::replica as pb;
 use raftsman_rpc::replica::replication_server::{Replication, ReplicationServer};
@@ -33,12 +34,12 @@ impl ReplicaManager {
 impl ReplicationService {
     /// The service with its size limits set. The HTTP/2 server needs stream and connection windows
     /// of at least 1 MiB, for the acks of many partitions.
-    pub fn server(self) -> Authorized<ReplicationServer<ReplicationService>> {
+    pub fn server(self, authorizer: Authorizer) -> Authorized<ReplicationServer<ReplicationService>> {
         let manager = self.manager.clone();
         let server = ReplicationServer::new(self)
             .max_decoding_message_size(FOLLOWER_FRAME_BYTES_MAX)
             .max_encoding_message_size(usize::MAX);
-        Authorized::new(server, move || manager.inner.core.image())
+        Authorized::new(server, authorizer, move || manager.inner.core.image())
     }
 }
 

@@ -240,7 +240,7 @@ impl Cluster {
         let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
         let port = listener.local_addr().unwrap().port();
         listener.set_nonblocking(true).unwrap();
-        let service = InterceptedService::new(manager.service().server(), as_node);
+        let service = InterceptedService::new(manager.service().server(raftsman_metadata::Authorizer::NONE), as_node);
         let server = tonic::transport::Server::builder().add_service(service);
         runtime.spawn(async move {
             let incoming =

@@ -5,8 +5,8 @@ use raftsman_types::{Caller, Principal};
 use super::ConvertError;
 use crate::controller::ForwardRequest;
 
-/// The caller of a forwarded request that names no principal. No other place turns a missing
-/// identity into rights.
+/// The caller of a forwarded request that names no principal, at a controller that refuses nothing.
+/// No other place turns a missing identity into rights.
 ///
 /// Brokers of release `30cb773` leave `ForwardRequest.principal` empty when they ask for
 /// themselves, and `Administer`, which release `d5a8b3b` sends, has no such field. Both methods

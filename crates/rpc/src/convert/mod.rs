@@ -2,6 +2,7 @@
 //! protobuf cannot fail. Converting from it checks every field, and the error names the field or
 //! says that a newer release wrote the record.
 
+mod acl;
 mod caller;
 mod change;
 mod configs;

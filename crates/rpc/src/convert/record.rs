@@ -3,10 +3,11 @@ use std::sync::Arc;
 use raftsman_metadata::{BrokerRegistration, MetadataRecord, PartitionChange};
 use raftsman_types::{BrokerEpoch, BrokerId, TopicIdPartition};
 
+use super::acl::{acl_from_pb, acl_to_pb};
 use super::configs::resource_from_pb;
 use super::quota::{quota_from_pb, quota_to_pb};
 use super::{
-    ConvertError, RECORD_VERSION, features_from_pb, features_to_pb, id_bytes, narrow, partition_from_pb,
+    ConvertError, RECORD_VERSION, features_from_pb, features_to_pb, id_bytes, id_from_bytes, narrow, partition_from_pb,
     partition_to_pb, text, topic_id,
 };
 use crate::metadata as pb;
@@ -68,6 +69,8 @@ fn kind_to_pb(record: &MetadataRecord) -> Kind {
             at: Some(TopicIdPartition { topic_id: *topic_id, partition: *partition }.into()),
             state: Some(partition_to_pb(state)),
         }),
+        MetadataRecord::CreateAcl { id, acl } => Kind::CreateAcl(acl_to_pb(*id, acl)),
+        MetadataRecord::DeleteAcl { id } => Kind::DeleteAcl(pb::DeleteAcl { id: id_bytes(*id) }),
         MetadataRecord::ChangePartition(change) => Kind::ChangePartition(change.into()),
         MetadataRecord::SetQuota { entity, kind, value } => Kind::SetQuota(quota_to_pb(entity, *kind, *value)),
         MetadataRecord::SetConfig { resource, key, value } => Kind::SetConfig(pb::SetConfig {
@@ -149,6 +152,8 @@ fn kind_from_pb(kind: &Kind) -> Result<MetadataRecord, ConvertError> {
                 state: Arc::new(partition_from_pb(state)?),
             }
         }
+        Kind::CreateAcl(r) => acl_from_pb(r)?,
+        Kind::DeleteAcl(r) => MetadataRecord::DeleteAcl { id: id_from_bytes("delete_acl.id", &r.id)? },
         Kind::ChangePartition(r) => MetadataRecord::ChangePartition(PartitionChange::try_from(r)?),
         Kind::SetQuota(r) => quota_from_pb(r)?,
         Kind::SetConfig(r) => MetadataRecord::SetConfig {

@@ -3,8 +3,8 @@ use std::sync::Arc;
 use bytes::Bytes;
 use prost::Message;
 use raftsman_metadata::{
-    BrokerRegistration, BrokerState, ConfigResource, Durability, Listener, MetadataEntry, MetadataRecord,
-    PartitionChange, PartitionImage, RecoveryState,
+    Acl, BrokerRegistration, BrokerState, ConfigResource, Durability, Listener, MetadataEntry, MetadataRecord,
+    Operation, PartitionChange, PartitionImage, RecoveryState, Resource,
 };
 use raftsman_types::{
     BrokerEpoch, BrokerId, DirectoryId, IncarnationId, LeaderEpoch, PartitionEpoch, TopicId, TopicIdPartition, Uuid,
@@ -88,6 +88,11 @@ fn records() -> Vec<MetadataRecord> {
         MetadataRecord::UnfenceBroker { broker, broker_epoch },
         MetadataRecord::StartControlledShutdown { broker, broker_epoch },
         MetadataRecord::CreateTopic { name: "t".into(), topic_id },
+        MetadataRecord::CreateAcl {
+            id: topic_id.0,
+            acl: Arc::new(Acl::deny("u", Operation::Write, Resource::User("o"))),
+        },
+        MetadataRecord::DeleteAcl { id: topic_id.0 },
         MetadataRecord::DeleteTopic { topic_id },
         MetadataRecord::CreatePartition { topic_id, partition: 1, state: Arc::new(partition()) },
         MetadataRecord::CreatePartition { topic_id, partition: 0, state: Arc::default() },

@@ -257,6 +257,9 @@ pub struct ForwardRequest {
     /// The client's IP address.
     #[prost(string, tag = "8")]
     pub client_address: ::prost::alloc::string::String,
+    /// The sender has an authorizer that restricts this client. A controller without one refuses.
+    #[prost(bool, tag = "20")]
+    pub needs_authorizer: bool,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct ForwardReply {

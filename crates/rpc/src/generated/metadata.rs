@@ -13,7 +13,7 @@ pub struct Record {
     pub record_version: u32,
     #[prost(
         oneof = "record::Record",
-        tags = "2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 22"
+        tags = "2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 22"
     )]
     pub record: ::core::option::Option<record::Record>,
 }
@@ -51,6 +51,10 @@ pub mod record {
         AllocateProducerIds(super::ProducerIdBlock),
         #[prost(message, tag = "16")]
         RegisterController(super::ControllerRegistration),
+        #[prost(message, tag = "17")]
+        CreateAcl(super::Acl),
+        #[prost(message, tag = "18")]
+        DeleteAcl(super::DeleteAcl),
         #[prost(message, tag = "22")]
         SetQuota(super::SetQuota),
     }
@@ -237,6 +241,31 @@ pub struct PartitionChange {
     pub recovery_state: ::core::option::Option<i32>,
     #[prost(enumeration = "Durability", optional, tag = "12")]
     pub durability: ::core::option::Option<i32>,
+}
+/// The numbers are those of Kafka's requests.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct Acl {
+    #[prost(bytes = "bytes", tag = "1")]
+    pub id: ::prost::bytes::Bytes,
+    #[prost(int32, tag = "2")]
+    pub resource_type: i32,
+    #[prost(string, tag = "3")]
+    pub resource_name: ::prost::alloc::string::String,
+    #[prost(int32, tag = "4")]
+    pub pattern_type: i32,
+    #[prost(string, tag = "5")]
+    pub principal: ::prost::alloc::string::String,
+    #[prost(string, tag = "6")]
+    pub host: ::prost::alloc::string::String,
+    #[prost(int32, tag = "7")]
+    pub operation: i32,
+    #[prost(int32, tag = "8")]
+    pub permission: i32,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct DeleteAcl {
+    #[prost(bytes = "bytes", tag = "1")]
+    pub id: ::prost::bytes::Bytes,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct QuotaEntityPart {

@@ -3,6 +3,7 @@
 //!
 //! Reading order: `input` (each value by itself), then `server_config` (the values together).
 
+mod authorizer;
 mod console;
 mod input;
 mod listeners;

@@ -2,13 +2,15 @@ use std::fs;
 use std::net::ToSocketAddrs;
 use std::path::{Path, PathBuf};
 
+use raftsman_metadata::Authorizer;
 use raftsman_settings::{Setting, node};
 
 use super::console::ConsoleConfig;
 use super::input::{ConfigError, Settings, Warning};
 use super::listeners::{self, Endpoint, ListenerMap, RolesWanted, VoterAddress, parse_host_port};
-use super::own_cluster;
 use super::quorum::Quorum;
+use super::{authorizer, own_cluster};
+use crate::logging;
 
 /// The data directory of a node that is started without a file, relative to the working directory.
 pub const DEFAULT_DATA_DIRECTORY: &str = "raftsman-data/single";
@@ -27,6 +29,7 @@ pub struct ServerConfig {
     /// From `node.id`, or the older `broker.id`.
     pub node_id: i32,
     pub listeners: ListenerMap,
+    pub authorizer: Authorizer,
     /// From `controller.quorum.voters`. If the configuration names no other controller, this node
     /// is the only voter.
     pub voters: Vec<VoterAddress>,
@@ -77,6 +80,7 @@ impl ServerConfig {
         let node_id = node_id(&settings)?;
         let wanted = RolesWanted { broker: roles.broker, controller: roles.controller };
         let listeners = ListenerMap::derive(&settings, wanted, || own_host(settings.has_file()), warnings)?;
+        let authorizer = logging::authorizer(authorizer::derive(&settings, &listeners, warnings)?);
         let own = listeners.controller.as_ref().zip(listeners.controller_advertised.as_ref());
         let quorum = Quorum::derive(&settings, node_id, roles.controller, own)?;
         let log_dirs = log_dirs(&settings)?;
@@ -107,6 +111,7 @@ impl ServerConfig {
             roles,
             node_id,
             listeners,
+            authorizer,
             voters: quorum.voters,
             bootstrap_servers: quorum.bootstrap_servers,
             log_dirs,

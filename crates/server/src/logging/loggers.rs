@@ -13,6 +13,7 @@ const ROOT: &str = "root";
 const LOGGERS: &[(&str, &[&str])] = &[
     (ROOT, &[]),
     ("kafka", &["raftsman"]),
+    ("kafka.authorizer.logger", &["raftsman_audit"]),
     ("kafka.cluster.Partition", &["raftsman_replica::partition"]),
     ("kafka.cluster.Replica", &["raftsman_replication"]),
     ("kafka.log.LogCleaner", &["raftsman_replica::background::cleaner", "raftsman_log::compaction"]),

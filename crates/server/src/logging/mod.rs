@@ -3,6 +3,7 @@
 mod format;
 mod log4j;
 mod loggers;
+mod refusals;
 
 use std::io::{IsTerminal, Write};
 use std::sync::{Arc, OnceLock};
@@ -14,6 +15,7 @@ use tracing_subscriber::EnvFilter;
 pub use self::format::LogFormat;
 use self::format::{Content, Formatter};
 use self::loggers::ProcessLoggers;
+pub(crate) use self::refusals::authorizer;
 
 /// The loggers, once logging has started.
 static LOGGERS: OnceLock<Arc<ProcessLoggers>> = OnceLock::new();

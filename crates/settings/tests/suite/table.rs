@@ -159,12 +159,11 @@ fn protection_and_placeholders_cannot_be_set_while_brokers_run_but_limits_of_lis
     for (key, value) in [
         ("ssl.client.auth", "required"),
         ("principal.builder.class", "com.example.Strict"),
-        ("super.users", "User:admin"),
-        ("allow.everyone.if.no.acl.found", "false"),
         ("listener.name.outside.ssl.client.auth", "required"),
     ] {
         assert!(refusal(key, value).contains("promises a protection"), "{key}");
     }
+    assert!(refusal("super.users", "User:admin").contains("dynamically"));
     assert!(refusal("ssl.provider", "${file:/secrets:key}").contains("placeholder"));
     assert!(refusal("listener.name.outside.max.connections", "-1").contains("at least 0"));
     for (key, value) in [

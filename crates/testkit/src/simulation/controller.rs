@@ -77,6 +77,7 @@ impl ControllerProcess {
             node_id: BrokerId(setup.node),
             cluster_id: "simulated".into(),
             settings: setup.settings.clone(),
+            authorizer: raftsman_metadata::Authorizer::NONE,
             session_timeout: setup.session_timeout,
             queue_limit: 1000,
         };

@@ -7,6 +7,8 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use prost::Message as _;
+use raftsman_metadata::features::RAFTSMAN_METADATA_VERSION;
+use raftsman_metadata::{Authorizer, MetadataImage};
 use raftsman_protocol::{Message, Reader, Request, Str, Writer};
 use raftsman_rpc::controller::administer_request::Operation;
 use raftsman_rpc::controller::{ForwardRequest, OperationResult};
@@ -94,8 +96,12 @@ pub(crate) async fn ask<R: Forwarded>(
     timeout: Duration,
 ) -> Result<Result<R::Response, Outcome>, Close> {
     let deadline = Instant::now() + timeout;
+    let needs_authorizer = match needs_authorizer(&state.config().authorizer, &state.metadata().load(), caller) {
+        Ok(is_needed) => is_needed,
+        Err(refusal) => return Ok(Err(refusal)),
+    };
     let (response, metadata_version) =
-        match ask_controller(state.controller(), caller, request, version, timeout).await? {
+        match ask_controller(state.controller(), caller, needs_authorizer, request, version, timeout).await? {
             Ok(answered) => answered,
             Err(refusal) => return Ok(Err(refusal)),
         };
@@ -106,6 +112,26 @@ pub(crate) async fn ask<R: Forwarded>(
     Ok(Ok(response))
 }
 
+/// Whether this node relies on the controller to check the caller's rights.
+///
+/// # Errors
+/// It does, and the controller may be of a release that would allow everything.
+pub(super) fn needs_authorizer(
+    authorizer: &Authorizer,
+    image: &MetadataImage,
+    caller: &Caller,
+) -> Result<bool, Outcome> {
+    let is_needed = authorizer.restricts(image, caller);
+    if is_needed && image.feature_level(RAFTSMAN_METADATA_VERSION) < 1 {
+        let message = format!(
+            "Only super users may change this cluster until it can have ACLs: upgrade all nodes, then run kafka-features \
+             upgrade --feature {RAFTSMAN_METADATA_VERSION}=1."
+        );
+        return Err(Outcome::of(ErrorCode::ClusterAuthorizationFailed, message));
+    }
+    Ok(is_needed)
+}
+
 /// Asks the active controller. Returns the version of the metadata that has the change, too.
 ///
 /// # Errors
@@ -113,6 +139,7 @@ pub(crate) async fn ask<R: Forwarded>(
 pub(super) async fn ask_controller<R: Forwarded>(
     controller: &ControllerClient,
     caller: &Caller,
+    needs_authorizer: bool,
     request: &R,
     version: i16,
     timeout: Duration,
@@ -121,6 +148,7 @@ pub(super) async fn ask_controller<R: Forwarded>(
         api_key: R::KEY.code().into(),
         api_version: version.into(),
         body: body(request, version)?,
+        needs_authorizer,
         ..caller_to_pb(caller)
     };
     let released = request.released_form(version);

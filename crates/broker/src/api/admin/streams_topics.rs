@@ -5,23 +5,32 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use raftsman_coordinator::groups::TopicsToCreate;
+use raftsman_metadata::Authorizer;
 use raftsman_protocol::messages::create_topics::CreateTopicsRequest;
 use raftsman_types::ErrorCode;
 
-use super::forward::ask_controller;
-use crate::cluster::ControllerClient;
+use super::forward::{Outcome, ask_controller, needs_authorizer};
+use crate::cluster::{ControllerClient, MetadataCache};
 use crate::coordinator::TopicCreator;
 
 /// The version of the request: the newest without settings in the answer.
 const CREATE_TOPICS_VERSION: i16 = 4;
 const TIMEOUT: Duration = Duration::from_secs(5);
 
-pub(crate) fn creator(controller: ControllerClient) -> Arc<TopicCreator> {
-    Arc::new(move |asked| {
+pub(crate) fn creator(
+    controller: ControllerClient,
+    authorizer: Authorizer,
+    metadata: MetadataCache,
+) -> Arc<TopicCreator> {
+    Arc::new(move |asked: TopicsToCreate| {
+        let needs_authorizer = needs_authorizer(&authorizer, &metadata.load(), &asked.creator);
         let controller = controller.clone();
         async move {
             let group = asked.group_id.clone();
-            let failure = create(&controller, asked).await;
+            let failure = match needs_authorizer {
+                Ok(needs_authorizer) => create(&controller, asked, needs_authorizer).await,
+                Err(refusal) => Some(reason(refusal)),
+            };
             if let Some(why) = &failure {
                 tracing::warn!(%group, "topics that the group needs cannot be created: {why}");
             }
@@ -31,11 +40,12 @@ pub(crate) fn creator(controller: ControllerClient) -> Arc<TopicCreator> {
     })
 }
 
-async fn create(controller: &ControllerClient, asked: TopicsToCreate) -> Option<String> {
+async fn create(controller: &ControllerClient, asked: TopicsToCreate, needs_authorizer: bool) -> Option<String> {
     let request = CreateTopicsRequest { topics: asked.topics, ..Default::default() };
-    let response = match ask_controller(controller, &asked.creator, &request, CREATE_TOPICS_VERSION, TIMEOUT).await {
+    let answer = ask_controller(controller, &asked.creator, needs_authorizer, &request, CREATE_TOPICS_VERSION, TIMEOUT);
+    let response = match answer.await {
         Ok(Ok((response, _))) => response,
-        Ok(Err(refusal)) => return Some(refusal.message.map_or_else(|| refusal.code.name().to_owned(), String::from)),
+        Ok(Err(refusal)) => return Some(reason(refusal)),
         Err(error) => return Some(error.to_string()),
     };
     let is_missing = |code: i16| code != ErrorCode::None.code() && code != ErrorCode::TopicAlreadyExists.code();
@@ -45,4 +55,8 @@ async fn create(controller: &ControllerClient, asked: TopicsToCreate) -> Option<
             topic.error_message.map_or_else(|| ErrorCode::from_code(topic.error_code).name().to_owned(), String::from);
         format!("{}: {why}", topic.name)
     })
+}
+
+fn reason(refusal: Outcome) -> String {
+    refusal.message.map_or_else(|| refusal.code.name().to_owned(), String::from)
 }

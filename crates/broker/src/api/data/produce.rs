@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use bytes::Bytes;
+use raftsman_protocol::Str;
 use raftsman_protocol::messages::produce::{
     BatchIndexAndErrorMessage, LeaderIdAndEpoch, NodeEndpoint, PartitionProduceData, PartitionProduceResponse,
     ProduceRequest, ProduceResponse, TopicProduceData, TopicProduceResponse,
 };
-use raftsman_protocol::Str;
 use raftsman_records::{BatchHeader, Compression, RecordError};
 use raftsman_types::{ErrorCode, TopicId, TopicIdPartition, Uuid};
 use tokio::time::Instant;

@@ -1,6 +1,6 @@
 //! ConsumerGroupHeartbeat (key 68): a member of a consumer group joins, stays, learns its partitions, and leaves (KIP-848).
 
-use raftsman_coordinator::groups::{Reply, Request};
+use raftsman_coordinator::groups::{Reply, Request, Subscriber};
 use raftsman_protocol::messages::consumer_group_heartbeat::{
     ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse,
 };
@@ -18,7 +18,8 @@ pub async fn handle(
     version: i16,
 ) -> Result<ConsumerGroupHeartbeatResponse, Close> {
     let refused = check(ctx, &request);
-    let request = Request::ConsumerGroupHeartbeat(request, ctx.caller.clone());
+    let subscriber = Subscriber { caller: ctx.caller.clone(), authorizer: ctx.authorizer().clone() };
+    let request = Request::ConsumerGroupHeartbeat(request, subscriber);
     let reply = match refused {
         Ok(()) => ctx.state.coordinator.ask(&ctx.asker(version), &request).await,
         Err(error) => request.refusal(version, error),

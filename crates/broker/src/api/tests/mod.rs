@@ -99,8 +99,11 @@ impl TestBroker {
         let controller = ControllerClient::new(Handle::current(), standing.clone(), Vec::new());
         let link = Arc::new(controller.clone());
         let replicas = ReplicaManager::open(replicas, vec![directory], link, Handle::current()).unwrap();
-        let (peers, create_topics) =
-            (Peers::new(config.node_id, raftsman_net::Security::Plaintext), topic_creator(controller.clone()));
+        let metadata = MetadataCache::new(Arc::new(image));
+        let (peers, create_topics) = (
+            Peers::new(config.node_id, raftsman_net::Security::Plaintext),
+            topic_creator(controller.clone(), config.authorizer.clone(), metadata.clone()),
+        );
         let share_states = ShareStateService::new(&config, replicas.clone(), peers.clone(), Handle::current());
         let dead_letters = DeadLetterTopics::new(&config, peers.clone(), create_topics.clone());
         let coordinator =
@@ -110,7 +113,6 @@ impl TestBroker {
         let transactions = TransactionService::new(&config, replicas.clone(), peers, groups, ids, Handle::current());
         let share =
             ShareService::new(&config.share, replicas.clone(), share_states.clone(), dead_letters, Handle::current());
-        let metadata = MetadataCache::new(Arc::new(image));
         let state = Arc::new(BrokerState {
             share_states,
             share,

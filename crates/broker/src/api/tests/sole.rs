@@ -1,7 +1,9 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use raftsman_metadata::{ConfigResource, MetadataDelta, MetadataImage, MetadataRecord, QuotaEntity, QuotaKind};
+use raftsman_metadata::{
+    Authorizer, ConfigResource, MetadataDelta, MetadataImage, MetadataRecord, QuotaEntity, QuotaKind,
+};
 use raftsman_protocol::messages::fetch::{FetchPartition, FetchRequest, FetchTopic, PartitionData};
 use raftsman_protocol::messages::list_offsets::{
     ListOffsetsPartition, ListOffsetsPartitionResponse, ListOffsetsRequest, ListOffsetsTopic,
@@ -29,9 +31,15 @@ pub struct SoleBroker {
 impl SoleBroker {
     /// With these settings of the topic. Must be called within a runtime.
     pub fn new(settings: &[(&str, &str)]) -> SoleBroker {
-        let config = BrokerConfig { node_id: BrokerId(1), ..BrokerConfig::default() };
+        SoleBroker::with_authorizer(settings, Authorizer::NONE)
+    }
+
+    /// Its ACLs allow everything.
+    pub fn with_authorizer(settings: &[(&str, &str)], authorizer: Authorizer) -> SoleBroker {
+        let config = BrokerConfig { node_id: BrokerId(1), ..BrokerConfig::new(authorizer) };
         let broker_1 = broker(1, raftsman_metadata::BrokerState::Unfenced, &["PLAINTEXT"]);
         let mut image = MetadataImage { version: 40, cluster_id: Some("test-cluster".into()), ..Default::default() };
+        image.allow_all_but("", &[]);
         image.brokers.insert(BrokerId(1), broker_1);
         let mut alone = (*partition(Some(1), &[1], &[])).clone();
         alone.replicas = vec![BrokerId(1)];

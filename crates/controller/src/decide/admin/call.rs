@@ -14,9 +14,31 @@ pub(super) struct Call<'a> {
 }
 
 impl Call<'_> {
+    /// Whether the caller has the right. A refusal is logged.
     pub(super) fn is_authorized(&self, operation: Operation, resource: Resource<'_>) -> bool {
+        self.assert_stated(operation, resource);
+        self.situation.authorizer.is_authorized(self.situation.image, self.caller, operation, resource)
+    }
+
+    /// Whether the caller has a right that it has not asked for. Nothing is logged.
+    pub(super) fn permits(&self, operation: Operation, resource: Resource<'_>) -> bool {
+        self.assert_stated(operation, resource);
+        self.situation.authorizer.permits(self.situation.image, self.caller, operation, resource)
+    }
+
+    /// Whether the caller has one of two rights. A refusal is logged for the second.
+    pub(super) fn is_authorized_by_either(
+        &self,
+        first: (Operation, Resource<'_>),
+        second: (Operation, Resource<'_>),
+    ) -> bool {
+        self.assert_stated(first.0, first.1);
+        self.assert_stated(second.0, second.1);
+        self.situation.authorizer.is_authorized_by_either(self.situation.image, self.caller, first, second)
+    }
+
+    fn assert_stated(&self, operation: Operation, resource: Resource<'_>) {
         let right = (operation, resource.resource_type());
         debug_assert!(self.rights.contains(&right), "the API's line does not state {right:?}");
-        self.situation.image.is_authorized(self.caller, operation, resource)
     }
 }

@@ -48,8 +48,10 @@ pub(super) fn create_topics(
     let mut allowance = Allowance::new(call, QUOTA_ERROR_FROM, request.validate_only);
     let mut topics = Vec::with_capacity(request.topics.len());
     for topic in &request.topics {
-        let may = call.is_authorized(Operation::Create, Resource::Cluster)
-            || call.is_authorized(Operation::Create, Resource::Topic(&topic.name));
+        let may = call.is_authorized_by_either(
+            (Operation::Create, Resource::Cluster),
+            (Operation::Create, Resource::Topic(&topic.name)),
+        );
         let planned = if !may {
             Err(refusal(ErrorCode::TopicAuthorizationFailed, "Authorization failed."))
         } else if times.get(&topic.name).is_some_and(|times| *times > 1) {
@@ -104,7 +106,7 @@ fn carry_out(
         configs: None,
         ..Default::default()
     };
-    if !call.is_authorized(Operation::DescribeConfigs, Resource::Topic(&name)) {
+    if !call.permits(Operation::DescribeConfigs, Resource::Topic(&name)) {
         return CreatableTopicResult { topic_config_error_code: ErrorCode::TopicAuthorizationFailed.code(), ..created };
     }
     CreatableTopicResult {

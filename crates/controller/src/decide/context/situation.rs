@@ -1,4 +1,4 @@
-use raftsman_metadata::MetadataImage;
+use raftsman_metadata::{Authorizer, MetadataImage};
 use raftsman_quota::Balance;
 use raftsman_types::{BrokerId, DirectoryId};
 
@@ -10,6 +10,7 @@ use super::settings::ClusterSettings;
 pub struct Situation<'a> {
     /// The cluster's settings in the controller's file.
     pub settings: &'a ClusterSettings,
+    pub authorizer: &'a Authorizer,
     pub image: &'a MetadataImage,
     pub controllers: &'a Controllers,
     /// Whether the process of a registered broker is alive.

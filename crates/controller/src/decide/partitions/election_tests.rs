@@ -77,6 +77,7 @@ fn check(case: &Case<'_>) {
     let fit = ids(case.fit);
     let settings = ClusterSettings { unclean_leader_election: case.unclean, ..ClusterSettings::default() };
     let situation = Situation {
+        authorizer: &raftsman_metadata::Authorizer::NONE,
         settings: &settings,
         image: &image,
         controllers: &Controllers::default(),

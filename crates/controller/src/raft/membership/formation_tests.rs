@@ -34,6 +34,7 @@ fn config(id: i32, ports: &[u16], home: &Path) -> ControllerConfig {
         earlier_life: None,
         session_timeout_ms: 1000,
         defaults: ClusterSettings::default(),
+        authorizer: raftsman_metadata::Authorizer::NONE,
         raft: RaftTimings::default(),
         inter_broker_security: raftsman_net::Security::Plaintext,
         listener_limits: ListenerLimits::default(),

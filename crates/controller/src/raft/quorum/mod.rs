@@ -17,7 +17,7 @@ use openraft::error::{ClientWriteError, Fatal, RaftError};
 use openraft::storage::RaftLogStorage;
 use openraft::{Config, ServerState, SnapshotPolicy};
 use parking_lot::Mutex;
-use raftsman_metadata::{EntryOutcome, MetadataEntry};
+use raftsman_metadata::{Authorizer, EntryOutcome, MetadataEntry};
 use raftsman_rpc::metadata::Batch;
 use raftsman_types::{BrokerId, Counter};
 use tokio::sync::{Notify, watch};
@@ -52,6 +52,7 @@ pub(crate) struct Quorum {
     pub(super) peers: Peers,
     pub(super) feed: Arc<MetadataFeed>,
     pub(super) contacts: Arc<Contacts>,
+    pub authorizer: Authorizer,
     /// Leaders that this controller has elected although they may lack committed records.
     pub unclean_elections: Counter,
     /// Held while a request changes the voters.
@@ -140,6 +141,7 @@ impl Quorum {
             peers: Peers::default(),
             feed: storage.feed,
             contacts,
+            authorizer: config.authorizer.clone(),
             changing_voters: tokio::sync::Mutex::default(),
             leader_suspected: Notify::new(),
             farthest: watch::Sender::new(Duration::ZERO),

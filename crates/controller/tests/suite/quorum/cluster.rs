@@ -82,6 +82,7 @@ impl Node {
             earlier_life: None,
             session_timeout_ms: 1000,
             defaults: ClusterSettings::default(),
+            authorizer: raftsman_metadata::Authorizer::NONE,
             inter_broker_security: raftsman_net::Security::Plaintext,
             // A pause of a busy machine must not cause an election.
             raft: RaftTimings {

@@ -10,7 +10,9 @@ use raftsman_controller::decide::{
     self, AlterPartition, BrokerReference, ClusterSettings, Controllers, Forwarded, KafkaRequest, Liveness, Outcome,
     PartitionIsr, RegisterBroker, Reply, Request, Situation,
 };
-use raftsman_metadata::{Durability, EntryOutcome, Listener, MetadataEntry, MetadataImage, PartitionImage, features};
+use raftsman_metadata::{
+    Authorizer, Durability, EntryOutcome, Listener, MetadataEntry, MetadataImage, PartitionImage, features,
+};
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::alter_client_quotas::{AlterClientQuotasRequest, EntityData, EntryData, OpData};
 use raftsman_protocol::messages::alter_partition_reassignments::{
@@ -25,6 +27,7 @@ use rand::rngs::StdRng;
 
 pub struct World {
     pub settings: ClusterSettings,
+    pub authorizer: Authorizer,
     pub image: MetadataImage,
     pub controllers: Controllers,
     pub live: BTreeSet<BrokerId>,
@@ -47,6 +50,7 @@ impl World {
     pub fn formed_by(controllers: Controllers, settings: ClusterSettings) -> World {
         let mut world = World {
             settings,
+            authorizer: Authorizer::NONE,
             controllers,
             image: MetadataImage::default(),
             live: BTreeSet::new(),
@@ -78,6 +82,7 @@ impl World {
         };
         let situation = Situation {
             settings: &self.settings,
+            authorizer: &self.authorizer,
             image: &self.image,
             controllers: &self.controllers,
             liveness: &liveness,

@@ -10,11 +10,12 @@ use raftsman_protocol::messages::consumer_group_heartbeat::TopicPartitions;
 use raftsman_protocol::messages::consumer_group_records::{
     ConsumerGroupMetadataValue, ConsumerGroupRegularExpressionValue, ConsumerGroupTargetAssignmentMetadataValue,
 };
-use raftsman_types::{Caller, ErrorCode, Uuid, WallTime};
+use raftsman_types::{ErrorCode, Uuid, WallTime};
 
 use super::assignor::{Candidate, ReplicaRacks};
 use super::hints::AssignmentHints;
 use super::reconcile::{self, Goal};
+use super::topics::Subscriber;
 use super::{Assignor, Change, ConsumerGroup, Current, Member, Partitions, topics};
 use crate::ClientPattern;
 use crate::groups::{CoordinatorConfig, Record};
@@ -110,7 +111,7 @@ impl<'a> Draft<'a> {
     }
 
     /// Finds the topics that match a regular expression now, of those that the caller may know of.
-    pub fn match_pattern(&mut self, view: DecisionInputs<'_>, caller: &Caller, pattern: Str) {
+    pub fn match_pattern(&mut self, view: DecisionInputs<'_>, caller: &Subscriber, pattern: Str) {
         // Every pattern that this or an earlier version has accepted compiles.
         let Ok(compiled) = ClientPattern::of_topics(&pattern) else { return };
         let topics = topics::matching(view.image, caller, &compiled);

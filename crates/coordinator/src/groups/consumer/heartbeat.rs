@@ -7,13 +7,14 @@ use raftsman_protocol::messages::consumer_group_heartbeat::{
     Assignment, ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse, TopicPartitions,
 };
 use raftsman_protocol::messages::consumer_group_records::ConsumerGroupMemberMetadataValue;
-use raftsman_types::{Caller, ErrorCode, Uuid};
+use raftsman_types::{ErrorCode, Uuid};
 
 use super::check::{JOINS, LEAVES_FOR_NOW};
 use super::draft::{DecisionInputs, Draft};
 use super::hints::AssignmentHints;
 use super::state::partitions_of;
 use super::timers::MemberOf;
+use super::topics::Subscriber;
 use super::{Change, ConsumerGroup, Current, Held, Member, Refusal};
 use crate::groups::pace::{calming_interval, settling_interval};
 
@@ -28,7 +29,7 @@ pub(in crate::groups) struct MemberHeartbeat<'a> {
     pub member_id: &'a Str,
     pub client_id: &'a Str,
     pub client_host: &'a Str,
-    pub caller: &'a Caller,
+    pub caller: &'a Subscriber,
     /// Whether topics may have changed since the group last checked them.
     pub topics_changed: bool,
     pub hints: AssignmentHints<'a>,
@@ -91,7 +92,7 @@ pub(super) fn follow(
     draft: &mut Draft<'_>,
     view: DecisionInputs<'_>,
     hints: AssignmentHints<'_>,
-    caller: Option<&Caller>,
+    caller: Option<&Subscriber>,
     has_changed: bool,
     may_differ: bool,
 ) {

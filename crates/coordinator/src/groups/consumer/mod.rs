@@ -40,4 +40,5 @@ pub(super) use serve::{consumer_group, refused_heartbeat};
 pub use state::{ConsumerGroup, Current, Held, Member, MemberState};
 pub use timers::Wait;
 pub(super) use timers::{MemberOf, MemberTimers};
+pub use topics::Subscriber;
 pub(super) use topics::hash as hash_topics;

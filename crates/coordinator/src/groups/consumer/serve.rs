@@ -7,7 +7,7 @@ use raftsman_protocol::messages::consumer_group_heartbeat::{
 };
 use raftsman_protocol::messages::consumer_group_records::ConsumerGroupMetadataValue;
 use raftsman_protocol::messages::join_group::JoinGroupRequest;
-use raftsman_types::{Caller, ErrorCode, MonotonicTime, Uuid};
+use raftsman_types::{ErrorCode, MonotonicTime, Uuid};
 use rand::Rng;
 
 use super::check::{JOINS, check_heartbeat};
@@ -17,6 +17,7 @@ use super::heartbeat::{MemberHeartbeat, assignment, beat, is_other, wanted_inter
 use super::hints::AssignmentHints;
 use super::leave::leave;
 use super::timers::{MemberOf, Wait};
+use super::topics::Subscriber;
 use super::{Change, ConsumerGroup, Member, Refusal, upgrade};
 use crate::groups::classic::Group;
 use crate::groups::{Groups, Record, Reply, State, Turn};
@@ -47,7 +48,7 @@ impl Groups {
         turn: &mut Turn<'_>,
         origin: &Origin,
         request: &ConsumerGroupHeartbeatRequest,
-        caller: &Caller,
+        caller: &Subscriber,
         rng: &mut dyn Rng,
     ) {
         let reply = self.take_heartbeat(turn, origin, request, caller, rng);
@@ -60,7 +61,7 @@ impl Groups {
         turn: &mut Turn<'_>,
         origin: &Origin,
         request: &ConsumerGroupHeartbeatRequest,
-        caller: &Caller,
+        caller: &Subscriber,
         rng: &mut dyn Rng,
     ) -> Result<ConsumerGroupHeartbeatResponse, Refusal> {
         let group_id = &request.group_id;

@@ -2,17 +2,25 @@
 
 use std::collections::BTreeSet;
 
-use raftsman_metadata::{MetadataImage, Operation, Resource};
+use raftsman_metadata::{Authorizer, MetadataImage, Operation, Resource};
 use raftsman_protocol::Str;
 use raftsman_types::{BrokerId, Caller};
 
 use super::assignor::ReplicaRacks;
 use crate::ClientPattern;
 
+/// The sender of a heartbeat. Its rights decide which topics a regular expression matches.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Subscriber {
+    pub caller: Caller,
+    pub authorizer: Authorizer,
+}
+
 /// The topics that match, of those that the member may know of.
-pub(super) fn matching(image: &MetadataImage, caller: &Caller, pattern: &ClientPattern) -> Vec<Str> {
+pub(super) fn matching(image: &MetadataImage, subscriber: &Subscriber, pattern: &ClientPattern) -> Vec<Str> {
+    let Subscriber { caller, authorizer } = subscriber;
     let names = image.topic_ids.keys().filter(|name| pattern.matches(name));
-    let names = names.filter(|name| image.is_authorized(caller, Operation::Describe, Resource::Topic(name)));
+    let names = names.filter(|name| authorizer.permits(image, caller, Operation::Describe, Resource::Topic(name)));
     names.map(|name| Str::copy_from(name)).collect()
 }
 

@@ -5,9 +5,10 @@
 
 use std::sync::Arc;
 
-use raftsman_coordinator::groups::{Change, Request};
+use raftsman_coordinator::groups::{Change, Request, Subscriber};
 use raftsman_metadata::{
-    BrokerRegistration, BrokerState, ConfigResource, MetadataImage, MetadataRecord, PartitionImage, TopicImage,
+    Authorizer, BrokerRegistration, BrokerState, ConfigResource, MetadataImage, MetadataRecord, PartitionImage,
+    TopicImage,
 };
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::consumer_group_describe::{Assignment, DescribedGroup};
@@ -116,7 +117,10 @@ pub fn heartbeat(line: &Line) -> Request {
         server_assignor: line.text("assignor"),
         topic_partitions: owned.or((epoch == 0).then(Vec::new)),
     };
-    Request::ConsumerGroupHeartbeat(request, Caller::of(Principal::anonymous()))
+    Request::ConsumerGroupHeartbeat(
+        request,
+        Subscriber { caller: Caller::of(Principal::anonymous()), authorizer: Authorizer::NONE },
+    )
 }
 
 pub fn show_change(group: &str, change: &Change) -> String {

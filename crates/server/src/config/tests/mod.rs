@@ -1,3 +1,4 @@
+mod authorizer;
 mod beginners;
 mod security;
 

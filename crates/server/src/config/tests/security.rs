@@ -115,7 +115,6 @@ fn users_come_from_a_jaas_file_unless_the_listener_has_its_own() {
 #[test]
 fn settings_that_promise_protection_end_the_start() {
     for line in [
-        "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
         "allow.everyone.if.no.acl.found=false",
         "ssl.client.auth=required",
         "create.topic.policy.class.name=com.example.Policy",
@@ -125,8 +124,6 @@ fn settings_that_promise_protection_end_the_start() {
         let error = load(line, &[], &[]).unwrap_err().to_string();
         assert!(error.contains(line.split_once('=').unwrap().0) && error.contains("remove"), "{error}");
     }
-    let error = load("super.users=User:a", &[], &[("KAFKA_CFG_AUTHORIZER_CLASS_NAME", "A")]).unwrap_err().to_string();
-    assert!(error.contains("KAFKA_CFG_AUTHORIZER_CLASS_NAME") && error.contains("super.users"), "{error}");
     let broker = "process.roles=broker\nnode.id=2\ncontroller.quorum.voters=1@c:1\n\
                   listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:SSL";
     assert!(load(broker, &[], &[]).unwrap_err().to_string().contains("controllers have no security protocol"));

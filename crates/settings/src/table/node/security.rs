@@ -2,8 +2,14 @@ use crate::table::*;
 
 settings! {
     OfNode:
-    AUTHORIZER_CLASS_NAME: String = "authorizer.class.name", TEXT, "", AtStart, Idle;
-        "Class that decides who may do what."
+    AUTHORIZER_CLASS_NAME: String = "authorizer.class.name", TEXT, "", AtStart, Live;
+        "With org.apache.kafka.metadata.authorizer.StandardAuthorizer, ACLs decide who may do what."
+    SUPER_USERS: String = "super.users", TEXT, none, AtStart, Live WhereSet;
+        "Principals that may do everything, with ; between them."
+    ALLOW_EVERYONE_IF_NO_ACL_FOUND: bool = "allow.everyone.if.no.acl.found", BOOLEAN, "false", AtStart, Live WhereSet;
+        "Whether everybody may use a resource that has no ACL at all."
+    AUTHORIZER_LOG_ONLY: bool = "authorizer.log.only", BOOLEAN, "false", AtStart, Live WhereSet;
+        "Whether the authorizer only logs what it would refuse. For closing a running cluster."
     PRINCIPAL_BUILDER_CLASS: String = "principal.builder.class",
         CLASS, "org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder", NotYet, Idle;
         "Class that names who is at the other end of a connection."

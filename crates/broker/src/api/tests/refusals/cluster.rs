@@ -59,7 +59,7 @@ pub(super) async fn settings() {
 
 #[tokio::test]
 pub(super) async fn at_a_controller() {
-    let broker = TestBroker::of_cluster();
+    let broker = coordinator().broker;
     let node = ControllerNode::new((*broker.state.config).clone(), broker.state.metadata.clone());
     let address = "127.0.0.1:5000".parse().unwrap();
     let peer = Peer { listener: "CONTROLLER".into(), address, connected_at: Instant::now() };

@@ -54,7 +54,7 @@ use std::cell::RefCell;
 use std::fmt::Debug;
 use std::sync::Arc;
 
-use raftsman_metadata::{Denial, MetadataImage, Operation, Resource, ResourceType, features};
+use raftsman_metadata::{Authorizer, AuthorizerSettings, MetadataImage, Operation, Resource, ResourceType, features};
 use raftsman_protocol::{ApiKey, Request, Str};
 use raftsman_types::{ErrorCode, TopicId, Uuid};
 
@@ -113,8 +113,9 @@ fn every_right_in_the_registry_has_a_row() {
 /// A broker that leads `orders` and has all coordinators. It knows no controller, so what it asks
 /// of one fails at once.
 fn coordinator() -> SoleBroker {
-    let mut sole = SoleBroker::new(&[]);
+    let mut sole = SoleBroker::with_authorizer(&[], Authorizer::standard(AuthorizerSettings::default()));
     sole.support(features::SUPPORTED);
+    sole.finalize(features::RAFTSMAN_METADATA_VERSION, 1);
     sole.add_topic("__transaction_state", TopicId(Uuid([3; 16])));
     sole.add_topic("__consumer_offsets", TopicId(Uuid([4; 16])));
     sole.add_topic("__share_group_state", TopicId(Uuid([5; 16])));
@@ -131,10 +132,9 @@ fn change_metadata(broker: &TestBroker, change: impl FnOnce(&mut MetadataImage))
     broker.state.metadata.publish(Arc::new(image));
 }
 
-/// Replaces all denials.
+/// Replaces all ACLs by ones that allow everything else.
 fn deny(broker: &TestBroker, user: &'static str, rights: &[Right]) {
-    let denials = rights.iter().map(|&(operation, resource)| Denial { user, operation, resource });
-    change_metadata(broker, |image| image.denials = Arc::new(denials.collect()));
+    change_metadata(broker, |image| image.allow_all_but(user, rights));
 }
 
 /// Checks a row: the request is refused without the rights, but not if the client keeps one of them

@@ -2,6 +2,8 @@
 //! from heartbeats, and gives up revoked ones before it reports that.
 
 use raftsman_coordinator::groups::Request;
+use raftsman_coordinator::groups::Subscriber;
+use raftsman_metadata::Authorizer;
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::consumer_group_heartbeat::{
     ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse, TopicPartitions,
@@ -47,7 +49,10 @@ impl Member {
             topic_partitions: says_all.then(|| if self.owned.is_empty() { Vec::new() } else { vec![owned] }),
             ..ConsumerGroupHeartbeatRequest::default()
         };
-        Request::ConsumerGroupHeartbeat(request, Caller::of(Principal::anonymous()))
+        Request::ConsumerGroupHeartbeat(
+            request,
+            Subscriber { caller: Caller::of(Principal::anonymous()), authorizer: Authorizer::NONE },
+        )
     }
 
     pub(super) fn told_partitions(

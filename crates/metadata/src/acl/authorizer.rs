@@ -1,0 +1,258 @@
+//! Decides as Kafka's StandardAuthorizer does. The ACLs are in the image, which all nodes share;
+//! the settings are a node's own.
+
+use std::collections::BTreeSet;
+use std::fmt;
+use std::sync::Arc;
+
+use raftsman_settings::topic;
+use raftsman_types::{Caller, Counter, Principal};
+
+use super::entry::{Acl, WILDCARD};
+use super::refusal::{Refusal, RefusalCause};
+use super::rights::{Operation, Resource, ResourceType};
+use super::set::{Asked, Verdict};
+use crate::MetadataImage;
+
+/// The default refuses everything that no ACL allows.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct AuthorizerSettings {
+    /// `super.users`, without `User:`.
+    pub super_users: BTreeSet<Arc<str>>,
+    /// The users as which this node connects to others. No ACL takes from them what nodes need of
+    /// each other.
+    pub own_users: BTreeSet<Arc<str>>,
+    /// `allow.everyone.if.no.acl.found`.
+    pub allows_if_no_acl: bool,
+    /// `authorizer.log.only`: refusals are reported, and the requests go on.
+    pub only_logs: bool,
+}
+
+/// A node's authorizer. It has no default, so that no part of a node can be left open by mistake.
+#[derive(Clone)]
+pub struct Authorizer(Option<Arc<Standard>>);
+
+struct Standard {
+    settings: AuthorizerSettings,
+    refusals: Counter,
+    report: Box<dyn Fn(&Refusal<'_>) + Send + Sync>,
+}
+
+impl Authorizer {
+    /// That of a node without `authorizer.class.name`. It allows everything.
+    pub const NONE: Authorizer = Authorizer(None);
+
+    /// An authorizer that only counts its refusals.
+    pub fn standard(settings: AuthorizerSettings) -> Authorizer {
+        Authorizer::reporting(settings, |_| {})
+    }
+
+    /// `report` gets each refusal, on the thread of the request.
+    pub fn reporting(
+        settings: AuthorizerSettings,
+        report: impl Fn(&Refusal<'_>) + Send + Sync + 'static,
+    ) -> Authorizer {
+        Authorizer(Some(Arc::new(Standard { settings, refusals: Counter::default(), report: Box::new(report) })))
+    }
+
+    pub fn settings(&self) -> Option<&AuthorizerSettings> {
+        self.0.as_ref().map(|standard| &standard.settings)
+    }
+
+    pub fn is_configured(&self) -> bool {
+        self.0.is_some()
+    }
+
+    pub fn is_enforcing(&self) -> bool {
+        self.settings().is_some_and(|settings| !settings.only_logs)
+    }
+
+    /// The number of reported refusals, including those that were only logged.
+    pub fn refusals(&self) -> u64 {
+        self.0.as_ref().map_or(0, |standard| standard.refusals.get())
+    }
+
+    /// Whether the caller may do that. A refusal is reported.
+    pub fn is_authorized(
+        &self,
+        image: &MetadataImage,
+        caller: &Caller,
+        operation: Operation,
+        resource: Resource<'_>,
+    ) -> bool {
+        let Some((standard, asked)) = self.asked(caller, operation) else { return true };
+        let Err(cause) = standard.judge(image, asked, resource) else { return true };
+        standard.refuse(caller, operation, resource.resource_type(), Some(resource.name()), cause)
+    }
+
+    /// Like [`Authorizer::is_authorized`], but reports nothing. For what the caller has not asked
+    /// for by name, such as the items of a list.
+    pub fn permits(
+        &self,
+        image: &MetadataImage,
+        caller: &Caller,
+        operation: Operation,
+        resource: Resource<'_>,
+    ) -> bool {
+        !self.is_enforcing() || self.has_right(image, caller, operation, resource)
+    }
+
+    /// Whether the caller has one of two rights. A refusal is reported for the second.
+    pub fn is_authorized_by_either(
+        &self,
+        image: &MetadataImage,
+        caller: &Caller,
+        first: (Operation, Resource<'_>),
+        second: (Operation, Resource<'_>),
+    ) -> bool {
+        self.has_right(image, caller, first.0, first.1) || self.is_authorized(image, caller, second.0, second.1)
+    }
+
+    /// Whether the caller may do that to some resource of the type, existing or not. A refusal is
+    /// reported.
+    pub fn is_authorized_for_any(
+        &self,
+        image: &MetadataImage,
+        caller: &Caller,
+        operation: Operation,
+        resource_type: ResourceType,
+    ) -> bool {
+        let Some((standard, asked)) = self.asked(caller, operation) else { return true };
+        // Only wildcards cover the empty name, so it stands for a resource without ACLs of its own.
+        let cause = match standard.by_acls(image, asked, resource_type, "") {
+            Ok(()) => return true,
+            Err(RefusalCause::NotAllowed) if image.acls.allow_any(asked, resource_type) => return true,
+            Err(cause) => cause,
+        };
+        standard.refuse(caller, operation, resource_type, None, cause)
+    }
+
+    /// The bit field of what the caller may do to the resource (KIP-430).
+    pub fn authorized_operations(&self, image: &MetadataImage, caller: &Caller, resource: Resource<'_>) -> i32 {
+        let allowed = resource.operations().iter().filter(|it| self.permits(image, caller, **it, resource));
+        allowed.fold(0, |bits, operation| bits | 1 << operation.code())
+    }
+
+    /// Whether something may be refused to this caller with this image.
+    pub fn restricts(&self, image: &MetadataImage, caller: &Caller) -> bool {
+        self.asked(caller, Operation::All).is_some_and(|(Standard { settings, .. }, _)| {
+            let allows_all = settings.allows_if_no_acl && image.acls.is_empty() && image.cluster_id.is_some();
+            !settings.only_logs && !allows_all
+        })
+    }
+
+    /// Whether an ACL can take the right to act as a node from this caller.
+    pub fn may_revoke_cluster_action(&self, caller: &Caller) -> bool {
+        self.asked(caller, Operation::ClusterAction).is_some_and(|(Standard { settings, .. }, asked)| {
+            !settings.only_logs && !settings.own_users.contains(asked.user)
+        })
+    }
+
+    fn has_right(&self, image: &MetadataImage, caller: &Caller, operation: Operation, resource: Resource<'_>) -> bool {
+        self.asked(caller, operation).is_none_or(|(standard, asked)| standard.judge(image, asked, resource).is_ok())
+    }
+
+    /// `None` if the caller may do everything.
+    fn asked<'a>(&'a self, caller: &'a Caller, operation: Operation) -> Option<(&'a Standard, Asked<'a>)> {
+        let standard = self.0.as_deref()?;
+        match &caller.principal {
+            Principal::User(user) if !standard.settings.super_users.contains(user) => {
+                Some((standard, Asked { user, address: caller.address, operation }))
+            }
+            Principal::User(_) | Principal::Node => None,
+        }
+    }
+}
+
+impl Standard {
+    fn judge<'a>(
+        &self,
+        image: &'a MetadataImage,
+        asked: Asked<'_>,
+        resource: Resource<'_>,
+    ) -> Result<(), RefusalCause<'a>> {
+        let judged = self.by_acls(image, asked, resource.resource_type(), resource.name());
+        let is_own = || self.settings.own_users.contains(asked.user);
+        if judged.is_err() && is_own() && is_needed_by_nodes(image, asked.operation, resource) {
+            Ok(())
+        } else {
+            judged
+        }
+    }
+
+    fn by_acls<'a>(
+        &self,
+        image: &'a MetadataImage,
+        asked: Asked<'_>,
+        resource_type: ResourceType,
+        name: &str,
+    ) -> Result<(), RefusalCause<'a>> {
+        if image.cluster_id.is_none() {
+            return Err(RefusalCause::NotLoaded);
+        }
+        match image.acls.judge(asked, resource_type, name) {
+            Verdict::Allowed => Ok(()),
+            Verdict::NoAcl if self.settings.allows_if_no_acl => Ok(()),
+            Verdict::NoAcl | Verdict::NotAllowed => Err(RefusalCause::NotAllowed),
+            Verdict::Denied(acl) => Err(RefusalCause::Denied(acl)),
+        }
+    }
+
+    /// Reports a refusal, and returns whether the request goes on nevertheless.
+    fn refuse(
+        &self,
+        caller: &Caller,
+        operation: Operation,
+        resource_type: ResourceType,
+        name: Option<&str>,
+        cause: RefusalCause<'_>,
+    ) -> bool {
+        self.refusals.add(1);
+        (self.report)(&Refusal {
+            caller,
+            operation,
+            resource_type,
+            name,
+            cause,
+            is_enforced: !self.settings.only_logs,
+        });
+        self.settings.only_logs
+    }
+}
+
+/// What nodes ask of each other besides ClusterAction: the balancer describes log directories, and
+/// share groups list offsets and write dead letters.
+fn is_needed_by_nodes(image: &MetadataImage, operation: Operation, resource: Resource<'_>) -> bool {
+    match (operation, resource) {
+        (Operation::ClusterAction, Resource::Cluster)
+        | (Operation::Describe, Resource::Cluster | Resource::Topic(_)) => true,
+        (Operation::Write, Resource::Topic(name)) => {
+            image.topic_setting(name, topic::ERRORS_DEADLETTERQUEUE_GROUP_ENABLE) == Some(true)
+        }
+        _ => false,
+    }
+}
+
+impl fmt::Debug for Authorizer {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("Authorizer").field(&self.settings()).finish()
+    }
+}
+
+impl PartialEq for Authorizer {
+    fn eq(&self, other: &Authorizer) -> bool {
+        self.settings() == other.settings()
+    }
+}
+
+impl MetadataImage {
+    /// For tests: replaces the ACLs by ones that allow everybody everything, except these rights of
+    /// one user. The image also gets a cluster id, without which no ACL counts.
+    pub fn allow_all_but(&mut self, user: &str, rights: &[(Operation, Resource<'_>)]) {
+        let everything = Acl::allow(WILDCARD, Operation::All, Resource::Topic(WILDCARD));
+        let allowed = ResourceType::VALUES.iter().map(|&resource_type| Acl { resource_type, ..everything.clone() });
+        let denied = rights.iter().map(|&(operation, resource)| Acl::deny(user, operation, resource));
+        self.acls = allowed.chain(denied).collect();
+        self.cluster_id.get_or_insert_with(|| "test".into());
+    }
+}

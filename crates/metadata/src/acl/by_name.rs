@@ -1,0 +1,118 @@
+//! The ACLs of one type of resource, in a tree of the names' bytes. One walk along a name finds its
+//! literal ACLs and those of all its prefixes, and allocates nothing. A change copies only the
+//! nodes on its path.
+
+use std::mem::take;
+use std::sync::Arc;
+
+use raftsman_types::Uuid;
+
+use super::entry::{Acl, Hosts, USER, WILDCARD};
+use super::rights::PatternType;
+
+/// An ACL of an image.
+#[derive(Debug)]
+pub(super) struct Rule {
+    pub id: Uuid,
+    pub acl: Arc<Acl>,
+    pub hosts: Hosts,
+}
+
+impl Rule {
+    /// `None` if the principal is of another type, which no caller has.
+    fn user(&self) -> Option<&str> {
+        self.acl.principal.strip_prefix(USER)
+    }
+}
+
+/// The rules of one name and pattern type, ordered by user and id.
+#[derive(Debug, Clone, Default)]
+pub(super) struct Rules(Vec<Arc<Rule>>);
+
+impl Rules {
+    pub fn all(&self) -> impl Iterator<Item = &Rule> {
+        self.0.iter().map(|rule| &**rule)
+    }
+
+    /// The rules that name this user, and those for every user.
+    pub fn of<'a>(&'a self, user: &str) -> impl Iterator<Item = &'a Rule> {
+        [user, WILDCARD].into_iter().flat_map(|user| {
+            let first = self.0.partition_point(|rule| rule.user() < Some(user));
+            self.0[first..].iter().map(|rule| &**rule).take_while(move |rule| rule.user() == Some(user))
+        })
+    }
+
+    fn position(&self, rule: &Rule) -> Result<usize, usize> {
+        self.0.binary_search_by(|other| (other.user(), other.id).cmp(&(rule.user(), rule.id)))
+    }
+}
+
+#[derive(Debug, Clone, Default)]
+pub(super) struct NameTree {
+    /// The bytes of the name between the parent and this node.
+    label: Vec<u8>,
+    /// Ordered by the first bytes of their labels.
+    children: Vec<(u8, Arc<NameTree>)>,
+    literal: Rules,
+    prefixed: Rules,
+}
+
+impl NameTree {
+    pub fn insert(&mut self, rule: &Arc<Rule>) {
+        self.change(rule.acl.name.as_bytes(), rule.acl.pattern_type, |rules| {
+            if let Err(at) = rules.position(rule) {
+                rules.0.insert(at, rule.clone());
+            }
+        });
+    }
+
+    pub fn remove(&mut self, rule: &Rule) {
+        self.change(rule.acl.name.as_bytes(), rule.acl.pattern_type, |rules| {
+            if let Ok(at) = rules.position(rule) {
+                rules.0.remove(at);
+            }
+        });
+    }
+
+    /// The rules of all patterns that cover a name. None of the lists is empty.
+    pub fn covering<'a>(&'a self, name: &str) -> impl Iterator<Item = &'a Rules> {
+        let wildcard = self.path(WILDCARD).find(|(_, rest)| rest.is_empty() && name != WILDCARD);
+        let on_path = self.path(name).flat_map(|(node, rest)| {
+            [Some(&node.prefixed), rest.is_empty().then_some(&node.literal)].into_iter().flatten()
+        });
+        on_path.chain(wildcard.map(|(node, _)| &node.literal)).filter(|rules| !rules.0.is_empty())
+    }
+
+    /// The nodes of the name's prefixes, each with the part of the name that follows.
+    fn path<'a, 'n>(&'a self, name: &'n str) -> impl Iterator<Item = (&'a NameTree, &'n [u8])> {
+        std::iter::successors(Some((self, name.as_bytes())), |&(node, rest)| {
+            let child = &*node.children[node.child(*rest.first()?).ok()?].1;
+            Some((child, rest.strip_prefix(child.label.as_slice())?))
+        })
+    }
+
+    fn child(&self, byte: u8) -> Result<usize, usize> {
+        self.children.binary_search_by_key(&byte, |(first, _)| *first)
+    }
+
+    fn change(&mut self, name: &[u8], pattern_type: PatternType, edit: impl FnOnce(&mut Rules)) {
+        let Some(&first) = name.first() else {
+            return edit(if pattern_type == PatternType::Literal { &mut self.literal } else { &mut self.prefixed });
+        };
+        let at = self.child(first).unwrap_or_else(|at| {
+            self.children.insert(at, (first, Arc::new(NameTree { label: name.to_vec(), ..NameTree::default() })));
+            at
+        });
+        let child = Arc::make_mut(&mut self.children[at].1);
+        let shared = child.label.iter().zip(name).take_while(|(ours, theirs)| ours == theirs).count();
+        if shared < child.label.len() {
+            let mut lower = take(child);
+            child.label = lower.label.drain(..shared).collect();
+            child.children.push((lower.label[0], Arc::new(lower)));
+        }
+        child.change(&name[shared..], pattern_type, edit);
+        if child.children.is_empty() && child.literal.0.is_empty() && child.prefixed.0.is_empty() {
+            self.children.remove(at);
+        }
+    }
+}

@@ -1,0 +1,111 @@
+use core::net::IpAddr;
+use std::fmt;
+use std::sync::Arc;
+
+use ipnet::IpNet;
+
+use super::rights::{Operation, PatternType, Permission, Resource, ResourceType};
+
+/// As a literal name, a host or a user's name: any.
+pub(super) const WILDCARD: &str = "*";
+/// The only type of principal that logins yield.
+pub(super) const USER: &str = "User:";
+
+/// Allows or denies a principal an operation on resources. ACLs are ordered by principal first.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Acl {
+    /// With its type, as in `User:alice`.
+    pub principal: Arc<str>,
+    pub resource_type: ResourceType,
+    pub name: Arc<str>,
+    pub pattern_type: PatternType,
+    /// `*`, an IP address, or a network as in `10.0.0.0/8`. Anything else matches no client.
+    pub host: Arc<str>,
+    pub operation: Operation,
+    pub permission: Permission,
+}
+
+impl Acl {
+    /// Allows a user, named without `User:`, an operation on one resource from any host.
+    pub fn allow(user: &str, operation: Operation, resource: Resource<'_>) -> Acl {
+        Acl {
+            principal: format!("{USER}{user}").into(),
+            resource_type: resource.resource_type(),
+            name: resource.name().into(),
+            pattern_type: PatternType::Literal,
+            host: WILDCARD.into(),
+            operation,
+            permission: Permission::Allow,
+        }
+    }
+
+    /// The opposite of [`Acl::allow`].
+    pub fn deny(user: &str, operation: Operation, resource: Resource<'_>) -> Acl {
+        Acl { permission: Permission::Deny, ..Acl::allow(user, operation, resource) }
+    }
+
+    /// Whether the host is one that a client can have.
+    pub fn has_valid_host(&self) -> bool {
+        !matches!(Hosts::parse(&self.host), Hosts::None)
+    }
+
+    /// Whether the ACL is about this resource of its type.
+    pub(super) fn covers(&self, name: &str) -> bool {
+        match self.pattern_type {
+            PatternType::Literal => *self.name == *name || *self.name == *WILDCARD,
+            PatternType::Prefixed => name.starts_with(&*self.name),
+        }
+    }
+
+    /// Whether the ACL is about this operation. Only an ALLOW implies other operations.
+    pub(super) fn includes(&self, operation: Operation) -> bool {
+        use Operation::{All, Alter, AlterConfigs, Delete, Describe, DescribeConfigs, Read, Write};
+        let is_implied = matches!(
+            (self.operation, operation),
+            (Read | Write | Delete | Alter, Describe) | (AlterConfigs, DescribeConfigs)
+        );
+        self.operation == All || self.operation == operation || (is_implied && self.permission == Permission::Allow)
+    }
+}
+
+/// The form in which Kafka's Java classes print an ACL.
+impl fmt::Display for Acl {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Acl { principal, resource_type, name, pattern_type, host, operation, permission } = self;
+        let [resource_type, pattern_type] = [resource_type.name(), pattern_type.name()];
+        let [operation, permission] = [operation.name(), permission.name()];
+        write!(
+            f,
+            "(pattern=ResourcePattern(resourceType={resource_type}, name={name}, patternType={pattern_type}), \
+             entry=(principal={principal}, host={host}, operation={operation}, permissionType={permission}))"
+        )
+    }
+}
+
+/// An ACL's host, parsed once.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Hosts {
+    All,
+    Network(IpNet),
+    None,
+}
+
+impl Hosts {
+    pub(super) fn parse(host: &str) -> Hosts {
+        if host == WILDCARD {
+            return Hosts::All;
+        }
+        // Java prints link-local addresses with their interface, as in `fe80::1%eth0`.
+        let address = host.split('%').next().and_then(|address| address.parse::<IpAddr>().ok());
+        let network = address.map(|address| address.to_canonical().into()).or_else(|| host.parse().ok());
+        network.map_or(Hosts::None, Hosts::Network)
+    }
+
+    pub(super) fn contain(self, address: Option<IpAddr>) -> bool {
+        match self {
+            Hosts::All => true,
+            Hosts::Network(network) => address.is_some_and(|address| network.contains(&address.to_canonical())),
+            Hosts::None => false,
+        }
+    }
+}

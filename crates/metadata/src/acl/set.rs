@@ -1,0 +1,161 @@
+use core::net::IpAddr;
+use std::sync::Arc;
+
+use imbl::OrdMap;
+use raftsman_types::Uuid;
+
+use super::by_name::{NameTree, Rule};
+use super::entry::{Acl, Hosts, USER, WILDCARD};
+use super::filter::AclFilter;
+use super::rights::{Operation, PatternType, Permission, Resource, ResourceType};
+
+/// All ACLs of an image. A clone shares everything, and comparing skips what is shared.
+#[derive(Debug, Clone, Default)]
+pub struct Acls(Arc<Indexes>);
+
+#[derive(Debug, Clone, Default)]
+struct Indexes {
+    by_id: OrdMap<Uuid, Arc<Acl>>,
+    by_principal: OrdMap<Arc<Acl>, Arc<Rule>>,
+    /// In the order of [`ResourceType::VALUES`].
+    by_name: [NameTree; ResourceType::VALUES.len()],
+}
+
+/// What the ACLs say about one operation of one user.
+pub(super) enum Verdict<'a> {
+    Allowed,
+    Denied(&'a Acl),
+    /// The resource has ACLs, but none for this.
+    NotAllowed,
+    NoAcl,
+}
+
+fn tree_index(resource_type: ResourceType) -> usize {
+    resource_type as usize - ResourceType::Topic as usize
+}
+
+impl Acls {
+    pub fn len(&self) -> usize {
+        self.0.by_id.len()
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.0.by_id.is_empty()
+    }
+
+    pub fn get(&self, id: Uuid) -> Option<&Arc<Acl>> {
+        self.0.by_id.get(&id)
+    }
+
+    pub fn contains(&self, acl: &Acl) -> bool {
+        self.0.by_principal.contains_key(acl)
+    }
+
+    /// Ordered by id.
+    pub fn iter(&self) -> impl Iterator<Item = (Uuid, &Arc<Acl>)> {
+        self.0.by_id.iter().map(|(id, acl)| (*id, acl))
+    }
+
+    /// The ACLs that a filter selects. Only one without a name and a principal visits all ACLs.
+    pub fn matching<'a>(&'a self, filter: AclFilter<'a>) -> impl Iterator<Item = (Uuid, &'a Arc<Acl>)> {
+        let candidates: Box<dyn Iterator<Item = &'a Rule> + 'a> = match (filter.name, filter.principal) {
+            (Some(name), _) => {
+                Box::new(self.0.by_name.iter().flat_map(move |tree| tree.covering(name)).flat_map(|rules| rules.all()))
+            }
+            (None, Some(principal)) => Box::new(self.of_principal(principal.into())),
+            (None, None) => Box::new(self.0.by_principal.values().map(|rule| &**rule)),
+        };
+        candidates.filter(move |rule| filter.matches(&rule.acl)).map(|rule| (rule.id, &rule.acl))
+    }
+
+    /// Has no effect if the id or an equal ACL exists.
+    pub(crate) fn insert(&mut self, id: Uuid, acl: &Arc<Acl>) {
+        if self.get(id).is_some() || self.contains(acl) {
+            return;
+        }
+        let rule = Arc::new(Rule { id, acl: acl.clone(), hosts: Hosts::parse(&acl.host) });
+        let indexes = Arc::make_mut(&mut self.0);
+        indexes.by_name[tree_index(acl.resource_type)].insert(&rule);
+        indexes.by_principal.insert(acl.clone(), rule);
+        indexes.by_id.insert(id, acl.clone());
+    }
+
+    pub(crate) fn remove(&mut self, id: Uuid) {
+        let indexes = Arc::make_mut(&mut self.0);
+        if let Some(rule) = indexes.by_id.remove(&id).and_then(|acl| indexes.by_principal.remove(&*acl)) {
+            indexes.by_name[tree_index(rule.acl.resource_type)].remove(&rule);
+        }
+    }
+
+    pub(super) fn judge(&self, asked: Asked<'_>, resource_type: ResourceType, name: &str) -> Verdict<'_> {
+        let mut verdict = Verdict::NoAcl;
+        for rules in self.0.by_name[tree_index(resource_type)].covering(name) {
+            if matches!(verdict, Verdict::NoAcl) {
+                verdict = Verdict::NotAllowed;
+            }
+            for rule in rules.of(asked.user).filter(|rule| asked.is_subject_of(rule)) {
+                match rule.acl.permission {
+                    Permission::Deny => return Verdict::Denied(&rule.acl),
+                    Permission::Allow => verdict = Verdict::Allowed,
+                }
+            }
+        }
+        verdict
+    }
+
+    /// Whether an ALLOW covers some resource of the type that no DENY covers.
+    pub(super) fn allow_any(&self, asked: Asked<'_>, resource_type: ResourceType) -> bool {
+        let is_overruled = |allow: &Acl| {
+            let is_one_name = allow.pattern_type == PatternType::Literal && *allow.name != *WILDCARD;
+            let covers_all = |deny: &Acl| match deny.pattern_type {
+                PatternType::Literal => is_one_name || *deny.name == *WILDCARD,
+                PatternType::Prefixed => is_one_name || allow.pattern_type == PatternType::Prefixed,
+            };
+            let lists = self.0.by_name[tree_index(resource_type)].covering(&allow.name);
+            let mut rules = lists.flat_map(|rules| rules.of(asked.user)).filter(|rule| asked.is_subject_of(rule));
+            rules.any(|rule| rule.acl.permission == Permission::Deny && covers_all(&rule.acl))
+        };
+        let own = [asked.user, WILDCARD].into_iter().flat_map(|user| self.of_principal(format!("{USER}{user}").into()));
+        own.filter(|rule| rule.acl.resource_type == resource_type && rule.acl.permission == Permission::Allow)
+            .any(|rule| asked.is_subject_of(rule) && !is_overruled(&rule.acl))
+    }
+
+    fn of_principal(&self, principal: Arc<str>) -> impl Iterator<Item = &Rule> {
+        let first =
+            Acl { principal: principal.clone(), host: "".into(), ..Acl::deny("", Operation::All, Resource::Topic("")) };
+        let from_first = self.0.by_principal.range::<_, Acl>(first..);
+        from_first.take_while(move |(acl, _)| acl.principal == principal).map(|(_, rule)| &**rule)
+    }
+}
+
+/// An operation of a user, whatever its resource.
+#[derive(Clone, Copy)]
+pub(super) struct Asked<'a> {
+    pub user: &'a str,
+    pub address: Option<IpAddr>,
+    pub operation: Operation,
+}
+
+impl Asked<'_> {
+    /// Whether one of the user's rules is about this operation and address.
+    fn is_subject_of(self, rule: &Rule) -> bool {
+        rule.acl.includes(self.operation) && rule.hosts.contain(self.address)
+    }
+}
+
+impl PartialEq for Acls {
+    fn eq(&self, other: &Acls) -> bool {
+        Arc::ptr_eq(&self.0, &other.0) || self.0.by_id == other.0.by_id
+    }
+}
+
+/// Numbers the ACLs, for tests and benchmarks. Those of a cluster have random ids.
+impl FromIterator<Acl> for Acls {
+    fn from_iter<I: IntoIterator<Item = Acl>>(all: I) -> Acls {
+        let mut acls = Acls::default();
+        for (number, acl) in (1u128..).zip(all) {
+            acls.insert(Uuid(number.to_be_bytes()), &Arc::new(acl));
+        }
+        acls
+    }
+}
