@@ -12,12 +12,14 @@ pub(crate) struct ConnectionQuotas {
     node: Arc<ClientQuotas>,
     /// Whether the connection is on the inter-broker listener.
     may_be_broker: bool,
+    /// Whether a request has had a client id like a broker's.
+    has_claimed: bool,
     last: Option<(u64, Caller, CallerQuotas)>,
 }
 
 impl ConnectionQuotas {
     pub fn new(node: Arc<ClientQuotas>, may_be_broker: bool) -> ConnectionQuotas {
-        ConnectionQuotas { node, may_be_broker, last: None }
+        ConnectionQuotas { node, may_be_broker, has_claimed: false, last: None }
     }
 
     /// The quotas of a request's caller. Other brokers have none.
@@ -33,13 +35,13 @@ impl ConnectionQuotas {
             return Ok(quotas.clone());
         }
         let image = self.node.metadata.load();
-        let quotas = match caller.client_id.as_deref().filter(|_| self.may_be_broker) {
-            Some(id) if is_of_broker(&image, id) => CallerQuotas::default(),
-            Some(id) if id.starts_with(BROKER_CLIENT_PREFIX) && self.last.is_none() && self.is_over_rate(caller) => {
-                return Err(Close::because("its address exceeds connection_creation_rate"));
-            }
-            _ => CallerQuotas::of(&self.node, &image, caller),
-        };
+        let claim = caller.client_id.as_deref().filter(|id| self.may_be_broker && id.starts_with(BROKER_CLIENT_PREFIX));
+        let is_broker = claim.is_some_and(|id| is_of_broker(&image, id));
+        if claim.is_some() && !is_broker && !self.has_claimed && self.is_over_rate(caller) {
+            return Err(Close::because("its address exceeds connection_creation_rate"));
+        }
+        self.has_claimed |= claim.is_some();
+        let quotas = if is_broker { CallerQuotas::default() } else { CallerQuotas::of(&self.node, &image, caller) };
         self.last = Some((generation, caller.clone(), quotas.clone()));
         Ok(quotas)
     }
