@@ -48,6 +48,7 @@ fn generate(protos: &Path) -> Result<BTreeMap<String, String>, String> {
         .build_transport(false)
         .out_dir(&scratch)
         .bytes(".")
+        .skip_debug([".raftsman.metadata.v1.ScramCredential"])
         .compile_fds(descriptors)
         .map_err(|e| format!("code generation failed: {e}"))
         .and_then(|()| read_all(&scratch));

@@ -1,10 +1,11 @@
 use std::sync::Arc;
 
-use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId, TopicId, Uuid};
+use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId, ScramCredential, ScramMechanism, TopicId, Uuid};
 
 use crate::features::FeatureRange;
 use crate::{
-    Acl, BrokerRegistration, ConfigResource, Durability, PartitionImage, QuotaEntity, QuotaKind, RecoveryState,
+    Acl, BrokerRegistration, ConfigResource, DelegationToken, Durability, PartitionImage, QuotaEntity, QuotaKind,
+    RecoveryState, TokenDigest,
 };
 
 /// A change of the metadata. Records are stored in the metadata log, in the format of
@@ -96,6 +97,17 @@ pub enum MetadataRecord {
     DeleteAcl {
         id: Uuid,
     },
+    /// A user's credential for one mechanism was set, or removed if `credential` is `None`.
+    SetScramCredential {
+        user: Arc<str>,
+        mechanism: ScramMechanism,
+        credential: Option<Arc<ScramCredential>>,
+    },
+    /// A delegation token was issued, or its expiry changed.
+    SetDelegationToken(Arc<DelegationToken>),
+    RemoveDelegationToken {
+        digest: TokenDigest,
+    },
     /// A block of producer ids was allocated to a broker (KIP-730).
     AllocateProducerIds {
         broker: BrokerId,
@@ -150,6 +162,13 @@ impl MetadataRecord {
                         + 8 * NUMBER
                 }
                 MetadataRecord::CreateAcl { acl, .. } => acl.principal.len() + acl.name.len() + acl.host.len() + ID,
+                MetadataRecord::SetScramCredential { user, credential, .. } => {
+                    let keys = credential.as_ref().map(|c| c.salt.len() + c.stored_key.len() + c.server_key.len());
+                    user.len() + keys.unwrap_or(0) + 4 * NUMBER
+                }
+                MetadataRecord::SetDelegationToken(token) => {
+                    token.users().map(|user| user.len() + NUMBER).sum::<usize>() + token.id.len() + 8 * NUMBER
+                }
                 MetadataRecord::CreateTopic { name, .. } => name.len(),
                 MetadataRecord::CreatePartition { state, .. } => {
                     let members =

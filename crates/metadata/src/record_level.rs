@@ -3,16 +3,18 @@
 //! | level | adds |
 //! |---|---|
 //! | 0 | everything that releases without this feature write |
-//! | 1 | `RegisterController`, `SetQuota`, ACLs |
+//! | 1 | `RegisterController`, `SetQuota`, ACLs, SCRAM credentials, delegation tokens |
 //!
 //! An older node stops at an unknown record and silently drops an unknown field. So both need a new
 //! level, in `features::SUPPORTED` and here. The patterns name every record and every field, so
 //! that a new one does not compile until its level is stated. For a new field, add an arm that
 //! matches when the field is set.
 
+use raftsman_types::{ScramCredential, ScramMechanism};
+
 use crate::{
-    Acl, BrokerRegistration, BrokerState, ConfigResource, ConfigResourceType, Durability, Listener, MetadataRecord,
-    PartitionChange, PartitionImage, QuotaEntity, QuotaKind, RecoveryState,
+    Acl, BrokerRegistration, BrokerState, ConfigResource, ConfigResourceType, DelegationToken, Durability, Listener,
+    MetadataRecord, PartitionChange, PartitionImage, QuotaEntity, QuotaKind, RecoveryState,
 };
 
 impl MetadataRecord {
@@ -50,6 +52,17 @@ impl MetadataRecord {
                 1
             }
             Self::DeleteAcl { id: _ } => 1,
+            Self::SetScramCredential { user: _, mechanism: ScramMechanism::Sha256 | ScramMechanism::Sha512, credential } => {
+                let (None | Some(ScramCredential { salt: _, iterations: _, stored_key: _, server_key: _ })) = credential.as_deref();
+                1
+            }
+            Self::SetDelegationToken(token) => {
+                let DelegationToken {
+                    digest: _, id: _, owner: _, requester: _, renewers: _, issued: _, expires: _, max_expires: _,
+                } = **token;
+                1
+            }
+            Self::RemoveDelegationToken { digest: _ } => 1,
             Self::RegisterBroker(registration) => {
                 let BrokerRegistration {
                     id: _, broker_epoch: _, incarnation: _, listeners, inter_broker_listener: _, rack: _,

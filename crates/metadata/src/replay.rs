@@ -100,6 +100,14 @@ impl MetadataImage {
             MetadataRecord::SetConfig { resource, key, value } => self.set_config(resource, key, value.as_ref()),
             MetadataRecord::CreateAcl { id, acl } => self.acls.insert(*id, acl),
             MetadataRecord::DeleteAcl { id } => self.acls.remove(*id),
+            MetadataRecord::SetScramCredential { user, mechanism, credential } => {
+                match credential {
+                    Some(credential) => self.scram_users.insert((user.clone(), *mechanism), credential.clone()),
+                    None => self.scram_users.remove(&(user.clone(), *mechanism)),
+                };
+            }
+            MetadataRecord::SetDelegationToken(token) => self.tokens.set(token),
+            MetadataRecord::RemoveDelegationToken { digest } => self.tokens.remove(digest),
             MetadataRecord::AllocateProducerIds { next_producer_id, .. } => {
                 ensure!(*next_producer_id >= self.next_producer_id, "producer ids must never be handed out twice");
                 self.next_producer_id = *next_producer_id;

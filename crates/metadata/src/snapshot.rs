@@ -2,7 +2,18 @@ use std::sync::Arc;
 
 use raftsman_types::{BrokerEpoch, BrokerId};
 
-use crate::{MetadataImage, MetadataRecord};
+use crate::{MetadataImage, MetadataRecord, ScramUsers};
+
+impl MetadataRecord {
+    /// The records that create these users.
+    pub fn of_users(users: &ScramUsers) -> impl Iterator<Item = MetadataRecord> + '_ {
+        users.iter().map(|((user, mechanism), credential)| MetadataRecord::SetScramCredential {
+            user: user.clone(),
+            mechanism: *mechanism,
+            credential: Some(credential.clone()),
+        })
+    }
+}
 
 impl MetadataImage {
     /// The records from which [`MetadataImage::from_snapshot`] rebuilds this image, in a valid
@@ -56,6 +67,8 @@ impl MetadataImage {
             .chain(topics)
             .chain(quotas)
             .chain(self.acls.iter().map(|(id, acl)| MetadataRecord::CreateAcl { id, acl: acl.clone() }))
+            .chain(MetadataRecord::of_users(&self.scram_users))
+            .chain(self.tokens.iter().cloned().map(MetadataRecord::SetDelegationToken))
             .chain(configs)
             .chain(producer_ids)
     }

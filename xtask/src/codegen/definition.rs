@@ -10,17 +10,32 @@ pub fn source(s: &Struct, file: &File) -> String {
         Some(_) => format!("{}.", capitalized(&range(s.versions))),
         None => format!("Part of `{}`.", s.message),
     };
-    let mut text = format!("/// {what}\n#[derive(Debug, Clone, PartialEq{default})]\npub struct {} {{\n", s.name);
+    let has_secret = s.fields.iter().any(|field| field.secret);
+    let debug = if has_secret { "" } else { "Debug, " };
+    let mut text = format!("/// {what}\n#[derive({debug}Clone, PartialEq{default})]\npub struct {} {{\n", s.name);
     for field in &s.fields {
         text += &format!("/// {}\npub {}: {},\n", documentation(field), name(field), rust_type(field));
     }
     text += "}\n\n";
+    if has_secret {
+        text += &debug_without_secrets(s);
+    }
     if !derived {
         let values: String =
             s.fields.iter().map(|field| format!("{}: {},\n", name(field), default_value(field, file))).collect();
         text += &format!("impl Default for {} {{\nfn default() -> Self {{\nSelf {{\n{values}}}\n}}\n}}\n\n", s.name);
     }
     text
+}
+
+fn debug_without_secrets(s: &Struct) -> String {
+    let shown = s.fields.iter().filter(|field| !field.secret);
+    let shown: String = shown.map(|field| format!(".field({:?}, &self.{})", field.name, name(field))).collect();
+    format!(
+        "impl std::fmt::Debug for {0} {{\nfn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {{\n\
+         f.debug_struct(\"{0}\"){shown}.finish_non_exhaustive()\n}}\n}}\n\n",
+        s.name
+    )
 }
 
 /// The field's name as a Rust identifier.

@@ -3,7 +3,7 @@
 //! ```text
 //! # Comment; the file's first one becomes the module's documentation.
 //! request XRequest key=3 versions=0-13 flexible=9+
-//!   name type [versions] [null[=versions]] [tag=N] [default=V] [ignorable]
+//!   name type [versions] [null[=versions]] [tag=N] [default=V] [ignorable] [secret]
 //! ```
 //! `request`, `response` or `data` starts a message. Two spaces of indentation are one level: a
 //! struct's fields are indented below the first field of that type. A type is a primitive or a
@@ -110,6 +110,8 @@ pub struct Field {
     /// The text in the schema. `None` is the default of the type: zero, false or empty.
     pub default: Option<String>,
     pub ignorable: bool,
+    /// `Debug` leaves the field out.
+    pub secret: bool,
 }
 
 impl Field {
@@ -255,10 +257,12 @@ impl Parser {
             tag: None,
             default: None,
             ignorable: false,
+            secret: false,
         };
         for attribute in attributes {
             match (*attribute, attribute.split_once('=')) {
                 ("ignorable", _) => field.ignorable = true,
+                ("secret", _) => field.secret = true,
                 ("null", _) => field.null = Some(field.versions),
                 (_, Some(("null", range))) => field.null = Some(Versions::parse(range, field.versions)?),
                 (_, Some(("tag", tag))) => field.tag = Some(tag.parse().map_err(|_| format!("{tag:?} is no tag"))?),

@@ -32,7 +32,7 @@ fn plans_within(bench: &mut Bench, ms: u64) -> Vec<MetadataImage> {
         bench.commit_all();
     }
     let effects = std::mem::take(&mut bench.other).into_iter();
-    effects.filter_map(|effect| if let Effect::PlanMoves(image) = effect { Some(image) } else { None }).collect()
+    effects.filter_map(|effect| if let Effect::PlanMoves(image) = effect { Some(*image) } else { None }).collect()
 }
 
 #[test]

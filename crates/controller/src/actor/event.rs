@@ -81,7 +81,7 @@ pub enum Effect {
     Probe { probe: ProbeId, host: Arc<str>, port: u16 },
     /// Plan the balancer's next moves with [`crate::decide::propose_moves`] and report
     /// `Event::MovesPlanned`. It may take a second, so do it elsewhere.
-    PlanMoves(MetadataImage),
+    PlanMoves(Box<MetadataImage>),
     /// Whether the controller is active now. When it is, its `Activate` record is applied and it
     /// decides requests.
     Active(bool),

@@ -265,7 +265,7 @@ impl<R: Rng> Actor<R> {
         }
         match self.balancer.step(now, &self.applied, &self.config.settings.file) {
             BalancerStep::Wait => {}
-            BalancerStep::Plan => effects.push(Effect::PlanMoves(self.applied.clone())),
+            BalancerStep::Plan => effects.push(Effect::PlanMoves(Box::new(self.applied.clone()))),
             BalancerStep::CleanUp => self.request_internally(Internal::Balance(Vec::new())),
         }
     }

@@ -70,6 +70,7 @@ impl RaftService {
             lost_log: pristine && quorum.address_book.earlier_life().is_some(),
             listed_voters: quorum.address_book.listed().into_keys().map(|id| id.0).collect(),
             features: features_to_pb(&features::supported()),
+            first_users: Vec::new(),
         })
     }
 }

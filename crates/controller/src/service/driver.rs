@@ -247,7 +247,7 @@ impl Driver {
                 self.streams.remove(&stream);
             }
             Effect::Probe { probe, host, port } => self.probe(probe, host, port),
-            Effect::PlanMoves(image) => self.plan_moves(image),
+            Effect::PlanMoves(image) => self.plan_moves(*image),
             Effect::Active(active) => {
                 let role = if active { "is the active one now" } else { "is no longer the active one" };
                 tracing::info!(active, "this controller {role}");

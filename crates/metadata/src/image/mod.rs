@@ -1,6 +1,7 @@
 mod broker;
 mod partition;
 mod topic;
+mod users;
 
 use std::sync::Arc;
 
@@ -10,6 +11,7 @@ use raftsman_types::{BrokerEpoch, BrokerId, TopicId, TopicIdPartition};
 pub use broker::{BrokerRegistration, BrokerState, Listener};
 pub use partition::{PartitionImage, RecoveryState};
 pub use topic::TopicImage;
+pub use users::{DelegationToken, DelegationTokens, ScramUsers, TokenDigest};
 
 use crate::features::FeatureRange;
 use crate::{Acls, ConfigResource, ConfigResourceType, QuotaEntity, QuotaKind, Settings};
@@ -38,6 +40,8 @@ pub struct MetadataImage {
     pub configs: OrdMap<ConfigResource, Arc<Settings>>,
     /// The limit of each quota that is set. All are finite and greater than 0.
     pub quotas: OrdMap<(QuotaEntity, QuotaKind), f64>,
+    pub scram_users: ScramUsers,
+    pub tokens: DelegationTokens,
     /// The first producer id that has not been allocated to a broker.
     pub next_producer_id: i64,
     pub acls: Acls,

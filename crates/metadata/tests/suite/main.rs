@@ -3,3 +3,4 @@
 mod acls;
 mod replay;
 mod settings;
+mod users;

@@ -980,7 +980,7 @@ impl Data for DelegationTokenRecord {
 }
 
 /// Version 0.
-#[derive(Debug, Clone, PartialEq, Default)]
+#[derive(Clone, PartialEq, Default)]
 pub struct UserScramCredentialRecord {
     /// Version 0.
     pub name: Str,
@@ -994,6 +994,17 @@ pub struct UserScramCredentialRecord {
     pub server_key: Bytes,
     /// Version 0.
     pub iterations: i32,
+}
+
+impl std::fmt::Debug for UserScramCredentialRecord {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("UserScramCredentialRecord")
+            .field("name", &self.name)
+            .field("mechanism", &self.mechanism)
+            .field("salt", &self.salt)
+            .field("iterations", &self.iterations)
+            .finish_non_exhaustive()
+    }
 }
 
 impl Message for UserScramCredentialRecord {

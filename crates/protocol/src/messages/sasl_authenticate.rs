@@ -8,10 +8,16 @@ use crate::message::{check_decode_version, check_encode_version};
 use crate::{ApiKey, DecodeError, EncodeError, Message, Reader, Request, Str, Writer};
 
 /// API 36, versions 0-2.
-#[derive(Debug, Clone, PartialEq, Default)]
+#[derive(Clone, PartialEq, Default)]
 pub struct SaslAuthenticateRequest {
     /// Versions 0-2.
     pub auth_bytes: Bytes,
+}
+
+impl std::fmt::Debug for SaslAuthenticateRequest {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("SaslAuthenticateRequest").finish_non_exhaustive()
+    }
 }
 
 impl Message for SaslAuthenticateRequest {
@@ -47,7 +53,7 @@ impl Request for SaslAuthenticateRequest {
 }
 
 /// API 36, versions 0-2.
-#[derive(Debug, Clone, PartialEq, Default)]
+#[derive(Clone, PartialEq, Default)]
 pub struct SaslAuthenticateResponse {
     /// Versions 0-2.
     pub error_code: i16,
@@ -57,6 +63,16 @@ pub struct SaslAuthenticateResponse {
     pub auth_bytes: Bytes,
     /// Versions 1-2, dropped in others.
     pub session_lifetime_ms: i64,
+}
+
+impl std::fmt::Debug for SaslAuthenticateResponse {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("SaslAuthenticateResponse")
+            .field("error_code", &self.error_code)
+            .field("error_message", &self.error_message)
+            .field("session_lifetime_ms", &self.session_lifetime_ms)
+            .finish_non_exhaustive()
+    }
 }
 
 impl Message for SaslAuthenticateResponse {

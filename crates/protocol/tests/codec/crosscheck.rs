@@ -42,6 +42,8 @@ fn requests_agree() {
         OffsetForLeaderEpochRequest DescribeConfigsRequest AlterConfigsRequest CreatePartitionsRequest
         AlterClientQuotasRequest
         DeleteGroupsRequest IncrementalAlterConfigsRequest DescribeClusterRequest DescribeTopicPartitionsRequest
+        AlterUserScramCredentialsRequest CreateDelegationTokenRequest RenewDelegationTokenRequest
+        ExpireDelegationTokenRequest DescribeDelegationTokenRequest
         DescribeLogDirsRequest ListConfigResourcesRequest DescribeQuorumRequest DescribeProducersRequest
         DescribeAclsRequest DescribeClientQuotasRequest DescribeUserScramCredentialsRequest
         ListPartitionReassignmentsRequest OffsetDeleteRequest
@@ -59,6 +61,8 @@ fn responses_agree() {
         OffsetForLeaderEpochResponse DescribeConfigsResponse AlterConfigsResponse CreatePartitionsResponse
         AlterClientQuotasResponse
         DeleteGroupsResponse IncrementalAlterConfigsResponse DescribeClusterResponse DescribeTopicPartitionsResponse
+        AlterUserScramCredentialsResponse CreateDelegationTokenResponse RenewDelegationTokenResponse
+        ExpireDelegationTokenResponse DescribeDelegationTokenResponse
         DescribeLogDirsResponse ListConfigResourcesResponse DescribeQuorumResponse DescribeProducersResponse
         DescribeAclsResponse DescribeClientQuotasResponse DescribeUserScramCredentialsResponse
         ListPartitionReassignmentsResponse OffsetDeleteResponse

@@ -14,12 +14,14 @@ use crate::controller::ForwardRequest;
 /// principal. A controller of `30cb773` takes `Node` for a user, and refuses no user anything.
 pub const UNNAMED_CALLER: Caller = Caller::NODE;
 
-/// A request in which only the caller's fields are set. The client id is not forwarded.
+/// A request in which only the caller's fields are set.
 pub fn caller_to_pb(caller: &Caller) -> ForwardRequest {
     ForwardRequest {
         principal: caller.principal.to_string(),
         listener: caller.listener.as_deref().unwrap_or_default().to_owned(),
         client_address: caller.host(),
+        client_id: caller.client_id.as_deref().unwrap_or_default().to_owned(),
+        is_by_token: caller.is_by_token,
         ..Default::default()
     }
 }
@@ -39,7 +41,8 @@ pub fn caller_from_pb(request: &ForwardRequest) -> Result<Caller, ConvertError> 
         text => Some(text.parse().map_err(|_| malformed("client_address", text))?),
     };
     let listener = (!request.listener.is_empty()).then(|| request.listener.as_str().into());
-    Ok(Caller { principal, address, listener, client_id: None, is_by_token: false })
+    let client_id = (!request.client_id.is_empty()).then(|| request.client_id.as_str().into());
+    Ok(Caller { principal, address, listener, client_id, is_by_token: request.is_by_token })
 }
 
 #[cfg(test)]
@@ -56,6 +59,12 @@ mod tests {
             assert_eq!(caller_from_pb(&request), Ok(caller));
         }
         assert!(caller_from_pb(&ForwardRequest { principal: "alice".to_owned(), ..Default::default() }).is_err());
+    }
+
+    #[test]
+    fn the_client_id_and_a_login_by_token_reach_the_controller() {
+        let caller = Caller { client_id: Some("app".into()), is_by_token: true, ..Caller::of(Principal::anonymous()) };
+        assert_eq!(caller_from_pb(&caller_to_pb(&caller)), Ok(caller));
     }
 
     #[test]

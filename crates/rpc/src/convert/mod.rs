@@ -13,6 +13,7 @@ mod record;
 mod registration;
 #[cfg(test)]
 mod tests;
+mod users;
 
 use std::sync::Arc;
 
@@ -24,6 +25,7 @@ use crate::metadata as pb;
 pub use caller::{UNNAMED_CALLER, caller_from_pb, caller_to_pb};
 pub use partition::{partition_from_pb, partition_to_pb};
 pub use registration::{features_from_pb, features_to_pb};
+pub use users::{users_from_pb, users_to_pb};
 
 /// The layout version that this release writes and the only one it reads.
 pub const RECORD_VERSION: u32 = 1;

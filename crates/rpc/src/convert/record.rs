@@ -6,6 +6,7 @@ use raftsman_types::{BrokerEpoch, BrokerId, TopicIdPartition};
 use super::acl::{acl_from_pb, acl_to_pb};
 use super::configs::resource_from_pb;
 use super::quota::{quota_from_pb, quota_to_pb};
+use super::users::{digest_from_pb, scram_from_pb, scram_to_pb, token_from_pb, token_to_pb};
 use super::{
     ConvertError, RECORD_VERSION, features_from_pb, features_to_pb, id_bytes, id_from_bytes, narrow, partition_from_pb,
     partition_to_pb, text, topic_id,
@@ -71,6 +72,13 @@ fn kind_to_pb(record: &MetadataRecord) -> Kind {
         }),
         MetadataRecord::CreateAcl { id, acl } => Kind::CreateAcl(acl_to_pb(*id, acl)),
         MetadataRecord::DeleteAcl { id } => Kind::DeleteAcl(pb::DeleteAcl { id: id_bytes(*id) }),
+        MetadataRecord::SetScramCredential { user, mechanism, credential } => {
+            Kind::SetScramCredential(scram_to_pb(user, *mechanism, credential.as_deref()))
+        }
+        MetadataRecord::SetDelegationToken(token) => Kind::SetDelegationToken(token_to_pb(token)),
+        MetadataRecord::RemoveDelegationToken { digest } => {
+            Kind::RemoveDelegationToken(pb::RemoveDelegationToken { digest: digest.to_vec().into() })
+        }
         MetadataRecord::ChangePartition(change) => Kind::ChangePartition(change.into()),
         MetadataRecord::SetQuota { entity, kind, value } => Kind::SetQuota(quota_to_pb(entity, *kind, *value)),
         MetadataRecord::SetConfig { resource, key, value } => Kind::SetConfig(pb::SetConfig {
@@ -154,6 +162,9 @@ fn kind_from_pb(kind: &Kind) -> Result<MetadataRecord, ConvertError> {
         }
         Kind::CreateAcl(r) => acl_from_pb(r)?,
         Kind::DeleteAcl(r) => MetadataRecord::DeleteAcl { id: id_from_bytes("delete_acl.id", &r.id)? },
+        Kind::SetScramCredential(r) => scram_from_pb(r)?,
+        Kind::SetDelegationToken(r) => MetadataRecord::SetDelegationToken(Arc::new(token_from_pb(r)?)),
+        Kind::RemoveDelegationToken(r) => MetadataRecord::RemoveDelegationToken { digest: digest_from_pb(&r.digest)? },
         Kind::ChangePartition(r) => MetadataRecord::ChangePartition(PartitionChange::try_from(r)?),
         Kind::SetQuota(r) => quota_from_pb(r)?,
         Kind::SetConfig(r) => MetadataRecord::SetConfig {

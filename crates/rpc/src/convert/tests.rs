@@ -9,6 +9,7 @@ use raftsman_metadata::{
 use raftsman_types::{
     BrokerEpoch, BrokerId, DirectoryId, IncarnationId, LeaderEpoch, PartitionEpoch, TopicId, TopicIdPartition, Uuid,
 };
+use raftsman_types::{ScramCredential, ScramMechanism, WallTime};
 
 use super::*;
 use crate::metadata as pb;
@@ -50,6 +51,24 @@ fn registration() -> BrokerRegistration {
     }
 }
 
+fn credential() -> Arc<ScramCredential> {
+    let (stored_key, server_key) = (b"stored".to_vec(), b"server".to_vec());
+    Arc::new(ScramCredential { salt: b"pepper".to_vec(), iterations: 8192, stored_key, server_key })
+}
+
+fn token() -> raftsman_metadata::DelegationToken {
+    raftsman_metadata::DelegationToken {
+        digest: [6; 32],
+        id: "id".into(),
+        owner: "ann".into(),
+        requester: "bob".into(),
+        renewers: vec!["cy".into(), "".into()],
+        issued: WallTime(1),
+        expires: WallTime(2),
+        max_expires: WallTime(i64::MAX),
+    }
+}
+
 /// Every variant, and for each optional part a record with it and one without.
 fn records() -> Vec<MetadataRecord> {
     let (broker, broker_epoch) = (BrokerId(i32::MAX), BrokerEpoch(i64::MAX));
@@ -74,6 +93,8 @@ fn records() -> Vec<MetadataRecord> {
     let leaderless =
         PartitionChange { leader: Some(None), last_known_leader: Some(Some(broker)), ..Default::default() };
     let topic = ConfigResource::topic("t");
+    let scram =
+        |mechanism, credential| MetadataRecord::SetScramCredential { user: "ann".into(), mechanism, credential };
     vec![
         MetadataRecord::Activate { controller: BrokerId(0), epoch: None },
         MetadataRecord::Activate { controller: BrokerId(2), epoch: Some(0) },
@@ -96,6 +117,10 @@ fn records() -> Vec<MetadataRecord> {
         MetadataRecord::DeleteTopic { topic_id },
         MetadataRecord::CreatePartition { topic_id, partition: 1, state: Arc::new(partition()) },
         MetadataRecord::CreatePartition { topic_id, partition: 0, state: Arc::default() },
+        scram(ScramMechanism::Sha512, Some(credential())),
+        scram(ScramMechanism::Sha256, None),
+        MetadataRecord::SetDelegationToken(Arc::new(token())),
+        MetadataRecord::RemoveDelegationToken { digest: [6; 32] },
         MetadataRecord::ChangePartition(full_change),
         MetadataRecord::ChangePartition(leaderless),
         MetadataRecord::ChangePartition(PartitionChange::default()),
@@ -112,6 +137,12 @@ fn every_record_survives_the_way_through_bytes() {
         let decoded = pb::Record::decode(&*bytes).expect("our own bytes decode");
         assert_eq!(MetadataRecord::try_from(&decoded), Ok(record));
     }
+}
+
+#[test]
+fn debug_output_has_no_keys_of_users() {
+    let shown = format!("{:?}", pb::Batch::from(&MetadataEntry { base_version: 0, records: records() }));
+    assert!(shown.contains("8192") && !["pepper", "stored", "server"].iter().any(|key| shown.contains(key)), "{shown}");
 }
 
 #[test]

@@ -257,6 +257,12 @@ pub struct ForwardRequest {
     /// The client's IP address.
     #[prost(string, tag = "8")]
     pub client_address: ::prost::alloc::string::String,
+    /// The client id of the client's request; empty for none.
+    #[prost(string, tag = "9")]
+    pub client_id: ::prost::alloc::string::String,
+    /// The client has logged in with a delegation token.
+    #[prost(bool, tag = "10")]
+    pub is_by_token: bool,
     /// The sender has an authorizer that restricts this client. A controller without one refuses.
     #[prost(bool, tag = "20")]
     pub needs_authorizer: bool,

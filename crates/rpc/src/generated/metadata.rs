@@ -13,7 +13,7 @@ pub struct Record {
     pub record_version: u32,
     #[prost(
         oneof = "record::Record",
-        tags = "2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 22"
+        tags = "2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 22, 19, 20, 21"
     )]
     pub record: ::core::option::Option<record::Record>,
 }
@@ -57,6 +57,12 @@ pub mod record {
         DeleteAcl(super::DeleteAcl),
         #[prost(message, tag = "22")]
         SetQuota(super::SetQuota),
+        #[prost(message, tag = "19")]
+        SetScramCredential(super::SetScramCredential),
+        #[prost(message, tag = "20")]
+        SetDelegationToken(super::DelegationToken),
+        #[prost(message, tag = "21")]
+        RemoveDelegationToken(super::RemoveDelegationToken),
     }
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
@@ -297,6 +303,56 @@ pub struct SetConfig {
     pub key: ::prost::alloc::string::String,
     #[prost(string, optional, tag = "4")]
     pub value: ::core::option::Option<::prost::alloc::string::String>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct SetScramCredential {
+    #[prost(string, tag = "1")]
+    pub user: ::prost::alloc::string::String,
+    /// 1 SCRAM-SHA-256, 2 SCRAM-SHA-512.
+    #[prost(int32, tag = "2")]
+    pub mechanism: i32,
+    /// Absent: the credential is removed.
+    #[prost(message, optional, tag = "3")]
+    pub credential: ::core::option::Option<ScramCredential>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct ScramCredential {
+    #[prost(bytes = "bytes", tag = "1")]
+    pub salt: ::prost::bytes::Bytes,
+    #[prost(uint32, tag = "2")]
+    pub iterations: u32,
+    #[prost(bytes = "bytes", tag = "3")]
+    pub stored_key: ::prost::bytes::Bytes,
+    #[prost(bytes = "bytes", tag = "4")]
+    pub server_key: ::prost::bytes::Bytes,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct DelegationToken {
+    /// SHA-256 of the token's HMAC.
+    #[prost(bytes = "bytes", tag = "1")]
+    pub digest: ::prost::bytes::Bytes,
+    #[prost(string, tag = "2")]
+    pub id: ::prost::alloc::string::String,
+    /// Names of users, without "User:".
+    #[prost(string, tag = "3")]
+    pub owner: ::prost::alloc::string::String,
+    #[prost(string, tag = "4")]
+    pub requester: ::prost::alloc::string::String,
+    #[prost(string, repeated, tag = "5")]
+    pub renewers: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// Milliseconds since 1970.
+    #[prost(int64, tag = "6")]
+    pub issued_ms: i64,
+    #[prost(int64, tag = "7")]
+    pub expires_ms: i64,
+    #[prost(int64, tag = "8")]
+    pub max_expires_ms: i64,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct RemoveDelegationToken {
+    #[prost(bytes = "bytes", tag = "1")]
+    pub digest: ::prost::bytes::Bytes,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct ProducerIdBlock {

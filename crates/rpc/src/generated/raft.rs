@@ -219,6 +219,11 @@ pub struct Member {
     /// The features that it supports. Empty from releases before raftsman.metadata.version.
     #[prost(message, repeated, tag = "9")]
     pub features: ::prost::alloc::vec::Vec<super::super::metadata::v1::SupportedFeature>,
+    /// The users that it would give a new cluster. Empty once it has the metadata of a cluster.
+    #[prost(message, repeated, tag = "10")]
+    pub first_users: ::prost::alloc::vec::Vec<
+        super::super::metadata::v1::SetScramCredential,
+    >,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct PromiseRequest {
