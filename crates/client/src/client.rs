@@ -151,7 +151,7 @@ impl Client {
     /// bootstrap server.
     ///
     /// # Errors
-    /// No server answers.
+    /// No server answers, or one refuses the login.
     pub async fn any_connection(&self) -> Result<Arc<Connection>, ClientError> {
         let metadata = self.metadata();
         let brokers = metadata.brokers.values().map(|b| (b.node_id, b.host.clone(), b.port));
@@ -169,6 +169,8 @@ impl Client {
         for (id, host, port) in candidates {
             match self.connection_to(id, Lane::Ordinary, &host, port).await {
                 Ok(connection) => return Ok(connection),
+                // The other servers would refuse the login as well.
+                Err(error) if error.code() == Some(ErrorCode::SaslAuthenticationFailed) => return Err(error),
                 Err(error) => cause = error.to_string(),
             }
         }

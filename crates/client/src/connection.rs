@@ -43,10 +43,15 @@ impl Connection {
                 }
                 _ => broken(error.to_string()),
             })?;
+        let client_id = Some(Str::copy_from(&options.client_id));
+        let exchange = match options.security.login() {
+            Some(login) => login.start_exchange(stream, client_id, LONGEST_ANSWER),
+            None => PipelinedExchange::start(stream, client_id, LONGEST_ANSWER),
+        };
         let mut connection = Connection {
             address,
             request_timeout: options.request_timeout,
-            exchange: PipelinedExchange::start(stream, Some(Str::copy_from(&options.client_id)), LONGEST_ANSWER),
+            exchange,
             versions: ServedVersions::default(),
             throttle: Throttle::new(options.api_timeout),
         };

@@ -12,6 +12,7 @@
 //! Reading order: `stream`, `listener`, `dispatcher`, `connection`, `threads`, `dial`, `exchange`,
 //! `liveness`.
 
+mod clock;
 mod close;
 mod config;
 mod connection;
@@ -35,11 +36,13 @@ pub use config::{BROKERS_ROOM, LimitsOfListener, MAX_CONNECTIONS, NetworkConfig}
 pub use connection::BROKER_CLIENT_PREFIX;
 pub use connection::grpc::GrpcService;
 pub use dial::{Login, Security, connect, connector, endpoint, join_host_port, resolve};
+pub use dial::{Patience, Provider, TokenSource};
 pub use dispatcher::{Answer, ConnectionDispatcher, Dispatched, Dispatcher, Peer, Reply};
 pub use exchange::{Exchange, ExchangeError, PipelinedExchange, ServedVersions};
 pub use limits::controller::ControllerLimiter;
 pub use metrics::{ListenerMetrics, NetworkMetrics};
+pub use raftsman_sasl::{self as sasl_keys, Mechanism};
 pub use root_cause::root_cause;
-pub use sasl::{PLAIN, SaslServer};
+pub use sasl::{KeySource, SaslServer, SaslSettings};
 pub use stream::Stream;
 pub use threads::NetworkThreads;

@@ -18,6 +18,8 @@ pub struct Stream {
     /// Bytes that were read by one protocol and belong to the next.
     unread: Bytes,
     socket: TcpStream,
+    /// On a dialled stream, when its login has to be repeated.
+    pub(crate) renew_session_at: Option<tokio::time::Instant>,
 }
 
 /// A [`Stream`] that belongs to no runtime, on its way to another thread.
@@ -27,7 +29,7 @@ impl Stream {
     /// Turns off Nagle's algorithm, because small messages must not wait for more.
     pub(crate) fn new(socket: TcpStream) -> io::Result<Stream> {
         socket.set_nodelay(true)?;
-        Ok(Stream { _registration: None, unread: Bytes::new(), socket })
+        Ok(Stream { _registration: None, unread: Bytes::new(), socket, renew_session_at: None })
     }
 
     /// The next reads return these bytes first.
@@ -64,7 +66,7 @@ impl DetachedStream {
         let descriptor = socket.as_raw_fd();
         open.sockets.lock().insert(descriptor);
         let registration = Registration { descriptor, open: Arc::clone(open) };
-        Ok(Stream { _registration: Some(registration), unread: Bytes::new(), socket })
+        Ok(Stream { _registration: Some(registration), unread: Bytes::new(), socket, renew_session_at: None })
     }
 }
 

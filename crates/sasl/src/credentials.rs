@@ -2,12 +2,15 @@ use std::sync::Arc;
 
 use raftsman_types::{ScramCredential, ScramMechanism, WallTime};
 
-/// The users and delegation tokens in a node's metadata. Both methods are called on network
+/// The users and delegation tokens in a node's metadata. The methods are called on network
 /// threads, so they must be quick.
 pub trait Credentials: Send + Sync {
     fn user(&self, mechanism: ScramMechanism, name: &str) -> Option<ScramCredential>;
 
     fn token(&self, token_id: &str) -> Option<TokenCredential>;
+
+    /// Seeds the salts that are made up for unknown users, so that all nodes make up the same.
+    fn cluster_id(&self) -> Option<Arc<str>>;
 }
 
 /// What is needed to check a login with a delegation token.

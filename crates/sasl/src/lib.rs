@@ -1,5 +1,26 @@
-//! The mechanisms of SASL, for both sides of a login. Shape B (stepped), pure.
+//! The mechanisms of SASL, for both sides of a login. Shape B (stepped), pure: the caller brings
+//! each message, the time and randomness.
+//!
+//! A [`ServerLogin`] checks one client against a listener's [`Verifier`]. A [`ClientLogin`] is its
+//! counterpart. Reading order: `outcome`, `server`, `client`, then `plain`, `scram` and `oauth`.
 
+mod client;
 mod credentials;
+mod mechanism;
+mod oauth;
+mod outcome;
+mod plain;
+mod scram;
+mod server;
+#[cfg(test)]
+mod tests;
 
+pub use client::{ClientLogin, LoginError};
 pub use credentials::{Credentials, TokenCredential};
+pub use mechanism::Mechanism;
+pub use oauth::{AccessToken, Extensions, KeySet, TokenRequest, TokenRules, Trust, UnsecuredClaims};
+pub use outcome::{Identity, Refusal};
+pub use scram::{
+    SCRAM_ITERATIONS, ScramAccount, ScramUsers, new_salt, salt_password, scram_credential, token_hmac, token_password,
+};
+pub use server::{ServerLogin, ServerStep, Surroundings, Verifier};

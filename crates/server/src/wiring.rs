@@ -14,7 +14,7 @@ use raftsman_controller::{ControllerConfig, ListenerLimits, RaftTimings, Voter};
 use raftsman_settings::{Setting, Value, node};
 use raftsman_types::{BrokerId, DirectoryId};
 
-use crate::config::{ConfigError, Endpoint, ListenerMap, ServerConfig, Settings, login, sasl_server};
+use crate::config::{ConfigError, Endpoint, ListenerMap, NodeTraffic, ServerConfig, Settings, login, sasl_server};
 use crate::consumer_groups::consumer_groups;
 use crate::directories::Directories;
 use crate::in_force::in_force;
@@ -38,7 +38,7 @@ pub fn broker_config(config: &ServerConfig, cluster_id: Option<&str>) -> Result<
     Ok(BrokerConfig {
         node_id: BrokerId(config.node_id),
         cluster_id: cluster_id.map(Arc::from),
-        listeners: listeners(config)?,
+        listeners: listeners(config, &inter_broker_security)?,
         inter_broker_security,
         authorizer: config.authorizer.clone(),
         inter_broker_listener: Arc::from(config.listeners.inter_broker.as_str()),
@@ -82,11 +82,12 @@ pub fn broker_config(config: &ServerConfig, cluster_id: Option<&str>) -> Result<
     })
 }
 
-fn listeners(config: &ServerConfig) -> Result<Vec<ListenerConfig>, ConfigError> {
+fn listeners(config: &ServerConfig, to_brokers: &Security) -> Result<Vec<ListenerConfig>, ConfigError> {
     let ListenerMap { broker, advertised, protocols, .. } = &config.listeners;
     let listener = |((listener, advertised), protocol): ((&Endpoint, &Endpoint), &SecurityProtocol)| {
         let needs_sasl = *protocol == SecurityProtocol::SaslPlaintext;
-        let sasl = needs_sasl.then(|| sasl_server(&config.settings, &listener.name)).transpose()?;
+        let own = to_brokers.login().filter(|_| listener.name == config.listeners.inter_broker);
+        let sasl = needs_sasl.then(|| sasl_server(&config.settings, &listener.name, own)).transpose()?;
         Ok(ListenerConfig {
             name: Arc::from(listener.name.as_str()),
             advertised_host: Arc::from(advertised.host.as_str()),
@@ -104,7 +105,11 @@ fn inter_broker_security(config: &ServerConfig) -> Result<Security, ConfigError>
     let mut listeners = broker.iter().zip(protocols);
     let needs_login = listeners
         .any(|(listener, protocol)| listener.name == *inter_broker && *protocol == SecurityProtocol::SaslPlaintext);
-    Ok(if needs_login { Security::SaslPlaintext(login(&config.settings, inter_broker)?) } else { Security::Plaintext })
+    Ok(if needs_login {
+        Security::SaslPlaintext(login(&config.settings, inter_broker, NodeTraffic::InterBroker)?)
+    } else {
+        Security::Plaintext
+    })
 }
 
 /// # Errors

@@ -8,15 +8,20 @@ use crate::row::{ConfigKey, Setting};
 use crate::table::node;
 
 const PREFIX: &str = "listener.name.";
-/// The prefix of the only SASL mechanism that this version serves.
-const PLAIN: &str = "plain.";
+/// The prefixes of the SASL mechanisms that are served.
+const MECHANISMS: [&str; 4] = ["plain.", "scram-sha-256.", "scram-sha-512.", "oauthbearer."];
 
 /// The limits that a listener can have for itself. They can be altered while brokers run.
 pub const LIMITS: [&str; 2] = [node::MAX_CONNECTIONS.name(), node::MAX_CONNECTION_CREATION_RATE.name()];
 
-/// The settings of logins that a listener can have for itself, also for one mechanism.
-const LOGINS: [&str; 5] = [
+/// The settings of logins that a listener can have for itself, also for one mechanism, besides
+/// those of OAuth.
+const LOGINS: [&str; 9] = [
     node::SASL_JAAS_CONFIG.name(),
+    node::SASL_SERVER_CALLBACK_HANDLER_CLASS.name(),
+    node::SASL_CLIENT_CALLBACK_HANDLER_CLASS.name(),
+    node::SASL_LOGIN_CALLBACK_HANDLER_CLASS.name(),
+    node::SASL_LOGIN_CLASS.name(),
     node::SASL_ENABLED_MECHANISMS.name(),
     node::SASL_SERVER_MAX_RECEIVE_SIZE.name(),
     node::CONNECTIONS_MAX_REAUTH_MS.name(),
@@ -59,17 +64,17 @@ impl<T> Setting<T> {
         self.behind(&prefix(listener))
     }
 
-    /// The names of a setting of logins with PLAIN on a listener: `listener.name.NAME.plain.KEY`,
-    /// `plain.KEY`, `listener.name.NAME.KEY` and `KEY`.
-    pub fn login_names(self, listener: &str) -> [Prefixed<T>; 4] {
-        let listener = prefix(listener);
-        [&format!("{listener}{PLAIN}"), PLAIN, &listener, ""].map(|prefix| self.behind(prefix))
+    /// The names of a setting of logins with a mechanism on a listener:
+    /// `listener.name.NAME.MECHANISM.KEY`, `MECHANISM.KEY`, `listener.name.NAME.KEY` and `KEY`.
+    pub fn login_names(self, listener: &str, mechanism: &str) -> [Prefixed<T>; 4] {
+        let (listener, mechanism) = (prefix(listener), mechanism.to_ascii_lowercase() + ".");
+        [format!("{listener}{mechanism}"), mechanism, listener, String::new()].map(|prefix| self.behind(&prefix))
     }
 
-    /// The name whose value is in force for logins with PLAIN on a listener: the most specific one
-    /// of that listener that is set, else the general one.
-    pub fn of_login(self, listener: &str, is_set: impl Fn(&Prefixed<T>) -> bool) -> Prefixed<T> {
-        let [of_mechanism, _, of_listener, general] = self.login_names(listener);
+    /// The name whose value is in force for logins with a mechanism on a listener: the most specific
+    /// one of that listener that is set, else the general one.
+    pub fn of_login(self, listener: &str, mechanism: &str, is_set: impl Fn(&Prefixed<T>) -> bool) -> Prefixed<T> {
+        let [of_mechanism, _, of_listener, general] = self.login_names(listener, mechanism);
         [of_mechanism, of_listener].into_iter().find(is_set).unwrap_or(general)
     }
 
@@ -98,14 +103,20 @@ pub(crate) fn strip_any(name: &str) -> Option<&str> {
     Some(name.strip_prefix(PREFIX)?.split_once('.')?.1)
 }
 
-/// The name without the prefix of the mechanism PLAIN.
+/// The name without the prefix of a SASL mechanism that is served.
 pub fn without_mechanism(name: &str) -> &str {
-    name.strip_prefix(PLAIN).unwrap_or(name)
+    MECHANISMS.iter().find_map(|mechanism| name.strip_prefix(mechanism)).unwrap_or(name)
+}
+
+/// Whether a setting of logins has an effect under a listener's name.
+fn is_of_logins(name: &str) -> bool {
+    let is_of_oauth = name.starts_with("sasl.oauthbearer.") || name.starts_with("sasl.login.");
+    LOGINS.contains(&name) || is_of_oauth && ConfigKey::of_node(name).is_some_and(|key| key.has_effect)
 }
 
 /// Whether a broker's listener acts on a setting of its own. `rest` is what [`strip`] returns.
 pub fn is_served(rest: &str) -> bool {
-    LIMITS.contains(&rest) || LOGINS.contains(&without_mechanism(rest))
+    LIMITS.contains(&rest) || is_of_logins(without_mechanism(rest))
 }
 
 impl ConfigKey {
@@ -134,7 +145,7 @@ mod tests {
     #[test]
     fn the_most_specific_name_that_is_set_is_in_force() {
         let in_force = |set: &[&str]| {
-            node::CONNECTIONS_MAX_REAUTH_MS.of_login("OUT", |name| set.contains(&name.as_str())).to_string()
+            node::CONNECTIONS_MAX_REAUTH_MS.of_login("OUT", "PLAIN", |name| set.contains(&name.as_str())).to_string()
         };
         let of_mechanism = "listener.name.out.plain.connections.max.reauth.ms";
         let of_listener = "listener.name.out.connections.max.reauth.ms";

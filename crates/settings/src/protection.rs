@@ -28,8 +28,14 @@ impl MissingProtection {
         },
         MissingProtection {
             name: node::SASL_SERVER_CALLBACK_HANDLER_CLASS.name(),
-            consequence: "Java classes are not run, so the passwords of the JAAS settings would count instead",
-            harmless: &["org.apache.kafka.common.security.plain.internals.PlainServerCallbackHandler"],
+            consequence: "Java classes are not run, so logins would be checked in another way than the class does",
+            harmless: &[
+                "org.apache.kafka.common.security.plain.internals.PlainServerCallbackHandler",
+                "org.apache.kafka.common.security.scram.internals.ScramServerCallbackHandler",
+                "org.apache.kafka.common.security.oauthbearer.OAuthBearerValidatorCallbackHandler",
+                "org.apache.kafka.common.security.oauthbearer.secured.OAuthBearerValidatorCallbackHandler",
+                "org.apache.kafka.common.security.oauthbearer.internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler",
+            ],
         },
         MissingProtection {
             name: node::CREATE_TOPIC_POLICY_CLASS_NAME.name(),

@@ -14,7 +14,7 @@ const ARROWS: &[(&str, &[&str])] = &[
     ("coordinator", &["types", "settings", "records", "protocol", "metadata"]),
     ("log", &["types", "records"]),
     ("tls", &["types", "settings"]),
-    ("sasl", &["types", "settings"]),
+    ("sasl", &["types"]),
     ("net", &["types", "protocol", "tls", "sasl"]),
     ("rpc", &["types", "metadata"]),
     ("controller", &["types", "settings", "protocol", "metadata", "quota", "balancer", "rpc", "net"]),
@@ -37,7 +37,7 @@ const ARROWS: &[(&str, &[&str])] = &[
     ),
     ("client", &["types", "records", "protocol", "net"]),
     ("http", &["types", "settings", "metadata", "net", "replica", "broker", "controller", "client"]),
-    ("server", &["types", "settings", "metadata", "log", "broker", "controller", "net", "http"]),
+    ("server", &["types", "settings", "metadata", "log", "broker", "controller", "net", "http", "sasl"]),
     (
         "cli",
         &["types", "settings", "records", "protocol", "net", "client", "rpc", "log", "metadata", "balancer", "server"],

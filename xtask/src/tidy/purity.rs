@@ -11,6 +11,7 @@ const PURE: &[&str] = &[
     "crates/balancer/",
     "crates/quota/",
     "crates/replication/",
+    "crates/sasl/",
     "crates/coordinator/",
     "crates/controller/src/decide",
     "crates/controller/src/heartbeat",

@@ -25,7 +25,7 @@ impl SecurityProtocol {
 }
 
 /// One listener: its name, what it tells clients to connect to, and its security protocol.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone)]
 pub struct ListenerConfig {
     /// Its name, for example `PLAINTEXT`.
     pub name: Arc<str>,

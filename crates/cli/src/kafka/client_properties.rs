@@ -4,7 +4,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use raftsman_client::{ClientOptions, Security};
-use raftsman_server::config::{client_login, resolve_placeholders};
+use raftsman_server::config::resolve_placeholders;
 
 use super::properties::{Properties, read_values};
 use crate::failure::Failure;
@@ -64,12 +64,7 @@ impl ClientProperties {
                 return Err(Failure::Usage(message));
             }
         }
-        let mechanism = self.get("sasl.mechanism").unwrap_or("GSSAPI");
-        if !mechanism.eq_ignore_ascii_case("PLAIN") {
-            return Err(Failure::Usage(format!("sasl.mechanism={mechanism} is not supported yet: only PLAIN is")));
-        }
-        let login = client_login(self.get("sasl.jaas.config").unwrap_or_default());
-        login.map(Security::SaslPlaintext).map_err(|why| Failure::Usage(format!("sasl.jaas.config: {why}")))
+        super::login_properties::login(self).map(Security::SaslPlaintext)
     }
 
     /// The options every client has.
@@ -109,24 +104,6 @@ mod tests {
         let flags = [("client.id".to_owned(), "flag".to_owned())];
         let options = ClientProperties::read(Some(&path), &flags).unwrap().client_options("x").unwrap();
         assert_eq!((options.client_id.as_str(), options.request_timeout.as_millis()), ("flag", 5));
-    }
-
-    #[test]
-    fn a_login_is_read_as_java_writes_it() {
-        let login = |jaas: &str| {
-            let flags =
-                [("security.protocol", "sasl_plaintext"), ("sasl.mechanism", "PLAIN"), ("sasl.jaas.config", jaas)]
-                    .map(|(key, value)| (key.to_owned(), value.to_owned()));
-            ClientProperties::read(None, &flags).map(|properties| match properties.security().unwrap() {
-                Security::SaslPlaintext(login) => login,
-                other => panic!("{other:?}"),
-            })
-        };
-        let module = "org.apache.kafka.common.security.plain.PlainLoginModule required";
-        let found = login(&format!("{module} username=\"al ice\" password = \"a\\\"b;\";")).unwrap();
-        assert_eq!((found.name.as_str(), found.password.as_str()), ("al ice", "a\"b;"));
-        assert_eq!(login(&format!("{module} username=bob password=x;")).unwrap().password, "x");
-        assert!(login(module).unwrap_err().to_string().contains("username"));
     }
 
     #[test]

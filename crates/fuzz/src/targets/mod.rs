@@ -6,6 +6,8 @@ mod coordinator_sequence;
 mod group_blob;
 mod grpc_message;
 mod index_file;
+mod jaas;
+mod jwt;
 mod log_files;
 mod message;
 mod message_set;
@@ -15,6 +17,7 @@ mod properties;
 mod record_batch;
 mod request_frame;
 mod response_frame;
+mod scram;
 mod segment_recovery;
 
 #[derive(Debug, Clone, Copy)]
@@ -48,5 +51,8 @@ targets![
     grpc_message,
     metadata_store,
     properties,
+    jaas,
+    scram,
+    jwt,
     coordinator_sequence,
 ];

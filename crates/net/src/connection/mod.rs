@@ -160,7 +160,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
     pub(crate) fn new(socket: S, peer: &Arc<Peer>, shared: Shared, admission: Admission) -> Connection<S> {
         let now = Instant::now();
         let max_frame = shared.config.socket_request_max_bytes;
-        let authenticator = admission.sasl.clone().map(Authenticator::new);
+        let authenticator = admission.sasl.clone().map(|server| Authenticator::new(server, peer.clone()));
         let mut connection = Connection {
             socket,
             dispatcher: shared.dispatcher.connected(peer),

@@ -2,6 +2,8 @@
 
 mod dialer;
 mod login;
+mod provider;
+mod tokens;
 
 use std::io;
 use std::net::IpAddr;
@@ -15,6 +17,9 @@ use tower::{Service, service_fn};
 
 use self::dialer::DIALER;
 pub use self::login::Login;
+pub(crate) use self::provider::ProviderError;
+pub use self::provider::{Patience, Provider};
+pub use self::tokens::TokenSource;
 use crate::liveness::{Liveness, PING_INTERVAL, PING_TIMEOUT};
 use crate::stream::Stream;
 
@@ -22,13 +27,20 @@ use crate::stream::Stream;
 const LOGIN_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// What a listener requires before its protocol begins, with this side's credentials.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone)]
 pub enum Security {
     Plaintext,
     SaslPlaintext(Login),
 }
 
 impl Security {
+    pub fn login(&self) -> Option<&Login> {
+        match self {
+            Security::Plaintext => None,
+            Security::SaslPlaintext(login) => Some(login),
+        }
+    }
+
     async fn establish(&self, stream: Stream) -> io::Result<Stream> {
         match self {
             Security::Plaintext => Ok(stream),

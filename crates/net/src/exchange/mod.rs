@@ -4,6 +4,7 @@
 //! by many callers. Both use `wire` for frames and correlation ids.
 
 mod pipelined;
+mod renewal;
 mod wire;
 
 use std::collections::HashMap;
@@ -12,8 +13,10 @@ use std::ops::RangeInclusive;
 use bytes::BytesMut;
 use raftsman_protocol::messages::api_versions::ApiVersionsResponse;
 use raftsman_protocol::{ApiKey, Request, Str};
+use tokio::time::Instant;
 
 pub use self::pipelined::PipelinedExchange;
+pub(crate) use self::renewal::{Ask, Renewal};
 pub use self::wire::ExchangeError;
 use self::wire::{Encoder, decode, read_frame, write_frame};
 use crate::stream::Stream;
@@ -48,13 +51,20 @@ impl Exchange {
         decode::<R>(answer, version, correlation_id)
     }
 
-    /// Whether the server has closed the connection, or sent something without a request.
+    /// Whether the server has closed the connection, or sent something without a request, or the
+    /// login's session is about to end.
     pub fn is_broken(&self) -> bool {
-        !self.stream.is_quiet()
+        !self.stream.is_quiet() || self.stream.renew_session_at.is_some_and(|due| due <= Instant::now())
     }
 
     pub(crate) fn into_stream(self) -> Stream {
         self.stream
+    }
+}
+
+impl Ask for Exchange {
+    async fn ask<R: Request + Sync>(&mut self, request: &R, version: i16) -> Result<R::Response, ExchangeError> {
+        Exchange::ask(self, request, version).await
     }
 }
 

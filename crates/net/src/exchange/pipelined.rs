@@ -7,6 +7,7 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::JoinHandle;
 
+use super::renewal::{Ask, NoSession, Renewal};
 use super::wire::{Encoder, ExchangeError, decode, read_frame, write_frame};
 use crate::stream::Stream;
 
@@ -34,10 +35,20 @@ struct Outgoing {
 impl PipelinedExchange {
     /// Starts the tasks on the caller's runtime.
     pub fn start(stream: Stream, client_id: Option<Str>, answer_bytes_max: usize) -> PipelinedExchange {
+        PipelinedExchange::start_renewing(stream, client_id, answer_bytes_max, NoSession)
+    }
+
+    pub(crate) fn start_renewing(
+        stream: Stream,
+        client_id: Option<Str>,
+        answer_bytes_max: usize,
+        renewal: impl Renewal,
+    ) -> PipelinedExchange {
         let (reader, writer) = stream.into_split();
         let (outgoing, to_write) = mpsc::channel(IN_FLIGHT);
         let (expected, to_read) = mpsc::channel(IN_FLIGHT);
-        let writing = tokio::spawn(write_all(writer, to_write, expected));
+        let sender = Sender { socket: writer, expected, encoder: Encoder::new(client_id.clone()) };
+        let writing = tokio::spawn(sender.write_all(to_write, renewal));
         let reading = tokio::spawn(read_all(reader, to_read, answer_bytes_max));
         PipelinedExchange { encoder: Encoder::new(client_id), outgoing, tasks: [writing, reading] }
     }
@@ -102,21 +113,43 @@ impl Drop for PipelinedExchange {
     }
 }
 
-/// Writes frames until a write fails or all senders are dropped.
-async fn write_all(
-    mut socket: impl AsyncWrite + Unpin,
-    mut frames: mpsc::Receiver<Outgoing>,
+/// The half of a connection that sends.
+struct Sender<W> {
+    socket: W,
     expected: mpsc::Sender<oneshot::Sender<Bytes>>,
-) {
-    while let Some(Outgoing { frame, reply }) = frames.recv().await {
-        if let Some(reply) = reply
-            && expected.send(reply).await.is_err()
-        {
-            return;
+    /// For the requests of a [`Renewal`].
+    encoder: Encoder,
+}
+
+impl<W: AsyncWrite + Unpin + Send> Sender<W> {
+    /// Writes frames until a write or a renewal fails, or all senders are dropped.
+    async fn write_all(mut self, mut frames: mpsc::Receiver<Outgoing>, mut renewal: impl Renewal) {
+        while let Some(outgoing) = frames.recv().await {
+            if let Err(error) = renewal.renew_if_due(&mut self).await {
+                // The caller connects again, and learns the reason from that login.
+                tracing::debug!("a session was not renewed: {error}");
+                return;
+            }
+            if self.write(outgoing).await.is_err() {
+                return;
+            }
         }
-        if write_frame(&mut socket, frame).await.is_err() {
-            return;
+    }
+
+    async fn write(&mut self, Outgoing { frame, reply }: Outgoing) -> io::Result<()> {
+        if let Some(reply) = reply {
+            self.expected.send(reply).await.map_err(|_| io::Error::other("closed"))?;
         }
+        write_frame(&mut self.socket, frame).await
+    }
+}
+
+impl<W: AsyncWrite + Unpin + Send> Ask for Sender<W> {
+    async fn ask<R: Request + Sync>(&mut self, request: &R, version: i16) -> Result<R::Response, ExchangeError> {
+        let (correlation_id, frame) = self.encoder.encode(request, version)?;
+        let (reply, answer) = oneshot::channel();
+        self.write(Outgoing { frame, reply: Some(reply) }).await?;
+        decode::<R>(answer.await.map_err(|_| io::Error::other("closed"))?, version, correlation_id)
     }
 }
 

@@ -1,40 +1,58 @@
 use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::Bytes;
 use raftsman_protocol::messages::sasl_authenticate::{SaslAuthenticateRequest, SaslAuthenticateResponse};
 use raftsman_protocol::messages::sasl_handshake::{SaslHandshakeRequest, SaslHandshakeResponse};
 use raftsman_protocol::{ApiKey, Frame, Message, Reader, RequestHeader, Str, Writer, encode_response};
+use raftsman_sasl::{Identity, Mechanism, Refusal, ServerLogin, ServerStep};
 use raftsman_types::{ErrorCode, Principal};
 use tokio::time::Instant;
 
-use super::{PLAIN, SaslServer, plain};
+use super::audit::Attempt;
+use super::server::SaslServer;
 use crate::Close;
+use crate::clock::time_until;
 use crate::connection::frame_reader::HEADER_BYTES_MIN;
+use crate::dispatcher::Peer;
 
 /// The first version of SaslHandshake whose tokens follow as SaslAuthenticate requests. Those of
 /// version 0 follow bare.
 const TOKENS_AS_REQUESTS_FROM: i16 = 1;
+/// The range of a session's lifetime. Zero would tell the client that there is no limit, and Java's
+/// client counts it in 63 bits of nanoseconds.
+const LIFETIMES: (Duration, Duration) = (Duration::from_millis(1), Duration::from_secs(100 * 365 * 86_400));
 
 /// Authenticates the client of one connection.
 pub(crate) struct Authenticator {
     server: Arc<SaslServer>,
+    peer: Arc<Peer>,
     stage: Stage,
     session: Option<Session>,
 }
 
-#[derive(Clone, Copy, PartialEq, Eq)]
 enum Stage {
     /// The client has to choose a mechanism, unless it has a session.
     Begins,
-    /// The next frame contains the token, alone or in a request.
+    /// The next frame contains a token, alone or in a request.
     Token {
+        mechanism: Mechanism,
         is_bare: bool,
+        login: Progress,
     },
     Refused,
 }
 
+enum Progress {
+    Running(ServerLogin),
+    /// The client has been told this in a challenge, and has to acknowledge it.
+    Failed(&'static str),
+}
+
 struct Session {
     principal: Principal,
+    mechanism: Mechanism,
+    is_by_token: bool,
     ends: Option<Instant>,
 }
 
@@ -48,9 +66,13 @@ pub(crate) enum Step {
     Refuse(Option<Frame>, Close),
 }
 
+/// The answer to a token, with the lifetime of the session that it begins. An error is the message
+/// for the client.
+type Reply = Result<(Vec<u8>, Option<Duration>), String>;
+
 impl Authenticator {
-    pub fn new(server: Arc<SaslServer>) -> Authenticator {
-        Authenticator { server, stage: Stage::Begins, session: None }
+    pub fn new(server: Arc<SaslServer>, peer: Arc<Peer>) -> Authenticator {
+        Authenticator { server, peer, stage: Stage::Begins, session: None }
     }
 
     /// The client's principal after authentication.
@@ -58,9 +80,15 @@ impl Authenticator {
         self.session.as_ref().map(|session| &session.principal)
     }
 
+    /// Whether the client has authenticated with a delegation token.
+    #[cfg_attr(not(test), allow(dead_code))]
+    pub fn is_by_token(&self) -> bool {
+        self.session.as_ref().is_some_and(|session| session.is_by_token)
+    }
+
     /// Minimum and maximum length of frames from a client that is not authenticated.
     pub fn frame_limits(&self) -> Option<(usize, usize)> {
-        let shortest = if self.stage == (Stage::Token { is_bare: true }) { 0 } else { HEADER_BYTES_MIN };
+        let shortest = if matches!(self.stage, Stage::Token { is_bare: true, .. }) { 0 } else { HEADER_BYTES_MIN };
         self.session.is_none().then_some((shortest, self.server.max_receive_bytes))
     }
 
@@ -69,20 +97,20 @@ impl Authenticator {
     /// # Errors
     /// The frame is not a request, or not one that is allowed before authentication.
     pub fn take(&mut self, frame: Bytes, now: Instant) -> Result<Step, Close> {
-        match self.stage {
+        let awaits_token = match self.stage {
             Stage::Refused => return Err(Close::because("a request after a failed authentication")),
-            Stage::Token { is_bare: true } => return Ok(self.bare_token(&frame, now)),
-            Stage::Begins | Stage::Token { is_bare: false } => {}
-        }
+            Stage::Token { is_bare: true, .. } => return Ok(self.bare_token(&frame, now)),
+            Stage::Token { is_bare: false, .. } => true,
+            Stage::Begins => false,
+        };
         let key = frame.first_chunk::<2>().and_then(|key| ApiKey::from_code(i16::from_be_bytes(*key)));
-        // If sessions have no time limit, there is no reason to authenticate again, and the broker
-        // refuses such requests.
-        let has_session = self.session.is_some();
-        let authenticates = !has_session || self.server.session_lifetime.is_some();
+        // If the session has no time limit, there is no reason to authenticate again, and the
+        // broker refuses such requests.
+        let authenticates = self.session.as_ref().is_none_or(|session| session.ends.is_some());
         match key {
-            Some(ApiKey::ApiVersions) if !has_session => Ok(Step::Serve(frame)),
+            Some(ApiKey::ApiVersions) if self.session.is_none() => Ok(Step::Serve(frame)),
             Some(ApiKey::SaslHandshake) if authenticates => self.handshake(frame),
-            Some(ApiKey::SaslAuthenticate) if self.stage == (Stage::Token { is_bare: false }) => self.token(frame, now),
+            Some(ApiKey::SaslAuthenticate) if awaits_token => self.token(frame, now),
             _ => self.check_session(key, now).map(|()| Step::Serve(frame)),
         }
     }
@@ -90,9 +118,9 @@ impl Authenticator {
     fn check_session(&self, key: Option<ApiKey>, now: Instant) -> Result<(), Close> {
         let what = key.map_or("a request", ApiKey::name);
         match &self.session {
-            Some(Session { ends: Some(ends), .. }) if *ends <= now => {
-                Err(Close::because(format!("{what} after the session's end (connections.max.reauth.ms)")))
-            }
+            Some(Session { ends: Some(ends), .. }) if *ends <= now => Err(Close::because(format!(
+                "{what} after the session's end (connections.max.reauth.ms, or the end of its token)"
+            ))),
             Some(_) => Ok(()),
             None => Err(Close::because(format!(
                 "{what} before authentication: this listener needs SASL, set security.protocol and sasl.mechanism"
@@ -102,54 +130,121 @@ impl Authenticator {
 
     fn handshake(&mut self, frame: Bytes) -> Result<Step, Close> {
         let (header, request): (_, SaslHandshakeRequest) = decode(frame)?;
-        let is_served = &*request.mechanism == PLAIN;
-        let error = if is_served { ErrorCode::None } else { ErrorCode::UnsupportedSaslMechanism };
-        let response = SaslHandshakeResponse { error_code: error.code(), mechanisms: vec![PLAIN.into()] };
-        let answer = encode(ApiKey::SaslHandshake, &header, &response)?;
-        if is_served {
-            self.stage = Stage::Token { is_bare: header.api_version < TOKENS_AS_REQUESTS_FROM };
-            return Ok(Step::Answer(answer));
-        }
-        self.stage = Stage::Refused;
-        Ok(Step::Refuse(Some(answer), Close::because(format!("SASL mechanism {} is not served", request.mechanism))))
+        // A session is renewed with the mechanism that has begun it.
+        let is_offered = |mechanism: &Mechanism| self.session.as_ref().is_none_or(|old| old.mechanism == *mechanism);
+        let offered: Vec<Mechanism> = self.server.mechanisms().filter(is_offered).collect();
+        let names = || offered.iter().map(|mechanism| mechanism.name());
+        let answer = |error: ErrorCode| {
+            let mechanisms = names().map(Str::from).collect();
+            encode(ApiKey::SaslHandshake, &header, &SaslHandshakeResponse { error_code: error.code(), mechanisms })
+        };
+        let chosen = Mechanism::from_name(&request.mechanism).filter(|chosen| offered.contains(chosen));
+        let (error, reason) = match (std::mem::replace(&mut self.stage, Stage::Refused), chosen) {
+            (Stage::Begins, Some(mechanism)) => {
+                let is_bare = header.api_version < TOKENS_AS_REQUESTS_FROM;
+                self.stage = Stage::Token { mechanism, is_bare, login: Progress::Running(ServerLogin::new(mechanism)) };
+                return answer(ErrorCode::None).map(Step::Answer);
+            }
+            (Stage::Begins, None) => {
+                let names = names().collect::<Vec<_>>().join(" or ");
+                (ErrorCode::UnsupportedSaslMechanism, format!("wrong SASL mechanism: set sasl.mechanism to {names}"))
+            }
+            _ => (ErrorCode::IllegalSaslState, "a second SaslHandshake during a login".to_owned()),
+        };
+        self.server.log.failed(self.attempt(&request.mechanism), None, &reason);
+        Ok(Step::Refuse(Some(answer(error)?), Close::because(reason)))
     }
 
     fn token(&mut self, frame: Bytes, now: Instant) -> Result<Step, Close> {
         let (header, request): (_, SaslAuthenticateRequest) = decode(frame)?;
-        let refusal = self.authenticate(&request.auth_bytes, now).err();
-        let error = if refusal.is_none() { ErrorCode::None } else { ErrorCode::SaslAuthenticationFailed };
-        let lifetime = self.server.session_lifetime.filter(|_| refusal.is_none()).unwrap_or_default();
-        let response = SaslAuthenticateResponse {
-            error_code: error.code(),
-            error_message: refusal.map(Str::from),
-            session_lifetime_ms: i64::try_from(lifetime.as_millis()).unwrap_or(i64::MAX),
-            ..Default::default()
-        };
-        let answer = encode(ApiKey::SaslAuthenticate, &header, &response)?;
-        Ok(match refusal {
-            None => Step::Answer(answer),
-            Some(why) => Step::Refuse(Some(answer), Close::because(why)),
-        })
-    }
-
-    fn bare_token(&mut self, token: &[u8], now: Instant) -> Step {
-        match self.authenticate(token, now) {
-            // An empty answer without a header.
-            Ok(()) => Step::Answer(Writer::new().finish()),
-            Err(why) => Step::Refuse(None, Close::because(why)),
+        let answer = |response: SaslAuthenticateResponse| encode(ApiKey::SaslAuthenticate, &header, &response);
+        match self.reply(&request.auth_bytes, now) {
+            Ok((token, lifetime)) => answer(SaslAuthenticateResponse {
+                auth_bytes: token.into(),
+                session_lifetime_ms: i64::try_from(lifetime.unwrap_or_default().as_millis()).unwrap_or(i64::MAX),
+                error_message: None,
+                ..Default::default()
+            })
+            .map(Step::Answer),
+            Err(message) => answer(SaslAuthenticateResponse {
+                error_code: ErrorCode::SaslAuthenticationFailed.code(),
+                error_message: Some(Str::copy_from(&message)),
+                ..Default::default()
+            })
+            .map(|answer| Step::Refuse(Some(answer), Close::because(message))),
         }
     }
 
-    fn authenticate(&mut self, token: &[u8], now: Instant) -> Result<(), &'static str> {
-        let principal = plain::check(&self.server, token).map(|name| Principal::User(name.into()));
-        let checked = principal.and_then(|principal| match self.principal() {
-            Some(earlier) if *earlier != principal => Err("Cannot change principals during re-authentication"),
-            _ => Ok(principal),
-        });
-        self.stage = if checked.is_ok() { Stage::Begins } else { Stage::Refused };
-        let ends = self.server.session_lifetime.map(|lifetime| now + lifetime);
-        self.session = Some(Session { principal: checked?, ends });
-        Ok(())
+    fn bare_token(&mut self, token: &[u8], now: Instant) -> Step {
+        match self.reply(token, now) {
+            Ok((token, _)) => {
+                let mut answer = Writer::new();
+                token.iter().for_each(|byte| answer.i8(byte.cast_signed()));
+                Step::Answer(answer.finish())
+            }
+            Err(message) => Step::Refuse(None, Close::because(message)),
+        }
+    }
+
+    fn reply(&mut self, token: &[u8], now: Instant) -> Reply {
+        let (mechanism, is_bare, login) = match std::mem::replace(&mut self.stage, Stage::Refused) {
+            Stage::Token { mechanism, is_bare, login: Progress::Running(login) } => (mechanism, is_bare, login),
+            Stage::Token { login: Progress::Failed(message), .. } => return Err(message.to_owned()),
+            Stage::Begins | Stage::Refused => return Err("a SASL token without a SaslHandshake".to_owned()),
+        };
+        let (challenge, login) = match self.server.step(login, token) {
+            ServerStep::Accepted(answer, identity) => {
+                return Ok((answer, self.begin_session(mechanism, &identity, now)?));
+            }
+            ServerStep::Refused(refusal) => return Err(self.refuse(mechanism, &refusal)),
+            ServerStep::Challenge(challenge, login) => (challenge, Progress::Running(login)),
+            ServerStep::BadToken { refusal, .. } => {
+                (self.refuse(mechanism, &refusal).into_bytes(), Progress::Failed(refusal.message.unwrap_or_default()))
+            }
+        };
+        self.stage = Stage::Token { mechanism, is_bare, login };
+        Ok((challenge, None))
+    }
+
+    /// Logs the refusal, and returns the message for the client.
+    fn refuse(&self, mechanism: Mechanism, refusal: &Refusal) -> String {
+        self.server.log.failed(self.attempt(mechanism.name()), refusal.name.as_deref(), &refusal.reason);
+        let during = if self.session.is_some() { "re-authentication" } else { "authentication" };
+        let invalid = || {
+            format!("Authentication failed during {during} due to invalid credentials with SASL mechanism {mechanism}")
+        };
+        refusal.message.map_or_else(invalid, str::to_owned)
+    }
+
+    /// Returns the session's lifetime.
+    fn begin_session(
+        &mut self,
+        mechanism: Mechanism,
+        identity: &Identity,
+        now: Instant,
+    ) -> Result<Option<Duration>, String> {
+        let (principal, is_by_token) = (Principal::User(identity.name.clone()), identity.is_by_token);
+        let attempt = self.attempt(mechanism.name());
+        match &self.session {
+            None => self.server.log.accepted(attempt, identity),
+            Some(old) if old.principal == principal && old.is_by_token == is_by_token => {}
+            Some(old) => {
+                let message =
+                    format!("Cannot change principals during re-authentication from {}: {principal}", old.principal);
+                self.server.log.failed(attempt, Some(&identity.name), &message);
+                return Err(message);
+            }
+        }
+        let limits = [self.server.session_lifetime(mechanism), identity.expires.map(time_until)];
+        let lifetime = limits.into_iter().flatten().min().map(|lifetime| lifetime.clamp(LIFETIMES.0, LIFETIMES.1));
+        self.session =
+            Some(Session { principal, mechanism, is_by_token, ends: lifetime.map(|lifetime| now + lifetime) });
+        self.stage = Stage::Begins;
+        Ok(lifetime)
+    }
+
+    fn attempt<'a>(&'a self, mechanism: &'a str) -> Attempt<'a> {
+        Attempt { listener: &self.peer.listener, address: Some(self.peer.address.ip()), mechanism }
     }
 }
 

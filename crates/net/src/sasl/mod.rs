@@ -1,37 +1,16 @@
 //! SASL: authentication of connections.
 //!
 //! A listener with a [`SaslServer`] requires each connection to authenticate first, which is the
-//! job of the [`Authenticator`]. The client's side is `dial::login`. The mechanism is PLAIN.
+//! job of the [`Authenticator`]: it carries the messages of `raftsman_sasl` in Kafka's requests. No
+//! step waits for I/O. The client's side is `dial::login`.
 
+mod audit;
 mod authenticator;
-pub(crate) mod plain;
+mod server;
+mod signing_keys;
 
 pub(crate) use authenticator::{Authenticator, Step};
-
-use std::collections::BTreeMap;
-use std::time::Duration;
-
-/// The supported mechanism.
-pub const PLAIN: &str = "PLAIN";
-
-/// How clients of a listener authenticate.
-#[derive(Clone, PartialEq, Eq)]
-pub struct SaslServer {
-    /// The password of each user.
-    pub users: BTreeMap<String, String>,
-    /// `sasl.server.max.receive.size`: the largest request of a client that is not authenticated
-    /// yet.
-    pub max_receive_bytes: usize,
-    /// `connections.max.reauth.ms`: after this time a client has to authenticate again. `None`
-    /// means never.
-    pub session_lifetime: Option<Duration>,
-    /// `connection.failed.authentication.delay.ms`: how long a refused connection stays open, to
-    /// slow down guessing.
-    pub failure_delay: Duration,
-}
-
-impl std::fmt::Debug for SaslServer {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("SaslServer").field("users", &self.users.keys()).finish_non_exhaustive()
-    }
-}
+pub use server::{SaslServer, SaslSettings};
+pub use signing_keys::KeySource;
+#[cfg(test)]
+pub(crate) use signing_keys::REFETCH_PAUSE;

@@ -3,6 +3,7 @@
 
 mod controller;
 mod exchange;
+mod logins;
 mod quotas;
 mod sasl;
 mod strangers;

@@ -9,15 +9,13 @@ use raftsman_protocol::{Request, RequestHeader, decode_response, encode_request}
 use raftsman_types::ErrorCode;
 
 use super::{Net, config, frame_of, serve_as};
-use crate::{Login, SaslServer, Security, connect};
+use crate::{Login, Mechanism, SaslServer, SaslSettings, Security, connect};
 
 fn server(session_lifetime: Option<Duration>) -> SaslServer {
-    SaslServer {
-        users: [("alice".to_owned(), "secret".to_owned())].into(),
-        max_receive_bytes: 1000,
-        session_lifetime,
-        failure_delay: Duration::from_millis(1),
-    }
+    let mechanisms = vec![(Mechanism::Plain, session_lifetime)];
+    let users = SaslSettings::plain(&[("alice", "secret"), ("carol", "other")]);
+    let failure_delay = Duration::from_millis(1);
+    SaslServer::start(SaslSettings { mechanisms, max_receive_bytes: 1000, failure_delay, ..users }).unwrap()
 }
 
 fn listener() -> Net {
@@ -116,10 +114,36 @@ fn a_session_that_is_over_has_to_be_renewed() {
     assert!(!is_served(&mut socket));
 }
 
+#[test]
+fn a_session_is_renewed_only_by_the_same_user_and_mechanism() {
+    let hour = Some(Duration::from_secs(3600));
+    let mechanisms = vec![(Mechanism::Plain, hour), (Mechanism::OauthBearer, hour)];
+    let settings = SaslSettings { mechanisms, ..SaslSettings::plain(&[("alice", "secret"), ("carol", "other")]) };
+    let net = serve_as(config(), None, Some(Arc::new(SaslServer::start(settings).unwrap())));
+    let [mut first, mut second] = [(); 2].map(|()| {
+        let mut socket = net.connect();
+        assert_eq!(handshake(&mut socket, "PLAIN", 1).mechanisms, ["PLAIN", "OAUTHBEARER"]);
+        assert_eq!(authenticate(&mut socket, "\0alice\0secret").error_code, 0);
+        socket
+    });
+    assert_eq!(handshake(&mut first, "OAUTHBEARER", 1).error_code, ErrorCode::UnsupportedSaslMechanism.code());
+    handshake(&mut second, "PLAIN", 1);
+    assert!(authenticate(&mut second, "\0carol\0other").error_message.unwrap().contains("Cannot change principals"));
+    assert!(!is_served(&mut first) && !is_served(&mut second));
+}
+
+#[test]
+fn a_login_has_only_one_handshake() {
+    let net = listener();
+    let mut socket = net.connect();
+    handshake(&mut socket, "PLAIN", 1);
+    assert_eq!(handshake(&mut socket, "PLAIN", 1).error_code, ErrorCode::IllegalSaslState.code());
+}
+
 #[tokio::test]
 async fn nodes_log_in_at_each_other() {
     let net = tokio::task::spawn_blocking(listener).await.unwrap();
-    let login = |password: &str| Security::SaslPlaintext(Login { name: "alice".into(), password: password.into() });
+    let login = |password: &str| Security::SaslPlaintext(Login::plain("alice", password));
     connect("127.0.0.1", net.address.port(), &login("secret")).await.unwrap();
     let refusal = connect("127.0.0.1", net.address.port(), &login("wrong")).await.err().unwrap();
     assert_eq!(refusal.kind(), std::io::ErrorKind::PermissionDenied);

@@ -16,5 +16,5 @@ mod tests;
 pub use console::ConsoleConfig;
 pub use input::{ConfigError, Settings, Source, Warning, process_environment, read_text, resolve_placeholders};
 pub use listeners::{Endpoint, ListenerMap, VoterAddress, client_login, join_host_port, parse_host_port};
-pub(crate) use listeners::{login, sasl_server};
+pub(crate) use listeners::{NodeTraffic, login, sasl_server};
 pub use server_config::{DEFAULT_DATA_DIRECTORY, Roles, ServerConfig};

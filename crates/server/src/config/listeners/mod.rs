@@ -10,5 +10,7 @@ pub use endpoint::{Endpoint, VoterAddress, join_host_port, parse_host_port};
 pub use map::ListenerMap;
 pub(super) use map::RolesWanted;
 pub use sasl::client_login;
-pub(crate) use sasl::{login, sasl_server};
+#[cfg(test)]
+pub(super) use sasl::sasl_settings;
+pub(crate) use sasl::{NodeTraffic, login, sasl_server};
 pub(super) use warnings::warnings;

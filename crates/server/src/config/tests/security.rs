@@ -5,7 +5,8 @@ use std::fs;
 use std::time::Duration;
 
 use super::load;
-use crate::config::{login, resolve_placeholders, sasl_server};
+use crate::config::listeners::sasl_settings;
+use crate::config::{NodeTraffic, login, resolve_placeholders};
 
 const PROVIDERS: &str = "config.providers=env, file,dir,vault\n\
     config.providers.env.class=org.apache.kafka.common.config.provider.EnvVarConfigProvider\n\
@@ -19,7 +20,7 @@ const SASL: &str = "listeners=OUT://h:1,CONTROLLER://h:2\nsasl.enabled.mechanism
 fn password(file: &str, env: &[(&str, &str)]) -> Result<String, String> {
     let (config, warnings) = load(&format!("{SASL}{file}"), &[], env).map_err(|error| error.to_string())?;
     assert_eq!(warnings, []);
-    Ok(sasl_server(&config.settings, "OUT").map_err(|error| error.to_string())?.users["ann"].clone())
+    Ok(sasl_settings(&config.settings, "OUT", None).map_err(|error| error.to_string())?.users["ann"].clone())
 }
 
 #[test]
@@ -96,7 +97,8 @@ fn users_come_from_a_jaas_file_unless_the_listener_has_its_own() {
     };
     let general = format!("KafkaServer {{ ScramLoginModule required; {} {} }};", module("first"), module("second"));
     assert_eq!(of_file(&general, "").unwrap(), "first");
-    assert_eq!(login(&load(SASL, &[], &env).unwrap().0.settings, "OUT").unwrap().name, "a");
+    let own = login(&load(SASL, &[], &env).unwrap().0.settings, "OUT", NodeTraffic::InterBroker).unwrap();
+    assert_eq!(own.user_name().as_deref(), Some("a"));
     assert_eq!(of_file(&format!("{general} out.KafkaServer {{ {} }};", module("${pw}")), "").unwrap(), "given");
     let own = format!("listener.name.out.plain.sasl.jaas.config={}", module("own"));
     assert_eq!(of_file(&general, &own).unwrap(), "own");
@@ -135,7 +137,7 @@ fn settings_of_a_listener_work_or_are_warned_of() {
     let users = "sasl.jaas.config=PlainLoginModule required user_a=b;";
     let file = format!("{SASL}{users}\nlistener.name.out.plain.connections.max.reauth.ms=7");
     let (config, warnings) = load(&file, &[], &[]).unwrap();
-    let lifetime = sasl_server(&config.settings, "OUT").unwrap().session_lifetime;
+    let lifetime = sasl_settings(&config.settings, "OUT", None).unwrap().mechanisms[0].1;
     assert_eq!((lifetime, warnings), (Some(Duration::from_millis(7)), Vec::new()));
     for (line, why) in
         [("listener.name.plaintext.host.max.connections=3", "no such listener"), (users, "no listener asks")]

@@ -80,20 +80,20 @@ settings! {
         "SASL mechanisms that clients may choose from."
     SASL_MECHANISM_INTER_BROKER_PROTOCOL: String = "sasl.mechanism.inter.broker.protocol", TEXT, "GSSAPI", NotYet, Live;
         "SASL mechanism between brokers."
-    SASL_MECHANISM_CONTROLLER_PROTOCOL: String = "sasl.mechanism.controller.protocol", TEXT, "GSSAPI", AtStart, Idle;
+    SASL_MECHANISM_CONTROLLER_PROTOCOL: String = "sasl.mechanism.controller.protocol", TEXT, "GSSAPI", AtStart, Live;
         "SASL mechanism between brokers and controllers."
     SASL_JAAS_CONFIG: String = "sasl.jaas.config", PASSWORD, none, NotYet, Live;
         "Login settings of a SASL mechanism, in the format of Java's JAAS files."
-    SASL_SERVER_CALLBACK_HANDLER_CLASS: String = "sasl.server.callback.handler.class", CLASS, none, AtStart, Idle;
+    SASL_SERVER_CALLBACK_HANDLER_CLASS: String = "sasl.server.callback.handler.class", CLASS, none, AtStart, Live;
         "Class that checks the credentials of clients."
-    SASL_CLIENT_CALLBACK_HANDLER_CLASS: String = "sasl.client.callback.handler.class", CLASS, none, AtStart, Idle;
-        "Class that gives the node's own credentials."
-    SASL_LOGIN_CALLBACK_HANDLER_CLASS: String = "sasl.login.callback.handler.class", CLASS, none, AtStart, Idle;
-        "Class that answers what a login asks."
-    SASL_LOGIN_CLASS: String = "sasl.login.class", CLASS, none, AtStart, Idle;
-        "Class that logs the node in."
+    SASL_CLIENT_CALLBACK_HANDLER_CLASS: String = "sasl.client.callback.handler.class", CLASS, none, AtStart, Live;
+        "Class that gives the node's own credentials; only Kafka's are understood."
+    SASL_LOGIN_CALLBACK_HANDLER_CLASS: String = "sasl.login.callback.handler.class", CLASS, none, AtStart, Live;
+        "Class that answers what a login asks; only Kafka's are understood."
+    SASL_LOGIN_CLASS: String = "sasl.login.class", CLASS, none, AtStart, Live;
+        "Class that logs the node in; only Kafka's are understood."
     SASL_SERVER_MAX_RECEIVE_SIZE: i32 = "sasl.server.max.receive.size", INT, "524288", AtStart, Live;
-        "Largest request of a client that is not authenticated yet."
+        "Largest request of a client that is not authenticated yet; 32 KiB unless it is set."
     SASL_KERBEROS_SERVICE_NAME: String = "sasl.kerberos.service.name", TEXT, none, NotYet, Idle;
         "Name under which Kerberos knows the brokers."
     SASL_KERBEROS_KINIT_CMD: String = "sasl.kerberos.kinit.cmd", TEXT, "/usr/bin/kinit", NotYet, Idle;
@@ -108,14 +108,14 @@ settings! {
     SASL_KERBEROS_TICKET_RENEW_WINDOW_FACTOR: f64 = "sasl.kerberos.ticket.renew.window.factor",
         DOUBLE, "0.8", NotYet, Idle;
         "Part of a Kerberos ticket's life after which it is renewed."
-    SASL_LOGIN_CONNECT_TIMEOUT_MS: i32 = "sasl.login.connect.timeout.ms", INT, none, AtStart, Idle;
+    SASL_LOGIN_CONNECT_TIMEOUT_MS: i32 = "sasl.login.connect.timeout.ms", INT, none, AtStart, Live;
         "How long connecting to the OAuth provider may take."
-    SASL_LOGIN_READ_TIMEOUT_MS: i32 = "sasl.login.read.timeout.ms", INT, none, AtStart, Idle;
+    SASL_LOGIN_READ_TIMEOUT_MS: i32 = "sasl.login.read.timeout.ms", INT, none, AtStart, Live;
         "How long an answer of the OAuth provider may take."
-    SASL_LOGIN_RETRY_BACKOFF_MS: i64 = "sasl.login.retry.backoff.ms", LONG, "100", AtStart, Idle;
+    SASL_LOGIN_RETRY_BACKOFF_MS: i64 = "sasl.login.retry.backoff.ms", LONG, "100", AtStart, Live;
         "First pause after a failed login at the OAuth provider."
-    SASL_LOGIN_RETRY_BACKOFF_MAX_MS: i64 = "sasl.login.retry.backoff.max.ms", LONG, "10000", AtStart, Idle;
-        "Longest pause after a failed login at the OAuth provider."
+    SASL_LOGIN_RETRY_BACKOFF_MAX_MS: i64 = "sasl.login.retry.backoff.max.ms", LONG, "10000", AtStart, Live;
+        "How long a node that starts tries to get an OAuth token."
     SASL_LOGIN_REFRESH_WINDOW_FACTOR: f64 = "sasl.login.refresh.window.factor", DOUBLE, "0.8", NotYet, Idle;
         "Part of an OAuth token's life after which it is renewed."
     SASL_LOGIN_REFRESH_WINDOW_JITTER: f64 = "sasl.login.refresh.window.jitter", DOUBLE, "0.05", NotYet, Idle;
@@ -124,43 +124,51 @@ settings! {
         "Least time between two renewals of an OAuth token."
     SASL_LOGIN_REFRESH_BUFFER_SECONDS: i16 = "sasl.login.refresh.buffer.seconds", SHORT, "300", NotYet, Idle;
         "Time before an OAuth token's end at which it is renewed at the latest."
-    SASL_OAUTHBEARER_TOKEN_ENDPOINT_URL: String = "sasl.oauthbearer.token.endpoint.url", TEXT, none, AtStart, Idle;
+    SASL_OAUTHBEARER_TOKEN_ENDPOINT_URL: String = "sasl.oauthbearer.token.endpoint.url", TEXT, none, AtStart, Live;
         "Where the node gets its OAuth token."
     SASL_OAUTHBEARER_CLIENT_CREDENTIALS_CLIENT_ID: String = "sasl.oauthbearer.client.credentials.client.id",
-        TEXT, none, AtStart, Idle;
+        TEXT, none, AtStart, Live;
         "The node's id at the OAuth provider."
     SASL_OAUTHBEARER_CLIENT_CREDENTIALS_CLIENT_SECRET: String = "sasl.oauthbearer.client.credentials.client.secret",
-        PASSWORD, none, AtStart, Idle;
+        PASSWORD, none, AtStart, Live;
         "The node's secret at the OAuth provider."
-    SASL_OAUTHBEARER_SCOPE: String = "sasl.oauthbearer.scope", TEXT, none, AtStart, Idle;
+    SASL_OAUTHBEARER_SCOPE: String = "sasl.oauthbearer.scope", TEXT, none, AtStart, Live;
         "Scope that the node asks an OAuth token for."
-    SASL_OAUTHBEARER_JWKS_ENDPOINT_URL: String = "sasl.oauthbearer.jwks.endpoint.url", TEXT, none, AtStart, Idle;
+    SASL_OAUTHBEARER_JWKS_ENDPOINT_URL: String = "sasl.oauthbearer.jwks.endpoint.url", TEXT, none, AtStart, Live;
         "Where the keys are that clients' OAuth tokens are checked with."
     SASL_OAUTHBEARER_JWKS_ENDPOINT_REFRESH_MS: i64 = "sasl.oauthbearer.jwks.endpoint.refresh.ms",
-        LONG, "3600000", AtStart, Idle;
+        LONG, "3600000", AtStart, Live;
         "Time between two fetches of those keys."
     SASL_OAUTHBEARER_JWKS_ENDPOINT_RETRY_BACKOFF_MS: i64 = "sasl.oauthbearer.jwks.endpoint.retry.backoff.ms",
-        LONG, "100", AtStart, Idle;
+        LONG, "100", AtStart, Live;
         "First pause after a failed fetch of those keys."
     SASL_OAUTHBEARER_JWKS_ENDPOINT_RETRY_BACKOFF_MAX_MS: i64 = "sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms",
-        LONG, "10000", AtStart, Idle;
-        "Longest pause after a failed fetch of those keys."
-    SASL_OAUTHBEARER_EXPECTED_AUDIENCE: List = "sasl.oauthbearer.expected.audience", LIST, "", AtStart, Idle;
+        LONG, "10000", AtStart, Live;
+        "How long a node that starts tries to fetch those keys."
+    SASL_OAUTHBEARER_EXPECTED_AUDIENCE: List = "sasl.oauthbearer.expected.audience", LIST, "", AtStart, Live;
         "Audiences of which an OAuth token has to name one."
-    SASL_OAUTHBEARER_EXPECTED_ISSUER: String = "sasl.oauthbearer.expected.issuer", TEXT, none, AtStart, Idle;
+    SASL_OAUTHBEARER_EXPECTED_ISSUER: String = "sasl.oauthbearer.expected.issuer", TEXT, none, AtStart, Live;
         "Issuer that an OAuth token has to name."
-    SASL_OAUTHBEARER_CLOCK_SKEW_SECONDS: i32 = "sasl.oauthbearer.clock.skew.seconds", INT, "30", AtStart, Idle;
+    SASL_OAUTHBEARER_ALLOW_UNVERIFIED_AUDIENCE: bool = "sasl.oauthbearer.allow.unverified.audience",
+        BOOLEAN, "false", AtStart, Live;
+        "Accepts OAuth tokens for any audience if none is expected."
+    SASL_OAUTHBEARER_ALLOW_UNVERIFIED_ISSUER: bool = "sasl.oauthbearer.allow.unverified.issuer",
+        BOOLEAN, "false", AtStart, Live;
+        "Accepts OAuth tokens of any issuer if none is expected."
+    SASL_OAUTHBEARER_HEADER_URLENCODE: bool = "sasl.oauthbearer.header.urlencode", BOOLEAN, "false", AtStart, Live;
+        "URL-encodes the node's id and secret for the OAuth provider."
+    SASL_OAUTHBEARER_CLOCK_SKEW_SECONDS: i32 = "sasl.oauthbearer.clock.skew.seconds", INT, "30", AtStart, Live;
         "Difference of clocks that is allowed when an OAuth token's times are checked."
     SASL_OAUTHBEARER_SCOPE_CLAIM_NAME: String = "sasl.oauthbearer.scope.claim.name", TEXT, "scope", AtStart, Idle;
         "Claim of an OAuth token that holds its scope."
-    SASL_OAUTHBEARER_SUB_CLAIM_NAME: String = "sasl.oauthbearer.sub.claim.name", TEXT, "sub", AtStart, Idle;
+    SASL_OAUTHBEARER_SUB_CLAIM_NAME: String = "sasl.oauthbearer.sub.claim.name", TEXT, "sub", AtStart, Live;
         "Claim of an OAuth token that holds the user's name."
     SASL_OAUTHBEARER_JWT_RETRIEVER_CLASS: String = "sasl.oauthbearer.jwt.retriever.class",
-        CLASS, "org.apache.kafka.common.security.oauthbearer.DefaultJwtRetriever", AtStart, Idle;
-        "Class that gets the node's OAuth token."
+        CLASS, "org.apache.kafka.common.security.oauthbearer.DefaultJwtRetriever", AtStart, Live;
+        "Class that gets the node's OAuth token; only Kafka's for secrets and files are understood."
     SASL_OAUTHBEARER_JWT_VALIDATOR_CLASS: String = "sasl.oauthbearer.jwt.validator.class",
-        CLASS, "org.apache.kafka.common.security.oauthbearer.DefaultJwtValidator", AtStart, Idle;
-        "Class that checks OAuth tokens."
+        CLASS, "org.apache.kafka.common.security.oauthbearer.DefaultJwtValidator", AtStart, Live;
+        "Class that checks OAuth tokens; only Kafka's are understood."
     SASL_OAUTHBEARER_ASSERTION_ALGORITHM: String = "sasl.oauthbearer.assertion.algorithm",
         any_case(&["ES256", "RS256"]), "RS256", AtStart, Idle;
         "Algorithm that the node's assertion for an OAuth token is signed with."

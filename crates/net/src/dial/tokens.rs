@@ -1,0 +1,105 @@
+//! A client's OAuth token. All its connections share it, and it is fetched again when a login needs
+//! it late in its life.
+
+use std::io;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use parking_lot::Mutex;
+use raftsman_sasl::{AccessToken, TokenRequest};
+
+use super::provider::{Provider, ProviderError};
+use crate::clock::{time_until, wall_time};
+
+/// The part of a token's life after which it is replaced.
+const REPLACED_AFTER: f64 = 0.8;
+/// How long a login waits for a new token if the old one is still valid.
+const WAIT_IF_VALID: Duration = Duration::from_secs(1);
+/// The least time between two requests. Nodes dial many times a second while a peer is down.
+const REQUEST_PAUSE: Duration = Duration::from_secs(1);
+/// How long a token is kept at least, although a server has refused it.
+const KEPT_IF_REFUSED: Duration = Duration::from_secs(10);
+
+/// Where a client's tokens come from.
+pub struct TokenSource {
+    pub provider: Provider,
+    /// `None` if the provider is a file that holds the token.
+    pub request: Option<TokenRequest>,
+    /// The claim that holds the user's name.
+    pub subject_claim: String,
+}
+
+pub(super) struct Tokens {
+    source: TokenSource,
+    held: Mutex<Option<Held>>,
+    /// When the last request ended, and its result. Locked during a request.
+    last_request: tokio::sync::Mutex<Option<(Instant, Result<AccessToken, ProviderError>)>>,
+}
+
+#[derive(Clone)]
+struct Held {
+    token: AccessToken,
+    since: Instant,
+    kept_for: Duration,
+}
+
+impl Tokens {
+    pub fn new(source: TokenSource) -> Tokens {
+        Tokens { source, held: Mutex::default(), last_request: tokio::sync::Mutex::default() }
+    }
+
+    /// Blocks until the first token is there.
+    pub fn prepare(&self) -> Result<(), String> {
+        self.source.provider.at_start(|| self.request()).map(drop)
+    }
+
+    pub fn subject(&self) -> Option<Arc<str>> {
+        self.held.lock().as_ref()?.token.subject.clone()
+    }
+
+    /// A server has refused the token, perhaps because the provider has withdrawn its key.
+    pub fn replace_soon(&self) {
+        if let Some(held) = self.held.lock().as_mut() {
+            held.kept_for = held.kept_for.min(KEPT_IF_REFUSED);
+        }
+    }
+
+    pub async fn current(self: &Arc<Self>) -> io::Result<AccessToken> {
+        let held = self.held.lock().clone();
+        let valid = match held.filter(|held| held.token.expires > wall_time()) {
+            Some(held) if held.since.elapsed() < held.kept_for => return Ok(held.token),
+            held => held.map(|held| held.token),
+        };
+        // A task of its own, so that a slow provider's answer serves the next login if this one
+        // has given up.
+        let tokens = self.clone();
+        let requested = tokio::spawn(async move { tokens.request_unless_recent().await });
+        let Some(valid) = valid else { return Ok(requested.await??) };
+        Ok(match tokio::time::timeout(WAIT_IF_VALID, requested).await {
+            Ok(Ok(Ok(token))) => token,
+            _ => valid,
+        })
+    }
+
+    async fn request_unless_recent(&self) -> Result<AccessToken, ProviderError> {
+        let mut last = self.last_request.lock().await;
+        if let Some((_, result)) = last.as_ref().filter(|(ended, _)| ended.elapsed() < REQUEST_PAUSE) {
+            return result.clone();
+        }
+        let result = self.request().await;
+        if let Err(error) = &result {
+            tracing::warn!("no new OAuth token from {error}");
+        }
+        last.insert((Instant::now(), result)).1.clone()
+    }
+
+    async fn request(&self) -> Result<AccessToken, ProviderError> {
+        let TokenSource { provider, request, subject_claim } = &self.source;
+        let answer = provider.ask(request.as_ref()).await?;
+        let read = if request.is_some() { AccessToken::in_answer } else { AccessToken::in_file };
+        let token = read(&answer, subject_claim, wall_time()).map_err(|why| provider.unusable(why))?;
+        let kept_for = time_until(token.expires).mul_f64(REPLACED_AFTER);
+        *self.held.lock() = Some(Held { token: token.clone(), since: Instant::now(), kept_for });
+        Ok(token)
+    }
+}

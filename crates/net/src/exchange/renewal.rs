@@ -1,0 +1,31 @@
+//! Lets a login use a connection between the requests of its callers.
+
+use std::io;
+
+use raftsman_protocol::Request;
+
+use super::wire::ExchangeError;
+
+/// A connection that sends nothing else until the answer is there.
+pub(crate) trait Ask: Send {
+    fn ask<R: Request + Sync>(
+        &mut self,
+        request: &R,
+        version: i16,
+    ) -> impl Future<Output = Result<R::Response, ExchangeError>> + Send;
+}
+
+/// Keeps a connection's session alive.
+pub(crate) trait Renewal: Send + 'static {
+    /// Called before each request. After an error the connection is closed.
+    fn renew_if_due(&mut self, connection: &mut impl Ask) -> impl Future<Output = io::Result<()>> + Send;
+}
+
+/// For a connection without a login.
+pub(super) struct NoSession;
+
+impl Renewal for NoSession {
+    async fn renew_if_due(&mut self, _connection: &mut impl Ask) -> io::Result<()> {
+        Ok(())
+    }
+}

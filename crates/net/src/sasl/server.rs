@@ -1,0 +1,167 @@
+use std::collections::BTreeMap;
+use std::fmt;
+use std::net::IpAddr;
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+
+use raftsman_sasl::{
+    Credentials, Identity, Mechanism, ScramUsers, ServerLogin, ServerStep, Surroundings, TokenRules, Verifier,
+};
+use tokio::sync::Semaphore;
+
+use super::audit::{Attempt, LoginLog};
+use super::signing_keys::{KeySource, SigningKeys};
+use crate::clock::wall_time;
+use crate::dial::Login;
+
+/// How clients of a listener authenticate.
+#[derive(Clone)]
+pub struct SaslSettings {
+    /// Each with its `connections.max.reauth.ms`: after that time a client has to authenticate again.
+    pub mechanisms: Vec<(Mechanism, Option<Duration>)>,
+    /// The password of each user of PLAIN.
+    pub users: BTreeMap<String, String>,
+    /// This node's login at the same listener of other nodes. With SCRAM, it is accepted here too.
+    pub own: Option<Login>,
+    pub token_rules: Option<TokenRules>,
+    pub token_keys: Option<KeySource>,
+    /// `sasl.server.max.receive.size`: the largest request of a client that is not authenticated
+    /// yet.
+    pub max_receive_bytes: usize,
+    /// `connection.failed.authentication.delay.ms`: how long a refused connection stays open, to
+    /// slow down guessing.
+    pub failure_delay: Duration,
+}
+
+impl SaslSettings {
+    /// Enough for every mechanism, and little enough to allow it to thousands of strangers.
+    pub const MAX_RECEIVE_BYTES: usize = 32 << 10;
+
+    /// PLAIN with these names and passwords.
+    pub fn plain(users: &[(&str, &str)]) -> SaslSettings {
+        SaslSettings {
+            mechanisms: vec![(Mechanism::Plain, None)],
+            users: users.iter().map(|(name, password)| ((*name).to_owned(), (*password).to_owned())).collect(),
+            own: None,
+            token_rules: None,
+            token_keys: None,
+            max_receive_bytes: SaslSettings::MAX_RECEIVE_BYTES,
+            failure_delay: Duration::from_millis(100),
+        }
+    }
+}
+
+impl fmt::Debug for SaslSettings {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("SaslSettings").field("mechanisms", &self.mechanisms).finish_non_exhaustive()
+    }
+}
+
+/// Checks the logins of one listener. All its connections share it.
+pub struct SaslServer {
+    pub max_receive_bytes: usize,
+    pub failure_delay: Duration,
+    mechanisms: Vec<(Mechanism, Option<Duration>)>,
+    verifier: Verifier,
+    credentials: OnceLock<Arc<dyn Credentials>>,
+    keys: Option<SigningKeys>,
+    pub(super) log: LoginLog,
+    /// Held while a password is salted, so that a flood of them takes one thread.
+    salting: Arc<Semaphore>,
+}
+
+impl SaslServer {
+    /// Blocks until the OAuth provider's keys are fetched, if there are any.
+    ///
+    /// # Errors
+    /// They cannot be fetched.
+    pub fn start(settings: SaslSettings) -> Result<SaslServer, String> {
+        let keys = settings.token_keys.clone().map(SigningKeys::start).transpose()?;
+        Ok(SaslServer::new(settings, keys))
+    }
+
+    /// See [`SaslSettings::plain`].
+    pub fn plain(users: &[(&str, &str)]) -> SaslServer {
+        SaslServer::new(SaslSettings::plain(users), None)
+    }
+
+    fn new(settings: SaslSettings, keys: Option<SigningKeys>) -> SaslServer {
+        let scram = ScramUsers::new(settings.own.as_ref().and_then(Login::scram_password), rand::random());
+        SaslServer {
+            max_receive_bytes: settings.max_receive_bytes,
+            failure_delay: settings.failure_delay,
+            mechanisms: settings.mechanisms,
+            verifier: Verifier { plain: settings.users, scram, tokens: settings.token_rules },
+            credentials: OnceLock::new(),
+            keys,
+            log: LoginLog::default(),
+            salting: Arc::new(Semaphore::new(1)),
+        }
+    }
+
+    /// Makes the users and delegation tokens of the metadata known. Only the first call counts.
+    pub fn use_credentials(&self, credentials: Arc<dyn Credentials>) {
+        self.credentials.get_or_init(|| credentials);
+    }
+
+    pub fn mechanisms(&self) -> impl Iterator<Item = Mechanism> {
+        self.mechanisms.iter().map(|(mechanism, _)| *mechanism)
+    }
+
+    /// Whether some logins are checked against the metadata.
+    pub fn uses_metadata(&self) -> bool {
+        self.mechanisms().any(|mechanism| matches!(mechanism, Mechanism::Scram(_)))
+    }
+
+    /// Whether [`check_password`](SaslServer::check_password) can succeed.
+    pub fn takes_passwords(&self) -> bool {
+        self.mechanisms().any(|mechanism| mechanism != Mechanism::OauthBearer)
+    }
+
+    /// Checks a password that was typed into the console, with each mechanism that has passwords,
+    /// and writes the audit log. Returns that user's login at this listener.
+    pub async fn check_password(self: &Arc<Self>, name: &str, password: &str, from: Option<IpAddr>) -> Option<Login> {
+        let turn = self.salting.clone().acquire_owned().await.ok()?;
+        let (server, given) = (self.clone(), (name.to_owned(), password.to_owned()));
+        let checked = tokio::task::spawn_blocking(move || {
+            let _turn = turn;
+            let fits = |mechanism| server.verifier.has_password(mechanism, &given.0, &given.1, server.credentials());
+            server.mechanisms().find(|mechanism| fits(*mechanism))
+        });
+        let mechanism = checked.await.ok().flatten();
+        let attempt = Attempt { listener: "console", address: from, mechanism: mechanism.map_or("", Mechanism::name) };
+        let Some(mechanism) = mechanism else {
+            self.log.failed(attempt, Some(name), "no such user, or a wrong password");
+            return None;
+        };
+        self.log.accepted(attempt, &Identity { name: name.into(), is_by_token: false, expires: None });
+        Some(match mechanism {
+            Mechanism::Scram(variant) => Login::scram(variant, name, password),
+            _ => Login::plain(name, password),
+        })
+    }
+
+    pub(super) fn session_lifetime(&self, mechanism: Mechanism) -> Option<Duration> {
+        self.mechanisms.iter().find(|(served, _)| *served == mechanism)?.1
+    }
+
+    pub(super) fn step(&self, login: ServerLogin, message: &[u8]) -> ServerStep {
+        let keys = self.keys.as_ref().map(SigningKeys::current).unwrap_or_default();
+        let around = Surroundings { credentials: self.credentials(), keys: &keys, now: wall_time() };
+        let step = login.step(message, &self.verifier, around, &mut rand::rng());
+        if let (ServerStep::BadToken { is_key_unknown: true, .. }, Some(keys)) = (&step, &self.keys) {
+            keys.refetch();
+        }
+        step
+    }
+
+    fn credentials(&self) -> Option<&dyn Credentials> {
+        self.credentials.get().map(|credentials| &**credentials)
+    }
+}
+
+impl fmt::Debug for SaslServer {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("SaslServer").field("mechanisms", &self.mechanisms).finish_non_exhaustive()
+    }
+}

@@ -1,0 +1,81 @@
+//! The keys with which an OAuth provider signs its tokens, kept current by a thread of their own.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use raftsman_sasl::KeySet;
+use tokio::sync::{mpsc, watch};
+use tokio::time::{sleep, timeout};
+
+use crate::dial::{Provider, ProviderError};
+
+/// The least time between two fetches that tokens with unknown keys cause. Everybody can send such
+/// tokens. A fetch that has failed is repeated after this time, too.
+pub(crate) const REFETCH_PAUSE: Duration = Duration::from_secs(10);
+
+/// Where the keys come from (JWKS).
+#[derive(Debug, Clone)]
+pub struct KeySource {
+    pub provider: Provider,
+    /// `sasl.oauthbearer.jwks.endpoint.refresh.ms`.
+    pub refresh: Duration,
+}
+
+/// The thread ends when this is dropped.
+pub(super) struct SigningKeys {
+    current: watch::Receiver<Arc<KeySet>>,
+    refetch: mpsc::Sender<()>,
+}
+
+impl SigningKeys {
+    /// Blocks until the keys are there.
+    pub fn start(source: KeySource) -> Result<SigningKeys, String> {
+        let (publish, current) = watch::channel(source.provider.at_start(|| source.fetch())?);
+        let (refetch, wanted) = mpsc::channel(1);
+        let started = std::thread::Builder::new().name("jwks".to_owned()).spawn(move || {
+            match tokio::runtime::Builder::new_current_thread().enable_all().build() {
+                Ok(runtime) => runtime.block_on(source.follow(&publish, wanted)),
+                Err(error) => tracing::error!("the keys of {} will not be fetched again: {error}", source.provider),
+            }
+        });
+        started.map_err(|error| format!("no thread to fetch keys: {error}"))?;
+        Ok(SigningKeys { current, refetch })
+    }
+
+    pub fn current(&self) -> Arc<KeySet> {
+        self.current.borrow().clone()
+    }
+
+    /// Asks for a fetch soon, and does not wait for it.
+    pub fn refetch(&self) {
+        // A full channel means that one has been asked for already.
+        let _ = self.refetch.try_send(());
+    }
+}
+
+impl KeySource {
+    async fn fetch(&self) -> Result<Arc<KeySet>, ProviderError> {
+        let keys = KeySet::read(&self.provider.ask(None).await?);
+        keys.map(Arc::new).map_err(|why| self.provider.unusable(why))
+    }
+
+    async fn follow(&self, publish: &watch::Sender<Arc<KeySet>>, mut wanted: mpsc::Receiver<()>) {
+        let pause = REFETCH_PAUSE.min(self.refresh);
+        let mut wait = self.refresh;
+        while timeout(wait, wanted.recv()).await != Ok(None) {
+            wait = match self.fetch().await {
+                Ok(keys) => {
+                    if publish.send_replace(keys.clone()) != keys {
+                        tracing::info!("the keys of {} have changed", self.provider);
+                    }
+                    self.refresh - pause
+                }
+                Err(error) => {
+                    tracing::warn!("OAuth tokens are checked with the keys from before: {error}");
+                    Duration::ZERO
+                }
+            };
+            sleep(pause).await;
+        }
+    }
+}

@@ -1,0 +1,254 @@
+//! Our client's side against a listener, with SCRAM, delegation tokens and an OAuth provider.
+
+use std::io::{self, BufRead, BufReader, Read, Write};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use parking_lot::Mutex;
+use raftsman_protocol::messages::sasl_handshake::SaslHandshakeRequest;
+use raftsman_sasl::{
+    Credentials, Extensions, TokenCredential, TokenRequest, TokenRules, Trust, salt_password, scram_credential,
+};
+use raftsman_tls::rustls::{ServerConnection, StreamOwned};
+use raftsman_tls::{Authority, ServerTls, TlsSettings, days_from_now};
+use raftsman_types::ScramMechanism::Sha512;
+use raftsman_types::{ScramCredential, ScramMechanism, WallTime};
+use tokio::runtime::Runtime;
+
+use super::{Net, config, serve_as};
+use crate::clock::wall_time;
+use crate::sasl::REFETCH_PAUSE;
+use crate::{
+    Exchange, KeySource, Login, Mechanism, Patience, Provider, SaslServer, SaslSettings, Security, Stream, TokenSource,
+    connect,
+};
+
+const KEYS: &str = include_str!("../../../sasl/testdata/keys.json");
+const TOKENS: &str = include_str!("../../../sasl/testdata/tokens.txt");
+const LIMIT: Duration = Duration::from_secs(60);
+const PATIENCE: Patience =
+    Patience { connect_timeout: LIMIT, read_timeout: LIMIT, backoff: Duration::ZERO, backoff_max: LIMIT };
+
+struct Metadata;
+
+impl Credentials for Metadata {
+    fn user(&self, mechanism: ScramMechanism, name: &str) -> Option<ScramCredential> {
+        (name == "ann").then(|| scram_credential(mechanism, &salt_password(mechanism, b"pw", b"s", 4096), b"s", 4096))
+    }
+
+    fn token(&self, _token_id: &str) -> Option<TokenCredential> {
+        Some(TokenCredential {
+            owner: "ann".into(),
+            password: "hmac".into(),
+            expires: WallTime(wall_time().0 + 600_000),
+        })
+    }
+
+    fn cluster_id(&self) -> Option<Arc<str>> {
+        None
+    }
+}
+
+struct Listener {
+    net: Net,
+    server: Arc<SaslServer>,
+    runtime: Runtime,
+}
+
+impl Listener {
+    fn start(settings: SaslSettings) -> Listener {
+        let server = Arc::new(SaslServer::start(settings).unwrap());
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
+        Listener { net: serve_as(config(), None, Some(server.clone())), server, runtime }
+    }
+
+    fn with_scram(session_lifetime: Option<Duration>) -> Listener {
+        let mechanisms = vec![(Mechanism::Plain, None), (Mechanism::Scram(Sha512), session_lifetime)];
+        let own = Some(Login::scram(Sha512, "node", "file"));
+        Listener::start(SaslSettings { mechanisms, own, ..SaslSettings::plain(&[("bob", "plain")]) })
+    }
+
+    fn with_keys(provider: Provider) -> Listener {
+        let trust = Trust::Signed { issuer: Some("issuer".into()), audiences: vec!["kafka".into()] };
+        Listener::start(SaslSettings {
+            mechanisms: vec![(Mechanism::OauthBearer, None)],
+            token_rules: Some(TokenRules { trust, subject_claim: "sub".into(), clock_skew: Duration::ZERO }),
+            token_keys: Some(KeySource { provider, refresh: Duration::from_secs(3600) }),
+            ..SaslSettings::plain(&[])
+        })
+    }
+
+    fn log_in(&self, login: &Login) -> io::Result<Stream> {
+        self.runtime.block_on(connect("127.0.0.1", self.net.address.port(), &Security::SaslPlaintext(login.clone())))
+    }
+
+    fn refusal(&self, login: &Login) -> String {
+        let error = self.log_in(login).err().unwrap();
+        assert_eq!(error.kind(), io::ErrorKind::PermissionDenied, "{error}");
+        error.to_string()
+    }
+}
+
+/// An endpoint that gives its answers in order, and then repeats the last.
+struct Endpoint {
+    url: String,
+    requests: Arc<Mutex<Vec<String>>>,
+}
+
+impl Endpoint {
+    fn start(answers: &[(u16, &str)], tls: Option<ServerTls>) -> Endpoint {
+        let socket = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        let url = format!("http{}://{}/path", if tls.is_some() { "s" } else { "" }, socket.local_addr().unwrap());
+        let http = |(status, body): &(u16, &str)| {
+            format!("HTTP/1.1 {status} X\r\ncontent-length: {}\r\n\r\n{body}", body.len())
+        };
+        let answers: Vec<String> = answers.iter().map(http).collect();
+        let requests = Arc::<Mutex<Vec<String>>>::default();
+        let seen = requests.clone();
+        std::thread::spawn(move || {
+            for (turn, stream) in socket.incoming().flatten().enumerate() {
+                let answer = &answers[turn.min(answers.len() - 1)];
+                // A client may refuse the certificate.
+                let _ = match &tls {
+                    Some(tls) => {
+                        serve(StreamOwned::new(ServerConnection::new(tls.config()).unwrap(), stream), answer, &seen)
+                    }
+                    None => serve(stream, answer, &seen),
+                };
+            }
+        });
+        Endpoint { url, requests }
+    }
+
+    fn provider(&self) -> Provider {
+        Provider::new(&self.url, |_| None, PATIENCE).unwrap()
+    }
+}
+
+fn serve(stream: impl Read + Write, answer: &str, seen: &Mutex<Vec<String>>) -> io::Result<()> {
+    let (mut stream, mut request) = (BufReader::new(stream), String::new());
+    while stream.read_line(&mut request)? > 2 {}
+    let length = request.lines().find_map(|line| line.strip_prefix("content-length: ")?.parse().ok());
+    stream.by_ref().take(length.unwrap_or(0)).read_to_string(&mut request)?;
+    seen.lock().push(request);
+    stream.get_mut().write_all(answer.as_bytes())?;
+    stream.get_mut().flush()
+}
+
+/// A token that the key `rsa` has signed.
+fn token_answer() -> String {
+    format!(r#"{{"access_token": "{}"}}"#, TOKENS.lines().next().unwrap())
+}
+
+fn bearer(provider: Provider) -> Login {
+    let request = Some(TokenRequest::new("id", "secret", None, false));
+    Login::bearer(TokenSource { provider, request, subject_claim: "sub".into() }, Extensions::default())
+}
+
+#[test]
+fn scram_knows_the_node_at_once_and_users_and_tokens_with_the_metadata() {
+    let listener = Listener::with_scram(None);
+    let (ann, token) = (Login::scram(Sha512, "ann", "pw"), Login::delegation_token(Sha512, "id", "hmac"));
+    listener.log_in(&Login::scram(Sha512, "node", "file")).unwrap();
+    let invalid =
+        "Authentication failed during authentication due to invalid credentials with SASL mechanism SCRAM-SHA-512";
+    assert!(listener.refusal(&ann).ends_with(invalid));
+    listener.server.use_credentials(Arc::new(Metadata));
+    assert!(listener.log_in(&ann).unwrap().renew_session_at.is_none());
+    assert!(listener.log_in(&token).unwrap().renew_session_at.is_some(), "the session ends with the token");
+    assert!(listener.refusal(&Login::scram(Sha512, "ann", "wrong")).ends_with(invalid));
+    let other_mechanism = listener.refusal(&Login::scram(ScramMechanism::Sha256, "ann", "pw"));
+    assert!(other_mechanism.ends_with("SASL/SCRAM-SHA-256, but PLAIN, SCRAM-SHA-512"), "{other_mechanism}");
+}
+
+#[test]
+fn a_typed_password_is_checked_with_each_mechanism() {
+    let listener = Listener::with_scram(None);
+    listener.server.use_credentials(Arc::new(Metadata));
+    let check = |name, password| listener.runtime.block_on(listener.server.check_password(name, password, None));
+    listener.log_in(&check("ann", "pw").unwrap()).unwrap();
+    listener.log_in(&check("bob", "plain").unwrap()).unwrap();
+    assert!(check("ann", "plain").is_none() && check("eve", "").is_none());
+}
+
+#[test]
+fn a_pipelined_exchange_logs_in_again_and_another_is_replaced() {
+    let listener = Listener::with_scram(Some(Duration::from_secs(3600)));
+    let login = Login::scram(Sha512, "node", "file");
+    let [due, other] = [(); 2].map(|()| {
+        let mut stream = listener.log_in(&login).unwrap();
+        assert!(stream.renew_session_at.replace(tokio::time::Instant::now()).is_some());
+        stream
+    });
+    listener.runtime.block_on(async {
+        assert!(Exchange::new(other, None, 1000).is_broken());
+        let exchange = login.start_exchange(due, None, 1000);
+        let request = SaslHandshakeRequest { mechanism: "SCRAM-SHA-512".into() };
+        assert_eq!(exchange.ask(&request, 1, LIMIT).await.unwrap().error_code, 0, "the renewal is complete");
+    });
+    let mut due = listener.log_in(&login).unwrap();
+    due.renew_session_at = Some(tokio::time::Instant::now());
+    listener.runtime.block_on(async {
+        let exchange = Login::scram(Sha512, "node", "changed").start_exchange(due, None, 1000);
+        let request = SaslHandshakeRequest { mechanism: "SCRAM-SHA-512".into() };
+        assert!(exchange.ask(&request, 1, LIMIT).await.is_err(), "the renewal comes first, and fails");
+    });
+}
+
+#[test]
+fn one_token_serves_all_connections() {
+    let keys = Endpoint::start(&[(503, ""), (200, KEYS)], None);
+    let (listener, tokens) = (Listener::with_keys(keys.provider()), Endpoint::start(&[(200, &token_answer())], None));
+    let login = bearer(tokens.provider());
+    for _ in 0..3 {
+        assert!(listener.log_in(&login).unwrap().renew_session_at.is_some());
+    }
+    assert_eq!(login.user_name().as_deref(), Some("ann"));
+    let [request] = &tokens.requests.lock().clone()[..] else { panic!("one request") };
+    assert!(request.starts_with("POST /path ") && request.contains("Basic aWQ6c2VjcmV0"), "{request}");
+    assert!(request.ends_with("grant_type=client_credentials"));
+}
+
+#[test]
+fn a_refusal_of_the_provider_is_final_and_shows_no_secret() {
+    let tokens = Endpoint::start(&[(401, r#"{"error": "invalid_client", "error_description": "secret"}"#)], None);
+    let error = bearer(tokens.provider()).prepare().unwrap_err();
+    assert!(error.ends_with("401 Unauthorized (invalid_client)") && !error.contains("secret"), "{error}");
+    assert_eq!(tokens.requests.lock().len(), 1);
+}
+
+#[test]
+fn an_unknown_key_is_fetched_but_not_for_each_token() {
+    let old = KEYS.replace("\"rsa\"", "\"old\"");
+    let login = bearer(Endpoint::start(&[(200, &token_answer())], None).provider());
+
+    let rotated = Endpoint::start(&[(200, &old), (200, KEYS)], None);
+    let listener = Listener::with_keys(rotated.provider());
+    assert!(listener.refusal(&login).contains("invalid_token"));
+    super::eventually("the new key is known", || listener.log_in(&login).is_ok());
+
+    let (unchanged, began) = (Endpoint::start(&[(200, &old)], None), Instant::now());
+    let listener = Listener::with_keys(unchanged.provider());
+    (0..50).for_each(|_| drop(listener.refusal(&login)));
+    let fetches = unchanged.requests.lock().len() as u64;
+    assert!(fetches <= 2 + began.elapsed().as_secs() / REFETCH_PAUSE.as_secs(), "{fetches}");
+}
+
+#[test]
+fn https_trusts_only_the_given_authority() {
+    let [ours, foreign] = ["ours", "foreign"].map(|name| Authority::create(name, days_from_now(1)).unwrap());
+    let issued = ours.issue("provider", &["127.0.0.1"], days_from_now(1)).unwrap();
+    let settings = TlsSettings::read(|key| match key {
+        "ssl.keystore.key" => Some(issued.key_pem.clone()),
+        "ssl.keystore.certificate.chain" => Some(issued.certificate_pem.clone()),
+        _ => None,
+    });
+    let tokens = Endpoint::start(&[(200, &token_answer())], Some(ServerTls::new("test", settings.unwrap()).unwrap()));
+    let trusting = |authority: &Authority| {
+        let ssl = |key: &str| (key == "ssl.truststore.certificates").then(|| authority.certificate_pem().to_owned());
+        bearer(Provider::new(&tokens.url, ssl, PATIENCE).unwrap()).prepare()
+    };
+    assert!(trusting(&foreign).unwrap_err().contains("certificate"));
+    assert!(tokens.requests.lock().is_empty());
+    trusting(&ours).unwrap();
+}

@@ -1,0 +1,114 @@
+use std::time::Duration;
+
+use raftsman_types::WallTime;
+
+use super::jwt::Jwt;
+use super::key_set::{KeySet, Unverified};
+use crate::outcome::{Identity, Refusal};
+
+const INVALID_TOKEN: &str = r#"{"status":"invalid_token"}"#;
+const INSUFFICIENT_SCOPE: &str = r#"{"status":"insufficient_scope"}"#;
+
+/// Which tokens a listener accepts.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct TokenRules {
+    pub trust: Trust,
+    /// The claim that holds the user's name.
+    pub subject_claim: String,
+    pub clock_skew: Duration,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Trust {
+    /// Tokens that a key of the provider has signed.
+    Signed {
+        /// `None` accepts any.
+        issuer: Option<String>,
+        /// A token has to name one of these, unless there are none.
+        audiences: Vec<String>,
+    },
+    /// Tokens without a signature, which everybody can make. For tests.
+    Unsecured { scope_claim: String, required_scopes: Vec<String> },
+}
+
+pub(crate) struct BadToken {
+    pub refusal: Refusal,
+    pub is_key_unknown: bool,
+}
+
+fn invalid(reason: impl Into<String>) -> BadToken {
+    BadToken { refusal: Refusal { message: Some(INVALID_TOKEN), ..Refusal::because(reason) }, is_key_unknown: false }
+}
+
+impl TokenRules {
+    /// The reasons quote claims only after the signature has been checked.
+    pub(crate) fn check(&self, token: &str, keys: &KeySet, now: WallTime) -> Result<Identity, BadToken> {
+        let jwt = Jwt::read(token).ok_or_else(|| invalid("the token is no JWT"))?;
+        if jwt.header.contains_key("crit") {
+            return Err(invalid("the token has critical extensions"));
+        }
+        let algorithm = jwt.header.get("alg").and_then(|name| name.as_str()).unwrap_or_default();
+        match self.trust {
+            Trust::Signed { .. } => check_signature(&jwt, algorithm, keys)?,
+            Trust::Unsecured { .. } if algorithm == "none" && jwt.signature.is_empty() => {}
+            Trust::Unsecured { .. } => return Err(invalid("the token is signed, and the listener has no keys")),
+        }
+        let claim = &self.subject_claim;
+        let name =
+            jwt.text(claim).ok_or_else(|| invalid(format!("the token has no user's name in its claim {claim}")))?;
+        let expires = self.check_purpose(&jwt).and_then(|()| self.check_times(&jwt, now));
+        let expires = expires.map_err(|bad| BadToken { refusal: bad.refusal.of(name), ..bad })?;
+        Ok(Identity { expires: Some(expires), ..Identity::user(name) })
+    }
+
+    fn check_purpose(&self, jwt: &Jwt<'_>) -> Result<(), BadToken> {
+        match &self.trust {
+            Trust::Signed { issuer: Some(issuer), .. } if jwt.text("iss") != Some(issuer) => {
+                let named = jwt.text("iss").unwrap_or_default();
+                Err(invalid(format!("the token's issuer {named:?} is not sasl.oauthbearer.expected.issuer={issuer}")))
+            }
+            Trust::Signed { audiences, .. } => {
+                let named: Vec<&str> = jwt.texts("aud").collect();
+                if audiences.is_empty() || audiences.iter().any(|audience| named.contains(&audience.as_str())) {
+                    return Ok(());
+                }
+                Err(invalid(format!(
+                    "none of the token's audiences {named:?} is in sasl.oauthbearer.expected.audience"
+                )))
+            }
+            Trust::Unsecured { scope_claim, required_scopes } => {
+                let has = |scope: &str| jwt.texts(scope_claim).flat_map(str::split_whitespace).any(|has| has == scope);
+                let Some(missing) = required_scopes.iter().find(|scope| !has(scope)) else { return Ok(()) };
+                let reason = format!("the token lacks the scope {missing}");
+                let refusal = Refusal { message: Some(INSUFFICIENT_SCOPE), ..Refusal::because(reason) };
+                Err(BadToken { refusal, is_key_unknown: false })
+            }
+        }
+    }
+
+    /// Returns when the session ends.
+    fn check_times(&self, jwt: &Jwt<'_>, now: WallTime) -> Result<WallTime, BadToken> {
+        let skew = i64::try_from(self.clock_skew.as_millis()).unwrap_or(i64::MAX);
+        let expires = jwt.time("exp").ok_or_else(|| invalid("the token has no time of expiry"))?;
+        let tolerated_until = WallTime(expires.0.saturating_add(skew));
+        if tolerated_until <= now {
+            return Err(invalid(format!("the token expired {} s ago", now.0.saturating_sub(expires.0) / 1000)));
+        }
+        if jwt.claims.contains_key("nbf") && jwt.time("nbf").is_none_or(|from| from.0.saturating_sub(skew) > now.0) {
+            return Err(invalid("the token is not valid yet: compare the clocks of this node and of the provider"));
+        }
+        Ok(if expires > now { expires } else { tolerated_until })
+    }
+}
+
+fn check_signature(jwt: &Jwt<'_>, algorithm: &str, keys: &KeySet) -> Result<(), BadToken> {
+    let key_id = jwt.header.get("kid").and_then(|id| id.as_str());
+    keys.verify(algorithm, key_id, jwt.signed.as_bytes(), &jwt.signature).map_err(|why| match why {
+        Unverified::Algorithm if algorithm == "none" => invalid("the token is not signed"),
+        Unverified::Algorithm => invalid("the token is not signed with RSA, ES256, ES384 or EdDSA"),
+        Unverified::NoKey => BadToken { is_key_unknown: true, ..invalid("the provider's keys lack that of the token") },
+        Unverified::Signature => {
+            BadToken { is_key_unknown: key_id.is_none(), ..invalid("the token's signature is wrong") }
+        }
+    })
+}

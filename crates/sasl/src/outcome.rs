@@ -1,0 +1,49 @@
+use std::sync::Arc;
+
+use raftsman_types::WallTime;
+
+/// Who has logged in.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Identity {
+    pub name: Arc<str>,
+    /// Whether a delegation token was used. Then `name` is its owner.
+    pub is_by_token: bool,
+    /// When the delegation token or OAuth token ends.
+    pub expires: Option<WallTime>,
+}
+
+impl Identity {
+    pub(crate) fn user(name: &str) -> Identity {
+        Identity { name: name.into(), is_by_token: false, expires: None }
+    }
+}
+
+/// Why a login has failed. No field holds a secret.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Refusal {
+    /// For the client, which otherwise only learns that its credentials are invalid. It never says
+    /// whether a user exists.
+    pub message: Option<&'static str>,
+    /// For the node's log.
+    pub reason: String,
+    /// The name that the client has claimed. It may be any text.
+    pub name: Option<String>,
+}
+
+impl Refusal {
+    pub(crate) const OTHER_AUTHORIZATION_ID: &str =
+        "Authentication failed: Client requested an authorization id that is different from username";
+
+    pub(crate) fn because(reason: impl Into<String>) -> Refusal {
+        Refusal { message: None, reason: reason.into(), name: None }
+    }
+
+    /// A refusal whose reason the client may know.
+    pub(crate) fn saying(message: &'static str) -> Refusal {
+        Refusal { message: Some(message), ..Refusal::because(message) }
+    }
+
+    pub(crate) fn of(self, name: &str) -> Refusal {
+        Refusal { name: Some(name.to_owned()), ..self }
+    }
+}

@@ -1,0 +1,120 @@
+use std::collections::BTreeMap;
+
+use raftsman_types::{ScramMechanism, WallTime};
+
+use crate::credentials::Credentials;
+use crate::mechanism::Mechanism;
+use crate::oauth::{self, KeySet, TokenRules};
+use crate::outcome::{Identity, Refusal};
+use crate::plain;
+use crate::scram::{Challenge, ScramUsers, new_nonce};
+
+/// What a listener checks logins against, as far as its settings say.
+pub struct Verifier {
+    /// The password of each user of PLAIN.
+    pub plain: BTreeMap<String, String>,
+    pub scram: ScramUsers,
+    /// Without these, every OAuth token is refused.
+    pub tokens: Option<TokenRules>,
+}
+
+/// What a step depends on that changes while the node runs.
+#[derive(Clone, Copy)]
+pub struct Surroundings<'a> {
+    /// `None` until the node has metadata.
+    pub credentials: Option<&'a dyn Credentials>,
+    pub keys: &'a KeySet,
+    pub now: WallTime,
+}
+
+impl Verifier {
+    /// Checks a password without an exchange. With SCRAM this takes milliseconds.
+    pub fn has_password(
+        &self,
+        mechanism: Mechanism,
+        name: &str,
+        password: &str,
+        credentials: Option<&dyn Credentials>,
+    ) -> bool {
+        match mechanism {
+            Mechanism::Plain => plain::check_password(&self.plain, name, password).is_ok(),
+            Mechanism::Scram(variant) => self.scram.has_password(variant, name, password, credentials),
+            Mechanism::OauthBearer => false,
+        }
+    }
+}
+
+/// The server's side of one login.
+pub struct ServerLogin(Awaited);
+
+enum Awaited {
+    Password,
+    ScramName(ScramMechanism),
+    ScramProof(Box<Challenge>),
+    Token,
+}
+
+pub enum ServerStep {
+    /// Send the message, and pass the answer to the next step.
+    Challenge(Vec<u8>, ServerLogin),
+    /// Send the message, which may be empty.
+    Accepted(Vec<u8>, Identity),
+    Refused(Refusal),
+    /// RFC 7628 reports a bad token in a challenge, which is the refusal's message. The login fails
+    /// whatever the client answers.
+    BadToken {
+        refusal: Refusal,
+        /// Whether newer keys of the provider might change the result.
+        is_key_unknown: bool,
+    },
+}
+
+impl ServerLogin {
+    pub fn new(mechanism: Mechanism) -> ServerLogin {
+        ServerLogin(match mechanism {
+            Mechanism::Plain => Awaited::Password,
+            Mechanism::Scram(variant) => Awaited::ScramName(variant),
+            Mechanism::OauthBearer => Awaited::Token,
+        })
+    }
+
+    /// Takes the client's next message.
+    pub fn step(
+        self,
+        message: &[u8],
+        verifier: &Verifier,
+        around: Surroundings<'_>,
+        random: &mut impl rand::Rng,
+    ) -> ServerStep {
+        let step = match self.0 {
+            Awaited::Password => {
+                plain::check(&verifier.plain, message).map(|identity| ServerStep::Accepted(Vec::new(), identity))
+            }
+            Awaited::ScramName(variant) => {
+                let challenged = verifier.scram.challenge(variant, message, around.credentials, &new_nonce(random));
+                challenged.map(|(challenge, answer)| {
+                    ServerStep::Challenge(answer, ServerLogin(Awaited::ScramProof(Box::new(challenge))))
+                })
+            }
+            Awaited::ScramProof(challenge) => {
+                let verified = verifier.scram.verify(&challenge, message, around.credentials, around.now);
+                verified.map(|(identity, answer)| ServerStep::Accepted(answer, identity))
+            }
+            Awaited::Token => check_token(message, verifier, around),
+        };
+        step.unwrap_or_else(ServerStep::Refused)
+    }
+}
+
+fn check_token(message: &[u8], verifier: &Verifier, around: Surroundings<'_>) -> Result<ServerStep, Refusal> {
+    let rules = verifier.tokens.as_ref().ok_or_else(|| Refusal::because("the listener takes no OAuth tokens"))?;
+    let (authorization_id, token) =
+        oauth::read_message(message).ok_or_else(|| Refusal::because("the OAUTHBEARER message is malformed"))?;
+    match rules.check(token, around.keys, around.now) {
+        Ok(identity) if authorization_id.is_empty() || authorization_id == *identity.name => {
+            Ok(ServerStep::Accepted(Vec::new(), identity))
+        }
+        Ok(identity) => Err(Refusal::saying(Refusal::OTHER_AUTHORIZATION_ID).of(&identity.name)),
+        Err(bad) => Ok(ServerStep::BadToken { is_key_unknown: bad.is_key_unknown, refusal: bad.refusal }),
+    }
+}

@@ -1,0 +1,58 @@
+//! The credentials with which a node or a tool logs in.
+
+use raftsman_net::Login;
+use raftsman_sasl::Mechanism;
+use raftsman_settings::node;
+
+use super::modules::ModuleOptions;
+use super::oauth;
+use super::values::{LoginValues, OfClient};
+
+const KERBEROS: &str = "GSSAPI";
+
+/// The login in a client's properties. `property` is only asked for keys that have an effect.
+///
+/// # Errors
+/// What is missing or not supported. No secret is quoted.
+pub fn client_login(property: impl Fn(&str) -> Option<String>) -> Result<Login, String> {
+    let name = property("sasl.mechanism").filter(|name| !name.is_empty());
+    let mechanism = name.as_deref().and_then(Mechanism::from_name).ok_or_else(|| {
+        format!("{}: set sasl.mechanism to one of {}", not_served(name.as_deref().unwrap_or(KERBEROS)), served())
+    })?;
+    let values = OfClient(&property);
+    login(&values, mechanism, ModuleOptions::of_client(values.text(node::SASL_JAAS_CONFIG).as_deref(), mechanism)?)
+}
+
+pub(super) fn login(values: &impl LoginValues, mechanism: Mechanism, module: ModuleOptions) -> Result<Login, String> {
+    if mechanism != Mechanism::Plain {
+        let classes =
+            [node::SASL_LOGIN_CALLBACK_HANDLER_CLASS, node::SASL_CLIENT_CALLBACK_HANDLER_CLASS, node::SASL_LOGIN_CLASS];
+        classes.into_iter().try_for_each(|setting| oauth::check_class(values, setting))?;
+    }
+    let variant = match mechanism {
+        Mechanism::OauthBearer => return oauth::login(values, &module.options.unwrap_or_default()),
+        Mechanism::Plain => None,
+        Mechanism::Scram(variant) => Some(variant),
+    };
+    let incomplete = format!("{}: the login module has no username or no password", module.place);
+    let options = module.require(mechanism)?;
+    let (Some(name), Some(password)) = (options.get("username"), options.get("password")) else {
+        return Err(incomplete);
+    };
+    let is_token = options.get("tokenauth").is_some_and(|value| value.eq_ignore_ascii_case("true"));
+    Ok(match variant {
+        None => Login::plain(name, password),
+        Some(variant) if is_token => Login::delegation_token(variant, name, password),
+        Some(variant) => Login::scram(variant, name, password),
+    })
+}
+
+/// The names of all mechanisms.
+pub(super) fn served() -> String {
+    Mechanism::ALL.map(Mechanism::name).join(", ")
+}
+
+pub(super) fn not_served(name: &str) -> String {
+    let known_as = if name.eq_ignore_ascii_case(KERBEROS) { " (Kerberos, Kafka's default)" } else { "" };
+    format!("the SASL mechanism {name}{known_as} is not supported")
+}

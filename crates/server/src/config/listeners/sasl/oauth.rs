@@ -1,0 +1,170 @@
+//! The settings of OAUTHBEARER: which tokens a listener accepts, and where a client gets its own.
+
+use std::time::Duration;
+
+use raftsman_net::{KeySource, Login, Patience, Provider, TokenSource};
+use raftsman_sasl::{Extensions, TokenRequest, TokenRules, Trust, UnsecuredClaims};
+use raftsman_settings::syntax::elements;
+use raftsman_settings::{Setting, node};
+
+use super::modules::Options;
+use super::values::LoginValues;
+
+pub(super) const NO_KEYS: &str = "set sasl.oauthbearer.jwks.endpoint.url to the provider's keys, because tokens cannot be \
+                                  checked without them";
+const UNSECURED_VALIDATOR: &str =
+    "org.apache.kafka.common.security.oauthbearer.internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler";
+/// Kafka's classes for logging in and for checking tokens. What they do follows from other settings.
+const KAFKAS_CLASSES: [&str; 12] = [
+    "DefaultLogin",
+    "AbstractLogin$DefaultLoginCallbackHandler",
+    "SaslClientCallbackHandler",
+    "OAuthBearerRefreshingLogin",
+    "OAuthBearerSaslClientCallbackHandler",
+    "OAuthBearerLoginCallbackHandler",
+    "OAuthBearerUnsecuredLoginCallbackHandler",
+    "DefaultJwtRetriever",
+    "ClientCredentialsJwtRetriever",
+    "FileJwtRetriever",
+    "DefaultJwtValidator",
+    "BrokerJwtValidator",
+];
+/// Kafka waits for a provider without a limit.
+const TIMEOUT: Duration = Duration::from_secs(5);
+const KEYS_REFRESH_MIN: Duration = Duration::from_secs(1);
+
+pub(super) fn check_class(values: &impl LoginValues, setting: Setting<String>) -> Result<(), String> {
+    let Some(class) = values.text(setting) else { return Ok(()) };
+    let name = class.strip_prefix("org.apache.kafka.common.security.").and_then(|rest| rest.rsplit('.').next());
+    if name.is_some_and(|name| KAFKAS_CLASSES.contains(&name)) {
+        return Ok(());
+    }
+    Err(format!("{setting}={class} is not supported, because Java classes are not run: remove it"))
+}
+
+fn takes_unsecured(values: &impl LoginValues) -> bool {
+    values.text(node::SASL_SERVER_CALLBACK_HANDLER_CLASS).as_deref() == Some(UNSECURED_VALIDATOR)
+}
+
+/// Whether the settings say in any way how tokens are checked.
+pub(super) fn is_configured(values: &impl LoginValues) -> bool {
+    takes_unsecured(values) || values.text(node::SASL_OAUTHBEARER_JWKS_ENDPOINT_URL).is_some()
+}
+
+/// There are no keys only if unsecured tokens are asked for.
+pub(super) fn token_checks(
+    values: &impl LoginValues,
+    options: &Options,
+) -> Result<(TokenRules, Option<KeySource>), String> {
+    if takes_unsecured(values) {
+        return Ok((unsecured_rules(options)?, None));
+    }
+    check_class(values, node::SASL_OAUTHBEARER_JWT_VALIDATOR_CLASS)?;
+    let backoffs = [
+        node::SASL_OAUTHBEARER_JWKS_ENDPOINT_RETRY_BACKOFF_MS,
+        node::SASL_OAUTHBEARER_JWKS_ENDPOINT_RETRY_BACKOFF_MAX_MS,
+    ];
+    let provider = provider(values, options, node::SASL_OAUTHBEARER_JWKS_ENDPOINT_URL, backoffs)?.ok_or(NO_KEYS)?;
+    let issuer = values.text(node::SASL_OAUTHBEARER_EXPECTED_ISSUER);
+    let audiences = values.text(node::SASL_OAUTHBEARER_EXPECTED_AUDIENCE).unwrap_or_default();
+    let audiences: Vec<String> = elements(&audiences).map(str::to_owned).collect();
+    for (is_missing, setting, waiver) in [
+        (
+            issuer.is_none(),
+            node::SASL_OAUTHBEARER_EXPECTED_ISSUER.name(),
+            node::SASL_OAUTHBEARER_ALLOW_UNVERIFIED_ISSUER,
+        ),
+        (
+            audiences.is_empty(),
+            node::SASL_OAUTHBEARER_EXPECTED_AUDIENCE.name(),
+            node::SASL_OAUTHBEARER_ALLOW_UNVERIFIED_AUDIENCE,
+        ),
+    ] {
+        if is_missing && !values.flag(waiver)? {
+            return Err(format!(
+                "without {setting}, tokens that the provider has signed for others would be accepted: set it, or \
+                 set {waiver}=true"
+            ));
+        }
+    }
+    let skew_seconds = values.get(node::SASL_OAUTHBEARER_CLOCK_SKEW_SECONDS)?.unwrap_or_default();
+    let rules = TokenRules {
+        trust: Trust::Signed { issuer, audiences },
+        subject_claim: values.text(node::SASL_OAUTHBEARER_SUB_CLAIM_NAME).unwrap_or_default(),
+        clock_skew: Duration::from_secs(skew_seconds.try_into().unwrap_or(0)),
+    };
+    let refresh = values.millis(node::SASL_OAUTHBEARER_JWKS_ENDPOINT_REFRESH_MS)?.unwrap_or_default();
+    Ok((rules, Some(KeySource { provider, refresh: refresh.max(KEYS_REFRESH_MIN) })))
+}
+
+fn unsecured_rules(options: &Options) -> Result<TokenRules, String> {
+    let option = |name: &str, default: &str| {
+        options.get(&format!("unsecuredValidator{name}")).map_or(default, |value| value.trim()).to_owned()
+    };
+    let skew = option("AllowableClockSkewMs", "0").parse();
+    let skew = skew.map_err(|_| "unsecuredValidatorAllowableClockSkewMs is no whole number")?;
+    let required_scopes = option("RequiredScope", "").split_whitespace().map(str::to_owned).collect();
+    Ok(TokenRules {
+        trust: Trust::Unsecured { scope_claim: option("ScopeClaimName", "scope"), required_scopes },
+        subject_claim: option("PrincipalClaimName", "sub"),
+        clock_skew: Duration::from_millis(skew),
+    })
+}
+
+/// `None` if its URL is not set. As in Kafka, the `ssl.*` for https are options of the login module.
+fn provider(
+    values: &impl LoginValues,
+    options: &Options,
+    url: Setting<String>,
+    [backoff, backoff_max]: [Setting<i64>; 2],
+) -> Result<Option<Provider>, String> {
+    let Some(text) = values.text(url) else { return Ok(None) };
+    let timeout = |setting| values.millis::<i32>(setting).map(|limit| limit.filter(|limit| !limit.is_zero()));
+    let patience = Patience {
+        connect_timeout: timeout(node::SASL_LOGIN_CONNECT_TIMEOUT_MS)?.unwrap_or(TIMEOUT),
+        read_timeout: timeout(node::SASL_LOGIN_READ_TIMEOUT_MS)?.unwrap_or(TIMEOUT),
+        backoff: values.millis(backoff)?.unwrap_or_default(),
+        backoff_max: values.millis(backoff_max)?.unwrap_or_default(),
+    };
+    Provider::new(&text, |key| options.get(key).cloned(), patience).map(Some).map_err(|why| format!("{url}: {why}"))
+}
+
+pub(super) fn login(values: &impl LoginValues, options: &Options) -> Result<Login, String> {
+    check_class(values, node::SASL_OAUTHBEARER_JWT_RETRIEVER_CLASS)?;
+    let extensions = |prefix: &str| {
+        Extensions::new(options.iter().filter_map(|(name, value)| Some((name.strip_prefix(prefix)?, value.as_str()))))
+    };
+    let url = node::SASL_OAUTHBEARER_TOKEN_ENDPOINT_URL;
+    let backoffs = [node::SASL_LOGIN_RETRY_BACKOFF_MS, node::SASL_LOGIN_RETRY_BACKOFF_MAX_MS];
+    let Some(provider) = provider(values, options, url, backoffs)? else {
+        if !options.keys().any(|name| name.starts_with("unsecuredLogin")) {
+            return Err(format!(
+                "OAUTHBEARER needs {url}: the provider's address for tokens, or a file: URL of a token"
+            ));
+        }
+        return Ok(Login::unsecured_bearer(
+            UnsecuredClaims::from_options(options)?,
+            extensions("unsecuredLoginExtension_")?,
+        ));
+    };
+    let request = (!provider.is_file()).then(|| token_request(values, options)).transpose()?;
+    let subject_claim = values.text(node::SASL_OAUTHBEARER_SUB_CLAIM_NAME).unwrap_or_default();
+    Ok(Login::bearer(TokenSource { provider, request, subject_claim }, extensions("extension_")?))
+}
+
+fn token_request(values: &impl LoginValues, options: &Options) -> Result<TokenRequest, String> {
+    let value = |setting: Setting<String>, option: &str| values.text(setting).or_else(|| options.get(option).cloned());
+    let required = |setting, option| {
+        value(setting, option).ok_or_else(|| {
+            format!(
+                "set {setting}, or {option} in the login module: tokens are fetched with a secret, not an assertion"
+            )
+        })
+    };
+    Ok(TokenRequest::new(
+        required(node::SASL_OAUTHBEARER_CLIENT_CREDENTIALS_CLIENT_ID, "clientId")?.trim(),
+        required(node::SASL_OAUTHBEARER_CLIENT_CREDENTIALS_CLIENT_SECRET, "clientSecret")?.trim(),
+        value(node::SASL_OAUTHBEARER_SCOPE, "scope").as_deref().map(str::trim).filter(|scope| !scope.is_empty()),
+        values.flag(node::SASL_OAUTHBEARER_HEADER_URLENCODE)?,
+    ))
+}

@@ -1,0 +1,139 @@
+use raftsman_sasl::Trust;
+use raftsman_settings::{BrokerConfigScope, DynamicBrokerConfig};
+
+use super::*;
+
+const PLAIN: &str = "plain.sasl.jaas.config=PlainLoginModule required user_a=secret;\n";
+const OAUTH: &str = "sasl.enabled.mechanisms=OAUTHBEARER\n";
+const KEYS: &str = "listener.name.out.sasl.oauthbearer.jwks.endpoint.url=file:/no/such/keys.json\n";
+const ISSUER: &str = "listener.name.out.oauthbearer.sasl.oauthbearer.expected.issuer=i\n";
+const AUDIENCE: &str = "sasl.oauthbearer.expected.audience=a, b\n";
+
+fn pairs(lines: &[&str]) -> Vec<(String, String)> {
+    let text = lines.concat();
+    text.lines().filter_map(|line| line.split_once('=')).map(|(key, value)| (key.into(), value.into())).collect()
+}
+
+fn settings(lines: &[&str]) -> Result<Settings, String> {
+    Ok(Settings::gather(None, &pairs(lines), std::iter::empty()).map_err(|error| error.to_string())?.0)
+}
+
+fn listener(lines: &[&str]) -> Result<SaslSettings, String> {
+    sasl_settings(&settings(lines)?, "OUT", None).map_err(|error| error.to_string())
+}
+
+fn client(lines: &[&str]) -> Result<Login, String> {
+    let properties: BTreeMap<String, String> = pairs(lines).into_iter().collect();
+    client_login(|key| properties.get(key).cloned())
+}
+
+#[track_caller]
+fn assert_refused<T: std::fmt::Debug>(result: Result<T, String>, why: &str) {
+    let error = result.unwrap_err();
+    assert!(error.contains(why) && !error.contains("hunter2"), "{error}");
+}
+
+#[test]
+fn a_mistake_is_reported_without_the_passwords() {
+    for key in ["sasl.jaas.config", "plain.sasl.jaas.config", "listener.name.out.plain.sasl.jaas.config"] {
+        for options in ["user_a=\"hunter2", "user_a=x; hunter2 required;"] {
+            let lines = ["sasl.enabled.mechanisms=PLAIN\n", key, "=PlainLoginModule required ", options];
+            assert_refused(listener(&lines), key);
+        }
+    }
+}
+
+#[test]
+fn each_mechanism_has_its_own_settings_and_kerberos_is_left_out() {
+    let enabled = "sasl.enabled.mechanisms=GSSAPI,scram-sha-512,PLAIN,OAUTHBEARER,PLAIN\n";
+    let lifetime = "listener.name.out.scram-sha-512.connections.max.reauth.ms=7\n";
+    let sasl = listener(&[enabled, PLAIN, lifetime]).unwrap();
+    let found: Vec<_> = sasl.mechanisms.iter().map(|(mechanism, lifetime)| (mechanism.name(), *lifetime)).collect();
+    assert_eq!(found, [("SCRAM-SHA-512", Some(Duration::from_millis(7))), ("PLAIN", None)]);
+    assert_eq!(sasl.max_receive_bytes, 32 << 10);
+    assert_refused(listener(&[]), "Kerberos");
+    assert_refused(client(&[]), "Kerberos");
+}
+
+#[test]
+fn a_node_has_a_mechanism_for_each_kind_of_traffic() {
+    let settings = settings(&[
+        "sasl.mechanism.controller.protocol=SCRAM-SHA-256\nsasl.enabled.mechanisms=SCRAM-SHA-512\n",
+        "listener.name.out.scram-sha-256.sasl.jaas.config=ScramLoginModule required username=node password=hunter2;",
+    ]);
+    let settings = settings.unwrap();
+    let own = login(&settings, "OUT", NodeTraffic::Controller).unwrap();
+    assert_eq!((own.mechanism().name(), own.user_name().as_deref()), ("SCRAM-SHA-256", Some("node")));
+    assert!(!format!("{own:?}").contains("hunter2"));
+    assert_refused(login(&settings, "OUT", NodeTraffic::InterBroker).map_err(|error| error.to_string()), "Kerberos");
+    let server = sasl_server(&settings, "OUT", Some(&own));
+    assert_refused(server.map_err(|error| error.to_string()), "add it to sasl.enabled.mechanisms");
+}
+
+/// CVE-2023-25194, CVE-2025-27818.
+#[test]
+fn modules_and_classes_that_are_not_kafkas_end_the_start() {
+    for class in ["JndiLoginModule", "LdapLoginModule", "OurLoginModule"] {
+        let jaas = format!("sasl.jaas.config=com.sun.security.auth.module.{class} required password=hunter2;\n");
+        for mechanism in Mechanism::ALL {
+            assert_refused(listener(&[&jaas, "sasl.enabled.mechanisms=", mechanism.name()]), class);
+            assert_refused(client(&[&jaas, "sasl.mechanism=", mechanism.name()]), class);
+        }
+    }
+    for mechanism in ["scram-sha-256", "oauthbearer"] {
+        let line = format!("listener.name.out.{mechanism}.sasl.server.callback.handler.class=com.example.Check");
+        assert_refused(settings(&[&line]), "Java classes are not run");
+    }
+    assert_refused(listener(&[OAUTH, KEYS, "sasl.oauthbearer.jwt.validator.class=a.DefaultJwtValidator"]), "not run");
+    assert_refused(client(&["sasl.mechanism=OAUTHBEARER\nsasl.login.callback.handler.class=a.Token"]), "a.Token");
+}
+
+/// CVE-2026-33557.
+#[test]
+fn oauth_needs_keys_an_issuer_and_an_audience_unless_they_are_waived() {
+    assert_refused(listener(&[OAUTH, ISSUER, AUDIENCE]), "jwks.endpoint.url");
+    assert_refused(listener(&[OAUTH, KEYS, AUDIENCE]), "allow.unverified.issuer");
+    assert_refused(listener(&[OAUTH, KEYS, ISSUER]), "allow.unverified.audience");
+    let trust = |lines: &[&str]| listener(lines).unwrap().token_rules.unwrap().trust;
+    let signed = Trust::Signed { issuer: Some("i".into()), audiences: vec!["a".into(), "b".into()] };
+    assert_eq!(trust(&[OAUTH, KEYS, ISSUER, AUDIENCE]), signed);
+    let waivers = "sasl.oauthbearer.allow.unverified.issuer=true\nsasl.oauthbearer.allow.unverified.audience=true";
+    assert_eq!(trust(&[OAUTH, KEYS, waivers]), Trust::Signed { issuer: None, audiences: Vec::new() });
+    let unsecured = "listener.name.out.oauthbearer.sasl.server.callback.handler.class=org.apache.kafka.common.security.\
+                     oauthbearer.internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler";
+    assert!(matches!(trust(&[OAUTH, unsecured]), Trust::Unsecured { .. }));
+    let server = sasl_server(&settings(&[OAUTH, KEYS, ISSUER, AUDIENCE]).unwrap(), "OUT", None);
+    assert_refused(server.map_err(|error| error.to_string()), "/no/such/keys.json");
+}
+
+/// CVE-2025-27817, CVE-2025-27819.
+#[test]
+fn urls_and_modules_cannot_be_set_by_request() {
+    let keys = [
+        "sasl.jaas.config",
+        "sasl.oauthbearer.jwks.endpoint.url",
+        "sasl.oauthbearer.token.endpoint.url",
+        "sasl.login.callback.handler.class",
+    ];
+    for prefix in ["", "listener.name.out.", "listener.name.out.oauthbearer."] {
+        for name in keys.map(|key| format!("{prefix}{key}")) {
+            assert!(DynamicBrokerConfig::validate(&name, "file:keys", BrokerConfigScope::Broker).is_err(), "{name}");
+        }
+    }
+}
+
+#[test]
+fn a_client_names_what_its_login_lacks() {
+    let (scram, oauth) = ("sasl.mechanism=SCRAM-SHA-256\nsasl.jaas.config=", "sasl.mechanism=OAUTHBEARER\n");
+    assert_refused(client(&[scram, "PlainLoginModule required username=a password=hunter2;"]), "ScramLoginModule");
+    assert_refused(client(&[scram, "ScramLoginModule required password=hunter2;"]), "no username");
+    let token = client(&[scram, "ScramLoginModule required username=id password=hunter2 tokenauth=\"true\";"]);
+    assert_eq!(token.unwrap().user_name(), None);
+    assert_refused(client(&[oauth]), "token.endpoint.url");
+    let url = |url: &str| format!("sasl.oauthbearer.token.endpoint.url={url}\n");
+    assert_refused(client(&[oauth, &url("http://127.0.0.1:1/token")]), "clientId");
+    assert_refused(client(&[oauth, &url("http://a:hunter2@127.0.0.1:1/")]), "must not contain");
+    assert_refused(client(&[oauth, &url("ldap://127.0.0.1:1/")]), "https://");
+    let unsecured = "sasl.jaas.config=OAuthBearerLoginModule required unsecuredLoginStringClaim_sub=ann;";
+    assert_eq!(client(&[oauth, unsecured]).unwrap().user_name().as_deref(), Some("ann"));
+}
