@@ -72,6 +72,9 @@ tests![
     grpc_message,
     metadata_store,
     properties,
+    jaas,
+    scram,
+    jwt,
     coordinator_sequence,
 ];
 
