@@ -9,7 +9,7 @@ use raftsman_settings::node;
 use raftsman_types::Principal;
 
 use super::input::{ConfigError, Settings, Warning};
-use super::listeners::{ListenerMap, login};
+use super::listeners::{ListenerMap, NodeTraffic, login};
 
 const STANDARD: &str = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
 /// The class of Kafka with ZooKeeper, which judges in the same way.
@@ -65,7 +65,9 @@ fn own_principals(settings: &Settings, listeners: &ListenerMap) -> Result<Vec<(S
     let of_broker = listeners.broker.iter().zip(&listeners.protocols);
     for (endpoint, protocol) in of_broker.filter(|(endpoint, _)| endpoint.name == listeners.inter_broker) {
         let principal = match protocol {
-            SecurityProtocol::SaslPlaintext => Principal::User(login(settings, &endpoint.name)?.name.into()),
+            SecurityProtocol::SaslPlaintext => login(settings, &endpoint.name, NodeTraffic::InterBroker)?
+                .user_name()
+                .map_or_else(Principal::anonymous, Principal::User),
             _ => Principal::anonymous(),
         };
         principals.push((endpoint.name.clone(), principal));
