@@ -13,7 +13,7 @@ use hyper_util::rt::TokioIo;
 use raftsman_sasl::TokenRequest;
 use raftsman_tls::{ClientTls, Side, TlsSettings, explain_io};
 use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout};
 use tokio_rustls::TlsConnector;
 
 use super::dialer::DIALER;
@@ -160,7 +160,7 @@ impl Provider {
                 if error.is_final || left.is_zero() {
                     return Err(error.text);
                 }
-                std::thread::sleep(pause.min(left));
+                runtime.block_on(async { sleep(pause.min(left)).await });
                 pause = pause.saturating_mul(2);
             }
         };

@@ -175,23 +175,17 @@ fn a_typed_password_is_checked_with_each_mechanism() {
 fn a_pipelined_exchange_logs_in_again_and_another_is_replaced() {
     let listener = Listener::with_scram(Some(Duration::from_secs(3600)));
     let login = Login::scram(Sha512, "node", "file");
-    let [due, other] = [(); 2].map(|()| {
+    let [first, second, third] = [(); 3].map(|()| {
         let mut stream = listener.log_in(&login).unwrap();
         assert!(stream.renew_session_at.replace(tokio::time::Instant::now()).is_some());
         stream
     });
     listener.runtime.block_on(async {
-        assert!(Exchange::new(other, None, 1000).is_broken());
-        let exchange = login.start_exchange(due, None, 1000);
         let request = SaslHandshakeRequest { mechanism: "SCRAM-SHA-512".into() };
-        assert_eq!(exchange.ask(&request, 1, LIMIT).await.unwrap().error_code, 0, "the renewal is complete");
-    });
-    let mut due = listener.log_in(&login).unwrap();
-    due.renew_session_at = Some(tokio::time::Instant::now());
-    listener.runtime.block_on(async {
-        let exchange = Login::scram(Sha512, "node", "changed").start_exchange(due, None, 1000);
-        let request = SaslHandshakeRequest { mechanism: "SCRAM-SHA-512".into() };
+        assert_eq!(login.start_exchange(first, None, 1000).ask(&request, 1, LIMIT).await.unwrap().error_code, 0);
+        let exchange = Login::scram(Sha512, "node", "changed").start_exchange(second, None, 1000);
         assert!(exchange.ask(&request, 1, LIMIT).await.is_err(), "the renewal comes first, and fails");
+        assert!(Exchange::new(third, None, 1000).is_broken());
     });
 }
 
