@@ -74,7 +74,10 @@ impl Client {
                 _ => asked = client.ask_metadata(&[]).await,
             }
         }
-        asked.map(|_| client)
+        match asked {
+            Ok(_) => Ok(client),
+            Err(error) => Err(crate::missing_login::explain(error, &client.inner.bootstrap, client.options()).await),
+        }
     }
 
     /// Like [`connect`](Client::connect), but does not check that a server is there.

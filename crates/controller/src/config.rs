@@ -3,7 +3,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use raftsman_metadata::{Authorizer, MetadataImage};
-use raftsman_net::{NetworkThreads, Security};
+use raftsman_net::{ListenerSecurity, NetworkThreads, Security};
 use raftsman_types::{BrokerId, DirectoryId};
 
 use crate::decide::ClusterSettings;
@@ -37,6 +37,8 @@ pub struct ControllerConfig {
     pub raft: RaftTimings,
     /// How the balancer authenticates at brokers, if their listener for other brokers needs it.
     pub inter_broker_security: Security,
+    /// How this controller connects to the others.
+    pub controller_security: Security,
     /// Limits of the controllers' listener.
     pub listener_limits: ListenerLimits,
     /// `controller.quorum.auto.join.enable`: whether this controller asks for a vote once it
@@ -50,6 +52,8 @@ pub struct ControllerConfig {
 pub struct KafkaClients {
     /// The listener's name.
     pub listener: Arc<str>,
+    /// What the listener requires of clients and of nodes. The threads check it for both.
+    pub security: ListenerSecurity,
     /// Stopped with the controller.
     pub threads: Arc<NetworkThreads>,
     /// Receives the metadata whenever the controller has applied something.

@@ -5,8 +5,8 @@ use std::thread::JoinHandle;
 use std::time::Duration;
 
 use raftsman_metadata::{BrokerState, MetadataImage};
-use raftsman_net::ControllerLimiter;
 use raftsman_net::listener::{Acceptor, ListeningSocket, serve_controller};
+use raftsman_net::{ControllerLimiter, NetworkMetrics};
 use tokio::runtime::{Builder, Handle, Runtime};
 use tokio::sync::{mpsc, oneshot, watch};
 
@@ -243,7 +243,7 @@ impl RaftThread {
         let last_health = self.health.clone();
         tasks.spawn(publish_health(self.config, quorum.clone(), states, self.active, self.health));
         tokio::select! {
-            served = serve_controller(listener, limiter, routes, self.clients.map(|clients| clients.threads)) => {
+            served = serve_controller(listener, limiter, routes, self.clients.map(|clients| (clients.threads, clients.security))) => {
                 let reason = served.err().map_or_else(String::new, |error| format!(": {error}"));
                 quorum.fail(format!("the controller's listener has ended{reason}"));
             }
@@ -333,6 +333,12 @@ impl ControllerHandle {
 
     pub fn metrics(&self) -> &ControllerMetrics {
         &self.metrics
+    }
+
+    /// The counters of the listener, if it has TLS or SASL. On an open one, nodes are not counted.
+    pub fn closed_network(&self) -> Option<Arc<NetworkMetrics>> {
+        let clients = self.clients.0.as_ref().filter(|clients| !clients.security.is_open())?;
+        Some(clients.threads.metrics().clone())
     }
 
     /// The cluster's id, once it is known.

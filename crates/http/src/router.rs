@@ -154,7 +154,13 @@ mod tests {
     #[tokio::test]
     async fn the_health_listener_answers_its_own_paths_only() {
         let (_, status) = watch::channel(Status { is_ready: true, ..Status::default() });
-        let measured = Measured { started: SystemTime::now(), broker: None, networks: Vec::new(), controller: None };
+        let measured = Measured {
+            started: SystemTime::now(),
+            broker: None,
+            networks: Vec::new(),
+            certificates: Vec::new(),
+            controller: None,
+        };
         let router = health(NodeHandles { status, measured, authorizer: Authorizer::NONE });
         for (path, code, expected) in [
             ("/health", 200, "ready\n"),

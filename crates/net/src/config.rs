@@ -33,7 +33,10 @@ pub struct NetworkConfig {
     /// `connections.max.idle.ms`.
     pub connections_max_idle: Duration,
     /// Time for a new connection to send its first request, plus one second for every 64 KiB of it.
+    /// It is also the time for a connection's handshake and login together.
     pub first_request_timeout: Duration,
+    /// Connections of a broker's listener that have not completed their handshake and login.
+    pub max_pending_logins: usize,
     /// Time for each 512 KiB of a frame. While the byte budget is used up, a sender has ten seconds
     /// and must send a mebibyte per second, so that slow senders do not hold the budget.
     pub frame_timeout: Duration,
@@ -74,6 +77,7 @@ impl Default for NetworkConfig {
             listeners: HashMap::new(),
             connections_max_idle: Duration::from_secs(600),
             first_request_timeout: Duration::from_secs(30),
+            max_pending_logins: 4096,
             frame_timeout: Duration::from_secs(30),
         }
     }

@@ -20,14 +20,14 @@ pub struct Peer {
 }
 
 impl Peer {
-    /// The caller of a request on this connection. Handlers of gRPC and HTTP find it in the
+    /// The caller of this connection's requests. Handlers of gRPC and HTTP find it in the
     /// extensions of their requests.
-    pub fn caller(&self, principal: Principal, client_id: Option<&str>) -> Caller {
+    pub fn caller(&self, principal: Principal) -> Caller {
         Caller {
             principal,
             address: Some(self.address.ip()),
             listener: Some(self.listener.clone()),
-            client_id: client_id.filter(|id| !id.is_empty()).map(Arc::from),
+            client_id: None,
             is_by_token: false,
         }
     }
@@ -96,13 +96,13 @@ pub trait Dispatcher: Send + Sync {
 /// Turns the frames of one connection into requests, and keeps what it has to remember between
 /// them.
 pub trait ConnectionDispatcher: Send {
-    /// Reads the header of a frame (without its length) and prepares the request. `principal` is
-    /// its sender. This must change nothing but the connection: a panic here ends only the
-    /// connection.
+    /// Reads the header of a frame (without its length) and prepares the request. `caller` is its
+    /// sender, without a client id. This must change nothing but the connection: a panic here ends
+    /// only the connection.
     ///
     /// # Errors
     /// [`Close`] for a frame that is no request this broker serves.
-    fn dispatch(&mut self, frame: Bytes, principal: &Principal) -> Result<Dispatched, Close>;
+    fn dispatch(&mut self, frame: Bytes, caller: &Caller) -> Result<Dispatched, Close>;
 
     /// Whether the next request may be read before the earlier ones are answered. Not if one of them
     /// is likely to mute the connection: later ones would run too early, or wait in memory.

@@ -1,16 +1,16 @@
 //! Owns every socket of the product.
 //!
 //! - In: a [`listener`] accepts connections and passes each to its protocol. Kafka's is served by
-//!   the [`NetworkThreads`], which read frames, pass them to the [`Dispatcher`] and send the
-//!   answers in order.
+//!   the [`NetworkThreads`], which apply the [`ListenerSecurity`], read frames, pass them to the
+//!   [`Dispatcher`] and send the answers in order.
 //! - Out: [`connect`] returns a connection that has passed the target's [`Security`]. Kafka's
 //!   requests are sent through an [`Exchange`] or a [`PipelinedExchange`]; gRPC uses an
 //!   [`endpoint`].
 //!
 //! Both ways a connection is a [`Stream`].
 //!
-//! Reading order: `stream`, `listener`, `dispatcher`, `connection`, `threads`, `dial`, `exchange`,
-//! `liveness`.
+//! Reading order: `stream`, `listener`, `dispatcher`, `threads::serve`, `connection`, `dial`,
+//! `exchange`, `liveness`.
 
 mod clock;
 mod close;
@@ -19,9 +19,12 @@ mod connection;
 mod dial;
 mod dispatcher;
 mod exchange;
+mod handshake_threads;
 mod limits;
 pub mod listener;
+mod listener_security;
 mod liveness;
+mod log_rate;
 mod metrics;
 pub mod panics;
 mod root_cause;
@@ -40,8 +43,10 @@ pub use dial::{Patience, Provider, TokenSource};
 pub use dispatcher::{Answer, ConnectionDispatcher, Dispatched, Dispatcher, Peer, Reply};
 pub use exchange::{Exchange, ExchangeError, PipelinedExchange, ServedVersions};
 pub use limits::controller::ControllerLimiter;
+pub use listener_security::{ListenerSecurity, PreviousProtocol};
 pub use metrics::{ListenerMetrics, NetworkMetrics};
 pub use raftsman_sasl::{self as sasl_keys, Mechanism};
+pub use raftsman_tls::{ClientAuth, ClientTls, ServerTls, TlsSettings};
 pub use root_cause::root_cause;
 pub use sasl::{KeySource, SaslServer, SaslSettings};
 pub use stream::Stream;

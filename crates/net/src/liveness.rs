@@ -162,7 +162,8 @@ impl<S: AsyncRead + AsyncWrite + Unpin> AsyncWrite for Liveness<S> {
             self.receipt = RECEIPT;
         }
         ready!(self.poll_receipt(cx))?;
-        Pin::new(&mut self.socket).poll_flush(cx)
+        let polled = Pin::new(&mut self.socket).poll_flush(cx);
+        self.unless_silent(cx, polled)
     }
 
     fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {

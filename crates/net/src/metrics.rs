@@ -1,8 +1,13 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Instant;
 
 use parking_lot::Mutex;
 use raftsman_types::Counter;
+
+use crate::dispatcher::Peer;
+use crate::log_rate::LogRate;
 
 /// What the network threads count, by listener.
 #[derive(Debug, Default)]
@@ -19,6 +24,9 @@ pub struct ListenerMetrics {
     pub refused: Counter,
     pub logins: Counter,
     pub failed_logins: Counter,
+    /// TLS handshakes that either side has refused, and plaintext on a TLS port.
+    pub failed_handshakes: Counter,
+    of_previous_protocol: AtomicU64,
 }
 
 impl ListenerMetrics {
@@ -27,6 +35,11 @@ impl ListenerMetrics {
         // Read in this order, the difference is never negative.
         let closed = self.closed.get();
         self.opened.get().saturating_sub(closed)
+    }
+
+    /// The number of open connections that use the protocol in `previous.security.protocol.map`.
+    pub fn open_with_previous_protocol(&self) -> u64 {
+        self.of_previous_protocol.load(Ordering::Relaxed)
     }
 }
 
@@ -49,14 +62,31 @@ impl OpenConnection {
         metrics.opened.add(1);
         OpenConnection(metrics.clone())
     }
-
-    pub(crate) fn metrics(&self) -> &Arc<ListenerMetrics> {
-        &self.0
-    }
 }
 
 impl Drop for OpenConnection {
     fn drop(&mut self) {
         self.0.closed.add(1);
+    }
+}
+
+/// Counts a connection as one that uses its listener's previous protocol, until it is dropped.
+pub(crate) struct OfPreviousProtocol(Arc<ListenerMetrics>);
+
+impl OfPreviousProtocol {
+    /// Also logs the address, so that operators find the clients that they have missed.
+    pub(crate) fn count(metrics: &Arc<ListenerMetrics>, peer: &Peer) -> OfPreviousProtocol {
+        static RATE: LogRate = LogRate::new(10);
+        if RATE.permit(Instant::now()).is_some() {
+            tracing::info!(client = %peer.address, listener = %peer.listener, "a connection uses the previous protocol");
+        }
+        metrics.of_previous_protocol.fetch_add(1, Ordering::Relaxed);
+        OfPreviousProtocol(metrics.clone())
+    }
+}
+
+impl Drop for OfPreviousProtocol {
+    fn drop(&mut self) {
+        self.0.of_previous_protocol.fetch_sub(1, Ordering::Relaxed);
     }
 }

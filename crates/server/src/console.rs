@@ -7,17 +7,22 @@ use raftsman_http::{Console, ConsoleOptions};
 use raftsman_net::listener::ListeningSocket;
 
 use crate::config::{ConsoleConfig, ServerConfig, join_host_port};
+use crate::node_security::NodeSecurity;
 
 /// Starts the console, if the node has one. A failure is only logged, because the node works
 /// without it.
-pub(crate) fn start(config: &ServerConfig, broker: &BrokerHandle) -> Option<Console> {
-    let started = try_start(config.console.as_ref()?, broker);
+pub(crate) fn start(config: &ServerConfig, security: &NodeSecurity, broker: &BrokerHandle) -> Option<Console> {
+    let started = try_start(config.console.as_ref()?, security, broker);
     started.inspect_err(|error| tracing::error!("this node has no console: {error}")).ok()?
 }
 
-fn try_start(console: &ConsoleConfig, broker: &BrokerHandle) -> Result<Option<Console>, String> {
+fn try_start(
+    console: &ConsoleConfig,
+    security: &NodeSecurity,
+    broker: &BrokerHandle,
+) -> Result<Option<Console>, String> {
     let socket = match ListeningSocket::bind(&console.host, console.port) {
-        Ok(socket) => socket,
+        Ok(socket) => socket.with_tls(security.console.clone()),
         // Several nodes on one machine have the same default. One console shows the whole cluster.
         Err(_) if !console.is_given => return Ok(None),
         Err(error) => {
@@ -32,8 +37,14 @@ fn try_start(console: &ConsoleConfig, broker: &BrokerHandle) -> Result<Option<Co
     let name = &state.config.inter_broker_listener;
     let address = broker.address(name).ok_or_else(|| format!("listener {name} is not open"))?;
     let host = if address.ip().is_unspecified() { Ipv4Addr::LOCALHOST.into() } else { address.ip() };
+    // A certificate names the advertised host.
+    let advertised = state.config.listener(name).filter(|listener| listener.security.tls.is_some());
+    let bootstrap = match advertised {
+        Some(listener) => join_host_port(&listener.advertised_host, listener.advertised_port),
+        None => SocketAddr::new(host, address.port()).to_string(),
+    };
     let options = ConsoleOptions {
-        bootstrap: SocketAddr::new(host, address.port()),
+        bootstrap,
         security: state.config.inter_broker_security.clone(),
         may_write: console.may_write,
         host_names: console.host_names.iter().chain([&console.host]).cloned().collect(),

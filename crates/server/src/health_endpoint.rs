@@ -1,12 +1,15 @@
 //! Starts `health.listener`.
 
+use std::sync::Arc;
+
 use raftsman_http::{NodeHandles, serve_health};
+use raftsman_net::ServerTls;
 use raftsman_net::listener::ListeningSocket;
 
 /// Serves health and metrics on the caller's runtime. A failure is only logged, because the node
 /// works without them.
-pub(crate) fn start(host: &str, port: u16, node: NodeHandles) {
-    if let Err(error) = ListeningSocket::bind(host, port).and_then(|socket| serve_health(socket, node)) {
+pub(crate) fn start(host: &str, port: u16, tls: Option<Arc<ServerTls>>, node: NodeHandles) {
+    if let Err(error) = ListeningSocket::bind(host, port).and_then(|socket| serve_health(socket.with_tls(tls), node)) {
         tracing::error!(
             %error,
             "health.listener {host}:{port} cannot be opened, so /health, /serving, /ready and /metrics are not served: \

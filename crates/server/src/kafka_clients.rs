@@ -18,6 +18,7 @@ use crate::config::ServerConfig;
 use crate::in_force::in_force;
 use crate::logging;
 use crate::network::{Machine, network};
+use crate::node_security::NodeSecurity;
 use crate::server::StartError;
 
 /// The longest request. A controller takes no longer one from a broker either.
@@ -33,6 +34,7 @@ const FIRST_REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 /// A setting is out of range, or the system refuses a thread.
 pub(crate) fn start(
     config: &ServerConfig,
+    security: &NodeSecurity,
     cluster_id: Option<&str>,
     name: &str,
     address: SocketAddr,
@@ -42,12 +44,13 @@ pub(crate) fn start(
     let node = BrokerConfig {
         node_id: BrokerId(config.node_id),
         cluster_id: cluster_id.map(Arc::from),
-        controller_endpoints: controllers(config, address),
+        controller_endpoints: controllers(config, security, address),
+        controller_security: security.to_controllers.clone(),
         delete_topic: settings.flag(node::DELETE_TOPIC_ENABLE),
         in_force: in_force(config, &of_brokers),
         raw: settings.given(),
         loggers: logging::loggers(),
-        ..BrokerConfig::new(config.authorizer.clone())
+        ..BrokerConfig::new(security.authorizer.clone())
     };
     let metadata = MetadataCache::default();
     let apis = ControllerApis::new(Arc::new(ControllerNode::new(node, metadata.clone())));
@@ -61,13 +64,23 @@ pub(crate) fn start(
     };
     Ok(KafkaClients {
         listener: Arc::from(name),
+        security: security.of_listener(name)?,
         threads: Arc::new(NetworkThreads::start(network, Arc::new(apis))?),
         publish: Arc::new(move |image| metadata.publish(Arc::new(image))),
     })
 }
 
 /// The controllers to send requests to, this one first.
-fn controllers(config: &ServerConfig, own: SocketAddr) -> Vec<(String, u16)> {
+fn controllers(config: &ServerConfig, security: &NodeSecurity, own: SocketAddr) -> Vec<(String, u16)> {
+    // A certificate names the advertised host.
+    if let Some(advertised) =
+        config.listeners.controller_advertised.as_ref().filter(|_| security.to_controllers.tls().is_some())
+    {
+        let as_voter = config.voters.iter().find(|voter| voter.node_id == config.node_id);
+        let own = as_voter
+            .map_or_else(|| (advertised.host.clone(), advertised.port), |voter| (voter.host.clone(), voter.port));
+        return std::iter::once(own).chain(config.controller_endpoints()).collect();
+    }
     // A socket on all addresses takes IPv4, while the machine may lack ::1.
     let host = if own.ip().is_unspecified() { Ipv4Addr::LOCALHOST.into() } else { own.ip() }.to_string();
     std::iter::once((host, own.port())).chain(config.controller_endpoints()).collect()

@@ -5,6 +5,7 @@
 //! (what happens while they run).
 
 mod bind;
+mod certificates;
 pub mod config;
 mod console;
 mod consumer_groups;
@@ -17,6 +18,7 @@ mod kafka_clients;
 mod kafka_directory;
 pub mod logging;
 mod network;
+mod node_security;
 mod panics;
 mod running_settings;
 mod self_check;

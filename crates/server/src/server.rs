@@ -9,9 +9,10 @@ use raftsman_http::{Console, Status};
 use tokio::sync::{oneshot, watch};
 
 use crate::bind::{BindError, bind};
-use crate::config::{ConfigError, ServerConfig, join_host_port};
+use crate::config::{CONSOLE, ConfigError, ServerConfig, is_https, join_host_port};
 use crate::directories::{Directories, DirectoriesError};
 use crate::network::raise_open_files;
+use crate::node_security::NodeSecurity;
 use crate::self_check::AdvertisedAddress;
 use crate::supervisor::Supervisor;
 use crate::wiring::{broker_config, controller_config};
@@ -73,36 +74,36 @@ impl Server {
             .map(|socket| Ok((socket.name.to_string(), socket.listener.local_addr()?)))
             .collect::<Result<Vec<_>, std::io::Error>>()?;
         fill_in_controller_port(&mut config, &addresses);
-        let mut named = config.log_dirs.iter().chain([&config.metadata_log_dir]);
-        if let Some(path) = named.find(|path| kafka_directory::is_kafkas(path)) {
+        let is_kafkas = |path: &&PathBuf| kafka_directory::is_kafkas(path);
+        if let Some(path) = config.log_dirs.iter().chain([&config.metadata_log_dir]).find(is_kafkas) {
             return Err(StartError::KafkaDirectory(path.clone()));
         }
+        let security = NodeSecurity::load(&config)?;
         let mut directories = prepare_directories(&config)?;
-        let controller = start_controller(&config, &directories, &mut sockets)?;
+        let controller = start_controller(&config, &security, &directories, &mut sockets)?;
         let broker = match config.roles.broker {
             true => {
                 let locked = directories.take_locked(&config.log_dirs);
-                Some(Broker::start_in(broker_config(&config, directories.cluster_id())?, locked, sockets)?)
+                Some(Broker::start_in(broker_config(&config, &security, directories.cluster_id())?, locked, sockets)?)
             }
             false => None,
         };
-        let console = broker.as_ref().and_then(|broker| console::start(&config, broker));
+        let console = broker.as_ref().and_then(|broker| console::start(&config, &security, broker));
         let advertised = advertised_addresses(&config, &addresses);
         tracing::info!("{}", start_line(&config, &addresses, &advertised, &directories, console.as_ref()));
         let (stop, stopped) = oneshot::channel();
         let (status_sender, status) = watch::channel(Status::default());
-        let (settings, authorizer) = (config.settings, config.authorizer);
         let supervisor = Supervisor {
             controller,
             broker,
             console,
             directories,
-            settings,
-            authorizer,
+            config,
+            security,
             advertised,
             status: status_sender,
         };
-        let thread = supervisor.start(config.health_listener, stopped)?;
+        let thread = supervisor.start(stopped)?;
         Ok(ServerHandle { addresses, status, stop: Some(stop), thread: Some(thread) })
     }
 }
@@ -137,6 +138,7 @@ fn fill_in_controller_port(config: &mut ServerConfig, addresses: &[(String, Sock
 
 fn start_controller(
     config: &ServerConfig,
+    security: &NodeSecurity,
     directories: &Directories,
     sockets: &mut Vec<BoundListener>,
 ) -> Result<Option<ControllerHandle>, StartError> {
@@ -145,8 +147,9 @@ fn start_controller(
         return Err(raftsman_broker::StartError::Listener(Arc::from(endpoint.name.as_str())).into());
     };
     let listener = sockets.remove(at).listener;
-    let controller = controller_config(config, directories)?;
-    let clients = kafka_clients::start(config, directories.cluster_id(), &endpoint.name, listener.local_addr()?)?;
+    let controller = controller_config(config, security, directories)?;
+    let clients =
+        kafka_clients::start(config, security, directories.cluster_id(), &endpoint.name, listener.local_addr()?)?;
     let threads = clients.threads.clone();
     Ok(Some(Controller::start(controller, listener, Some(clients)).inspect_err(|_| threads.stop())?))
 }
@@ -188,6 +191,9 @@ fn start_line(
         )
     });
     let console = match (console, &config.console) {
+        (Some(console), _) if is_https(&config.settings, &config.listeners, CONSOLE) => {
+            Some(format!("console at https://{}", console.address))
+        }
         (Some(console), _) => Some(format!("console at http://{}", console.address)),
         (None, Some(wanted)) => Some(format!("no console, port {} of console.listener cannot be opened", wanted.port)),
         (None, None) => None,

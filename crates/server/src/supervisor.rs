@@ -5,11 +5,11 @@ use std::time::SystemTime;
 use raftsman_broker::BrokerHandle;
 use raftsman_controller::ControllerHandle;
 use raftsman_http::{Console, Measured, NodeHandles, Status};
-use raftsman_metadata::Authorizer;
 use tokio::sync::{oneshot, watch};
 
-use crate::config::Settings;
+use crate::config::{ServerConfig, Settings};
 use crate::directories::Directories;
+use crate::node_security::NodeSecurity;
 use crate::self_check::{AdvertisedAddress, warn_of_unreachable};
 use crate::{health_endpoint, running_settings};
 
@@ -20,9 +20,9 @@ pub(crate) struct Supervisor {
     pub broker: Option<BrokerHandle>,
     pub console: Option<Console>,
     pub directories: Directories,
-    /// The settings that the node was started with.
-    pub settings: Settings,
-    pub authorizer: Authorizer,
+    /// The configuration that the node was started with.
+    pub config: ServerConfig,
+    pub security: NodeSecurity,
     /// Checked once the node is ready.
     pub advertised: Vec<AdvertisedAddress>,
     pub status: watch::Sender<Status>,
@@ -31,22 +31,20 @@ pub(crate) struct Supervisor {
 impl Supervisor {
     /// Starts the thread. It ends after a failure, or when `stopped` receives a message, which says
     /// whether leaderships are moved to other brokers first.
-    pub fn start(
-        mut self,
-        health_listener: Option<(String, u16)>,
-        stopped: oneshot::Receiver<bool>,
-    ) -> std::io::Result<JoinHandle<()>> {
+    pub fn start(mut self, stopped: oneshot::Receiver<bool>) -> std::io::Result<JoinHandle<()>> {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().max_blocking_threads(4).build()?;
         std::thread::Builder::new().name("supervisor".to_owned()).spawn(move || {
             runtime.block_on(async move {
-                if let Some((host, port)) = health_listener {
+                if let Some((host, port)) = &self.config.health_listener {
                     let node = NodeHandles {
                         status: self.status.subscribe(),
                         measured: self.measured(),
-                        authorizer: self.authorizer.clone(),
+                        authorizer: self.security.authorizer.clone(),
                     };
-                    health_endpoint::start(&host, port, node);
+                    health_endpoint::start(host, *port, self.security.health.clone(), node);
                 }
+                let metadata = self.broker.as_ref().map(|broker| broker.state().metadata.clone());
+                tokio::spawn(self.security.certificates.clone().keep_current(self.config.clone(), metadata));
                 // If the handle was dropped, the node stops without moving its leaderships.
                 let controlled = tokio::select! {
                     stopped = stopped => stopped.unwrap_or(false),
@@ -58,22 +56,24 @@ impl Supervisor {
     }
 
     fn measured(&self) -> Measured {
+        let of_controller = self.controller.as_ref().and_then(ControllerHandle::closed_network);
         Measured {
             started: SystemTime::now(),
             broker: self.broker.as_ref().map(|broker| broker.state().clone()),
-            networks: self.broker.as_ref().and_then(BrokerHandle::network).into_iter().collect(),
+            networks: self.broker.as_ref().and_then(BrokerHandle::network).into_iter().chain(of_controller).collect(),
+            certificates: self.security.certificates.served(),
             controller: self.controller.as_ref().map(|controller| controller.metrics().clone()),
         }
     }
 
     /// Waits until the node fails. It is then stopped, so that other nodes take over at once.
     async fn watch(&mut self) {
-        let Supervisor { controller, broker, directories, settings, advertised, status, .. } = self;
+        let Supervisor { controller, broker, directories, config, advertised, status, .. } = self;
         let failure = tokio::select! {
             failure = complete_start(controller.as_ref(), broker.as_ref(), directories, status, std::mem::take(advertised)) => failure,
             failure = controller_failed(controller.as_ref()) => failure,
             failure = broker_failed(broker.as_ref()) => failure,
-            failure = apply_altered_settings(broker.as_ref(), settings) => failure,
+            failure = apply_altered_settings(broker.as_ref(), &config.settings) => failure,
         };
         status.send_modify(|status| status.failure = Some(failure));
     }

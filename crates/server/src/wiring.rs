@@ -6,20 +6,20 @@ use std::time::Duration;
 
 use raftsman_broker::BrokerConfig;
 use raftsman_broker::config::{
-    CleanerConfig, GroupConfig, ListenerConfig, Security, SecurityProtocol, TransactionConfig, TransactionsConfig,
-    Window,
+    CleanerConfig, GroupConfig, ListenerConfig, TransactionConfig, TransactionsConfig, Window,
 };
 use raftsman_controller::decide::ClusterSettings;
 use raftsman_controller::{ControllerConfig, ListenerLimits, RaftTimings, Voter};
 use raftsman_settings::{Setting, Value, node};
 use raftsman_types::{BrokerId, DirectoryId};
 
-use crate::config::{ConfigError, Endpoint, ListenerMap, NodeTraffic, ServerConfig, Settings, login, sasl_server};
+use crate::config::{ConfigError, Endpoint, ServerConfig, Settings};
 use crate::consumer_groups::consumer_groups;
 use crate::directories::Directories;
 use crate::in_force::in_force;
 use crate::logging;
 use crate::network::{Machine, controller_listener, network};
+use crate::node_security::NodeSecurity;
 use crate::share_groups::share_groups;
 use crate::streams_groups::streams_groups;
 
@@ -31,16 +31,20 @@ const NEAREST: &str = "RackAwareReplicaSelector";
 
 /// # Errors
 /// A setting has a value that its key allows, but that does not fit the broker's type.
-pub fn broker_config(config: &ServerConfig, cluster_id: Option<&str>) -> Result<BrokerConfig, ConfigError> {
+pub(crate) fn broker_config(
+    config: &ServerConfig,
+    security: &NodeSecurity,
+    cluster_id: Option<&str>,
+) -> Result<BrokerConfig, ConfigError> {
     let settings = &config.settings;
     let network = network(settings, Machine::detect())?;
-    let inter_broker_security = inter_broker_security(config)?;
     Ok(BrokerConfig {
         node_id: BrokerId(config.node_id),
         cluster_id: cluster_id.map(Arc::from),
-        listeners: listeners(config, &inter_broker_security)?,
-        inter_broker_security,
-        authorizer: config.authorizer.clone(),
+        listeners: listeners(config, security)?,
+        inter_broker_security: security.to_brokers.clone(),
+        controller_security: security.to_controllers.clone(),
+        authorizer: security.authorizer.clone(),
         inter_broker_listener: Arc::from(config.listeners.inter_broker.as_str()),
         controller_endpoints: config.controller_endpoints(),
         log_dirs: config.log_dirs.clone(),
@@ -82,39 +86,26 @@ pub fn broker_config(config: &ServerConfig, cluster_id: Option<&str>) -> Result<
     })
 }
 
-fn listeners(config: &ServerConfig, to_brokers: &Security) -> Result<Vec<ListenerConfig>, ConfigError> {
-    let ListenerMap { broker, advertised, protocols, .. } = &config.listeners;
-    let listener = |((listener, advertised), protocol): ((&Endpoint, &Endpoint), &SecurityProtocol)| {
-        let needs_sasl = *protocol == SecurityProtocol::SaslPlaintext;
-        let own = to_brokers.login().filter(|_| listener.name == config.listeners.inter_broker);
-        let sasl = needs_sasl.then(|| sasl_server(&config.settings, &listener.name, own)).transpose()?;
+fn listeners(config: &ServerConfig, security: &NodeSecurity) -> Result<Vec<ListenerConfig>, ConfigError> {
+    let listener = |advertised: &Endpoint| {
         Ok(ListenerConfig {
-            name: Arc::from(listener.name.as_str()),
+            name: Arc::from(advertised.name.as_str()),
             advertised_host: Arc::from(advertised.host.as_str()),
             advertised_port: advertised.port,
-            security_protocol: *protocol,
-            sasl: sasl.map(Arc::new),
+            security_protocol: config.listeners.protocols.require(&config.settings, &advertised.name)?,
+            security: security.of_listener(&advertised.name)?,
         })
     };
-    broker.iter().zip(advertised).zip(protocols).map(listener).collect()
-}
-
-/// How this broker authenticates at others, if the inter-broker listener needs it.
-fn inter_broker_security(config: &ServerConfig) -> Result<Security, ConfigError> {
-    let ListenerMap { broker, protocols, inter_broker, .. } = &config.listeners;
-    let mut listeners = broker.iter().zip(protocols);
-    let needs_login = listeners
-        .any(|(listener, protocol)| listener.name == *inter_broker && *protocol == SecurityProtocol::SaslPlaintext);
-    Ok(if needs_login {
-        Security::SaslPlaintext(login(&config.settings, inter_broker, NodeTraffic::InterBroker)?)
-    } else {
-        Security::Plaintext
-    })
+    config.listeners.advertised.iter().map(listener).collect()
 }
 
 /// # Errors
 /// A setting has a value that its key allows, but that does not fit the controller's type.
-pub fn controller_config(config: &ServerConfig, directories: &Directories) -> Result<ControllerConfig, ConfigError> {
+pub(crate) fn controller_config(
+    config: &ServerConfig,
+    security: &NodeSecurity,
+    directories: &Directories,
+) -> Result<ControllerConfig, ConfigError> {
     let settings = &config.settings;
     let voters = config.voters.iter();
     let advertised = config.listeners.controller_advertised.as_ref();
@@ -147,9 +138,10 @@ pub fn controller_config(config: &ServerConfig, directories: &Directories) -> Re
             )?,
             file: settings.given(),
         },
-        authorizer: config.authorizer.clone(),
+        authorizer: security.authorizer.clone(),
         raft: RaftTimings::with_fetch_timeout(settings.number(node::CONTROLLER_QUORUM_FETCH_TIMEOUT_MS)?),
-        inter_broker_security: inter_broker_security(config)?,
+        inter_broker_security: security.to_brokers.clone(),
+        controller_security: security.to_controllers.clone(),
         listener_limits: listener_limits(config)?,
         joins_as_voter: settings.flag(node::CONTROLLER_QUORUM_AUTO_JOIN_ENABLE),
     })
@@ -252,7 +244,7 @@ mod tests {
     #[test]
     fn the_defaults_of_the_table_are_those_of_broker_and_controller() {
         let config = load(&[]);
-        let broker = broker_config(&config, Some("c")).unwrap();
+        let broker = broker_config(&config, &NodeSecurity::load(&config).unwrap(), Some("c")).unwrap();
         assert_eq!((broker.session_timeout_ms, broker.heartbeat_interval_ms), (1_000, 200));
         assert_eq!(broker.durability, Durability::Flushed);
         assert_eq!(broker.groups.offsets_topic_replication_factor, 1);
@@ -273,7 +265,8 @@ mod tests {
         };
         assert_eq!(broker.transactions, transactions);
         assert_eq!((broker.in_force["broker.id"].as_str(), broker.raw.len()), ("1", 0));
-        let controller = controller_config(&config, &Directories::default()).unwrap();
+        let controller =
+            controller_config(&config, &NodeSecurity::load(&config).unwrap(), &Directories::default()).unwrap();
         assert_eq!((controller.voters.len(), controller.defaults.min_insync_replicas), (1, None));
         assert_eq!(controller.defaults, ClusterSettings::default());
         assert_eq!((controller.advertised_port, controller.raft), (9093, RaftTimings::default()));
@@ -294,14 +287,15 @@ mod tests {
             ("fetch.max.bytes", "2048"),
             ("controller.quorum.fetch.timeout.ms", "2000"),
         ]);
-        let broker = broker_config(&config, None).unwrap();
+        let broker = broker_config(&config, &NodeSecurity::load(&config).unwrap(), None).unwrap();
         assert_eq!(broker.log_retention_check_interval, Duration::from_millis(70));
         assert_eq!(broker.high_watermark_checkpoint_interval, Duration::from_millis(50));
         assert_eq!((broker.producer_id_expiration_ms, broker.fetch_max_bytes), (9000, 2048));
         assert_eq!(broker.recovery_threads, 5);
         assert_eq!((broker.min_insync_replicas, broker.network.num_network_threads), (2, 1));
         assert_eq!((broker.durability, broker.raw["log.retention.hours"].as_str()), (Durability::Written, "3"));
-        let controller = controller_config(&config, &Directories::default()).unwrap();
+        let controller =
+            controller_config(&config, &NodeSecurity::load(&config).unwrap(), &Directories::default()).unwrap();
         assert_eq!(controller.defaults.min_insync_replicas, Some(2));
         assert_eq!(controller.defaults.leader_rebalance_delay, Duration::from_secs(7));
         assert_eq!(controller.defaults.file["log.retention.hours"], "3");

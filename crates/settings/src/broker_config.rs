@@ -29,14 +29,16 @@ impl DynamicBrokerConfig {
         }
         let of_listener = ConfigKey::overridden(name);
         let Some(key) = of_listener.or_else(|| ConfigKey::of_node(name)) else { return Ok(()) };
-        if of_listener.is_none()
-            && ["ssl.keystore.", "ssl.key.", "ssl.truststore."].iter().any(|stores| name.starts_with(stores))
-        {
+        if of_listener.is_none() && listener::STORES.iter().any(|stores| name.starts_with(stores)) {
             return Err(InvalidConfig::OnlyPerListener(name.to_owned()));
         }
         match key.update {
             ConfigUpdate::AtStart => Err(InvalidConfig::NotDynamic(name.to_owned())),
             _ if Placeholder::find(value).is_some() => Err(InvalidConfig::Placeholder(name.to_owned())),
+            _ if listener::is_store(name) => match scope {
+                BrokerConfigScope::Broker => key.kind.validate(name, value),
+                BrokerConfigScope::Cluster => Err(InvalidConfig::OnlyPerBroker(name.to_owned())),
+            },
             _ if listener::strip_any(name).is_some_and(|rest| !listener::LIMITS.contains(&rest)) => {
                 Err(InvalidConfig::NoEffectYet(name.to_owned()))
             }

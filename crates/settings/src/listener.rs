@@ -28,6 +28,10 @@ const LOGINS: [&str; 9] = [
     node::CONNECTION_FAILED_AUTHENTICATION_DELAY_MS.name(),
 ];
 
+/// The beginnings of the settings of keystores and truststores. Those of a listener can be altered
+/// while brokers run.
+pub(crate) const STORES: [&str; 3] = ["ssl.keystore.", "ssl.key.", "ssl.truststore."];
+
 /// A name under which a node may have a value of type `T`: a setting's own, or a [`Prefixed`] one.
 pub trait NodeKey<T>: Copy {
     fn as_str(&self) -> &str;
@@ -93,6 +97,16 @@ fn prefix(listener: &str) -> String {
     format!("{PREFIX}{}.", listener.to_ascii_lowercase())
 }
 
+/// `listener.name.NAME.KEY`, for a key that is given as text.
+pub fn name_of(listener: &str, key: &str) -> String {
+    prefix(listener) + key
+}
+
+/// Whether the name is that of a setting of a single listener's keystore or truststore.
+pub fn is_store(name: &str) -> bool {
+    strip_any(name).is_some_and(|rest| STORES.iter().any(|stores| rest.starts_with(stores)))
+}
+
 /// The rest of the name, if it is that of a setting for this listener.
 pub fn strip<'a>(name: &'a str, listener: &str) -> Option<&'a str> {
     name.strip_prefix(&prefix(listener))
@@ -116,7 +130,7 @@ fn is_of_logins(name: &str) -> bool {
 
 /// Whether a broker's listener acts on a setting of its own. `rest` is what [`strip`] returns.
 pub fn is_served(rest: &str) -> bool {
-    LIMITS.contains(&rest) || is_of_logins(without_mechanism(rest))
+    LIMITS.contains(&rest) || rest == node::FIXED_PRINCIPAL.name() || is_of_logins(without_mechanism(rest))
 }
 
 impl ConfigKey {

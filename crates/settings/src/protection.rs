@@ -17,11 +17,6 @@ pub struct MissingProtection {
 impl MissingProtection {
     pub const ALL: &'static [MissingProtection] = &[
         MissingProtection {
-            name: node::SSL_CLIENT_AUTH.name(),
-            consequence: "there is no TLS yet, so clients could connect without a certificate",
-            harmless: &["none", "requested"],
-        },
-        MissingProtection {
             name: node::PRINCIPAL_BUILDER_CLASS.name(),
             consequence: "Java classes are not run, so clients that it refuses could connect",
             harmless: &["org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder"],

@@ -50,6 +50,11 @@ impl Caller {
         Caller { principal, address: None, listener: None, client_id: None, is_by_token: false }
     }
 
+    /// This caller for a request with that client id.
+    pub fn with_client_id(&self, client_id: Option<&str>) -> Caller {
+        Caller { client_id: client_id.filter(|id| !id.is_empty()).map(Arc::from), ..self.clone() }
+    }
+
     /// The address as text, which is empty if there is none.
     pub fn host(&self) -> String {
         self.address.map(|address| address.to_string()).unwrap_or_default()

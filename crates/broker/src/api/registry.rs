@@ -11,7 +11,7 @@ use raftsman_metadata::{Operation, Right};
 use raftsman_net::panics::{contain, contain_future};
 use raftsman_net::{Answer, ConnectionDispatcher, Dispatched, Dispatcher, Peer, Reply};
 use raftsman_protocol::{ApiKey, Frame, Message, Reader, Request, RequestHeader, encode_response};
-use raftsman_types::Principal;
+use raftsman_types::Caller;
 
 use super::authorize::Refusable;
 use super::{
@@ -312,7 +312,7 @@ impl ConnectionDispatcher for ClientConnection {
         !self.is_near_quota
     }
 
-    fn dispatch(&mut self, frame: Bytes, principal: &Principal) -> Result<Dispatched, Close> {
+    fn dispatch(&mut self, frame: Bytes, caller: &Caller) -> Result<Dispatched, Close> {
         let mut body = Reader::new(frame);
         let header =
             RequestHeader::decode(&mut body).map_err(|e| Close::because(format!("a malformed request header: {e}")))?;
@@ -326,7 +326,7 @@ impl ConnectionDispatcher for ClientConnection {
         if !api.serves(version) {
             return refuse_version(api, &header);
         }
-        let caller = self.peer.caller(principal.clone(), header.client_id.as_deref());
+        let caller = caller.with_client_id(header.client_id.as_deref());
         let quotas = self.quotas.of(&caller)?;
         self.is_near_quota = !quotas.fits_produce(if api.key == ApiKey::Produce { body.remaining() } else { 0 });
         let context = Arc::new(Context {

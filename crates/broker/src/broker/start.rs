@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use raftsman_log::dir::{DirectoryError, LogDirectory};
 use raftsman_log::fs::RealFs;
-use raftsman_metadata::{Listener, MetadataDelta, MetadataImage};
-use raftsman_net::NetworkThreads;
+use raftsman_metadata::{BrokerRegistration, Listener, MetadataDelta, MetadataImage};
 use raftsman_net::listener::{Acceptor, serve_broker};
+use raftsman_net::{Mechanism, NetworkThreads};
 use raftsman_types::{BrokerEpoch, IncarnationId, Uuid};
 use tokio::runtime::{Handle, Runtime};
 use tokio::sync::watch;
@@ -76,7 +76,12 @@ pub(super) fn start(
     let incarnation = IncarnationId(Uuid::from_random(rand::random()));
     let standing = Arc::new(Standing::new(config.node_id, incarnation, config.cluster_id.clone()));
     let endpoints = config.controller_endpoints.clone();
-    let controller = ControllerClient::new(lifecycle.handle().clone(), standing.clone(), endpoints);
+    let controller = ControllerClient::new(
+        lifecycle.handle().clone(),
+        standing.clone(),
+        endpoints,
+        config.controller_security.clone(),
+    );
     let replicas = open_replicas(&config, directories, &controller, background.handle())?;
     let metadata = MetadataCache::default();
     let create_topics = topic_creator(controller.clone(), config.authorizer.clone(), metadata.clone());
@@ -191,10 +196,28 @@ fn acceptors(
     for bound in listeners {
         addresses.push((bound.name.clone(), bound.listener.local_addr()?));
         let grpc = (bound.name == state.config.inter_broker_listener).then(|| replication.clone());
-        let sasl = state.config.listener(&bound.name).and_then(|listener| listener.sasl.clone());
-        acceptors.push(serve_broker(Acceptor::new(bound.name, bound.listener)?, threads.clone(), grpc, sasl));
+        let listener = state.config.listener(&bound.name).ok_or_else(|| StartError::Listener(bound.name.clone()))?;
+        let mut security = listener.security.clone();
+        if security.sasl.as_ref().is_some_and(|sasl| sasl.mechanisms().any(|m| matches!(m, Mechanism::Scram(_)))) {
+            security.knows_users = Some(metadata_is_current(state));
+        }
+        acceptors.push(serve_broker(Acceptor::new(bound.name, bound.listener)?, threads.clone(), grpc, security));
     }
     Ok((addresses, acceptors))
+}
+
+/// Becomes true when the broker's metadata has its own registration, and so every user that was
+/// created before its start. Must be called within a runtime.
+fn metadata_is_current(state: &BrokerState) -> watch::Receiver<bool> {
+    let (set_current, is_current) = watch::channel(false);
+    let (mut images, standing) = (state.metadata.subscribe(), state.standing.clone());
+    tokio::spawn(async move {
+        let is_own = |broker: &Arc<BrokerRegistration>| broker.incarnation == standing.incarnation;
+        if images.wait_for(|image| image.brokers.get(&standing.node_id).is_some_and(is_own)).await.is_ok() {
+            set_current.send_replace(true);
+        }
+    });
+    is_current
 }
 
 /// How long clients wait in the sockets' queues until this broker is admitted. After that they are

@@ -1,6 +1,6 @@
 use std::sync::Arc;
 
-use raftsman_net::SaslServer;
+use raftsman_net::ListenerSecurity;
 
 /// What a listener does before Kafka's protocol begins (`listener.security.protocol.map`).
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -22,6 +22,25 @@ impl SecurityProtocol {
     pub fn code(self) -> i16 {
         self as i16
     }
+
+    /// The protocol of a name in upper case, like `SASL_SSL`.
+    pub fn from_name(name: &str) -> Option<SecurityProtocol> {
+        match name {
+            "PLAINTEXT" => Some(SecurityProtocol::Plaintext),
+            "SSL" => Some(SecurityProtocol::Ssl),
+            "SASL_PLAINTEXT" => Some(SecurityProtocol::SaslPlaintext),
+            "SASL_SSL" => Some(SecurityProtocol::SaslSsl),
+            _ => None,
+        }
+    }
+
+    pub fn has_tls(self) -> bool {
+        matches!(self, SecurityProtocol::Ssl | SecurityProtocol::SaslSsl)
+    }
+
+    pub fn has_sasl(self) -> bool {
+        matches!(self, SecurityProtocol::SaslPlaintext | SecurityProtocol::SaslSsl)
+    }
 }
 
 /// One listener: its name, what it tells clients to connect to, and its security protocol.
@@ -35,6 +54,6 @@ pub struct ListenerConfig {
     pub advertised_port: u16,
     /// Its security protocol.
     pub security_protocol: SecurityProtocol,
-    /// How clients authenticate, with SASL.
-    pub sasl: Option<Arc<SaslServer>>,
+    /// The keys and users for that protocol.
+    pub security: ListenerSecurity,
 }

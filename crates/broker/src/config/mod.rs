@@ -38,6 +38,8 @@ pub struct BrokerConfig {
     /// How this broker authenticates at the others' inter-broker listeners, if these need it.
     pub inter_broker_security: Security,
     pub authorizer: Authorizer,
+    /// How this node connects to controllers.
+    pub controller_security: Security,
     /// Where controllers listen: `controller.quorum.voters` or `controller.quorum.bootstrap.servers`, host and port.
     pub controller_endpoints: Vec<(String, u16)>,
     /// `log.dirs`. The server has formatted them; the broker locks them.
@@ -126,6 +128,7 @@ impl BrokerConfig {
             listeners: Vec::new(),
             inter_broker_listener: "PLAINTEXT".into(),
             inter_broker_security: Security::Plaintext,
+            controller_security: Security::Plaintext,
             controller_endpoints: Vec::new(),
             log_dirs: Vec::new(),
             mover_threads: None,

@@ -37,7 +37,7 @@ impl Connection {
     }
 
     /// Whether the broker has closed the connection, or sent something without a request.
-    pub fn is_spent(&self) -> bool {
+    pub fn is_spent(&mut self) -> bool {
         self.exchange.is_broken()
     }
 

@@ -114,7 +114,8 @@ impl Peers {
     fn take(&self, broker: BrokerId, address: &str) -> Option<Connection> {
         let mut idle = self.idle.lock();
         let kept = idle.get_mut(&broker)?;
-        std::iter::from_fn(|| kept.pop()).find(|connection| connection.address == address && !connection.is_spent())
+        std::iter::from_fn(|| kept.pop())
+            .find_map(|mut connection| (connection.address == address && !connection.is_spent()).then_some(connection))
     }
 
     fn keep<T>(&self, connection: Connection, answered: Result<T, PeerError>) -> Result<T, PeerError> {

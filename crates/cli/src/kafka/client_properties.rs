@@ -1,9 +1,10 @@
 use std::collections::BTreeMap;
 use std::ops::{Deref, DerefMut};
 use std::path::Path;
+use std::sync::Arc;
 use std::time::Duration;
 
-use raftsman_client::{ClientOptions, Security};
+use raftsman_client::{ClientOptions, ClientTls, Security, TlsSettings};
 use raftsman_server::config::resolve_placeholders;
 
 use super::properties::{Properties, read_values};
@@ -15,7 +16,9 @@ const METADATA_MAX_AGE: Duration = Duration::from_secs(5);
 
 /// The beginnings of keys that shared files have and no tool reads. Their placeholders may refer to
 /// secrets that are not on this machine.
-const UNREAD_SECRETS: [&str; 4] = ["ssl.", "basic.auth.", "schema.registry.", "confluent."];
+const UNREAD_SECRETS: [&str; 3] = ["basic.auth.", "schema.registry.", "confluent."];
+
+const PROTOCOL: &str = "security.protocol";
 
 /// A client's properties, from `--command-config` files and `--command-property` flags (and their
 /// older spellings).
@@ -42,10 +45,16 @@ impl ClientProperties {
     /// Reads a file, if one is named, and the flags over it.
     ///
     /// # Errors
-    /// The file cannot be read, or asks for a security protocol that is not served yet.
+    /// The file cannot be read, or its security settings cannot be used.
     pub fn read(file: Option<&Path>, flags: &[(String, String)]) -> Result<ClientProperties, Failure> {
-        let is_unread = |(key, _): &(String, String)| UNREAD_SECRETS.iter().any(|start| key.starts_with(start));
-        let (unread, mut values): (BTreeMap<_, _>, _) = read_values(file, flags)?.into_iter().partition(is_unread);
+        let values = read_values(file, flags)?;
+        // The protocol itself may be a placeholder.
+        let is_plaintext =
+            values.get(PROTOCOL).is_none_or(|name| name.trim().to_ascii_uppercase().ends_with("PLAINTEXT"));
+        let is_unread = |(key, _): &(String, String)| {
+            UNREAD_SECRETS.iter().any(|start| key.starts_with(start)) || (is_plaintext && key.starts_with("ssl."))
+        };
+        let (unread, mut values): (BTreeMap<_, _>, _) = values.into_iter().partition(is_unread);
         resolve_placeholders(&mut values).map_err(Failure::Usage)?;
         values.extend(unread);
         let properties = ClientProperties { values: Properties::new(values) };
@@ -53,18 +62,24 @@ impl ClientProperties {
         Ok(properties)
     }
 
-    /// How the client authenticates, if it has to.
+    /// How the client encrypts and authenticates, if it has to.
     fn security(&self) -> Result<Security, Failure> {
-        match self.get("security.protocol").unwrap_or("PLAINTEXT").to_ascii_uppercase().as_str() {
-            "PLAINTEXT" => return Ok(Security::Plaintext),
-            "SASL_PLAINTEXT" => {}
+        let (has_tls, has_sasl) = match self.get(PROTOCOL).unwrap_or("PLAINTEXT").to_ascii_uppercase().as_str() {
+            "PLAINTEXT" => (false, false),
+            "SSL" => (true, false),
+            "SASL_PLAINTEXT" => (false, true),
+            "SASL_SSL" => (true, true),
             other => {
-                let message =
-                    format!("security.protocol={other} is not supported yet: PLAINTEXT and SASL_PLAINTEXT are");
-                return Err(Failure::Usage(message));
+                let allowed = "PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL";
+                return Err(Failure::Usage(format!("{PROTOCOL}={other} is not allowed: expected {allowed}")));
             }
-        }
-        super::login_properties::login(self).map(Security::SaslPlaintext)
+        };
+        let tls = has_tls.then(|| {
+            let settings = TlsSettings::read(|key| self.get(key).map(str::to_owned));
+            let tls = settings.and_then(|settings| ClientTls::new("the client", settings));
+            tls.map(Arc::new).map_err(|error| Failure::Usage(error.to_string()))
+        });
+        Ok(Security::new(tls.transpose()?, has_sasl.then(|| super::login_properties::login(self)).transpose()?))
     }
 
     /// The options every client has.
@@ -108,11 +123,14 @@ mod tests {
 
     #[test]
     fn what_cannot_be_done_is_said() {
-        let secure = [("security.protocol".to_owned(), "SSL".to_owned())];
+        let secure = [("security.protocol".to_owned(), "TLS".to_owned())];
         assert!(ClientProperties::read(None, &secure).unwrap_err().to_string().contains("PLAINTEXT"));
         let login = [("security.protocol", "SASL_PLAINTEXT"), ("sasl.mechanism", "PLAIN")]
             .map(|(k, v)| (k.to_owned(), v.to_owned()));
         assert!(ClientProperties::read(None, &login).unwrap_err().to_string().contains("sasl.jaas.config"));
+        let store = [("security.protocol", "ssl"), ("ssl.truststore.location", "no-such.jks")]
+            .map(|(k, v)| (k.to_owned(), v.to_owned()));
+        assert!(ClientProperties::read(None, &store).unwrap_err().to_string().contains("no-such.jks"));
         let bad = [("request.timeout.ms".to_owned(), "soon".to_owned())];
         assert!(ClientProperties::read(None, &bad).unwrap().client_options("x").is_err());
         assert!(ClientProperties::read(Some(Path::new("no-such.properties")), &[]).is_err());

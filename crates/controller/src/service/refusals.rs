@@ -52,6 +52,7 @@ async fn denying(operation: Operation) -> (Arc<Quorum>, TempDir) {
         authorizer: Authorizer::standard(AuthorizerSettings::default()),
         raft: RaftTimings::default(),
         inter_broker_security: raftsman_net::Security::Plaintext,
+        controller_security: raftsman_net::Security::Plaintext,
         listener_limits: ListenerLimits::default(),
         joins_as_voter: false,
     };

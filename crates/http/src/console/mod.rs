@@ -22,7 +22,6 @@ pub(crate) mod records;
 mod sample;
 pub(crate) mod topics;
 
-use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -51,7 +50,7 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 
 pub struct ConsoleOptions {
     /// The inter-broker listener of this node, which the console uses as a client.
-    pub bootstrap: SocketAddr,
+    pub bootstrap: String,
     pub security: Security,
     pub may_write: bool,
     /// Names under which browsers may open the console, besides those of this machine.
@@ -92,7 +91,7 @@ impl Parts {
             authorizer: broker.config.authorizer.clone(),
             replicas: broker.replicas.clone(),
             standing: broker.standing.clone(),
-            client: Client::unconnected(&options.bootstrap.to_string(), client_options)?,
+            client: Client::unconnected(&options.bootstrap, client_options)?,
             may_write: options.may_write,
             guard: Guard::new(options.host_names.iter().map(String::as_str).chain([own_name.trim()])),
             feed: Feed::new(),

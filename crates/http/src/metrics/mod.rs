@@ -18,12 +18,12 @@ use std::time::{Duration, SystemTime};
 
 use raftsman_broker::api::BrokerState;
 use raftsman_controller::ControllerMetrics;
-use raftsman_net::NetworkMetrics;
 use raftsman_net::panics::{contain, contained};
+use raftsman_net::{NetworkMetrics, ServerTls};
 
 use self::broker::Groups;
 use self::page::Page;
-use self::table::{BUILD_INFO, NODE_READY, PANICS, REFUSALS};
+use self::table::{BUILD_INFO, CERTIFICATE_EXPIRY, NODE_READY, PANICS, REFUSALS};
 
 /// The content type of [`text`].
 pub(crate) const CONTENT_TYPE: &str = "text/plain; version=0.0.4; charset=utf-8";
@@ -38,6 +38,8 @@ pub struct Measured {
     pub started: SystemTime,
     pub broker: Option<Arc<BrokerState>>,
     pub networks: Vec<Arc<NetworkMetrics>>,
+    /// The listeners with TLS, by name.
+    pub certificates: Vec<(String, Arc<ServerTls>)>,
     pub controller: Option<ControllerMetrics>,
 }
 
@@ -56,7 +58,7 @@ pub(crate) async fn text(node: Measured, is_ready: bool, refusals: u64) -> Optio
         }
     };
     let (groups, controller) = tokio::join!(groups, controller);
-    let Measured { started, broker, networks, .. } = node;
+    let Measured { started, broker, networks, certificates, .. } = node;
     // Replicas may be locked while they write, so this must not run on the thread of the
     // supervisor.
     let write = move || {
@@ -67,6 +69,10 @@ pub(crate) async fn text(node: Measured, is_ready: bool, refusals: u64) -> Optio
         page.value(&REFUSALS, refusals);
         process::write(&mut page, started);
         broker::connections(&mut page, &networks);
+        for (listener, tls) in &certificates {
+            let expiry = tls.expires_at().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
+            page.sample(&CERTIFICATE_EXPIRY, [listener.as_str().into()], expiry.as_secs());
+        }
         if let Some(broker) = broker {
             let none = Groups { lags: Vec::new(), counts: Default::default() };
             broker::write(&mut page, &broker, &groups.unwrap_or(none));
@@ -93,7 +99,13 @@ mod tests {
 
     #[tokio::test]
     async fn a_node_without_broker_and_controller_reports_itself() {
-        let node = Measured { started: SystemTime::now(), broker: None, networks: Vec::new(), controller: None };
+        let node = Measured {
+            started: SystemTime::now(),
+            broker: None,
+            networks: Vec::new(),
+            certificates: Vec::new(),
+            controller: None,
+        };
         let text = text(node, false, 0).await.unwrap();
         assert!(text.lines().any(|line| line == "raftsman_node_ready 0"), "{text}");
         assert!(!text.contains("{directory=") && !text.contains("\nraftsman_transactions"), "{text}");

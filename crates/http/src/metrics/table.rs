@@ -89,6 +89,12 @@ metrics! {
             "Successful SASL logins.";
         FAILED_LOGINS = Counter "kafka_server_socket_server_metrics_failed_authentication_total" ["listener"]
             "SASL logins that were refused.";
+        FAILED_HANDSHAKES = Counter "raftsman_network_failed_handshakes_total" ["listener"]
+            "TLS handshakes that either side refused, and plaintext on a TLS port.";
+        PREVIOUS_PROTOCOL_CONNECTIONS = Gauge "raftsman_network_previous_protocol_connections" ["listener"]
+            "Open connections that use the protocol in previous.security.protocol.map.";
+        CERTIFICATE_EXPIRY = Gauge "raftsman_certificate_expiry_time_seconds" ["listener"]
+            "When the first certificate in a listener's own chain expires, in seconds since 1970.";
     }
     "Requests" {
         REQUESTS = Counter "kafka_network_requestmetrics_requests_total" ["request"]

@@ -4,6 +4,7 @@ use bytes::{Bytes, BytesMut};
 use tokio::time::Instant;
 
 use crate::connection::byte_budget::{ByteBudget, Charge};
+use crate::stream::TLS_HANDSHAKE;
 
 /// Buffer size of an idle connection.
 const SMALLEST_READ: usize = 1 << 10;
@@ -31,6 +32,8 @@ pub enum FrameError {
     /// The first bytes are HTTP/2's preface.
     #[error("HTTP/2 spoken to a listener of Kafka's protocol; only the inter-broker listener takes it")]
     Http2Preface,
+    #[error("TLS on a port without TLS: the client's security.protocol does not match this listener's")]
+    Tls,
     /// Longer than `socket.request.max.bytes`.
     #[error(
         "a request of {length} bytes is longer than socket.request.max.bytes ({limit}); \
@@ -129,6 +132,9 @@ impl FrameReader {
         }
         let length = i32::from_be_bytes(*prefix);
         match usize::try_from(length) {
+            Ok(whole) if whole > self.max_frame && self.first && prefix.starts_with(&TLS_HANDSHAKE) => {
+                Err(FrameError::Tls)
+            }
             Ok(whole) if whole > self.max_frame => Err(FrameError::TooLong { length, limit: self.max_frame }),
             Ok(whole) if whole >= self.min_frame => Ok(Some(whole)),
             Ok(_) => Err(FrameError::TooShort(length)),
@@ -308,6 +314,7 @@ mod tests {
         assert_eq!(refusal(&0i32.to_be_bytes()), FrameError::TooShort(0));
         assert_eq!(refusal(&7i32.to_be_bytes()), FrameError::TooShort(7));
         assert_eq!(refusal(b"PRI * HTTP/2.0"), FrameError::Http2Preface);
+        assert_eq!(refusal(&[22, 3, 1, 2]), FrameError::Tls);
         assert!(matches!(refusal(b"GET / HTTP/1.1"), FrameError::TooLong { .. }));
     }
 

@@ -3,6 +3,7 @@
 pub(crate) mod byte_budget;
 pub(crate) mod frame_reader;
 pub(crate) mod grpc;
+pub(crate) mod identity;
 mod output;
 mod pipeline;
 
@@ -14,8 +15,7 @@ use std::time::Duration;
 
 use bytes::{BufMut, Bytes};
 use raftsman_protocol::{Reader, RequestHeader};
-use raftsman_types::Principal;
-use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite};
+use tokio::io::AsyncReadExt;
 use tokio::sync::futures::OwnedNotified;
 use tokio::time::{Instant, Sleep};
 
@@ -23,14 +23,18 @@ use crate::Close;
 use crate::NetworkConfig;
 use crate::connection::byte_budget::{ByteBudget, Charge};
 use crate::connection::frame_reader::{FrameError, FrameReader, HEADER_BYTES_MIN};
+use crate::connection::identity::Identity;
 use crate::connection::output::Output;
 use crate::connection::pipeline::Pipeline;
 use crate::dispatcher::{ConnectionDispatcher, Dispatched, Dispatcher, Peer};
+use crate::handshake_threads::HandshakeThreads;
 use crate::limits::ConnectionLimits;
 use crate::limits::creation_rate::CreationRate;
-use crate::metrics::{ListenerMetrics, NetworkMetrics};
+use crate::limits::pending_logins::Overdue;
+use crate::metrics::NetworkMetrics;
 use crate::panics::contain;
-use crate::sasl::{Authenticator, SaslServer, Step};
+use crate::sasl::Step;
+use crate::stream::Stream;
 
 /// With this many unwritten bytes a connection starts no further request, so that a slow client
 /// only delays itself.
@@ -71,6 +75,10 @@ pub(crate) enum End {
     #[error("idle for {0:?}")]
     Idle(Duration),
     #[error("{0}")]
+    Handshake(io::Error),
+    #[error("{0}")]
+    Overdue(Overdue),
+    #[error("{0}")]
     Frame(#[from] FrameError),
     #[error("{0}")]
     Close(#[from] Close),
@@ -87,6 +95,7 @@ pub(crate) struct Shared {
     pub(crate) limits: Arc<ConnectionLimits>,
     pub(crate) rate: Arc<CreationRate>,
     pub(crate) metrics: Arc<NetworkMetrics>,
+    pub(crate) handshakes: Arc<HandshakeThreads>,
 }
 
 impl Shared {
@@ -97,38 +106,33 @@ impl Shared {
             limits: Arc::new(ConnectionLimits::new(&config)),
             rate: Arc::new(CreationRate::new(config.max_connection_creation_rate)),
             metrics: Arc::default(),
+            handshakes: Arc::default(),
             config: Arc::new(config),
         }
     }
 }
 
 /// Conditions under which a connection was accepted.
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Clone, Copy)]
 pub(crate) struct Admission {
     /// Whether the listener also speaks HTTP/2.
     pub(crate) takes_http2: bool,
     /// Whether the connection uses a place that is reserved for brokers.
     pub(crate) brokers_only: bool,
-    /// Set if the client has to authenticate first.
-    pub(crate) sasl: Option<Arc<SaslServer>>,
-    /// Where its logins are counted.
-    pub(crate) metrics: Arc<ListenerMetrics>,
 }
 
 /// The connection of one client: reads frames, has them answered, and writes the responses in
 /// order.
-pub(crate) struct Connection<S> {
-    socket: S,
+pub(crate) struct Connection {
+    socket: Stream,
     dispatcher: Box<dyn ConnectionDispatcher>,
     shared: Shared,
     reader: FrameReader,
     pipeline: Pipeline,
     output: Output,
-    authenticator: Option<Authenticator>,
+    identity: Identity,
     /// Whether a broker's request has arrived.
     is_from_broker: bool,
-    /// The client's principal. It belongs to the connection because authentication changes it.
-    principal: Principal,
     timer: Pin<Box<Sleep>>,
     /// Set while the budget is used up. Notified when a part is freed.
     freed: Option<Pin<Box<OwnedNotified>>>,
@@ -156,20 +160,24 @@ struct Ending {
     deaf: bool,
 }
 
-impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
-    pub(crate) fn new(socket: S, peer: &Arc<Peer>, shared: Shared, admission: Admission) -> Connection<S> {
+impl Connection {
+    pub(crate) fn new(
+        socket: Stream,
+        identity: Identity,
+        peer: &Arc<Peer>,
+        shared: Shared,
+        admission: Admission,
+    ) -> Connection {
         let now = Instant::now();
         let max_frame = shared.config.socket_request_max_bytes;
-        let authenticator = admission.sasl.clone().map(|server| Authenticator::new(server, peer.clone()));
         let mut connection = Connection {
             socket,
             dispatcher: shared.dispatcher.connected(peer),
             reader: FrameReader::new(&shared.budget, max_frame, admission.takes_http2),
             pipeline: Pipeline::new(),
             output: Output::new(shared.budget.charge()),
-            authenticator,
+            identity,
             is_from_broker: false,
-            principal: Principal::anonymous(),
             timer: Box::pin(tokio::time::sleep_until(now + shared.config.first_request_timeout)),
             freed: None,
             admission,
@@ -183,11 +191,12 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
         connection
     }
 
-    /// Serves the connection until it ends. Returns the reason, the socket, the unused bytes and
-    /// the principal, so that another protocol can continue with them.
-    pub(crate) async fn serve(mut self) -> (End, S, Bytes, Principal) {
+    /// Serves the connection until it ends. Returns the reason, and the socket with its unused bytes
+    /// and the client's identity, so that another protocol can continue with them.
+    pub(crate) async fn serve(mut self) -> (End, Stream, Identity) {
         let end = std::future::poll_fn(|cx| self.poll(cx)).await;
-        (end, self.socket, self.reader.into_rest(), self.principal)
+        self.socket.put_back(self.reader.into_rest());
+        (end, self.socket, self.identity)
     }
 
     fn poll(&mut self, cx: &mut Context<'_>) -> Poll<End> {
@@ -223,7 +232,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
         progress |= self.write(cx);
         progress |= self.read(cx, took_all_frames);
         if self.pipeline.is_empty()
-            && self.output.len() == 0
+            && self.output.is_empty()
             && let Some(ending) = self.ending.take()
         {
             return Err(ending.end);
@@ -256,6 +265,8 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
             && (self.pipeline.is_empty() || self.dispatcher.may_read_ahead())
             && self.pipeline.len() < self.shared.config.max_in_flight_requests
             && self.output.len() < MAX_UNWRITTEN_BYTES
+            // Before its login a client has one request at a time, which bounds its memory.
+            && (self.identity.is_known() || (self.pipeline.is_empty() && self.output.is_empty()))
     }
 
     fn take_frames(&mut self) -> bool {
@@ -264,8 +275,13 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
             let (frame, charge) = match self.reader.next_frame() {
                 Ok(Some(received)) => received,
                 Ok(None) => break,
-                Err(FrameError::Http2Preface) if !self.is_known() => {
+                Err(FrameError::Http2Preface) if !self.identity.is_known() => {
                     self.end(Close::because("HTTP/2 before authentication: this listener needs SASL").into());
+                    return true;
+                }
+                Err(FrameError::TooLong { length, limit }) if !self.identity.is_known() => {
+                    let why = format!("{length} bytes before the login exceed sasl.server.max.receive.size ({limit})");
+                    self.end(Close::because(why).into());
                     return true;
                 }
                 Err(error) => {
@@ -282,13 +298,8 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
         taken
     }
 
-    /// Whether the client is authenticated, or does not have to be.
-    fn is_known(&self) -> bool {
-        self.authenticator.as_ref().is_none_or(|authenticator| authenticator.principal().is_some())
-    }
-
     fn take_frame(&mut self, frame: Bytes, charge: Charge) -> Result<(), Close> {
-        let was_known = self.is_known();
+        let was_known = self.identity.is_known();
         if self.admission.brokers_only && was_known && !self.is_from_broker {
             self.is_from_broker = is_from_broker(&frame);
             if !self.is_from_broker {
@@ -297,42 +308,31 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
             }
             self.limit_frames();
         }
-        let step = match &mut self.authenticator {
-            None => Step::Serve(frame),
-            Some(authenticator) => authenticator.take(frame, Instant::now())?,
-        };
-        match step {
+        match self.identity.take(frame)? {
             Step::Serve(frame) => {
-                let request = self.dispatcher.dispatch(frame, &self.principal)?;
+                let request = self.dispatcher.dispatch(frame, self.identity.caller())?;
                 self.pipeline.push(request, charge);
                 return Ok(());
             }
             Step::Answer(answer) => self.pipeline.push(Dispatched::answered(answer), charge),
             Step::Refuse(answer, close) => {
-                self.admission.metrics.failed_logins.add(1);
                 if let Some(answer) = answer {
                     self.pipeline.push(Dispatched::answered(answer), charge);
                 }
-                let delay = self.admission.sasl.as_ref().map_or(Duration::ZERO, |sasl| sasl.failure_delay);
+                let delay = self.identity.failure_delay();
                 self.pipeline.push(Dispatched::closes_after(delay, close), self.shared.budget.charge());
             }
         }
         self.limit_frames();
-        if let Some(principal) = self.authenticator.as_ref().and_then(Authenticator::principal) {
-            self.principal = principal.clone();
-        }
-        if !was_known && self.is_known() {
-            self.admission.metrics.logins.add(1);
-            if self.admission.takes_http2 {
-                self.reader.begin_again();
-            }
+        if !was_known && self.identity.is_known() && self.admission.takes_http2 {
+            self.reader.begin_again();
         }
         Ok(())
     }
 
     /// Clients that are not authenticated may only send small frames.
     fn limit_frames(&mut self) {
-        let limits = self.authenticator.as_ref().and_then(Authenticator::frame_limits);
+        let limits = self.identity.frame_limits();
         let is_proven = !self.admission.brokers_only || self.is_from_broker;
         let usual_max = if is_proven { self.shared.config.socket_request_max_bytes } else { FIRST_OF_BROKER_BYTES_MAX };
         let (min, max) = limits.unwrap_or((HEADER_BYTES_MIN, usual_max));
@@ -340,12 +340,12 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
     }
 
     fn write(&mut self, cx: &mut Context<'_>) -> bool {
-        if self.output.len() == 0 {
+        if self.output.is_empty() {
             return false;
         }
         match self.output.poll_write(&mut self.socket, cx) {
             Poll::Pending => false,
-            Poll::Ready(Ok(_)) => true,
+            Poll::Ready(Ok(())) => true,
             Poll::Ready(Err(error)) => {
                 self.leave(error.into());
                 true
@@ -415,7 +415,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
             if now >= deadline {
                 return Poll::Ready(end);
             }
-            let may_be_pressed = self.reader.holds_budget() || self.output.len() > 0;
+            let may_be_pressed = self.reader.holds_budget() || !self.output.is_empty();
             let wake = if may_be_pressed {
                 deadline.min(now + SPENT_CHECK)
             } else if self.reader.is_silent() {
@@ -443,7 +443,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
         }
         // A client that waits for an answer, or is throttled, is not idle.
         let waits = !self.pipeline.is_empty() || self.pipeline.muted_until().is_some();
-        let idle_since = if waits && self.output.len() == 0 { Instant::now() } else { self.last_progress };
+        let idle_since = if waits && self.output.is_empty() { Instant::now() } else { self.last_progress };
         let mut earliest = (idle_since + config.connections_max_idle, End::Idle(config.connections_max_idle));
         let mut at_latest = |deadline: Instant, end: End| {
             if deadline < earliest.0 {
@@ -451,7 +451,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
             }
         };
         let spent = self.shared.budget.is_spent();
-        if spent && self.output.len() > 0 {
+        if spent && !self.output.is_empty() {
             at_latest(self.last_progress + STALLED_WHEN_SPENT, End::Stalled);
         }
         // The sender is not late while this side does not read because of its own limits.

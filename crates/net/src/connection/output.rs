@@ -16,17 +16,24 @@ const MAX_SLICES: usize = 64;
 pub(crate) struct Output {
     chunks: VecDeque<Bytes>,
     length: usize,
+    /// Whether TLS may still hold bytes that were written.
+    needs_flush: bool,
     charge: Charge,
 }
 
 impl Output {
     pub(crate) fn new(charge: Charge) -> Output {
-        Output { chunks: VecDeque::new(), length: 0, charge }
+        Output { chunks: VecDeque::new(), length: 0, needs_flush: false, charge }
     }
 
     /// Number of unwritten bytes.
     pub(crate) fn len(&self) -> usize {
         self.length
+    }
+
+    /// Whether everything has reached the socket.
+    pub(crate) fn is_empty(&self) -> bool {
+        self.length == 0 && !self.needs_flush
     }
 
     pub(crate) fn push(&mut self, frame: Frame) {
@@ -39,15 +46,32 @@ impl Output {
     pub(crate) fn clear(&mut self) {
         self.chunks.clear();
         self.length = 0;
+        self.needs_flush = false;
         self.charge.resize(0);
     }
 
-    /// Writes as much as the socket accepts. It is pending if that is nothing.
+    /// Writes as much as the socket accepts, and flushes after the last byte. It is pending if
+    /// there is no progress.
     pub(crate) fn poll_write<S: AsyncWrite + Unpin>(
         &mut self,
         socket: &mut S,
         cx: &mut Context<'_>,
-    ) -> Poll<io::Result<usize>> {
+    ) -> Poll<io::Result<()>> {
+        let had_bytes = self.length > 0;
+        if had_bytes {
+            ready!(self.poll_write_chunks(socket, cx))?;
+        }
+        if self.length == 0 {
+            self.needs_flush = Pin::new(socket).poll_flush(cx)?.is_pending();
+        }
+        if self.needs_flush && !had_bytes { Poll::Pending } else { Poll::Ready(Ok(())) }
+    }
+
+    fn poll_write_chunks<S: AsyncWrite + Unpin>(
+        &mut self,
+        socket: &mut S,
+        cx: &mut Context<'_>,
+    ) -> Poll<io::Result<()>> {
         let mut slices = [IoSlice::new(&[]); MAX_SLICES];
         let count = self.chunks.len().min(MAX_SLICES);
         for (slice, chunk) in slices.iter_mut().zip(&self.chunks) {
@@ -58,7 +82,7 @@ impl Output {
             return Poll::Ready(Err(io::ErrorKind::WriteZero.into()));
         }
         self.advance(written);
-        Poll::Ready(Ok(written))
+        Poll::Ready(Ok(()))
     }
 
     fn advance(&mut self, mut written: usize) {

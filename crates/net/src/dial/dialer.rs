@@ -14,7 +14,6 @@ use parking_lot::Mutex;
 use tokio::net::TcpStream;
 use tokio::sync::watch;
 use tokio::time::timeout;
-use tonic::transport::Uri;
 
 use crate::stream::Stream;
 
@@ -61,14 +60,10 @@ impl Dialer {
     }
 
     /// Connects within a limit of time that grows with each attempt that was too short.
-    pub(super) async fn connect_to(&self, uri: &Uri) -> io::Result<Stream> {
-        let (Some(host), Some(port)) = (uri.host(), uri.port_u16()) else {
-            return Err(io::Error::new(io::ErrorKind::InvalidInput, format!("{uri} is no address")));
-        };
+    pub(super) async fn connect_in_time(&self, host: &str, port: u16) -> io::Result<Stream> {
         let key = format!("{host}:{port}");
         let (first, longest) = CONNECT_TIMEOUTS;
         let limit = self.connect_timeouts.lock().get(&key).copied().unwrap_or(first);
-        let host = host.trim_start_matches('[').trim_end_matches(']');
         let Ok(connected) = timeout(limit, self.connect(host, port)).await else {
             let mut timeouts = self.connect_timeouts.lock();
             if timeouts.len() >= MAX_NAMES {

@@ -8,9 +8,11 @@ mod tokens;
 use std::io;
 use std::net::IpAddr;
 use std::pin::Pin;
+use std::sync::Arc;
 use std::time::Duration;
 
 use hyper_util::rt::TokioIo;
+use raftsman_tls::ClientTls;
 use tokio::time::timeout;
 use tonic::transport::{Endpoint, Uri};
 use tower::{Service, service_fn};
@@ -20,43 +22,71 @@ pub use self::login::Login;
 pub(crate) use self::provider::ProviderError;
 pub use self::provider::{Patience, Provider};
 pub use self::tokens::TokenSource;
+use crate::handshake_threads::HandshakeThreads;
 use crate::liveness::{Liveness, PING_INTERVAL, PING_TIMEOUT};
+use crate::log_rate::log_failed_dial;
 use crate::stream::Stream;
 
-/// How long the login of a gRPC connection may take.
-const LOGIN_TIMEOUT: Duration = Duration::from_secs(2);
+/// How long the handshake and the login of a gRPC connection may take together.
+const LOGIN_TIMEOUT: Duration = Duration::from_secs(4);
+
+/// For gRPC connections, which are also opened by the threads of Raft and of heartbeats.
+static HANDSHAKES: HandshakeThreads = HandshakeThreads::new();
 
 /// What a listener requires before its protocol begins, with this side's credentials.
 #[derive(Debug, Clone)]
 pub enum Security {
     Plaintext,
+    Ssl(Arc<ClientTls>),
     SaslPlaintext(Login),
+    SaslSsl(Arc<ClientTls>, Login),
 }
 
 impl Security {
-    pub fn login(&self) -> Option<&Login> {
-        match self {
-            Security::Plaintext => None,
-            Security::SaslPlaintext(login) => Some(login),
+    pub fn new(tls: Option<Arc<ClientTls>>, login: Option<Login>) -> Security {
+        match (tls, login) {
+            (None, None) => Security::Plaintext,
+            (Some(tls), None) => Security::Ssl(tls),
+            (None, Some(login)) => Security::SaslPlaintext(login),
+            (Some(tls), Some(login)) => Security::SaslSsl(tls, login),
         }
     }
 
-    async fn establish(&self, stream: Stream) -> io::Result<Stream> {
+    pub fn tls(&self) -> Option<&Arc<ClientTls>> {
         match self {
-            Security::Plaintext => Ok(stream),
-            Security::SaslPlaintext(login) => login::log_in(stream, login).await,
+            Security::Ssl(tls) | Security::SaslSsl(tls, _) => Some(tls),
+            Security::Plaintext | Security::SaslPlaintext(_) => None,
+        }
+    }
+
+    pub fn login(&self) -> Option<&Login> {
+        match self {
+            Security::SaslPlaintext(login) | Security::SaslSsl(_, login) => Some(login),
+            Security::Plaintext | Security::Ssl(_) => None,
+        }
+    }
+
+    async fn establish(&self, mut stream: Stream, host: &str, port: u16) -> io::Result<Stream> {
+        let log = |error: &io::Error| log_failed_dial(&join_host_port(host, port), error);
+        if let Some(tls) = self.tls() {
+            stream = stream.connect_tls(tls, host).await.inspect_err(log)?;
+        }
+        match self.login() {
+            Some(login) => Box::pin(login::log_in(stream, login)).await.inspect_err(log),
+            None => Ok(stream),
         }
     }
 }
 
-/// Connects to a host, given by name or address, and logs in if `security` says so. Afterwards any
-/// protocol of the listener can begin. The caller sets the limit of time.
+/// Connects to a host, given by name or address, and performs the handshake and the login that
+/// `security` has. Afterwards any protocol of the listener can begin. The caller sets the limit of
+/// time.
 ///
 /// # Errors
-/// The name is unknown, or none of its addresses takes the connection. A refused login is
-/// [`io::ErrorKind::PermissionDenied`].
+/// The name is unknown, or none of its addresses takes the connection. A refused login or
+/// certificate is [`io::ErrorKind::PermissionDenied`].
 pub async fn connect(host: &str, port: u16, security: &Security) -> io::Result<Stream> {
-    security.establish(DIALER.connect(host, port).await?).await
+    security.establish(DIALER.connect(host, port).await?, host, port).await
 }
 
 /// The addresses of a host, given by name or address.
@@ -79,10 +109,16 @@ pub fn connector(
     service_fn(move |uri: Uri| -> Connecting {
         let security = security.clone();
         Box::pin(async move {
-            let stream = DIALER.connect_to(&uri).await?;
-            let established = timeout(LOGIN_TIMEOUT, security.establish(stream)).await;
-            let stream =
-                established.map_err(|_| io::Error::new(io::ErrorKind::TimedOut, "no answer to the login"))??;
+            let (Some(host), Some(port)) = (uri.host(), uri.port_u16()) else {
+                return Err(io::Error::new(io::ErrorKind::InvalidInput, format!("{uri} is no address")));
+            };
+            let host = host.trim_start_matches('[').trim_end_matches(']').to_owned();
+            let mut stream = DIALER.connect_in_time(&host, port).await?;
+            if !matches!(security, Security::Plaintext) {
+                let establishing = HANDSHAKES.run(async move { security.establish(stream, &host, port).await });
+                let late = |_| io::Error::new(io::ErrorKind::TimedOut, "no answer to the handshake or the login");
+                stream = timeout(LOGIN_TIMEOUT, establishing).await.map_err(late)??;
+            }
             Ok(TokioIo::new(Liveness::new(stream, silence_limit)))
         })
     })

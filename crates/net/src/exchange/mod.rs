@@ -53,7 +53,7 @@ impl Exchange {
 
     /// Whether the server has closed the connection, or sent something without a request, or the
     /// login's session is about to end.
-    pub fn is_broken(&self) -> bool {
+    pub fn is_broken(&mut self) -> bool {
         !self.stream.is_quiet() || self.stream.renew_session_at.is_some_and(|due| due <= Instant::now())
     }
 

@@ -1,4 +1,5 @@
 use std::io;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use bytes::{Bytes, BytesMut};
@@ -24,6 +25,8 @@ pub struct PipelinedExchange {
     encoder: Encoder,
     outgoing: mpsc::Sender<Outgoing>,
     tasks: [JoinHandle<()>; 2],
+    /// Why reading has failed, unless the other end has only closed the connection.
+    failure: Arc<OnceLock<io::Error>>,
 }
 
 #[derive(Debug)]
@@ -49,8 +52,9 @@ impl PipelinedExchange {
         let (expected, to_read) = mpsc::channel(IN_FLIGHT);
         let sender = Sender { socket: writer, expected, encoder: Encoder::new(client_id.clone()) };
         let writing = tokio::spawn(sender.write_all(to_write, renewal));
-        let reading = tokio::spawn(read_all(reader, to_read, answer_bytes_max));
-        PipelinedExchange { encoder: Encoder::new(client_id), outgoing, tasks: [writing, reading] }
+        let failure = Arc::default();
+        let reading = tokio::spawn(read_all(reader, to_read, answer_bytes_max, Arc::clone(&failure)));
+        PipelinedExchange { encoder: Encoder::new(client_id), outgoing, tasks: [writing, reading], failure }
     }
 
     /// Whether the connection is broken. Then all calls fail.
@@ -71,7 +75,7 @@ impl PipelinedExchange {
         let (reply, answer) = oneshot::channel();
         let exchange = async {
             let correlation_id = self.send(request, version, Some(reply)).await?;
-            let frame = answer.await.map_err(|_| io::Error::other("closed by the other end before it answered"))?;
+            let frame = answer.await.map_err(|_| self.failure_or("closed by the other end before it answered"))?;
             let decoded = decode::<R>(frame, version, correlation_id);
             if matches!(decoded, Err(ExchangeError::Io(_))) {
                 self.close();
@@ -98,8 +102,12 @@ impl PipelinedExchange {
         reply: Option<oneshot::Sender<Bytes>>,
     ) -> Result<i32, ExchangeError> {
         let (correlation_id, frame) = self.encoder.encode(request, version)?;
-        self.outgoing.send(Outgoing { frame, reply }).await.map_err(|_| io::Error::other("closed"))?;
+        self.outgoing.send(Outgoing { frame, reply }).await.map_err(|_| self.failure_or("closed"))?;
         Ok(correlation_id)
+    }
+
+    fn failure_or(&self, closed: &'static str) -> io::Error {
+        self.failure.get().map_or_else(|| io::Error::other(closed), |why| io::Error::new(why.kind(), why.to_string()))
     }
 
     fn close(&self) {
@@ -159,9 +167,19 @@ async fn read_all(
     mut socket: impl AsyncRead + Unpin,
     mut expected: mpsc::Receiver<oneshot::Sender<Bytes>>,
     answer_bytes_max: usize,
+    failure: Arc<OnceLock<io::Error>>,
 ) {
     let mut buffer = BytesMut::new();
-    while let Ok(frame) = read_frame(&mut socket, &mut buffer, answer_bytes_max).await {
+    loop {
+        let frame = match read_frame(&mut socket, &mut buffer, answer_bytes_max).await {
+            Ok(frame) => frame,
+            Err(error) => {
+                if matches!(error.kind(), io::ErrorKind::InvalidData | io::ErrorKind::PermissionDenied) {
+                    failure.get_or_init(|| error);
+                }
+                return;
+            }
+        };
         // An answer without a request: the connection cannot be used any longer.
         let Ok(reply) = expected.try_recv() else { return };
         // The caller may have given up. Then the answer is dropped.

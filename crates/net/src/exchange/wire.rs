@@ -7,6 +7,8 @@ use raftsman_protocol::{
 };
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 
+use crate::stream::TLS_ALERT;
+
 /// Shorter requests are copied into one segment. A longer one is mostly one chunk of records.
 const COPIED_BYTES_MAX: usize = 16 << 10;
 /// The least free space for a read.
@@ -84,6 +86,10 @@ pub(super) async fn read_frame(
     bytes_max: usize,
 ) -> io::Result<Bytes> {
     fill(socket, buffer, 4).await?;
+    if buffer.starts_with(&TLS_ALERT) && bytes_max < (usize::from(TLS_ALERT[0]) << 24) {
+        let why = "plaintext on a TLS port: set security.protocol to SSL or SASL_SSL";
+        return Err(io::Error::new(io::ErrorKind::InvalidData, why));
+    }
     let length = buffer.get_u32() as usize;
     if length > bytes_max {
         let why = format!("the other side does not speak Kafka's protocol, or its answer is too long ({length} bytes)");

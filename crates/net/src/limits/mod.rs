@@ -3,6 +3,7 @@
 pub(crate) mod controller;
 pub(crate) mod creation_rate;
 pub(crate) mod held;
+pub(crate) mod pending_logins;
 mod per_address;
 mod semaphore;
 

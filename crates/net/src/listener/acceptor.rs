@@ -4,6 +4,7 @@ use std::ops::ControlFlow;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use raftsman_tls::ServerTls;
 use socket2::{SockRef, TcpKeepalive};
 use tokio::net::{TcpListener, TcpStream};
 
@@ -56,6 +57,7 @@ pub(super) struct Refusal {
 /// Accepts the connections of one listener.
 pub struct Acceptor {
     pub(super) name: Arc<str>,
+    pub(super) https: Option<Arc<ServerTls>>,
     socket: TcpListener,
     last_logged: Option<Instant>,
 }
@@ -66,7 +68,7 @@ impl Acceptor {
     /// # Errors
     /// The runtime does not take the socket.
     pub fn new(name: Arc<str>, socket: ListeningSocket) -> io::Result<Acceptor> {
-        Ok(Acceptor { name, socket: socket.into_async()?, last_logged: None })
+        Ok(Acceptor { name, https: socket.https.clone(), socket: socket.into_async()?, last_logged: None })
     }
 
     /// Accepts until the protocol ends the listener or the future is dropped. Both close the port.

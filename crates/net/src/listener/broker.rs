@@ -13,10 +13,10 @@ use super::address_rate::AddressRate;
 use crate::connection::grpc::GrpcService;
 use crate::dispatcher::Peer;
 use crate::limits::{ConnectionPermit, ListenerLimiter};
-use crate::metrics::{ListenerMetrics, OpenConnection};
-use crate::sasl::SaslServer;
+use crate::listener_security::ListenerSecurity;
 use crate::stream::Stream;
-use crate::threads::{Accepted, NetworkThreads};
+use crate::threads::NetworkThreads;
+use crate::threads::serve::{Http2, ListenerState};
 
 const TOO_MANY: Refusal = Refusal {
     answer: &[],
@@ -24,28 +24,26 @@ const TOO_MANY: Refusal = Refusal {
 };
 
 /// Serves a listener until the threads are stopped. All listeners of a broker share the threads,
-/// and with them the limits. Only the inter-broker listener has `grpc`. Without `sasl`, clients are
-/// anonymous.
+/// and with them the limits. Only the inter-broker listener has `grpc`.
 pub async fn serve_broker(
     acceptor: Acceptor,
     threads: Arc<NetworkThreads>,
     grpc: Option<GrpcService>,
-    sasl: Option<Arc<SaslServer>>,
+    security: ListenerSecurity,
 ) {
     let limiter = threads.limits().of_listener(&acceptor.name);
     let metrics = threads.metrics().listener(&acceptor.name);
     let with_brokers = grpc.is_some();
-    let inner = BrokerProtocol { threads: threads.clone(), grpc, sasl, limiter, metrics: metrics.clone() };
+    let listener = ListenerState::new(security, grpc.map(Http2::OnNetworkThread), metrics.clone());
+    let inner = BrokerProtocol { threads: threads.clone(), listener, limiter };
     acceptor.run(AddressRate { inner, threads, with_brokers, metrics }).await;
 }
 
 #[derive(Clone)]
 struct BrokerProtocol {
     threads: Arc<NetworkThreads>,
-    grpc: Option<GrpcService>,
-    sasl: Option<Arc<SaslServer>>,
+    listener: Arc<ListenerState>,
     limiter: Arc<ListenerLimiter>,
-    metrics: Arc<ListenerMetrics>,
 }
 
 impl Protocol for BrokerProtocol {
@@ -58,22 +56,21 @@ impl Protocol for BrokerProtocol {
     );
 
     async fn admit(&mut self, address: IpAddr) -> Result<ConnectionPermit, Refusal> {
-        let (limits, with_brokers) = (self.threads.limits(), self.grpc.is_some());
+        let (limits, with_brokers) = (self.threads.limits(), self.listener.http2.is_some());
+        self.listener.pending_logins.make_room(self.threads.config().max_pending_logins).await;
         // Taken after the accept, so that a listener without clients holds no place that another
         // could use.
         let room = limits.room(&self.limiter, with_brokers).await;
         tokio::join!(self.threads.creation_rate().turn(), self.limiter.rate.turn());
         let place = room.and_then(|room| limits.admit(address, room, with_brokers));
         if place.is_none() {
-            self.metrics.refused.add(1);
+            self.listener.metrics.refused.add(1);
         }
         place.ok_or(TOO_MANY)
     }
 
     fn serve(&mut self, stream: Stream, peer: Arc<Peer>, place: ConnectionPermit) -> io::Result<ControlFlow<()>> {
-        let (socket, grpc, sasl) = (stream.detach()?, self.grpc.clone(), self.sasl.clone());
-        let counted = OpenConnection::count(&self.metrics);
-        let is_running = self.threads.assign(Accepted { socket, peer, place, grpc, sasl, counted });
+        let is_running = self.threads.assign(self.listener.accept(stream, peer, place)?);
         Ok(if is_running { ControlFlow::Continue(()) } else { ControlFlow::Break(()) })
     }
 }

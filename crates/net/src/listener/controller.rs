@@ -6,21 +6,24 @@ use std::ops::ControlFlow;
 use std::sync::Arc;
 use std::time::Duration;
 
+use raftsman_types::Principal;
 use socket2::TcpKeepalive;
+use tokio::runtime::Handle;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout_at};
-use tokio_stream::wrappers::ReceiverStream;
+use tokio_stream::wrappers::UnboundedReceiverStream;
 
 use super::acceptor::{Acceptor, Protocol, Refusal, Retry};
 use super::controller_connection::GrpcConnection;
 use crate::dispatcher::Peer;
 use crate::limits::ConnectionPermit;
 use crate::limits::controller::{ControllerLimiter, ControllerPermit};
+use crate::listener_security::ListenerSecurity;
 use crate::liveness::{PING_INTERVAL, PING_TIMEOUT};
-use crate::metrics::OpenConnection;
 use crate::stream::Stream;
-use crate::threads::{Accepted, NetworkThreads};
+use crate::threads::NetworkThreads;
+use crate::threads::serve::{HandOver, Http2, ListenerState};
 
 const MAX_STREAMS: u32 = 1024;
 /// As the length of a Kafka frame this would be more than a gibibyte.
@@ -47,7 +50,7 @@ const TOO_MANY: Refusal = Refusal {
 
 /// Serves the listener until the future is dropped. The port is then closed first, so that new
 /// connections are refused. HTTP/2 is served on the caller's runtime, and everything else by
-/// `kafka`.
+/// the threads in `kafka`, also the handshakes and logins that its security requires.
 ///
 /// # Errors
 /// The server could not run at all.
@@ -55,20 +58,42 @@ pub async fn serve_controller(
     acceptor: Acceptor,
     limiter: Arc<ControllerLimiter>,
     routes: tonic::service::Routes,
-    kafka: Option<Arc<NetworkThreads>>,
+    kafka: Option<(Arc<NetworkThreads>, ListenerSecurity)>,
 ) -> Result<(), tonic::transport::Error> {
-    let (grpc, connections) = mpsc::channel(64);
+    // The limiter bounds the number of connections that wait here.
+    let (grpc, connections) = mpsc::unbounded_channel();
+    let kafka = kafka.map(|(threads, security)| {
+        let http2 = Http2::Elsewhere(hand_back(grpc.clone(), limiter.handshake_timeout()));
+        let listener = ListenerState::new(security, Some(http2), threads.metrics().listener(&acceptor.name));
+        (threads, listener)
+    });
     let accepting = acceptor.run(ControllerProtocol { limiter, servers: Servers { grpc, kafka }, new: JoinSet::new() });
     let serving = tonic::transport::Server::builder()
         .max_concurrent_streams(MAX_STREAMS)
         .http2_keepalive_interval(Some(PING_INTERVAL))
         .http2_keepalive_timeout(Some(PING_TIMEOUT))
         .add_routes(routes)
-        .serve_with_incoming(ReceiverStream::new(connections));
+        .serve_with_incoming(UnboundedReceiverStream::new(connections));
     tokio::select! {
         () = accepting => Ok(()),
         served = serving => served,
     }
+}
+
+type GrpcSender = mpsc::UnboundedSender<io::Result<GrpcConnection>>;
+
+/// Returns connections from the threads for Kafka's protocol to the caller's runtime.
+fn hand_back(grpc: GrpcSender, timeout: Duration) -> HandOver {
+    let runtime = Handle::current();
+    Box::new(move |mut stream, caller, counted| {
+        if let Err(error) = stream.move_to(&runtime) {
+            return tracing::warn!(address = %caller.host(), "a connection cannot be served: {error}");
+        }
+        // The connection's timers belong to that runtime, too.
+        let _entered = runtime.enter();
+        // The server ends only with the controller.
+        let _ = grpc.send(Ok(GrpcConnection::new(stream, caller, counted, Instant::now() + timeout)));
+    })
 }
 
 struct ControllerProtocol {
@@ -99,35 +124,34 @@ impl Protocol for ControllerProtocol {
 
 #[derive(Clone)]
 struct Servers {
-    grpc: mpsc::Sender<io::Result<GrpcConnection>>,
-    kafka: Option<Arc<NetworkThreads>>,
+    grpc: GrpcSender,
+    kafka: Option<(Arc<NetworkThreads>, Arc<ListenerState>)>,
 }
 
 impl Servers {
-    /// Passes a connection on according to its first bytes: the beginning of HTTP/2's preface, or
-    /// the length of one of Kafka's frames. It is closed if they have not arrived by `until`.
-    async fn hand_over(self, stream: Stream, peer: Arc<Peer>, permit: ControllerPermit, until: Instant) {
-        let Ok(Ok(Some(first))) = timeout_at(until, first_bytes(&stream)).await else { return };
-        if first == HTTP2_BEGINS {
+    /// Passes a connection on. HTTP/2 on an open listener needs no other thread. A connection is
+    /// closed if its first bytes have not arrived by `until`.
+    async fn hand_over(self, mut stream: Stream, peer: Arc<Peer>, permit: ControllerPermit, until: Instant) {
+        let Ok(Ok(Some(first))) = timeout_at(until, first_bytes(&mut stream)).await else { return };
+        let security = self.kafka.as_ref().map(|(_, listener)| &listener.security);
+        if first == HTTP2_BEGINS && security.is_none_or(ListenerSecurity::is_open) {
+            let caller = peer.caller(security.map_or_else(Principal::anonymous, ListenerSecurity::default_principal));
             // The server ends only with the controller.
-            let _ = self.grpc.send(Ok(GrpcConnection::new(stream, peer, permit, until))).await;
+            let _ = self.grpc.send(Ok(GrpcConnection::new(stream, caller, Box::new(permit), until)));
             return;
         }
-        let Some(threads) = self.kafka else { return };
-        match stream.detach() {
-            Ok(socket) => {
-                let counted = OpenConnection::count(&threads.metrics().listener(&peer.listener));
-                let place = ConnectionPermit::counted_elsewhere(Box::new(permit));
-                // The threads end only with the controller.
-                threads.assign(Accepted { socket, peer, place, grpc: None, sasl: None, counted });
-            }
-            Err(error) => tracing::debug!(address = %peer.address, "a connection ended at once: {error}"),
+        let Some((threads, listener)) = self.kafka else { return };
+        let address = peer.address;
+        match listener.accept(stream, peer, ConnectionPermit::counted_elsewhere(Box::new(permit))) {
+            // The threads end only with the controller.
+            Ok(accepted) => drop(threads.assign(accepted)),
+            Err(error) => tracing::debug!(%address, "a connection ended at once: {error}"),
         }
     }
 }
 
 /// The first four bytes, which stay in the socket. `None` if the other side closes before.
-async fn first_bytes(stream: &Stream) -> io::Result<Option<[u8; 4]>> {
+async fn first_bytes(stream: &mut Stream) -> io::Result<Option<[u8; 4]>> {
     let mut bytes = [0; 4];
     loop {
         match stream.peek(&mut bytes).await? {

@@ -1,16 +1,13 @@
 use std::io;
 use std::pin::Pin;
-use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
-use raftsman_types::{Caller, Principal};
+use raftsman_types::Caller;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::time::{Instant, Sleep};
 use tonic::transport::server::Connected;
 
-use crate::dispatcher::Peer;
-use crate::limits::controller::ControllerPermit;
 use crate::liveness::Liveness;
 use crate::stream::Stream;
 
@@ -23,10 +20,10 @@ const SILENCE_LIMIT: Duration = Duration::from_secs(4);
 /// An HTTP/2 connection to a controller. It counts against the limits until it is dropped.
 pub(super) struct GrpcConnection {
     stream: Liveness<Stream>,
-    peer: Arc<Peer>,
+    caller: Caller,
     /// `None` once HTTP/2 has begun.
     beginning: Option<Beginning>,
-    _permit: ControllerPermit,
+    _counted: Box<dyn Send>,
 }
 
 /// The state of a peer that has not started HTTP/2 yet.
@@ -37,14 +34,14 @@ struct Beginning {
 
 impl GrpcConnection {
     /// Closes the connection if its peer has not started HTTP/2 by then.
-    pub(super) fn new(stream: Stream, peer: Arc<Peer>, permit: ControllerPermit, until: Instant) -> GrpcConnection {
+    pub(super) fn new(stream: Stream, caller: Caller, counted: Box<dyn Send>, until: Instant) -> GrpcConnection {
         let until = Box::pin(tokio::time::sleep_until(until));
         let stream = Liveness::new(stream, SILENCE_LIMIT);
         GrpcConnection {
             stream,
-            peer,
+            caller,
             beginning: Some(Beginning { missing_bytes: BEGINNING_BYTES, until }),
-            _permit: permit,
+            _counted: counted,
         }
     }
 }
@@ -53,7 +50,7 @@ impl Connected for GrpcConnection {
     type ConnectInfo = Caller;
 
     fn connect_info(&self) -> Caller {
-        self.peer.caller(Principal::anonymous(), None)
+        self.caller.clone()
     }
 }
 

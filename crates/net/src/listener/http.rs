@@ -5,7 +5,7 @@ use std::io;
 use std::net::IpAddr;
 use std::ops::ControlFlow;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use axum::Router;
 use axum::extract::Request;
@@ -16,6 +16,7 @@ use hyper::body::Incoming;
 use hyper::server::conn::http1;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::service::TowerToHyperService;
+use raftsman_tls::ServerTls;
 use raftsman_types::Principal;
 use socket2::TcpKeepalive;
 use tokio::task::AbortHandle;
@@ -24,6 +25,7 @@ use tower::util::MapRequest;
 
 use super::acceptor::{Acceptor, Protocol, Refusal, Retry};
 use crate::dispatcher::Peer;
+use crate::log_rate::LogRate;
 use crate::panics::contain_future;
 use crate::stream::Stream;
 
@@ -40,16 +42,22 @@ pub struct HttpLimits {
     pub connection_timeout: Duration,
 }
 
+/// In the extensions of each request, beside its `Caller`: whether it came through TLS.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct IsEncrypted(pub bool);
+
 /// Serves each connection in its own task, until the future is dropped. The router may only read: a
 /// panic in it ends one request.
 pub async fn serve_http(acceptor: Acceptor, router: Router, limits: HttpLimits) {
     let router = router.layer(axum::middleware::from_fn(contain_request));
-    acceptor.run(HttpProtocol { router, limits, open: VecDeque::new() }).await;
+    let tls = acceptor.https.clone();
+    acceptor.run(HttpProtocol { router, limits, tls, open: VecDeque::new() }).await;
 }
 
 struct HttpProtocol {
     router: Router,
     limits: HttpLimits,
+    tls: Option<Arc<ServerTls>>,
     /// The tasks of the connections, the oldest first.
     open: VecDeque<AbortHandle>,
 }
@@ -71,18 +79,44 @@ impl Protocol for HttpProtocol {
     }
 
     fn serve(&mut self, stream: Stream, peer: Arc<Peer>, (): ()) -> io::Result<ControlFlow<()>> {
-        let caller = peer.caller(Principal::anonymous(), None);
-        let service = MapRequest::new(self.router.clone(), move |mut request: Request<Incoming>| {
-            request.extensions_mut().insert(caller.clone());
-            request
-        });
-        let connection = http1::Builder::new()
-            .timer(TokioTimer::new())
-            .header_read_timeout(self.limits.request_timeout)
-            .max_buf_size(self.limits.request_bytes)
-            .serve_connection(TokioIo::new(stream), TowerToHyperService::new(service));
+        let connection = serve_connection(stream, peer, self.router.clone(), self.limits, self.tls.clone());
         self.open.push_back(tokio::spawn(timeout(self.limits.connection_timeout, connection)).abort_handle());
         Ok(ControlFlow::Continue(()))
+    }
+}
+
+async fn serve_connection(
+    mut stream: Stream,
+    peer: Arc<Peer>,
+    router: Router,
+    limits: HttpLimits,
+    tls: Option<Arc<ServerTls>>,
+) -> io::Result<()> {
+    let mut user = None;
+    if let Some(tls) = &tls {
+        let log = |error: &io::Error| log_refusal(&peer, error);
+        stream = timeout(limits.request_timeout, stream.accept_tls(tls)).await?.inspect_err(log)?;
+        user = stream.certified_user(tls).inspect_err(log)?;
+    }
+    let caller = peer.caller(user.map_or_else(Principal::anonymous, |name| Principal::User(name.into())));
+    let is_encrypted = IsEncrypted(tls.is_some());
+    let service = MapRequest::new(router, move |mut request: Request<Incoming>| {
+        request.extensions_mut().insert(caller.clone());
+        request.extensions_mut().insert(is_encrypted);
+        request
+    });
+    let connection = http1::Builder::new()
+        .timer(TokioTimer::new())
+        .header_read_timeout(limits.request_timeout)
+        .max_buf_size(limits.request_bytes)
+        .serve_connection(TokioIo::new(stream), TowerToHyperService::new(service));
+    connection.await.map_err(io::Error::other)
+}
+
+fn log_refusal(peer: &Peer, error: &io::Error) {
+    static RATE: LogRate = LogRate::new(5);
+    if error.kind() == io::ErrorKind::PermissionDenied && RATE.permit(Instant::now()).is_some() {
+        tracing::info!(client = %peer.address, listener = %peer.listener, "closed a connection: {error}");
     }
 }
 

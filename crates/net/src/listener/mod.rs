@@ -13,5 +13,5 @@ mod socket;
 pub use acceptor::Acceptor;
 pub use broker::serve_broker;
 pub use controller::serve_controller;
-pub use http::{HttpLimits, serve_http};
+pub use http::{HttpLimits, IsEncrypted, serve_http};
 pub use socket::ListeningSocket;

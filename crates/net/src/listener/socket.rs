@@ -1,6 +1,8 @@
 use std::io;
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr, TcpListener, ToSocketAddrs};
+use std::sync::Arc;
 
+use raftsman_tls::ServerTls;
 use socket2::{Domain, Protocol, Socket, Type};
 
 /// Connections that may wait to be accepted. Kafka's default of 50 is too small: some are dropped
@@ -9,7 +11,10 @@ const BACKLOG: i32 = 1024;
 
 /// A bound port. Clients wait in its queue until an [`Acceptor`](super::Acceptor) serves it.
 #[derive(Debug)]
-pub struct ListeningSocket(TcpListener);
+pub struct ListeningSocket {
+    socket: TcpListener,
+    pub(super) https: Option<Arc<ServerTls>>,
+}
 
 impl ListeningSocket {
     /// Listens on a host given by name or address. An empty host and `0.0.0.0` mean all IPv6 and
@@ -47,21 +52,31 @@ impl ListeningSocket {
         }
         socket.bind(&address.into())?;
         socket.listen(BACKLOG)?;
-        Ok(ListeningSocket(socket.into()))
+        Ok(TcpListener::from(socket).into())
+    }
+
+    /// Lets [`serve_http`](super::serve_http) require TLS on this socket. The other protocols take
+    /// a [`ListenerSecurity`](crate::ListenerSecurity).
+    pub fn with_tls(self, https: Option<Arc<ServerTls>>) -> ListeningSocket {
+        ListeningSocket { https, ..self }
+    }
+
+    pub fn has_tls(&self) -> bool {
+        self.https.is_some()
     }
 
     pub fn local_addr(&self) -> io::Result<SocketAddr> {
-        self.0.local_addr()
+        self.socket.local_addr()
     }
 
     pub(super) fn into_async(self) -> io::Result<tokio::net::TcpListener> {
-        self.0.set_nonblocking(true)?;
-        tokio::net::TcpListener::from_std(self.0)
+        self.socket.set_nonblocking(true)?;
+        tokio::net::TcpListener::from_std(self.socket)
     }
 }
 
 impl From<TcpListener> for ListeningSocket {
     fn from(socket: TcpListener) -> ListeningSocket {
-        ListeningSocket(socket)
+        ListeningSocket { socket, https: None }
     }
 }

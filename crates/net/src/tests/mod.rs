@@ -7,6 +7,7 @@ mod logins;
 mod quotas;
 mod sasl;
 mod strangers;
+mod tls;
 
 use std::collections::VecDeque;
 use std::io::{Read, Write};
@@ -17,7 +18,7 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 use parking_lot::Mutex;
 use raftsman_protocol::{Frame, Writer};
-use raftsman_types::Principal;
+use raftsman_types::Caller;
 use tokio::sync::Notify;
 
 use crate::Close;
@@ -26,7 +27,7 @@ use crate::SaslServer;
 use crate::connection::byte_budget::ByteBudget;
 use crate::dispatcher::{ConnectionDispatcher, Dispatched, Dispatcher, Peer, Reply};
 use crate::listener::{Acceptor, ListeningSocket, serve_broker};
-use crate::{GrpcService, NetworkThreads};
+use crate::{GrpcService, ListenerSecurity, NetworkThreads};
 
 /// What the test dispatcher saw and waits for.
 #[derive(Default)]
@@ -41,7 +42,7 @@ struct Log {
 
 /// A frame is `[kind, id, ...]` padded to 8 bytes: `e`cho, `w`ait (overlapping) until released,
 /// `s`ilent, `c`lose, `b`ig answer, `h`old the thread until released, `t`hrottle, `m`ute without an
-/// answer, `p`anic.
+/// answer, `p`anic, `n`ame of the principal.
 #[derive(Clone)]
 struct TestDispatcher {
     log: Arc<Log>,
@@ -66,7 +67,7 @@ impl Dispatcher for TestDispatcher {
 }
 
 impl ConnectionDispatcher for TestDispatcher {
-    fn dispatch(&mut self, frame: Bytes, _principal: &Principal) -> Result<Dispatched, Close> {
+    fn dispatch(&mut self, frame: Bytes, caller: &Caller) -> Result<Dispatched, Close> {
         let (kind, id, log) = (frame[0], frame[1], self.log.clone());
         if kind == b'x' {
             return Err(Close::because("refused by the test"));
@@ -74,6 +75,7 @@ impl ConnectionDispatcher for TestDispatcher {
         if kind == b'p' {
             std::panic::resume_unwind(Box::new(()));
         }
+        let principal = caller.principal.to_string();
         let answer = async move {
             log.begun.lock().push(id);
             if kind == b'w' {
@@ -94,6 +96,7 @@ impl ConnectionDispatcher for TestDispatcher {
                 b's' | b'm' => None,
                 b'c' => return Err(Close::because("closed by the test")),
                 b'b' => Some(frame_of(&vec![id; 1 << 20])),
+                b'n' => Some(frame_of(principal.as_bytes())),
                 _ => Some(frame_of(&frame)),
             };
             Ok(Reply { frame, throttle })
@@ -129,6 +132,10 @@ pub(super) fn serve_with(config: NetworkConfig, grpc: Option<GrpcService>) -> Ne
 }
 
 pub(super) fn serve_as(config: NetworkConfig, grpc: Option<GrpcService>, sasl: Option<Arc<SaslServer>>) -> Net {
+    serve_secured(config, grpc, ListenerSecurity { sasl, ..ListenerSecurity::default() })
+}
+
+fn serve_secured(config: NetworkConfig, grpc: Option<GrpcService>, security: ListenerSecurity) -> Net {
     let log = Arc::new(Log::default());
     let dispatcher = Arc::new(TestDispatcher { log: log.clone() });
     let threads = Arc::new(NetworkThreads::start(config, dispatcher).unwrap());
@@ -140,7 +147,7 @@ pub(super) fn serve_as(config: NetworkConfig, grpc: Option<GrpcService>, sasl: O
         let _entered = runtime.enter();
         Acceptor::new("TEST".into(), socket).unwrap()
     };
-    runtime.spawn(serve_broker(acceptor, threads.clone(), grpc, sasl));
+    runtime.spawn(serve_broker(acceptor, threads.clone(), grpc, security));
     Net { log, address, budget, threads, runtime }
 }
 

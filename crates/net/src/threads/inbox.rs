@@ -3,7 +3,7 @@ use std::collections::VecDeque;
 use parking_lot::Mutex;
 use tokio::sync::{Notify, oneshot};
 
-use crate::threads::Accepted;
+use crate::threads::serve::Accepted;
 
 /// New connections and requests for a sign of life, for one network thread. The limits on
 /// connections bound its size, because waiting ones are counted.

@@ -1,6 +1,7 @@
 //! The threads that own connections.
 
 mod inbox;
+pub(crate) mod serve;
 
 use std::io;
 use std::sync::Arc;
@@ -12,31 +13,19 @@ use parking_lot::Mutex;
 use tokio::task::LocalSet;
 
 use crate::NetworkConfig;
+use crate::connection::Shared;
 #[cfg(test)]
 use crate::connection::byte_budget::ByteBudget;
-use crate::connection::frame_reader::FrameError;
-use crate::connection::grpc::{GrpcService, serve_grpc};
-use crate::connection::{Admission, Connection, End, Shared};
-use crate::dispatcher::{Dispatcher, Peer};
+use crate::dispatcher::Dispatcher;
+use crate::limits::ConnectionLimits;
 use crate::limits::creation_rate::CreationRate;
-use crate::limits::{ConnectionLimits, ConnectionPermit};
-use crate::metrics::{NetworkMetrics, OpenConnection};
-use crate::sasl::SaslServer;
-use crate::stream::{DetachedStream, OpenSockets};
+use crate::metrics::NetworkMetrics;
+use crate::stream::OpenSockets;
 use crate::threads::inbox::Inbox;
+use crate::threads::serve::{Accepted, serve};
 
 /// Disk reads that the connections of one network thread may run at the same time.
 const DISK_READERS_MAX: usize = 16;
-
-/// An accepted connection that is passed to a thread.
-pub(crate) struct Accepted {
-    pub(crate) socket: DetachedStream,
-    pub(crate) peer: Arc<Peer>,
-    pub(crate) place: ConnectionPermit,
-    pub(crate) grpc: Option<GrpcService>,
-    pub(crate) sasl: Option<Arc<SaslServer>>,
-    pub(crate) counted: OpenConnection,
-}
 
 /// `num.network.threads` threads, each with its own runtime. A thread serves its connections until
 /// they are closed.
@@ -104,6 +93,10 @@ impl NetworkThreads {
 
     pub(crate) fn dispatcher(&self) -> &dyn Dispatcher {
         &*self.shared.dispatcher
+    }
+
+    pub(crate) fn config(&self) -> &NetworkConfig {
+        &self.shared.config
     }
 
     /// The limits that all listeners share.
@@ -199,31 +192,4 @@ async fn serve_arrivals(inbox: Arc<Inbox>, sockets: Arc<OpenSockets>, shared: Sh
     while let Some(accepted) = inbox.next().await {
         tokio::task::spawn_local(serve(accepted, sockets.clone(), shared.clone()));
     }
-}
-
-async fn serve(accepted: Accepted, sockets: Arc<OpenSockets>, shared: Shared) {
-    let Accepted { socket, peer, place, grpc, sasl, counted } = accepted;
-    let socket = match socket.attach(&sockets) {
-        Ok(socket) => socket,
-        Err(error) => {
-            tracing::warn!(client = %peer.address, "a connection cannot be served: {error}");
-            return;
-        }
-    };
-    tracing::debug!(client = %peer.address, listener = %peer.listener, "connected");
-    let metrics = counted.metrics().clone();
-    let admission = Admission { takes_http2: grpc.is_some(), brokers_only: place.is_for_brokers(), sasl, metrics };
-    let (end, mut socket, rest, principal) = Connection::new(socket, &peer, shared, admission).serve().await;
-    match (end, grpc) {
-        (End::Frame(FrameError::Http2Preface), Some(grpc)) => {
-            socket.put_back(rest);
-            if let Err(error) = serve_grpc(socket, peer.caller(principal, None), grpc).await {
-                tracing::debug!(peer = %peer.address, "a gRPC connection ended: {error}");
-            }
-        }
-        (End::Client | End::Io(_), _) => tracing::debug!(client = %peer.address, "disconnected"),
-        (end @ (End::Idle(_) | End::FirstRequest(_)), _) => tracing::debug!(client = %peer.address, "closed: {end}"),
-        (end, _) => tracing::info!(client = %peer.address, listener = %peer.listener, "closed a connection: {end}"),
-    }
-    drop((place, counted));
 }

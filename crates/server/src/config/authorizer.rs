@@ -3,13 +3,11 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use raftsman_broker::config::SecurityProtocol;
 use raftsman_metadata::AuthorizerSettings;
 use raftsman_settings::node;
 use raftsman_types::Principal;
 
 use super::input::{ConfigError, Settings, Warning};
-use super::listeners::{ListenerMap, NodeTraffic, login};
 
 const STANDARD: &str = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
 /// The class of Kafka with ZooKeeper, which judges in the same way.
@@ -18,7 +16,6 @@ const OLDER: &str = "kafka.security.authorizer.AclAuthorizer";
 /// `None` if the node has no authorizer.
 pub(super) fn derive(
     settings: &Settings,
-    listeners: &ListenerMap,
     warnings: &mut Vec<Warning>,
 ) -> Result<Option<AuthorizerSettings>, ConfigError> {
     refuse_per_listener(settings)?;
@@ -28,21 +25,37 @@ pub(super) fn derive(
     if ![STANDARD, OLDER].contains(&class) {
         return Err(settings.refuse(node::AUTHORIZER_CLASS_NAME, format!("{STANDARD}; other Java classes are not run")));
     }
-    let mut authorizer = AuthorizerSettings {
+    let authorizer = AuthorizerSettings {
         super_users: super_users(settings, warnings)?,
         own_users: BTreeSet::new(),
         allows_if_no_acl: settings.flag(node::ALLOW_EVERYONE_IF_NO_ACL_FOUND),
         only_logs: settings.flag(node::AUTHORIZER_LOG_ONLY),
     };
-    for (listener, principal) in own_principals(settings, listeners)? {
+    if authorizer.only_logs {
+        let key = node::AUTHORIZER_LOG_ONLY;
+        warnings.push(Warning::Assumed(format!("{key}=true: nothing is refused, and everybody may do everything")));
+    }
+    Ok(Some(authorizer))
+}
+
+/// Gives nodes the rights that they need of each other. `own` are the listeners on which this node
+/// serves other nodes, each with the principal that it sees when this node connects to it.
+///
+/// # Errors
+/// The authorizer would lock the nodes out.
+pub(crate) fn with_own_users(
+    mut authorizer: AuthorizerSettings,
+    own: Vec<(String, Principal)>,
+) -> Result<AuthorizerSettings, ConfigError> {
+    for (listener, principal) in own {
         let Principal::User(user) = &principal else { continue };
         if principal != Principal::anonymous() {
             authorizer.own_users.insert(user.clone());
         } else if authorizer.super_users.contains(user) {
-            warnings.push(Warning::Assumed(format!(
+            tracing::warn!(
                 "{principal} is in super.users, so everybody who reaches listener {listener}, or another one without \
                  a login, may do everything"
-            )));
+            );
         } else if !authorizer.only_logs {
             return Err(ConfigError::Contradiction(format!(
                 "nodes do not log in on listener {listener}, so the authorizer would refuse them as {principal}: give \
@@ -51,29 +64,7 @@ pub(super) fn derive(
             )));
         }
     }
-    if authorizer.only_logs {
-        let key = node::AUTHORIZER_LOG_ONLY;
-        warnings.push(Warning::Assumed(format!("{key}=true: nothing is refused, and everybody may do everything")));
-    }
-    Ok(Some(authorizer))
-}
-
-/// The listeners on which this node serves other nodes, each with the principal that it sees when
-/// this node's own settings are used to connect to it.
-fn own_principals(settings: &Settings, listeners: &ListenerMap) -> Result<Vec<(String, Principal)>, ConfigError> {
-    let mut principals = Vec::new();
-    let of_broker = listeners.broker.iter().zip(&listeners.protocols);
-    for (endpoint, protocol) in of_broker.filter(|(endpoint, _)| endpoint.name == listeners.inter_broker) {
-        let principal = match protocol {
-            SecurityProtocol::SaslPlaintext => login(settings, &endpoint.name, NodeTraffic::InterBroker)?
-                .user_name()
-                .map_or_else(Principal::anonymous, Principal::User),
-            _ => Principal::anonymous(),
-        };
-        principals.push((endpoint.name.clone(), principal));
-    }
-    principals.extend(listeners.controller.iter().map(|endpoint| (endpoint.name.clone(), Principal::anonymous())));
-    Ok(principals)
+    Ok(authorizer)
 }
 
 /// Semicolons separate the principals, because the subjects of certificates have commas.

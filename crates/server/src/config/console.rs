@@ -43,7 +43,8 @@ impl ConsoleConfig {
             warnings.extend(is_given.then_some(Warning::Assumed(ignored)));
             return Ok(None);
         }
-        let needs_login = listeners.protocols.iter().any(|protocol| *protocol != SecurityProtocol::Plaintext);
+        let needs_login =
+            listeners.broker.iter().any(|l| listeners.protocols.of(&l.name) != Some(SecurityProtocol::Plaintext));
         if needs_login && !is_given {
             return Ok(None);
         }

@@ -13,8 +13,10 @@ mod server_config;
 #[cfg(test)]
 mod tests;
 
+pub(crate) use authorizer::with_own_users;
 pub use console::ConsoleConfig;
 pub use input::{ConfigError, Settings, Source, Warning, process_environment, read_text, resolve_placeholders};
+pub(crate) use listeners::{CONSOLE, HEALTH, is_https, tls_settings};
 pub use listeners::{Endpoint, ListenerMap, VoterAddress, client_login, join_host_port, parse_host_port};
 pub(crate) use listeners::{NodeTraffic, login, sasl_server};
 pub use server_config::{DEFAULT_DATA_DIRECTORY, Roles, ServerConfig};

@@ -2,7 +2,7 @@ use std::fs;
 use std::net::ToSocketAddrs;
 use std::path::{Path, PathBuf};
 
-use raftsman_metadata::Authorizer;
+use raftsman_metadata::AuthorizerSettings;
 use raftsman_settings::{Setting, node};
 
 use super::console::ConsoleConfig;
@@ -10,7 +10,6 @@ use super::input::{ConfigError, Settings, Warning};
 use super::listeners::{self, Endpoint, ListenerMap, RolesWanted, VoterAddress, parse_host_port};
 use super::quorum::Quorum;
 use super::{authorizer, own_cluster};
-use crate::logging;
 
 /// The data directory of a node that is started without a file, relative to the working directory.
 pub const DEFAULT_DATA_DIRECTORY: &str = "raftsman-data/single";
@@ -29,7 +28,8 @@ pub struct ServerConfig {
     /// From `node.id`, or the older `broker.id`.
     pub node_id: i32,
     pub listeners: ListenerMap,
-    pub authorizer: Authorizer,
+    /// Without the node's own users, which are known once its keys are read.
+    pub authorizer: Option<AuthorizerSettings>,
     /// From `controller.quorum.voters`. If the configuration names no other controller, this node
     /// is the only voter.
     pub voters: Vec<VoterAddress>,
@@ -80,7 +80,7 @@ impl ServerConfig {
         let node_id = node_id(&settings)?;
         let wanted = RolesWanted { broker: roles.broker, controller: roles.controller };
         let listeners = ListenerMap::derive(&settings, wanted, || own_host(settings.has_file()), warnings)?;
-        let authorizer = logging::authorizer(authorizer::derive(&settings, &listeners, warnings)?);
+        let authorizer = authorizer::derive(&settings, warnings)?;
         let own = listeners.controller.as_ref().zip(listeners.controller_advertised.as_ref());
         let quorum = Quorum::derive(&settings, node_id, roles.controller, own)?;
         let log_dirs = log_dirs(&settings)?;
@@ -105,6 +105,7 @@ impl ServerConfig {
             if alone && !settings.is_given(key) { 0 } else { settings.number(key)? };
         check_sessions(&settings)?;
         warnings.extend(own_cluster::check(&settings, alone, &log_dirs)?);
+        listeners::check_effect(&settings, &listeners, warnings)?;
         warnings.extend(listeners::warnings(&settings, &listeners));
         let console = ConsoleConfig::derive(&settings, &listeners, warnings)?;
         Ok(ServerConfig {
@@ -141,6 +142,15 @@ impl ServerConfig {
             all.push(self.metadata_log_dir.clone());
         }
         all
+    }
+
+    /// The host under which others connect to one of this node's listeners for Kafka's protocol.
+    pub(crate) fn host_of(&self, listener: &str) -> Option<&str> {
+        let Some(of_controller) = self.listeners.controller_advertised.as_ref().filter(|l| l.name == listener) else {
+            return self.advertised(listener).map(|endpoint| endpoint.host.as_str());
+        };
+        let as_voter = self.voters.iter().find(|voter| voter.node_id == self.node_id);
+        Some(as_voter.map_or(&of_controller.host, |voter| &voter.host))
     }
 
     /// The advertised address of a broker listener.

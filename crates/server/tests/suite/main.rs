@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used, reason = "tests may panic")]
 
 mod broker_settings;
+mod closed;
 mod live_settings;
 mod read_committed;
 mod server;

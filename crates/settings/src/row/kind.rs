@@ -14,10 +14,10 @@ pub enum InvalidConfig {
     #[error("Cannot update these configs dynamically: [{0}]")]
     NotDynamic(String),
     /// Keys and certificates change while brokers run, but only those of a single listener.
-    #[error(
-        "{0} can only be changed per listener while brokers run, as listener.name.NAME.{0}; this version has no TLS yet"
-    )]
+    #[error("{0} can only be changed per listener while brokers run, as listener.name.NAME.{0}")]
     OnlyPerListener(String),
+    #[error("Cannot update these configs at default cluster level, broker id must be specified: [{0}]")]
+    OnlyPerBroker(String),
     /// Kafka can alter this setting while brokers run, but this version cannot yet.
     #[error("{0} cannot change while brokers run in this version yet: set it in server.properties and restart")]
     NotDynamicYet(String),

@@ -137,10 +137,15 @@ fn only_some_broker_settings_can_be_altered_while_brokers_run() {
     assert_eq!(refused("node.id", "2", Cluster).as_deref(), Some("Cannot update these configs dynamically: [node.id]"));
     let only_prefixed = refused("ssl.truststore.type", "PKCS12", Broker);
     assert!(only_prefixed.is_some_and(|message| message.contains("listener.name.NAME.ssl.truststore.type")));
-    for of_listener in ["ssl.keystore.location", "scram-sha-256.sasl.jaas.config", "max.connections.per.ip"] {
+    for of_listener in ["ssl.client.auth", "scram-sha-256.sasl.jaas.config", "max.connections.per.ip"] {
         let name = format!("listener.name.outside.{of_listener}");
         assert!(refused(&name, "2", Broker).is_some_and(|message| message.contains("no effect")), "{name}");
     }
+    let keystore = "listener.name.outside.ssl.keystore.location";
+    assert_eq!(refused(keystore, "/new.p12", Broker), None);
+    assert!(refused(keystore, "/new.p12", Cluster).is_some_and(|message| message.contains("broker id")));
+    assert!(refused(keystore, "${env:HOME}", Broker).is_some_and(|message| message.contains("placeholder")));
+    assert!(refused("ssl.client.auth", "required", Broker).is_some());
     assert_eq!(refused("num.io.threads", "2", Cluster), None, "without effect, as in files");
     assert!(refused("num.io.threads", "many", Cluster).is_some_and(|message| message.contains("type INT")));
     assert_eq!(refused("a.plugins.own", "2", Broker), None, "as in Kafka");
@@ -156,21 +161,15 @@ fn protection_and_placeholders_cannot_be_set_while_brokers_run_but_limits_of_lis
         let checked = DynamicBrokerConfig::validate(key, value, BrokerConfigScope::Cluster);
         checked.err().map(|error| error.to_string()).unwrap_or_default()
     };
-    for (key, value) in [
-        ("ssl.client.auth", "required"),
-        ("principal.builder.class", "com.example.Strict"),
-        ("listener.name.outside.ssl.client.auth", "required"),
-    ] {
+    for (key, value) in [("principal.builder.class", "com.example.Strict")] {
         assert!(refusal(key, value).contains("promises a protection"), "{key}");
     }
     assert!(refusal("super.users", "User:admin").contains("dynamically"));
     assert!(refusal("ssl.provider", "${file:/secrets:key}").contains("placeholder"));
     assert!(refusal("listener.name.outside.max.connections", "-1").contains("at least 0"));
-    for (key, value) in [
-        ("ssl.client.auth", "none"),
-        ("listener.name.outside.max.connections", "3"),
-        ("listener.name.outside.max.connection.creation.rate", "3"),
-    ] {
+    for (key, value) in
+        [("listener.name.outside.max.connections", "3"), ("listener.name.outside.max.connection.creation.rate", "3")]
+    {
         assert_eq!(refusal(key, value), "", "{key}");
     }
 }

@@ -13,7 +13,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use raftsman_net::{ConnectionDispatcher, Dispatched, Dispatcher, Peer};
 use raftsman_protocol::{ApiKey, Reader, RequestHeader};
-use raftsman_types::Principal;
+use raftsman_types::Caller;
 
 use super::registry::{Api, Call, api, refuse_version};
 use super::{Close, Context, admin, cluster, security};
@@ -62,7 +62,7 @@ struct ClientConnection {
 }
 
 impl ConnectionDispatcher for ClientConnection {
-    fn dispatch(&mut self, frame: Bytes, principal: &Principal) -> Result<Dispatched, Close> {
+    fn dispatch(&mut self, frame: Bytes, caller: &Caller) -> Result<Dispatched, Close> {
         let mut body = Reader::new(frame);
         let header =
             RequestHeader::decode(&mut body).map_err(|e| Close::because(format!("a malformed request header: {e}")))?;
@@ -79,7 +79,7 @@ impl ConnectionDispatcher for ClientConnection {
             return Err(Close::because("this controller is not in its cluster yet; its log says what it waits for"));
         }
         let context = Arc::new(Context {
-            caller: self.peer.caller(principal.clone(), header.client_id.as_deref()),
+            caller: caller.with_client_id(header.client_id.as_deref()),
             rights: api.rights,
             peer: self.peer.clone(),
             software: Arc::default(),

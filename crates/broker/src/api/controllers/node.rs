@@ -50,7 +50,9 @@ impl Node for ControllerNode {
         self.controller.get_or_init(|| {
             // These requests come from no broker, so there is no registration to check.
             let standing = Standing::new(BrokerId::NONE, IncarnationId(Uuid::ZERO), self.config.cluster_id.clone());
-            ControllerClient::new(Handle::current(), Arc::new(standing), self.config.controller_endpoints.clone())
+            let (endpoints, security) =
+                (self.config.controller_endpoints.clone(), self.config.controller_security.clone());
+            ControllerClient::new(Handle::current(), Arc::new(standing), endpoints, security)
         })
     }
 

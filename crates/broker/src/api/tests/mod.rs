@@ -96,7 +96,8 @@ impl TestBroker {
         directory.write_meta_properties(&properties).unwrap();
         let incarnation = IncarnationId(Uuid([9; 16]));
         let standing = Arc::new(Standing::new(config.node_id, incarnation, Some("test-cluster".into())));
-        let controller = ControllerClient::new(Handle::current(), standing.clone(), Vec::new());
+        let controller =
+            ControllerClient::new(Handle::current(), standing.clone(), Vec::new(), raftsman_net::Security::Plaintext);
         let link = Arc::new(controller.clone());
         let replicas = ReplicaManager::open(replicas, vec![directory], link, Handle::current()).unwrap();
         let metadata = MetadataCache::new(Arc::new(image));
@@ -160,7 +161,7 @@ impl TestBroker {
     }
 
     async fn dispatch(&self, frame: Bytes) -> Result<Reply, Close> {
-        let dispatched = self.client.lock().dispatch(frame, &Principal::anonymous())?;
+        let dispatched = self.client.lock().dispatch(frame, &raftsman_types::Caller::of(Principal::anonymous()))?;
         dispatched.answer.await
     }
 

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
+use raftsman_net::Security;
 use raftsman_rpc::ACTIVE_CONTROLLER_KEY;
 use raftsman_rpc::controller::controller_client::ControllerClient as Rpc;
 use raftsman_rpc::controller::{
@@ -67,8 +68,13 @@ pub(crate) enum ForwardOutcome {
 
 impl ControllerClient {
     /// A client that connects from `runtime` and first tries these controllers (host, port).
-    pub fn new(runtime: Handle, standing: Arc<Standing>, endpoints: Vec<(String, u16)>) -> ControllerClient {
-        let controllers = Arc::new(Controllers::new(endpoints));
+    pub fn new(
+        runtime: Handle,
+        standing: Arc<Standing>,
+        endpoints: Vec<(String, u16)>,
+        security: Security,
+    ) -> ControllerClient {
+        let controllers = Arc::new(Controllers::new(endpoints, security));
         let (unreachable, unreported_directories) = (Mutex::default(), UnreportedDirectories::default());
         ControllerClient {
             inner: Arc::new(Inner { runtime, standing, controllers, unreachable, unreported_directories }),

@@ -53,6 +53,7 @@ pub(crate) enum AttemptError {
 /// Finds the active controller and keeps the connections to controllers.
 pub(crate) struct Controllers {
     endpoints: Vec<String>,
+    security: Security,
     channels: Mutex<HashMap<(Purpose, String), Channel>>,
     active: Mutex<Option<String>>,
     /// The newest version of the metadata that an active controller has reported.
@@ -75,10 +76,11 @@ pub(crate) struct Search {
 }
 
 impl Controllers {
-    pub(crate) fn new(endpoints: Vec<(String, u16)>) -> Controllers {
+    pub(crate) fn new(endpoints: Vec<(String, u16)>, security: Security) -> Controllers {
         let endpoints = endpoints.into_iter().map(|(host, port)| raftsman_net::join_host_port(&host, port)).collect();
         Controllers {
             endpoints,
+            security,
             channels: Mutex::default(),
             active: Mutex::default(),
             committed: watch::Sender::new(0),
@@ -131,7 +133,7 @@ impl Controllers {
         }
         let endpoint = raftsman_net::endpoint(address)
             .map_err(|e| AttemptError::Unsent(format!("{address} is no address: {e}")))?;
-        let connecting = endpoint.connect_with_connector(raftsman_net::connector(SILENCE_LIMIT, Security::Plaintext));
+        let connecting = endpoint.connect_with_connector(raftsman_net::connector(SILENCE_LIMIT, self.security.clone()));
         let channel = connecting.await.map_err(|e| AttemptError::Unsent(format!("{address}: {}", root_cause(&e))))?;
         self.channels.lock().insert(key, channel.clone());
         Ok(channel)

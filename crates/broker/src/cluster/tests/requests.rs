@@ -14,7 +14,7 @@ const LONG: Duration = Duration::from_secs(20);
 
 pub(super) fn client(endpoints: Vec<(String, u16)>) -> ControllerClient {
     let standing = Standing::new(BrokerId(1), IncarnationId::default(), None);
-    ControllerClient::new(Handle::current(), Arc::new(standing), endpoints)
+    ControllerClient::new(Handle::current(), Arc::new(standing), endpoints, raftsman_net::Security::Plaintext)
 }
 
 /// Forwards a request and tells the version of the answer.

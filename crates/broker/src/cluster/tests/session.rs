@@ -69,7 +69,12 @@ impl Drop for Running {
 
 fn run(controller: &FakeController) -> Running {
     let standing = Arc::new(Standing::new(BrokerId(1), IncarnationId::default(), None));
-    let client = ControllerClient::new(Handle::current(), standing.clone(), vec![controller.endpoint()]);
+    let client = ControllerClient::new(
+        Handle::current(),
+        standing.clone(),
+        vec![controller.endpoint()],
+        raftsman_net::Security::Plaintext,
+    );
     let (wants_shutdown, wishes) = watch::channel(false);
     let (cache, epochs) = (MetadataCache::default(), Arc::new(Epochs::default()));
     let session = Session {

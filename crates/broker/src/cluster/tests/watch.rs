@@ -12,7 +12,8 @@ use crate::cluster::{MetadataWatch, Standing};
 
 fn follow(endpoints: Vec<(String, u16)>) -> (tokio::task::JoinHandle<String>, watch::Receiver<Arc<MetadataImage>>) {
     let standing = Arc::new(Standing::new(BrokerId(1), IncarnationId::default(), None));
-    let (watch, images) = MetadataWatch::new(Arc::new(Controllers::new(endpoints)), standing);
+    let (watch, images) =
+        MetadataWatch::new(Arc::new(Controllers::new(endpoints, raftsman_net::Security::Plaintext)), standing);
     (tokio::spawn(watch.follow()), images)
 }
 
@@ -85,7 +86,8 @@ async fn the_next_controller_goes_on_where_the_last_one_died() {
 async fn a_controller_that_falls_behind_the_active_one_is_left() {
     let cut_off = FakeController::start(Script { feeds: vec![vec![batch(0, 1)]], ..Script::default() });
     let active = FakeController::start(Script { feeds: vec![vec![batch(1, 2)]], ..Script::default() });
-    let controllers = Arc::new(Controllers::new(vec![cut_off.endpoint(), active.endpoint()]));
+    let controllers =
+        Arc::new(Controllers::new(vec![cut_off.endpoint(), active.endpoint()], raftsman_net::Security::Plaintext));
     let standing = Arc::new(Standing::new(BrokerId(1), IncarnationId::default(), None));
     let (watch, mut images) = MetadataWatch::new(controllers.clone(), standing);
     let following = tokio::spawn(watch.follow());

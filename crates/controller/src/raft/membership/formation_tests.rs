@@ -37,6 +37,7 @@ fn config(id: i32, ports: &[u16], home: &Path) -> ControllerConfig {
         authorizer: raftsman_metadata::Authorizer::NONE,
         raft: RaftTimings::default(),
         inter_broker_security: raftsman_net::Security::Plaintext,
+        controller_security: raftsman_net::Security::Plaintext,
         listener_limits: ListenerLimits::default(),
         joins_as_voter: false,
     }

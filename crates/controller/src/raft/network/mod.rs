@@ -19,6 +19,7 @@ use openraft::raft::{
     VoteResponse,
 };
 use prost::Message;
+use raftsman_net::Security;
 use raftsman_rpc::ConvertError;
 use raftsman_rpc::raft as pb;
 use raftsman_rpc::raft::raft_client::RaftClient;
@@ -53,6 +54,7 @@ pub(super) struct NetworkFactory {
     pub identity: Arc<Identity>,
     pub address_book: Arc<AddressBook>,
     pub contacts: Arc<Contacts>,
+    pub security: Security,
 }
 
 impl RaftNetworkFactory<TypeConfig> for NetworkFactory {
@@ -61,7 +63,8 @@ impl RaftNetworkFactory<TypeConfig> for NetworkFactory {
     async fn new_client(&mut self, target: RaftId, node: &QuorumNode) -> Network {
         let (identity, address_book, contacts) =
             (self.identity.clone(), self.address_book.clone(), self.contacts.clone());
-        Network { identity, address_book, contacts, target, node: node.clone(), connection: None, large_append: None }
+        let (security, node) = (self.security.clone(), node.clone());
+        Network { identity, address_book, contacts, security, target, node, connection: None, large_append: None }
     }
 }
 
@@ -70,6 +73,7 @@ pub(super) struct Network {
     identity: Arc<Identity>,
     address_book: Arc<AddressBook>,
     contacts: Arc<Contacts>,
+    security: Security,
     target: RaftId,
     node: QuorumNode,
     /// The address at which the member was last looked for, and a client for it.
@@ -105,7 +109,7 @@ impl Network {
         {
             return Ok(client.clone());
         }
-        let made = channel(&address).map(client).map_err(|error| {
+        let made = channel(&address, &self.security).map(client).map_err(|error| {
             self.address_book.mark_missed(&self.node, &address);
             Unreachable::new(&Status::invalid_argument(format!("{address} is no address: {error}")))
         })?;

@@ -16,8 +16,8 @@ const WATCHED: Duration = Duration::from_millis(50);
 pub(in crate::raft) const MAX_MESSAGE_BYTES: usize = 8 << 20;
 
 /// A channel that connects when it is first used.
-pub(super) fn channel(address: &str) -> Result<Channel, tonic::transport::Error> {
-    Ok(endpoint(address)?.connect_with_connector_lazy(connector(SILENCE_LIMIT, Security::Plaintext)))
+pub(super) fn channel(address: &str, security: &Security) -> Result<Channel, tonic::transport::Error> {
+    Ok(endpoint(address)?.connect_with_connector_lazy(connector(SILENCE_LIMIT, security.clone())))
 }
 
 pub(super) fn client(channel: Channel) -> RaftClient<Channel> {
@@ -25,8 +25,9 @@ pub(super) fn client(channel: Channel) -> RaftClient<Channel> {
 }
 
 /// Connections for everything but Raft's own messages, one per address.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(in crate::raft) struct Peers {
+    security: Security,
     channels: Mutex<HashMap<String, Channel>>,
 }
 
@@ -34,6 +35,10 @@ pub(in crate::raft) struct Peers {
 const MAX_CHANNELS: usize = 64;
 
 impl Peers {
+    pub fn new(security: Security) -> Peers {
+        Peers { security, channels: Mutex::default() }
+    }
+
     /// A client for the controller at an address. It connects when it is first used.
     ///
     /// # Errors
@@ -43,8 +48,8 @@ impl Peers {
         if let Some(channel) = channels.get(address) {
             return Ok(client(channel.clone()));
         }
-        let channel =
-            channel(address).map_err(|e| Status::invalid_argument(format!("{address} is no address: {e}")))?;
+        let channel = channel(address, &self.security)
+            .map_err(|e| Status::invalid_argument(format!("{address} is no address: {e}")))?;
         if channels.len() >= MAX_CHANNELS {
             channels.clear();
         }
@@ -63,7 +68,8 @@ pub(crate) enum Dial {
     Unanswered,
 }
 
-/// Connects to an address to check whether its process is alive.
+/// Connects to an address to check whether its process is alive. There is no handshake and no login,
+/// because a node that refuses them is alive.
 ///
 /// For a process that is being killed, the kernel still accepts connections until the listener is
 /// closed, and then resets them. So a new connection is watched for a moment.

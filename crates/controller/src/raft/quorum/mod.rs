@@ -125,6 +125,7 @@ impl Quorum {
             identity: identity.clone(),
             address_book: address_book.clone(),
             contacts: contacts.clone(),
+            security: config.controller_security.clone(),
         };
         let mut log = storage.log.clone();
         let vote = log.read_vote().await.map_err(|e| format!("Raft cannot start: {e}"))?;
@@ -138,7 +139,7 @@ impl Quorum {
             log,
             identity,
             address_book,
-            peers: Peers::default(),
+            peers: Peers::new(config.controller_security.clone()),
             feed: storage.feed,
             contacts,
             authorizer: config.authorizer.clone(),

@@ -84,6 +84,7 @@ impl Node {
             defaults: ClusterSettings::default(),
             authorizer: raftsman_metadata::Authorizer::NONE,
             inter_broker_security: raftsman_net::Security::Plaintext,
+            controller_security: raftsman_net::Security::Plaintext,
             // A pause of a busy machine must not cause an election.
             raft: RaftTimings {
                 election_timeout_min_ms: 1_000,

@@ -209,6 +209,11 @@ impl Settings {
         self.given.get(key.as_str()).is_some_and(|(value, _)| !value.is_empty())
     }
 
+    /// The text that was set under a name, even if it is empty.
+    pub(crate) fn as_written(&self, name: &str) -> Option<&str> {
+        self.given.get(name).map(|(value, _)| value.as_str())
+    }
+
     /// The text that was set, else the key's default, if it has one. For messages and comparisons.
     pub(crate) fn raw<T>(&self, key: impl NodeKey<T>) -> Option<&str> {
         let default = || ConfigKey::of_node(key.as_str()).and_then(|known| known.default);

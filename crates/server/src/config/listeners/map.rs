@@ -2,12 +2,11 @@
 //! them: which sockets to open, which are for clients, brokers and controllers, and which addresses
 //! to advertise.
 
-use raftsman_broker::config::SecurityProtocol;
-use raftsman_settings::syntax::elements;
 use raftsman_settings::{List, Setting, node};
 
 use super::defaults;
 use super::endpoint::{Endpoint, parse_host_port};
+use super::protocols::Protocols;
 use crate::config::input::{ConfigError, Settings, Warning};
 
 /// A node's listeners: those for clients and brokers, and the one for controllers.
@@ -18,10 +17,12 @@ pub struct ListenerMap {
     pub broker: Vec<Endpoint>,
     /// The advertised address of each listener in `broker`, in the same order.
     pub advertised: Vec<Endpoint>,
-    /// The security protocol of each listener in `broker`, in the same order.
-    pub protocols: Vec<SecurityProtocol>,
+    /// Has a valid entry for each listener in [`ListenerMap::used`].
+    pub protocols: Protocols,
     /// The name of the listener that other brokers connect to.
     pub inter_broker: String,
+    /// The name of the listener at which this node reaches controllers.
+    pub of_controllers: String,
     /// The first listener in `listeners` that is one of `controller.listener.names`. `None` without
     /// the controller role.
     pub controller: Option<Endpoint>,
@@ -52,14 +53,9 @@ impl ListenerMap {
         refuse_repeats(settings, &listeners)?;
         let controller_names: Vec<String> =
             settings.list(node::CONTROLLER_LISTENER_NAMES).iter().map(|name| name.to_ascii_uppercase()).collect();
-        // Also without the controller role: such a broker would connect to them without protection.
-        for name in &controller_names {
-            if mapped_protocol(settings, name)?.is_some_and(|protocol| protocol != "PLAINTEXT") {
-                return Err(not_served(name, "controllers have no security protocol yet", "PLAINTEXT"));
-            }
-        }
+        let mut protocols = Protocols::derive(settings, &controller_names)?;
         for listener in &listeners {
-            protocol_of(settings, &listener.name, &controller_names)?;
+            protocols.require(settings, &listener.name)?;
         }
         let (controllers, brokers): (Vec<_>, Vec<_>) =
             listeners.into_iter().partition(|listener| controller_names.contains(&listener.name));
@@ -71,12 +67,26 @@ impl ListenerMap {
             .map(|l| advertised_endpoint(l, &configured, &mut own_host))
             .collect::<Result<Vec<_>, _>>()?;
         check_advertised(settings, &advertised, &configured, &controller_names, &brokers)?;
-        let protocols = brokers.iter().map(|listener| protocol_of(settings, &listener.name, &controller_names));
-        let protocols = protocols.collect::<Result<Vec<_>, _>>()?;
         let controller = controllers.into_iter().next();
+        let of_controllers = controller.as_ref().map_or(&controller_names[0], |listener| &listener.name).clone();
+        protocols.require_or_assume(settings, &of_controllers)?;
+        warnings.extend(protocols.warning().map(Warning::Assumed));
         warnings.extend(own_host.warning(&configured));
         let controller_advertised = controller.as_ref().map(|l| controller_endpoint(l, &configured, &mut own_host));
-        Ok(ListenerMap { broker: brokers, advertised, protocols, inter_broker, controller, controller_advertised })
+        Ok(ListenerMap {
+            broker: brokers,
+            advertised,
+            protocols,
+            inter_broker,
+            of_controllers,
+            controller,
+            controller_advertised,
+        })
+    }
+
+    /// The names of this node's listeners, and of the one at which it reaches controllers.
+    pub fn used(&self) -> impl Iterator<Item = &str> {
+        self.broker.iter().map(|listener| listener.name.as_str()).chain([self.of_controllers.as_str()])
     }
 }
 
@@ -153,45 +163,6 @@ fn refuse_repeats(settings: &Settings, listeners: &[Endpoint]) -> Result<(), Con
         }
     }
     Ok(())
-}
-
-/// The listener's entry in `listener.security.protocol.map`, in upper case.
-fn mapped_protocol(settings: &Settings, name: &str) -> Result<Option<String>, ConfigError> {
-    let key = node::LISTENER_SECURITY_PROTOCOL_MAP;
-    let mut protocol = None;
-    for entry in elements(settings.text(key).unwrap_or_default()) {
-        let (listener, value) = entry.split_once(':').ok_or_else(|| settings.refuse(key, "a list of NAME:PROTOCOL"))?;
-        if listener.trim().eq_ignore_ascii_case(name) {
-            protocol = Some(value.trim().to_ascii_uppercase());
-        }
-    }
-    Ok(protocol)
-}
-
-fn protocol_of(settings: &Settings, name: &str, controllers: &[String]) -> Result<SecurityProtocol, ConfigError> {
-    let key = node::LISTENER_SECURITY_PROTOCOL_MAP;
-    let protocol = mapped_protocol(settings, name)?;
-    // A controller listener needs no entry while the map has its default (KIP-901), or while
-    // controllers are not configured.
-    let is_default = !settings.is_given(key) || !settings.is_given(node::CONTROLLER_LISTENER_NAMES);
-    if protocol.is_none() && controllers.iter().any(|c| c == name) && is_default {
-        return Ok(SecurityProtocol::Plaintext);
-    }
-    match protocol.as_deref() {
-        Some("PLAINTEXT") => Ok(SecurityProtocol::Plaintext),
-        Some("SASL_PLAINTEXT") => Ok(SecurityProtocol::SaslPlaintext),
-        Some("SSL" | "SASL_SSL") => Err(not_served(name, "there is no TLS yet", "PLAINTEXT or SASL_PLAINTEXT")),
-        Some(_) => Err(settings.refuse(key, "PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL for each listener")),
-        None => Err(ConfigError::Contradiction(format!(
-            "no security protocol is set for listener {name}: add {name}:PLAINTEXT to {key}"
-        ))),
-    }
-}
-
-fn not_served(listener: &str, why: &str, instead: &str) -> ConfigError {
-    ConfigError::Contradiction(format!(
-        "listener {listener}: {why}; map it to {instead} in listener.security.protocol.map"
-    ))
 }
 
 fn check_roles(

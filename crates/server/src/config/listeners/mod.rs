@@ -1,9 +1,11 @@
-//! A node's listeners: their addresses, their roles and their logins.
+//! A node's listeners: their addresses, their roles, their TLS and their logins.
 
 mod defaults;
 mod endpoint;
 mod map;
+mod protocols;
 mod sasl;
+mod tls;
 mod warnings;
 
 pub use endpoint::{Endpoint, VoterAddress, join_host_port, parse_host_port};
@@ -13,4 +15,6 @@ pub use sasl::client_login;
 #[cfg(test)]
 pub(super) use sasl::sasl_settings;
 pub(crate) use sasl::{NodeTraffic, login, sasl_server};
+pub(super) use tls::check_effect;
+pub(crate) use tls::{CONSOLE, HEALTH, is_https, tls_settings};
 pub(super) use warnings::warnings;

@@ -1,16 +1,25 @@
 //! Warnings about settings that seem to protect a listener and do not.
 
 use raftsman_broker::config::SecurityProtocol;
+use raftsman_net::TlsSettings;
 use raftsman_settings::{ConfigKey, listener, node};
 
 use super::map::ListenerMap;
+use super::tls::{CONSOLE, HEALTH, has_tls};
 use crate::config::input::{JAAS, Settings, Warning};
 
 pub fn warnings(settings: &Settings, listeners: &ListenerMap) -> Vec<Warning> {
     let mut warnings = Vec::new();
     for (key, from) in settings.keys().filter(|(key, _)| ConfigKey::is_of_listener(key)) {
         let of_controller = listeners.controller.as_ref().and_then(|endpoint| listener::strip(key, &endpoint.name));
+        let is_of_tls = |name: &str| {
+            listener::strip(key, name).is_some_and(|rest| TlsSettings::KEYS.contains(&rest))
+                && has_tls(settings, listeners, name)
+        };
         if of_controller == Some(node::MAX_CONNECTIONS.name())
+            || listeners.protocols.names().chain([CONSOLE, HEALTH]).any(is_of_tls)
+            || listener::strip(key, &listeners.of_controllers)
+                .is_some_and(|rest| listener::is_served(rest) && !listener::LIMITS.contains(&rest))
             || listeners
                 .broker
                 .iter()
@@ -28,11 +37,11 @@ pub fn warnings(settings: &Settings, listeners: &ListenerMap) -> Vec<Warning> {
         });
     }
     let has_users = settings.jaas_file().is_some() || settings.keys().any(|(key, _)| key.ends_with(JAAS));
-    let has_login = listeners.protocols.contains(&SecurityProtocol::SaslPlaintext);
+    let has_login = listeners.used().any(|name| listeners.protocols.of(name).is_some_and(SecurityProtocol::has_sasl));
     if has_users && !has_login && !listeners.broker.is_empty() {
         warnings.push(Warning::Assumed(
-            "there are JAAS settings, but no listener asks for a login: map one to SASL_PLAINTEXT in \
-             listener.security.protocol.map"
+            "there are JAAS settings, but no listener asks for a login: map one to SASL_SSL or SASL_PLAINTEXT \
+             in listener.security.protocol.map"
                 .to_owned(),
         ));
     }

@@ -1,4 +1,5 @@
 use super::load;
+use crate::node_security::NodeSecurity;
 
 const STANDARD: &str = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer";
 
@@ -12,7 +13,8 @@ fn an_authorizer_works_or_the_start_ends_with_the_remedy() {
         (format!("{STANDARD}\nallow.everyone.if.no.acl.found=true"), "add User:ANONYMOUS to super.users"),
         (format!("{STANDARD}\nsuper.users=admin"), "as in User:admin"),
     ] {
-        let error = load(&file, &[], &[]).unwrap_err().to_string();
+        let started = load(&file, &[], &[]).and_then(|(config, _)| NodeSecurity::load(&config).map(drop));
+        let error = started.unwrap_err().to_string();
         assert!(error.contains(remedy), "{file}: {error}");
     }
     let error = load("", &[], &[("KAFKA_CFG_AUTHORIZER_CLASS_NAME", "A")]).unwrap_err().to_string();
@@ -23,18 +25,18 @@ fn an_authorizer_works_or_the_start_ends_with_the_remedy() {
 fn super_users_are_separated_by_semicolons_and_anonymous_is_never_a_nodes_own_user() {
     let file = format!("{STANDARD}\nsuper.users= User:CN=a,O=b ;User:ANONYMOUS;User:x,User:y;");
     let (config, warnings) = load(&file, &[], &[]).unwrap();
-    let settings = config.authorizer.settings().unwrap();
+    let authorizer = NodeSecurity::load(&config).unwrap().authorizer;
+    let settings = authorizer.settings().unwrap();
     assert_eq!(settings.super_users, ["ANONYMOUS".into(), "CN=a,O=b".into()].into());
-    assert!(settings.own_users.is_empty() && config.authorizer.is_enforcing());
-    for words in ["User:x,User:y", "may do everything"] {
-        assert!(warnings.iter().any(|warning| warning.to_string().contains(words)), "{warnings:?}");
-    }
+    assert!(settings.own_users.is_empty() && authorizer.is_enforcing());
+    assert!(warnings.iter().any(|warning| warning.to_string().contains("User:x,User:y")), "{warnings:?}");
 }
 
 #[test]
 fn an_authorizer_that_only_logs_is_warned_of() {
     let file = "authorizer.class.name=kafka.security.authorizer.AclAuthorizer\nauthorizer.log.only=true";
     let (config, warnings) = load(file, &[], &[]).unwrap();
-    assert!(config.authorizer.is_configured() && !config.authorizer.is_enforcing());
+    let authorizer = NodeSecurity::load(&config).unwrap().authorizer;
+    assert!(authorizer.is_configured() && !authorizer.is_enforcing());
     assert!(warnings.iter().any(|warning| warning.to_string().contains("nothing is refused")), "{warnings:?}");
 }

@@ -1,6 +1,7 @@
 mod authorizer;
 mod beginners;
 mod security;
+mod tls;
 
 use std::path::{Path, PathBuf};
 
@@ -256,7 +257,6 @@ fn errors_of_listeners_name_the_key_its_value_and_what_is_missing() {
         ("listeners=PLAINTEXT://:1,CONTROLLER://:1".into(), &["each port once"]),
         (format!("{broker}listeners=PLAINTEXT://:1,CONTROLLER://:2"), &["no listener of controller.listener.names"]),
         ("process.roles=controller\nlisteners=PLAINTEXT://:1,CONTROLLER://:2".into(), &["process.roles has no broker"]),
-        ("listeners=SSL://:1,CONTROLLER://:2".into(), &["SSL", "map it to PLAINTEXT", "PLAINTEXT"]),
         ("listeners=OUT://:1,CONTROLLER://:2".into(), &["no security protocol", "OUT:PLAINTEXT"]),
         ("listener.security.protocol.map=PLAINTEXT".into(), &["listener.security.protocol.map=PLAINTEXT", "NAME:PROTOCOL"]),
         ("listener.security.protocol.map=PLAINTEXT:TCP".into(), &["listener.security.protocol.map=PLAINTEXT:TCP"]),

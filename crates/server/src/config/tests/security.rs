@@ -126,9 +126,6 @@ fn settings_that_promise_protection_end_the_start() {
         let error = load(line, &[], &[]).unwrap_err().to_string();
         assert!(error.contains(line.split_once('=').unwrap().0) && error.contains("remove"), "{error}");
     }
-    let broker = "process.roles=broker\nnode.id=2\ncontroller.quorum.voters=1@c:1\n\
-                  listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:SSL";
-    assert!(load(broker, &[], &[]).unwrap_err().to_string().contains("controllers have no security protocol"));
     load("authorizer.class.name=\nssl.client.auth=none\nallow.everyone.if.no.acl.found=true", &[], &[]).unwrap();
 }
 

@@ -10,8 +10,7 @@ settings! {
          listeners."
     LISTENER_SECURITY_PROTOCOL_MAP: String = "listener.security.protocol.map",
         TEXT, "SASL_SSL:SASL_SSL,PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT", NotYet, Live;
-        "Security protocol of each listener, as NAME:PROTOCOL. This version serves PLAINTEXT and SASL_PLAINTEXT, and \
-         for controllers only PLAINTEXT."
+        "Security protocol of each listener, as NAME:PROTOCOL, with PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL."
     INTER_BROKER_LISTENER_NAME: String = "inter.broker.listener.name", TEXT, none, AtStart, Live;
         "Listener that other brokers connect to."
     SECURITY_INTER_BROKER_PROTOCOL: String = "security.inter.broker.protocol",

@@ -29,42 +29,52 @@ settings! {
     DELEGATION_TOKEN_EXPIRY_CHECK_INTERVAL_MS: i64 = "delegation.token.expiry.check.interval.ms",
         long(1), "3600000", AtStart, Idle;
         "Time between two searches for expired delegation tokens."
-    SSL_CLIENT_AUTH: String = "ssl.client.auth", one_of(&["required", "requested", "none"]), "none", NotYet, Idle;
-        "Whether clients have to show a certificate: required, requested or none."
-    SSL_PROTOCOL: String = "ssl.protocol", TEXT, "TLSv1.3", NotYet, Idle;
+    PREVIOUS_SECURITY_PROTOCOL_MAP: String = "previous.security.protocol.map", TEXT, none, AtStart, Live WhereSet;
+        "Protocols that listeners accept beside their own while a running cluster is being closed, as NAME:PLAINTEXT \
+         or NAME:SASL_PLAINTEXT. Not in Kafka."
+    PREVIOUS_SECURITY_PROTOCOL_DIAL_ENABLE: bool = "previous.security.protocol.dial.enable",
+        BOOLEAN, "false", AtStart, Live WhereSet;
+        "Whether this node connects to others with the protocols of previous.security.protocol.map. Not in Kafka."
+    FIXED_PRINCIPAL: String = "fixed.principal", TEXT, none, AtStart, Live WhereSet;
+        "Only as listener.name.NAME.fixed.principal: the principal of that listener's clients that would be \
+         User:ANONYMOUS. Not in Kafka."
+    SSL_CLIENT_AUTH: String = "ssl.client.auth", one_of(&["required", "requested", "none"]), "none", NotYet, Live;
+        "Whether clients have to show a certificate: required, requested or none. A listener with SASL_SSL takes \
+         only listener.name.NAME.ssl.client.auth."
+    SSL_PROTOCOL: String = "ssl.protocol", TEXT, "TLSv1.3", NotYet, Live;
         "TLS version that is tried first."
-    SSL_ENABLED_PROTOCOLS: List = "ssl.enabled.protocols", LIST, "TLSv1.2,TLSv1.3", NotYet, Idle;
+    SSL_ENABLED_PROTOCOLS: List = "ssl.enabled.protocols", LIST, "TLSv1.2,TLSv1.3", NotYet, Live;
         "TLS versions that are allowed."
-    SSL_CIPHER_SUITES: List = "ssl.cipher.suites", LIST, "", NotYet, Idle;
+    SSL_CIPHER_SUITES: List = "ssl.cipher.suites", LIST, "", NotYet, Live;
         "Cipher suites that are allowed; all of the library's unless set."
-    SSL_KEYSTORE_LOCATION: String = "ssl.keystore.location", TEXT, none, NotYet, Idle;
+    SSL_KEYSTORE_LOCATION: String = "ssl.keystore.location", TEXT, none, Running, Live;
         "File with the node's key and certificate."
-    SSL_KEYSTORE_PASSWORD: String = "ssl.keystore.password", PASSWORD, none, NotYet, Idle;
+    SSL_KEYSTORE_PASSWORD: String = "ssl.keystore.password", PASSWORD, none, Running, Live;
         "Password of the file with the node's key."
-    SSL_KEYSTORE_TYPE: String = "ssl.keystore.type", TEXT, "JKS", NotYet, Idle;
+    SSL_KEYSTORE_TYPE: String = "ssl.keystore.type", TEXT, "JKS", Running, Live;
         "Format of the file with the node's key."
-    SSL_KEYSTORE_KEY: String = "ssl.keystore.key", PASSWORD, none, NotYet, Idle;
+    SSL_KEYSTORE_KEY: String = "ssl.keystore.key", PASSWORD, none, Running, Live;
         "The node's private key itself, in PEM."
-    SSL_KEYSTORE_CERTIFICATE_CHAIN: String = "ssl.keystore.certificate.chain", PASSWORD, none, NotYet, Idle;
+    SSL_KEYSTORE_CERTIFICATE_CHAIN: String = "ssl.keystore.certificate.chain", PASSWORD, none, Running, Live;
         "The node's certificate and those that vouch for it, in PEM."
-    SSL_KEY_PASSWORD: String = "ssl.key.password", PASSWORD, none, NotYet, Idle;
+    SSL_KEY_PASSWORD: String = "ssl.key.password", PASSWORD, none, Running, Live;
         "Password of the node's private key."
-    SSL_TRUSTSTORE_LOCATION: String = "ssl.truststore.location", TEXT, none, NotYet, Idle;
+    SSL_TRUSTSTORE_LOCATION: String = "ssl.truststore.location", TEXT, none, Running, Live;
         "File with the certificates that are trusted."
-    SSL_TRUSTSTORE_PASSWORD: String = "ssl.truststore.password", PASSWORD, none, NotYet, Idle;
+    SSL_TRUSTSTORE_PASSWORD: String = "ssl.truststore.password", PASSWORD, none, Running, Live;
         "Password of the file with trusted certificates."
-    SSL_TRUSTSTORE_TYPE: String = "ssl.truststore.type", TEXT, "JKS", NotYet, Idle;
+    SSL_TRUSTSTORE_TYPE: String = "ssl.truststore.type", TEXT, "JKS", Running, Live;
         "Format of the file with trusted certificates."
-    SSL_TRUSTSTORE_CERTIFICATES: String = "ssl.truststore.certificates", PASSWORD, none, NotYet, Idle;
+    SSL_TRUSTSTORE_CERTIFICATES: String = "ssl.truststore.certificates", PASSWORD, none, Running, Live;
         "The trusted certificates themselves, in PEM."
     SSL_ENDPOINT_IDENTIFICATION_ALGORITHM: String = "ssl.endpoint.identification.algorithm",
-        TEXT, "https", NotYet, Idle;
+        TEXT, "https", NotYet, Live;
         "How a node checks that a certificate belongs to the host it connects to; empty for not at all."
-    SSL_PRINCIPAL_MAPPING_RULES: String = "ssl.principal.mapping.rules", TEXT, "DEFAULT", AtStart, Idle;
+    SSL_PRINCIPAL_MAPPING_RULES: String = "ssl.principal.mapping.rules", TEXT, "DEFAULT", AtStart, Live;
         "Rules that make a user's name of a certificate's subject."
-    SSL_ALLOW_DN_CHANGES: bool = "ssl.allow.dn.changes", BOOLEAN, "false", AtStart, Idle;
+    SSL_ALLOW_DN_CHANGES: bool = "ssl.allow.dn.changes", BOOLEAN, "false", AtStart, Live;
         "Lets a new certificate have another subject than the one it replaces."
-    SSL_ALLOW_SAN_CHANGES: bool = "ssl.allow.san.changes", BOOLEAN, "false", AtStart, Idle;
+    SSL_ALLOW_SAN_CHANGES: bool = "ssl.allow.san.changes", BOOLEAN, "false", AtStart, Live;
         "Lets a new certificate have other host names than the one it replaces."
     SSL_KEYMANAGER_ALGORITHM: String = "ssl.keymanager.algorithm", TEXT, "SunX509", NotYet, Idle;
         "Java's algorithm for choosing the node's key."

@@ -1,0 +1,113 @@
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use raftsman_protocol::ApiKey;
+use raftsman_types::{Caller, Principal};
+use tokio::time::Instant;
+
+use crate::Close;
+use crate::dispatcher::Peer;
+use crate::limits::pending_logins::PendingLogin;
+use crate::metrics::{ListenerMetrics, OfPreviousProtocol};
+use crate::sasl::{Authenticator, SaslServer, Step};
+
+/// Who the client of a connection is, and how far its login has come.
+pub(crate) struct Identity {
+    caller: Caller,
+    peer: Arc<Peer>,
+    metrics: Arc<ListenerMetrics>,
+    login: Login,
+    /// Held until the client has logged in.
+    pending: Option<PendingLogin>,
+    previous: Option<OfPreviousProtocol>,
+}
+
+enum Login {
+    None,
+    /// The client's first request after ApiVersions shows whether it logs in.
+    Optional(Arc<SaslServer>),
+    Required(Box<Authenticator>, Arc<SaslServer>),
+}
+
+impl Identity {
+    /// A client that is `principal` unless a login is asked of it.
+    pub(crate) fn new(peer: &Arc<Peer>, principal: Principal, metrics: Arc<ListenerMetrics>) -> Identity {
+        let caller = peer.caller(principal);
+        Identity { caller, peer: peer.clone(), metrics, login: Login::None, pending: None, previous: None }
+    }
+
+    pub(crate) fn require_login(&mut self, server: Arc<SaslServer>, pending: Option<PendingLogin>) {
+        self.login = Login::Required(Box::new(Authenticator::new(server.clone(), self.peer.clone())), server);
+        self.pending = pending;
+    }
+
+    pub(crate) fn offer_login(&mut self, server: Arc<SaslServer>) {
+        self.login = Login::Optional(server);
+    }
+
+    /// Counts the connection as one that uses the listener's previous protocol.
+    pub(crate) fn uses_previous_protocol(&mut self) {
+        self.previous = Some(OfPreviousProtocol::count(&self.metrics, &self.peer));
+    }
+
+    /// Notes that the client goes on without the login that was offered, if one was.
+    pub(crate) fn skip_optional_login(&mut self) {
+        if matches!(self.login, Login::Optional(_)) {
+            self.login = Login::None;
+            self.uses_previous_protocol();
+        }
+    }
+
+    pub(crate) fn caller(&self) -> &Caller {
+        &self.caller
+    }
+
+    /// Whether the client has logged in, or does not have to.
+    pub(crate) fn is_known(&self) -> bool {
+        !matches!(&self.login, Login::Required(authenticator, _) if authenticator.principal().is_none())
+    }
+
+    /// Minimum and maximum length of frames while the client is not known.
+    pub(super) fn frame_limits(&self) -> Option<(usize, usize)> {
+        match &self.login {
+            Login::Required(authenticator, _) => authenticator.frame_limits(),
+            Login::None | Login::Optional(_) => None,
+        }
+    }
+
+    /// How long the connection stays open after a failed login.
+    pub(super) fn failure_delay(&self) -> Duration {
+        match &self.login {
+            Login::Required(_, server) => server.failure_delay,
+            Login::None | Login::Optional(_) => Duration::ZERO,
+        }
+    }
+
+    /// Decides whether a frame belongs to the login.
+    ///
+    /// # Errors
+    /// The client may not send this frame now.
+    pub(super) fn take(&mut self, frame: Bytes) -> Result<Step, Close> {
+        if let Login::Optional(server) = &self.login {
+            match frame.first_chunk::<2>().and_then(|key| ApiKey::from_code(i16::from_be_bytes(*key))) {
+                Some(ApiKey::ApiVersions) => {}
+                Some(ApiKey::SaslHandshake) => self.require_login(server.clone(), None),
+                _ => self.skip_optional_login(),
+            }
+        }
+        let Login::Required(authenticator, _) = &mut self.login else { return Ok(Step::Serve(frame)) };
+        let was_known = authenticator.principal().is_some();
+        let step = authenticator.take(frame, Instant::now())?;
+        if matches!(step, Step::Refuse(..)) {
+            self.metrics.failed_logins.add(1);
+        }
+        if let Some(principal) = authenticator.principal().filter(|_| !was_known) {
+            self.caller.principal = principal.clone();
+            self.caller.is_by_token = authenticator.is_by_token();
+            self.pending = None;
+            self.metrics.logins.add(1);
+        }
+        Ok(step)
+    }
+}

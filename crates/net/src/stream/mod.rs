@@ -1,0 +1,190 @@
+//! A connection's bytes, with or without TLS.
+
+mod encrypted;
+mod open_sockets;
+mod socket;
+
+use std::io;
+use std::pin::Pin;
+use std::sync::Arc;
+use std::task::{Context, Poll, Waker};
+
+use bytes::{Buf, Bytes};
+use raftsman_tls::{ClientTls, ServerTls};
+use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+use tokio::net::TcpStream;
+use tokio::runtime::Handle;
+
+use self::encrypted::Encrypted;
+pub(crate) use self::encrypted::{TLS_ALERT, TLS_HANDSHAKE};
+pub(crate) use self::open_sockets::OpenSockets;
+use self::socket::Socket;
+
+/// A connection, accepted or dialled. No other type reads from a socket or writes to one. With TLS,
+/// written bytes may stay in a buffer until the stream is flushed.
+pub struct Stream {
+    /// Bytes that were read by one protocol and belong to the next.
+    unread: Bytes,
+    transport: Transport,
+    /// On a dialled stream, when its login has to be repeated.
+    pub(crate) renew_session_at: Option<tokio::time::Instant>,
+}
+
+enum Transport {
+    Plain(Socket),
+    Tls(Box<Encrypted>),
+}
+
+/// A [`Stream`] that belongs to no runtime, on its way to another thread.
+pub(crate) struct DetachedStream(std::net::TcpStream);
+
+type Halves = (Box<dyn AsyncRead + Send + Unpin>, Box<dyn AsyncWrite + Send + Unpin>);
+
+impl Stream {
+    /// Turns off Nagle's algorithm, because small messages must not wait for more.
+    pub(crate) fn new(socket: TcpStream) -> io::Result<Stream> {
+        socket.set_nodelay(true)?;
+        Ok(Stream::over(Transport::Plain(Socket::new(socket))))
+    }
+
+    fn over(transport: Transport) -> Stream {
+        Stream { unread: Bytes::new(), transport, renew_session_at: None }
+    }
+
+    /// Performs the server's side of a TLS handshake on a stream from which nothing was read.
+    ///
+    /// # Errors
+    /// A client that is refused, or does not speak TLS, is [`io::ErrorKind::PermissionDenied`].
+    pub(crate) async fn accept_tls(self, tls: &ServerTls) -> io::Result<Stream> {
+        Ok(Stream::over(Transport::Tls(Encrypted::accept(self.into_socket()?, tls).await?)))
+    }
+
+    /// Performs the client's side of a TLS handshake with `host`.
+    ///
+    /// # Errors
+    /// A refusal by either side is [`io::ErrorKind::PermissionDenied`]. With TLS 1.3, the server's
+    /// refusal of this side's certificate shows at the first read.
+    pub(crate) async fn connect_tls(self, tls: &ClientTls, host: &str) -> io::Result<Stream> {
+        Ok(Stream::over(Transport::Tls(Encrypted::connect(self.into_socket()?, tls, host).await?)))
+    }
+
+    /// The user that the client's certificate names, if it has shown one.
+    ///
+    /// # Errors
+    /// No rule of `ssl.principal.mapping.rules` matches the subject.
+    pub(crate) fn certified_user(&self, tls: &ServerTls) -> io::Result<Option<String>> {
+        match &self.transport {
+            Transport::Plain(_) => Ok(None),
+            Transport::Tls(encrypted) => encrypted.certified_user(tls),
+        }
+    }
+
+    /// The next reads return these bytes first.
+    pub(crate) fn put_back(&mut self, bytes: Bytes) {
+        self.unread = bytes;
+    }
+
+    /// Reads bytes as they are on the wire, and leaves them in the socket.
+    pub(crate) async fn peek(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        self.socket().tcp.peek(buffer).await
+    }
+
+    /// Whether the peer has neither sent anything nor closed the connection. If it has, a byte may
+    /// be lost.
+    pub(crate) fn is_quiet(&mut self) -> bool {
+        Pin::new(self).poll_read(&mut Context::from_waker(Waker::noop()), &mut ReadBuf::new(&mut [0])).is_pending()
+    }
+
+    /// Splits a dialled stream, so that two tasks can use it.
+    pub(crate) fn into_split(self) -> Halves {
+        match self.transport {
+            Transport::Plain(socket) => {
+                let (reader, writer) = socket.into_tcp().into_split();
+                (Box::new(reader), Box::new(writer))
+            }
+            Transport::Tls(encrypted) => {
+                let (reader, writer) = tokio::io::split(encrypted);
+                (Box::new(reader), Box::new(writer))
+            }
+        }
+    }
+
+    /// Takes a stream from which nothing was read out of its runtime.
+    pub(crate) fn detach(self) -> io::Result<DetachedStream> {
+        self.into_socket()?.into_tcp().into_std().map(DetachedStream)
+    }
+
+    /// Lets another runtime watch the socket from now on.
+    pub(crate) fn move_to(&mut self, runtime: &Handle) -> io::Result<()> {
+        self.socket().move_to(runtime)
+    }
+
+    fn socket(&mut self) -> &mut Socket {
+        match &mut self.transport {
+            Transport::Plain(socket) => socket,
+            Transport::Tls(encrypted) => encrypted.socket(),
+        }
+    }
+
+    fn writer(&mut self) -> Pin<&mut (dyn AsyncWrite + Unpin)> {
+        match &mut self.transport {
+            Transport::Plain(socket) => Pin::new(&mut socket.tcp),
+            Transport::Tls(encrypted) => Pin::new(&mut **encrypted),
+        }
+    }
+
+    fn into_socket(self) -> io::Result<Socket> {
+        match self.transport {
+            Transport::Plain(socket) => Ok(socket),
+            Transport::Tls(_) => Err(io::Error::other("TLS has begun already")),
+        }
+    }
+}
+
+impl DetachedStream {
+    /// Adds the stream to the caller's runtime, and to `open` for as long as it is open.
+    pub(crate) fn attach(self, open: &Arc<OpenSockets>) -> io::Result<Stream> {
+        Ok(Stream::over(Transport::Plain(Socket::listed(TcpStream::from_std(self.0)?, open))))
+    }
+}
+
+impl AsyncRead for Stream {
+    fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
+        if !self.unread.is_empty() {
+            let length = self.unread.len().min(buf.remaining());
+            buf.put_slice(&self.unread[..length]);
+            self.unread.advance(length);
+            return Poll::Ready(Ok(()));
+        }
+        match &mut self.transport {
+            Transport::Plain(socket) => Pin::new(&mut socket.tcp).poll_read(cx, buf),
+            Transport::Tls(encrypted) => Pin::new(encrypted).poll_read(cx, buf),
+        }
+    }
+}
+
+impl AsyncWrite for Stream {
+    fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &[u8]) -> Poll<io::Result<usize>> {
+        self.writer().poll_write(cx, buf)
+    }
+
+    fn poll_write_vectored(
+        mut self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        bufs: &[io::IoSlice<'_>],
+    ) -> Poll<io::Result<usize>> {
+        self.writer().poll_write_vectored(cx, bufs)
+    }
+
+    fn is_write_vectored(&self) -> bool {
+        true
+    }
+
+    fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        self.writer().poll_flush(cx)
+    }
+
+    fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        self.writer().poll_shutdown(cx)
+    }
+}

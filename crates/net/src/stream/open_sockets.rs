@@ -1,0 +1,47 @@
+use std::collections::HashSet;
+use std::os::fd::{BorrowedFd, RawFd};
+use std::sync::Arc;
+
+use parking_lot::Mutex;
+use socket2::SockRef;
+
+/// The open sockets of one network thread, so that other threads can close them.
+#[derive(Default)]
+pub(crate) struct OpenSockets {
+    sockets: Mutex<HashSet<RawFd>>,
+}
+
+impl OpenSockets {
+    /// Lists a socket. The registration has to be dropped before the socket is closed.
+    pub(super) fn register(self: &Arc<Self>, descriptor: RawFd) -> Registration {
+        self.sockets.lock().insert(descriptor);
+        Registration { descriptor, open: Arc::clone(self) }
+    }
+
+    /// Shuts down all connections. Clients notice it at once, even while the thread is blocked.
+    pub(crate) fn hang_up(&self) -> usize {
+        let sockets = self.sockets.lock();
+        for descriptor in sockets.iter() {
+            // SAFETY: a socket is open while it is in the list: it is taken out, under this lock,
+            // before it is closed.
+            #[expect(unsafe_code, reason = "the descriptor belongs to a thread that stands still")]
+            let socket = unsafe { BorrowedFd::borrow_raw(*descriptor) };
+            if let Err(error) = SockRef::from(&socket).shutdown(std::net::Shutdown::Both) {
+                // The client has already disconnected.
+                tracing::debug!("a connection had ended already: {error}");
+            }
+        }
+        sockets.len()
+    }
+}
+
+pub(super) struct Registration {
+    descriptor: RawFd,
+    open: Arc<OpenSockets>,
+}
+
+impl Drop for Registration {
+    fn drop(&mut self) {
+        self.open.sockets.lock().remove(&self.descriptor);
+    }
+}

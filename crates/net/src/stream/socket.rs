@@ -1,0 +1,107 @@
+use std::io::{self, IoSlice};
+use std::os::fd::{AsFd, AsRawFd};
+use std::pin::{Pin, pin};
+use std::sync::Arc;
+use std::task::{Context, Poll, ready};
+
+use bytes::{Buf, BytesMut};
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, ReadBuf};
+use tokio::net::TcpStream;
+use tokio::runtime::Handle;
+
+use super::open_sockets::{OpenSockets, Registration};
+
+/// A TCP socket as TLS reads it.
+pub(super) struct Socket {
+    // Dropped before the socket is closed, so that the list never has a closed socket.
+    registration: Option<Registration>,
+    pub(super) tcp: TcpStream,
+    /// How many bytes a system call reads. rustls asks for 4 KiB at a time, which would make system
+    /// calls cost more than decrypting.
+    pub(super) read_bytes: usize,
+    /// Has no memory while it is empty.
+    read_ahead: BytesMut,
+    /// How many more bytes the client may send, during a handshake.
+    pub(super) allowance: Option<usize>,
+}
+
+impl Socket {
+    pub(super) fn new(tcp: TcpStream) -> Socket {
+        Socket { registration: None, tcp, read_bytes: 0, read_ahead: BytesMut::new(), allowance: None }
+    }
+
+    /// A socket that is in `open` for as long as it is open.
+    pub(super) fn listed(tcp: TcpStream, open: &Arc<OpenSockets>) -> Socket {
+        let registration = Some(open.register(tcp.as_raw_fd()));
+        Socket { registration, ..Socket::new(tcp) }
+    }
+
+    pub(super) fn into_tcp(self) -> TcpStream {
+        self.tcp
+    }
+
+    pub(super) fn move_to(&mut self, runtime: &Handle) -> io::Result<()> {
+        let twin = self.tcp.as_fd().try_clone_to_owned()?;
+        let _entered = runtime.enter();
+        self.registration = None;
+        self.tcp = TcpStream::from_std(twin.into())?;
+        Ok(())
+    }
+
+    fn poll_read_directly(&mut self, cx: &mut Context<'_>, buf: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
+        if self.allowance == Some(0) {
+            return Poll::Ready(Err(io::Error::new(io::ErrorKind::PermissionDenied, "its TLS handshake is too long")));
+        }
+        let before = buf.filled().len();
+        ready!(Pin::new(&mut self.tcp).poll_read(cx, buf))?;
+        self.allowance = self.allowance.map(|left| left.saturating_sub(buf.filled().len() - before));
+        Poll::Ready(Ok(()))
+    }
+}
+
+impl AsyncRead for Socket {
+    fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
+        if self.read_ahead.is_empty() {
+            if self.read_bytes <= buf.remaining() {
+                return self.poll_read_directly(cx, buf);
+            }
+            ready!(self.tcp.poll_read_ready(cx))?;
+            let mut received = BytesMut::with_capacity(self.read_bytes);
+            ready!(pin!(self.tcp.read_buf(&mut received)).poll(cx))?;
+            self.read_ahead = received;
+        }
+        let length = self.read_ahead.len().min(buf.remaining());
+        buf.put_slice(&self.read_ahead[..length]);
+        self.read_ahead.advance(length);
+        if self.read_ahead.is_empty() {
+            self.read_ahead = BytesMut::new();
+        }
+        Poll::Ready(Ok(()))
+    }
+}
+
+impl AsyncWrite for Socket {
+    fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &[u8]) -> Poll<io::Result<usize>> {
+        Pin::new(&mut self.tcp).poll_write(cx, buf)
+    }
+
+    fn poll_write_vectored(
+        mut self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        bufs: &[IoSlice<'_>],
+    ) -> Poll<io::Result<usize>> {
+        Pin::new(&mut self.tcp).poll_write_vectored(cx, bufs)
+    }
+
+    fn is_write_vectored(&self) -> bool {
+        true
+    }
+
+    fn poll_flush(self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Poll::Ready(Ok(()))
+    }
+
+    fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.tcp).poll_shutdown(cx)
+    }
+}

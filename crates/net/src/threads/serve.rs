@@ -1,0 +1,184 @@
+//! The sequence that every connection to a broker or a controller goes through: TLS, SASL in
+//! Kafka's frames, and then Kafka's protocol or HTTP/2.
+
+use std::io;
+use std::sync::Arc;
+use std::time::Instant;
+
+use raftsman_types::{Caller, Principal};
+
+use crate::connection::frame_reader::FrameError;
+use crate::connection::grpc::{GrpcService, serve_grpc};
+use crate::connection::identity::Identity;
+use crate::connection::{Admission, Connection, End, Shared};
+use crate::dispatcher::Peer;
+use crate::limits::ConnectionPermit;
+use crate::limits::pending_logins::{LoginDeadline, PendingLogin, PendingLogins};
+use crate::listener_security::{ListenerSecurity, PreviousProtocol};
+use crate::log_rate::LogRate;
+use crate::metrics::{ListenerMetrics, OpenConnection};
+use crate::stream::{DetachedStream, OpenSockets, Stream, TLS_HANDSHAKE};
+
+/// Lines in ten seconds about clients of a listener that were closed before they were known.
+const REFUSAL_LINES: u32 = 20;
+
+/// What the connections of one listener share.
+pub(crate) struct ListenerState {
+    pub(crate) security: ListenerSecurity,
+    pub(crate) http2: Option<Http2>,
+    pub(crate) metrics: Arc<ListenerMetrics>,
+    pub(crate) pending_logins: PendingLogins,
+    refusals: LogRate,
+}
+
+/// Takes a connection that has begun HTTP/2, with its caller and with what counts it.
+pub(crate) type HandOver = Box<dyn Fn(Stream, Caller, Box<dyn Send>) + Send + Sync>;
+
+/// Where a listener's HTTP/2 is served.
+pub(crate) enum Http2 {
+    OnNetworkThread(GrpcService),
+    Elsewhere(HandOver),
+}
+
+/// An accepted connection that is passed to a thread.
+pub(crate) struct Accepted {
+    socket: DetachedStream,
+    peer: Arc<Peer>,
+    listener: Arc<ListenerState>,
+    place: ConnectionPermit,
+    counted: OpenConnection,
+    /// `None` on a listener without TLS and SASL.
+    login: Option<(PendingLogin, LoginDeadline)>,
+}
+
+impl ListenerState {
+    pub(crate) fn new(security: ListenerSecurity, http2: Option<Http2>, metrics: Arc<ListenerMetrics>) -> Arc<Self> {
+        let (pending_logins, refusals) = (PendingLogins::default(), LogRate::new(REFUSAL_LINES));
+        Arc::new(ListenerState { security, http2, metrics, pending_logins, refusals })
+    }
+
+    /// Counts a connection from which nothing was read, and prepares it for another thread.
+    pub(crate) fn accept(
+        self: &Arc<Self>,
+        stream: Stream,
+        peer: Arc<Peer>,
+        place: ConnectionPermit,
+    ) -> io::Result<Accepted> {
+        let socket = stream.detach()?;
+        let login = (!self.security.is_open()).then(|| self.pending_logins.enter());
+        let counted = OpenConnection::count(&self.metrics);
+        Ok(Accepted { socket, peer, listener: self.clone(), place, counted, login })
+    }
+
+    fn log_end(&self, peer: &Peer, end: &End, is_known: bool) {
+        let (client, listener) = (peer.address, &*peer.listener);
+        match end {
+            End::Client | End::Io(_) => tracing::debug!(%client, "disconnected"),
+            End::Idle(_) | End::FirstRequest(_) => tracing::debug!(%client, "closed: {end}"),
+            _ if is_known && !matches!(end, End::Frame(FrameError::Tls)) => {
+                tracing::info!(%client, %listener, "closed a connection: {end}");
+            }
+            _ => {
+                if let Some(skipped) = self.refusals.permit(Instant::now()) {
+                    let skipped = (skipped > 0).then_some(skipped);
+                    tracing::info!(%client, %listener, skipped, "closed a connection: {end}");
+                }
+            }
+        }
+    }
+}
+
+pub(super) async fn serve(accepted: Accepted, sockets: Arc<OpenSockets>, shared: Shared) {
+    let Accepted { socket, peer, listener, place, counted, login } = accepted;
+    let stream = match socket.attach(&sockets) {
+        Ok(stream) => stream,
+        Err(error) => return tracing::warn!(client = %peer.address, "a connection cannot be served: {error}"),
+    };
+    tracing::debug!(client = %peer.address, listener = %peer.listener, "connected");
+    let (pending, deadline) = login.unzip();
+    let allowed = shared.config.first_request_timeout;
+    let overdue = async move {
+        let Some(deadline) = deadline else { return std::future::pending().await };
+        Box::pin(deadline.passed(allowed)).await
+    };
+    let admission = Admission { takes_http2: listener.http2.is_some(), brokers_only: place.is_for_brokers() };
+    let serving = async {
+        let (stream, identity) = Box::pin(begin(stream, &peer, &listener, &shared, pending)).await?;
+        Ok(Connection::new(stream, identity, &peer, shared.clone(), admission).serve().await)
+    };
+    let served = tokio::select! {
+        biased;
+        served = serving => served,
+        overdue = overdue => Err(End::Overdue(overdue)),
+    };
+    let (end, stream, mut identity) = match served {
+        Ok(served) => served,
+        Err(end) => return listener.log_end(&peer, &end, false),
+    };
+    let (End::Frame(FrameError::Http2Preface), Some(http2)) = (&end, &listener.http2) else {
+        return listener.log_end(&peer, &end, identity.is_known());
+    };
+    identity.skip_optional_login();
+    let caller = identity.caller().clone();
+    match http2 {
+        Http2::Elsewhere(hand_over) => hand_over(stream, caller, Box::new((place, counted, identity))),
+        Http2::OnNetworkThread(service) => {
+            if let Err(error) = Box::pin(serve_grpc(stream, caller, service.clone())).await {
+                tracing::debug!(peer = %peer.address, "a gRPC connection ended: {error}");
+            }
+        }
+    }
+}
+
+/// Performs the TLS handshake, if there is one, and settles whether the client has to log in.
+async fn begin(
+    mut stream: Stream,
+    peer: &Arc<Peer>,
+    listener: &ListenerState,
+    shared: &Shared,
+    pending: Option<PendingLogin>,
+) -> Result<(Stream, Identity), End> {
+    let security = &listener.security;
+    let (mut principal, mut previous) = (security.default_principal(), None);
+    if let Some(tls) = &security.tls {
+        let mut first = [0];
+        if stream.peek(&mut first).await? == 0 {
+            return Err(End::Client);
+        }
+        previous = security.previous.filter(|_| first[0] != TLS_HANDSHAKE[0]);
+        if previous.is_none() {
+            let (tls, names_user) = (tls.clone(), security.sasl.is_none());
+            let handshake = shared.handshakes.run(async move {
+                let stream = stream.accept_tls(&tls).await?;
+                let user = if names_user { stream.certified_user(&tls)? } else { None };
+                Ok((stream, user))
+            });
+            let (encrypted, user) = handshake.await.map_err(|error| failed_handshake(error, &listener.metrics))?;
+            stream = encrypted;
+            principal = user.map_or(principal, |name| Principal::User(name.into()));
+        }
+    }
+    let mut identity = Identity::new(peer, principal, listener.metrics.clone());
+    if previous.is_some() {
+        identity.uses_previous_protocol();
+    }
+    if let Some(sasl) = security.sasl.clone().filter(|_| previous != Some(PreviousProtocol::Plaintext)) {
+        if let Some(mut knows_users) = security.knows_users.clone() {
+            // The sender is dropped early only if the broker stops.
+            knows_users.wait_for(|knows| *knows).await.map(drop).map_err(|_| End::Client)?;
+        }
+        match security.tls.is_none() && security.previous == Some(PreviousProtocol::Plaintext) {
+            true => identity.offer_login(sasl),
+            false => identity.require_login(sasl, pending),
+        }
+    }
+    Ok((stream, identity))
+}
+
+fn failed_handshake(error: io::Error, metrics: &ListenerMetrics) -> End {
+    if error.kind() != io::ErrorKind::PermissionDenied {
+        return End::Io(error);
+    }
+    metrics.failed_handshakes.add(1);
+    End::Handshake(error)
+}

@@ -1,0 +1,134 @@
+//! Keeps a node's keys and trusted certificates current, and warns of certificates that will fail.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::{Duration, Instant, SystemTime};
+
+use raftsman_broker::cluster::MetadataCache;
+use raftsman_metadata::ConfigResource;
+use raftsman_net::{ClientAuth, ClientTls, ServerTls, TlsSettings};
+use raftsman_settings::listener;
+use raftsman_types::BrokerId;
+
+use crate::config::{ConfigError, ServerConfig, tls_settings};
+
+/// How often files and altered settings are checked for changes.
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+const WARNING_INTERVAL: Duration = Duration::from_secs(24 * 3600);
+
+/// Every use of TLS by a node.
+#[derive(Clone, Default)]
+pub(crate) struct Certificates(Vec<Use>);
+
+#[derive(Clone)]
+struct Use {
+    listener: String,
+    settings: TlsSettings,
+    side: Side,
+}
+
+#[derive(Clone)]
+enum Side {
+    /// With the hosts under which others connect.
+    Server(Arc<ServerTls>, Vec<String>),
+    Client(Arc<ClientTls>),
+}
+
+impl Certificates {
+    /// Reads the files of one of this node's listeners.
+    pub fn serve(&mut self, config: &ServerConfig, name: &str) -> Result<Arc<ServerTls>, ConfigError> {
+        let settings = tls_settings(&config.settings, &config.listeners, name, &BTreeMap::new())?;
+        let tls = ServerTls::new(&format!("listener {name}"), settings.clone()).map_err(|why| refused(name, why))?;
+        let (tls, hosts) = (Arc::new(tls), config.host_of(name).map(str::to_owned).into_iter().collect());
+        self.0.push(Use { listener: name.to_owned(), settings, side: Side::Server(tls.clone(), hosts) });
+        Ok(tls)
+    }
+
+    /// Reads the files with which this node connects to that listener of others.
+    pub fn dial(&mut self, config: &ServerConfig, name: &str) -> Result<Arc<ClientTls>, ConfigError> {
+        let settings = tls_settings(&config.settings, &config.listeners, name, &BTreeMap::new())?;
+        let tls = ClientTls::new(&format!("connections to listener {name}"), settings.clone());
+        let tls = Arc::new(tls.map_err(|why| refused(name, why))?);
+        self.0.push(Use { listener: name.to_owned(), settings, side: Side::Client(tls.clone()) });
+        Ok(tls)
+    }
+
+    /// The user that this node's certificate names, if the listener asks for certificates.
+    pub fn own_user(&self, name: &str) -> Option<String> {
+        self.0.iter().find_map(|used| match &used.side {
+            Side::Server(tls, _) if used.listener == name && used.settings.client_auth() != ClientAuth::None => {
+                tls.own_principal()
+            }
+            _ => None,
+        })
+    }
+
+    /// The listeners with TLS, by name.
+    pub fn served(&self) -> Vec<(String, Arc<ServerTls>)> {
+        let served = self.0.iter().filter_map(|used| match &used.side {
+            Side::Server(tls, _) => Some((used.listener.clone(), tls.clone())),
+            Side::Client(_) => None,
+        });
+        served.collect()
+    }
+
+    /// Replaces keys and certificates when their files change, or the settings of the broker in
+    /// `metadata`. Returns at once if the node has no TLS, and otherwise only if its runtime ends.
+    pub async fn keep_current(mut self, config: ServerConfig, metadata: Option<MetadataCache>) {
+        let (mut applied, mut warned) = (BTreeMap::new(), None::<Instant>);
+        while !self.0.is_empty() {
+            let altered =
+                metadata.as_ref().map(|metadata| altered_stores(metadata, config.node_id)).unwrap_or_default();
+            if altered != applied {
+                self.alter(&config, &altered);
+                applied = altered;
+            }
+            let is_due = warned.is_none_or(|at| at.elapsed() >= WARNING_INTERVAL);
+            if is_due {
+                warned = Some(Instant::now());
+            }
+            let checking = tokio::task::spawn_blocking(move || {
+                self.0.iter().for_each(|used| used.check(is_due));
+                self
+            });
+            let Ok(checked) = checking.await else { return };
+            self = checked;
+            tokio::time::sleep(CHECK_INTERVAL).await;
+        }
+    }
+
+    fn alter(&mut self, config: &ServerConfig, altered: &BTreeMap<String, String>) {
+        for used in &mut self.0 {
+            match tls_settings(&config.settings, &config.listeners, &used.listener, altered) {
+                Ok(settings) => used.settings = settings,
+                Err(error) => tracing::error!("altered settings of TLS are not in force here: {error}"),
+            }
+        }
+    }
+}
+
+impl Use {
+    /// Reloads what has changed. A new certificate is warned of even if no warning is due.
+    fn check(&self, is_warning_due: bool) {
+        match &self.side {
+            Side::Client(tls) => drop(tls.reload_if_changed(&self.settings)),
+            Side::Server(tls, hosts) => {
+                if tls.reload_if_changed(&self.settings) || is_warning_due {
+                    let hosts: Vec<&str> = hosts.iter().map(String::as_str).collect();
+                    tls.warnings(&hosts, SystemTime::now()).iter().for_each(|warning| tracing::warn!("{warning}"));
+                }
+            }
+        }
+    }
+}
+
+/// The keystores and truststores that were set for this broker while it runs.
+fn altered_stores(metadata: &MetadataCache, node_id: i32) -> BTreeMap<String, String> {
+    let image = metadata.load();
+    let own = image.configs.get(&ConfigResource::broker(BrokerId(node_id))).into_iter().flat_map(|own| own.iter());
+    own.filter(|(key, _)| listener::is_store(key)).map(|(key, value)| (key.to_string(), value.to_string())).collect()
+}
+
+fn refused(listener: &str, why: impl std::fmt::Display) -> ConfigError {
+    ConfigError::Contradiction(format!("listener {listener}: {why}"))
+}

@@ -1,0 +1,141 @@
+//! Makes what each listener of a node requires, and what the node shows to the listeners of others.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use raftsman_broker::config::SecurityProtocol;
+use raftsman_metadata::Authorizer;
+use raftsman_net::{ListenerSecurity, Login, PreviousProtocol, Security, ServerTls};
+use raftsman_settings::node;
+use raftsman_types::Principal;
+
+use crate::certificates::Certificates;
+use crate::config::{
+    CONSOLE, ConfigError, HEALTH, NodeTraffic, ServerConfig, is_https, login, sasl_server, with_own_users,
+};
+use crate::logging;
+
+/// The keys, users and logins of a node, read from its files.
+pub(crate) struct NodeSecurity {
+    /// This node's listeners for Kafka's protocol, by name.
+    listeners: BTreeMap<String, ListenerSecurity>,
+    pub to_brokers: Security,
+    pub to_controllers: Security,
+    pub console: Option<Arc<ServerTls>>,
+    pub health: Option<Arc<ServerTls>>,
+    pub authorizer: Authorizer,
+    pub certificates: Certificates,
+}
+
+impl NodeSecurity {
+    /// Blocks while it reads files, and with OAUTHBEARER while it asks the provider.
+    ///
+    /// # Errors
+    /// A listener's settings are incomplete, or a file cannot be used.
+    pub fn load(config: &ServerConfig) -> Result<NodeSecurity, ConfigError> {
+        let (settings, map) = (&config.settings, &config.listeners);
+        if settings.is_given(node::FIXED_PRINCIPAL) {
+            return Err(
+                settings.refuse(node::FIXED_PRINCIPAL, "it for one listener: listener.name.NAME.fixed.principal")
+            );
+        }
+        let mut security = NodeSecurity {
+            listeners: BTreeMap::new(),
+            to_brokers: Security::Plaintext,
+            to_controllers: Security::Plaintext,
+            console: None,
+            health: None,
+            authorizer: Authorizer::NONE,
+            certificates: Certificates::default(),
+        };
+        let mut own = Vec::new();
+        let (to_controllers, login) = security.dial(config, &map.of_controllers, NodeTraffic::Controller)?;
+        security.to_controllers = to_controllers;
+        if config.roles.controller {
+            security.listen(config, &map.of_controllers, login.as_ref())?;
+            own.extend(security.own_principals(config, &map.of_controllers, login.as_ref()));
+        }
+        match security.dial(config, &map.inter_broker, NodeTraffic::InterBroker) {
+            Ok((to_brokers, login)) => {
+                security.to_brokers = to_brokers;
+                for listener in &map.broker {
+                    security.listen(
+                        config,
+                        &listener.name,
+                        login.as_ref().filter(|_| listener.name == map.inter_broker),
+                    )?;
+                }
+                own.extend(security.own_principals(config, &map.inter_broker, login.as_ref()));
+            }
+            // A controller connects to brokers only for that, and Kafka's need no settings for it.
+            Err(error) if !config.roles.broker => {
+                tracing::warn!("the balancer cannot ask brokers for the sizes of replicas: {error}");
+            }
+            Err(error) => return Err(error),
+        }
+        let mut https = |name, is_on: bool| {
+            (is_on && is_https(settings, map, name)).then(|| security.certificates.serve(config, name)).transpose()
+        };
+        let (console, health) =
+            (https(CONSOLE, config.console.is_some())?, https(HEALTH, config.health_listener.is_some())?);
+        let authorizer = config.authorizer.clone().map(|settings| with_own_users(settings, own)).transpose()?;
+        Ok(NodeSecurity { console, health, authorizer: logging::authorizer(authorizer), ..security })
+    }
+
+    /// # Errors
+    /// The node has no such listener.
+    pub fn of_listener(&self, name: &str) -> Result<ListenerSecurity, ConfigError> {
+        let unknown = || ConfigError::Contradiction(format!("this node has no listener {name}"));
+        self.listeners.get(name).cloned().ok_or_else(unknown)
+    }
+
+    /// How this node connects to the listener of that name on other nodes, and its login there. The
+    /// login is also returned if it is not used yet.
+    fn dial(
+        &mut self,
+        config: &ServerConfig,
+        name: &str,
+        traffic: NodeTraffic,
+    ) -> Result<(Security, Option<Login>), ConfigError> {
+        let protocols = &config.listeners.protocols;
+        let protocol = protocols.of(name).unwrap_or(SecurityProtocol::Plaintext);
+        let login = protocol.has_sasl().then(|| login(&config.settings, name, traffic)).transpose()?;
+        let tls = protocol.has_tls().then(|| self.certificates.dial(config, name)).transpose()?;
+        let security = match protocols.previous(name).filter(|_| protocols.dials_previous) {
+            None => Security::new(tls, login.clone()),
+            Some(PreviousProtocol::Plaintext) => Security::Plaintext,
+            Some(PreviousProtocol::SaslPlaintext) => Security::new(None, login.clone()),
+        };
+        Ok((security, login))
+    }
+
+    fn listen(&mut self, config: &ServerConfig, name: &str, own: Option<&Login>) -> Result<(), ConfigError> {
+        let (settings, protocols) = (&config.settings, &config.listeners.protocols);
+        let protocol = protocols.require(settings, name)?;
+        let key = node::FIXED_PRINCIPAL.of_listener(name);
+        let principal = settings.text(&key).map(|text| match text.strip_prefix("User:") {
+            Some(user) if !user.is_empty() => Ok(Principal::User(user.into())),
+            _ => Err(settings.refuse(&key, "a principal, as in User:alice")),
+        });
+        let security = ListenerSecurity {
+            tls: protocol.has_tls().then(|| self.certificates.serve(config, name)).transpose()?,
+            sasl: protocol.has_sasl().then(|| sasl_server(settings, name, own).map(Arc::new)).transpose()?,
+            previous: protocols.previous(name),
+            principal: principal.transpose()?,
+            knows_users: None,
+        };
+        self.listeners.insert(name.to_owned(), security);
+        Ok(())
+    }
+
+    /// The principals that a listener of this node sees when a node with the same settings connects,
+    /// each with the listener's name.
+    fn own_principals(&self, config: &ServerConfig, name: &str, login: Option<&Login>) -> Vec<(String, Principal)> {
+        let Some(listener) = self.listeners.get(name) else { return Vec::new() };
+        let user = login.map_or_else(|| self.certificates.own_user(name).map(Arc::from), Login::user_name);
+        let is_open = listener.previous == Some(PreviousProtocol::Plaintext);
+        let has_no_user = user.is_none() || (is_open && config.listeners.protocols.dials_previous);
+        let principals = has_no_user.then(|| listener.default_principal()).into_iter().chain(user.map(Principal::User));
+        principals.map(|principal| (name.to_owned(), principal)).collect()
+    }
+}
