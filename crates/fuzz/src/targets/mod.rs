@@ -7,8 +7,10 @@ mod group_blob;
 mod grpc_message;
 mod index_file;
 mod jaas;
+mod jks_store;
 mod jwt;
 mod log_files;
+mod mapping_rules;
 mod message;
 mod message_set;
 mod metadata_store;
@@ -50,6 +52,8 @@ targets![
     group_blob,
     grpc_message,
     metadata_store,
+    jks_store,
+    mapping_rules,
     properties,
     jaas,
     scram,
