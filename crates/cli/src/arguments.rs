@@ -24,6 +24,8 @@ pub enum Command {
     Cluster(crate::cluster::Arguments),
     /// Kill nodes of a cluster under load and show that nothing is lost.
     Demo(crate::demo::Arguments),
+    /// Make the certificates, an administrator and the settings for a closed cluster.
+    Secure(crate::secure::SecureArguments),
     /// Say whether a cluster is well: exit code 0 if it is.
     Health(crate::health::HealthArguments),
     /// Spread replicas evenly over the brokers, or empty a broker that is to leave.

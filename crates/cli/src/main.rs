@@ -33,6 +33,7 @@ mod metadata_quorum;
 mod output;
 mod performance;
 mod reassign_partitions;
+mod secure;
 mod server;
 mod server_process;
 mod share_groups;
@@ -81,6 +82,7 @@ fn run(Arguments { log_level, command }: Arguments) -> Result<ExitCode, Failure>
         Command::Server(command) => Ok(server::run(&command, log_level)),
         Command::Cluster(command) => Ok(cluster::run(command)),
         Command::Demo(command) => Ok(demo::run(command)),
+        Command::Secure(command) => secure::run(&command),
         Command::Health(command) => health::run(&command),
         Command::Balance(command) => balance::run(&command),
         Command::KafkaTopics(command) => topics::run(&command),

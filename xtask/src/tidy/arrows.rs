@@ -40,7 +40,10 @@ const ARROWS: &[(&str, &[&str])] = &[
     ("server", &["types", "settings", "metadata", "log", "broker", "controller", "net", "http", "sasl"]),
     (
         "cli",
-        &["types", "settings", "records", "protocol", "net", "client", "rpc", "log", "metadata", "balancer", "server"],
+        &[
+            "types", "settings", "records", "protocol", "tls", "net", "client", "rpc", "log", "metadata", "balancer",
+            "server",
+        ],
     ),
 ];
 

@@ -5,6 +5,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use super::supervisor::RESTART_AFTER;
+use crate::secure::{ADMIN, AUTHORITY_CERTIFICATE, JAVA_CLIENT, LIBRDKAFKA_CLIENT, PASSWORD};
 
 /// One node, as the user sees it.
 #[derive(Debug)]
@@ -17,7 +18,8 @@ pub struct NodeSummary {
     pub process_id: Option<u32>,
 }
 
-/// What to type next. `program` is how the user calls this program.
+/// What to type next. `program` is how the user calls this program, and `secure` the folder with
+/// the files of a closed cluster.
 pub fn text(
     program: &str,
     nodes: &[NodeSummary],
@@ -25,6 +27,7 @@ pub fn text(
     console: Option<&str>,
     took: Duration,
     directory: &Path,
+    secure: Option<&Path>,
 ) -> String {
     let mut text = String::new();
     let width = nodes.iter().map(|node| node.address.len()).max().unwrap_or(0);
@@ -40,17 +43,23 @@ pub fn text(
         let _ = writeln!(text, "  node {}  {:width$}  pid {pid}{role}", node.id, node.address);
     }
     if let Some(address) = console {
-        let _ = writeln!(text, "\nLook at it in a browser: http://{address}");
+        let _ = writeln!(text, "\nLook at it in a browser: {}", browser(address, secure));
     }
     let bootstrap = nodes.iter().map(|node| node.address.as_str()).collect::<Vec<_>>().join(",");
-    let topics = format!("{program} kafka-topics --bootstrap-server {bootstrap}");
+    let (login, others) = match secure {
+        Some(folder) => {
+            (format!(" --command-config {}", folder.join(JAVA_CLIENT).display()), other_clients(folder, &bootstrap))
+        }
+        None => (String::new(), "Any Kafka client works as well.".to_owned()),
+    };
+    let topics = format!("{program} kafka-topics --bootstrap-server {bootstrap}{login}");
     let _ = write!(
         text,
         "\nIn another terminal:\n  \
          {topics} --create --topic orders --partitions 6\n  \
-         seq 1000 | {program} kafka-console-producer --bootstrap-server {bootstrap} --topic orders\n  \
-         {program} kafka-console-consumer --bootstrap-server {bootstrap} --topic orders --from-beginning\n\
-         Any Kafka client works as well.\n"
+         seq 1000 | {program} kafka-console-producer --bootstrap-server {bootstrap}{login} --topic orders\n  \
+         {program} kafka-console-consumer --bootstrap-server {bootstrap}{login} --topic orders --from-beginning\n\
+         {others}\n"
     );
     if let Some(node) = nodes.last().filter(|_| nodes.len() >= 3)
         && let Some(pid) = node.process_id
@@ -67,6 +76,24 @@ pub fn text(
     let _ =
         write!(text, "\nEach node's log is node-N/raftsman.log in {}. Ctrl-C stops the cluster.", directory.display());
     text
+}
+
+fn browser(address: &str, secure: Option<&Path>) -> String {
+    let Some(folder) = secure else { return format!("http://{address}") };
+    format!(
+        "https://{address}\nThe browser warns unless it trusts {}. Log in as {ADMIN}; the password is in {}.",
+        folder.join(AUTHORITY_CERTIFICATE).display(),
+        folder.join(PASSWORD).display()
+    )
+}
+
+fn other_clients(folder: &Path, bootstrap: &str) -> String {
+    format!(
+        "  kcat -F {} -b {bootstrap} -C -t orders\n\
+         The cluster is closed: a client needs TLS, a login with SCRAM-SHA-512, and ACLs. These files log in as {ADMIN},\n\
+         who may do everything; kafka-configs makes further users, and kafka-acls gives them rights.",
+        folder.join(LIBRDKAFKA_CLIENT).display()
+    )
 }
 
 #[cfg(test)]
@@ -92,6 +119,7 @@ mod tests {
             Some("127.0.0.1:7092"),
             Duration::from_millis(810),
             Path::new("./raftsman-data"),
+            None,
         );
         for words in [
             "3 nodes are up after 0.8 s",
@@ -108,7 +136,7 @@ mod tests {
 
     #[test]
     fn does_not_invite_to_kill_where_nothing_is_replicated() {
-        let text = text("raftsman", &shown(1), 1, None, Duration::ZERO, Path::new("d"));
+        let text = text("raftsman", &shown(1), 1, None, Duration::ZERO, Path::new("d"), None);
         assert!(text.starts_with("1 node is up") && !text.contains("kill -9") && !text.contains("http"), "{text}");
     }
 }

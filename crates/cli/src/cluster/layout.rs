@@ -22,6 +22,10 @@ pub struct NodeLayout {
     /// Its `node.id`.
     pub id: i32,
     pub place: NodeLocation,
+    /// Where other brokers reach it, if not at the port for clients.
+    pub brokers: Option<SocketAddr>,
+    /// A file with the settings that `settings` go over.
+    pub properties: Option<PathBuf>,
     /// Kafka's keys and values.
     pub settings: Vec<(String, String)>,
 }
@@ -73,7 +77,7 @@ pub fn lay_out(places: Vec<NodeLocation>, overrides: &[(String, String)]) -> Vec
         ];
         let settings = settings.into_iter().map(|(key, value)| (key.to_owned(), value));
         let settings = settings.chain(overrides.iter().cloned()).collect();
-        NodeLayout { id, place, settings }
+        NodeLayout { id, place, brokers: None, properties: None, settings }
     };
     places.into_iter().zip(1..).map(layout).collect()
 }

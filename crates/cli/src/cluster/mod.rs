@@ -5,6 +5,7 @@
 //! says when the cluster serves, and [`supervisor`] restarts nodes and stops them all.
 //! `raftsman demo` uses the same parts.
 
+mod closed;
 mod guide;
 mod layout;
 mod node;
@@ -18,9 +19,11 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
+use raftsman_client::Security;
 use raftsman_net::listener::ListeningSocket;
 use raftsman_server::ServerConfig;
 
+use crate::invocation::program;
 use crate::output::{complain, say};
 
 use layout::NodeLayout;
@@ -57,6 +60,9 @@ pub struct Arguments {
     /// A setting for every node, over those that a cluster on one machine gets; may be repeated.
     #[arg(long = "override", value_name = "KEY=VALUE", value_parser = key_value)]
     overrides: Vec<(String, String)>,
+    /// Close the cluster: TLS, logins and ACLs, with the files for an administrator in its folder.
+    #[arg(long)]
+    secure: bool,
 }
 
 fn key_value(text: &str) -> Result<(String, String), String> {
@@ -86,7 +92,16 @@ fn fail(error: &str) -> ExitCode {
 async fn run_cluster(arguments: &Arguments) -> Result<(), String> {
     let mut end = EndSignals::listen().map_err(|error| format!("cannot listen to signals: {error}"))?;
     check_directory(&arguments.dir, usize::from(arguments.nodes))?;
-    let layouts = lay_out(places(arguments), &arguments.overrides);
+    closed::check_kind(&arguments.dir, arguments.secure)?;
+    let mut layouts = lay_out(places(arguments), &arguments.overrides);
+    let security = if arguments.secure {
+        closed::add_listeners(&mut layouts);
+        // The files for clients name the port, so they are written only for one that is free.
+        ports::check(&layouts)?;
+        closed::prepare(&arguments.dir, &mut layouts, arguments.base_port)?
+    } else {
+        Security::Plaintext
+    };
     check_settings(&layouts, &arguments.overrides)?;
     ports::check(&layouts)?;
     // All folders are created first, because the next start counts them.
@@ -97,7 +112,7 @@ async fn run_cluster(arguments: &Arguments) -> Result<(), String> {
         })?;
     }
     let mut nodes: Vec<Node> = layouts.into_iter().map(Node::new).collect();
-    let outcome = run_nodes(arguments, &mut nodes, &mut end).await;
+    let outcome = run_nodes(arguments, &mut nodes, &security, &mut end).await;
     let killed = supervisor::stop(&mut nodes).await.map_err(|error| format!("stopping the nodes: {error}"))?;
     if !killed.is_empty() {
         complain!("raftsman cluster: nodes {killed:?} did not stop in time and were killed; nothing is lost by that");
@@ -105,13 +120,18 @@ async fn run_cluster(arguments: &Arguments) -> Result<(), String> {
     outcome
 }
 
-async fn run_nodes(arguments: &Arguments, nodes: &mut [Node], end: &mut EndSignals) -> Result<(), String> {
+async fn run_nodes(
+    arguments: &Arguments,
+    nodes: &mut [Node],
+    security: &Security,
+    end: &mut EndSignals,
+) -> Result<(), String> {
     let started = Instant::now();
     for node in nodes.iter_mut() {
         node.start().map_err(|error| error.to_string())?;
     }
     let controller = tokio::select! {
-        ready = wait_until_ready(nodes, READY_WITHIN) => ready?,
+        ready = wait_until_ready(nodes, security, READY_WITHIN) => ready?,
         () = end.received() => return Ok(()),
     };
     let shown: Vec<guide::NodeSummary> = nodes
@@ -123,9 +143,12 @@ async fn run_nodes(arguments: &Arguments, nodes: &mut [Node], end: &mut EndSigna
         })
         .collect();
     let console = nodes.iter().find_map(|node| node.layout().console());
-    say!("{}", guide::text(&program(), &shown, controller, console, started.elapsed(), &arguments.dir));
+    let secure = arguments.secure.then(|| closed::folder(&arguments.dir));
+    let (took, secure) = (started.elapsed(), secure.as_deref());
+    say!("{}", guide::text(&program(), &shown, controller, console, took, &arguments.dir, secure));
     supervisor::supervise(nodes, end).await.map_err(|error| format!("watching over the nodes: {error}"))?;
-    say!("\nStopping; `{} cluster` goes on with the same data.", program());
+    let flag = if arguments.secure { " --secure" } else { "" };
+    say!("\nStopping; `{} cluster{flag}` goes on with the same data.", program());
     Ok(())
 }
 
@@ -133,12 +156,12 @@ async fn run_nodes(arguments: &Arguments, nodes: &mut [Node], end: &mut EndSigna
 ///
 /// # Errors
 /// The last log line of a node that ended, or what is still missing after `at_most`.
-pub async fn wait_until_ready(nodes: &mut [Node], at_most: Duration) -> Result<i32, String> {
+pub async fn wait_until_ready(nodes: &mut [Node], security: &Security, at_most: Duration) -> Result<i32, String> {
     let addresses: Vec<SocketAddr> = nodes.iter().map(|node| node.layout().place.clients).collect();
     let deadline = Instant::now() + at_most;
     loop {
         check_alive(nodes)?;
-        let missing = match judge(&ask_each(&addresses).await) {
+        let missing = match judge(&ask_each(&addresses, security).await) {
             Ok(controller) => return Ok(controller),
             Err(missing) => missing,
         };
@@ -200,17 +223,12 @@ fn check_directory(directory: &Path, nodes: usize) -> Result<(), String> {
 /// Checks the settings here, so that errors do not appear only in the nodes' logs.
 fn check_settings(layouts: &[NodeLayout], overrides: &[(String, String)]) -> Result<(), String> {
     let Some(first) = layouts.first() else { return Ok(()) };
-    let (_, warnings) =
-        ServerConfig::load(None, &first.settings, std::iter::empty()).map_err(|error| error.to_string())?;
+    let (_, warnings) = ServerConfig::load(first.properties.as_deref(), &first.settings, std::iter::empty())
+        .map_err(|error| error.to_string())?;
     let is_asked_for = |key: &str| overrides.iter().any(|(asked, _)| asked == key);
     let about_overrides = warnings.iter().filter(|warning| warning.key().is_some_and(is_asked_for));
     about_overrides.for_each(|warning| complain!("raftsman cluster: {warning}"));
     Ok(())
-}
-
-/// How the user calls this program.
-fn program() -> String {
-    std::env::args().next().unwrap_or_else(|| "raftsman".to_owned())
 }
 
 #[cfg(test)]
@@ -219,7 +237,7 @@ mod tests {
 
     #[test]
     fn clients_count_up_from_the_base_port_and_controllers_above() {
-        let arguments = Arguments { nodes: 2, dir: "d".into(), base_port: 9092, overrides: Vec::new() };
+        let arguments = Arguments { nodes: 2, dir: "d".into(), base_port: 9092, overrides: Vec::new(), secure: false };
         let places = places(&arguments);
         assert_eq!(places[1].clients, "127.0.0.1:9093".parse().unwrap());
         assert_eq!(places[1].controller, "127.0.0.1:10093".parse().unwrap());

@@ -62,7 +62,7 @@ impl Node {
         let executable = std::env::current_exe().map_err(failed("this executable".to_owned()))?;
         let second = log.try_clone().map_err(failed(path.display().to_string()))?;
         let mut command = Command::new(&executable);
-        command.arg("server");
+        command.arg("server").args(&self.layout.properties);
         for (key, value) in &self.layout.settings {
             command.arg("--override").arg(format!("{key}={value}"));
         }

@@ -13,7 +13,7 @@ pub fn check(nodes: &[NodeLayout]) -> Result<(), String> {
     let mut in_use = Vec::new();
     for node in nodes {
         let both = [("clients", node.place.clients), ("controllers", node.place.controller)];
-        for (whose, address) in both {
+        for (whose, address) in both.into_iter().chain(node.brokers.map(|address| ("brokers", address))) {
             match ListeningSocket::bind_address(address) {
                 Ok(_) => (),
                 Err(error) if error.kind() == ErrorKind::AddrInUse => in_use.push((node.id, whose, address)),

@@ -1,16 +1,16 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use raftsman_client::{Client, ClientError, ClientOptions, ClusterDescription};
+use raftsman_client::{Client, ClientError, ClientOptions, ClusterDescription, Security};
 
 /// One node's description of the cluster, or why it gave none.
 pub type DescribeResult = Result<ClusterDescription, ClientError>;
 
 /// Asks each node, by itself, how it sees the cluster.
-pub async fn ask_each(addresses: &[SocketAddr]) -> Vec<(SocketAddr, DescribeResult)> {
+pub async fn ask_each(addresses: &[SocketAddr], security: &Security) -> Vec<(SocketAddr, DescribeResult)> {
     let mut views = Vec::with_capacity(addresses.len());
     for address in addresses {
-        views.push((*address, ask(*address).await));
+        views.push((*address, ask(*address, security).await));
     }
     views
 }
@@ -19,10 +19,11 @@ pub async fn ask_each(addresses: &[SocketAddr]) -> Vec<(SocketAddr, DescribeResu
 ///
 /// # Errors
 /// None in practice: the address is well formed.
-pub fn client_of(address: SocketAddr) -> Result<Client, ClientError> {
+pub fn client_of(address: SocketAddr, security: &Security) -> Result<Client, ClientError> {
     let patience = Duration::from_secs(2);
     let options = ClientOptions {
         client_id: "raftsman-cluster".to_owned(),
+        security: security.clone(),
         connect_timeout: patience,
         request_timeout: patience,
         api_timeout: patience,
@@ -31,8 +32,8 @@ pub fn client_of(address: SocketAddr) -> Result<Client, ClientError> {
     Client::unconnected(&address.to_string(), options)
 }
 
-async fn ask(address: SocketAddr) -> DescribeResult {
-    client_of(address)?.describe_cluster().await
+async fn ask(address: SocketAddr, security: &Security) -> DescribeResult {
+    client_of(address, security)?.describe_cluster().await
 }
 
 /// Whether the cluster serves: every node sees every node, none fenced, and the same active controller. If not, why.

@@ -2,7 +2,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use raftsman_client::{Client, ClientError, ClientOptions, NewTopic};
+use raftsman_client::{Client, ClientError, ClientOptions, NewTopic, Security};
 use tokio::task::JoinSet;
 
 use super::kill_choice::{KillKind, choose};
@@ -105,7 +105,7 @@ impl Story {
         for node in &mut self.nodes {
             node.start().map_err(|error| error.to_string())?;
         }
-        let controller = wait_until_ready(&mut self.nodes, PATIENCE).await?;
+        let controller = wait_until_ready(&mut self.nodes, &Security::Plaintext, PATIENCE).await?;
         let seconds = started.elapsed().as_secs_f64();
         self.screen
             .say(&format!("Three nodes are up after {seconds:.1} s; node {controller} is the active controller."));
@@ -241,7 +241,7 @@ impl Story {
 
     /// The partitions and the controller if the cluster has settled, otherwise what is missing.
     async fn look(&self) -> Result<SettledCluster, String> {
-        let controller = judge(&ask_each(&self.addresses()).await)?;
+        let controller = judge(&ask_each(&self.addresses(), &Security::Plaintext).await)?;
         let mut views = Vec::with_capacity(self.nodes.len());
         for node in &self.nodes {
             views.push(self.view_of(node).await?);
@@ -254,7 +254,7 @@ impl Story {
     /// The partitions as one node sees them.
     async fn view_of(&self, node: &Node) -> Result<Vec<PartitionState>, String> {
         let failed = |error: ClientError| format!("node {} does not describe the topic: {error}", node.id());
-        let client = client_of(node.layout().place.clients).map_err(failed)?;
+        let client = client_of(node.layout().place.clients, &Security::Plaintext).map_err(failed)?;
         let metadata = client.describe_topics(Some(&[TOPIC])).await.map_err(failed)?;
         Ok(states_of(&metadata, TOPIC))
     }

@@ -1,0 +1,143 @@
+//! `raftsman secure`: the certificates and settings of a closed cluster.
+//!
+//! [`plan`] says which nodes there are, [`property_files`] what their settings are, [`folder`]
+//! writes the files, and [`report`] tells the user. `raftsman cluster --secure` uses the same files.
+
+mod folder;
+mod plan;
+mod property_files;
+mod report;
+#[cfg(test)]
+mod tests;
+
+use std::path::{Path, PathBuf};
+use std::process::ExitCode;
+
+use clap::Args;
+
+use crate::failure::Failure;
+use crate::invocation::program;
+use crate::output::say;
+use folder::{AUTHORITY_DAYS, Folder, SERVER_PROPERTIES};
+pub use folder::{JAVA_CLIENT, LIBRDKAFKA_CLIENT, PASSWORD};
+use plan::{Hosts, LAST_PORT, Plan};
+pub use property_files::AUTHORITY_CERTIFICATE;
+use report::Report;
+
+pub const ADMIN: &str = "admin";
+
+/// `raftsman secure`.
+#[derive(Debug, Args)]
+pub struct SecureArguments {
+    /// The nodes, each by the name or address that others connect to. Further names of a node
+    /// follow with +, as in kafka1.example.com+10.0.0.1. Without any: one node on localhost.
+    #[arg(value_name = "HOST", value_delimiter = ',')]
+    hosts: Vec<Hosts>,
+    /// Where the files are written.
+    #[arg(long, value_name = "FOLDER", default_value = "./raftsman-secure")]
+    dir: PathBuf,
+    /// Where the nodes' folders will be on their machines, such as /etc/raftsman. Unless set, at the
+    /// same path as here.
+    #[arg(long, value_name = "FOLDER", conflicts_with_all = ["add", "renew"])]
+    install_dir: Option<PathBuf>,
+    /// The port for clients; nodes use the next two among themselves.
+    #[arg(long, default_value_t = 9092, conflicts_with_all = ["add", "renew"])]
+    #[arg(value_parser = clap::value_parser!(u16).range(1..=i64::from(LAST_PORT)))]
+    port: u16,
+    /// The name of the first user, who may do everything.
+    #[arg(long, value_name = "NAME", default_value = ADMIN, value_parser = user_name)]
+    #[arg(conflicts_with_all = ["add", "renew"])]
+    admin: String,
+    /// How long the nodes' certificates are valid.
+    #[arg(long, default_value_t = 365, value_parser = clap::value_parser!(u32).range(1..=36_500))]
+    days: u32,
+    /// Add the hosts as brokers to the cluster in the folder.
+    #[arg(long, requires = "hosts", conflicts_with = "renew")]
+    add: bool,
+    /// Replace the keys and certificates of the hosts, or of all nodes.
+    #[arg(long)]
+    renew: bool,
+}
+
+fn user_name(text: &str) -> Result<String, String> {
+    let is_plain = text.chars().all(|c| c.is_ascii_alphanumeric() || "-._@".contains(c));
+    match text {
+        "ANONYMOUS" => Err("that is the name of everybody who has not logged in".to_owned()),
+        _ if text.is_empty() || !is_plain => Err("expected letters, digits and - . _ @".to_owned()),
+        _ => Ok(text.to_owned()),
+    }
+}
+
+pub fn run(arguments: &SecureArguments) -> Result<ExitCode, Failure> {
+    say!("{}", execute(arguments, &program()).map_err(Failure::Said)?);
+    Ok(ExitCode::SUCCESS)
+}
+
+/// Returns the text for the user.
+fn execute(arguments: &SecureArguments, program: &str) -> Result<String, String> {
+    let SecureArguments { hosts, dir, days, .. } = arguments;
+    let (folder, shown) = (Folder(dir), dir.display());
+    let report = |plan| Ok::<_, String>(Report { program, dir, plan, expiry: folder.expiry(*days)? });
+    match (folder.plan()?, arguments.add || arguments.renew) {
+        (None, true) => Err(format!("{shown} has no cluster; give the folder of the first run with --dir")),
+        (None, false) => {
+            let plan = plan_of(arguments)?;
+            folder.create(&plan, *days)?;
+            Ok(report(&plan)?.created())
+        }
+        (Some(plan), false) if plan == plan_of(arguments)? => {
+            Ok(format!("{shown} has this cluster already, and nothing was changed. --renew makes new certificates."))
+        }
+        (Some(plan), false) => Err(format!(
+            "{shown} has the files of another cluster ({}), and they are not overwritten; add a node with --add, \
+             replace certificates with --renew, or choose another --dir",
+            plan.bootstrap_servers()
+        )),
+        (Some(mut plan), true) if arguments.add => {
+            let ids = plan.nodes.len() + 1..=plan.nodes.len() + hosts.len();
+            plan.nodes.extend(hosts.iter().cloned());
+            folder.add(&plan, ids.clone(), *days)?;
+            Ok(report(&plan)?.added(ids))
+        }
+        (Some(plan), true) => {
+            let ids = ids_of(&plan, hosts).map_err(|error| format!("{}: {error}", dir.join(folder::PLAN).display()))?;
+            folder.renew(&plan, &ids, *days)?;
+            Ok(report(&plan)?.renewed(&ids))
+        }
+    }
+}
+
+fn plan_of(arguments: &SecureArguments) -> Result<Plan, String> {
+    let hosts = if arguments.hosts.is_empty() { vec!["localhost".parse()?] } else { arguments.hosts.clone() };
+    let install_dir = absolute(arguments.install_dir.as_ref().unwrap_or(&arguments.dir))?;
+    Ok(Plan::new(hosts, arguments.port, &arguments.admin, &install_dir))
+}
+
+fn absolute(path: &Path) -> Result<PathBuf, String> {
+    std::path::absolute(path).map_err(|error| format!("{}: {error}", path.display()))
+}
+
+/// The ids of these nodes, or of all if none is named.
+fn ids_of(plan: &Plan, hosts: &[Hosts]) -> Result<Vec<usize>, String> {
+    let all = 1..=plan.nodes.len();
+    let id = |named: &Hosts| {
+        let host = named.advertised();
+        let id = all.clone().find(|id| plan.node(*id).advertised() == host);
+        let id = id.ok_or_else(|| format!("{host} is no node here; --add makes it one"))?;
+        match named.certified().iter().find(|name| !plan.node(id).certified().contains(name)) {
+            Some(new) => Err(format!("node {id} lacks the name {new}; add +{new} to its line first")),
+            None => Ok(id),
+        }
+    };
+    if hosts.is_empty() { Ok(all.collect()) } else { hosts.iter().map(id).collect() }
+}
+
+/// Makes the files for nodes on this machine, unless the folder has them. Returns the properties
+/// file that all these nodes start from.
+pub fn prepare_local(dir: &Path, port: u16) -> Result<PathBuf, String> {
+    let folder = Folder(dir);
+    if folder.plan()?.is_none() {
+        folder.create(&Plan::new(vec!["127.0.0.1".parse()?], port, ADMIN, &absolute(dir)?), AUTHORITY_DAYS)?;
+    }
+    Ok(dir.join(property_files::node_folder(1)).join(SERVER_PROPERTIES))
+}

@@ -1,0 +1,74 @@
+# Three nodes of a closed cluster, with nothing to prepare:
+#   docker compose --file docker-compose.secure.yml up
+# Clients need TLS, a login and ACLs. Those on this host use 127.0.0.1:9092, 9093 and 9094; containers in the same network use
+# node1:9092, node2:9092 and node3:9092. The administrator's files are in /secure on each node: see docs/security/tls.md.
+# For convenience all nodes see that whole volume, with the authority's key. In production give each node only its own folder.
+
+# The data must not be mixed with that of docker-compose.yml, which has no administrator. Hence other names for the volumes.
+volumes:
+  secure: {}
+  closed1: {}
+  closed2: {}
+  closed3: {}
+
+x-image: &image
+  image: ${RAFTSMAN_IMAGE:-raftsman:latest}
+  # No registry has this image.
+  pull_policy: never
+
+x-node: &node
+  <<: *image
+  restart: unless-stopped
+  stop_grace_period: 30s
+  depends_on:
+    secure:
+      condition: service_completed_successfully
+  healthcheck:
+    test: ["CMD", "/usr/local/bin/raftsman", "health", "--server-only", "--command-config", "/secure/admin.properties"]
+    interval: 5s
+    timeout: 5s
+    retries: 3
+    start_period: 10s
+
+services:
+  # Writes the certificates and settings at the first start, and changes nothing later.
+  secure:
+    <<: *image
+    build:
+      context: .
+      dockerfile: deploy/Dockerfile
+      args:
+        BUILDER: ${RAFTSMAN_BUILDER:-rust:1.95-slim-bookworm}
+    command: secure --dir /secure --days 3650 node1 node2 node3
+    volumes: ["secure:/secure"]
+  node1:
+    <<: *node
+    hostname: node1
+    ports: ["127.0.0.1:9092:19092", "127.0.0.1:${CONSOLE_PORT:-7092}:7092"]
+    volumes: ["secure:/secure:ro", "closed1:/var/lib/raftsman"]
+    command: >-
+      server /secure/node-1/server.properties
+      --override listener.security.protocol.map=CLIENTS:SASL_SSL,OUTSIDE:SASL_SSL,NODES:SSL,CONTROLLER:SSL
+      --override listeners=CLIENTS://:9092,OUTSIDE://:19092,NODES://:9094,CONTROLLER://:9093
+      --override advertised.listeners=CLIENTS://node1:9092,OUTSIDE://127.0.0.1:9092,NODES://node1:9094
+      --override console.listener=:7092
+  node2:
+    <<: *node
+    hostname: node2
+    ports: ["127.0.0.1:9093:19092"]
+    volumes: ["secure:/secure:ro", "closed2:/var/lib/raftsman"]
+    command: >-
+      server /secure/node-2/server.properties
+      --override listener.security.protocol.map=CLIENTS:SASL_SSL,OUTSIDE:SASL_SSL,NODES:SSL,CONTROLLER:SSL
+      --override listeners=CLIENTS://:9092,OUTSIDE://:19092,NODES://:9094,CONTROLLER://:9093
+      --override advertised.listeners=CLIENTS://node2:9092,OUTSIDE://127.0.0.1:9093,NODES://node2:9094
+  node3:
+    <<: *node
+    hostname: node3
+    ports: ["127.0.0.1:9094:19092"]
+    volumes: ["secure:/secure:ro", "closed3:/var/lib/raftsman"]
+    command: >-
+      server /secure/node-3/server.properties
+      --override listener.security.protocol.map=CLIENTS:SASL_SSL,OUTSIDE:SASL_SSL,NODES:SSL,CONTROLLER:SSL
+      --override listeners=CLIENTS://:9092,OUTSIDE://:19092,NODES://:9094,CONTROLLER://:9093
+      --override advertised.listeners=CLIENTS://node3:9092,OUTSIDE://127.0.0.1:9094,NODES://node3:9094
