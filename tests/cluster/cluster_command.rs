@@ -16,14 +16,21 @@ struct Ports {
 }
 
 impl Ports {
-    fn take() -> Ports {
+    fn at(base: u16) -> Option<Ports> {
         let bind = |port: u16| TcpListener::bind(("127.0.0.1", port)).ok();
-        let take = |base: u16| {
-            let mark = bind(base + 3)?;
-            let are_free = (0..3).all(|i| bind(base + i).is_some() && bind(base + 1_000 + i).is_some());
-            are_free.then_some(Ports { base, _mark: mark })
-        };
-        (20_000..21_000).step_by(4).find_map(take).expect("a few ports are free")
+        let mark = bind(base + 3)?;
+        let are_free = (0..3).all(|i| bind(base + i).is_some() && bind(base + 1_000 + i).is_some());
+        are_free.then_some(Ports { base, _mark: mark })
+    }
+
+    fn take() -> Ports {
+        (20_000..21_000).step_by(4).find_map(Ports::at).expect("a few ports are free")
+    }
+
+    /// The brokers of a closed cluster also have the ports that are higher by 1,020.
+    fn take_for_closed() -> (Ports, Ports) {
+        let both = |base| Ports::at(base).zip(Ports::at(base + 20));
+        (20_000..21_000).step_by(4).find_map(both).expect("a few ports are free")
     }
 }
 
@@ -102,4 +109,28 @@ fn nodes_die_with_the_command() {
     assert!(is_alive(cluster.process_id()));
     cluster.signal(Signal::KILL);
     wait_until("the nodes to be gone", PATIENCE, || !nodes.iter().any(|pid| is_alive(*pid)));
+}
+
+#[test]
+fn a_secure_cluster_serves_its_administrator_only_and_stays_closed() {
+    let folder = tempfile::tempdir().expect("a temporary folder can be made");
+    let (ports, _brokers) = Ports::take_for_closed();
+    let (directory, port) = (folder.path().display().to_string(), ports.base.to_string());
+    let words = ["cluster", "--dir", &directory, "--base-port", &port, "--secure"];
+    let mut cluster = RunningCommand::start(&words, |_| ()).with_node_logs_in(folder.path());
+    assert_eq!(node_processes(&mut cluster).len(), 3);
+
+    let run = |words: &[&str]| Command::new(raftsman_binary()).args(words).output().expect("the binary can be started");
+    let (server, admin) = (format!("127.0.0.1:{port}"), format!("{directory}/secure/admin.properties"));
+    assert!(cluster.output().contains(&format!("--command-config {admin} --create")), "{}", cluster.output());
+    let created =
+        run(&["kafka-topics", "--bootstrap-server", &server, "--command-config", &admin, "--create", "--topic", "a"]);
+    assert!(created.status.success(), "{created:?}");
+    let stranger = run(&["health", "--bootstrap-server", &server, "--timeout-ms", "1000"]);
+    assert!(!stranger.status.success(), "{stranger:?}");
+
+    cluster.signal(Signal::INT);
+    assert_eq!(cluster.wait(PATIENCE).code(), Some(0), "{}", cluster.output());
+    let opened = run(&words[..5]);
+    assert!(String::from_utf8_lossy(&opened.stderr).contains("start it with --secure"), "{opened:?}");
 }
