@@ -41,6 +41,8 @@ pub enum Command {
     KafkaStreamsGroups(crate::streams_groups::StreamsGroupsArguments),
     /// Show and change settings of topics, brokers and others, as kafka-configs.sh does.
     KafkaConfigs(crate::configs::ConfigsArguments),
+    /// Add, remove and list ACLs, as kafka-acls.sh does.
+    KafkaAcls(crate::acls::AclsArguments),
     /// Print offsets of partitions, as kafka-get-offsets.sh does.
     KafkaGetOffsets(crate::get_offsets::GetOffsetsArguments),
     /// List groups of all kinds, as kafka-groups.sh does.

@@ -16,6 +16,7 @@ use crate::output::complain;
 /// The main classes of Kafka's tools that tutorials name, by the last part, and the tool each
 /// belongs to.
 const CLASSES: &[(&str, &str)] = &[
+    ("AclCommand", "kafka-acls"),
     ("BrokerApiVersionsCommand", "kafka-broker-api-versions"),
     ("ClientMetricsCommand", "kafka-client-metrics"),
     ("ClusterTool", "kafka-cluster"),
@@ -50,7 +51,6 @@ const CLASSES: &[(&str, &str)] = &[
 
 /// Kafka's tools that are not there, and why.
 const MISSING: &[(&str, &str)] = &[
-    ("kafka-acls", "ACLs are not served yet: everybody may do everything"),
     ("kafka-delegation-tokens", "delegation tokens are not served yet"),
     ("kafka-jmx", "there is no JMX; the metrics are at /metrics of the health listener"),
     ("kafka-metadata-shell", "the metadata is kept in another format; kafka-metadata-quorum and kafka-topics show it"),

@@ -4,6 +4,7 @@
 //! by), [`kafka`] (what Kafka's tools share), then one module per command. A larger tool has
 //! `arguments`, `execute` and a file for what it prints.
 
+mod acls;
 mod arguments;
 mod balance;
 mod broker_api_versions;
@@ -90,6 +91,7 @@ fn run(Arguments { log_level, command }: Arguments) -> Result<ExitCode, Failure>
         Command::KafkaShareGroups(command) => share_groups::run(&command),
         Command::KafkaStreamsGroups(command) => streams_groups::run(&command),
         Command::KafkaConfigs(command) => configs::run(&command),
+        Command::KafkaAcls(command) => acls::run(&command),
         Command::KafkaGetOffsets(command) => get_offsets::run(&command),
         Command::KafkaGroups(command) => groups::run(&command),
         Command::KafkaClientMetrics(command) => client_metrics::run(&command),

@@ -34,6 +34,10 @@ pub enum MetadataRecord {
         controller: BrokerId,
         features: Vec<FeatureRange>,
     },
+    /// The features that a controller had reported were forgotten.
+    UnregisterController {
+        controller: BrokerId,
+    },
     /// A broker registered. It is fenced at first.
     RegisterBroker(Arc<BrokerRegistration>),
     /// A broker was removed from the cluster.

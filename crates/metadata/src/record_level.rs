@@ -3,7 +3,7 @@
 //! | level | adds |
 //! |---|---|
 //! | 0 | everything that releases without this feature write |
-//! | 1 | `RegisterController`, `SetQuota`, ACLs, SCRAM credentials, delegation tokens |
+//! | 1 | `RegisterController`, `UnregisterController`, `SetQuota`, ACLs, SCRAM credentials, delegation tokens |
 //!
 //! An older node stops at an unknown record and silently drops an unknown field. So both need a new
 //! level, in `features::SUPPORTED` and here. The patterns name every record and every field, so
@@ -21,7 +21,7 @@ impl MetadataRecord {
     #[rustfmt::skip]
     pub(crate) fn level(&self) -> i16 {
         match self {
-            Self::RegisterController { controller: _, features: _ } => 1,
+            Self::RegisterController { controller: _, features: _ } | Self::UnregisterController { controller: _ } => 1,
             Self::Activate { controller: _, epoch: _ }
             | Self::FormCluster { cluster_id: _ }
             | Self::SetFeatureLevel { name: _, level: _ }

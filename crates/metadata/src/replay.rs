@@ -74,6 +74,9 @@ impl MetadataImage {
             MetadataRecord::RegisterController { controller, features } => {
                 self.controllers.insert(*controller, features.clone());
             }
+            MetadataRecord::UnregisterController { controller } => {
+                self.controllers.remove(controller);
+            }
             MetadataRecord::RegisterBroker(registration) => self.register(registration)?,
             MetadataRecord::UnregisterBroker { broker, broker_epoch } => {
                 if self.broker_epoch(*broker) == Some(*broker_epoch) {

@@ -58,7 +58,9 @@ impl Node for BrokerState {
             | ApiKey::DescribeShareGroupOffsets
             | ApiKey::AlterShareGroupOffsets
             | ApiKey::DeleteShareGroupOffsets => has_share_groups,
-            ApiKey::StreamsGroupHeartbeat | ApiKey::StreamsGroupDescribe => has_streams_groups,
+            ApiKey::StreamsGroupHeartbeat
+            | ApiKey::StreamsGroupDescribe
+            | ApiKey::StreamsGroupTopologyDescriptionUpdate => has_streams_groups,
             _ => true,
         };
         APIS.iter().filter(is_offered).map(|api| (api.key, api.min_version, api.max_version)).collect()

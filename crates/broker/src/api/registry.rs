@@ -168,6 +168,8 @@ pub static APIS: &[Api] = admin::with_forwarded![
         asks [Read Group, Describe Topic]),
     api!(ApiKey::StreamsGroupDescribe, 0..=1, groups::streams_group_describe::handle,
         asks [Describe Group, Describe Topic]),
+    api!(reading ApiKey::StreamsGroupTopologyDescriptionUpdate, 0..=0,
+        groups::streams_group_topology_description_update::handle, needs Read Group),
     api!(ApiKey::DescribeShareGroupOffsets, 0..=1, share::describe_share_group_offsets::handle,
         asks [Describe Group, Describe Topic]),
     api!(ApiKey::AlterShareGroupOffsets, 0..=0, share::alter_share_group_offsets::handle,

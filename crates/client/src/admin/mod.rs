@@ -1,6 +1,7 @@
 //! Administrative calls on [`Client`], one file per subject. What they share is here: repeating a
 //! call, and finding the broker that has to be asked.
 
+mod acls;
 mod cluster;
 mod configs;
 mod consumer_groups;

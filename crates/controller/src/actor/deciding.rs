@@ -6,7 +6,7 @@ use raftsman_types::{ErrorCode, MonotonicTime};
 use rand::Rng;
 
 use super::pipeline::{Origin, Parked};
-use super::{Actor, Effect, InFlight, Phase, ProposalId};
+use super::{Actor, Audit, Effect, InFlight, Phase, ProposalId};
 use crate::decide::{self, Outcome, Reply, Request, RequestError, Situation};
 
 impl<R: Rng> Actor<R> {
@@ -55,8 +55,10 @@ impl<R: Rng> Actor<R> {
             }
         };
         self.parked += 1;
+        let (authorizer, image) = (&self.config.authorizer, self.pipeline.image());
+        let audit = request.as_ref().and_then(|request| Audit::of(authorizer, request, image, &outcome));
         let is_step = request.is_some_and(|request| outcome.is_step_of(&request));
-        let answerable = self.pipeline.accept(origin, outcome, incident);
+        let answerable = self.pipeline.accept(origin, outcome, incident, audit);
         if is_step {
             self.pacing.stepped(now, self.pipeline.last_version());
         }

@@ -2,7 +2,7 @@ use std::sync::Arc;
 
 use raftsman_metadata::{MetadataEntry, MetadataImage};
 
-use super::Incident;
+use super::{Audit, Incident};
 use crate::decide::{Controllers, ProposedMove, Reply, Request};
 use crate::heartbeat::{HeartbeatReply, ProbeId, SessionEvent, StreamId};
 
@@ -87,6 +87,8 @@ pub enum Effect {
     Active(bool),
     /// Write a line to the log.
     Report(Incident),
+    /// Write a client's changes to the audit log.
+    Audit(Audit),
 }
 
 /// Why a request was not decided.

@@ -46,6 +46,7 @@
 //!    UpdateFeatures request, and every few seconds while this node leads.
 //! 9. `Event::Tick` at [`Actor::next_deadline`], or simply every 50 ms.
 
+mod audit;
 mod balancer;
 #[cfg(test)]
 mod balancer_tests;
@@ -75,6 +76,7 @@ use rand::Rng;
 
 use crate::decide::{ClusterSettings, Controllers, Request};
 use crate::heartbeat::{BrokerPosition, HEARTBEAT_INTERVAL, SessionEffect, Sessions};
+pub use audit::Audit;
 use balancer::{Balancer, BalancerStep};
 pub use event::{Effect, Event, NotDecided, ProposalId, ProposalOutcome, RequestId};
 use incident::Incidents;
@@ -449,6 +451,9 @@ impl<R: Rng> Actor<R> {
     fn release(&mut self, parked: Parked, failure: Option<NotDecided>, version: u64, effects: &mut Vec<Effect>) {
         self.parked = self.parked.saturating_sub(1);
         effects.extend(parked.incident.filter(|_| failure.is_none()).map(Effect::Report));
+        let is_written = failure.is_none_or(|failure| failure == NotDecided::Unknown || parked.is_split);
+        let audit = parked.audit.filter(|_| is_written).map(|audit| Audit { is_certain: failure.is_none(), ..audit });
+        effects.extend(audit.map(Effect::Audit));
         match parked.origin {
             Origin::External(id) => {
                 let failure = failure.map(|failure| if parked.is_split { NotDecided::Unknown } else { failure });

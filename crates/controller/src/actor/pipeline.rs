@@ -2,7 +2,7 @@ use std::collections::VecDeque;
 
 use raftsman_metadata::{MetadataEntry, MetadataImage, MetadataRecord};
 
-use super::{Incident, RequestId};
+use super::{Audit, Incident, RequestId};
 use crate::decide::{BrokerReference, Outcome, ProposedMove, Reply, Request};
 use crate::heartbeat::Expiry;
 
@@ -59,6 +59,7 @@ pub(super) struct Parked {
     pub(super) reply: Reply,
     /// What the log says once the records are committed.
     pub(super) incident: Option<Incident>,
+    pub(super) audit: Option<Audit>,
     /// Whether the records are in several entries, of which a failure may leave the first ones.
     pub(super) is_split: bool,
 }
@@ -109,8 +110,14 @@ impl Pipeline {
     }
 
     /// Adds a checked outcome. Returns its reply if that does not have to wait for an entry.
-    pub(super) fn accept(&mut self, origin: Origin, outcome: Outcome, incident: Option<Incident>) -> Option<Parked> {
-        let parked = Parked { origin, reply: outcome.reply, incident, is_split: outcome.entries.len() > 1 };
+    pub(super) fn accept(
+        &mut self,
+        origin: Origin,
+        outcome: Outcome,
+        incident: Option<Incident>,
+        audit: Option<Audit>,
+    ) -> Option<Parked> {
+        let parked = Parked { origin, reply: outcome.reply, incident, audit, is_split: outcome.entries.len() > 1 };
         for (at, records) in outcome.entries.into_iter().enumerate() {
             if at > 0 || self.waiting.is_empty() {
                 self.open_entry();

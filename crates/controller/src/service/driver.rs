@@ -253,6 +253,7 @@ impl Driver {
                 tracing::info!(active, "this controller {role}");
                 self.active.send_replace(active);
             }
+            Effect::Audit(audit) => super::audit_log::write(&audit),
             Effect::Report(Incident { severity, text }) => match severity {
                 Severity::Info => tracing::info!("{text}"),
                 Severity::Warning => tracing::warn!("{text}"),

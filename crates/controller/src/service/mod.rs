@@ -5,6 +5,7 @@
 //! converts the answer. Connections that speak Kafka's protocol are handed over to threads of the
 //! crate `net`.
 
+mod audit_log;
 mod controller_service;
 mod convert;
 mod driver;

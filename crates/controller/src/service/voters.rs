@@ -12,7 +12,8 @@ use raftsman_rpc::controller::{ForwardReply, ForwardRequest};
 use raftsman_types::{BrokerId, Caller, DirectoryId, ErrorCode};
 use tonic::Status;
 
-use super::reply;
+use super::{audit_log, reply};
+use crate::actor::Audit;
 use crate::decide::RequestError;
 use crate::raft::Quorum;
 
@@ -36,6 +37,13 @@ pub(super) async fn change(
     let done = carry_out(quorum, &caller, &change, limit).await;
     if let Err(error) = &done {
         tracing::info!(client = %caller.host(), "the voters are not changed: {}", error.message);
+    }
+    if done.is_ok() && quorum.authorizer.audits(&caller) {
+        let change = match &change {
+            Change::Add(add) => format!("added voter {}", add.voter_id),
+            Change::Remove(remove) => format!("removed voter {}", remove.voter_id),
+        };
+        audit_log::write(&Audit { caller, changes: vec![change], is_certain: true });
     }
     let body = encode(&change, version, done).map_err(|error| {
         tracing::error!(%error, "a response does not fit into the version of its request");

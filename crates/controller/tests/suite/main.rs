@@ -2,6 +2,7 @@
 
 #![allow(clippy::unwrap_used, reason = "tests may panic")]
 
+mod acls;
 mod features;
 mod properties;
 mod quorum;

@@ -10,15 +10,19 @@ use raftsman_metadata::{Authorizer, AuthorizerSettings, Resource, features};
 use raftsman_protocol::messages::alter_partition_reassignments::{
     AlterPartitionReassignmentsRequest, ReassignablePartition, ReassignableTopic,
 };
+use raftsman_protocol::messages::create_acls::CreateAclsRequest;
 use raftsman_protocol::messages::create_partitions::{CreatePartitionsRequest, CreatePartitionsTopic};
 use raftsman_protocol::messages::create_topics::CreateTopicsRequest;
+use raftsman_protocol::messages::delete_acls::DeleteAclsRequest;
 use raftsman_protocol::messages::delete_topics::{DeleteTopicState, DeleteTopicsRequest};
 use raftsman_protocol::messages::elect_leaders::{ElectLeadersRequest, TopicPartitions};
 use raftsman_protocol::messages::unregister_broker::UnregisterBrokerRequest;
+use raftsman_protocol::messages::unregister_controller::UnregisterControllerRequest;
 use raftsman_protocol::messages::update_features::{FeatureUpdateKey, UpdateFeaturesRequest};
 use raftsman_protocol::messages::{alter_configs, incremental_alter_configs};
 use raftsman_types::Uuid;
 
+use crate::acls::{of_topic, reading};
 use crate::support::{World, alter_quotas, new_topic};
 
 /// The user of [`World::forwarded`].
@@ -154,6 +158,10 @@ fn cluster() {
         [(AlterConfigs, C)], AlterClientQuotas 1 alter_quotas(&[(&[("user", None)], &[("request_percentage", Some(1.0))])])
             => |r| r.entries[0].error_code == 31;
         [(Alter, C)], UpdateFeatures 2 update => |r| r.error_code == 31;
+        [(Alter, C)], CreateAcls 3 CreateAclsRequest { creations: vec![reading("t")] } => |r| r.results[0].error_code == 31;
+        [(Alter, C)], DeleteAcls 3 DeleteAclsRequest { filters: vec![of_topic(None)] }
+            => |r| r.filter_results[0].error_code == 31 && r.filter_results[0].matching_acls.is_empty();
+        [(Alter, C)], UnregisterController 0 UnregisterControllerRequest { controller_id: 2 } => |r| r.error_code == 31;
         [(Alter, C)], UnregisterBroker 0 UnregisterBrokerRequest { broker_id: 2 } => |r| r.error_code == 31;
     }
 }

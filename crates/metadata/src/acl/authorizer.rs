@@ -141,6 +141,12 @@ impl Authorizer {
         })
     }
 
+    /// Whether the audit log gets this caller's changes. It has nothing to say about anonymous
+    /// clients of an open cluster.
+    pub fn audits(&self, caller: &Caller) -> bool {
+        caller.principal != Principal::Node && (self.is_configured() || caller.principal != Principal::anonymous())
+    }
+
     /// Whether an ACL can take the right to act as a node from this caller.
     pub fn may_revoke_cluster_action(&self, caller: &Caller) -> bool {
         self.asked(caller, Operation::ClusterAction).is_some_and(|(Standard { settings, .. }, asked)| {

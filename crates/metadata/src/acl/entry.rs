@@ -44,9 +44,9 @@ impl Acl {
         Acl { permission: Permission::Deny, ..Acl::allow(user, operation, resource) }
     }
 
-    /// Whether the host is one that a client can have.
-    pub fn has_valid_host(&self) -> bool {
-        !matches!(Hosts::parse(&self.host), Hosts::None)
+    /// Whether an ACL with this host can match a client.
+    pub fn is_valid_host(host: &str) -> bool {
+        !matches!(Hosts::parse(host), Hosts::None)
     }
 
     /// Whether the ACL is about this resource of its type.

@@ -40,7 +40,7 @@ fn requests_agree() {
         DescribeGroupsRequest ListGroupsRequest SaslHandshakeRequest SaslAuthenticateRequest ApiVersionsRequest
         CreateTopicsRequest DeleteTopicsRequest DeleteRecordsRequest InitProducerIdRequest
         OffsetForLeaderEpochRequest DescribeConfigsRequest AlterConfigsRequest CreatePartitionsRequest
-        AlterClientQuotasRequest
+        CreateAclsRequest DeleteAclsRequest AlterClientQuotasRequest
         DeleteGroupsRequest IncrementalAlterConfigsRequest DescribeClusterRequest DescribeTopicPartitionsRequest
         AlterUserScramCredentialsRequest CreateDelegationTokenRequest RenewDelegationTokenRequest
         ExpireDelegationTokenRequest DescribeDelegationTokenRequest
@@ -59,7 +59,7 @@ fn responses_agree() {
         DescribeGroupsResponse ListGroupsResponse SaslHandshakeResponse SaslAuthenticateResponse ApiVersionsResponse
         CreateTopicsResponse DeleteTopicsResponse DeleteRecordsResponse InitProducerIdResponse
         OffsetForLeaderEpochResponse DescribeConfigsResponse AlterConfigsResponse CreatePartitionsResponse
-        AlterClientQuotasResponse
+        CreateAclsResponse DeleteAclsResponse AlterClientQuotasResponse
         DeleteGroupsResponse IncrementalAlterConfigsResponse DescribeClusterResponse DescribeTopicPartitionsResponse
         AlterUserScramCredentialsResponse CreateDelegationTokenResponse RenewDelegationTokenResponse
         ExpireDelegationTokenResponse DescribeDelegationTokenResponse

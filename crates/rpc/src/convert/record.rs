@@ -45,6 +45,9 @@ fn kind_to_pb(record: &MetadataRecord) -> Kind {
                 features: features_to_pb(features),
             })
         }
+        MetadataRecord::UnregisterController { controller } => {
+            Kind::UnregisterController(pb::ControllerReference { controller: controller.0 })
+        }
         MetadataRecord::RegisterBroker(registration) => {
             Kind::RegisterBroker(pb::BrokerRegistration::from(&**registration))
         }
@@ -127,6 +130,7 @@ fn kind_from_pb(kind: &Kind) -> Result<MetadataRecord, ConvertError> {
             controller: BrokerId(r.controller),
             features: features_from_pb(&r.features)?,
         },
+        Kind::UnregisterController(r) => MetadataRecord::UnregisterController { controller: BrokerId(r.controller) },
         Kind::RegisterBroker(r) => MetadataRecord::RegisterBroker(Arc::new(BrokerRegistration::try_from(r)?)),
         Kind::UnregisterBroker(r) => {
             let (broker, broker_epoch) = reference_from_pb(r);

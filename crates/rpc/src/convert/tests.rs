@@ -101,6 +101,7 @@ fn records() -> Vec<MetadataRecord> {
         MetadataRecord::FormCluster { cluster_id: "c".into() },
         MetadataRecord::SetFeatureLevel { name: "metadata.version".into(), level: -3 },
         MetadataRecord::RegisterController { controller: broker, features: registration().features },
+        MetadataRecord::UnregisterController { controller: broker },
         MetadataRecord::RegisterBroker(Arc::new(registration())),
         MetadataRecord::RegisterBroker(Arc::new(bare_registration)),
         MetadataRecord::RegisterBroker(Arc::new(unfenced)),

@@ -13,7 +13,7 @@ pub struct Record {
     pub record_version: u32,
     #[prost(
         oneof = "record::Record",
-        tags = "2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 22, 19, 20, 21"
+        tags = "2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 22, 19, 20, 21, 23"
     )]
     pub record: ::core::option::Option<record::Record>,
 }
@@ -63,6 +63,8 @@ pub mod record {
         SetDelegationToken(super::DelegationToken),
         #[prost(message, tag = "21")]
         RemoveDelegationToken(super::RemoveDelegationToken),
+        #[prost(message, tag = "23")]
+        UnregisterController(super::ControllerReference),
     }
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
@@ -147,6 +149,11 @@ pub struct ControllerRegistration {
     pub controller: i32,
     #[prost(message, repeated, tag = "2")]
     pub features: ::prost::alloc::vec::Vec<SupportedFeature>,
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ControllerReference {
+    #[prost(int32, tag = "1")]
+    pub controller: i32,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct BrokerReference {

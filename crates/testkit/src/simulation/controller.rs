@@ -267,6 +267,7 @@ impl ControllerProcess {
                 assert_ne!(incident.severity, Severity::Error, "{}", incident.text);
                 env.trace.say(env.now(), || incident.text);
             }
+            Effect::Audit(audit) => env.trace.say(env.now(), || audit.changes.join("; ")),
             Effect::Active(active) => {
                 env.trace.note(env.now(), "active", &[self.setup.node.into(), active.into()]);
                 env.trace.say(env.now(), || format!("controller {} active: {active}", self.setup.node));

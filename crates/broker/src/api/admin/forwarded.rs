@@ -10,10 +10,12 @@ use raftsman_protocol::messages::alter_configs::{self as replacing, AlterConfigs
 use raftsman_protocol::messages::alter_partition_reassignments::{
     AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse,
 };
+use raftsman_protocol::messages::create_acls::{AclCreationResult, CreateAclsRequest, CreateAclsResponse};
 use raftsman_protocol::messages::create_partitions::{
     CreatePartitionsRequest, CreatePartitionsResponse, CreatePartitionsTopicResult,
 };
 use raftsman_protocol::messages::create_topics::{CreatableTopicResult, CreateTopicsRequest, CreateTopicsResponse};
+use raftsman_protocol::messages::delete_acls::{DeleteAclsFilterResult, DeleteAclsRequest, DeleteAclsResponse};
 use raftsman_protocol::messages::delete_topics::{DeletableTopicResult, DeleteTopicsRequest, DeleteTopicsResponse};
 use raftsman_protocol::messages::elect_leaders::{
     ElectLeadersRequest, ElectLeadersResponse, PartitionResult, ReplicaElectionResult,
@@ -23,6 +25,7 @@ use raftsman_protocol::messages::incremental_alter_configs::{
 };
 use raftsman_protocol::messages::remove_raft_voter::{RemoveRaftVoterRequest, RemoveRaftVoterResponse};
 use raftsman_protocol::messages::unregister_broker::{UnregisterBrokerRequest, UnregisterBrokerResponse};
+use raftsman_protocol::messages::unregister_controller::{UnregisterControllerRequest, UnregisterControllerResponse};
 use raftsman_protocol::messages::update_features::{
     UpdatableFeatureResult, UpdateFeaturesRequest, UpdateFeaturesResponse,
 };
@@ -46,10 +49,13 @@ macro_rules! with_forwarded {
             api!(forwarded ApiKey::AlterConfigs, 0..=2, alter_configs::AlterConfigsRequest),
             api!(forwarded ApiKey::AlterPartitionReassignments, 0..=1,
                 alter_partition_reassignments::AlterPartitionReassignmentsRequest),
+            api!(forwarded ApiKey::CreateAcls, 0..=3, create_acls::CreateAclsRequest),
             api!(forwarded ApiKey::CreatePartitions, 0..=3, create_partitions::CreatePartitionsRequest),
+            api!(forwarded ApiKey::DeleteAcls, 0..=3, delete_acls::DeleteAclsRequest),
             api!(forwarded ApiKey::ElectLeaders, 0..=2, elect_leaders::ElectLeadersRequest),
             api!(forwarded ApiKey::RemoveRaftVoter, 0..=0, remove_raft_voter::RemoveRaftVoterRequest),
             api!(forwarded ApiKey::UnregisterBroker, 0..=0, unregister_broker::UnregisterBrokerRequest),
+            api!(forwarded ApiKey::UnregisterController, 0..=0, unregister_controller::UnregisterControllerRequest),
             api!(forwarded ApiKey::UpdateFeatures, 0..=2, update_features::UpdateFeaturesRequest),
         ]
     };
@@ -211,6 +217,45 @@ impl Forwarded for AlterClientQuotasRequest {
             EntryResult { error_code, error_message, entity: parts.collect() }
         });
         AlterClientQuotasResponse { entries: entries.collect(), ..Default::default() }
+    }
+}
+
+impl Forwarded for CreateAclsRequest {
+    fn timeout_ms(&self) -> i32 {
+        TIMEOUT_MS
+    }
+
+    fn answered(&self, _version: i16, results: Results<'_>) -> CreateAclsResponse {
+        let results = results.take(self.creations.len()).map(outcome);
+        let results = results.map(|(error_code, error_message)| AclCreationResult { error_code, error_message });
+        CreateAclsResponse { results: results.collect(), ..Default::default() }
+    }
+}
+
+impl Forwarded for DeleteAclsRequest {
+    fn timeout_ms(&self) -> i32 {
+        TIMEOUT_MS
+    }
+
+    fn answered(&self, _version: i16, results: Results<'_>) -> DeleteAclsResponse {
+        let results = results.take(self.filters.len()).map(outcome);
+        let results = results.map(|(error_code, error_message)| DeleteAclsFilterResult {
+            error_code,
+            error_message,
+            matching_acls: Vec::new(),
+        });
+        DeleteAclsResponse { filter_results: results.collect(), ..Default::default() }
+    }
+}
+
+impl Forwarded for UnregisterControllerRequest {
+    fn timeout_ms(&self) -> i32 {
+        TIMEOUT_MS
+    }
+
+    fn answered(&self, _version: i16, results: Results<'_>) -> UnregisterControllerResponse {
+        let (error_code, error_message) = next(results);
+        UnregisterControllerResponse { error_code, error_message, ..Default::default() }
     }
 }
 

@@ -1,6 +1,7 @@
 //! Decisions on the Kafka requests that change the metadata and that brokers forward. Each API has
 //! a line in the table below and its own file.
 
+mod acls;
 mod allowance;
 mod alter_client_quotas;
 mod alter_configs;
@@ -14,6 +15,7 @@ mod elect_leaders;
 mod incremental_alter_configs;
 mod thread_counts;
 mod unregister_broker;
+mod unregister_controller;
 mod update_features;
 
 use bytes::Bytes;
@@ -21,12 +23,15 @@ use raftsman_metadata::{Operation, ResourceType, Right};
 use raftsman_protocol::messages::alter_client_quotas::AlterClientQuotasRequest;
 use raftsman_protocol::messages::alter_configs::AlterConfigsRequest;
 use raftsman_protocol::messages::alter_partition_reassignments::AlterPartitionReassignmentsRequest;
+use raftsman_protocol::messages::create_acls::CreateAclsRequest;
 use raftsman_protocol::messages::create_partitions::CreatePartitionsRequest;
 use raftsman_protocol::messages::create_topics::CreateTopicsRequest;
+use raftsman_protocol::messages::delete_acls::DeleteAclsRequest;
 use raftsman_protocol::messages::delete_topics::DeleteTopicsRequest;
 use raftsman_protocol::messages::elect_leaders::ElectLeadersRequest;
 use raftsman_protocol::messages::incremental_alter_configs::IncrementalAlterConfigsRequest;
 use raftsman_protocol::messages::unregister_broker::UnregisterBrokerRequest;
+use raftsman_protocol::messages::unregister_controller::UnregisterControllerRequest;
 use raftsman_protocol::messages::update_features::UpdateFeaturesRequest;
 use raftsman_protocol::{ApiKey, DecodeError, EncodeError, Message, Reader, Request, Writer};
 use raftsman_types::{BrokerId, Caller};
@@ -119,10 +124,14 @@ apis! {
     CreatePartitions: CreatePartitionsRequest => create_partitions::create_partitions, asks [Alter Topic];
     AlterClientQuotas: AlterClientQuotasRequest => alter_client_quotas::alter_client_quotas,
         asks [AlterConfigs Cluster];
+    CreateAcls: CreateAclsRequest => acls::create_acls, asks [Alter Cluster];
+    DeleteAcls: DeleteAclsRequest => acls::delete_acls, asks [Alter Cluster];
     ElectLeaders: ElectLeadersRequest => elect_leaders::elect_leaders, asks [Alter Cluster];
     IncrementalAlterConfigs: IncrementalAlterConfigsRequest => incremental_alter_configs::incremental_alter_configs,
         asks [AlterConfigs Cluster, AlterConfigs Topic, AlterConfigs Group];
     UpdateFeatures: UpdateFeaturesRequest => update_features::update_features, asks [Alter Cluster];
+    UnregisterController: UnregisterControllerRequest => unregister_controller::unregister_controller,
+        asks [Alter Cluster];
     UnregisterBroker: UnregisterBrokerRequest => unregister_broker::unregister_broker, asks [Alter Cluster];
 }
 

@@ -161,6 +161,13 @@ fn kafka_response(response: &KafkaResponse) -> Vec<String> {
             };
             partitions.map(result).collect()
         }
+        KafkaResponse::CreateAcls(r) => {
+            r.results.iter().map(|it| line("acl", it.error_code, it.error_message.as_deref())).collect()
+        }
+        KafkaResponse::DeleteAcls(r) => {
+            r.filter_results.iter().map(|it| line("filter", it.error_code, it.error_message.as_deref())).collect()
+        }
+        KafkaResponse::UnregisterController(r) => vec![line("controller", r.error_code, r.error_message.as_deref())],
         KafkaResponse::UpdateFeatures(r) => vec![line("features", r.error_code, r.error_message.as_deref())],
         KafkaResponse::UnregisterBroker(r) => vec![line("broker", r.error_code, r.error_message.as_deref())],
     }

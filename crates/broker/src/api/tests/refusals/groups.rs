@@ -146,6 +146,8 @@ pub(super) async fn streams_groups() {
     });
     prepare(&sole.broker, join, 0, |r| r.error_code).await;
     table! { &sole.broker;
+        streams_group_topology_description_update::StreamsGroupTopologyDescriptionUpdateRequest 0 { group_id: GROUP }
+            [Read G] => |r| r.error_code == 30;
         streams_group_describe::StreamsGroupDescribeRequest 0 { group_ids: GROUP, include_authorized_operations: true }
             [Describe G] => |r| r.groups[0].error_code == 30;
             [Describe T] => |r| r.groups[0].error_code == 29 && r.groups[0].members.is_empty();

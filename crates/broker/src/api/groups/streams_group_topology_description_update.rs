@@ -1,0 +1,21 @@
+//! StreamsGroupTopologyDescriptionUpdate (key 93). Kafka hands the description to a Java plugin, and
+//! this is its answer without one. No heartbeat asks a member for a description.
+
+use raftsman_protocol::messages::streams_group_topology_description_update::{
+    StreamsGroupTopologyDescriptionUpdateRequest as UpdateRequest,
+    StreamsGroupTopologyDescriptionUpdateResponse as UpdateResponse,
+};
+use raftsman_types::ErrorCode;
+
+use crate::api::authorize::refusable;
+use crate::api::{Close, Context};
+
+refusable!(UpdateRequest, Group(group_id), UpdateResponse {});
+
+pub async fn handle(_ctx: &Context, _request: UpdateRequest, _version: i16) -> Result<UpdateResponse, Close> {
+    Ok(UpdateResponse {
+        error_code: ErrorCode::UnsupportedVersion.code(),
+        error_message: Some("The broker has no streams group topology description plugin configured.".into()),
+        ..Default::default()
+    })
+}

@@ -1,0 +1,69 @@
+//! ACLs. Types, operations and permissions have Kafka's numbers.
+
+use raftsman_protocol::messages::create_acls::{AclCreation, CreateAclsRequest};
+use raftsman_protocol::messages::delete_acls::{DeleteAclsFilter, DeleteAclsRequest};
+use raftsman_protocol::messages::describe_acls::DescribeAclsRequest;
+
+use crate::connection::check;
+use crate::{Client, ClientError};
+
+/// The version of all three requests.
+const ACLS_VERSION: i16 = 3;
+
+impl Client {
+    /// Creates ACLs, all at the same moment. Those that exist are no error.
+    ///
+    /// # Errors
+    /// The first refusal, or no server answered. The ACLs that were not refused exist.
+    pub async fn create_acls(&self, creations: Vec<AclCreation>) -> Result<(), ClientError> {
+        let what = "creating ACLs";
+        let answer = self.ask_any(&CreateAclsRequest { creations }, ACLS_VERSION, what).await?;
+        answer.results.iter().try_for_each(|it| check(it.error_code, it.error_message.as_deref(), || what.to_owned()))
+    }
+
+    /// Deletes the ACLs that match one of the filters, and returns how many matched.
+    ///
+    /// # Errors
+    /// The first refusal, or no server answered. The filters that were not refused took effect.
+    pub async fn delete_acls(&self, filters: Vec<DeleteAclsFilter>) -> Result<usize, ClientError> {
+        let what = "deleting ACLs";
+        let answer = self.ask_any(&DeleteAclsRequest { filters }, ACLS_VERSION, what).await?;
+        let results = answer.filter_results.iter();
+        results
+            .map(|it| {
+                check(it.error_code, it.error_message.as_deref(), || what.to_owned()).map(|()| it.matching_acls.len())
+            })
+            .sum()
+    }
+
+    /// The ACLs that match a filter, in the form that would create them.
+    ///
+    /// # Errors
+    /// The server's refusal, or no server answered.
+    pub async fn describe_acls(&self, filter: DeleteAclsFilter) -> Result<Vec<AclCreation>, ClientError> {
+        let request = DescribeAclsRequest {
+            resource_type_filter: filter.resource_type_filter,
+            resource_name_filter: filter.resource_name_filter,
+            pattern_type_filter: filter.pattern_type_filter,
+            principal_filter: filter.principal_filter,
+            host_filter: filter.host_filter,
+            operation: filter.operation,
+            permission_type: filter.permission_type,
+        };
+        let what = "describing ACLs";
+        let answer = self.ask_any(&request, ACLS_VERSION, what).await?;
+        check(answer.error_code, answer.error_message.as_deref(), || what.to_owned())?;
+        let acls = answer.resources.iter().flat_map(|resource| {
+            resource.acls.iter().map(|acl| AclCreation {
+                resource_type: resource.resource_type,
+                resource_name: resource.resource_name.clone(),
+                resource_pattern_type: resource.pattern_type,
+                principal: acl.principal.clone(),
+                host: acl.host.clone(),
+                operation: acl.operation,
+                permission_type: acl.permission_type,
+            })
+        });
+        Ok(acls.collect())
+    }
+}

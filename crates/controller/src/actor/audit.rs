@@ -1,0 +1,147 @@
+//! What the audit log says about the changes that a client's request makes. The words come from the
+//! records, so they tell what was done, not what was asked for.
+
+use std::collections::BTreeMap;
+
+use raftsman_metadata::{Authorizer, ConfigResourceType, MetadataImage, MetadataRecord};
+use raftsman_settings::ConfigKey;
+use raftsman_types::{Caller, TopicId};
+
+use crate::decide::{Outcome, Request};
+
+/// The changes of one request. None of them contains a secret.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Audit {
+    pub caller: Caller,
+    pub changes: Vec<String>,
+    /// `false` if the controller lost its leadership before it knew whether they are committed.
+    pub is_certain: bool,
+}
+
+impl Audit {
+    /// `None` if nothing is to be logged. The outcome was decided on `image`.
+    pub(super) fn of(
+        authorizer: &Authorizer,
+        request: &Request,
+        image: &MetadataImage,
+        outcome: &Outcome,
+    ) -> Option<Audit> {
+        let Request::Forwarded(forwarded) = request else { return None };
+        (!outcome.entries.is_empty() && authorizer.audits(&forwarded.caller)).then(|| Audit {
+            caller: forwarded.caller.clone(),
+            changes: changes(image, outcome.records()),
+            is_certain: true,
+        })
+    }
+}
+
+/// The changes of partitions are counted for each topic.
+fn changes<'a>(image: &'a MetadataImage, records: impl Iterator<Item = &'a MetadataRecord>) -> Vec<String> {
+    let mut new_topics = BTreeMap::<TopicId, &str>::new();
+    let mut partitions = BTreeMap::<(TopicId, &str), usize>::new();
+    let mut changes = Vec::new();
+    for record in records {
+        match record {
+            MetadataRecord::CreatePartition { topic_id, .. } => {
+                *partitions.entry((*topic_id, "added")).or_default() += 1
+            }
+            MetadataRecord::ChangePartition(change) => {
+                let what = if change.replicas.is_some() { "reassigned" } else { "changed the leader or state of" };
+                *partitions.entry((change.topic_id, what)).or_default() += 1;
+            }
+            MetadataRecord::CreateTopic { name, topic_id } => {
+                new_topics.insert(*topic_id, name);
+                changes.push(format!("created topic {name}"));
+            }
+            _ => changes.extend(describe(image, record)),
+        }
+    }
+    changes.extend(partitions.into_iter().map(|((id, what), count)| {
+        let topic = new_topics.get(&id).copied().or(image.topic(id).map(|topic| &*topic.name)).unwrap_or_default();
+        format!("{what} {count} partitions of topic {topic}")
+    }));
+    changes
+}
+
+fn describe(image: &MetadataImage, record: &MetadataRecord) -> Option<String> {
+    Some(match record {
+        MetadataRecord::DeleteTopic { topic_id } => format!("deleted topic {}", image.topic(*topic_id)?.name),
+        MetadataRecord::SetConfig { resource, key, value } => {
+            let of = match (resource.resource_type, &*resource.name) {
+                (ConfigResourceType::Broker, "") => "all brokers".to_owned(),
+                (kind, name) => format!("{kind:?} {name}"),
+            };
+            // An unknown setting of brokers may be a plugin's password.
+            let is_secret = resource.resource_type == ConfigResourceType::Broker
+                && ConfigKey::of_node_or_listener(key).is_none_or(ConfigKey::is_sensitive);
+            match value {
+                Some(_) if is_secret => format!("set {key}=[hidden] for {of}"),
+                Some(value) => format!("set {key}={value} for {of}"),
+                None => format!("removed {key} for {of}"),
+            }
+        }
+        MetadataRecord::CreateAcl { acl, .. } => format!("created ACL {acl}"),
+        MetadataRecord::DeleteAcl { id } => format!("deleted ACL {}", image.acls.get(*id)?),
+        MetadataRecord::SetQuota { entity, kind, value: Some(value) } => format!("set {}={value} for {entity}", kind.key()),
+        MetadataRecord::SetQuota { entity, kind, value: None } => format!("removed {} for {entity}", kind.key()),
+        MetadataRecord::SetScramCredential { user, mechanism, credential } => {
+            let verb = if credential.is_some() { "set" } else { "removed" };
+            format!("{verb} the {} password of User:{user}", mechanism.name())
+        }
+        MetadataRecord::SetDelegationToken(token) => {
+            let verb = if image.tokens.get(&token.digest).is_some() { "changed the expiry of" } else { "created" };
+            format!("{verb} delegation token {} of User:{}", token.id, token.owner)
+        }
+        MetadataRecord::RemoveDelegationToken { digest } => format!("removed delegation token {}", image.tokens.get(digest)?.id),
+        MetadataRecord::SetFeatureLevel { name, level } => format!("finalized feature {name}={level}"),
+        MetadataRecord::UnregisterBroker { broker, .. } => format!("unregistered broker {broker}"),
+        MetadataRecord::UnregisterController { controller } => format!("unregistered controller {controller}"),
+        // `changes` describes these.
+        MetadataRecord::CreateTopic { .. }
+        | MetadataRecord::CreatePartition { .. }
+        | MetadataRecord::ChangePartition(_)
+        // No client asks for these.
+        | MetadataRecord::Activate { .. }
+        | MetadataRecord::FormCluster { .. }
+        | MetadataRecord::RegisterController { .. }
+        | MetadataRecord::RegisterBroker(_)
+        | MetadataRecord::FenceBroker { .. }
+        | MetadataRecord::UnfenceBroker { .. }
+        | MetadataRecord::StartControlledShutdown { .. }
+        | MetadataRecord::AllocateProducerIds { .. } => return None,
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use raftsman_metadata::ConfigResource;
+    use raftsman_types::Uuid;
+
+    use super::*;
+
+    #[test]
+    fn changes_are_named_without_secrets() {
+        let topic_id = TopicId(Uuid([1; 16]));
+        let partition = |partition| MetadataRecord::CreatePartition { topic_id, partition, state: Arc::default() };
+        let set =
+            |resource, key: &str| MetadataRecord::SetConfig { resource, key: key.into(), value: Some("7".into()) };
+        let records = [
+            MetadataRecord::CreateTopic { name: "t".into(), topic_id },
+            partition(0),
+            partition(1),
+            set(ConfigResource::topic("t"), "retention.ms"),
+            set(ConfigResource::cluster(), "listener.name.out.ssl.key.password"),
+            set(ConfigResource::cluster(), "plugin.token"),
+        ];
+        let expected = [
+            "created topic t",
+            "set retention.ms=7 for Topic t",
+            "set listener.name.out.ssl.key.password=[hidden] for all brokers",
+            "set plugin.token=[hidden] for all brokers",
+            "added 2 partitions of topic t",
+        ];
+        assert_eq!(changes(&MetadataImage::default(), records.iter()), expected);
+    }
+}

@@ -1,0 +1,17 @@
+use crate::actor::Audit;
+
+/// Writes a line for each change. The change is a field, so that the log quotes what clients chose.
+pub(super) fn write(Audit { caller, changes, is_certain }: &Audit) {
+    let (principal, address) = (caller.principal.to_string(), caller.host());
+    for change in changes {
+        tracing::info!(
+            target: "raftsman_audit::change",
+            principal = principal.as_str(),
+            address = address.as_str(),
+            listener = caller.listener.as_deref().unwrap_or_default(),
+            change = change.as_str(),
+            "audit: {}",
+            if *is_certain { "changed" } else { "may have changed" }
+        );
+    }
+}
