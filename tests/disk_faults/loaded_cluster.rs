@@ -67,6 +67,8 @@ impl LoadedCluster {
         wait_until(&format!("all threads of node {node} to answer"), PATIENCE, || {
             (0..2 * NETWORK_THREADS).all(|_| serves_good_clients(address))
         });
+        let what = format!("node {node} to tell its clients that it is relieved");
+        Tools::at(address.to_string()).wait_for_partitions(&what, TOPIC, |p| is_without(p, node));
     }
 
     /// Waits for enough acks that every partition must have some of them.

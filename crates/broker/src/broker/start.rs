@@ -121,7 +121,11 @@ pub(super) fn start(
     };
     let publisher = follow_metadata(&state, &lifecycle)?;
     join_cluster(&state, &lifecycle, wishes);
-    lifecycle.spawn(free_clients_of_stuck_writes(state.replicas.stuck_writes(), threads.clone()));
+    lifecycle.spawn(free_clients_of_stuck_writes(
+        state.replicas.stuck_writes(),
+        state.metadata.clone(),
+        threads.clone(),
+    ));
     let opening = lifecycle.spawn(accept_when_admitted(acceptors, state.standing.status_changes(), set_ready));
     let parts = Parts { state, threads, opening, lifecycle, background, publisher };
     Ok(BrokerHandle::new(parts, addresses, ready, wants_shutdown))
@@ -249,9 +253,15 @@ async fn accept_when_admitted(
 /// If a network thread does not respond for this long while a disk accepts no writes, it is stuck.
 const THREAD_PATIENCE: Duration = Duration::from_millis(250);
 
-/// Replaces network threads that are stuck in a write.
-async fn free_clients_of_stuck_writes(mut stuck_writes: watch::Receiver<bool>, threads: Arc<NetworkThreads>) {
+/// Replaces network threads that are stuck in a write. The publisher may wait for that replica, too,
+/// so requests get new metadata without it: clients have to learn of new leaders, and lose rights.
+async fn free_clients_of_stuck_writes(
+    mut stuck_writes: watch::Receiver<bool>,
+    metadata: MetadataCache,
+    threads: Arc<NetworkThreads>,
+) {
     while stuck_writes.wait_for(|stuck| *stuck).await.is_ok() {
+        metadata.publish_if_newer(metadata.received());
         threads.replace_stuck(THREAD_PATIENCE).await;
         tokio::time::sleep(THREAD_PATIENCE).await;
     }

@@ -14,6 +14,7 @@ pub struct MetadataCache {
     image: Arc<watch::Sender<Arc<MetadataImage>>>,
     /// See [`MetadataCache::quota_generation`]; 0 stands for `None`.
     quota_generation: Arc<AtomicU64>,
+    publishing: Arc<Mutex<()>>,
     /// When each broker that is fenced now was lost.
     lost_at: Arc<Mutex<HashMap<BrokerId, Instant>>>,
     /// The images that this broker receives. It applies them before requests see them.
@@ -32,6 +33,7 @@ impl MetadataCache {
         MetadataCache {
             image: Arc::new(watch::Sender::new(image)),
             quota_generation,
+            publishing: Arc::default(),
             lost_at: Arc::default(),
             received: Arc::default(),
         }
@@ -62,8 +64,17 @@ impl MetadataCache {
         self.image.subscribe()
     }
 
-    /// Replaces the image. Only the publisher calls this, after replicas and coordinators have the
-    /// image.
+    /// Replaces the image, unless requests see a later one. The publisher calls this after replicas
+    /// and coordinators have the image; only while a write is stuck is it called earlier.
+    pub(crate) fn publish_if_newer(&self, image: Arc<MetadataImage>) {
+        let _one_at_a_time = self.publishing.lock();
+        let shown = self.load();
+        if image.version >= shown.version && !Arc::ptr_eq(&image, &shown) {
+            self.publish(image);
+        }
+    }
+
+    /// Replaces the image.
     pub fn publish(&self, image: Arc<MetadataImage>) {
         self.note_lost(&image);
         let mut other = image;

@@ -13,7 +13,7 @@ pub trait MetadataSubscriber: Send + Sync {
 }
 
 /// Passes each new image to all parts of the broker, and then shows it to requests. So a request
-/// never sees metadata that the replicas have not applied.
+/// sees no metadata that the replicas have not applied, unless a write is stuck.
 pub(crate) struct Publisher {
     cache: MetadataCache,
     subscribers: Vec<Arc<dyn MetadataSubscriber>>,
@@ -28,19 +28,16 @@ impl Publisher {
     /// Publishes images until the sender is gone. This has its own thread, because opening and
     /// closing logs may take long. Images that arrive meanwhile are applied in one step.
     pub(crate) async fn run(self, mut images: watch::Receiver<Arc<MetadataImage>>) {
+        let mut applied = self.cache.load();
         while images.changed().await.is_ok() {
             let image = images.borrow_and_update().clone();
-            self.publish(&image);
+            let delta = MetadataDelta::between(&applied, &image);
+            for subscriber in &self.subscribers {
+                subscriber.publish(&delta, &image);
+            }
+            self.cache.publish_if_newer(image.clone());
+            applied = image;
         }
-    }
-
-    fn publish(&self, image: &Arc<MetadataImage>) {
-        let before = self.cache.load();
-        let delta = MetadataDelta::between(&before, image);
-        for subscriber in &self.subscribers {
-            subscriber.publish(&delta, image);
-        }
-        self.cache.publish(image.clone());
     }
 }
 
