@@ -25,7 +25,7 @@ impl Report<'_> {
         let [java, librdkafka] = [JAVA_CLIENT, LIBRDKAFKA_CLIENT].map(|name| self.dir.join(name));
         let connection = format!("--bootstrap-server {servers} --command-config {}", java.display());
         let files = [
-            (AUTHORITY_KEY, "the authority's key: keep it off the nodes, and for renewals".to_owned()),
+            (AUTHORITY_KEY, "the authority's key, for --add and --renew; keep it off the nodes".to_owned()),
             (AUTHORITY_CERTIFICATE, "its certificate, which every client needs".to_owned()),
             (JAVA_CLIENT, format!("the administrator {admin}, for Kafka's tools and Java's clients")),
             (LIBRDKAFKA_CLIENT, "the same for kcat and other clients on librdkafka".to_owned()),
