@@ -49,6 +49,8 @@ pub enum Command {
     KafkaGroups(crate::groups::GroupsArguments),
     /// Choose which of their own metrics clients send, as kafka-client-metrics.sh does.
     KafkaClientMetrics(crate::client_metrics::ClientMetricsArguments),
+    /// Create, renew, end and list delegation tokens, as kafka-delegation-tokens.sh does.
+    KafkaDelegationTokens(crate::delegation_tokens::DelegationTokensArguments),
     /// Elect leaders of partitions, as kafka-leader-election.sh does.
     KafkaLeaderElection(crate::leader_election::LeaderElectionArguments),
     /// Show which requests the brokers serve, as kafka-broker-api-versions.sh does.

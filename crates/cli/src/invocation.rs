@@ -26,6 +26,7 @@ const CLASSES: &[(&str, &str)] = &[
     ("ConsoleShareConsumer", "kafka-console-share-consumer"),
     ("ConsumerPerformance", "kafka-consumer-perf-test"),
     ("ConsumerGroupCommand", "kafka-consumer-groups"),
+    ("DelegationTokenCommand", "kafka-delegation-tokens"),
     ("DeleteRecordsCommand", "kafka-delete-records"),
     ("DumpLogSegments", "dump-log"),
     ("EndToEndLatency", "kafka-e2e-latency"),
@@ -51,7 +52,6 @@ const CLASSES: &[(&str, &str)] = &[
 
 /// Kafka's tools that are not there, and why.
 const MISSING: &[(&str, &str)] = &[
-    ("kafka-delegation-tokens", "delegation tokens are not served yet"),
     ("kafka-jmx", "there is no JMX; the metrics are at /metrics of the health listener"),
     ("kafka-metadata-shell", "the metadata is kept in another format; kafka-metadata-quorum and kafka-topics show it"),
     (

@@ -15,6 +15,7 @@ mod console_consumer;
 mod console_producer;
 mod console_share_consumer;
 mod consumer_groups;
+mod delegation_tokens;
 mod delete_records;
 mod demo;
 mod departure;
@@ -95,6 +96,7 @@ fn run(Arguments { log_level, command }: Arguments) -> Result<ExitCode, Failure>
         Command::KafkaGetOffsets(command) => get_offsets::run(&command),
         Command::KafkaGroups(command) => groups::run(&command),
         Command::KafkaClientMetrics(command) => client_metrics::run(&command),
+        Command::KafkaDelegationTokens(command) => delegation_tokens::run(&command),
         Command::KafkaLeaderElection(command) => leader_election::run(&command),
         Command::KafkaBrokerApiVersions(command) => broker_api_versions::run(&command),
         Command::KafkaCluster(command) => kafka_cluster::run(&command),

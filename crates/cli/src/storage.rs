@@ -6,8 +6,9 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use clap::{Args, Subcommand};
-use raftsman_server::ServerConfig;
-use raftsman_server::config::read_text;
+use raftsman_sasl::FirstUser;
+use raftsman_server::config::{process_environment, read_text};
+use raftsman_server::{ServerConfig, store_first_users};
 use raftsman_settings::syntax::properties;
 use raftsman_types::Uuid;
 
@@ -18,7 +19,8 @@ use crate::output::{complain, say};
 /// The commands of kafka-storage.sh.
 #[derive(Debug, Clone, Subcommand)]
 pub enum StorageCommand {
-    /// Say that there is nothing to do: a node formats empty directories when it starts.
+    /// Give a new cluster its first users, with --config FILE --add-scram USER. A node formats
+    /// empty directories when it starts.
     Format(FormatArguments),
     /// Show the directories of a node and what is known of them.
     Info {
@@ -61,7 +63,10 @@ pub struct StorageArguments {
 pub fn run(arguments: &StorageArguments) -> Result<ExitCode, Failure> {
     match &arguments.command {
         StorageCommand::Format(FormatArguments { rest }) => {
-            complain!("Nothing to format: the node does it by itself when it starts.");
+            match values_of(rest, "--add-scram", "-S")?.as_slice() {
+                [] => complain!("Nothing to format: the node does it by itself when it starts."),
+                users => add_first_users(values_of(rest, "--config", "-c")?.last().map(Path::new), users)?,
+            }
             if rest.iter().any(|word| word.starts_with("-t") || word.starts_with("--cluster-id")) {
                 complain!(
                     "The cluster id given here is not used: the cluster draws its own when it forms, see meta.properties \
@@ -81,10 +86,43 @@ pub fn run(arguments: &StorageArguments) -> Result<ExitCode, Failure> {
     Ok(ExitCode::SUCCESS)
 }
 
+/// The values of a flag, given as `--flag VALUE`, `--flag=VALUE`, `-f VALUE` or `-fVALUE`.
+fn values_of<'a>(words: &'a [String], long: &str, short: &str) -> Result<Vec<&'a str>, Failure> {
+    let (mut words, mut values) = (words.iter(), Vec::new());
+    while let Some(word) = words.next() {
+        match word.strip_prefix(long).or_else(|| word.strip_prefix(short)) {
+            Some("") => {
+                values.push(words.next().ok_or_else(|| Failure::Usage(format!("{long} needs a value")))?.as_str())
+            }
+            Some(value) => values.push(value.strip_prefix('=').unwrap_or(value)),
+            None => {}
+        }
+    }
+    Ok(values)
+}
+
+fn add_first_users(config: Option<&Path>, texts: &[&str]) -> Result<(), Failure> {
+    let users = FirstUser::parse_all(&texts.join(" "), &mut rand::rng());
+    let users = users.map_err(|why| Failure::Usage(format!("--add-scram: {why}")))?;
+    let path = config.ok_or_else(|| Failure::Usage("--add-scram needs the node's file: --config FILE".to_owned()))?;
+    let (config, _) = ServerConfig::load(Some(path), &[], process_environment())?;
+    if !config.roles.controller {
+        complain!("WARN --add-scram has no effect on a node that is only a broker: give it to the controllers");
+        return Ok(());
+    }
+    let directory = &config.metadata_log_dir;
+    let stored = store_first_users(directory, &users);
+    let stored = stored.map_err(Failure::system(format!("cannot write to {}", directory.display())))?;
+    say!("Stored the first users in {}. The cluster gets them when it forms.", stored.display());
+    if directory.join("meta.properties").exists() {
+        complain!("WARN this node has been started before. If its cluster has formed, add users with kafka-configs.");
+    }
+    Ok(())
+}
+
 /// The flags of `format` that have an effect in Kafka but none here.
 fn flags_without_effect(words: &[String]) -> Vec<&str> {
-    const FLAGS: [&str; 8] =
-        ["--add-scram", "-S", "--feature", "-f", "--release-version", "-r", "--initial-controllers", "-I"];
+    const FLAGS: [&str; 6] = ["--feature", "-f", "--release-version", "-r", "--initial-controllers", "-I"];
     words.iter().filter_map(|word| word.split('=').next()).filter(|flag| FLAGS.contains(flag)).collect()
 }
 
@@ -134,6 +172,14 @@ fn metadata(directory: &Path) -> Result<String, Failure> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_flag_has_its_values_in_all_spellings() {
+        let words = ["--add-scram", "a=1", "-g", "--add-scram=b=2", "-S", "c", "-Sd", "--cluster-id", "x", "-c"]
+            .map(str::to_owned);
+        assert_eq!(values_of(&words, "--add-scram", "-S").unwrap(), ["a=1", "b=2", "c", "d"]);
+        assert!(values_of(&words, "--config", "-c").is_err());
+    }
 
     #[test]
     fn ids_are_no_flags() {

@@ -28,6 +28,7 @@ mod share;
 mod throttle;
 mod transaction;
 
+pub use admin::TokenDescription;
 pub use admin::{
     AbortedTransaction, ApiVersionRange, ByPartition, ClusterDescription, CommittedOffset, ConfigChange, ConfigEntry,
     ConfigResource, ConfigSource, ConfigSynonym, ConsumerGroupDescription, Disk, ElectionType, EligibleLeaders,

@@ -6,6 +6,7 @@
 
 mod client;
 mod credentials;
+mod first_users;
 mod mechanism;
 mod oauth;
 mod outcome;
@@ -14,9 +15,11 @@ mod scram;
 mod server;
 #[cfg(test)]
 mod tests;
+mod token_key;
 
 pub use client::{ClientLogin, LoginError};
 pub use credentials::{Credentials, TokenCredential};
+pub use first_users::FirstUser;
 pub use mechanism::Mechanism;
 pub use oauth::{AccessToken, Extensions, KeySet, TokenRequest, TokenRules, Trust, UnsecuredClaims};
 pub use outcome::{Identity, Refusal};
@@ -24,3 +27,4 @@ pub use scram::{
     SCRAM_ITERATIONS, ScramAccount, ScramUsers, new_salt, salt_password, scram_credential, token_hmac, token_password,
 };
 pub use server::{ServerLogin, ServerStep, Surroundings, Verifier};
+pub use token_key::{TokenKey, token_digest};

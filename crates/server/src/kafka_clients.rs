@@ -48,6 +48,7 @@ pub(crate) fn start(
         controller_security: security.to_controllers.clone(),
         delete_topic: settings.flag(node::DELETE_TOPIC_ENABLE),
         in_force: in_force(config, &of_brokers),
+        token_key: crate::users::token_key(settings),
         raw: settings.given(),
         loggers: logging::loggers(),
         ..BrokerConfig::new(security.authorizer.clone())

@@ -26,6 +26,7 @@ mod server;
 mod share_groups;
 mod streams_groups;
 mod supervisor;
+mod users;
 mod wiring;
 
 pub use bind::BindError;
@@ -35,3 +36,4 @@ pub use panics::end_process_at_panics;
 pub use raftsman_broker::BoundListener;
 pub use raftsman_http::Status;
 pub use server::{Server, ServerHandle, StartError};
+pub use users::store_first_users;

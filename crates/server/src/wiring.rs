@@ -8,7 +8,7 @@ use raftsman_broker::BrokerConfig;
 use raftsman_broker::config::{
     CleanerConfig, GroupConfig, ListenerConfig, TransactionConfig, TransactionsConfig, Window,
 };
-use raftsman_controller::decide::ClusterSettings;
+use raftsman_controller::decide::{ClusterSettings, TokenSettings};
 use raftsman_controller::{ControllerConfig, ListenerLimits, RaftTimings, Voter};
 use raftsman_settings::{Setting, Value, node};
 use raftsman_types::{BrokerId, DirectoryId};
@@ -22,6 +22,7 @@ use crate::network::{Machine, controller_listener, network};
 use crate::node_security::NodeSecurity;
 use crate::share_groups::share_groups;
 use crate::streams_groups::streams_groups;
+use crate::users::{first_users, token_key};
 
 /// The folder of the metadata log in `metadata.log.dir`, named as in Kafka.
 pub(crate) const METADATA_DIRECTORY: &str = "__cluster_metadata-0";
@@ -81,6 +82,7 @@ pub(crate) fn broker_config(
         durability: settings.get(node::LOG_DURABILITY).unwrap_or_default(),
         controlled_shutdown: settings.flag(node::CONTROLLED_SHUTDOWN_ENABLE),
         delete_topic: settings.flag(node::DELETE_TOPIC_ENABLE),
+        token_key: token_key(settings),
         raw: settings.given(),
         loggers: logging::loggers(),
     })
@@ -136,6 +138,13 @@ pub(crate) fn controller_config(
                 node::CONTROLLER_QUOTA_WINDOW_NUM,
                 node::CONTROLLER_QUOTA_WINDOW_SIZE_SECONDS,
             )?,
+            first_users: first_users(config)?,
+            tokens: TokenSettings {
+                key: token_key(settings),
+                max_lifetime_ms: settings.number(node::DELEGATION_TOKEN_MAX_LIFETIME_MS)?,
+                expiry_time_ms: settings.number(node::DELEGATION_TOKEN_EXPIRY_TIME_MS)?,
+                expiry_check_interval: interval(settings, node::DELEGATION_TOKEN_EXPIRY_CHECK_INTERVAL_MS),
+            },
             file: settings.given(),
         },
         authorizer: security.authorizer.clone(),

@@ -55,6 +55,15 @@ impl Caller {
         Caller { client_id: client_id.filter(|id| !id.is_empty()).map(Arc::from), ..self.clone() }
     }
 
+    /// The user's name, if this caller may manage delegation tokens: it has proved who it is, and
+    /// not with a token.
+    pub fn token_requester(&self) -> Option<&str> {
+        match &self.principal {
+            Principal::User(name) if !self.is_by_token && self.principal != Principal::anonymous() => Some(name),
+            _ => None,
+        }
+    }
+
     /// The address as text, which is empty if there is none.
     pub fn host(&self) -> String {
         self.address.map(|address| address.to_string()).unwrap_or_default()

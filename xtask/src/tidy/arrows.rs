@@ -17,12 +17,13 @@ const ARROWS: &[(&str, &[&str])] = &[
     ("sasl", &["types"]),
     ("net", &["types", "protocol", "tls", "sasl"]),
     ("rpc", &["types", "metadata"]),
-    ("controller", &["types", "settings", "protocol", "metadata", "quota", "balancer", "rpc", "net"]),
+    ("controller", &["types", "sasl", "settings", "protocol", "metadata", "quota", "balancer", "rpc", "net"]),
     ("replica", &["types", "settings", "records", "metadata", "replication", "log", "rpc", "net"]),
     (
         "broker",
         &[
             "types",
+            "sasl",
             "settings",
             "records",
             "protocol",
@@ -35,13 +36,13 @@ const ARROWS: &[(&str, &[&str])] = &[
             "net",
         ],
     ),
-    ("client", &["types", "records", "protocol", "net"]),
+    ("client", &["types", "sasl", "records", "protocol", "net"]),
     ("http", &["types", "settings", "metadata", "net", "replica", "broker", "controller", "client"]),
     ("server", &["types", "settings", "metadata", "log", "broker", "controller", "net", "http", "sasl"]),
     (
         "cli",
         &[
-            "types", "settings", "records", "protocol", "tls", "net", "client", "rpc", "log", "metadata", "balancer",
+            "types", "settings", "records", "protocol", "tls", "sasl", "net", "client", "rpc", "log", "metadata", "balancer",
             "server",
         ],
     ),

@@ -181,8 +181,6 @@ pub static APIS: &[Api] = admin::with_forwarded![
         needs Describe Cluster),
     api!(reading ApiKey::DescribeClientQuotas, 0..=1, admin::describe_client_quotas::handle,
         needs DescribeConfigs Cluster),
-    api!(reading ApiKey::DescribeUserScramCredentials, 0..=0, security::describe_user_scram_credentials::handle,
-        needs Describe Cluster),
     api!(reading ApiKey::DescribeQuorum, 0..=2, cluster::describe_quorum::handle, needs Describe Cluster),
     api!(reading ApiKey::DescribeProducers, 0..=0, data::describe_producers::handle, asks [Read Topic]),
     api!(reading ApiKey::GetTelemetrySubscriptions, 0..=0, cluster::telemetry::subscriptions, open),

@@ -11,6 +11,7 @@
 
 mod boot_id;
 mod controller;
+mod credentials;
 mod image;
 mod publisher;
 mod registration;
@@ -23,6 +24,7 @@ mod watch;
 pub use boot_id::kernel_boot_id;
 pub(crate) use controller::ForwardOutcome;
 pub use controller::{ControllerClient, ControllerError, ProducerIds};
+pub use credentials::MetadataCredentials;
 pub use image::MetadataCache;
 pub use publisher::MetadataSubscriber;
 pub(crate) use publisher::Publisher;

@@ -12,6 +12,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use raftsman_metadata::{Authorizer, Durability};
+use raftsman_sasl::TokenKey;
 use raftsman_types::BrokerId;
 
 pub use group::{Assignor, Bounded, ConsumerGroupConfig, GroupConfig, StreamsGroupConfig};
@@ -101,6 +102,8 @@ pub struct BrokerConfig {
     pub controlled_shutdown: bool,
     /// `delete.topic.enable`.
     pub delete_topic: bool,
+    /// `delegation.token.secret.key`.
+    pub token_key: Option<TokenKey>,
     /// Every key of the file as it was given, for DescribeConfigs and for keys that other modules read themselves.
     pub raw: BTreeMap<String, String>,
     /// Settings whose value in force is not what the file or the table of settings says, because it depends on the
@@ -159,6 +162,7 @@ impl BrokerConfig {
             durability: Durability::Flushed,
             controlled_shutdown: true,
             delete_topic: true,
+            token_key: None,
             raw: BTreeMap::new(),
             in_force: BTreeMap::new(),
             loggers: Arc::new(NoLoggers),

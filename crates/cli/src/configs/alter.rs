@@ -2,11 +2,15 @@ use raftsman_client::{Client, ConfigChange, ConfigResource};
 
 use super::entity::{Entity, EntityType};
 use super::quotas;
+use super::scram;
 use crate::failure::Failure;
 use crate::output::say;
 
 /// Changes the settings of one entity.
 pub async fn alter(client: &Client, entities: &[Entity], changes: &[ConfigChange]) -> Result<(), Failure> {
+    if scram::is_meant(entities, changes) {
+        return scram::alter(client, entities, changes).await;
+    }
     let Some(Entity { entity_type, name }) = entities.first() else { return Ok(()) };
     let name = name.clone().unwrap_or_default();
     if let Some(kind) = entity_type.resource() {

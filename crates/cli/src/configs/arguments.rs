@@ -4,6 +4,7 @@ use clap::Args;
 use raftsman_client::ConfigChange;
 use raftsman_server::config::read_text;
 use raftsman_settings::syntax::properties;
+use raftsman_types::ScramMechanism;
 
 use super::entity::{Entity, EntityType};
 use crate::failure::Failure;
@@ -220,7 +221,12 @@ fn parse_settings(text: &str) -> Result<Vec<(String, String)>, Failure> {
                  \"key=[val1,val2]\" to group values which contain commas."
             ))
         })?;
-        Ok((key.trim().to_owned(), value.trim().replace(['[', ']'], "")))
+        let (key, value) = (key.trim().to_owned(), value.trim());
+        // Brackets in a password are part of it.
+        if ScramMechanism::from_name(&key).is_some() {
+            return Ok((key, value.to_owned()));
+        }
+        Ok((key, value.replace(['[', ']'], "")))
     };
     pairs.map(str::trim).filter(|pair| !pair.is_empty()).map(pair).collect()
 }

@@ -4,6 +4,7 @@ use raftsman_client::{Client, ConfigEntry, ConfigResource, ConfigSource, Resourc
 use raftsman_types::ErrorCode;
 
 use super::entity::{Entity, EntityType};
+use super::scram;
 use crate::failure::Failure;
 use crate::output::say;
 
@@ -95,23 +96,7 @@ async fn quotas(client: &Client, entities: &[Entity]) -> Result<(), Failure> {
     if name.as_deref() == Some("") {
         return Ok(());
     }
-    let users: Vec<String> = name.iter().cloned().collect();
-    for (user, credentials) in client.describe_scram(&users).await? {
-        match credentials {
-            Ok(credentials) => {
-                let credentials = credentials.iter().map(|credential| {
-                    let mechanism = if credential.mechanism == 1 { "SCRAM-SHA-256" } else { "SCRAM-SHA-512" };
-                    format!("{mechanism}=iterations={}", credential.iterations)
-                });
-                let credentials = credentials.collect::<Vec<_>>().join(", ");
-                say!("SCRAM credential configs for user-principal '{user}' are {credentials}");
-            }
-            // Someone without credentials, as most users are.
-            Err(error) if error.code() == Some(ErrorCode::ResourceNotFound) => {}
-            Err(error) => say!("Error retrieving SCRAM credential configs for user-principal '{user}': {error}"),
-        }
-    }
-    Ok(())
+    scram::describe(client, name.as_slice()).await
 }
 
 #[cfg(test)]

@@ -6,6 +6,7 @@ mod arguments;
 mod describe;
 mod entity;
 mod quotas;
+mod scram;
 
 use std::process::ExitCode;
 

@@ -19,8 +19,10 @@ mod reassignments;
 mod records;
 mod share_groups;
 mod streams_groups;
+mod tokens;
 mod topics;
 mod transactions;
+mod users;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -47,13 +49,15 @@ pub use logs::{LogDirDescription, ReplicaSize};
 pub use offsets::{ListedOffset, OffsetAt};
 pub use producers::ProducerDescription;
 pub use quorum::{QuorumDescription, QuorumEndpoint, QuorumReplica};
-pub use quotas::{QuotaEntity, QuotaFilter, ScramDescription, UserScram};
+pub use quotas::{QuotaEntity, QuotaFilter};
 pub use reassignments::Reassignment;
 pub use records::{ReadRecords, ReadRequest};
 pub use share_groups::{ShareGroupDescription, ShareOffset};
 pub use streams_groups::{StreamsGroupDescription, StreamsMember, StreamsSubtopology, StreamsTasks};
+pub use tokens::TokenDescription;
 pub use topics::{EligibleLeaders, NewTopic};
 pub use transactions::{AbortedTransaction, TransactionDescription, TransactionFilter, TransactionListing};
+pub use users::{ScramDescription, UserScram};
 
 /// The last version with one key per request.
 const FIND_COORDINATOR_VERSION: i16 = 3;

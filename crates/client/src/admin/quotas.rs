@@ -1,18 +1,16 @@
-//! Clients' quotas (KIP-546) and users' SCRAM credentials (KIP-554).
+//! Clients' quotas (KIP-546).
 
 use std::collections::BTreeMap;
 
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::alter_client_quotas::{AlterClientQuotasRequest, EntityData, EntryData, OpData};
 use raftsman_protocol::messages::describe_client_quotas::{ComponentData, DescribeClientQuotasRequest};
-use raftsman_protocol::messages::describe_user_scram_credentials::{DescribeUserScramCredentialsRequest, UserName};
 
 use crate::connection::check;
 use crate::{Client, ClientError};
 
 const ALTER_CLIENT_QUOTAS_VERSION: i16 = 1;
 const DESCRIBE_CLIENT_QUOTAS_VERSION: i16 = 1;
-const DESCRIBE_USER_SCRAM_CREDENTIALS_VERSION: i16 = 0;
 
 /// Whose quotas are asked for.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -27,18 +25,6 @@ pub enum QuotaFilter {
 
 /// The clients that a quota applies to: a name for each type (`user`, `client-id`, `ip`). `None` is the default.
 pub type QuotaEntity = BTreeMap<String, Option<String>>;
-
-/// One SCRAM credential, without its secret.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct ScramDescription {
-    /// 1 for SCRAM-SHA-256, 2 for SCRAM-SHA-512.
-    pub mechanism: i8,
-    /// How often the password is hashed.
-    pub iterations: i32,
-}
-
-/// A user with their credentials, or the error for that user.
-pub type UserScram = (String, Result<Vec<ScramDescription>, ClientError>);
 
 impl Client {
     /// Sets quotas of an entity by their keys, and removes those whose value is `None`.
@@ -89,27 +75,5 @@ impl Client {
             (entity.collect(), values.collect())
         });
         Ok(entries.collect())
-    }
-
-    /// The SCRAM credentials of users, of all if none is named.
-    ///
-    /// # Errors
-    /// The broker's refusal, or no server answered. Each user has their own result.
-    pub async fn describe_scram(&self, users: &[String]) -> Result<Vec<UserScram>, ClientError> {
-        let names = users.iter().map(|name| UserName { name: Str::copy_from(name) });
-        let request = DescribeUserScramCredentialsRequest { users: (!users.is_empty()).then(|| names.collect()) };
-        let version = DESCRIBE_USER_SCRAM_CREDENTIALS_VERSION;
-        let answer = self.ask_any(&request, version, "describing SCRAM credentials").await?;
-        check(answer.error_code, answer.error_message.as_deref(), || "describing SCRAM credentials".to_owned())?;
-        let results = answer.results.iter().map(|result| {
-            let what = || format!("SCRAM credentials of {}", result.user);
-            let credentials = result
-                .credential_infos
-                .iter()
-                .map(|info| ScramDescription { mechanism: info.mechanism, iterations: info.iterations });
-            let told = check(result.error_code, result.error_message.as_deref(), what);
-            (result.user.to_string(), told.map(|()| credentials.collect()))
-        });
-        Ok(results.collect())
     }
 }

@@ -83,6 +83,7 @@ impl<R: Rng> Actor<R> {
             authorizer: &self.config.authorizer,
             image: self.pipeline.image(),
             controllers: &self.controllers,
+            wall_time: self.token_clock.wall_time,
             liveness: &|broker| self.sessions.liveness(broker),
             is_just_back: &|broker| self.returns.is_just_back(now, broker),
             is_stopping: &|broker| self.sessions.is_stopping(broker),

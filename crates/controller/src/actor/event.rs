@@ -63,6 +63,7 @@ pub enum ProposalOutcome {
 
 /// The actor's outputs. The driver carries them out in order.
 #[derive(Debug, Clone, PartialEq)]
+#[allow(clippy::large_enum_variant, reason = "effects are carried out at once, not stored")]
 pub enum Effect {
     /// Propose an entry to Raft and report `Event::Proposed`. At most one entry is open at a time.
     Propose { proposal: ProposalId, entry: MetadataEntry },

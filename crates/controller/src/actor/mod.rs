@@ -64,6 +64,7 @@ mod quota_tests;
 mod returns;
 #[cfg(test)]
 mod tests;
+mod users;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
@@ -145,6 +146,7 @@ pub struct Actor<R> {
     returns: Returns,
     /// What clients have used of `controller_mutation_rate`.
     meters: Meters,
+    token_clock: users::TokenClock,
     rebalance_at: Option<MonotonicTime>,
     pacing: Pacing,
     balancer: Balancer,
@@ -172,6 +174,7 @@ impl<R: Rng> Actor<R> {
             sessions,
             controllers: Controllers::default(),
             returns: Returns::default(),
+            token_clock: users::TokenClock::default(),
             rebalance_at: None,
             pacing: Pacing::default(),
             balancer: Balancer::default(),
@@ -229,7 +232,7 @@ impl<R: Rng> Actor<R> {
             Phase::Waiting(at) => Some(at),
             Phase::Active(_) => self.sessions.next_deadline().into_iter().chain(self.balancer.next_deadline()).min(),
         };
-        activation.into_iter().chain(self.rebalance_at).min()
+        activation.into_iter().chain(self.rebalance_at).chain(self.next_token_check()).min()
     }
 
     fn ask(&mut self, id: RequestId, request: Request, effects: &mut Vec<Effect>) {
@@ -251,6 +254,7 @@ impl<R: Rng> Actor<R> {
         let mut wanted = Vec::new();
         self.sessions.tick(now, &self.applied, &mut wanted);
         self.carry_out(now, wanted, effects);
+        self.check_tokens(now);
         if self.rebalance_at.is_some_and(|at| now >= at) {
             if self.pacing.may_step(now, (&self.sessions, &self.applied), effects) {
                 self.rebalance_at = None;

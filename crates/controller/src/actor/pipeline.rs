@@ -30,6 +30,7 @@ pub(super) enum Internal {
     Rebalance,
     Balance(Vec<ProposedMove>),
     RegisterControllers,
+    RemoveExpiredTokens,
     FormCluster,
 }
 
@@ -47,6 +48,7 @@ impl Internal {
             Internal::Rebalance => Request::RebalanceLeaders,
             Internal::Balance(proposed) => Request::Balance(proposed.clone()),
             Internal::RegisterControllers => Request::RegisterControllers,
+            Internal::RemoveExpiredTokens => Request::RemoveExpiredTokens,
             Internal::FormCluster => return None,
         })
     }

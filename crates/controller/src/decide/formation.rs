@@ -13,9 +13,10 @@ pub fn activate(controller: BrokerId) -> Vec<MetadataRecord> {
     vec![MetadataRecord::Activate { controller, epoch: None }]
 }
 
-/// The records that form a cluster: its id, its feature levels, its controllers, and
-/// `min.insync.replicas` of the node that forms it. New kinds of records are enabled only if all
-/// controllers can read them.
+/// The records that form a cluster: its id, its feature levels, its controllers, its first users,
+/// and `min.insync.replicas` of the node that forms it. They are one entry, so all or none of them
+/// take effect. New kinds of records are enabled only if all controllers can read them, or if there
+/// are first users: without those, nobody could log in to enable them later.
 pub fn form_cluster(
     settings: &ClusterSettings,
     cluster_id: &Arc<str>,
@@ -24,6 +25,7 @@ pub fn form_cluster(
     let mut records = vec![MetadataRecord::FormCluster { cluster_id: cluster_id.clone() }];
     for &(name, level) in features::FINALIZED_AT_FORMATION {
         if name != features::RAFTSMAN_METADATA_VERSION
+            || !settings.first_users.is_empty()
             || controllers.objection(&MetadataImage::default(), name, level).is_none()
         {
             records.push(MetadataRecord::SetFeatureLevel { name: name.into(), level });
@@ -31,6 +33,7 @@ pub fn form_cluster(
     }
     let formed = MetadataImage::from_snapshot(0, records.clone());
     records.extend(controllers.registrations(&formed));
+    records.extend(MetadataRecord::of_users(&settings.first_users));
     if let Some(min_insync_replicas) = settings.min_insync_replicas {
         records.push(MetadataRecord::SetConfig {
             resource: ConfigResource::cluster(),

@@ -22,7 +22,7 @@ pub use admin::{Forwarded, KafkaRequest, KafkaResponse};
 pub use brokers::directories::{AssignDirectories, DirectoryAssignment};
 pub use brokers::producer_ids::ProducerIdBlock;
 pub use brokers::registration::{RegisterBroker, Registered};
-pub use context::{BrokerReference, ClusterSettings, Controllers, Liveness, RequestError, Situation};
+pub use context::{BrokerReference, ClusterSettings, Controllers, Liveness, RequestError, Situation, TokenSettings};
 pub use formation::{activate, form_cluster};
 pub use outcome::Outcome;
 pub use partitions::alter_partition::{AlterPartition, PartitionIsr, PartitionIsrResult};
@@ -58,6 +58,7 @@ pub fn decide(situation: &Situation<'_>, request: &Request, rng: &mut impl Rng) 
             Outcome::of(producer_ids::allocate(situation, *sender, rng), Reply::AllocateProducerIds)
         }
         Request::RegisterControllers => done(Ok(formation::register_controllers(situation))),
+        Request::RemoveExpiredTokens => done(Ok(admin::remove_expired_tokens(situation))),
         Request::RebalanceLeaders => done(Ok(rebalance::rebalance(situation))),
         Request::Balance(proposed) => done(Ok(balance::balance(situation, proposed))),
         Request::Forwarded(request) => Outcome::of(admin::decide(situation, request, rng), Reply::Forwarded),

@@ -35,6 +35,8 @@ pub enum Request {
     AllocateProducerIds(BrokerReference),
     /// Records the features that the controllers have reported. Requested by the controller itself.
     RegisterControllers,
+    /// Removes the delegation tokens that have expired. Requested by the controller itself.
+    RemoveExpiredTokens,
     /// Preferred replicas that can lead get their leaderships back. Requested by the controller
     /// itself.
     RebalanceLeaders,
@@ -59,6 +61,7 @@ impl Request {
             | Request::DirectoriesOffline { .. }
             | Request::AssignDirectories(_)
             | Request::RegisterControllers
+            | Request::RemoveExpiredTokens
             | Request::RebalanceLeaders
             | Request::Balance(_) => Reply::Done(Err(error)),
         }

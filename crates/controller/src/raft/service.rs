@@ -70,7 +70,10 @@ impl RaftService {
             lost_log: pristine && quorum.address_book.earlier_life().is_some(),
             listed_voters: quorum.address_book.listed().into_keys().map(|id| id.0).collect(),
             features: features_to_pb(&features::supported()),
-            first_users: Vec::new(),
+            first_users: match quorum.feed.image().cluster_id {
+                None => raftsman_rpc::users_to_pb(&quorum.first_users),
+                Some(_) => Vec::new(),
+            },
         })
     }
 }

@@ -1,10 +1,10 @@
 use std::collections::HashMap;
 use std::future::pending;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 use raftsman_metadata::{EntryOutcome, MetadataEntry, MetadataImage};
-use raftsman_types::MonotonicTime;
+use raftsman_types::{MonotonicTime, WallTime};
 use rand::SeedableRng;
 use rand::rngs::StdRng;
 use tokio::sync::{mpsc, oneshot, watch};
@@ -158,6 +158,10 @@ impl Driver {
                 // The feature levels of the new cluster depend on the answers.
                 let controllers = self.quorum.survey_controllers().await;
                 self.step(Event::ControllersSurveyed(controllers));
+                let first_users = self.quorum.survey_first_users().await;
+                if let Some(actor) = &mut self.actor {
+                    actor.add_first_users(first_users);
+                }
             }
             self.advance();
             self.step(Event::LeadershipGained);
@@ -218,6 +222,8 @@ impl Driver {
         let now = self.now();
         let Some(actor) = &mut self.actor else { return };
         let mut effects = std::mem::take(&mut self.effects);
+        let since_1970 = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
+        actor.set_wall_time(WallTime(i64::try_from(since_1970.as_millis()).unwrap_or(i64::MAX)));
         actor.step(now, event, &mut effects);
         for effect in effects.drain(..) {
             self.carry_out(effect);

@@ -10,3 +10,4 @@ mod quotas;
 mod refusals;
 mod support;
 mod transcripts;
+mod users;

@@ -12,9 +12,12 @@ use raftsman_protocol::messages::create_partitions::{CreatePartitionsRequest, Cr
 use raftsman_types::{BrokerEpoch, BrokerId, ErrorCode, TopicIdPartition};
 
 use crate::support::operations::{Op, op, request};
+use crate::support::users::with_tokens;
 use crate::support::{World, new_topic, registration};
 
 fn check_image(image: &MetadataImage) {
+    assert!(image.tokens.iter().all(|token| token.issued <= token.expires && token.expires <= token.max_expires));
+    assert_eq!(image.tokens.count_requested_by("alice"), image.tokens.len());
     for topic in image.topics.values() {
         assert_eq!(image.topic_ids.get(&topic.name), Some(&topic.id));
         for (index, p) in &topic.partitions {
@@ -130,7 +133,7 @@ fn run_checked(world: &mut World, request: &Request) {
 }
 
 fn run_operations(ops: &[Op], min_isr: i32) {
-    let mut world = World::new(ClusterSettings { min_insync_replicas: Some(min_isr), ..ClusterSettings::default() });
+    let mut world = World::new(ClusterSettings { min_insync_replicas: Some(min_isr), ..with_tokens() });
     for broker in 1..5 {
         world.start(broker);
     }

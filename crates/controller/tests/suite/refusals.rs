@@ -23,6 +23,7 @@ use raftsman_protocol::messages::{alter_configs, incremental_alter_configs};
 use raftsman_types::Uuid;
 
 use crate::acls::{of_topic, reading};
+use crate::support::users::{alter_users, create_token, with_tokens};
 use crate::support::{World, alter_quotas, new_topic};
 
 /// The user of [`World::forwarded`].
@@ -164,4 +165,25 @@ fn cluster() {
         [(Alter, C)], UnregisterController 0 UnregisterControllerRequest { controller_id: 2 } => |r| r.error_code == 31;
         [(Alter, C)], UnregisterBroker 0 UnregisterBrokerRequest { broker_id: 2 } => |r| r.error_code == 31;
     }
+}
+
+#[test]
+fn users_and_tokens() {
+    let mut world = world();
+    world.settings = with_tokens();
+    let for_bob = (Operation::CreateTokens, Resource::User("User:bob"));
+    let request = world.forwarded(3, create_token(Some("User:bob"), &[], -1));
+    check(
+        &mut world,
+        &[for_bob],
+        &request,
+        |r| matches!(r, KafkaResponse::CreateDelegationToken(r) if r.error_code == 65),
+    );
+    let request = world.forwarded(0, alter_users(&[("missing", 1)], &[("ann", 1, 4096)]));
+    check(
+        &mut world,
+        &[(Alter, C)],
+        &request,
+        |response| matches!(response, KafkaResponse::AlterUserScramCredentials(r) if r.results.iter().all(|u| u.error_code == 31)),
+    );
 }

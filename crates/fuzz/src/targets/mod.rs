@@ -3,6 +3,7 @@
 mod checkpoint_file;
 mod compressed_batch;
 mod coordinator_sequence;
+mod first_users;
 mod group_blob;
 mod grpc_message;
 mod index_file;
@@ -49,6 +50,7 @@ targets![
     index_file,
     producer_snapshot,
     checkpoint_file,
+    first_users,
     group_blob,
     grpc_message,
     metadata_store,

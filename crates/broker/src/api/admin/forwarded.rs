@@ -52,6 +52,15 @@ macro_rules! with_forwarded {
             api!(forwarded ApiKey::CreateAcls, 0..=3, create_acls::CreateAclsRequest),
             api!(forwarded ApiKey::CreatePartitions, 0..=3, create_partitions::CreatePartitionsRequest),
             api!(forwarded ApiKey::DeleteAcls, 0..=3, delete_acls::DeleteAclsRequest),
+            api!(forwarded ApiKey::AlterUserScramCredentials, 0..=0,
+                alter_user_scram_credentials::AlterUserScramCredentialsRequest),
+            api!(reading ApiKey::DescribeUserScramCredentials, 0..=0, security::describe_user_scram_credentials::handle,
+                needs Describe Cluster),
+            api!(ApiKey::CreateDelegationToken, 1..=3, security::delegation_tokens::create, open),
+            api!(ApiKey::RenewDelegationToken, 1..=2, security::delegation_tokens::renew, open),
+            api!(ApiKey::ExpireDelegationToken, 1..=2, security::delegation_tokens::expire, open),
+            api!(reading ApiKey::DescribeDelegationToken, 1..=3, security::delegation_tokens::describe,
+                asks [Describe DelegationToken, DescribeTokens User]),
             api!(forwarded ApiKey::ElectLeaders, 0..=2, elect_leaders::ElectLeadersRequest),
             api!(forwarded ApiKey::RemoveRaftVoter, 0..=0, remove_raft_voter::RemoveRaftVoterRequest),
             api!(forwarded ApiKey::UnregisterBroker, 0..=0, unregister_broker::UnregisterBrokerRequest),
@@ -66,12 +75,12 @@ pub(in crate::api) use with_forwarded;
 /// From this version on clients know TOPIC_DELETION_DISABLED.
 const DELETION_DISABLED_FROM: i16 = 3;
 /// The timeout of requests that have no field for it.
-const TIMEOUT_MS: i32 = 30_000;
+pub(super) const TIMEOUT_MS: i32 = 30_000;
 
-type Results<'a> = &'a mut dyn Iterator<Item = OperationResult>;
+pub(super) type Results<'a> = &'a mut dyn Iterator<Item = OperationResult>;
 
 /// The next result's code and message.
-fn next(results: Results<'_>) -> (i16, Option<Str>) {
+pub(super) fn next(results: Results<'_>) -> (i16, Option<Str>) {
     results.next().map_or((ErrorCode::UnknownServerError.code(), None), outcome)
 }
 

@@ -6,6 +6,7 @@ pub(super) mod describe_configs;
 pub(super) mod describe_log_dirs;
 pub(super) mod forward;
 mod forwarded;
+mod forwarded_users;
 pub(super) mod incremental_alter_configs;
 pub(super) mod list_config_resources;
 pub(super) mod list_partition_reassignments;

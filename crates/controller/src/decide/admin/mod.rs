@@ -6,10 +6,12 @@ mod allowance;
 mod alter_client_quotas;
 mod alter_configs;
 mod alter_partition_reassignments;
+mod alter_user_scram_credentials;
 mod call;
 mod configs;
 mod create_partitions;
 mod create_topics;
+mod delegation_tokens;
 mod delete_topics;
 mod elect_leaders;
 mod incremental_alter_configs;
@@ -24,12 +26,16 @@ use raftsman_protocol::messages::alter_client_quotas::AlterClientQuotasRequest;
 use raftsman_protocol::messages::alter_configs::AlterConfigsRequest;
 use raftsman_protocol::messages::alter_partition_reassignments::AlterPartitionReassignmentsRequest;
 use raftsman_protocol::messages::create_acls::CreateAclsRequest;
+use raftsman_protocol::messages::alter_user_scram_credentials::AlterUserScramCredentialsRequest;
+use raftsman_protocol::messages::create_delegation_token::CreateDelegationTokenRequest;
 use raftsman_protocol::messages::create_partitions::CreatePartitionsRequest;
 use raftsman_protocol::messages::create_topics::CreateTopicsRequest;
 use raftsman_protocol::messages::delete_acls::DeleteAclsRequest;
 use raftsman_protocol::messages::delete_topics::DeleteTopicsRequest;
 use raftsman_protocol::messages::elect_leaders::ElectLeadersRequest;
+use raftsman_protocol::messages::expire_delegation_token::ExpireDelegationTokenRequest;
 use raftsman_protocol::messages::incremental_alter_configs::IncrementalAlterConfigsRequest;
+use raftsman_protocol::messages::renew_delegation_token::RenewDelegationTokenRequest;
 use raftsman_protocol::messages::unregister_broker::UnregisterBrokerRequest;
 use raftsman_protocol::messages::unregister_controller::UnregisterControllerRequest;
 use raftsman_protocol::messages::update_features::UpdateFeaturesRequest;
@@ -38,6 +44,7 @@ use raftsman_types::{BrokerId, Caller};
 use rand::Rng;
 
 use self::call::Call;
+pub(super) use self::delegation_tokens::remove_expired_tokens;
 use crate::decide::context::{BrokerReference, Decision, RequestError, Situation, check_sender};
 
 /// A client's request, with what the controller has to know about the client.
@@ -53,7 +60,7 @@ pub struct Forwarded {
 /// Declares the table: each API with its request, the function that decides it, and the rights
 /// that this function asks for.
 macro_rules! apis {
-    ($($api:ident: $request:ty => $decide:path, asks [$($operation:ident $resource:ident),+];)*) => {
+    ($($api:ident: $request:ty => $decide:path, asks [$($operation:ident $resource:ident),*];)*) => {
         /// A request of one of the APIs that change the metadata.
         #[derive(Debug, Clone, PartialEq)]
         #[allow(missing_docs, reason = "the names are Kafka's")]
@@ -85,7 +92,7 @@ macro_rules! apis {
 
             fn rights(&self) -> &'static [Right] {
                 match self {
-                    $(KafkaRequest::$api(_) => &[$((Operation::$operation, ResourceType::$resource)),+],)*
+                    $(KafkaRequest::$api(_) => &[$((Operation::$operation, ResourceType::$resource)),*],)*
                 }
             }
         }
@@ -129,6 +136,11 @@ apis! {
     ElectLeaders: ElectLeadersRequest => elect_leaders::elect_leaders, asks [Alter Cluster];
     IncrementalAlterConfigs: IncrementalAlterConfigsRequest => incremental_alter_configs::incremental_alter_configs,
         asks [AlterConfigs Cluster, AlterConfigs Topic, AlterConfigs Group];
+    AlterUserScramCredentials: AlterUserScramCredentialsRequest
+        => alter_user_scram_credentials::alter_user_scram_credentials, asks [Alter Cluster];
+    CreateDelegationToken: CreateDelegationTokenRequest => delegation_tokens::create, asks [CreateTokens User];
+    RenewDelegationToken: RenewDelegationTokenRequest => delegation_tokens::renew, asks [];
+    ExpireDelegationToken: ExpireDelegationTokenRequest => delegation_tokens::expire, asks [];
     UpdateFeatures: UpdateFeaturesRequest => update_features::update_features, asks [Alter Cluster];
     UnregisterController: UnregisterControllerRequest => unregister_controller::unregister_controller,
         asks [Alter Cluster];

@@ -11,5 +11,5 @@ pub(super) use controllers::unsupported;
 pub(super) use draft::{Decision, Draft};
 pub use refusal::{BrokerReference, RequestError};
 pub(super) use refusal::{check_sender, refusal};
-pub use settings::ClusterSettings;
+pub use settings::{ClusterSettings, TokenSettings};
 pub use situation::{Liveness, Situation};

@@ -1,7 +1,8 @@
 use std::time::Duration;
 
-use raftsman_metadata::StaticSettings;
+use raftsman_metadata::{ScramUsers, StaticSettings};
 use raftsman_quota::Window;
+use raftsman_sasl::TokenKey;
 
 /// The cluster's settings in the controller's own file. They apply if there is no dynamic setting.
 #[derive(Debug, Clone, PartialEq)]
@@ -21,6 +22,9 @@ pub struct ClusterSettings {
     pub delete_topic: bool,
     /// `controller.quota.window.*`.
     pub quota_window: Window,
+    /// The users that a new cluster starts with. They are ignored once it is formed.
+    pub first_users: ScramUsers,
+    pub tokens: TokenSettings,
     /// All settings of the file by Kafka's keys. Topic settings are checked together with them.
     pub file: StaticSettings,
 }
@@ -36,7 +40,31 @@ impl Default for ClusterSettings {
             leader_rebalance_delay: Duration::from_secs(10),
             delete_topic: true,
             quota_window: Window::default(),
+            first_users: ScramUsers::new(),
+            tokens: TokenSettings::default(),
             file: StaticSettings::new(),
+        }
+    }
+}
+
+/// The settings `delegation.token.*`.
+#[derive(Debug, Clone, PartialEq)]
+pub struct TokenSettings {
+    /// Without it, delegation tokens are disabled.
+    pub key: Option<TokenKey>,
+    pub max_lifetime_ms: i64,
+    /// How long a token is valid after it was issued or renewed.
+    pub expiry_time_ms: i64,
+    pub expiry_check_interval: Duration,
+}
+
+impl Default for TokenSettings {
+    fn default() -> TokenSettings {
+        TokenSettings {
+            key: None,
+            max_lifetime_ms: 604_800_000,
+            expiry_time_ms: 86_400_000,
+            expiry_check_interval: Duration::from_secs(3600),
         }
     }
 }

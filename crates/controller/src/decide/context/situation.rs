@@ -1,6 +1,6 @@
 use raftsman_metadata::{Authorizer, MetadataImage};
 use raftsman_quota::Balance;
-use raftsman_types::{BrokerId, DirectoryId};
+use raftsman_types::{BrokerId, DirectoryId, WallTime};
 
 use super::controllers::Controllers;
 use super::settings::ClusterSettings;
@@ -13,6 +13,8 @@ pub struct Situation<'a> {
     pub authorizer: &'a Authorizer,
     pub image: &'a MetadataImage,
     pub controllers: &'a Controllers,
+    /// The time of day, by which delegation tokens expire.
+    pub wall_time: WallTime,
     /// Whether the process of a registered broker is alive.
     pub liveness: &'a dyn Fn(BrokerId) -> Liveness,
     /// Whether a broker has returned so recently that clients may still avoid it.

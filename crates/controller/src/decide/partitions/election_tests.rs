@@ -78,6 +78,7 @@ fn check(case: &Case<'_>) {
     let settings = ClusterSettings { unclean_leader_election: case.unclean, ..ClusterSettings::default() };
     let situation = Situation {
         authorizer: &raftsman_metadata::Authorizer::NONE,
+        wall_time: raftsman_types::WallTime::default(),
         settings: &settings,
         image: &image,
         controllers: &Controllers::default(),

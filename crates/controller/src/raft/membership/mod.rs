@@ -7,6 +7,7 @@
 
 pub(super) mod changes;
 mod features;
+mod first_users;
 mod formation;
 #[cfg(test)]
 mod formation_tests;

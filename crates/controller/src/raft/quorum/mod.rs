@@ -17,7 +17,7 @@ use openraft::error::{ClientWriteError, Fatal, RaftError};
 use openraft::storage::RaftLogStorage;
 use openraft::{Config, ServerState, SnapshotPolicy};
 use parking_lot::Mutex;
-use raftsman_metadata::{Authorizer, EntryOutcome, MetadataEntry};
+use raftsman_metadata::{Authorizer, EntryOutcome, MetadataEntry, ScramUsers};
 use raftsman_rpc::metadata::Batch;
 use raftsman_types::{BrokerId, Counter};
 use tokio::sync::{Notify, watch};
@@ -53,6 +53,7 @@ pub(crate) struct Quorum {
     pub(super) feed: Arc<MetadataFeed>,
     pub(super) contacts: Arc<Contacts>,
     pub authorizer: Authorizer,
+    pub(super) first_users: ScramUsers,
     /// Leaders that this controller has elected although they may lack committed records.
     pub unclean_elections: Counter,
     /// Held while a request changes the voters.
@@ -143,6 +144,7 @@ impl Quorum {
             feed: storage.feed,
             contacts,
             authorizer: config.authorizer.clone(),
+            first_users: config.defaults.first_users.clone(),
             changing_voters: tokio::sync::Mutex::default(),
             leader_suspected: Notify::new(),
             farthest: watch::Sender::new(Duration::ZERO),

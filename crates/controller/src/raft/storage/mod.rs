@@ -7,6 +7,7 @@
 pub(super) mod feed;
 pub(super) mod identity;
 pub(super) mod log_store;
+mod permissions;
 #[cfg(test)]
 mod power_cut_tests;
 mod shortage;
@@ -26,6 +27,7 @@ use crate::raft::store::{GroupCommit, MetaStore};
 use feed::MetadataFeed;
 use identity::{Identity, IdentityError};
 use log_store::LogStore;
+use permissions::restrict_to_owner;
 use shortage::shortage;
 use snapshot_file::SnapshotDirectory;
 use state_machine::StateMachine;
@@ -99,6 +101,8 @@ impl Storage {
     ) -> Result<Storage, OpenError> {
         let unusable = |reason| OpenError::of(path, reason);
         std::fs::create_dir_all(path).map_err(unusable)?;
+        // sled creates its files with the usual mode, so the directory has to be closed first.
+        restrict_to_owner(path);
         let store: Arc<dyn MetaStore> = Arc::new(open_store(&path.join("store")).map_err(unusable)?);
         let commit = Arc::new(GroupCommit::start(store.clone()).map_err(unusable)?);
         let identity =
@@ -116,6 +120,7 @@ impl Storage {
         // Reads the newest entry, so that damage is found now and not during the first election.
         log.is_pristine().map_err(unusable)?;
         check_no_gap(log.purged_index().map_err(unusable)?, state_machine.applied_index()).map_err(unusable)?;
+        restrict_to_owner(path);
         Ok(Storage { identity, log, state_machine, feed })
     }
 }

@@ -34,6 +34,22 @@ async fn a_new_cluster_registers_the_features_of_all_its_controllers() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_new_cluster_has_the_first_users_of_all_that_form_it() {
+    let mut quorum = Quorum::of(3);
+    let mechanism = raftsman_types::ScramMechanism::Sha256;
+    let credential = raftsman_sasl::scram_credential(mechanism, b"salted", b"salt", 4096);
+    for (index, name) in [(0, "ann"), (1, "bob")] {
+        let mut config = quorum.config(index);
+        config.defaults.first_users.insert((name.into(), mechanism), credential.clone().into());
+        quorum.nodes[index].try_start(config).unwrap();
+    }
+    quorum.nodes[0].until("formed", |h| h.cluster_id.is_some()).await;
+    let mut client = quorum.nodes[0].client().await;
+    let image = crate::quorum::brokers::watch(&mut client, |image| image.cluster_id.is_some()).await;
+    assert_eq!(image.scram_users.keys().map(|(name, _)| &**name).collect::<Vec<_>>(), ["ann", "bob"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_minority_forms_nothing() {
     let mut quorum = Quorum::of(3);
     quorum.start(1);

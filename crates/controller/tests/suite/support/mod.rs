@@ -2,6 +2,7 @@
 
 pub mod operations;
 pub mod text;
+pub mod users;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -21,6 +22,7 @@ use raftsman_protocol::messages::alter_partition_reassignments::{
 use raftsman_protocol::messages::create_topics::{CreatableTopic, CreatableTopicConfig, CreateTopicsRequest};
 use raftsman_types::{
     BrokerEpoch, BrokerId, Caller, DirectoryId, IncarnationId, PartitionEpoch, Principal, TopicIdPartition, Uuid,
+    WallTime,
 };
 use rand::SeedableRng;
 use rand::rngs::StdRng;
@@ -37,6 +39,7 @@ pub struct World {
     /// Log directories that brokers have reported as offline since they registered.
     pub offline: BTreeSet<(BrokerId, DirectoryId)>,
     pub rng: StdRng,
+    pub wall_time: WallTime,
     /// Every entry ever replayed.
     pub log: Vec<MetadataEntry>,
 }
@@ -59,6 +62,7 @@ impl World {
             stopping: BTreeSet::new(),
             offline: BTreeSet::new(),
             rng: StdRng::seed_from_u64(7),
+            wall_time: WallTime(1_000_000),
             log: Vec::new(),
         };
         world.replay(decide::activate(BrokerId(1)));
@@ -85,6 +89,7 @@ impl World {
             authorizer: &self.authorizer,
             image: &self.image,
             controllers: &self.controllers,
+            wall_time: self.wall_time,
             liveness: &liveness,
             is_just_back: &|broker| self.just_back.contains(&broker),
             is_stopping: &|broker| self.stopping.contains(&broker),

@@ -14,6 +14,7 @@ use raftsman_protocol::messages::unregister_broker::UnregisterBrokerRequest;
 use raftsman_protocol::messages::update_features::{FeatureUpdateKey, UpdateFeaturesRequest};
 use raftsman_types::{BrokerId, TopicIdPartition};
 
+use super::users::{alter_users, create_token, expire_token};
 use super::{World, alter_quotas, directory, new_topic, registration};
 
 /// The log directories that a broker starts with.
@@ -43,6 +44,9 @@ pub enum Op {
     Durability { topic: Option<u8>, written: bool },
     Move { pick: u8, to: Vec<i32> },
     Cancel(u8),
+    User { name: u8, mechanism: i8, is_set: bool },
+    CreateToken(i64),
+    ExpireToken { pick: u8, period_ms: i64 },
     Balancer(bool),
     Balance { pick: u8, to: Vec<i32> },
     Assign { pick: u8, broker: i32, disk: u8, failed: bool },
@@ -87,6 +91,9 @@ pub fn op() -> impl Strategy<Value = Op> {
         1 => (prop::option::of(0..4u8), flag).prop_map(|(topic, written)| Op::Durability { topic, written }),
         5 => (pick, replicas()).prop_map(|(pick, to)| Op::Move { pick, to }),
         3 => pick.prop_map(Op::Cancel),
+        1 => (0..2u8, 1..3i8, flag).prop_map(|(name, mechanism, is_set)| Op::User { name, mechanism, is_set }),
+        1 => (-1..2000i64).prop_map(Op::CreateToken),
+        1 => (pick, prop_oneof![Just(-1), 0..2000i64]).prop_map(|(pick, period_ms)| Op::ExpireToken { pick, period_ms }),
         1 => flag.prop_map(Op::Balancer),
         2 => (pick, replicas()).prop_map(|(pick, to)| Op::Balance { pick, to }),
         1 => (pick, broker(), 0..2u8, flag).prop_map(|(pick, broker, disk, failed)| Op::Assign { pick, broker, disk, failed }),
@@ -214,6 +221,15 @@ pub fn request(world: &World, op: &Op) -> Option<Request> {
             directories: vec![directory(*broker, *disk)],
         },
         Op::Isr { pick, members, stale, recovered } => return isr_request(world, *pick, *members, *stale, *recovered),
+        Op::User { name: user, mechanism, is_set: true } => {
+            world.forwarded(0, alter_users(&[], &[(&name(*user), *mechanism, 4096)]))
+        }
+        Op::User { name: user, mechanism, .. } => world.forwarded(0, alter_users(&[(&name(*user), *mechanism)], &[])),
+        Op::CreateToken(lifetime_ms) => world.forwarded(3, create_token(None, &[], *lifetime_ms)),
+        Op::ExpireToken { pick, period_ms } => {
+            let token = world.image.tokens.iter().nth(usize::from(*pick) % world.image.tokens.len().max(1))?;
+            world.forwarded(2, expire_token(&world.settings.tokens.key.as_ref()?.hmac(&token.id), *period_ms))
+        }
         Op::Rebalance => Request::RebalanceLeaders,
         Op::ProducerIds(broker) => Request::AllocateProducerIds(world.reference(*broker)),
         Op::Quota { entity, kind, value } => {

@@ -168,6 +168,12 @@ fn kafka_response(response: &KafkaResponse) -> Vec<String> {
             r.filter_results.iter().map(|it| line("filter", it.error_code, it.error_message.as_deref())).collect()
         }
         KafkaResponse::UnregisterController(r) => vec![line("controller", r.error_code, r.error_message.as_deref())],
+        KafkaResponse::AlterUserScramCredentials(r) => {
+            r.results.iter().map(|u| line(&u.user, u.error_code, u.error_message.as_deref())).collect()
+        }
+        KafkaResponse::CreateDelegationToken(r) => vec![line("token", r.error_code, None)],
+        KafkaResponse::RenewDelegationToken(r) => vec![line("token", r.error_code, None)],
+        KafkaResponse::ExpireDelegationToken(r) => vec![line("token", r.error_code, None)],
         KafkaResponse::UpdateFeatures(r) => vec![line("features", r.error_code, r.error_message.as_deref())],
         KafkaResponse::UnregisterBroker(r) => vec![line("broker", r.error_code, r.error_message.as_deref())],
     }

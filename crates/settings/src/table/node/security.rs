@@ -20,14 +20,18 @@ settings! {
         "How long a client may go on before it has to authenticate again; 0 for ever."
     SECURITY_PROVIDERS: String = "security.providers", TEXT, none, AtStart, Idle;
         "Classes that provide security algorithms."
-    DELEGATION_TOKEN_SECRET_KEY: String = "delegation.token.secret.key", PASSWORD, none, AtStart, Idle;
+    INITIAL_SCRAM_USERS: String = "initial.scram.users", PASSWORD, none, AtStart, Live WhereSet;
+        "Users that controllers give a new cluster, such as `SCRAM-SHA-512=[name=admin,password=secret]`."
+    DELEGATION_TOKEN_SECRET_KEY: String = "delegation.token.secret.key", PASSWORD, none, AtStart, Live;
         "Key that delegation tokens are signed with, the same on all nodes. There are none without it."
-    DELEGATION_TOKEN_MAX_LIFETIME_MS: i64 = "delegation.token.max.lifetime.ms", long(1), "604800000", AtStart, Idle;
+    DELEGATION_TOKEN_MASTER_KEY: String = "delegation.token.master.key", PASSWORD, none, AtStart, Live WhereSet;
+        "The older name of `delegation.token.secret.key`."
+    DELEGATION_TOKEN_MAX_LIFETIME_MS: i64 = "delegation.token.max.lifetime.ms", long(1), "604800000", AtStart, Live;
         "Longest life of a delegation token, renewed or not."
-    DELEGATION_TOKEN_EXPIRY_TIME_MS: i64 = "delegation.token.expiry.time.ms", long(1), "86400000", AtStart, Idle;
+    DELEGATION_TOKEN_EXPIRY_TIME_MS: i64 = "delegation.token.expiry.time.ms", long(1), "86400000", AtStart, Live;
         "How long a delegation token is valid before it has to be renewed."
     DELEGATION_TOKEN_EXPIRY_CHECK_INTERVAL_MS: i64 = "delegation.token.expiry.check.interval.ms",
-        long(1), "3600000", AtStart, Idle;
+        long(1), "3600000", AtStart, Live;
         "Time between two searches for expired delegation tokens."
     PREVIOUS_SECURITY_PROTOCOL_MAP: String = "previous.security.protocol.map", TEXT, none, AtStart, Live WhereSet;
         "Protocols that listeners accept beside their own while a running cluster is being closed, as NAME:PLAINTEXT \

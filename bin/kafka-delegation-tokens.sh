@@ -1,0 +1,5 @@
+#!/bin/sh
+# Kafka's tool of this name, by Raftsman.
+here=$(CDPATH= cd -- "$(dirname -- "$0")" && pwd)
+. "$here/find-raftsman.sh"
+exec "$RAFTSMAN" "$(basename -- "$0")" "$@"

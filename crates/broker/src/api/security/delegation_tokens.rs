@@ -1,0 +1,117 @@
+//! The four requests about delegation tokens (keys 38 to 41, KIP-48). The active controller decides
+//! changes and checks the rights for them.
+
+use std::collections::BTreeSet;
+use std::iter::repeat;
+use std::sync::Arc;
+
+use raftsman_metadata::DelegationToken;
+use raftsman_protocol::Str;
+use raftsman_protocol::messages::create_delegation_token::{
+    CreateDelegationTokenRequest, CreateDelegationTokenResponse,
+};
+use raftsman_protocol::messages::describe_delegation_token::{
+    DescribeDelegationTokenRequest, DescribeDelegationTokenResponse, DescribedDelegationToken,
+    DescribedDelegationTokenRenewer,
+};
+use raftsman_protocol::messages::expire_delegation_token::{
+    ExpireDelegationTokenRequest, ExpireDelegationTokenResponse,
+};
+use raftsman_protocol::messages::renew_delegation_token::{RenewDelegationTokenRequest, RenewDelegationTokenResponse};
+use raftsman_rpc::controller::OperationResult;
+use raftsman_sasl::{TokenKey, token_digest};
+use raftsman_types::ErrorCode;
+
+use crate::api::admin::forward::{Forwarded, forward};
+use crate::api::authorize::{Operation, Resource};
+use crate::api::{Close, Context, Node};
+use crate::config::SecurityProtocol;
+
+const USER: &str = "User";
+
+pub async fn create(
+    ctx: &Context<impl Node>,
+    request: CreateDelegationTokenRequest,
+    version: i16,
+) -> Result<CreateDelegationTokenResponse, Close> {
+    change(ctx, request, version).await
+}
+
+pub async fn renew(
+    ctx: &Context<impl Node>,
+    request: RenewDelegationTokenRequest,
+    version: i16,
+) -> Result<RenewDelegationTokenResponse, Close> {
+    change(ctx, request, version).await
+}
+
+pub async fn expire(
+    ctx: &Context<impl Node>,
+    request: ExpireDelegationTokenRequest,
+    version: i16,
+) -> Result<ExpireDelegationTokenResponse, Close> {
+    change(ctx, request, version).await
+}
+
+async fn change<R: Forwarded>(ctx: &Context<impl Node>, request: R, version: i16) -> Result<R::Response, Close> {
+    if requester(ctx).is_some() {
+        return forward(ctx, request, version).await;
+    }
+    let error_code = ErrorCode::DelegationTokenRequestNotAllowed.code().into();
+    Ok(request.answered(version, &mut repeat(OperationResult { error_code, ..Default::default() })))
+}
+
+/// Lists the tokens that name the caller or that it has a right to see. `owners` keeps only those
+/// that name one of these users in any role.
+pub async fn describe(
+    ctx: &Context<impl Node>,
+    request: DescribeDelegationTokenRequest,
+    _version: i16,
+) -> Result<DescribeDelegationTokenResponse, Close> {
+    let refused =
+        |code: ErrorCode| Ok(DescribeDelegationTokenResponse { error_code: code.code(), ..Default::default() });
+    let Some(caller) = requester(ctx) else { return refused(ErrorCode::DelegationTokenRequestNotAllowed) };
+    let Some(key) = &ctx.state.config().token_key else { return refused(ErrorCode::DelegationTokenAuthDisabled) };
+    let wanted: Option<BTreeSet<&str>> = request.owners.as_ref().map(|owners| {
+        owners.iter().filter(|owner| owner.principal_type == USER).map(|owner| &*owner.principal_name).collect()
+    });
+    let is_wanted =
+        |token: &DelegationToken| wanted.as_ref().is_none_or(|wanted| token.users().any(|user| wanted.contains(user)));
+    let is_visible = |token: &DelegationToken| {
+        token.users().any(|user| user == caller)
+            || ctx.permits(Operation::Describe, Resource::DelegationToken(&token.id))
+            || ctx.permits(Operation::DescribeTokens, Resource::User(&format!("{USER}:{}", token.owner)))
+    };
+    let image = ctx.state.metadata().load();
+    let tokens = image.tokens.iter().filter(|token| is_wanted(token) && is_visible(token));
+    let tokens = tokens.filter_map(|token| described(token, key)).collect();
+    Ok(DescribeDelegationTokenResponse { tokens, ..Default::default() })
+}
+
+/// `None` if the token was issued under another key, so that it is of no use here.
+fn described(token: &DelegationToken, key: &TokenKey) -> Option<DescribedDelegationToken> {
+    let hmac = Some(key.hmac(&token.id)).filter(|hmac| token_digest(hmac) == token.digest)?;
+    let renewer = |name: &Arc<str>| DescribedDelegationTokenRenewer {
+        principal_type: USER.into(),
+        principal_name: Str::from(name.clone()),
+    };
+    Some(DescribedDelegationToken {
+        principal_type: USER.into(),
+        principal_name: Str::from(token.owner.clone()),
+        token_requester_principal_type: USER.into(),
+        token_requester_principal_name: Str::from(token.requester.clone()),
+        issue_timestamp: token.issued.0,
+        expiry_timestamp: token.expires.0,
+        max_timestamp: token.max_expires.0,
+        token_id: Str::from(token.id.clone()),
+        hmac: hmac.into(),
+        renewers: token.renewers.iter().map(renewer).collect(),
+    })
+}
+
+/// The caller's name, if it may manage tokens on this connection.
+fn requester(ctx: &Context<impl Node>) -> Option<&str> {
+    let listener = ctx.state.config().listener(&ctx.peer.listener);
+    let is_open = listener.is_some_and(|listener| listener.security_protocol == SecurityProtocol::Plaintext);
+    ctx.caller.token_requester().filter(|_| !is_open)
+}

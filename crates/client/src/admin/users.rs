@@ -1,0 +1,86 @@
+//! Users' SCRAM credentials (KIP-554).
+
+use raftsman_protocol::Str;
+use raftsman_protocol::messages::alter_user_scram_credentials::{
+    AlterUserScramCredentialsRequest, ScramCredentialDeletion, ScramCredentialUpsertion,
+};
+use raftsman_protocol::messages::describe_user_scram_credentials::{DescribeUserScramCredentialsRequest, UserName};
+use raftsman_sasl::{new_salt, salt_password};
+use raftsman_types::ScramMechanism;
+
+use crate::connection::check;
+use crate::{Client, ClientError};
+
+const ALTER_USER_SCRAM_CREDENTIALS_VERSION: i16 = 0;
+const DESCRIBE_USER_SCRAM_CREDENTIALS_VERSION: i16 = 0;
+
+/// One SCRAM credential, without its secret.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct ScramDescription {
+    /// 1 for SCRAM-SHA-256, 2 for SCRAM-SHA-512.
+    pub mechanism: i8,
+    /// How often the password is hashed.
+    pub iterations: i32,
+}
+
+/// A user with their credentials, or the error for that user.
+pub type UserScram = (String, Result<Vec<ScramDescription>, ClientError>);
+
+impl Client {
+    /// Sets a user's password for one mechanism. It is hashed here, `iterations` times.
+    ///
+    /// # Errors
+    /// The cluster's refusal, or no server answered.
+    pub async fn set_scram(
+        &self,
+        user: &str,
+        mechanism: ScramMechanism,
+        password: &str,
+        iterations: u32,
+    ) -> Result<(), ClientError> {
+        let salt = new_salt(&mut rand::rng());
+        let upsertion = ScramCredentialUpsertion {
+            name: Str::copy_from(user),
+            mechanism: mechanism as i8,
+            iterations: iterations.cast_signed(),
+            salted_password: salt_password(mechanism, password.as_bytes(), &salt, iterations).into(),
+            salt: salt.into(),
+        };
+        self.alter_scram(AlterUserScramCredentialsRequest { upsertions: vec![upsertion], deletions: Vec::new() }).await
+    }
+
+    /// # Errors
+    /// The user has no such credential, another refusal, or no server answered.
+    pub async fn delete_scram(&self, user: &str, mechanism: ScramMechanism) -> Result<(), ClientError> {
+        let deletion = ScramCredentialDeletion { name: Str::copy_from(user), mechanism: mechanism as i8 };
+        self.alter_scram(AlterUserScramCredentialsRequest { deletions: vec![deletion], upsertions: Vec::new() }).await
+    }
+
+    async fn alter_scram(&self, request: AlterUserScramCredentialsRequest) -> Result<(), ClientError> {
+        let answer = self.any_connection().await?.request(&request, ALTER_USER_SCRAM_CREDENTIALS_VERSION).await?;
+        let result = answer.results.first().ok_or_else(|| self.silent("AlterUserScramCredentials"))?;
+        check(result.error_code, result.error_message.as_deref(), || format!("SCRAM credentials of {}", result.user))
+    }
+
+    /// The SCRAM credentials of users, of all if none is named.
+    ///
+    /// # Errors
+    /// The broker's refusal, or no server answered. Each user has their own result.
+    pub async fn describe_scram(&self, users: &[String]) -> Result<Vec<UserScram>, ClientError> {
+        let names = users.iter().map(|name| UserName { name: Str::copy_from(name) });
+        let request = DescribeUserScramCredentialsRequest { users: (!users.is_empty()).then(|| names.collect()) };
+        let version = DESCRIBE_USER_SCRAM_CREDENTIALS_VERSION;
+        let answer = self.ask_any(&request, version, "describing SCRAM credentials").await?;
+        check(answer.error_code, answer.error_message.as_deref(), || "describing SCRAM credentials".to_owned())?;
+        let results = answer.results.iter().map(|result| {
+            let what = || format!("SCRAM credentials of {}", result.user);
+            let credentials = result
+                .credential_infos
+                .iter()
+                .map(|info| ScramDescription { mechanism: info.mechanism, iterations: info.iterations });
+            let told = check(result.error_code, result.error_message.as_deref(), what);
+            (result.user.to_string(), told.map(|()| credentials.collect()))
+        });
+        Ok(results.collect())
+    }
+}

@@ -1,0 +1,104 @@
+//! Sets and deletes users' SCRAM credentials (KIP-554).
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use raftsman_metadata::features::RAFTSMAN_METADATA_VERSION;
+use raftsman_metadata::{MetadataImage, MetadataRecord, Operation, Resource};
+use raftsman_protocol::Str;
+use raftsman_protocol::messages::alter_user_scram_credentials::{
+    AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse, AlterUserScramCredentialsResult,
+    ScramCredentialDeletion, ScramCredentialUpsertion,
+};
+use raftsman_sasl::{SCRAM_ITERATIONS, scram_credential};
+use raftsman_types::{ErrorCode, ScramMechanism};
+use rand::Rng;
+
+use super::call::Call;
+use crate::decide::context::{Decision, Draft, RequestError, refusal};
+
+/// The longest name and the longest salt. Both have to fit into the messages of a login.
+const MAX_BYTES: usize = 1024;
+
+type Change = Result<MetadataRecord, RequestError>;
+
+/// Answers once for each user. As in Kafka, a request may have one change for each, and the first
+/// error of a user counts.
+pub(super) fn alter_user_scram_credentials(
+    call: &Call<'_>,
+    request: &AlterUserScramCredentialsRequest,
+    _rng: &mut impl Rng,
+) -> Decision<AlterUserScramCredentialsResponse> {
+    let image = call.situation.image;
+    let is_authorized = call.is_authorized(Operation::Alter, Resource::Cluster);
+    let mut changes: BTreeMap<Str, Change> = BTreeMap::new();
+    let mut add = |user: &Str, change: &dyn Fn() -> Change| {
+        let change = match changes.get(user) {
+            Some(Err(_)) => return,
+            Some(Ok(_)) => Err(refusal(
+                ErrorCode::DuplicateResource,
+                "A user credential cannot be altered twice in the same request",
+            )),
+            None if is_authorized => change(),
+            None => Err(refusal(ErrorCode::ClusterAuthorizationFailed, "Cluster authorization failed.")),
+        };
+        changes.insert(user.clone(), change);
+    };
+    request.deletions.iter().for_each(|deletion| add(&deletion.name, &|| delete(image, deletion)));
+    request.upsertions.iter().for_each(|upsertion| add(&upsertion.name, &|| upsert(image, upsertion)));
+    let mut draft = Draft::new(image);
+    let mut results = Vec::new();
+    for (user, change) in changes {
+        let (error_code, error_message) = match change {
+            Ok(record) => {
+                draft.push(record);
+                draft.may_split();
+                (ErrorCode::None.code(), None)
+            }
+            Err(error) => (error.code.code(), Some(error.message.into())),
+        };
+        results.push(AlterUserScramCredentialsResult { user, error_code, error_message });
+    }
+    draft.finish(AlterUserScramCredentialsResponse { results, ..Default::default() })
+}
+
+fn delete(image: &MetadataImage, deletion: &ScramCredentialDeletion) -> Change {
+    let key = key(&deletion.name, deletion.mechanism)?;
+    if !image.scram_users.contains_key(&key) {
+        return Err(refusal(ErrorCode::ResourceNotFound, "Attempt to delete a user credential that does not exist"));
+    }
+    Ok(MetadataRecord::SetScramCredential { user: key.0, mechanism: key.1, credential: None })
+}
+
+fn upsert(image: &MetadataImage, upsertion: &ScramCredentialUpsertion) -> Change {
+    let unacceptable = |message: &str| Err(refusal(ErrorCode::UnacceptableCredential, message));
+    let (user, mechanism) = key(&upsertion.name, upsertion.mechanism)?;
+    let iterations = u32::try_from(upsertion.iterations).unwrap_or(0);
+    if iterations < *SCRAM_ITERATIONS.start() {
+        return unacceptable("Too few iterations");
+    } else if iterations > *SCRAM_ITERATIONS.end() {
+        return unacceptable("Too many iterations");
+    } else if upsertion.salted_password.is_empty() {
+        return unacceptable("Salted password must not be empty");
+    } else if user.len().max(upsertion.salt.len()) > MAX_BYTES {
+        return unacceptable(&format!("Username and salt must have at most {MAX_BYTES} bytes each"));
+    }
+    let credential = scram_credential(mechanism, &upsertion.salted_password, &upsertion.salt, iterations);
+    let record = MetadataRecord::SetScramCredential { user, mechanism, credential: Some(Arc::new(credential)) };
+    if image.check_writable(&record).is_err() {
+        let message = format!(
+            "SCRAM users need {RAFTSMAN_METADATA_VERSION}=1. Upgrade all nodes, then run: kafka-features upgrade \
+             --feature {RAFTSMAN_METADATA_VERSION}=1"
+        );
+        return Err(refusal(ErrorCode::UnsupportedVersion, message));
+    }
+    Ok(record)
+}
+
+fn key(user: &Str, mechanism: i8) -> Result<(Arc<str>, ScramMechanism), RequestError> {
+    if user.is_empty() {
+        return Err(refusal(ErrorCode::UnacceptableCredential, "Username must not be empty"));
+    }
+    let unknown = || refusal(ErrorCode::UnsupportedSaslMechanism, "Unknown SCRAM mechanism");
+    Ok((user.into(), ScramMechanism::from_code(mechanism).ok_or_else(unknown)?))
+}
