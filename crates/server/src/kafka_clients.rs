@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use raftsman_broker::BrokerConfig;
 use raftsman_broker::api::controllers::{ControllerApis, ControllerNode};
-use raftsman_broker::cluster::MetadataCache;
-use raftsman_broker::config::NetworkConfig;
+use raftsman_broker::cluster::{MetadataCache, MetadataCredentials};
+use raftsman_broker::config::{ListenerConfig, NetworkConfig};
 use raftsman_controller::KafkaClients;
 use raftsman_net::NetworkThreads;
 use raftsman_settings::node;
@@ -20,6 +20,7 @@ use crate::logging;
 use crate::network::{Machine, network};
 use crate::node_security::NodeSecurity;
 use crate::server::StartError;
+use crate::users::token_key;
 
 /// The longest request. A controller takes no longer one from a broker either.
 const REQUEST_MAX_BYTES: usize = 8 << 20;
@@ -41,19 +42,30 @@ pub(crate) fn start(
 ) -> Result<KafkaClients, StartError> {
     let settings = &config.settings;
     let of_brokers = network(settings, Machine::detect())?;
+    let (metadata, of_listener) = (MetadataCache::default(), security.of_listener(name)?);
+    if let Some(sasl) = &of_listener.sasl {
+        sasl.use_credentials(Arc::new(MetadataCredentials::new(metadata.clone(), token_key(settings))));
+    }
+    let listener = ListenerConfig {
+        name: Arc::from(name),
+        advertised_host: Arc::from(address.ip().to_string()),
+        advertised_port: address.port(),
+        security_protocol: config.listeners.protocols.require(settings, name)?,
+        security: of_listener.clone(),
+    };
     let node = BrokerConfig {
         node_id: BrokerId(config.node_id),
         cluster_id: cluster_id.map(Arc::from),
+        listeners: vec![listener],
         controller_endpoints: controllers(config, security, address),
         controller_security: security.to_controllers.clone(),
         delete_topic: settings.flag(node::DELETE_TOPIC_ENABLE),
         in_force: in_force(config, &of_brokers),
-        token_key: crate::users::token_key(settings),
+        token_key: token_key(settings),
         raw: settings.given(),
         loggers: logging::loggers(),
         ..BrokerConfig::new(security.authorizer.clone())
     };
-    let metadata = MetadataCache::default();
     let apis = ControllerApis::new(Arc::new(ControllerNode::new(node, metadata.clone())));
     let network = NetworkConfig {
         num_network_threads: 1,
@@ -65,7 +77,7 @@ pub(crate) fn start(
     };
     Ok(KafkaClients {
         listener: Arc::from(name),
-        security: security.of_listener(name)?,
+        security: of_listener,
         threads: Arc::new(NetworkThreads::start(network, Arc::new(apis))?),
         publish: Arc::new(move |image| metadata.publish(Arc::new(image))),
     })

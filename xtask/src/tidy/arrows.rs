@@ -42,8 +42,8 @@ const ARROWS: &[(&str, &[&str])] = &[
     (
         "cli",
         &[
-            "types", "settings", "records", "protocol", "tls", "sasl", "net", "client", "rpc", "log", "metadata", "balancer",
-            "server",
+            "types", "settings", "records", "protocol", "tls", "sasl", "net", "client", "rpc", "log", "metadata",
+            "balancer", "server",
         ],
     ),
 ];

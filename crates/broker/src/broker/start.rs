@@ -18,8 +18,8 @@ use super::{BoundListener, StartError};
 use crate::api::registry::Registry;
 use crate::api::{BrokerState, FetchSessions, topic_creator};
 use crate::cluster::{
-    ControllerClient, MetadataCache, MetadataSubscriber, MetadataWatch, ProducerIds, Publisher, Registration, Session,
-    SessionObserver, Standing, Status, kernel_boot_id,
+    ControllerClient, MetadataCache, MetadataCredentials, MetadataSubscriber, MetadataWatch, ProducerIds, Publisher,
+    Registration, Session, SessionObserver, Standing, Status, kernel_boot_id,
 };
 use crate::config::BrokerConfig;
 use crate::coordinator::{CoordinatorService, ShareStateService, TransactionService};
@@ -202,6 +202,12 @@ fn acceptors(
         let grpc = (bound.name == state.config.inter_broker_listener).then(|| replication.clone());
         let listener = state.config.listener(&bound.name).ok_or_else(|| StartError::Listener(bound.name.clone()))?;
         let mut security = listener.security.clone();
+        if let Some(sasl) = &security.sasl {
+            sasl.use_credentials(Arc::new(MetadataCredentials::new(
+                state.metadata.clone(),
+                state.config.token_key.clone(),
+            )));
+        }
         if security.sasl.as_ref().is_some_and(|sasl| sasl.mechanisms().any(|m| matches!(m, Mechanism::Scram(_)))) {
             security.knows_users = Some(metadata_is_current(state));
         }

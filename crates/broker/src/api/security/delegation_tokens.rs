@@ -25,7 +25,6 @@ use raftsman_types::ErrorCode;
 use crate::api::admin::forward::{Forwarded, forward};
 use crate::api::authorize::{Operation, Resource};
 use crate::api::{Close, Context, Node};
-use crate::config::SecurityProtocol;
 
 const USER: &str = "User";
 
@@ -109,9 +108,10 @@ fn described(token: &DelegationToken, key: &TokenKey) -> Option<DescribedDelegat
     })
 }
 
-/// The caller's name, if it may manage tokens on this connection.
+/// The caller's name, if it may manage tokens. A name that the listener gives to everybody, as all
+/// PLAINTEXT listeners do, proves nothing.
 fn requester(ctx: &Context<impl Node>) -> Option<&str> {
     let listener = ctx.state.config().listener(&ctx.peer.listener);
-    let is_open = listener.is_some_and(|listener| listener.security_protocol == SecurityProtocol::Plaintext);
-    ctx.caller.token_requester().filter(|_| !is_open)
+    let is_unproved = listener.is_some_and(|listener| listener.security.default_principal() == ctx.caller.principal);
+    ctx.caller.token_requester().filter(|_| !is_unproved)
 }

@@ -47,6 +47,7 @@ macro_rules! table {
 mod cluster;
 mod groups;
 mod share;
+mod tokens;
 mod topics;
 mod transactions;
 
@@ -98,6 +99,7 @@ fn every_right_in_the_registry_has_a_row() {
     share::members();
     share::offsets();
     share::state();
+    tokens::who_sees_a_token();
     topics::records();
     topics::descriptions();
     transactions::producers();
