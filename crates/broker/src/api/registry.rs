@@ -15,8 +15,8 @@ use raftsman_types::Caller;
 
 use super::authorize::Refusable;
 use super::{
-    Answered, BrokerState, Close, Context, Node, admin, cluster, data, groups, security, share, transactions,
-    waiting_room,
+    Answered, BrokerState, Close, Context, Node, admin, cluster, console_user, data, groups, security, share,
+    transactions, waiting_room,
 };
 use crate::quotas::ConnectionQuotas;
 use crate::share::ShareConnection;
@@ -105,14 +105,14 @@ pub(super) async fn reading(answer: impl Future<Output = Result<Reply, Close>>) 
 /// All APIs that this broker serves. ApiVersions is computed from this table.
 pub static APIS: &[Api] = admin::with_forwarded![
     api!(overlapping ApiKey::Produce, 0..=13, data::produce::handle, asks [Write Topic, Write TransactionalId]),
-    api!(ApiKey::Fetch, 0..=18, data::fetch::handle, asks [Read Topic]),
+    api!(ApiKey::Fetch, 0..=18, data::fetch::handle, asks [Read Topic, ClusterAction Cluster]),
     api!(ApiKey::ListOffsets, 0..=11, data::list_offsets::handle, asks [Describe Topic]),
     api!(reading ApiKey::Metadata, 0..=13, cluster::metadata::handle,
         asks [Describe Topic, Describe Cluster, Create Topic, Create Cluster]),
     api!(ApiKey::OffsetCommit, 0..=10, groups::offset_commit::handle, needs Read Group, asks [Read Topic]),
     api!(ApiKey::OffsetFetch, 0..=10, groups::offset_fetch::handle, asks [Describe Group, Describe Topic]),
     api!(ApiKey::FindCoordinator, 0..=6, groups::find_coordinator::handle,
-        asks [Describe Group, Describe TransactionalId]),
+        asks [Describe Group, Describe TransactionalId, ClusterAction Cluster]),
     api!(ApiKey::JoinGroup, 0..=9, groups::join_group::handle, needs Read Group),
     api!(ApiKey::Heartbeat, 0..=4, groups::heartbeat::handle, needs Read Group),
     api!(ApiKey::LeaveGroup, 0..=5, groups::leave_group::handle, needs Read Group),
@@ -125,7 +125,7 @@ pub static APIS: &[Api] = admin::with_forwarded![
     api!(forwarded ApiKey::DeleteTopics, 0..=6, delete_topics::DeleteTopicsRequest),
     api!(ApiKey::DeleteRecords, 0..=2, data::delete_records::handle, asks [Delete Topic]),
     api!(ApiKey::InitProducerId, 0..=5, transactions::init_producer_id::handle,
-        asks [IdempotentWrite Cluster, Write TransactionalId]),
+        asks [IdempotentWrite Cluster, Write Topic, Write TransactionalId]),
     api!(ApiKey::AddPartitionsToTxn, 0..=5, transactions::add_partitions_to_txn::handle,
         asks [ClusterAction Cluster, Write TransactionalId, Write Topic]),
     api!(ApiKey::AddOffsetsToTxn, 0..=4, transactions::add_offsets_to_txn::handle,
@@ -326,7 +326,7 @@ impl ConnectionDispatcher for ClientConnection {
         if !api.serves(version) {
             return refuse_version(api, &header);
         }
-        let caller = caller.with_client_id(header.client_id.as_deref());
+        let caller = console_user::resolve(&self.state, caller.with_client_id(header.client_id.as_deref()))?;
         let quotas = self.quotas.of(&caller)?;
         self.is_near_quota = !quotas.fits_produce(if api.key == ApiKey::Produce { body.remaining() } else { 0 });
         let context = Arc::new(Context {

@@ -26,7 +26,7 @@ use parking_lot::Mutex;
 use raftsman_coordinator::share_partition::Limits;
 use raftsman_protocol::Str;
 use raftsman_replica::{ReplicaManager, ReplicaRole, SystemClock};
-use raftsman_types::{ErrorCode, LeaderEpoch, TopicIdPartition};
+use raftsman_types::{ErrorCode, LeaderEpoch, Principal, TopicIdPartition};
 use tokio::runtime::Handle;
 use tokio::sync::OnceCell;
 
@@ -150,6 +150,7 @@ impl ShareService {
     pub(crate) fn advance(
         &self,
         connection: &ShareConnection,
+        principal: &Principal,
         (group, member): (&Str, &Str),
         epoch: i32,
         limits: Limits,
@@ -157,10 +158,13 @@ impl ShareService {
         let member = Member { group: group.detached(), member: member.detached() };
         if epoch == FIRST {
             // The records that the member held in its last session are released.
-            self.close(&member, None);
+            if let Some(id) = self.0.sessions.id_of(&member, principal) {
+                self.close(&member, Some(id));
+            }
             self.forget_rested(&member.group);
         }
-        let (id, partitions) = self.0.sessions.advance(&member, epoch, limits, |partitions| Arc::clone(partitions))?;
+        let (id, partitions) =
+            self.0.sessions.advance(&member, principal, epoch, limits, |partitions| Arc::clone(partitions))?;
         connection.remember(self, member, id);
         Ok(partitions)
     }

@@ -1,6 +1,7 @@
 use std::collections::{BTreeSet, HashMap, VecDeque};
 use std::time::Duration;
 
+use raftsman_metadata::Acls;
 use raftsman_replica::{DataWaiter, DataWaker, ReplicaManager};
 use raftsman_types::TopicIdPartition;
 use tokio::time::Instant;
@@ -22,8 +23,8 @@ pub(crate) struct SessionPartitions {
     due: VecDeque<u32>,
     timers: BTreeSet<(Instant, u32)>,
     waiter: DataWaiter,
-    /// The group's settings at the last fetch.
-    terms: Option<ShareGroupSettings>,
+    /// The group's settings and the ACLs at the last fetch.
+    terms: Option<(ShareGroupSettings, Acls)>,
 }
 
 struct Entry {
@@ -65,9 +66,10 @@ impl SessionPartitions {
         self.due.retain(|number| self.entries.contains_key(number));
     }
 
-    /// Makes all partitions due if the group's settings have changed.
-    pub fn use_terms(&mut self, terms: &ShareGroupSettings) {
-        if self.terms.replace(terms.clone()).is_some_and(|before| before != *terms) {
+    /// Makes all partitions due if the group's settings or the ACLs have changed.
+    pub fn use_terms(&mut self, terms: &ShareGroupSettings, acls: &Acls) {
+        let before = self.terms.replace((terms.clone(), acls.clone()));
+        if before.is_some() && before != self.terms {
             let all: Vec<u32> = self.entries.keys().copied().collect();
             all.into_iter().for_each(|number| self.make_due(number));
         }

@@ -3,7 +3,7 @@ use std::collections::HashMap;
 use parking_lot::Mutex;
 use raftsman_coordinator::share_partition::Limits;
 use raftsman_protocol::Str;
-use raftsman_types::ErrorCode;
+use raftsman_types::{ErrorCode, Principal};
 
 /// The epoch of a request that begins a session.
 pub const FIRST: i32 = 0;
@@ -33,6 +33,8 @@ struct AllSessions<P> {
 
 struct Session<P> {
     id: u64,
+    /// Only this principal may continue, replace or end the session.
+    owner: Principal,
     /// The epoch of the member's next request.
     epoch: i32,
     partitions: P,
@@ -48,21 +50,27 @@ impl<P: Default> Sessions<P> {
     /// Continues a session, or starts one. Returns its id, and what `with` makes of its partitions.
     ///
     /// # Errors
-    /// The session is not known, another request was expected, or there are too many.
+    /// The session is not known or belongs to another principal, another request was expected, or
+    /// there are too many.
     pub fn advance<T>(
         &self,
         member: &Member,
+        principal: &Principal,
         epoch: i32,
         limits: Limits,
         with: impl FnOnce(&mut P) -> T,
     ) -> Result<(u64, T), ErrorCode> {
         let mut all = self.all.lock();
+        if all.by_member.get(member).is_some_and(|session| session.owner != *principal) {
+            return Err(ErrorCode::ShareSessionNotFound);
+        }
         if epoch == FIRST {
             if all.by_member.len() >= self.capacity {
                 return Err(ErrorCode::ShareSessionLimitReached);
             }
             all.last_id += 1;
-            let session = Session { id: all.last_id, epoch: FIRST, partitions: P::default(), limits };
+            let session =
+                Session { id: all.last_id, owner: principal.clone(), epoch: FIRST, partitions: P::default(), limits };
             if all.by_member.insert(member.clone(), session).is_none() {
                 *all.counts.entry(member.group.clone()).or_default() += 1;
             }
@@ -74,6 +82,11 @@ impl<P: Default> Sessions<P> {
         session.epoch = if epoch == i32::MAX { FIRST + 1 } else { epoch + 1 };
         session.limits = limits;
         Ok((session.id, with(&mut session.partitions)))
+    }
+
+    /// The id of the member's session, if it belongs to this principal.
+    pub fn id_of(&self, member: &Member, principal: &Principal) -> Option<u64> {
+        self.all.lock().by_member.get(member).filter(|session| session.owner == *principal).map(|session| session.id)
     }
 
     /// Ends a session, if it has this id. Returns its limits.
@@ -111,7 +124,9 @@ mod tests {
         let limits = Limits { lock: Duration::from_secs(1), deliveries: 5, records: 10, keeps_dead_letters: false };
         let member = |name: &'static str| Member { group: "g".into(), member: name.into() };
         let count = |requests: &mut u32| std::mem::replace(requests, *requests + 1);
-        let ask = |name, epoch| sessions.advance(&member(name), epoch, limits, count).map(|(_, before)| before);
+        let ask = |name, epoch| {
+            sessions.advance(&member(name), &Principal::Node, epoch, limits, count).map(|(_, before)| before)
+        };
         assert_eq!(ask("a", 1), Err(ErrorCode::ShareSessionNotFound));
         assert_eq!((ask("a", FIRST), ask("b", FIRST)), (Ok(0), Ok(0)));
         assert_eq!(ask("c", FIRST), Err(ErrorCode::ShareSessionLimitReached));

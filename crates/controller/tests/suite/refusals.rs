@@ -2,8 +2,11 @@
 //!
 //! A row has the denied rights, the request, and what the answer must look like. Several rights
 //! mean that any one of them is enough. The codes are Kafka's: 29 for topics, 30 for groups, 31 for
-//! the cluster.
+//! the cluster. Each request is also sent by a caller without any right.
 
+use std::cell::RefCell;
+
+use bytes::Bytes;
 use raftsman_controller::decide::{ClusterSettings, KafkaRequest, KafkaResponse, Reply, Request};
 use raftsman_metadata::Operation::{self, Alter, AlterConfigs, Create, Delete, Describe, DescribeConfigs};
 use raftsman_metadata::{Authorizer, AuthorizerSettings, Resource, features};
@@ -20,6 +23,7 @@ use raftsman_protocol::messages::unregister_broker::UnregisterBrokerRequest;
 use raftsman_protocol::messages::unregister_controller::UnregisterControllerRequest;
 use raftsman_protocol::messages::update_features::{FeatureUpdateKey, UpdateFeaturesRequest};
 use raftsman_protocol::messages::{alter_configs, incremental_alter_configs};
+use raftsman_protocol::{ApiKey, Writer};
 use raftsman_types::Uuid;
 
 use crate::acls::{of_topic, reading};
@@ -68,9 +72,56 @@ fn check(world: &mut World, rights: &[Right], request: &Request, is_refusal: fn(
     }
 }
 
+thread_local! {
+    /// The APIs that this thread's tables have walked.
+    static WALKED: RefCell<Vec<ApiKey>> = const { RefCell::new(Vec::new()) };
+}
+
+/// Sends a request without any right, in every version that can hold it. There must be no records,
+/// and the same answer as for a topic that does not exist.
+fn walk<R: raftsman_protocol::Request>(world: &mut World, request: &R) {
+    WALKED.with_borrow_mut(|walked| walked.push(R::KEY));
+    world.authorizer = Authorizer::standard(AuthorizerSettings::default());
+    world.image.acls = Default::default();
+    for version in R::VERSIONS {
+        let mut writer = Writer::new();
+        if request.encode(&mut writer, version).is_err() {
+            continue;
+        }
+        let body = writer.into_bytes();
+        let [existing, missing] = [b"orders", b"ordeal"].map(|name| {
+            let mut named = body.to_vec();
+            for at in (0..body.len()).filter(|at| body[*at..].starts_with(b"orders")) {
+                named[at..at + name.len()].copy_from_slice(name);
+            }
+            let request = KafkaRequest::decode(R::KEY.code(), version, named.into()).unwrap().unwrap();
+            let request = world.forwarded(version, request);
+            let outcome = world.decide(&request);
+            assert!(outcome.entries.is_empty(), "{request:?}");
+            format!("{:?}", outcome.reply)
+        });
+        assert_eq!(existing.replace("orders", "ordeal"), missing, "version {version}");
+    }
+}
+
+#[test]
+fn every_forwarded_api_is_walked() {
+    topics();
+    settings();
+    cluster();
+    let is_served = |key: &ApiKey| {
+        (0..8).any(|version| !matches!(KafkaRequest::decode(key.code(), version, Bytes::new()), Ok(None)))
+    };
+    let walked = WALKED.take();
+    let left_out: Vec<_> = ApiKey::ALL.iter().filter(|key| is_served(key) && !walked.contains(key)).collect();
+    assert!(left_out.is_empty(), "{left_out:?}");
+}
+
 macro_rules! table {
     ($world:ident; $($rights:expr, $api:ident $version:literal $request:expr => |$r:ident| $is_refusal:expr;)+) => {$(
-        let request = $world.forwarded($version, KafkaRequest::$api($request));
+        let request = $request;
+        walk(&mut $world, &request);
+        let request = $world.forwarded($version, KafkaRequest::$api(request));
         check(&mut $world, &$rights, &request, |response| matches!(response, KafkaResponse::$api($r) if $is_refusal));
     )+};
 }
@@ -98,6 +149,15 @@ fn topics() {
         [(Delete, C), (Delete, T), (Describe, T)], DeleteTopics 6 by_id()
             => |r| r.responses[0].error_code == 29 && r.responses[0].name.is_none();
     }
+    // Errors other than refusals must not show a topic either.
+    for once in [by_name("orders"), by_id()] {
+        walk(
+            &mut world,
+            &DeleteTopicsRequest { topics: [once.topics.clone(), once.topics].concat(), ..Default::default() },
+        );
+    }
+    walk(&mut world, &DeleteTopicsRequest { topic_names: vec!["orders".into()], ..Default::default() });
+    walk(&mut world, &CreateTopicsRequest { topics: vec![new_topic("orders", 1, 1, &[])], ..Default::default() });
 }
 
 #[test]
@@ -135,6 +195,8 @@ fn settings() {
             => |r| r.responses[0].error_code == 29;
         [(AlterConfigs, C)], IncrementalAlterConfigs 1 set(4, "", "log.retention.ms")
             => |r| r.responses[0].error_code == 31;
+        [(AlterConfigs, T)], IncrementalAlterConfigs 1 set(2, "orders", "no.such.setting")
+            => |r| r.responses[0].error_code == 29;
         [(AlterConfigs, C)], IncrementalAlterConfigs 1 set(16, "metrics", "interval.ms")
             => |r| r.responses[0].error_code == 31;
         [(AlterConfigs, G)], IncrementalAlterConfigs 1 set(32, "readers", "consumer.heartbeat.interval.ms")

@@ -18,7 +18,7 @@ use raftsman_protocol::messages::streams_group_heartbeat::{
     StreamsGroupHeartbeatRequest, StreamsGroupHeartbeatResponse,
 };
 use raftsman_protocol::messages::sync_group::{SyncGroupRequest, SyncGroupResponse};
-use raftsman_types::{Caller, ErrorCode, Uuid};
+use raftsman_types::{ErrorCode, Uuid};
 
 use super::CoordinatorConfig;
 use super::classic::{refused_join, refused_sync};
@@ -67,7 +67,7 @@ pub enum Request {
     ShareGroupTopics(Str, ShareTopicsChange),
     /// A heartbeat of a streams group's member, also to join and to leave (KIP-1071), with the
     /// client's identity.
-    StreamsGroupHeartbeat(StreamsGroupHeartbeatRequest, Caller),
+    StreamsGroupHeartbeat(StreamsGroupHeartbeatRequest, Subscriber),
     /// Describes a streams group and its members.
     DescribeStreamsGroup(Str),
     /// Lists the partition's groups.

@@ -136,6 +136,17 @@ impl<'a> Resource<'a> {
         }
     }
 
+    /// Kafka's message for [`Resource::refusal`].
+    pub fn refusal_message(self) -> &'static str {
+        match self {
+            Resource::Cluster => "Cluster authorization failed.",
+            Resource::Topic(_) => "Topic authorization failed.",
+            Resource::Group(_) => "Group authorization failed.",
+            Resource::TransactionalId(_) => "Transactional Id authorization failed.",
+            Resource::DelegationToken(_) | Resource::User(_) => "Delegation Token authorization failed.",
+        }
+    }
+
     /// Kafka's operations on such a resource.
     pub fn operations(self) -> &'static [Operation] {
         self.resource_type().operations()

@@ -7,7 +7,7 @@ use raftsman_settings::{CordonedLogDirs, node};
 use raftsman_types::ErrorCode;
 
 use super::forward::Outcome;
-use crate::api::Node;
+use crate::api::{Context, Node, Operation, Resource};
 
 const KEY: &str = node::CORDONED_LOG_DIRS.name();
 
@@ -21,10 +21,20 @@ pub(super) struct NewValue<'a> {
 
 /// The first refusal among these values, if any. Only a broker knows its own log directories, so it
 /// checks them. Controllers only allow taking directories off the list.
-pub(super) fn refused<'a>(node: &impl Node, mut values: impl Iterator<Item = NewValue<'a>>) -> Option<Outcome> {
+pub(super) fn refused<'a>(ctx: &Context<impl Node>, mut values: impl Iterator<Item = NewValue<'a>>) -> Option<Outcome> {
+    let node = &*ctx.state;
     values.find_map(|new| {
         if new.resource_type != ConfigResourceType::Broker.code() || new.key != KEY {
             return None;
+        }
+        // The controller checks this right too, but the answers below show which directories exist.
+        if !ctx.authorizer().is_authorized(
+            &node.metadata().load(),
+            &ctx.caller,
+            Operation::AlterConfigs,
+            Resource::Cluster,
+        ) {
+            return Some(Outcome::of(Resource::Cluster.refusal(), Resource::Cluster.refusal_message()));
         }
         let cordoned = CordonedLogDirs::parse(new.value);
         match node.is_controller() {

@@ -72,33 +72,33 @@ impl<S: Node> Description<'_, S> {
         let name: &str = &self.resource.resource_name;
         match ConfigResourceType::from_code(self.resource.resource_type) {
             Some(ConfigResourceType::Topic) => {
-                self.authorize(Resource::Topic(name), ErrorCode::TopicAuthorizationFailed)?;
+                self.authorize(Resource::Topic(name))?;
                 self.topic(name)
             }
             Some(ConfigResourceType::Broker) => {
-                self.authorize(Resource::Cluster, ErrorCode::ClusterAuthorizationFailed)?;
+                self.authorize(Resource::Cluster)?;
                 self.broker(name)
             }
             Some(ConfigResourceType::Group) => {
-                self.authorize(Resource::Group(name), ErrorCode::GroupAuthorizationFailed)?;
+                self.authorize(Resource::Group(name))?;
                 self.group(name)
             }
             Some(ConfigResourceType::BrokerLogger) => {
-                self.authorize(Resource::Cluster, ErrorCode::ClusterAuthorizationFailed)?;
+                self.authorize(Resource::Cluster)?;
                 check_own_id(self.ctx, name)?;
                 Ok(self.log_levels())
             }
             Some(ConfigResourceType::ClientMetrics) => {
-                self.authorize(Resource::Cluster, ErrorCode::ClusterAuthorizationFailed)?;
+                self.authorize(Resource::Cluster)?;
                 self.client_metrics(name)
             }
             None => Err(invalid(format!("Unsupported resource type: {}", self.resource.resource_type))),
         }
     }
 
-    fn authorize(&self, resource: Resource<'_>, denied: ErrorCode) -> Result<(), Outcome> {
+    fn authorize(&self, resource: Resource<'_>) -> Result<(), Outcome> {
         let may = self.ctx.is_authorized(Operation::DescribeConfigs, resource);
-        if may { Ok(()) } else { Err(Outcome::of(denied, "Authorization failed.")) }
+        if may { Ok(()) } else { Err(Outcome::of(resource.refusal(), resource.refusal_message())) }
     }
 
     fn topic(&self, name: &str) -> Result<Vec<Entry>, Outcome> {

@@ -30,7 +30,7 @@ pub(crate) trait Forwarded: Request<Response: Send> + Send + Sync + 'static {
     fn answered(&self, version: i16, results: &mut dyn Iterator<Item = OperationResult>) -> Self::Response;
 
     /// The reason if this node does not even forward the request.
-    fn forbidden(&self, _node: &impl Node, _version: i16) -> Option<Outcome> {
+    fn forbidden(&self, _ctx: &Context<impl Node>, _version: i16) -> Option<Outcome> {
         None
     }
 
@@ -71,7 +71,7 @@ pub(crate) async fn forward<R: Forwarded>(
 ) -> Result<R::Response, Close> {
     let asked = Duration::from_millis(u64::try_from(request.timeout_ms()).unwrap_or(0));
     let timeout = asked.clamp(SHORTEST_TIMEOUT, LONGEST_TIMEOUT);
-    let answer = match request.forbidden(&*ctx.state, version) {
+    let answer = match request.forbidden(ctx, version) {
         Some(refusal) => Err(refusal),
         None => ask(&*ctx.state, &ctx.caller, &request, version, timeout).await?,
     };

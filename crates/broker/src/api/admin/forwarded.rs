@@ -36,7 +36,7 @@ use raftsman_types::{ErrorCode, Uuid};
 use super::cordons::{self, NewValue};
 use super::forward::{Forwarded, Outcome};
 use super::released;
-use crate::api::Node;
+use crate::api::{Context, Node};
 
 /// Makes a listener's table from its own lines and those that brokers and controllers share. Each
 /// has its own for CreateTopics and DeleteTopics, because controllers lack the oldest versions.
@@ -125,10 +125,10 @@ impl Forwarded for DeleteTopicsRequest {
     }
 
     /// Deletion can be disabled in this broker's file, as well as in the controllers' files.
-    fn forbidden(&self, node: &impl Node, version: i16) -> Option<Outcome> {
+    fn forbidden(&self, ctx: &Context<impl Node>, version: i16) -> Option<Outcome> {
         let is_known = version >= DELETION_DISABLED_FROM;
         let code = if is_known { ErrorCode::TopicDeletionDisabled } else { ErrorCode::InvalidRequest };
-        (!node.config().delete_topic)
+        (!ctx.state.config().delete_topic)
             .then(|| Outcome::of(code, "Topic deletion is disabled (delete.topic.enable=false)."))
     }
 
@@ -169,13 +169,13 @@ impl Forwarded for AlterConfigsRequest {
         AlterConfigsResponse { responses: responses.collect(), ..Default::default() }
     }
 
-    fn forbidden(&self, node: &impl Node, _version: i16) -> Option<Outcome> {
+    fn forbidden(&self, ctx: &Context<impl Node>, _version: i16) -> Option<Outcome> {
         let changes = self.resources.iter().flat_map(|resource| resource.configs.iter().map(move |c| (resource, c)));
         let values = changes.filter_map(|(resource, change)| {
             let (resource_type, resource) = (resource.resource_type, &*resource.resource_name);
             Some(NewValue { resource_type, resource, key: &change.name, value: change.value.as_deref()? })
         });
-        cordons::refused(node, values)
+        cordons::refused(ctx, values)
     }
 
     fn released_form(&self, _version: i16) -> Option<Operation> {
@@ -197,7 +197,7 @@ impl Forwarded for IncrementalAlterConfigsRequest {
         IncrementalAlterConfigsResponse { responses: responses.collect(), ..Default::default() }
     }
 
-    fn forbidden(&self, node: &impl Node, _version: i16) -> Option<Outcome> {
+    fn forbidden(&self, ctx: &Context<impl Node>, _version: i16) -> Option<Outcome> {
         const SUBTRACT: i8 = 3;
         let changes = self.resources.iter().flat_map(|resource| resource.configs.iter().map(move |c| (resource, c)));
         let values =
@@ -205,7 +205,7 @@ impl Forwarded for IncrementalAlterConfigsRequest {
                 let (resource_type, resource) = (resource.resource_type, &*resource.resource_name);
                 Some(NewValue { resource_type, resource, key: &change.name, value: change.value.as_deref()? })
             });
-        cordons::refused(node, values)
+        cordons::refused(ctx, values)
     }
 
     fn released_form(&self, _version: i16) -> Option<Operation> {

@@ -64,7 +64,10 @@ impl Page<'_> {
     /// Adds a topic, starting with one of its partitions. Returns false once the page is full.
     fn add(&mut self, image: &MetadataImage, name: &Str, first: i32, asked_all: bool) -> bool {
         let resource = Resource::Topic(name);
-        let may = self.ctx.is_authorized(Operation::Describe, resource);
+        let may = match asked_all {
+            true => self.ctx.permits(Operation::Describe, resource),
+            false => self.ctx.is_authorized(Operation::Describe, resource),
+        };
         let code = match may {
             false => ErrorCode::TopicAuthorizationFailed,
             true if validate_topic_name(name).is_err() => ErrorCode::InvalidTopicException,
@@ -73,7 +76,12 @@ impl Page<'_> {
         let Some(topic) = image.topic_by_name(name).filter(|_| may) else {
             // In a list of all topics, deleted and hidden ones are simply left out.
             if !asked_all {
-                self.topics.push(Topic { error_code: code.code(), name: Some(name.clone()), ..Default::default() });
+                self.topics.push(Topic {
+                    error_code: code.code(),
+                    name: Some(name.clone()),
+                    topic_authorized_operations: if may { self.ctx.authorized_operations(resource) } else { i32::MIN },
+                    ..Default::default()
+                });
             }
             return true;
         };

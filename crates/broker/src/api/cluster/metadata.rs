@@ -28,7 +28,7 @@ const NULL_NAME_FROM: i16 = 12;
 pub async fn handle(ctx: &Context, request: MetadataRequest, version: i16) -> Result<MetadataResponse, Close> {
     let wanted = request.topics.filter(|topics| version > 0 || !topics.is_empty());
     let named = wanted.iter().flatten().map(|topic| (topic.name.clone(), TopicId(topic.topic_id)));
-    let named: Vec<_> = named.collect();
+    let mut named: Vec<_> = named.collect();
     await_new_topics(ctx, &named).await;
     let mut image = ctx.state.metadata.load();
     let creates = request.allow_auto_topic_creation && ctx.state.config.auto_create_topics;
@@ -42,6 +42,10 @@ pub async fn handle(ctx: &Context, request: MetadataRequest, version: i16) -> Re
         }
     }
     if wanted.is_some() {
+        // The wait for leaders would show that a hidden topic exists.
+        named.retain(|(name, _)| {
+            name.as_ref().is_none_or(|name| ctx.permits(Operation::Describe, Resource::Topic(name)))
+        });
         image = await_fresh_leaders(ctx, &named).await;
     }
     let view = ClusterView::new(ctx, &image);
@@ -77,15 +81,14 @@ fn missing_topics(ctx: &Context, image: &MetadataImage, wanted: &[MetadataReques
     let names = wanted.iter().filter(|topic| topic.topic_id.is_zero()).filter_map(|topic| topic.name.as_ref());
     names
         .filter(|name| image.topic_by_name(name).is_none() && validate_topic_name(name).is_ok())
-        .filter(|name| ctx.is_authorized(Operation::Describe, Resource::Topic(name)) && may_create(ctx, name))
+        .filter(|name| ctx.permits(Operation::Describe, Resource::Topic(name)) && may_create(ctx, name))
         .filter(|name| seen.insert((*name).clone()))
         .cloned()
         .collect()
 }
 
 fn may_create(ctx: &Context, name: &str) -> bool {
-    ctx.is_authorized(Operation::Create, Resource::Cluster)
-        || ctx.is_authorized(Operation::Create, Resource::Topic(name))
+    ctx.is_authorized_by_either((Operation::Create, Resource::Cluster), (Operation::Create, Resource::Topic(name)))
 }
 
 /// The brokers that a client can use, and those that were lost a moment ago. librdkafka removes a
@@ -121,7 +124,7 @@ struct TopicDescriber<'a> {
 impl TopicDescriber<'_> {
     /// Describes a topic in the list of all topics. `None` if the client may not see it.
     fn listed(&self, topic: &TopicImage) -> Option<MetadataResponseTopic> {
-        self.ctx.is_authorized(Operation::Describe, Resource::Topic(&topic.name)).then(|| self.describe(topic))
+        self.ctx.permits(Operation::Describe, Resource::Topic(&topic.name)).then(|| self.describe(topic))
     }
 
     /// Describes a topic that was asked for by name or id.
@@ -130,8 +133,8 @@ impl TopicDescriber<'_> {
             return self.asked_by_name(image, topic.name);
         }
         let found = image.topic(TopicId(topic.topic_id));
-        match found.and_then(|topic| self.listed(topic)) {
-            Some(described) => described,
+        match found.filter(|topic| self.ctx.is_authorized(Operation::Describe, Resource::Topic(&topic.name))) {
+            Some(topic) => self.describe(topic),
             None => {
                 let name = if self.version >= NULL_NAME_FROM { None } else { Some(Str::default()) };
                 let code =
@@ -154,23 +157,25 @@ impl TopicDescriber<'_> {
             None if validate_topic_name(&name).is_err() => {
                 refused(ErrorCode::InvalidTopicException, Some(name), TopicId::ZERO)
             }
-            None => refused(ErrorCode::UnknownTopicOrPartition, Some(name), TopicId::ZERO),
+            None => MetadataResponseTopic {
+                topic_authorized_operations: self.operations(&name),
+                ..refused(ErrorCode::UnknownTopicOrPartition, Some(name), TopicId::ZERO)
+            },
         }
     }
 
+    fn operations(&self, topic: &str) -> i32 {
+        if self.operations { self.ctx.authorized_operations(Resource::Topic(topic)) } else { i32::MIN }
+    }
+
     fn describe(&self, topic: &TopicImage) -> MetadataResponseTopic {
-        let resource = Resource::Topic(&topic.name);
         MetadataResponseTopic {
             error_code: ErrorCode::None.code(),
             name: Some(Str::copy_from(&topic.name)),
             topic_id: topic.id.0,
             is_internal: is_internal_topic(&topic.name),
             partitions: topic.partitions.iter().map(|(index, state)| self.partition(topic, *index, state)).collect(),
-            topic_authorized_operations: if self.operations {
-                self.ctx.authorized_operations(resource)
-            } else {
-                i32::MIN
-            },
+            topic_authorized_operations: self.operations(&topic.name),
         }
     }
 

@@ -33,10 +33,9 @@ pub async fn handle(
 fn answer(ctx: &Context, topic: &str, asked: &OffsetForLeaderPartition) -> EpochEndOffset {
     let partition = asked.partition;
     let image = ctx.state.metadata.load();
-    let found = image.topic_by_name(topic).filter(|topic| topic.partition(partition).is_some());
-    let describable = ctx.is_authorized(Operation::ClusterAction, Resource::Cluster)
-        || ctx.is_authorized(Operation::Describe, Resource::Topic(topic));
-    let found = if describable {
+    let of_brokers = (Operation::ClusterAction, Resource::Cluster);
+    let found = if ctx.is_authorized_by_either(of_brokers, (Operation::Describe, Resource::Topic(topic))) {
+        let found = image.topic_by_name(topic).filter(|topic| topic.partition(partition).is_some());
         found.ok_or(ErrorCode::UnknownTopicOrPartition)
     } else {
         Err(ErrorCode::TopicAuthorizationFailed)

@@ -181,10 +181,11 @@ fn append_in_order(
         None if terms.version < V2_ONLY_FROM => AppendOrigin::LegacyClient,
         None => AppendOrigin::Client,
     };
-    let outcome = match (terms.acks, topic.target) {
-        (None, _) => Err(ErrorCode::InvalidRequiredAcks.into()),
-        (_, Err(code)) => Err(code.into()),
-        (Some(acks), Ok(_)) => append(ctx, at, records, batch.as_ref(), (acks, origin), terms, transactions),
+    let outcome = match (transactions.refusal(), terms.acks, topic.target) {
+        (Some(refusal), ..) => Err(refusal),
+        (_, None, _) => Err(ErrorCode::InvalidRequiredAcks.into()),
+        (.., Err(code)) => Err(code.into()),
+        (_, Some(acks), Ok(_)) => append(ctx, at, records, batch.as_ref(), (acks, origin), terms, transactions),
     };
     let outcome = match (outcome, before) {
         (Err(refusal), Some(code)) if refusal.code == ErrorCode::OutOfOrderSequenceNumber => {
@@ -207,9 +208,6 @@ fn append(
     terms: ProduceParameters,
     transactions: &Transactions,
 ) -> Result<Appended, AppendRefusal> {
-    if let Some(code) = transactions.refusal() {
-        return Err(code.into());
-    }
     let uses_zstd = batch.is_some_and(|batch| batch.compression() == Ok(Compression::Zstd));
     if terms.version < ZSTD_FROM && uses_zstd {
         return Err(ErrorCode::UnsupportedCompressionType.into());

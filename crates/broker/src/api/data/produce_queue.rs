@@ -1,7 +1,9 @@
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use parking_lot::Mutex;
+use raftsman_protocol::Str;
 use raftsman_replica::RefusedBatches;
+use raftsman_types::ProducerId;
 
 /// What a connection remembers of its produce requests.
 #[derive(Default)]
@@ -10,6 +12,8 @@ pub struct ProduceHistory {
     pub refused_batches: Mutex<RefusedBatches>,
     /// Requests that have not appended yet.
     pub queue: ProduceQueue,
+    /// The last transactional id of which a coordinator has confirmed the producer id.
+    pub confirmed_producer: Mutex<Option<(Str, ProducerId)>>,
 }
 
 /// Produce requests append as soon as they begin, which is in order. A request that has to ask a transaction's coordinator

@@ -24,10 +24,9 @@ const ABORTABLE_FROM: i16 = 11;
 /// What is known of a request's transactional batches.
 #[derive(Default)]
 pub(super) struct Transactions {
-    has_id: bool,
     bumps_epoch: bool,
     /// Why the whole request is refused.
-    refused: Option<ErrorCode>,
+    refused: Option<(ErrorCode, Option<&'static str>)>,
     by_partition: BTreeMap<TopicIdPartition, Result<TransactionStatus, ErrorCode>>,
     /// The request to the coordinator, if one is needed.
     question: Option<AddPartitions>,
@@ -44,15 +43,24 @@ impl Transactions {
     /// Collects what this broker knows without asking the coordinator.
     pub fn of(ctx: &Context, request: &ProduceRequest, version: i16) -> Transactions {
         let mut transactions = Transactions { bumps_epoch: version >= ADDS_FROM, ..Transactions::default() };
-        // Without an id there is no transaction, and transactional batches are refused.
-        let Some(id) = &request.transactional_id else { return transactions };
-        transactions.has_id = true;
+        // The batch's own bit counts, whatever the request says.
+        let mut headers = request.topic_data.iter().flat_map(|topic| &topic.partition_data).filter_map(first_header);
+        if !headers.any(|header| header.is_transactional()) {
+            return transactions;
+        }
+        let may_write = |id: &&Str| ctx.is_authorized(Operation::Write, Resource::TransactionalId(id));
+        let Some(id) = request.transactional_id.as_ref().filter(may_write) else {
+            let message = match request.transactional_id {
+                Some(_) => Resource::TransactionalId("").refusal_message(),
+                None => "a batch is part of a transaction, and the request has no transactional.id",
+            };
+            transactions.refused = Some((ErrorCode::TransactionalIdAuthorizationFailed, Some(message)));
+            return transactions;
+        };
         let found = transactional_batches(ctx, request, version);
         let Some(producer) = found.first().map(|batch| batch.producer) else { return transactions };
-        if !ctx.is_authorized(Operation::Write, Resource::TransactionalId(id)) {
-            transactions.refused = Some(ErrorCode::TransactionalIdAuthorizationFailed);
-        } else if found.iter().any(|batch| batch.producer != producer) {
-            transactions.refused = Some(ErrorCode::InvalidProducerIdMapping);
+        if found.iter().any(|batch| batch.producer != producer) {
+            transactions.refused = Some((ErrorCode::InvalidProducerIdMapping, None));
         } else {
             transactions.look_up(ctx, id, producer, found);
         }
@@ -61,13 +69,22 @@ impl Transactions {
 
     fn look_up(&mut self, ctx: &Context, id: &Str, producer: TransactionalProducer, found: Vec<BatchInTransaction>) {
         let is_checked = self.bumps_epoch || ctx.state.config.transactions.verifies_partitions;
+        // A log knows an open transaction only by its producer id, which every reader sees. So with
+        // an authorizer, each connection has to show once that this id belongs to its transactional id.
+        let is_confirmed = !ctx.authorizer().is_enforcing()
+            || ctx
+                .produced
+                .confirmed_producer
+                .lock()
+                .as_ref()
+                .is_some_and(|known| known.0 == *id && known.1 == producer.id);
         let mut partitions = BTreeSet::new();
         for BatchInTransaction { at, topic, .. } in found {
             let status = match is_checked {
                 true => ctx.state.replicas.transaction_status(at, producer.id, producer.epoch),
                 false => Ok(TransactionStatus::Unchecked),
             };
-            if let Ok(TransactionStatus::Unknown(_)) = status {
+            if matches!(status, Ok(TransactionStatus::Unknown(_))) || status.is_ok() && !is_confirmed {
                 partitions.insert((topic, at.partition));
             }
             self.by_partition.insert(at, status.map_err(|error| error.error_code()));
@@ -90,7 +107,11 @@ impl Transactions {
     /// Asks the coordinator about all partitions whose logs have no open transaction of the producer.
     pub async fn ask(&mut self, ctx: &Context, version: i16) {
         let Some(question) = self.question.take() else { return };
+        let producer = (question.transactional_id.clone(), question.producer.id);
         let outcomes = ctx.state.transactions.join(question).await;
+        if outcomes.iter().any(|(_, error)| *error == ErrorCode::None) {
+            *ctx.produced.confirmed_producer.lock() = Some(producer);
+        }
         let image = ctx.state.metadata.load();
         let refused = outcomes.into_iter().filter(|(_, error)| *error != ErrorCode::None);
         for ((topic, partition), error) in refused {
@@ -101,8 +122,8 @@ impl Transactions {
     }
 
     /// Why the request is refused as a whole, if it is.
-    pub fn refusal(&self) -> Option<ErrorCode> {
-        self.refused
+    pub fn refusal(&self) -> Option<AppendRefusal> {
+        self.refused.map(|(code, message)| AppendRefusal { message: message.map(str::to_owned), ..code.into() })
     }
 
     /// What an append of a transactional batch has to know.
@@ -120,17 +141,12 @@ impl Transactions {
             ),
             Some(Err(code)) => Err((*code).into()),
             // The topic has just been created.
-            None if self.has_id => Err(ErrorCode::NotEnoughReplicas.into()),
-            None => {
-                let message = "the batch is part of a transaction, and the request has no transactional.id";
-                Err(AppendRefusal::because(ErrorCode::TransactionalIdAuthorizationFailed, message))
-            }
+            None => Err(ErrorCode::NotEnoughReplicas.into()),
         }
     }
 }
 
-/// The transactional batches for partitions that exist and may be written to. The batch's own bit counts, whatever the
-/// request says.
+/// The transactional batches for partitions that exist and may be written to.
 fn transactional_batches(ctx: &Context, request: &ProduceRequest, version: i16) -> Vec<BatchInTransaction> {
     let image = ctx.state.metadata.load();
     let mut found = Vec::new();
@@ -151,6 +167,9 @@ fn transactional_batches(ctx: &Context, request: &ProduceRequest, version: i16) 
 
 fn first_header(data: &PartitionProduceData) -> Option<BatchHeader> {
     let chunks = data.records.as_ref().map(Records::chunks).unwrap_or_default();
+    if let [only] = chunks {
+        return BatchHeader::parse(only).ok();
+    }
     let start: Vec<u8> = chunks.iter().flatten().take(BATCH_HEADER_BYTES).copied().collect();
     BatchHeader::parse(&start).ok()
 }

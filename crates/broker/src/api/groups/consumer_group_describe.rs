@@ -13,7 +13,7 @@ use raftsman_types::ErrorCode;
 use crate::api::authorize::{Operation, Resource};
 use crate::api::{Close, Context};
 
-use super::serves_consumer_groups;
+use super::{HIDDEN_TOPICS, serves_consumer_groups};
 
 /// Answers with what is committed.
 pub async fn handle(
@@ -47,7 +47,9 @@ async fn describe(ctx: &Context, group_id: Str, with_operations: bool, version: 
     }
     if !may_see_topics(ctx, &described) {
         return match request.refusal(version, ErrorCode::TopicAuthorizationFailed) {
-            Reply::DescribeConsumerGroup(refused) => Ok(*refused),
+            Reply::DescribeConsumerGroup(refused) => {
+                Ok(DescribedGroup { error_message: Some(HIDDEN_TOPICS.into()), ..*refused })
+            }
             other => Err(Close::because(format!("a ConsumerGroupDescribe was refused with {other:?}"))),
         };
     }

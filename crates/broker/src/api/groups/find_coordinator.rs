@@ -18,6 +18,7 @@ use crate::coordinator::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
 const SEVERAL_KEYS_FROM: i16 = 4;
 const GROUP: i8 = 0;
 const TRANSACTION: i8 = 1;
+const SHARE: i8 = 2;
 
 /// Why there is no coordinator to name.
 struct LookupError {
@@ -38,7 +39,10 @@ pub async fn handle(
     request: FindCoordinatorRequest,
     version: i16,
 ) -> Result<FindCoordinatorResponse, Close> {
+    let keys = if version < SEVERAL_KEYS_FROM { std::slice::from_ref(&request.key) } else { &request.coordinator_keys };
+    let checked: Vec<_> = keys.iter().map(|key| authorize(ctx, request.key_type, key)).collect();
     match request.key_type {
+        _ if checked.iter().all(Result::is_err) => {}
         GROUP => internal_topics::create_offsets_topic(ctx).await,
         TRANSACTION if ctx.state.transactions.is_served() => internal_topics::create_transactions_topic(ctx).await,
         TRANSACTION => internal_topics::complain_of_old_brokers(ctx).await,
@@ -46,24 +50,33 @@ pub async fn handle(
     }
     let image = ctx.state.metadata.load();
     let find = |key: &Str| find(ctx, &image, request.key_type, key);
-    if version < SEVERAL_KEYS_FROM {
-        return Ok(respond_one(find(&request.key), version));
+    let mut found = keys.iter().zip(checked).map(|(key, checked)| (key, checked.and_then(|()| find(key))));
+    if version < SEVERAL_KEYS_FROM
+        && let Some((_, only)) = found.next()
+    {
+        return Ok(respond_one(only, version));
     }
-    let coordinators = request.coordinator_keys.iter().map(|key| coordinator(key.clone(), find(key))).collect();
+    let coordinators = found.map(|(key, found)| coordinator(key.clone(), found)).collect();
     Ok(FindCoordinatorResponse { coordinators, error_message: None, ..Default::default() })
+}
+
+fn authorize(ctx: &Context, key_type: i8, key: &str) -> Result<(), LookupError> {
+    let (operation, resource) = match key_type {
+        GROUP => (Operation::Describe, Resource::Group(key)),
+        TRANSACTION => (Operation::Describe, Resource::TransactionalId(key)),
+        SHARE => (Operation::ClusterAction, Resource::Cluster),
+        _ => return Ok(()),
+    };
+    match ctx.is_authorized(operation, resource) {
+        true => Ok(()),
+        false => Err(refuse(resource.refusal(), resource.refusal_message())),
+    }
 }
 
 fn find(ctx: &Context, image: &MetadataImage, key_type: i8, key: &Str) -> Result<CoordinatorAddress, LookupError> {
     let not_available = || refuse(ErrorCode::CoordinatorNotAvailable, "The coordinator is not available.");
     let topic = match key_type {
-        GROUP if !ctx.is_authorized(Operation::Describe, Resource::Group(key)) => {
-            return Err(refuse(ErrorCode::GroupAuthorizationFailed, "Group authorization failed."));
-        }
         GROUP => OFFSETS_TOPIC,
-        TRANSACTION if !ctx.is_authorized(Operation::Describe, Resource::TransactionalId(key)) => {
-            let message = "Transactional Id authorization failed.";
-            return Err(refuse(ErrorCode::TransactionalIdAuthorizationFailed, message));
-        }
         TRANSACTION if !ctx.state.transactions.is_served() => {
             let message = "Transactions are served once all brokers have a version that supports them.";
             return Err(refuse(ErrorCode::CoordinatorNotAvailable, message));

@@ -10,10 +10,9 @@ use crate::api::{Close, Context};
 pub async fn handle(ctx: &Context, request: ListGroupsRequest, version: i16) -> Result<ListGroupsResponse, Close> {
     let (mut groups, error) = ctx.state.coordinator.list_groups(&ctx.asker(version)).await;
     groups.retain(|group| is_wanted(&request, group));
-    groups.retain(|group| {
-        ctx.is_authorized(Operation::Describe, Resource::Cluster)
-            || ctx.is_authorized(Operation::Describe, Resource::Group(&group.group_id))
-    });
+    if !ctx.permits(Operation::Describe, Resource::Cluster) {
+        groups.retain(|group| ctx.permits(Operation::Describe, Resource::Group(&group.group_id)));
+    }
     Ok(ListGroupsResponse { error_code: error.code(), groups, ..Default::default() })
 }
 

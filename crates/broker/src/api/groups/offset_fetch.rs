@@ -60,6 +60,9 @@ async fn fetch(
     ask: fn(OffsetFetchRequestGroup) -> Request,
     version: i16,
 ) -> Result<OffsetFetchResponseGroup, Close> {
+    if !ctx.is_authorized(Operation::Describe, Resource::Group(&group.group_id)) {
+        return response(ask(group).refusal(version, ErrorCode::GroupAuthorizationFailed));
+    }
     let image = ctx.state.metadata.load();
     // Topics that are known by neither name nor id are answered here; none of them has offsets.
     let mut unknown = Vec::new();
@@ -71,16 +74,7 @@ async fn fetch(
         topics.into_iter().filter_map(find).collect()
     });
     let asks_for_all = group.topics.is_none();
-    let is_allowed = ctx.is_authorized(Operation::Describe, Resource::Group(&group.group_id));
-    let request = ask(group);
-    let reply = if is_allowed {
-        ctx.state.coordinator.ask(&ctx.asker(version), &request).await
-    } else {
-        request.refusal(version, ErrorCode::GroupAuthorizationFailed)
-    };
-    let Reply::OffsetFetch(mut fetched) = reply else {
-        return Err(Close::because(format!("the coordinator answered an OffsetFetch with {reply:?}")));
-    };
+    let mut fetched = response(ctx.state.coordinator.ask(&ctx.asker(version), &ask(group)).await)?;
     if asks_for_all {
         fetched.topics.retain_mut(|topic| is_visible(ctx, &image, topic, version));
     }
@@ -88,6 +82,13 @@ async fn fetch(
         fetched.topics.extend(unknown);
     }
     Ok(fetched)
+}
+
+fn response(reply: Reply) -> Result<OffsetFetchResponseGroup, Close> {
+    match reply {
+        Reply::OffsetFetch(fetched) => Ok(fetched),
+        other => Err(Close::because(format!("the coordinator answered an OffsetFetch with {other:?}"))),
+    }
 }
 
 /// Gives a topic both its name and its id.
@@ -118,9 +119,9 @@ fn is_visible(ctx: &Context, image: &MetadataImage, topic: &mut OffsetFetchRespo
     if let Some(found) = image.topic_by_name(&topic.name) {
         let is_same = topic.topic_id.is_zero() || topic.topic_id == found.id.0;
         topic.topic_id = found.id.0;
-        return is_same && ctx.is_authorized(Operation::Describe, Resource::Topic(&topic.name));
+        return is_same && ctx.permits(Operation::Describe, Resource::Topic(&topic.name));
     }
-    version < TOPIC_IDS_FROM && ctx.is_authorized(Operation::Describe, Resource::Topic(&topic.name))
+    version < TOPIC_IDS_FROM && ctx.permits(Operation::Describe, Resource::Topic(&topic.name))
 }
 
 fn refuse(topic: OffsetFetchRequestTopics, error: ErrorCode) -> OffsetFetchResponseTopics {

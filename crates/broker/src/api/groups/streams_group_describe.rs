@@ -52,7 +52,10 @@ async fn describe(ctx: &Context, group_id: Str, with_operations: bool, version: 
     }
     if !may_see_topics(ctx, &described) {
         return match request.refusal(version, ErrorCode::TopicAuthorizationFailed) {
-            Reply::DescribeStreamsGroup(refused) => Ok(*refused),
+            Reply::DescribeStreamsGroup(refused) => {
+                let message = "The described group uses topics that the client is not authorized to describe.";
+                Ok(DescribedGroup { error_message: Some(message.into()), ..*refused })
+            }
             other => Err(Close::because(format!("a StreamsGroupDescribe was refused with {other:?}"))),
         };
     }

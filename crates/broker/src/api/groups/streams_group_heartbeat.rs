@@ -1,6 +1,6 @@
 //! StreamsGroupHeartbeat (key 88): a member of a streams group joins, stays, learns its tasks, and leaves (KIP-1071).
 
-use raftsman_coordinator::groups::{Reply, Request};
+use raftsman_coordinator::groups::{Reply, Request, Subscriber};
 use raftsman_protocol::messages::streams_group_heartbeat::{
     StreamsGroupHeartbeatRequest, StreamsGroupHeartbeatResponse,
 };
@@ -18,7 +18,8 @@ pub async fn handle(
     version: i16,
 ) -> Result<StreamsGroupHeartbeatResponse, Close> {
     let refused = check(ctx, &request);
-    let request = Request::StreamsGroupHeartbeat(request, ctx.caller.clone());
+    let sender = Subscriber { caller: ctx.caller.clone(), authorizer: ctx.authorizer().clone() };
+    let request = Request::StreamsGroupHeartbeat(request, sender);
     let reply = match refused {
         Ok(()) => ctx.state.coordinator.ask(&ctx.asker(version), &request).await,
         Err(error) => request.refusal(version, error),

@@ -54,21 +54,20 @@ async fn describe(
             return DescribeShareGroupOffsetsResponseGroup { group_id, error_code: error.code(), ..Default::default() };
         }
     };
-    let may_see = |name: &Str| ctx.is_authorized(Operation::Describe, Resource::Topic(name));
     let wanted: Vec<(Str, Vec<i32>)> = match asked.topics {
         Some(topics) => topics.into_iter().map(|topic| (topic.topic_name, topic.partitions)).collect(),
         None => known
             .into_iter()
             .map(|(_, name, partitions)| (name, partitions))
-            .filter(|(name, _)| may_see(name))
+            .filter(|(name, _)| ctx.permits(Operation::Describe, Resource::Topic(name)))
             .collect(),
     };
     let topics = wanted.into_iter().map(async |(topic_name, partitions)| {
         let image = ctx.state.metadata.load();
-        let topic = image.topic_by_name(&topic_name).map(|topic| topic.id.0);
-        let error =
-            if may_see(&topic_name) { ErrorCode::UnknownTopicOrPartition } else { ErrorCode::TopicAuthorizationFailed };
-        let found = topic.filter(|_| may_see(&topic_name)).ok_or(error);
+        let found = match ctx.is_authorized(Operation::Describe, Resource::Topic(&topic_name)) {
+            true => image.topic_by_name(&topic_name).map(|topic| topic.id.0).ok_or(ErrorCode::UnknownTopicOrPartition),
+            false => Err(ErrorCode::TopicAuthorizationFailed),
+        };
         let partitions = partitions.iter().map(|index| describe_one(ctx, &group_id, &topic_name, found, *index));
         DescribeShareGroupOffsetsResponseTopic {
             partitions: join_all(partitions).await,

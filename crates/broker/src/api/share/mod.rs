@@ -35,9 +35,9 @@ fn check_member<'a>(
         return Err(ErrorCode::UnsupportedVersion);
     }
     let given = |text: Option<&'a Str>| text.filter(|text| !text.is_empty()).ok_or(ErrorCode::InvalidRequest);
-    let (group_id, member_id) = (given(group_id)?, given(member_id)?);
+    let group_id = given(group_id)?;
     match ctx.is_authorized(Operation::Read, Resource::Group(group_id)) {
-        true => Ok((group_id, member_id)),
+        true => Ok((group_id, given(member_id)?)),
         false => Err(ErrorCode::GroupAuthorizationFailed),
     }
 }

@@ -43,7 +43,7 @@ async fn acknowledge(
     if epoch == FIRST {
         return Err(ErrorCode::InvalidShareSessionEpoch);
     }
-    ctx.state.share.advance(&ctx.share, (group, member), epoch, terms.limits)?;
+    ctx.state.share.advance(&ctx.share, &ctx.caller.principal, (group, member), epoch, terms.limits)?;
     let noted = note(ctx, group, member, &terms, said).await;
     if epoch == FINAL {
         ctx.state.share.end(group, member);

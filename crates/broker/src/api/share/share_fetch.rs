@@ -75,7 +75,7 @@ async fn fetch(
         // Acknowledgements are stored in that topic.
         internal_topics::create_share_state_topic(ctx).await;
     }
-    let session = ctx.state.share.advance(&ctx.share, (group, member), epoch, terms.limits)?;
+    let session = ctx.state.share.advance(&ctx.share, &ctx.caller.principal, (group, member), epoch, terms.limits)?;
     let (named, mut portions) = named_partitions(ctx, request);
     let noted = note(ctx, group, member, &terms, said).await;
     if epoch == FINAL {
@@ -178,7 +178,7 @@ struct Fetch<'a> {
 impl Fetch<'_> {
     /// Acquires records until there is something to answer, or the member's time is over.
     async fn read_until(&mut self, deadline: Instant, quota_bytes: usize) {
-        self.partitions.use_terms(self.terms);
+        self.partitions.use_terms(self.terms, &self.ctx.state.metadata.load().acls);
         loop {
             self.partitions.collect_due(Instant::now());
             self.read_due(quota_bytes).await;
@@ -232,6 +232,8 @@ impl Fetch<'_> {
         if let Some(error) = self.failed.remove(&at) {
             return Err(error);
         }
+        // The right may have been revoked since the partition was added to the session.
+        resolve(self.ctx, at.topic_id.0, at.partition)?;
         let news = self.partitions.watch(&self.ctx.state.replicas, at).ok_or(ErrorCode::UnknownTopicOrPartition)?;
         let wish = AcquireRequest {
             member: self.member,
@@ -260,6 +262,7 @@ fn known_error(error: ErrorCode) -> Option<ErrorCode> {
         | ErrorCode::KafkaStorageError
         | ErrorCode::NotLeaderOrFollower
         | ErrorCode::OffsetNotAvailable
+        | ErrorCode::TopicAuthorizationFailed
         | ErrorCode::UnknownLeaderEpoch
         | ErrorCode::UnknownTopicId
         | ErrorCode::UnknownTopicOrPartition => Some(error),

@@ -12,6 +12,7 @@ use raftsman_types::ErrorCode;
 
 use super::serves_share_groups;
 use crate::api::authorize::{Operation, Resource};
+use crate::api::groups::HIDDEN_TOPICS;
 use crate::api::{Close, Context};
 
 /// Answers with what is committed.
@@ -52,7 +53,12 @@ async fn describe(ctx: &Context, group_id: Str, with_operations: bool, version: 
     let topics: HashSet<&Str> = topics.collect();
     if !topics.into_iter().all(|topic| ctx.is_authorized(Operation::Describe, Resource::Topic(topic))) {
         let error_code = ErrorCode::TopicAuthorizationFailed.code();
-        return Ok(DescribedGroup { error_code, group_id, ..Default::default() });
+        return Ok(DescribedGroup {
+            error_code,
+            error_message: Some(HIDDEN_TOPICS.into()),
+            group_id,
+            ..Default::default()
+        });
     }
     if with_operations {
         described.authorized_operations = ctx.authorized_operations(Resource::Group(&group_id));

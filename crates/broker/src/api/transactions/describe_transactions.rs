@@ -32,7 +32,7 @@ async fn describe(ctx: &Context, transactional_id: Str, version: i16) -> Result<
     };
     match reply {
         Reply::Describe(mut described) => {
-            described.topics.retain(|topic| ctx.is_authorized(Operation::Describe, Resource::Topic(&topic.topic)));
+            described.topics.retain(|topic| ctx.permits(Operation::Describe, Resource::Topic(&topic.topic)));
             Ok(*described)
         }
         other => Err(Close::because(format!("the coordinator answered a DescribeTransactions with {other:?}"))),

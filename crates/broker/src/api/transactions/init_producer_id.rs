@@ -1,6 +1,7 @@
 //! InitProducerId (key 22): an id and epoch for an idempotent or transactional producer.
 
 use raftsman_coordinator::transactions::{Reply, Request};
+use raftsman_metadata::ResourceType;
 use raftsman_protocol::messages::init_producer_id::{InitProducerIdRequest, InitProducerIdResponse};
 use raftsman_types::{ErrorCode, ProducerEpoch, ProducerId};
 
@@ -23,7 +24,10 @@ pub async fn handle(
     if request.transactional_id.is_some() {
         return transactional(ctx, request, version).await;
     }
-    if !ctx.is_authorized(Operation::IdempotentWrite, Resource::Cluster) {
+    // The right to write to any topic is enough (KIP-679).
+    if !ctx.permits(Operation::IdempotentWrite, Resource::Cluster)
+        && !ctx.is_authorized_for_any(Operation::Write, ResourceType::Topic)
+    {
         return Ok(refused(ErrorCode::ClusterAuthorizationFailed));
     }
     match ctx.state.producer_ids.next().await {

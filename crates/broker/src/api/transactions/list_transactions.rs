@@ -49,7 +49,7 @@ pub async fn handle(
     listed.retain(|transaction| {
         let id = &transaction.transactional_id;
         pattern.as_ref().is_none_or(|pattern| pattern.matches(id))
-            && ctx.is_authorized(Operation::Describe, Resource::TransactionalId(id))
+            && ctx.permits(Operation::Describe, Resource::TransactionalId(id))
     });
     let listed = listed.into_iter().map(|transaction| TransactionState {
         transactional_id: transaction.transactional_id,

@@ -23,8 +23,9 @@ pub async fn handle(
     request: WriteTxnMarkersRequest,
     _version: i16,
 ) -> Result<WriteTxnMarkersResponse, Close> {
-    let may = |operation| ctx.is_authorized(operation, Resource::Cluster);
-    let is_authorized = may(Operation::ClusterAction) || may(Operation::Alter);
+    // A refusal names the right for administrators, because brokers have theirs.
+    let is_authorized = ctx
+        .is_authorized_by_either((Operation::ClusterAction, Resource::Cluster), (Operation::Alter, Resource::Cluster));
     let markers: Vec<Marker> = request.markers.into_iter().map(decoded).collect();
     let outcomes = match is_authorized {
         // All are appended before the first is waited for.

@@ -74,19 +74,19 @@ pub(super) fn alter(
     for alteration in alterations {
         *times.entry((alteration.resource_type, alteration.name)).or_default() += 1;
     }
+    let resources: Vec<_> = alterations.iter().map(|alteration| resource_of(call, alteration)).collect();
     if !validate_only {
-        warn_of_ineffective(call, alterations);
+        let allowed = alterations.iter().zip(&resources).filter(|(_, resource)| resource.is_ok());
+        warn_of_ineffective(call, allowed.map(|(alteration, _)| alteration));
     }
     let mut draft = Draft::new(call.situation.image);
     let mut outcomes = Vec::with_capacity(alterations.len());
-    for alteration in alterations {
+    for (alteration, resource) in alterations.iter().zip(resources) {
         let is_repeated = times.get(&(alteration.resource_type, alteration.name)).is_some_and(|times| *times > 1);
-        let planned = if is_repeated {
-            Err(refusal(ErrorCode::InvalidRequest, "Each resource must appear at most once."))
-        } else {
-            resource_of(call, alteration)
-                .and_then(|resource| Ok((plan(call.situation, draft.image(), &resource, alteration)?, resource)))
-        };
+        let planned = resource.and_then(|resource| match is_repeated {
+            true => Err(refusal(ErrorCode::InvalidRequest, "Each resource must appear at most once.")),
+            false => Ok((plan(call.situation, draft.image(), &resource, alteration)?, resource)),
+        });
         outcomes.push(match planned {
             Ok((after, resource)) if resource.resource_type == ConfigResourceType::Topic => {
                 draft.as_one_entry(|draft| carry_out(call.situation, draft, &resource, &after));
@@ -107,16 +107,15 @@ fn resource_of(call: &Call<'_>, alteration: &Alteration<'_>) -> Result<ConfigRes
     let invalid = |message: String| Err(refusal(ErrorCode::InvalidRequest, message));
     let name = alteration.name;
     let resource_type = ConfigResourceType::from_code(alteration.resource_type);
-    let (resource, denied) = match resource_type {
-        Some(ConfigResourceType::Topic) => (Resource::Topic(name), ErrorCode::TopicAuthorizationFailed),
-        Some(ConfigResourceType::Broker) => (Resource::Cluster, ErrorCode::ClusterAuthorizationFailed),
-        Some(ConfigResourceType::Group) => (Resource::Group(name), ErrorCode::GroupAuthorizationFailed),
-        Some(ConfigResourceType::ClientMetrics) => (Resource::Cluster, ErrorCode::ClusterAuthorizationFailed),
+    let resource = match resource_type {
+        Some(ConfigResourceType::Topic) => Resource::Topic(name),
+        Some(ConfigResourceType::Broker | ConfigResourceType::ClientMetrics) => Resource::Cluster,
+        Some(ConfigResourceType::Group) => Resource::Group(name),
         Some(other) => return invalid(format!("{other:?} resources cannot be altered in this version.")),
         None => return invalid(format!("Unknown resource type {}.", alteration.resource_type)),
     };
     if !call.is_authorized(Operation::AlterConfigs, resource) {
-        return Err(refusal(denied, "Authorization failed."));
+        return Err(refusal(resource.refusal(), resource.refusal_message()));
     }
     Ok(match resource {
         Resource::Topic(name) => ConfigResource::topic(name),
@@ -128,9 +127,9 @@ fn resource_of(call: &Call<'_>, alteration: &Alteration<'_>) -> Result<ConfigRes
 /// Logs broker settings that will have no effect: unknown ones, which are probably typing errors
 /// but which Kafka accepts because they may belong to a plugin, and those that this version does
 /// not use yet.
-fn warn_of_ineffective(call: &Call<'_>, alterations: &[Alteration<'_>]) {
+fn warn_of_ineffective<'a>(call: &Call<'_>, alterations: impl Iterator<Item = &'a Alteration<'a>>) {
     const MOST_NAMED: usize = 5;
-    let of_brokers = alterations.iter().filter(|a| a.resource_type == ConfigResourceType::Broker.code());
+    let of_brokers = alterations.filter(|a| a.resource_type == ConfigResourceType::Broker.code());
     let is_taken = |key, value| DynamicBrokerConfig::validate(key, value, BrokerConfigScope::Cluster).is_ok();
     let changes = of_brokers.flat_map(|a| &a.changes);
     let set =

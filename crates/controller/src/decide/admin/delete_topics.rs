@@ -78,12 +78,12 @@ fn find<'a>(call: &Call<'a>, topic: &DeleteTopicState) -> Result<&'a Arc<TopicIm
     let found = named(call.situation.image, topic);
     let name = topic.name.as_deref().or_else(|| found.map(|found| &*found.name));
     let is_allowed = |name| match (&topic.name, found) {
-        (Some(_), Some(_)) => may(call, Operation::Describe, name) && may(call, Operation::Delete, name),
+        (Some(_), Some(_)) => may(call, Operation::Delete, name) && may(call, Operation::Describe, name),
         (Some(_), None) => may(call, Operation::Describe, name),
         (None, _) => may(call, Operation::Delete, name),
     };
     if !name.is_none_or(is_allowed) {
-        return Err(refusal(ErrorCode::TopicAuthorizationFailed, "Authorization failed."));
+        return Err(refusal(ErrorCode::TopicAuthorizationFailed, Resource::Topic("").refusal_message()));
     }
     found.ok_or_else(|| match &topic.name {
         Some(_) => refusal(ErrorCode::UnknownTopicOrPartition, "This server does not host this topic-partition."),
@@ -93,7 +93,7 @@ fn find<'a>(call: &Call<'a>, topic: &DeleteTopicState) -> Result<&'a Arc<TopicIm
 
 /// The right to delete on the cluster implies Describe and Delete on every topic.
 fn may(call: &Call<'_>, operation: Operation, name: &str) -> bool {
-    call.is_authorized(Operation::Delete, Resource::Cluster) || call.is_authorized(operation, Resource::Topic(name))
+    call.is_authorized_by_either((Operation::Delete, Resource::Cluster), (operation, Resource::Topic(name)))
 }
 
 fn named<'a>(image: &'a MetadataImage, topic: &DeleteTopicState) -> Option<&'a Arc<TopicImage>> {
@@ -104,10 +104,14 @@ fn named<'a>(image: &'a MetadataImage, topic: &DeleteTopicState) -> Option<&'a A
 }
 
 fn result(call: &Call<'_>, topic: &DeleteTopicState, code: ErrorCode, message: Option<Str>) -> DeletableTopicResult {
-    // A refused client never learns a topic's id, and its name only if it may describe the topic.
-    let is_refused = code == ErrorCode::TopicAuthorizationFailed;
+    // Whatever the error, only a client that may describe a topic learns its name or id. One that
+    // may not delete it never learns the id.
+    let may_describe = |name| {
+        call.permits(Operation::Delete, Resource::Cluster) || call.permits(Operation::Describe, Resource::Topic(name))
+    };
+    let hides_id = code == ErrorCode::TopicAuthorizationFailed && topic.name.is_some();
     let known = named(call.situation.image, topic)
-        .filter(|known| !is_refused || topic.name.is_none() && may(call, Operation::Describe, &known.name));
+        .filter(|known| code == ErrorCode::None || !hides_id && may_describe(&known.name));
     let name = topic.name.clone().or_else(|| known.map(|known| Str::copy_from(&known.name)));
     let known_id = known.map_or(topic.topic_id, |known| known.id.0);
     DeletableTopicResult {

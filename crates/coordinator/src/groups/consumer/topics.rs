@@ -9,7 +9,8 @@ use raftsman_types::{BrokerId, Caller};
 use super::assignor::ReplicaRacks;
 use crate::ClientPattern;
 
-/// The sender of a heartbeat. Its rights decide which topics a regular expression matches.
+/// The sender of a heartbeat. Its rights decide which topics a regular expression matches, and
+/// whether the internal topics of a streams group are created.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Subscriber {
     pub caller: Caller,

@@ -187,6 +187,15 @@ fn obstacle_status(status: &mut Vec<Status>, obstacle: Option<Obstacle>, failure
     Vec::new()
 }
 
+/// Adds to the status of missing internal topics which of them the member may not create.
+pub(super) fn report_forbidden(response: &mut StreamsGroupHeartbeatResponse, topics: &[&Str]) {
+    let is_about_missing = |status: &&mut Status| status.status_code == Condition::MissingInternalTopics as i8;
+    if let Some(status) = response.status.iter_mut().flatten().find(is_about_missing).filter(|_| !topics.is_empty()) {
+        let names = listed(topics.iter().copied());
+        status.status_detail = format!("{}; Unauthorized to CREATE on topics {names}.", status.status_detail).into();
+    }
+}
+
 /// How long changes have to wait because the group has just assigned tasks. Members rarely start or stop alone.
 fn next_assignment_in(draft: &Draft<'_>, view: DecisionInputs<'_>) -> Duration {
     if draft.group.totals().owners == 0 {

@@ -1,17 +1,19 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use raftsman_metadata::{MetadataImage, Operation, Resource};
 use raftsman_protocol::Str;
+use raftsman_protocol::messages::create_topics::CreatableTopic;
 use raftsman_protocol::messages::streams_group_heartbeat::{
     StreamsGroupHeartbeatRequest, StreamsGroupHeartbeatResponse,
 };
-use raftsman_types::{Caller, ErrorCode};
+use raftsman_types::ErrorCode;
 
 use super::check::check_heartbeat;
-use super::heartbeat::{MemberHeartbeat, beat, leave, shutdown_status};
+use super::heartbeat::{MemberHeartbeat, beat, leave, report_forbidden, shutdown_status};
 use super::{Draft, Member, StreamsGroup, TopicsToCreate, refused_description};
 use crate::groups::consumer::{DecisionInputs, JOINS, MemberOf, Refusal, Wait, consumer_group};
-use crate::groups::{Call, Groups, Record, Reply, State, Turn};
+use crate::groups::{Call, Groups, Record, Reply, State, Subscriber, Turn};
 use crate::runtime::Origin;
 use crate::{Client, Incident};
 
@@ -30,13 +32,22 @@ pub(in crate::groups) fn refused_heartbeat(error: ErrorCode, message: Option<Str
     }
 }
 
+/// As in Kafka, no topic is created unless the member may create all that are missing.
+fn not_creatable<'a>(image: &MetadataImage, member: &Subscriber, missing: &'a [CreatableTopic]) -> Vec<&'a Str> {
+    let may_create = |name: &Str| {
+        let (any, this) = ((Operation::Create, Resource::Cluster), (Operation::Create, Resource::Topic(name)));
+        member.authorizer.is_authorized_by_either(image, &member.caller, any, this)
+    };
+    missing.iter().map(|topic| &topic.name).filter(|name| !may_create(name)).collect()
+}
+
 impl Groups {
     pub(in crate::groups) fn streams_heartbeat(
         &mut self,
         turn: &mut Turn<'_>,
         origin: &Origin,
         request: &StreamsGroupHeartbeatRequest,
-        creator: &Caller,
+        creator: &Subscriber,
     ) {
         let taken = match check_heartbeat(request) {
             Ok(()) if request.member_epoch < JOINS => self.leave_streams_group(turn, request),
@@ -52,7 +63,7 @@ impl Groups {
         turn: &mut Turn<'_>,
         origin: &Origin,
         request: &StreamsGroupHeartbeatRequest,
-        creator: &Caller,
+        creator: &Subscriber,
     ) -> Result<StreamsGroupHeartbeatResponse, Refusal> {
         let (group_id, now) = (&request.group_id, turn.now.monotonic);
         let image = Arc::clone(&self.image);
@@ -98,10 +109,12 @@ impl Groups {
         if let Some(asked_by) = soft.shutdown_asked_by(request.shutdown_application.then_some(&member_id)) {
             response.status.get_or_insert_default().push(shutdown_status(asked_by));
         }
-        if taken.missing.is_empty() {
+        let forbidden = not_creatable(&image, creator, &taken.missing);
+        report_forbidden(&mut response, &forbidden);
+        if taken.missing.is_empty() || !forbidden.is_empty() {
             soft.failure = None;
         } else if soft.may_create(now) {
-            let (group_id, creator) = (draft.id.clone(), creator.clone());
+            let (group_id, creator) = (draft.id.clone(), creator.caller.clone());
             turn.call_if_written(Call::CreateTopics(TopicsToCreate { group_id, topics: taken.missing, creator }));
         }
         let session = turn.config.streams.session_timeout(&image, group_id);

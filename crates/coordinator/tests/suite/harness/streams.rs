@@ -5,7 +5,8 @@
 
 use std::collections::BTreeMap;
 
-use raftsman_coordinator::groups::{Reply, Request, Role, StreamsChange, Task, TopicsToCreate};
+use raftsman_coordinator::groups::{Reply, Request, Role, StreamsChange, Subscriber, Task, TopicsToCreate};
+use raftsman_metadata::Authorizer;
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::streams_group_describe::{Assignment, DescribedGroup};
 use raftsman_protocol::messages::streams_group_heartbeat::{
@@ -18,7 +19,7 @@ use super::script::Line;
 pub fn request(line: &Line) -> Option<Request> {
     match line.verb.as_str() {
         "thread" => {
-            let creator = Caller::of(Principal::User("me".into()));
+            let creator = Subscriber { caller: Caller::of(Principal::User("me".into())), authorizer: Authorizer::NONE };
             Some(Request::StreamsGroupHeartbeat(heartbeat(line), creator))
         }
         "describe-streams" => Some(Request::DescribeStreamsGroup(line.subject.clone())),

@@ -19,6 +19,7 @@ use self::partitions::Partitions;
 use self::reading::{FetchParameters, PartitionRead, PartitionReads};
 use self::sessions::Fetch;
 pub use self::sessions::FetchSessions;
+use crate::api::authorize::{Operation, Resource};
 use crate::api::data::down_conversion;
 use crate::api::metadata_lag::await_metadata;
 use crate::api::{Answered, Close, Context};
@@ -27,17 +28,23 @@ use crate::api::{Answered, Close, Context};
 pub async fn handle(ctx: &Context, mut request: FetchRequest, version: i16) -> Result<Answered<FetchResponse>, Close> {
     if request.replica_id >= 0 || request.replica_state.replica_id >= 0 {
         // Followers replicate over gRPC. Nobody may read past the high watermark here.
-        return Ok(FetchResponse { error_code: ErrorCode::InvalidRequest.code(), ..Default::default() }.into());
+        return Ok(Answered::from(match ctx.is_authorized(Operation::ClusterAction, Resource::Cluster) {
+            true => FetchResponse { error_code: ErrorCode::InvalidRequest.code(), ..Default::default() },
+            false => response::refuse_all(request.topics, ErrorCode::TopicAuthorizationFailed),
+        }));
     }
     let rack = std::mem::take(&mut request.rack_id);
     let room = ctx.quotas.fetch_room();
     let terms = FetchParameters::new(ctx, &request, &rack, version, room.unwrap_or(0));
-    let mut fetch = match ctx.state.fetch_sessions.begin(&mut request, version) {
+    let mut fetch = match ctx.state.fetch_sessions.begin(&ctx.caller.principal, &mut request, version) {
         Ok(fetch) => fetch,
         Err(error) => return Ok(FetchResponse { error_code: error.code(), ..Default::default() }.into()),
     };
     if let Err(pause) = room {
         return Ok(throttled(fetch, pause));
+    }
+    if ctx.authorizer().is_enforcing() {
+        fetch.session.use_acls(&ctx.state.metadata.load().acls);
     }
     let is_kept = fetch.is_kept();
     let mut answers = reading::read(ctx, &mut fetch.session, terms, is_kept).await;

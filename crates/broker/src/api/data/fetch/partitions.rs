@@ -141,6 +141,10 @@ impl Partitions {
         }
     }
 
+    pub fn make_all_due(&mut self) {
+        (0..self.wanted.len() as PartitionNumber).for_each(|number| self.make_due(number));
+    }
+
     /// Takes the partition to read next. If it has more to read, it must be put back.
     pub fn next_due(&mut self) -> Option<PartitionNumber> {
         let number = self.due.pop_front()?;

@@ -1,7 +1,7 @@
 use raftsman_protocol::Records;
 use raftsman_protocol::messages::fetch::{
-    AbortedTransaction, EpochEndOffset, FetchResponse, FetchableTopicResponse, LeaderIdAndEpoch, NodeEndpoint,
-    PartitionData,
+    AbortedTransaction, EpochEndOffset, FetchResponse, FetchTopic, FetchableTopicResponse, LeaderIdAndEpoch,
+    NodeEndpoint, PartitionData,
 };
 use raftsman_types::ErrorCode;
 
@@ -42,6 +42,29 @@ pub(super) fn respond(ctx: &Context, mut fetch: Fetch<'_>, answers: PartitionRea
         .map(|e| NodeEndpoint { node_id: e.node.0, host: e.host, port: e.port, rack: e.rack })
         .collect();
     FetchResponse { session_id: fetch.close(), responses, node_endpoints, ..Default::default() }
+}
+
+/// Answers every partition of a request with this error.
+pub(super) fn refuse_all(topics: Vec<FetchTopic>, error: ErrorCode) -> FetchResponse {
+    let responses = topics.into_iter().map(|topic| FetchableTopicResponse {
+        partitions: topic.partitions.iter().map(|asked| refused(asked.partition, error)).collect(),
+        topic: topic.topic,
+        topic_id: topic.topic_id,
+    });
+    FetchResponse { responses: responses.collect(), ..Default::default() }
+}
+
+fn refused(partition_index: i32, error: ErrorCode) -> PartitionData {
+    PartitionData {
+        partition_index,
+        error_code: error.code(),
+        high_watermark: -1,
+        last_stable_offset: -1,
+        log_start_offset: -1,
+        // Some clients take a missing record set for a malformed answer.
+        records: Some(Records::default()),
+        ..Default::default()
+    }
 }
 
 fn is_of(response: &FetchableTopicResponse, topic: &TopicKey) -> bool {
@@ -85,18 +108,11 @@ fn partition_data(partition_index: i32, answer: PartitionRead, hints: &mut Leade
                 _ => None,
             };
             PartitionData {
-                partition_index,
-                error_code: error.code(),
-                high_watermark: -1,
-                last_stable_offset: -1,
-                log_start_offset: -1,
                 current_leader: leader.map_or_else(LeaderIdAndEpoch::default, |(leader, epoch)| LeaderIdAndEpoch {
                     leader_id: leader.0,
                     leader_epoch: epoch.0,
                 }),
-                // Some clients take a missing record set for a malformed answer.
-                records: Some(Records::default()),
-                ..Default::default()
+                ..refused(partition_index, error)
             }
         }
     }

@@ -5,9 +5,10 @@ use std::collections::{BTreeSet, HashMap};
 use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
+use raftsman_metadata::Acls;
 use raftsman_protocol::messages::fetch::FetchRequest;
 use raftsman_replica::DataWaiter;
-use raftsman_types::ErrorCode;
+use raftsman_types::{ErrorCode, Principal};
 
 use super::partitions::{Partitions, TOPIC_IDS_FROM};
 
@@ -43,6 +44,8 @@ struct AllSessions {
 }
 
 struct CachedSession {
+    /// For all other principals the session does not exist.
+    owner: Principal,
     /// The epoch of the client's next request.
     epoch: i32,
     used: Instant,
@@ -57,6 +60,17 @@ struct CachedSession {
 pub(super) struct Session {
     pub partitions: Partitions,
     pub waiter: DataWaiter,
+    /// The ACLs at the last request.
+    acls: Option<Acls>,
+}
+
+impl Session {
+    /// Rights are checked when a partition is read, so all are read again if the ACLs have changed.
+    pub fn use_acls(&mut self, acls: &Acls) {
+        if self.acls.replace(acls.clone()).is_some_and(|before| before != *acls) {
+            self.partitions.make_all_due();
+        }
+    }
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -72,6 +86,7 @@ enum Kind {
 /// A request under way. If it is dropped before [`close`](Fetch::close), its session is forgotten.
 pub(super) struct Fetch<'a> {
     sessions: &'a FetchSessions,
+    principal: &'a Principal,
     kind: Kind,
     /// 0 without a session.
     id: i32,
@@ -88,31 +103,41 @@ impl FetchSessions {
     ///
     /// # Errors
     /// The session is not known, or another request was expected. Clients then name all partitions.
-    pub(super) fn begin(&self, request: &mut FetchRequest, version: i16) -> Result<Fetch<'_>, ErrorCode> {
+    pub(super) fn begin<'a>(
+        &'a self,
+        principal: &'a Principal,
+        request: &mut FetchRequest,
+        version: i16,
+    ) -> Result<Fetch<'a>, ErrorCode> {
         let topics = std::mem::take(&mut request.topics);
         let (id, epoch) = (request.session_id, request.session_epoch);
         if matches!(epoch, FIRST | NONE) {
             if id != 0 {
-                self.all.lock().remove(id);
+                let mut all = self.all.lock();
+                if all.by_id.get(&id).is_some_and(|found| found.owner == *principal) {
+                    all.remove(id);
+                }
             }
             let partitions = Partitions::new(topics, version);
             let is_first = epoch == FIRST
                 && partitions.len() > 0
                 && self.all.lock().make_room(self.capacity, partitions.len(), Instant::now());
             let kind = if is_first { Kind::First { has_topic_ids: version >= TOPIC_IDS_FROM } } else { Kind::Sole };
-            return Ok(Fetch { sessions: self, kind, id: 0, session: Session { partitions, ..Session::default() } });
+            let session = Session { partitions, ..Session::default() };
+            return Ok(Fetch { sessions: self, principal, kind, id: 0, session });
         }
-        let mut session = self.take(id, epoch, version >= TOPIC_IDS_FROM)?;
+        let mut session = self.take(principal, id, epoch, version >= TOPIC_IDS_FROM)?;
         let forgotten = std::mem::take(&mut request.forgotten_topics_data);
         for number in session.partitions.update(topics, forgotten, version) {
             session.waiter.forget(number);
         }
-        Ok(Fetch { sessions: self, kind: Kind::Next, id, session })
+        Ok(Fetch { sessions: self, principal, kind: Kind::Next, id, session })
     }
 
-    fn take(&self, id: i32, epoch: i32, has_topic_ids: bool) -> Result<Session, ErrorCode> {
+    fn take(&self, principal: &Principal, id: i32, epoch: i32, has_topic_ids: bool) -> Result<Session, ErrorCode> {
         let mut all = self.all.lock();
-        let found = all.by_id.get_mut(&id).ok_or(ErrorCode::FetchSessionIdNotFound)?;
+        let found = all.by_id.get_mut(&id).filter(|found| found.owner == *principal);
+        let found = found.ok_or(ErrorCode::FetchSessionIdNotFound)?;
         if found.epoch != epoch {
             return Err(ErrorCode::InvalidFetchSessionEpoch);
         }
@@ -132,7 +157,7 @@ impl FetchSessions {
     }
 
     /// Keeps a new session. Returns its id, or 0 if there is no room.
-    fn add(&self, mut session: Session, has_topic_ids: bool) -> i32 {
+    fn add(&self, owner: Principal, mut session: Session, has_topic_ids: bool) -> i32 {
         session.partitions.index();
         let partitions = session.partitions.len();
         let mut all = self.all.lock();
@@ -145,8 +170,14 @@ impl FetchSessions {
                 break id;
             }
         };
-        let kept =
-            CachedSession { epoch: FIRST + 1, used: Instant::now(), has_topic_ids, partitions, session: Some(session) };
+        let kept = CachedSession {
+            owner,
+            epoch: FIRST + 1,
+            used: Instant::now(),
+            has_topic_ids,
+            partitions,
+            session: Some(session),
+        };
         all.insert(id, kept);
         id
     }
@@ -220,7 +251,7 @@ impl Fetch<'_> {
         let session = std::mem::take(&mut self.session);
         match self.kind {
             Kind::Sole => 0,
-            Kind::First { has_topic_ids } => self.sessions.add(session, has_topic_ids),
+            Kind::First { has_topic_ids } => self.sessions.add(self.principal.clone(), session, has_topic_ids),
             Kind::Next if session.partitions.len() == 0 => 0,
             Kind::Next => {
                 let id = std::mem::take(&mut self.id);
@@ -253,6 +284,7 @@ mod tests {
                 all.insert(
                     id,
                     CachedSession {
+                        owner: Principal::Node,
                         epoch: 1,
                         used,
                         has_topic_ids: true,

@@ -52,6 +52,10 @@ pub(super) async fn settings() {
         incremental_alter_configs::IncrementalAlterConfigsRequest 1
             { resources: [{ resource_type: 8, resource_name: "1" }], validate_only: true }
             [AlterConfigs C] => |r| r.responses[0].error_code == 31;
+        incremental_alter_configs::IncrementalAlterConfigsRequest 1 {
+            resources: [{ resource_type: 4, resource_name: "1", configs: [{ name: "cordoned.log.dirs", value: "/no" }] }]
+        }
+            [AlterConfigs C] => |r| r.responses[0].error_code == 31;
         list_config_resources::ListConfigResourcesRequest 1 {}
             [DescribeConfigs C] => |r| r.error_code == 31 && r.config_resources.is_empty();
     }

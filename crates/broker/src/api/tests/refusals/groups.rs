@@ -1,12 +1,12 @@
 //! Requests of classic, consumer and Streams groups, and their offsets.
 
 use raftsman_metadata::MetadataDelta;
-use raftsman_protocol::messages::streams_group_heartbeat::{Subtopology, Topology};
+use raftsman_protocol::messages::streams_group_heartbeat::{StreamsGroupHeartbeatRequest, Subtopology, Topology};
 
 use super::*;
 
 /// A coordinator whose group has an offset of `orders` and no members.
-async fn with_offset() -> SoleBroker {
+pub(super) async fn with_offset() -> SoleBroker {
     let sole = coordinator();
     let commit = message!(offset_commit::OffsetCommitRequest {
         group_id: GROUP, topics: [{ name: TOPIC, partitions: [{}] }]
@@ -23,6 +23,8 @@ pub(super) async fn classic_groups() {
             [Describe G] => |r| r.error_code == 30;
         find_coordinator::FindCoordinatorRequest 4 { coordinator_keys: GROUP }
             [Describe G] => |r| r.coordinators[0].error_code == 30;
+        find_coordinator::FindCoordinatorRequest 6 { key_type: 2, coordinator_keys: GROUP }
+            [ClusterAction C] => |r| r.coordinators[0].error_code == 31;
         join_group::JoinGroupRequest 9 { group_id: GROUP }
             [Read G] => |r| r.error_code == 30;
         sync_group::SyncGroupRequest 5 { group_id: GROUP }
@@ -124,6 +126,35 @@ async fn patterns_match_only_describable_topics() {
     }
 }
 
+#[tokio::test]
+async fn internal_topics_of_streams_need_the_right_to_create_them() {
+    let sole = coordinator();
+    let state = &sole.broker.state;
+    let before = state.metadata.load();
+    deny(&sole.broker, CLIENT, &[(Operation::Create, C), (Operation::Create, M)]);
+    let after = state.metadata.load();
+    state.coordinator.publish(&MetadataDelta::between(&before, &after), &after);
+    let counts = message!(streams_group_heartbeat::Subtopology {
+        subtopology_id: "0", source_topics: TOPIC, state_changelog_topics: [{ name: MISSING }]
+    });
+    let joined = prepare(&sole.broker, streams_join(topology(counts)), 0, |r| r.error_code).await;
+    let expected = "Internal topics are missing: missing; Unauthorized to CREATE on topics missing.";
+    assert!(joined.status.iter().flatten().any(|status| &*status.status_detail == expected), "{joined:?}");
+}
+
+fn streams_join(topology: Option<Topology>) -> StreamsGroupHeartbeatRequest {
+    message!(streams_group_heartbeat::StreamsGroupHeartbeatRequest {
+        group_id: GROUP,
+        member_id: "m",
+        process_id: "p",
+        rebalance_timeout_ms: 60_000,
+        topology: topology,
+        active_tasks: Some(Vec::new()),
+        standby_tasks: Some(Vec::new()),
+        warmup_tasks: Some(Vec::new())
+    })
+}
+
 fn topology(subtopology: Subtopology) -> Option<Topology> {
     Some(Topology { epoch: 0, subtopologies: vec![subtopology] })
 }
@@ -134,17 +165,7 @@ pub(super) async fn streams_groups() {
     let reads =
         || topology(message!(streams_group_heartbeat::Subtopology { subtopology_id: "0", source_topics: TOPIC }));
     let writes = || topology(message!(streams_group_heartbeat::Subtopology { repartition_sink_topics: TOPIC }));
-    let join = message!(streams_group_heartbeat::StreamsGroupHeartbeatRequest {
-        group_id: GROUP,
-        member_id: "m",
-        process_id: "p",
-        rebalance_timeout_ms: 60_000,
-        topology: reads(),
-        active_tasks: Some(Vec::new()),
-        standby_tasks: Some(Vec::new()),
-        warmup_tasks: Some(Vec::new())
-    });
-    prepare(&sole.broker, join, 0, |r| r.error_code).await;
+    prepare(&sole.broker, streams_join(reads()), 0, |r| r.error_code).await;
     table! { &sole.broker;
         streams_group_topology_description_update::StreamsGroupTopologyDescriptionUpdateRequest 0 { group_id: GROUP }
             [Read G] => |r| r.error_code == 30;

@@ -46,10 +46,12 @@ macro_rules! table {
 
 mod cluster;
 mod groups;
+mod sessions;
 mod share;
 mod tokens;
 mod topics;
 mod transactions;
+mod walk;
 
 use std::cell::RefCell;
 use std::fmt::Debug;
@@ -76,6 +78,7 @@ const TRANSACTION: &str = "payments";
 const C: Resource<'static> = Resource::Cluster;
 const T: Resource<'static> = Resource::Topic(TOPIC);
 const M: Resource<'static> = Resource::Topic(MISSING);
+const ANY_TOPIC: Resource<'static> = Resource::Topic("*");
 const G: Resource<'static> = Resource::Group(GROUP);
 const X: Resource<'static> = Resource::TransactionalId(TRANSACTION);
 
@@ -84,11 +87,14 @@ type Right = (Operation, Resource<'static>);
 thread_local! {
     /// The rights that this thread's tables have checked.
     static CHECKED: RefCell<Vec<(ApiKey, (Operation, ResourceType))>> = const { RefCell::new(Vec::new()) };
+    /// The requests of this thread's tables.
+    static STEPS: RefCell<Vec<walk::Step>> = const { RefCell::new(Vec::new()) };
 }
 
-/// Runs the tables on this thread, to show that handlers ask for all that their lines state.
+/// Runs the tables on this thread, to show that handlers ask for all that their lines state, and
+/// walks their requests.
 #[test]
-fn every_right_in_the_registry_has_a_row() {
+fn every_right_has_a_row_and_a_caller_without_rights_gets_nowhere() {
     cluster::cluster();
     cluster::settings();
     cluster::at_a_controller();
@@ -110,6 +116,7 @@ fn every_right_in_the_registry_has_a_row() {
     let stated = lines.flat_map(|(key, rights)| rights.iter().map(move |right| (key, *right)));
     let unchecked: Vec<_> = stated.filter(|right| !checked.contains(right)).collect();
     assert!(unchecked.is_empty(), "{unchecked:?}");
+    walk::walk(&STEPS.take());
 }
 
 /// A broker that leads `orders` and has all coordinators. It knows no controller, so what it asks
@@ -151,6 +158,7 @@ async fn check<R: Request<Response: Debug>>(
     CHECKED.with_borrow_mut(|checked| {
         checked.extend(rights.iter().map(|(operation, resource)| (R::KEY, (*operation, resource.resource_type()))));
     });
+    STEPS.with_borrow_mut(|steps| steps.extend(walk::steps(&request())));
     let mut cases = vec![(CLIENT, rights.to_vec(), true), (STRANGER, rights.to_vec(), false)];
     cases.extend(rights.iter().map(|kept| (CLIENT, rights.iter().copied().filter(|r| r != kept).collect(), false)));
     let mut failures = Vec::new();

@@ -23,6 +23,8 @@ pub(super) async fn records() {
             [Read M] => |r| r.responses[0].partitions[0].error_code == 29;
         fetch::FetchRequest 18 { topics: [{ topic_id: TOPIC_ID, partitions: [{}] }] }
             [Read T] => |r| r.responses[0].partitions[0].error_code == 29;
+        fetch::FetchRequest 12 { replica_id: 2, topics: [{ topic: TOPIC, partitions: [{}] }] }
+            [ClusterAction C] => |r| r.responses.iter().any(|topic| topic.partitions[0].error_code == 29);
         list_offsets::ListOffsetsRequest 9
             { replica_id: -1, topics: [{ name: TOPIC, partitions: [{ timestamp: -2 }] }] }
             [Describe T] => |r| r.topics[0].partitions[0].error_code == 29;

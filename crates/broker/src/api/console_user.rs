@@ -1,0 +1,60 @@
+//! Lets the console ask brokers with the rights of its user.
+//!
+//! The console connects as a node, because it has neither its user's key nor, after the login, the
+//! password. Its client id names the user. Brokers believe that only from those who may forward
+//! requests to controllers in any principal's name as well.
+
+use std::net::IpAddr;
+
+use raftsman_metadata::{Operation, Resource};
+use raftsman_types::{Caller, Principal};
+
+use super::{BrokerState, Close};
+
+/// The client id of the console, also for quotas.
+const CLIENT_ID: &str = "raftsman-console";
+
+/// The client id with which the console acts for this caller, or for nobody.
+pub fn console_client_id(user: Option<&Caller>) -> String {
+    match user {
+        Some(user) => format!("{CLIENT_ID};{};{}", user.host(), user.principal),
+        None => CLIENT_ID.to_owned(),
+    }
+}
+
+/// The caller whose rights apply to a request.
+///
+/// # Errors
+/// The client id names a user, and the connection is not that of a node.
+pub(super) fn resolve(state: &BrokerState, caller: Caller) -> Result<Caller, Close> {
+    let authorizer = &state.config.authorizer;
+    let named = caller.client_id.as_deref().filter(|_| authorizer.is_configured()).and_then(parse);
+    let Some((address, principal)) = named else { return Ok(caller) };
+    let is_node = caller.listener.as_deref() == Some(&*state.config.inter_broker_listener)
+        && authorizer.is_authorized(&state.metadata.load(), &caller, Operation::ClusterAction, Resource::Cluster);
+    if !is_node {
+        return Err(Close::because("only a node's console may ask in another user's name"));
+    }
+    Ok(Caller { principal, address, client_id: Some(CLIENT_ID.into()), ..caller })
+}
+
+fn parse(client_id: &str) -> Option<(Option<IpAddr>, Principal)> {
+    let (address, user) = client_id.strip_prefix(CLIENT_ID)?.strip_prefix(';')?.split_once(";User:")?;
+    Some((address.parse().ok(), Principal::User(user.into())))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_client_id_names_any_user_but_never_the_node() {
+        for (address, name) in [(Some("::1"), "CN=a;User:b, O=c"), (Some("10.0.0.1"), "alice"), (None, "")] {
+            let address = address.map(|address| address.parse().unwrap());
+            let user = Caller { address, ..Caller::of(Principal::User(name.into())) };
+            assert_eq!(parse(&console_client_id(Some(&user))), Some((address, user.principal)));
+        }
+        assert_eq!(parse(&console_client_id(None)), None);
+        assert_eq!(parse(&console_client_id(Some(&Caller::NODE))), None);
+    }
+}

@@ -1,0 +1,133 @@
+//! What outlasts a request: sessions of fetches, open transactions, and the console's connections.
+
+use raftsman_protocol::messages::fetch::FetchResponse;
+use raftsman_protocol::{RequestHeader, decode_response, encode_request};
+use raftsman_types::{Caller, Principal};
+
+use super::*;
+use crate::api::{Close, console_client_id};
+
+fn user(name: &str) -> Caller {
+    Caller { listener: Some("PLAINTEXT".into()), ..Caller::of(Principal::User(name.into())) }
+}
+
+/// Sends a request on a new connection.
+async fn ask_as<R: Request>(
+    broker: &TestBroker,
+    caller: &Caller,
+    request: &R,
+    version: i16,
+) -> Result<R::Response, Close> {
+    let client_id = caller.client_id.as_deref().map(Str::copy_from);
+    let header = RequestHeader { api_key: R::KEY.code(), api_version: version, correlation_id: 1, client_id };
+    let frame = encode_request(&header, request).unwrap().into_contiguous().slice(4..);
+    let mut connection = crate::api::tests::client(&broker.state, std::time::Instant::now());
+    let reply = connection.dispatch(frame, caller)?.answer.await?;
+    Ok(decode_response::<R>(reply.frame.unwrap().into_contiguous().slice(4..), version).unwrap().1)
+}
+
+#[tokio::test]
+async fn a_fetch_session_belongs_to_its_principal_and_ends_reading_with_the_right() {
+    let sole = coordinator();
+    let broker = &sole.broker;
+    let first = message!(fetch::FetchRequest { session_epoch: 0, topics: [{ topic: TOPIC, partitions: [{}] }] });
+    let id = broker.ask(&first, 12).await.unwrap().session_id;
+    let next = async |name, epoch: i32| -> FetchResponse {
+        let request = message!(fetch::FetchRequest { session_id: id, session_epoch: epoch });
+        ask_as(broker, &user(name), &request, 12).await.unwrap()
+    };
+    assert_eq!(next(STRANGER, 1).await.error_code, ErrorCode::FetchSessionIdNotFound.code());
+    next(STRANGER, -1).await;
+    let answer = next(CLIENT, 1).await;
+    assert_eq!((answer.error_code, answer.responses.len()), (0, 0), "the stranger has not ended it");
+    deny(broker, CLIENT, &[(Operation::Read, T)]);
+    assert_eq!(next(CLIENT, 2).await.responses[0].partitions[0].error_code, 29);
+}
+
+#[tokio::test]
+async fn a_share_session_belongs_to_its_principal_and_ends_reading_with_the_right() {
+    let sole = coordinator();
+    let broker = &sole.broker;
+    let first = message!(share_fetch::ShareFetchRequest {
+        group_id: GROUP, member_id: "m", max_records: 10, topics: [{ topic_id: TOPIC_ID, partitions: [{}] }]
+    });
+    prepare(broker, first, 2, |r| r.error_code).await;
+    let next = |epoch: i32| {
+        message!(share_fetch::ShareFetchRequest {
+            group_id: GROUP,
+            member_id: "m",
+            max_records: 10,
+            share_session_epoch: epoch
+        })
+    };
+    for epoch in [1, 0, -1] {
+        let answer = ask_as(broker, &user(STRANGER), &next(epoch), 2).await.unwrap();
+        assert_eq!(answer.error_code, ErrorCode::ShareSessionNotFound.code(), "epoch {epoch}");
+    }
+    deny(broker, CLIENT, &[(Operation::Read, T)]);
+    assert_eq!(broker.ask(&next(1), 2).await.unwrap().responses[0].partitions[0].error_code, 29);
+}
+
+/// The thief may write to the topic and to a transactional id of its own.
+#[tokio::test]
+async fn a_stolen_producer_id_is_useless() {
+    let sole = coordinator();
+    let broker = &sole.broker;
+    let (id, epoch) = transactions::begin(broker).await;
+    let produce = |transactional_id: &'static str, sequence| {
+        message!(produce::ProduceRequest {
+            transactional_id: transactional_id, acks: 1,
+            topic_data: [{ name: TOPIC, partition_data: [{ records: transactions::batch_of(id, epoch, sequence) }] }]
+        })
+    };
+    prepare(broker, produce(TRANSACTION, 0), 11, |r| r.responses[0].partition_responses[0].error_code).await;
+    deny(broker, STRANGER, &[(Operation::Write, X)]);
+    let thief = user(STRANGER);
+    for (name, code) in [(TRANSACTION, 53), ("own", ErrorCode::InvalidProducerIdMapping.code())] {
+        for version in [11, 12] {
+            let answer = ask_as(broker, &thief, &produce(name, 1), version).await.unwrap();
+            assert_eq!(answer.responses[0].partition_responses[0].error_code, code, "{name}, version {version}");
+        }
+        let add = message!(add_offsets_to_txn::AddOffsetsToTxnRequest {
+            transactional_id: name,
+            producer_id: id,
+            producer_epoch: epoch,
+            group_id: GROUP
+        });
+        assert_eq!(ask_as(broker, &thief, &add, 3).await.unwrap().error_code, code, "{name}");
+        let add = message!(add_partitions_to_txn::AddPartitionsToTxnRequest {
+            transactional_id: name, producer_id: id, producer_epoch: epoch, topics: [{ name: TOPIC, partitions: vec![0] }]
+        });
+        let answer = ask_as(broker, &thief, &add, 3).await.unwrap();
+        assert_eq!(answer.results_by_topic[0].results_by_partition[0].partition_error_code, code, "{name}");
+        let commit = message!(txn_offset_commit::TxnOffsetCommitRequest {
+            transactional_id: name, producer_id: id, producer_epoch: epoch, group_id: GROUP,
+            topics: [{ name: TOPIC, partitions: [{}] }]
+        });
+        assert_eq!(
+            ask_as(broker, &thief, &commit, 3).await.unwrap().topics[0].partitions[0].error_code,
+            code,
+            "{name}"
+        );
+        let end = message!(end_txn::EndTxnRequest { transactional_id: name, producer_id: id, producer_epoch: epoch });
+        assert_eq!(ask_as(broker, &thief, &end, 3).await.unwrap().error_code, code, "{name}");
+    }
+    let answer = ask_as(broker, &user(CLIENT), &produce(TRANSACTION, 1), 11).await.unwrap();
+    assert_eq!(answer.responses[0].partition_responses[0].error_code, 0, "the owner goes on after a reconnect");
+}
+
+#[tokio::test]
+async fn only_a_node_on_its_own_listener_may_ask_for_a_user_of_the_console() {
+    let sole = coordinator();
+    let broker = &sole.broker;
+    deny(broker, STRANGER, &[(Operation::Describe, T), (Operation::ClusterAction, C)]);
+    let request = message!(metadata::MetadataRequest { topics: [{ name: TOPIC }] });
+    let code = async |connection: Caller, named| {
+        let caller = Caller { client_id: Some(console_client_id(Some(&user(named))).into()), ..connection };
+        ask_as(broker, &caller, &request, 12).await.ok().map(|answer| answer.topics[0].error_code)
+    };
+    assert_eq!(code(user("node"), CLIENT).await, Some(0));
+    assert_eq!(code(user("node"), STRANGER).await, Some(29));
+    assert_eq!(code(user(STRANGER), CLIENT).await, None);
+    assert_eq!(code(Caller { listener: Some("OUTSIDE".into()), ..user("node") }, CLIENT).await, None);
+}

@@ -1,0 +1,115 @@
+//! Sends the requests of all tables, in every version that can hold them, as a caller without any
+//! right. Nothing may change, and no answer may show whether a name exists.
+
+use std::time::Instant;
+
+use raftsman_net::{Dispatcher, Peer};
+use raftsman_protocol::{RequestHeader, encode_request};
+use raftsman_types::TopicIdPartition;
+
+use super::*;
+use crate::api::controllers::{ControllerApis, ControllerNode};
+use crate::api::tests::sole::batch;
+use crate::coordinator::Asker;
+
+/// Each name that exists, and one of the same length that does not.
+const NAMES: [(&str, &str); 3] = [(TOPIC, "ordeal"), (GROUP, "leaders"), (TRANSACTION, "pavement")];
+
+/// The APIs that need no right. Their requests name no resource.
+const OPEN: &[ApiKey] = &[
+    ApiKey::ApiVersions,
+    ApiKey::SaslHandshake,
+    ApiKey::SaslAuthenticate,
+    ApiKey::GetTelemetrySubscriptions,
+    ApiKey::PushTelemetry,
+];
+
+/// The APIs that only the active controller checks. Its own tests walk them.
+const FORWARDED: &[ApiKey] = &[
+    ApiKey::AddRaftVoter,
+    ApiKey::AlterClientQuotas,
+    ApiKey::AlterConfigs,
+    ApiKey::AlterPartitionReassignments,
+    ApiKey::CreatePartitions,
+    ApiKey::CreateTopics,
+    ApiKey::DeleteTopics,
+    ApiKey::ElectLeaders,
+    ApiKey::RemoveRaftVoter,
+    ApiKey::UnregisterBroker,
+    ApiKey::UpdateFeatures,
+];
+
+/// A request with its header.
+pub(super) struct Step {
+    key: ApiKey,
+    version: i16,
+    frame: Vec<u8>,
+}
+
+pub(super) fn steps<R: Request>(request: &R) -> impl Iterator<Item = Step> {
+    R::VERSIONS.filter_map(move |version| {
+        let header = RequestHeader { api_key: R::KEY.code(), api_version: version, correlation_id: 1, client_id: None };
+        let frame = encode_request(&header, request).ok()?.into_contiguous()[4..].to_vec();
+        Some(Step { key: R::KEY, version, frame })
+    })
+}
+
+#[tokio::main(flavor = "current_thread")]
+pub(super) async fn walk(steps: &[Step]) {
+    let sole = groups::with_offset().await;
+    let broker = &sole.broker;
+    transactions::begin(broker).await;
+    assert_eq!(sole.produce(batch(raftsman_records::Compression::None, &["a"]), 9).await.error_code, 0);
+    change_metadata(broker, |image| image.acls = Default::default());
+    let before = state_of(broker).await;
+    let mut failures = walk_listener(broker, registry::APIS, steps).await;
+    let node = ControllerNode::new((*broker.state.config).clone(), broker.state.metadata.clone());
+    let address = "127.0.0.1:5000".parse().unwrap();
+    let peer = Peer { listener: "CONTROLLER".into(), address, connected_at: Instant::now() };
+    *broker.client.lock() = ControllerApis::new(Arc::new(node)).connected(&Arc::new(peer));
+    failures.extend(walk_listener(broker, controllers::APIS, steps).await);
+    assert!(failures.is_empty(), "{}", failures.join("\n"));
+    assert_eq!(before, state_of(broker).await);
+}
+
+async fn walk_listener<S>(broker: &TestBroker, apis: &[registry::Api<S>], steps: &[Step]) -> Vec<String> {
+    let mut failures = Vec::new();
+    for api in apis.iter().filter(|api| !OPEN.contains(&api.key) && !FORWARDED.contains(&api.key)) {
+        let mut frames = steps.iter().filter(|step| step.key == api.key && api.serves(step.version)).peekable();
+        if frames.peek().is_none() {
+            failures.push(format!("no table has a request for {}", api.key));
+        }
+        for Step { frame, version, .. } in frames {
+            let existing = broker.send(frame.clone()).await;
+            let missing = broker.send(with_missing_names(frame)).await;
+            if !matches!((&existing, &missing), (Ok(existing), Ok(missing)) if with_missing_names(existing) == *missing)
+            {
+                failures.push(format!("{} version {version}: {existing:?}, {missing:?}", api.key));
+            }
+        }
+    }
+    failures
+}
+
+/// An answer that has a name which the request did not have also differs from this form of itself.
+fn with_missing_names(bytes: &[u8]) -> Vec<u8> {
+    let mut bytes = bytes.to_vec();
+    for (existing, missing) in NAMES {
+        while let Some(at) = bytes.windows(existing.len()).position(|window| window == existing.as_bytes()) {
+            bytes[at..at + existing.len()].copy_from_slice(missing.as_bytes());
+        }
+    }
+    bytes
+}
+
+/// Coordinators keep all that lasts in logs, so the logs' offsets show their changes too.
+async fn state_of(broker: &TestBroker) -> String {
+    let state = &broker.state;
+    let log = |topic_id| {
+        let log = state.replicas.partition_state(TopicIdPartition { topic_id, partition: 0 });
+        log.map_or((0, 0), |log| (log.log_start_offset, log.log_end_offset))
+    };
+    let logs: Vec<_> = state.metadata.load().topics.keys().copied().map(log).collect();
+    let groups = state.coordinator.list_groups(&Asker::this_broker()).await;
+    format!("{logs:?} {groups:?} {:?} {:?}", state.config.loggers.levels(), state.fetch_sessions.size())
+}
