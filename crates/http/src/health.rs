@@ -16,6 +16,7 @@ use raftsman_broker::cluster::Status as BrokerStatus;
 use raftsman_metadata::{Authorizer, MetadataImage};
 use tokio::sync::watch;
 
+use crate::metrics::access::BearerToken;
 use crate::metrics::{self, Measured};
 
 /// The health of a node.
@@ -35,6 +36,7 @@ pub struct NodeHandles {
     pub status: watch::Receiver<Status>,
     pub measured: Measured,
     pub authorizer: Authorizer,
+    pub metrics_token: Option<BearerToken>,
 }
 
 impl NodeHandles {
@@ -49,7 +51,11 @@ impl NodeHandles {
 
 pub(crate) async fn health(State(node): State<NodeHandles>) -> (StatusCode, String) {
     let full = node.measured.broker.map(|broker| broker.replicas.full_directories()).unwrap_or_default();
-    let status = node.status.borrow().clone();
+    let mut status = node.status.borrow().clone();
+    if node.authorizer.is_configured() || node.metrics_token.is_some() {
+        // The reason may name a topic.
+        status.failure = status.failure.map(|_| "the node's log says why".to_owned());
+    }
     answer(&status, &full)
 }
 

@@ -53,7 +53,7 @@ impl Console {
     /// The system refuses a thread or an event queue.
     pub fn start(socket: ListeningSocket, broker: &BrokerState, options: ConsoleOptions) -> io::Result<Console> {
         let address = socket.local_addr()?;
-        let parts = Arc::new(Parts::new(broker, options).map_err(io::Error::other)?);
+        let parts = Arc::new(Parts::new(broker, options));
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().max_blocking_threads(2).build()?;
         let acceptor = {
             let _entered = runtime.enter();

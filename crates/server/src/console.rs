@@ -47,6 +47,7 @@ fn try_start(
         bootstrap,
         security: state.config.inter_broker_security.clone(),
         may_write: console.may_write,
+        needs_login: console.needs_login,
         host_names: console.host_names.iter().chain([&console.host]).cloned().collect(),
     };
     Console::start(socket, state, options).map(Some).map_err(|error| error.to_string())

@@ -40,6 +40,7 @@ impl Supervisor {
                         status: self.status.subscribe(),
                         measured: self.measured(),
                         authorizer: self.security.authorizer.clone(),
+                        metrics_token: self.config.metrics_token.clone(),
                     };
                     health_endpoint::start(host, *port, self.security.health.clone(), node);
                 }

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use raftsman_metadata::{BrokerState, MetadataDelta, MetadataImage, PartitionDelta, PartitionImage};
+use raftsman_metadata::{BrokerState, MetadataDelta, MetadataImage, PartitionDelta, PartitionImage, Resource};
 use raftsman_types::{BrokerId, TopicId};
 use serde::Serialize;
 
@@ -69,6 +69,30 @@ pub(super) enum Event {
 }
 
 impl Event {
+    /// Removes what a user may not know. Returns whether the event is shown at all. Counts of all
+    /// topics' partitions need the right to describe the cluster.
+    pub fn restrict(&mut self, may_describe: impl Fn(Resource<'_>) -> bool) -> bool {
+        match self {
+            Event::TopicCreated { topic, .. }
+            | Event::TopicDeleted { topic }
+            | Event::MoveStarted { topic, .. }
+            | Event::MoveEnded { topic, .. }
+            | Event::MoveCancelled { topic, .. } => may_describe(Resource::Topic(topic)),
+            Event::FellBehind { .. } | Event::CaughtUp { .. } => may_describe(Resource::Cluster),
+            Event::BrokerDown { led, leaderless, .. } => {
+                if !may_describe(Resource::Cluster) {
+                    (*led, *leaderless) = (0, 0);
+                }
+                true
+            }
+            Event::BrokerUp { .. }
+            | Event::BrokerStopping { .. }
+            | Event::BrokerRemoved { .. }
+            | Event::Controller { .. }
+            | Event::Contact { .. } => true,
+        }
+    }
+
     /// Adds a later event to this one, if both are parts of the same thing.
     pub fn absorb(&mut self, later: &Event) -> bool {
         match (self, later) {
@@ -232,6 +256,15 @@ mod tests {
         assert_eq!(events(&stays, &moving), [Event::MoveStarted { topic: topic.clone(), partitions }]);
         assert_eq!(events(&moving, &moved), [Event::MoveEnded { topic: topic.clone(), partitions }]);
         assert_eq!(events(&moving, &stays), [Event::MoveCancelled { topic, partitions }]);
+    }
+
+    #[test]
+    fn events_show_only_what_the_user_may_describe() {
+        let deleted = |topic: &str| Event::TopicDeleted { topic: topic.to_owned() };
+        let down = |led| Event::BrokerDown { broker: 1, led, leaderless: led };
+        let mut events = vec![deleted("mine"), deleted("other"), Event::FellBehind { partitions: 3 }, down(4)];
+        events.retain_mut(|event| event.restrict(|resource| resource == Resource::Topic("mine")));
+        assert_eq!(events, [deleted("mine"), down(0)]);
     }
 
     #[test]

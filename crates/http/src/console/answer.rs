@@ -2,8 +2,7 @@ use axum::http::StatusCode;
 use axum::http::header::{CACHE_CONTROL, CONTENT_TYPE};
 use axum::response::{IntoResponse, Response};
 use raftsman_client::ClientError;
-use raftsman_metadata::{Authorizer, MetadataImage, Operation, Resource};
-use raftsman_types::{Caller, ErrorCode};
+use raftsman_types::ErrorCode;
 use serde_json::{Value, json};
 
 /// What a request of the page is answered with.
@@ -34,25 +33,15 @@ impl Failure {
     }
 }
 
-/// # Errors
-/// The caller lacks the right.
-pub(crate) fn authorize(
-    authorizer: &Authorizer,
-    image: &MetadataImage,
-    caller: &Caller,
-    operation: Operation,
-    resource: Resource<'_>,
-) -> Result<(), Failure> {
-    if authorizer.is_authorized(image, caller, operation, resource) {
-        return Ok(());
-    }
-    Err(Failure::new(StatusCode::FORBIDDEN, format!("{} needs {operation:?} on {resource:?}", caller.principal)))
-}
-
 impl From<ClientError> for Failure {
     fn from(error: ClientError) -> Failure {
         let status = match error.code() {
             Some(ErrorCode::UnknownTopicOrPartition | ErrorCode::GroupIdNotFound) => StatusCode::NOT_FOUND,
+            Some(
+                ErrorCode::TopicAuthorizationFailed
+                | ErrorCode::GroupAuthorizationFailed
+                | ErrorCode::ClusterAuthorizationFailed,
+            ) => StatusCode::FORBIDDEN,
             _ => StatusCode::BAD_GATEWAY,
         };
         Failure::new(status, error.to_string())

@@ -1,52 +1,58 @@
 //! What the page shows of single brokers: their disks, and their settings.
 
-use axum::extract::State;
+use std::sync::Arc;
+
 use raftsman_client::{ConfigResource, ConfigSource, LogDirDescription, ResourceKind};
+use raftsman_metadata::Resource;
 use raftsman_settings::ConfigKey;
 use raftsman_types::{ErrorCode, TopicPartition};
 use serde_json::{Value, json};
 
-use super::Shared;
 use super::answer::{Answer, Failure, Json};
 use super::disks::Disks;
 use super::query::Query;
 use super::topics::describe_settings;
+use super::visitor::Visitor;
 
 /// The most moving partitions that are listed.
 const MOVES: usize = 200;
 
 /// The log directories of all brokers that answer.
-pub(crate) async fn disks(State(console): State<Shared>) -> Answer {
-    let disks = console.disks.load(&console.client).await;
+pub(crate) async fn disks(visitor: Visitor) -> Answer {
+    let disks = visitor.disks().await;
+    let directory = |description| directory(description, &visitor);
     let brokers = disks.brokers.iter().map(|(id, directories)| {
         json!({ "broker": id, "directories": directories.iter().map(directory).collect::<Vec<_>>() })
     });
-    Ok(Json(json!({ "brokers": brokers.collect::<Vec<_>>() })))
+    Ok(Json(json!({ "brokers": brokers.collect::<Vec<_>>(), "isHidden": !visitor.may_describe(Resource::Cluster) })))
 }
 
-fn directory(directory: &LogDirDescription) -> Value {
+fn directory(directory: &LogDirDescription, visitor: &Visitor) -> Value {
+    let visible = directory.replicas.iter().filter(|(at, _)| visitor.may_describe(Resource::Topic(&at.topic)));
+    let sizes: Vec<i64> = visible.map(|(_, replica)| replica.size_bytes).collect();
     json!({
         "path": directory.path,
         "isOffline": directory.error != ErrorCode::None,
         "total": directory.total_bytes,
         "free": directory.usable_bytes,
-        "replicas": directory.replicas.len(),
-        "bytes": directory.replicas.values().map(|replica| replica.size_bytes).sum::<i64>(),
+        "replicas": sizes.len(),
+        "bytes": sizes.iter().sum::<i64>(),
     })
 }
 
 /// The settings of a broker.
-pub(crate) async fn settings(State(console): State<Shared>, query: Query) -> Answer {
+pub(crate) async fn settings(visitor: Visitor, query: Query) -> Answer {
     let id: i32 = query.number("id")?.ok_or_else(|| Failure::bad_request("the parameter id is missing"))?;
     let resource = ConfigResource { kind: ResourceKind::Broker, name: id.to_string() };
-    let entries = console.client.describe_configs(&resource).await?;
+    let entries = visitor.client.describe_configs(&resource).await?;
     Ok(Json(describe_settings(&entries, ConfigKey::of_node, |entry| entry.source != ConfigSource::DEFAULT)))
 }
 
 /// The partitions whose replicas are being moved, and how far each new replica is.
-pub(crate) async fn moves(State(console): State<Shared>) -> Answer {
-    let disks = console.disks.load(&console.client).await;
-    let image = console.metadata.load();
+pub(crate) async fn moves(visitor: Visitor) -> Answer {
+    let disks = visitor.disks().await;
+    // As for ListPartitionReassignments, the user has to be allowed to describe the cluster.
+    let image = if visitor.may_describe(Resource::Cluster) { visitor.image() } else { Arc::default() };
     let mut moves = Vec::new();
     for topic in image.topics.values() {
         let moving = topic.partitions.iter().filter(|(_, p)| p.is_moving());

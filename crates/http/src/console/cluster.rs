@@ -8,13 +8,14 @@ use std::time::Duration;
 use axum::extract::State;
 use raftsman_metadata::{BrokerState, MetadataImage, PartitionImage, TopicImage, features};
 use raftsman_net::join_host_port;
-use raftsman_types::{BrokerId, is_internal_topic};
+use raftsman_types::{BrokerId, Principal, is_internal_topic};
 use serde_json::{Value, json};
 
 use super::Shared;
 use super::answer::{Answer, Json};
 use super::feed::now_ms;
 use super::query::Query;
+use super::visitor::Visitor;
 
 /// How long the page waits for a change before it asks again. Proxies give up after a minute.
 const PATIENCE: Duration = Duration::from_secs(25);
@@ -26,21 +27,29 @@ const NAMED: usize = 20;
 const DRAWN: usize = 240;
 
 /// Answers at once without the parameter `seen`, else when something has changed since.
-pub(crate) async fn cluster(State(console): State<Shared>, query: Query) -> Answer {
+pub(crate) async fn cluster(State(console): State<Shared>, visitor: Visitor, query: Query) -> Answer {
     if let Some(seen) = query.number("seen")? {
         console.feed.wait_for_news(seen, PATIENCE).await;
         tokio::time::sleep(GATHERING).await;
     }
     // Read before the image, so that a change in between is only sent twice.
     let seen = console.feed.changes();
-    let mut view = describe(&console.metadata.load());
+    let mut view = describe(&visitor.image());
     view["seen"] = seen.into();
     view["now"] = now_ms().into();
     view["node"] = console.node_id.0.into();
     view["release"] = env!("CARGO_PKG_VERSION").into();
     view["inContact"] = console.replicas.is_in_contact().into();
     view["mayWrite"] = console.may_write.into();
-    view["events"] = json!(console.feed.latest());
+    if let Principal::User(name) = &visitor.caller.principal
+        && visitor.caller.principal != Principal::anonymous()
+    {
+        view["user"] = (**name).into();
+    }
+    view["hasSession"] = visitor.has_session.into();
+    let mut events = console.feed.latest();
+    events.retain_mut(|timed| timed.event.restrict(|resource| visitor.may_describe(resource)));
+    view["events"] = json!(events);
     Ok(Json(view))
 }
 

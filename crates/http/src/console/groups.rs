@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use axum::extract::State;
 use raftsman_client::{ByPartition, Client, CommittedOffset, GroupListing, ListedOffset, OffsetAt};
+use raftsman_metadata::Resource;
 use raftsman_replica::Unread;
 use raftsman_types::{TopicIdPartition, TopicPartition};
 use serde_json::{Value, json};
@@ -13,6 +14,7 @@ use super::Shared;
 use super::answer::{Answer, Failure, Json};
 use super::group::{Group, Kind, ask};
 use super::query::Query;
+use super::visitor::Visitor;
 
 /// Groups in one answer. The page asks to type a part of the name if there are more.
 const GROUPS: usize = 500;
@@ -22,14 +24,16 @@ const AT_ONCE: usize = 16;
 type Offsets = ByPartition<Option<ListedOffset>>;
 
 /// The groups whose names contain `find`, by name.
-pub(crate) async fn groups(State(console): State<Shared>, query: Query) -> Answer {
+pub(crate) async fn groups(State(console): State<Shared>, visitor: Visitor, query: Query) -> Answer {
     let find = query.get("find").unwrap_or_default().trim().to_lowercase();
     let topic = query.get("topic");
-    let mut listed = console.client.list_groups(&[], &[]).await?;
+    let mut listed = visitor.client.list_groups(&[], &[]).await?;
     listed.retain(|group| group.group_id.to_lowercase().contains(&find));
+    listed.retain(|group| visitor.may_describe(Resource::Group(&group.group_id)));
     let found = listed.len();
     listed.truncate(GROUPS);
-    let mut details = ask_all(&console.client, &listed).await;
+    let mut details = ask_all(&visitor.client, &listed).await;
+    details.values_mut().for_each(|group| hide_topics(group, &visitor));
     if let Some(topic) = topic {
         details.retain(|_, group| reads(topic, group));
         listed.retain(|group| details.contains_key(&group.group_id));
@@ -59,6 +63,13 @@ async fn unread<'a>(
         (TopicIdPartition { topic_id, partition: at.partition }, committed.offset)
     };
     console.replicas.unread(committed.map(position).collect()).await
+}
+
+/// Brokers pass on the assignments of a classic group without looking into them.
+fn hide_topics(group: &mut Group, visitor: &Visitor) {
+    for member in &mut group.described.members {
+        member.assignment.retain(|at| visitor.may_describe(Resource::Topic(&at.topic)));
+    }
 }
 
 fn reads(topic: &str, group: &Group) -> bool {
@@ -121,19 +132,20 @@ fn end(offsets: &Offsets, at: &TopicPartition) -> Option<i64> {
 }
 
 /// One group with its members and partitions.
-pub(crate) async fn group(State(console): State<Shared>, query: Query) -> Answer {
+pub(crate) async fn group(State(console): State<Shared>, visitor: Visitor, query: Query) -> Answer {
     let name = query.need("name")?;
-    let listed = console.client.list_groups(&[], &[]).await?;
+    let listed = visitor.client.list_groups(&[], &[]).await?;
     // A group that is not listed has no offsets, and is gone.
     let kind = listed.iter().find(|group| group.group_id == name).map_or(Kind::Consumer, Kind::of);
-    let group = ask(console.client.clone(), name.to_owned(), kind).await?;
+    let mut group = ask(visitor.client.clone(), name.to_owned(), kind).await?;
+    hide_topics(&mut group, &visitor);
     if group.described.state == "Dead" && group.committed.is_empty() {
         let message = format!("there is no group {name:?}; it may have been deleted, or its offsets expired");
         return Err(Failure::not_found(message));
     }
     let all: BTreeSet<TopicPartition> = read_by(&group).cloned().collect();
     let (ends, unread) = tokio::join!(
-        console.client.list_offsets(all.iter().cloned(), OffsetAt::Latest),
+        visitor.client.list_offsets(all.iter().cloned(), OffsetAt::Latest),
         unread(&console, group.committed.iter()),
     );
     let unread = group.committed.keys().zip(unread).filter_map(|(at, unread)| Some((at, unread?))).collect();

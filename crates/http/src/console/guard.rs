@@ -1,4 +1,4 @@
-//! Decides which requests the console answers. It has no login, so pages of other sites must not be
+//! Decides which requests the console answers. Pages of other sites must not be
 //! able to use it through the browser of somebody who reaches it.
 //!
 //! - A name that leads to this machine may belong to another site (DNS rebinding). So `Host` must

@@ -3,7 +3,7 @@
 //! The page is in `page/`: HTML, CSS and JavaScript without a build step. It gets its data from
 //! here, as JSON: the state of the cluster from this node's metadata, everything else through a
 //! Kafka client. So any broker's console shows the whole cluster. `guard` decides which requests
-//! are answered.
+//! are answered, `login` whose they are, and `visitor` what that user sees.
 
 mod activity;
 pub(crate) mod answer;
@@ -14,13 +14,15 @@ mod feed;
 mod group;
 pub(crate) mod groups;
 mod guard;
+pub(crate) mod login;
 pub(crate) mod page;
 pub(crate) mod produce;
 pub(crate) mod query;
 pub(crate) mod records;
 #[cfg(test)]
-mod sample;
+pub(crate) mod sample;
 pub(crate) mod topics;
+mod visitor;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -31,16 +33,18 @@ use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use raftsman_broker::api::BrokerState;
 use raftsman_broker::cluster::{MetadataCache, Standing};
-use raftsman_client::{Client, ClientError, ClientOptions, Security};
-use raftsman_metadata::Authorizer;
+use raftsman_client::{ClientOptions, Security};
+use raftsman_metadata::{Authorizer, Operation, Resource};
 use raftsman_net::panics::contain_future;
 use raftsman_replica::ReplicaManager;
-use raftsman_types::BrokerId;
+use raftsman_types::{BrokerId, Caller};
 
 use answer::Failure;
 use disks::DiskCache;
 use feed::Feed;
 use guard::Guard;
+use login::Logins;
+use visitor::Clients;
 
 /// The name under which log filters and JSON logs know the console.
 pub(crate) const LOGGER: &str = "raftsman_server::console";
@@ -53,6 +57,8 @@ pub struct ConsoleOptions {
     pub bootstrap: String,
     pub security: Security,
     pub may_write: bool,
+    /// Whether visitors need a certificate, or the password of a user of this broker's listeners.
+    pub needs_login: bool,
     /// Names under which browsers may open the console, besides those of this machine.
     pub host_names: Vec<String>,
 }
@@ -63,10 +69,12 @@ pub(crate) type Shared = Arc<Parts>;
 pub(crate) struct Parts {
     node_id: BrokerId,
     pub(crate) metadata: MetadataCache,
-    pub(crate) authorizer: Authorizer,
+    authorizer: Authorizer,
+    /// `None` if visitors need no login.
+    pub(crate) logins: Option<Logins>,
     replicas: ReplicaManager,
     standing: Arc<Standing>,
-    client: Client,
+    clients: Clients,
     may_write: bool,
     guard: Guard,
     feed: Feed,
@@ -75,9 +83,8 @@ pub(crate) struct Parts {
 }
 
 impl Parts {
-    pub(crate) fn new(broker: &BrokerState, options: ConsoleOptions) -> Result<Parts, ClientError> {
+    pub(crate) fn new(broker: &BrokerState, options: ConsoleOptions) -> Parts {
         let client_options = ClientOptions {
-            client_id: "raftsman-console".to_owned(),
             security: options.security,
             connect_timeout: CONNECT_TIMEOUT,
             request_timeout: ANSWER_TIMEOUT,
@@ -85,19 +92,43 @@ impl Parts {
             ..ClientOptions::default()
         };
         let own_name = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
-        Ok(Parts {
+        let with_users = broker.config.listeners.iter().filter_map(|listener| listener.security.sasl.clone());
+        Parts {
+            logins: options.needs_login.then(|| Logins::new(broker.config.node_id, with_users.collect())),
             node_id: broker.config.node_id,
             metadata: broker.metadata.clone(),
             authorizer: broker.config.authorizer.clone(),
             replicas: broker.replicas.clone(),
             standing: broker.standing.clone(),
-            client: Client::unconnected(&options.bootstrap, client_options)?,
+            clients: Clients::new(options.bootstrap, client_options),
             may_write: options.may_write,
             guard: Guard::new(options.host_names.iter().map(String::as_str).chain([own_name.trim()])),
             feed: Feed::new(),
             disks: DiskCache::default(),
             turns: records::Turns::default(),
-        })
+        }
+    }
+
+    /// # Errors
+    /// The caller lacks the right. That is logged.
+    pub(crate) fn authorize(
+        &self,
+        caller: &Caller,
+        operation: Operation,
+        resource: Resource<'_>,
+    ) -> Result<(), Failure> {
+        if self.authorizer.is_authorized(&self.metadata.load(), caller, operation, resource) {
+            return Ok(());
+        }
+        let what = match resource {
+            Resource::Topic(name) => format!("topic {name:?}"),
+            Resource::Group(name) => format!("group {name:?}"),
+            _ => "the cluster".to_owned(),
+        };
+        Err(Failure::new(
+            StatusCode::FORBIDDEN,
+            format!("{} needs the right {operation:?} on {what}", caller.principal),
+        ))
     }
 
     /// Records the cluster's changes for the page. After a panic it goes on with the next change.

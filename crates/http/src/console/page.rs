@@ -30,6 +30,7 @@ const FILES: &[(&str, &str, &str)] = files! {
     "groups.js": SCRIPT,
     "jump.js": SCRIPT,
     "live.js": SCRIPT,
+    "login.js": SCRIPT,
     "payload.js": SCRIPT,
     "pieces.js": SCRIPT,
     "produce.js": SCRIPT,

@@ -1,20 +1,19 @@
 //! Writes a single record by hand.
 
-use axum::Extension;
 use axum::body::{Body, to_bytes};
 use axum::extract::State;
 use axum::http::StatusCode;
 use base64::prelude::{BASE64_STANDARD, Engine};
 use bytes::Bytes;
 use raftsman_client::{Producer, ProducerOptions, ProducerRecord};
-use raftsman_metadata::{Authorizer, MetadataImage, Operation, Resource};
-use raftsman_types::Caller;
+use raftsman_metadata::{Operation, Resource};
 use serde::Deserialize;
 use serde_json::json;
 
 use super::Shared;
-use super::answer::{Answer, Failure, Json, authorize};
+use super::answer::{Answer, Failure, Json};
 use super::topics;
+use super::visitor::Visitor;
 
 /// A record larger than this is written with another tool.
 const BODY_BYTES: usize = 8 << 20;
@@ -50,7 +49,7 @@ impl Payload {
     }
 }
 
-pub(crate) async fn produce(State(console): State<Shared>, Extension(caller): Extension<Caller>, body: Body) -> Answer {
+pub(crate) async fn produce(State(console): State<Shared>, visitor: Visitor, body: Body) -> Answer {
     if !console.may_write {
         let message =
             "the console may only read: set console.write.enable=true in server.properties and restart the node";
@@ -62,11 +61,13 @@ pub(crate) async fn produce(State(console): State<Shared>, Extension(caller): Ex
     let written =
         serde_json::from_slice(&body).map_err(|error| Failure::bad_request(format!("not a record: {error}")))?;
     let record = record(written)?;
-    check_topic(&console.authorizer, &console.metadata.load(), &caller, &record.topic)?;
+    // The right comes first, so that a refused user does not learn whether the topic exists.
+    console.authorize(&visitor.caller, Operation::Write, Resource::Topic(&record.topic))?;
+    topics::find(&console.metadata.load(), &record.topic)?;
     // A producer for each record costs a few requests, and no memory in between.
     let options =
-        ProducerOptions { delivery_timeout: console.client.options().api_timeout, ..ProducerOptions::default() };
-    let producer = Producer::new(console.client.clone(), options);
+        ProducerOptions { delivery_timeout: visitor.client.options().api_timeout, ..ProducerOptions::default() };
+    let producer = Producer::new(visitor.client, options);
     let acked = producer.send(record).await?.await?;
     Ok(Json(json!({ "partition": acked.partition, "offset": acked.offset })))
 }
@@ -84,29 +85,9 @@ fn record(written: Written) -> Result<ProducerRecord, Failure> {
     })
 }
 
-/// Checks the right first, so that a refused caller does not learn whether the topic exists.
-fn check_topic(authorizer: &Authorizer, image: &MetadataImage, caller: &Caller, topic: &str) -> Result<(), Failure> {
-    authorize(authorizer, image, caller, Operation::Write, Resource::Topic(topic))?;
-    topics::find(image, topic).map(drop)
-}
-
 #[cfg(test)]
 mod tests {
-    use axum::response::IntoResponse;
-    use raftsman_metadata::AuthorizerSettings;
-    use raftsman_types::Principal;
-
     use super::*;
-
-    #[test]
-    fn writing_needs_the_right_before_the_topic_is_looked_up() {
-        let (authorizer, mut image) = (Authorizer::standard(AuthorizerSettings::default()), MetadataImage::default());
-        image.allow_all_but("alice", &[(Operation::Write, Resource::Topic("t"))]);
-        for (user, status) in [("alice", StatusCode::FORBIDDEN), ("bob", StatusCode::NOT_FOUND)] {
-            let failure = check_topic(&authorizer, &image, &Caller::of(Principal::User(user.into())), "t").unwrap_err();
-            assert_eq!(failure.into_response().status(), status);
-        }
-    }
 
     fn parse(text: &str) -> Result<ProducerRecord, String> {
         let written = serde_json::from_str(text).map_err(|error| error.to_string())?;

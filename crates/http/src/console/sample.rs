@@ -1,15 +1,55 @@
-//! Metadata for tests.
+//! Metadata and a console for tests.
 
+use std::net::SocketAddr;
+use std::path::Path;
 use std::sync::Arc;
+use std::time::Duration;
 
+use raftsman_broker::cluster::{ControllerClient, MetadataCache, Standing};
+use raftsman_client::{ClientOptions, Security};
+use raftsman_log::dir::{LogDirectory, MetaProperties};
+use raftsman_log::fs::RealFs;
 use raftsman_metadata::{
-    BrokerRegistration, BrokerState, Durability, Listener, MetadataImage, PartitionImage, TopicImage,
+    Authorizer, AuthorizerSettings, BrokerRegistration, BrokerState, Durability, Listener, MetadataImage,
+    PartitionImage, TopicImage,
 };
+use raftsman_net::SaslServer;
+use raftsman_replica::{ReplicaConfig, ReplicaManager};
 use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId, IncarnationId, LeaderEpoch, PartitionEpoch, TopicId, Uuid};
+use tokio::runtime::Handle;
+
+use super::{Clients, Feed, Logins, Parts, Shared};
+
+/// The console of broker 1, with an authorizer. The user alice has the password `secret`.
+pub(crate) fn closed_console(image: MetadataImage, broker: SocketAddr, log_dir: &Path) -> Shared {
+    let node_id = BrokerId(1);
+    let directory = LogDirectory::open(Arc::new(RealFs::new()), log_dir).unwrap();
+    let directory_id = Some(DirectoryId(Uuid([1; 16])));
+    let properties = MetaProperties { cluster_id: Some("c".to_owned()), node_id, directory_id, has_joined: true };
+    directory.write_meta_properties(&properties).unwrap();
+    let standing = Arc::new(Standing::new(node_id, IncarnationId(Uuid([9; 16])), image.cluster_id.clone()));
+    let link = Arc::new(ControllerClient::new(Handle::current(), standing.clone(), Vec::new(), Security::Plaintext));
+    let short = Duration::from_millis(10);
+    let options = ClientOptions { connect_timeout: short, api_timeout: short, ..ClientOptions::default() };
+    Arc::new(Parts {
+        node_id,
+        metadata: MetadataCache::new(Arc::new(image)),
+        authorizer: Authorizer::standard(AuthorizerSettings::default()),
+        logins: Some(Logins::new(node_id, vec![Arc::new(SaslServer::plain(&[("alice", "secret")]))])),
+        replicas: ReplicaManager::open(ReplicaConfig::new(node_id), vec![directory], link, Handle::current()).unwrap(),
+        standing,
+        clients: Clients::new(broker.to_string(), options),
+        may_write: true,
+        guard: Default::default(),
+        feed: Feed::new(),
+        disks: Default::default(),
+        turns: Default::default(),
+    })
+}
 
 /// A cluster of the brokers 1 to 3 with these topics. Each partition is given by its three
 /// replicas, of which the first leads.
-pub(super) fn image(topics: &[(&str, &[[i32; 3]])]) -> MetadataImage {
+pub(crate) fn image(topics: &[(&str, &[[i32; 3]])]) -> MetadataImage {
     let mut image = MetadataImage { version: 7, cluster_id: Some("c".into()), ..MetadataImage::default() };
     image.controller = Some((BrokerId(1), 1));
     for id in 1..=3 {

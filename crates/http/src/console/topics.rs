@@ -12,6 +12,7 @@ use super::answer::{Answer, Failure, Json};
 use super::cluster::PartitionHealth;
 use super::disks::Disks;
 use super::query::Query;
+use super::visitor::Visitor;
 
 /// Topics in one answer. The page asks to type a part of the name if there are more.
 const TOPICS: usize = 2_000;
@@ -19,10 +20,10 @@ const TOPICS: usize = 2_000;
 const PARTITIONS: usize = 2_000;
 
 /// The topics whose names contain `find`, by name.
-pub(crate) async fn topics(State(console): State<Shared>, query: Query) -> Answer {
+pub(crate) async fn topics(visitor: Visitor, query: Query) -> Answer {
     let find = query.get("find").unwrap_or_default().trim().to_lowercase();
-    let disks = console.disks.load(&console.client).await;
-    let image = console.metadata.load();
+    let disks = visitor.disks().await;
+    let image = visitor.image();
     let names = image.topic_ids.iter().filter(|(name, _)| name.to_lowercase().contains(&find));
     let found: Vec<&TopicImage> = names.filter_map(|(_, id)| image.topic(*id).map(|topic| &**topic)).collect();
     let shown: Vec<Value> = found.iter().take(TOPICS).map(|topic| summary(&image, topic, &disks)).collect();
@@ -58,15 +59,15 @@ fn at(topic: &TopicImage, partition: i32) -> TopicPartition {
 }
 
 /// One topic with its partitions.
-pub(crate) async fn topic(State(console): State<Shared>, query: Query) -> Answer {
+pub(crate) async fn topic(State(console): State<Shared>, visitor: Visitor, query: Query) -> Answer {
     let image = console.metadata.load();
     let topic = find(&image, query.need("name")?)?;
     let led = topic.partitions.iter().filter(|(_, partition)| partition.leader.is_some());
     let asked: Vec<TopicPartition> = led.take(PARTITIONS).map(|(index, _)| at(topic, *index)).collect();
     let (first, last, disks) = tokio::join!(
-        console.client.list_offsets(asked.clone(), OffsetAt::Earliest),
-        console.client.list_offsets(asked, OffsetAt::Latest),
-        console.disks.load(&console.client),
+        visitor.client.list_offsets(asked.clone(), OffsetAt::Earliest),
+        visitor.client.list_offsets(asked, OffsetAt::Latest),
+        visitor.disks(),
     );
     let offset = |offsets: &ByPartition<Option<ListedOffset>>, at: &TopicPartition| {
         offsets.get(at).and_then(|found| found.as_ref().ok()).and_then(|found| *found).map(|found| found.offset)
@@ -103,10 +104,10 @@ pub(super) fn find<'a>(image: &'a MetadataImage, name: &str) -> Result<&'a Topic
 }
 
 /// The settings of a topic.
-pub(crate) async fn settings(State(console): State<Shared>, query: Query) -> Answer {
+pub(crate) async fn settings(State(console): State<Shared>, visitor: Visitor, query: Query) -> Answer {
     let name = query.need("name")?;
     find(&console.metadata.load(), name)?;
-    let entries = console.client.describe_topic_configs(&[name]).await?;
+    let entries = visitor.client.describe_topic_configs(&[name]).await?;
     let own = |entry: &ConfigEntry| entry.source == ConfigSource::TOPIC;
     Ok(Json(describe_settings(entries.first().map_or(&[], Vec::as_slice), TopicConfig::key, own)))
 }

@@ -3,6 +3,7 @@
 //!
 //! Reading order: `table` (all metrics), [`text`], `page` (the format).
 
+pub(crate) mod access;
 mod broker;
 mod clients;
 mod controller;

@@ -118,27 +118,32 @@ impl SaslServer {
         self.mechanisms().any(|mechanism| mechanism != Mechanism::OauthBearer)
     }
 
-    /// Checks a password that was typed into the console, with each mechanism that has passwords,
-    /// and writes the audit log. Returns that user's login at this listener.
-    pub async fn check_password(self: &Arc<Self>, name: &str, password: &str, from: Option<IpAddr>) -> Option<Login> {
+    /// Whether any of these listeners takes a password that was typed into the console. Writes one
+    /// line to the audit log.
+    pub async fn check_password(servers: &[Arc<SaslServer>], name: &str, password: &str, from: Option<IpAddr>) -> bool {
+        let attempt = |mechanism| Attempt { listener: "console", address: from, mechanism };
+        for server in servers {
+            if let Some(mechanism) = server.clone().mechanism_with(name.to_owned(), password.to_owned()).await {
+                let identity = Identity { name: name.into(), is_by_token: false, expires: None };
+                server.log.accepted(attempt(mechanism.name()), &identity);
+                return true;
+            }
+        }
+        if let Some(server) = servers.first() {
+            server.log.failed(attempt(""), Some(name), "no such user, or a wrong password");
+        }
+        false
+    }
+
+    /// The first mechanism for which the user has this password. Hashes one password at a time.
+    async fn mechanism_with(self: Arc<Self>, name: String, password: String) -> Option<Mechanism> {
         let turn = self.salting.clone().acquire_owned().await.ok()?;
-        let (server, given) = (self.clone(), (name.to_owned(), password.to_owned()));
         let checked = tokio::task::spawn_blocking(move || {
             let _turn = turn;
-            let fits = |mechanism| server.verifier.has_password(mechanism, &given.0, &given.1, server.credentials());
-            server.mechanisms().find(|mechanism| fits(*mechanism))
+            let fits = |mechanism| self.verifier.has_password(mechanism, &name, &password, self.credentials());
+            self.mechanisms().find(|mechanism| fits(*mechanism))
         });
-        let mechanism = checked.await.ok().flatten();
-        let attempt = Attempt { listener: "console", address: from, mechanism: mechanism.map_or("", Mechanism::name) };
-        let Some(mechanism) = mechanism else {
-            self.log.failed(attempt, Some(name), "no such user, or a wrong password");
-            return None;
-        };
-        self.log.accepted(attempt, &Identity { name: name.into(), is_by_token: false, expires: None });
-        Some(match mechanism {
-            Mechanism::Scram(variant) => Login::scram(variant, name, password),
-            _ => Login::plain(name, password),
-        })
+        checked.await.ok().flatten()
     }
 
     pub(super) fn session_lifetime(&self, mechanism: Mechanism) -> Option<Duration> {

@@ -165,10 +165,10 @@ fn scram_knows_the_node_at_once_and_users_and_tokens_with_the_metadata() {
 fn a_typed_password_is_checked_with_each_mechanism() {
     let listener = Listener::with_scram(None);
     listener.server.use_credentials(Arc::new(Metadata));
-    let check = |name, password| listener.runtime.block_on(listener.server.check_password(name, password, None));
-    listener.log_in(&check("ann", "pw").unwrap()).unwrap();
-    listener.log_in(&check("bob", "plain").unwrap()).unwrap();
-    assert!(check("ann", "plain").is_none() && check("eve", "").is_none());
+    let servers = [Arc::new(SaslServer::plain(&[("cy", "first")])), listener.server.clone()];
+    let check = |name, password| listener.runtime.block_on(SaslServer::check_password(&servers, name, password, None));
+    assert!(check("ann", "pw") && check("bob", "plain") && check("cy", "first"));
+    assert!(!check("ann", "plain") && !check("eve", ""));
 }
 
 #[test]

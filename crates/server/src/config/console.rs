@@ -1,10 +1,12 @@
+use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use raftsman_broker::config::SecurityProtocol;
+use raftsman_net::ClientAuth;
 use raftsman_settings::{Setting, node};
 
 use super::input::{ConfigError, Settings, Warning};
-use super::listeners::{ListenerMap, join_host_port, parse_host_port};
+use super::listeners::{CONSOLE, Endpoint, ListenerMap, is_https, join_host_port, parse_host_port, tls_settings};
 
 const KEY: Setting<String> = node::CONSOLE_LISTENER;
 
@@ -17,16 +19,18 @@ pub struct ConsoleConfig {
     /// Whether `console.listener` was set. If not, a port in use is no mistake of the user.
     pub is_given: bool,
     pub may_write: bool,
+    pub needs_login: bool,
     /// Names under which browsers may open the console, besides those of this machine.
     pub host_names: Vec<String>,
 }
 
 impl ConsoleConfig {
-    /// Only brokers have a console. It reads topics as the broker itself, without a login, so it is
-    /// off by default where clients have to log in.
+    /// Only brokers have a console. Where clients have to log in and its visitors do not, it is off
+    /// by default.
     pub(super) fn derive(
         settings: &Settings,
         listeners: &ListenerMap,
+        has_authorizer: bool,
         warnings: &mut Vec<Warning>,
     ) -> Result<Option<ConsoleConfig>, ConfigError> {
         let is_given = settings.is_given(KEY);
@@ -35,7 +39,8 @@ impl ConsoleConfig {
             return Ok(None);
         }
         // People copy the address from their browser.
-        let address = text.strip_prefix("http://").unwrap_or(text).trim_end_matches('/');
+        let address =
+            text.strip_prefix("http://").or(text.strip_prefix("https://")).unwrap_or(text).trim_end_matches('/');
         let allowed = "host:port, as in 127.0.0.1:7092, or none";
         let (host, port) = parse_host_port(address).ok_or_else(|| settings.refuse(KEY, allowed))?;
         if listeners.broker.is_empty() {
@@ -43,13 +48,25 @@ impl ConsoleConfig {
             warnings.extend(is_given.then_some(Warning::Assumed(ignored)));
             return Ok(None);
         }
-        let needs_login =
-            listeners.broker.iter().any(|l| listeners.protocols.of(&l.name) != Some(SecurityProtocol::Plaintext));
-        if needs_login && !is_given {
+        let mut is_closed = false;
+        for listener in &listeners.broker {
+            is_closed |= identifies_clients(settings, listeners, &listener.name)?;
+        }
+        // Earlier releases had such clusters, and a console without a login for them.
+        let has_plain_alone =
+            !has_authorizer && listeners.broker.iter().all(|it| is_open_or_plain(settings, listeners, it));
+        let needs_login = settings.get(node::CONSOLE_LOGIN_ENABLE).unwrap_or(is_closed && !has_plain_alone);
+        if is_closed && !needs_login && !is_given {
             return Ok(None);
         }
         let may_write = settings.flag(node::CONSOLE_WRITE_ENABLE);
-        if !is_loopback(&host) {
+        if !is_loopback(&host) && needs_login && !is_https(settings, listeners, CONSOLE) {
+            warnings.push(Warning::Assumed(format!(
+                "console.listener is open to other machines without TLS, so passwords can be read on the way to {}: set \
+                 listener.name.console.ssl.keystore.location, or put a proxy with TLS in front of it",
+                join_host_port(&host, port)
+            )));
+        } else if !is_loopback(&host) && !needs_login && !has_authorizer {
             let what = if may_write { "read and write" } else { "read" };
             warnings.push(Warning::Assumed(format!(
                 "console.listener is open to other machines: everybody who reaches {} may {what} all topics without a login",
@@ -57,7 +74,28 @@ impl ConsoleConfig {
             )));
         }
         let host_names = settings.list(node::CONSOLE_HOST_NAMES).into_iter().map(str::to_ascii_lowercase).collect();
-        Ok(Some(ConsoleConfig { host, port, is_given, may_write, host_names }))
+        Ok(Some(ConsoleConfig { host, port, is_given, may_write, needs_login, host_names }))
+    }
+}
+
+fn identifies_clients(settings: &Settings, listeners: &ListenerMap, name: &str) -> Result<bool, ConfigError> {
+    Ok(match listeners.protocols.of(name) {
+        Some(SecurityProtocol::Plaintext) => false,
+        Some(SecurityProtocol::Ssl) => {
+            tls_settings(settings, listeners, name, &BTreeMap::new())?.client_auth() == ClientAuth::Required
+        }
+        _ => true,
+    })
+}
+
+fn is_open_or_plain(settings: &Settings, listeners: &ListenerMap, listener: &Endpoint) -> bool {
+    let mechanisms = node::SASL_ENABLED_MECHANISMS.of_login(&listener.name, "PLAIN", |key| settings.is_given(key));
+    match listeners.protocols.of(&listener.name) {
+        Some(SecurityProtocol::Plaintext) => true,
+        Some(SecurityProtocol::SaslPlaintext) => {
+            settings.list(&mechanisms).iter().any(|it| it.eq_ignore_ascii_case("PLAIN"))
+        }
+        _ => false,
     }
 }
 
@@ -110,16 +148,23 @@ mod tests {
     }
 
     #[test]
-    fn where_clients_log_in_there_is_none_unless_it_is_set() {
+    fn a_closed_cluster_has_a_login_unless_it_has_plain_alone() {
         let module = "org.apache.kafka.common.security.plain.PlainLoginModule required username=\"a\" password=\"p\" \
                       user_a=\"p\";";
         let sasl = [
             ("listeners", "SASL_PLAINTEXT://:9092,CONTROLLER://:9093"),
             ("listener.name.sasl_plaintext.plain.sasl.jaas.config", module),
+            ("sasl.enabled.mechanisms", "PLAIN"),
         ];
-        assert_eq!(load(&sasl).unwrap().0, None);
-        let asked = [&sasl[..], &[(KEY.name(), "127.0.0.1:7092")]].concat();
-        assert!(load(&asked).unwrap().0.is_some());
+        let needs_login = |more: &[(&str, &str)]| load(&[&sasl[..], more].concat()).unwrap().0.map(|it| it.needs_login);
+        assert_eq!(needs_login(&[]), None);
+        assert_eq!(needs_login(&[(KEY.name(), "127.0.0.1:7092")]), Some(false));
+        let authorizer = ("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer");
+        let scram = ("listener.name.sasl_plaintext.sasl.enabled.mechanisms", "SCRAM-SHA-512");
+        for closing in [("console.login.enable", "true"), authorizer, scram] {
+            assert_eq!(needs_login(&[closing]), Some(true), "{closing:?}");
+        }
+        assert_eq!(needs_login(&[scram, ("console.login.enable", "false")]), None);
     }
 
     #[test]

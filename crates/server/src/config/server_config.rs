@@ -2,6 +2,7 @@ use std::fs;
 use std::net::ToSocketAddrs;
 use std::path::{Path, PathBuf};
 
+use raftsman_http::BearerToken;
 use raftsman_metadata::AuthorizerSettings;
 use raftsman_settings::{Setting, node};
 
@@ -42,6 +43,7 @@ pub struct ServerConfig {
     /// Host and port of the HTTP health endpoint, from `health.listener`, which Kafka does not
     /// have.
     pub health_listener: Option<(String, u16)>,
+    pub metrics_token: Option<BearerToken>,
     /// `None` if the node has no console.
     pub console: Option<ConsoleConfig>,
     /// 1 if `offsets.topic.replication.factor` is not set and this node is the only controller.
@@ -107,7 +109,7 @@ impl ServerConfig {
         warnings.extend(own_cluster::check(&settings, alone, &log_dirs)?);
         listeners::check_effect(&settings, &listeners, warnings)?;
         warnings.extend(listeners::warnings(&settings, &listeners));
-        let console = ConsoleConfig::derive(&settings, &listeners, warnings)?;
+        let console = ConsoleConfig::derive(&settings, &listeners, authorizer.is_some(), warnings)?;
         Ok(ServerConfig {
             roles,
             node_id,
@@ -118,6 +120,7 @@ impl ServerConfig {
             log_dirs,
             metadata_log_dir,
             health_listener: health_listener(&settings)?,
+            metrics_token: metrics_token(&settings)?,
             console,
             offsets_topic_replication_factor,
             transactions_topic_replication_factor,
@@ -223,6 +226,20 @@ fn check_sessions(settings: &Settings) -> Result<(), ConfigError> {
         return Err(settings.refuse(node::BROKER_SESSION_TIMEOUT_MS, allowed));
     }
     Ok(())
+}
+
+/// An empty token ends the start, because it usually comes from a secret that is missing.
+fn metrics_token(settings: &Settings) -> Result<Option<BearerToken>, ConfigError> {
+    let key = node::METRICS_BEARER_TOKEN;
+    match settings.as_written(key.name()).map(str::trim) {
+        None => Ok(None),
+        Some(token) if !token.is_empty() && token.bytes().all(|byte| byte.is_ascii_graphic()) => {
+            Ok(Some(BearerToken::new(token)))
+        }
+        Some(_) => Err(ConfigError::Contradiction(format!(
+            "{key} is empty or has characters that an HTTP header cannot hold: set letters and digits, or remove it"
+        ))),
+    }
 }
 
 fn health_listener(settings: &Settings) -> Result<Option<(String, u16)>, ConfigError> {

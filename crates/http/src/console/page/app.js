@@ -6,8 +6,9 @@ import { duration, times } from './format.js';
 import { groups, group } from './groups.js';
 import { openJump } from './jump.js';
 import { follow, live, onChange } from './live.js';
+import { showLogin, showUser } from './login.js';
 import { sentence, trouble } from './pieces.js';
-import { pause } from './server.js';
+import { loginDemanded, pause } from './server.js';
 import { topics, topic } from './topics.js';
 
 const main = document.getElementById('view');
@@ -234,7 +235,15 @@ document.getElementById('theme').onclick = () => theme(true);
 document.getElementById('help').onclick = help;
 document.getElementById('jump').onclick = openJump;
 theme(false);
-onChange(() => { notice(); current?.redraw(); }, new AbortController().signal);
+onChange(() => { notice(); showUser(live.cluster ?? {}); current?.redraw(); }, new AbortController().signal);
+loginDemanded.then(demand => {
+  current?.stop.abort();
+  removeEventListener('hashchange', open);
+  removeEventListener('keydown', onKey);
+  live.lostAt = null;
+  notice();
+  showLogin(main, demand);
+});
 setInterval(() => live.lostAt && notice(), 1000);
 open();
 follow();

@@ -182,8 +182,10 @@ export function broker(page, id) {
   page.title(`Broker ${id}`);
   let directories = null;
   let settings = null;
+  let isHidden = false;
   page.every(10000, async () => {
     const answer = await ask('disks', {}, { signal: page.signal });
+    isHidden = answer.isHidden;
     directories = answer.brokers.find(({ broker }) => String(broker) === id)?.directories ?? [];
     settings ??= (await ask('broker-settings', { id }, { signal: page.signal })).settings;
   });
@@ -201,7 +203,7 @@ export function broker(page, id) {
         h('dl.facts', {}, fact('Address', found.address), fact('Leads', plural(found.leaders, 'partition')),
           fact('Replicas', number(found.replicas)), fact('Behind', number(found.behind)), found.rack && fact('Rack', found.rack))),
       found.state !== 'down' && stale(page),
-      h('section', {}, h('h2', {}, 'Disks'), directories === null ? loading() : directoryTable(directories, found)),
+      !isHidden && h('section', {}, h('h2', {}, 'Disks'), directories === null ? loading() : directoryTable(directories, found)),
       settings && h('section', {}, h('h2', {}, 'Settings'), settingsList(page, settings, 'this broker')),
     ];
   };

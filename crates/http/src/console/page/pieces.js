@@ -11,7 +11,7 @@ export const loading = () => h('p.loading', { role: 'status' }, 'Loading');
 
 // What is shown instead of data that cannot be loaded.
 export function trouble(error, retry) {
-  const title = error.status === 404 ? 'Not there' : 'That did not work';
+  const title = { 403: 'Not allowed', 404: 'Not there' }[error.status] ?? 'That did not work';
   return h('section.trouble', { 'data-key': 'trouble' },
     h('h1', {}, title),
     h('p', {}, sentence(error.message)),
@@ -20,7 +20,7 @@ export function trouble(error, retry) {
 }
 
 // Why the data on the page is not refreshed any more.
-export const stale = page => page.failure && h('p.stale', { role: 'status' }, `Not up to date: ${page.failure.message}`);
+export const stale = page => page.failure && h('p.stale', { role: 'status' }, `${page.failure.status === 403 ? 'Not allowed' : 'Not up to date'}: ${page.failure.message}`);
 
 export const empty = (title, ...advice) => h('div.empty', {}, h('p', {}, h('strong', {}, title)), advice.length > 0 && h('p', {}, advice));
 

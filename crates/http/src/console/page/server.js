@@ -7,6 +7,10 @@ export class Failure extends Error {
   }
 }
 
+// Resolves with the node's answer once it asks for a login.
+let demandLogin;
+export const loginDemanded = new Promise(resolve => { demandLogin = resolve; });
+
 export async function ask(name, parameters = {}, { signal, body } = {}) {
   const given = Object.entries(parameters).filter(([, value]) => value !== undefined && value !== null && value !== '');
   const query = new URLSearchParams(given).toString();
@@ -23,6 +27,11 @@ export async function ask(name, parameters = {}, { signal, body } = {}) {
     if (error.name === 'AbortError') throw error;
     return { error: `The answer is not what this page expects (HTTP ${response.status}): reload the page` };
   });
+  if (response.status === 401 && name !== 'login') {
+    demandLogin(answer);
+    // The page is loaded again after the login, so nothing has to go on.
+    return new Promise(() => {});
+  }
   if (!response.ok) throw new Failure(answer.error ?? `HTTP ${response.status}`, response.status);
   return answer;
 }

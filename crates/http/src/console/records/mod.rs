@@ -24,6 +24,7 @@ use super::Shared;
 use super::answer::{Answer, Failure, Json};
 use super::query::Query;
 use super::topics;
+use super::visitor::Visitor;
 use filter::Filter;
 use scan::{Direction, Scan, Search};
 
@@ -122,7 +123,7 @@ fn cursor(scans: &[Scan], direction: Direction) -> String {
 }
 
 /// A part of a search.
-pub(crate) async fn records(State(console): State<Shared>, query: Query) -> Answer {
+pub(crate) async fn records(State(console): State<Shared>, visitor: Visitor, query: Query) -> Answer {
     let name = query.need("topic")?;
     let partitions = partitions(&console, name, query.number("partition")?)?;
     let start = Start::of(&query)?;
@@ -132,7 +133,7 @@ pub(crate) async fn records(State(console): State<Shared>, query: Query) -> Answ
         limit: query.number("limit")?.unwrap_or(RECORDS).clamp(1, RECORDS_MAX),
         read_committed: query.get("isolation") != Some("uncommitted"),
     };
-    let client = &console.client;
+    let client = &visitor.client;
     if query.get("tail").is_some() {
         let _turn = Turns::take(&console.turns.tails).await?;
         return tail(client, partitions, start, &search).await;
@@ -246,7 +247,7 @@ async fn tail(client: &Client, partitions: Vec<TopicPartition>, mut start: Start
 }
 
 /// A single record, as a whole.
-pub(crate) async fn record(State(console): State<Shared>, query: Query) -> Answer {
+pub(crate) async fn record(State(console): State<Shared>, visitor: Visitor, query: Query) -> Answer {
     let missing = |name: &str| Failure::bad_request(format!("the parameter {name} is missing"));
     let partition = query.number("partition")?.ok_or_else(|| missing("partition"))?;
     let offset: i64 = query.number("offset")?.ok_or_else(|| missing("offset"))?;
@@ -254,7 +255,7 @@ pub(crate) async fn record(State(console): State<Shared>, query: Query) -> Answe
     let _turn = Turns::take(&console.turns.searches).await?;
     // Of the batches, only the one with the record is read.
     let request = ReadRequest { from: offset.max(0), max_bytes: 1, max_wait: Duration::ZERO, read_committed: false };
-    let read = console.client.read_records(&at, request).await;
+    let read = visitor.client.read_records(&at, request).await;
     let gone = || {
         Failure::not_found(format!(
             "there is no record at offset {offset} of {at}: it was deleted or compacted, or it is the marker of a transaction"

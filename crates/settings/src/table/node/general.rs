@@ -27,13 +27,18 @@ settings! {
         "Directory for the cluster's metadata. The first of log.dirs unless set."
     HEALTH_LISTENER: String = "health.listener", TEXT, none, AtStart, Live WhereSet;
         "host:port of an HTTP endpoint with /health, /serving, /ready and /metrics. There is none unless set."
+    METRICS_BEARER_TOKEN: String = "metrics.bearer.token", PASSWORD, none, AtStart, Live WhereSet;
+        "A secret that requests for /metrics have to send as Authorization: Bearer, unless they have a client certificate."
     CONSOLE_LISTENER: String = "console.listener", TEXT, "127.0.0.1:7092", AtStart, Live WhereSet;
-        "host:port of the console, a page that shows the cluster and its records, or none. Where brokers or clients have \
-         to log in, there is none unless set."
+        "host:port of the console, a page that shows the cluster and its records, or none. With SASL/PLAIN, no TLS \
+         and no authorizer there is none unless this or console.login.enable is set."
+    CONSOLE_LOGIN_ENABLE: bool = "console.login.enable", BOOLEAN, none, AtStart, Live WhereSet;
+        "Whether visitors of the console need a user's password or a client certificate. Unless set, they do if a listener \
+         has SASL or requires certificates, except with SASL/PLAIN, no TLS and no authorizer."
     CONSOLE_HOST_NAMES: List = "console.host.names", LIST, "", AtStart, Live WhereSet;
         "Further names under which browsers may open the console, for example that of a proxy in front of it."
     CONSOLE_WRITE_ENABLE: bool = "console.write.enable", BOOLEAN, "false", AtStart, Live WhereSet;
-        "Allows everybody who reaches the console to write records to topics."
+        "Allows visitors of the console to write records to topics. With an authorizer they also need Write on the topic."
     CONTROLLED_SHUTDOWN_ENABLE: bool = "controlled.shutdown.enable", BOOLEAN, "true", AtStart, Live;
         "Hands the broker's leaderships over before it stops."
     BACKGROUND_THREADS: i32 = "background.threads", int(1), "10", NotYet, Idle;

@@ -1,0 +1,59 @@
+// The login of a closed cluster's console.
+
+import { h, update } from './dom.js';
+import { sentence } from './pieces.js';
+import { ask } from './server.js';
+
+/**
+ * Replaces the whole page.
+ * @param {HTMLElement} main
+ * @param {{ error: string, takesPasswords: boolean }} demand The node's answer to a request without a user.
+ */
+export function showLogin(main, demand) {
+  document.title = 'Log in · Raftsman';
+  document.body.dataset.login = '';
+  for (const dialog of document.querySelectorAll('dialog')) dialog.close();
+  if (!demand.takesPasswords) {
+    main.replaceChildren(h('section.login', {}, h('h1', {}, 'A certificate is needed'), h('p.soft', {}, sentence(demand.error))));
+    return;
+  }
+  const name = h('input', { 'aria-label': 'Name', autocomplete: 'username', autocapitalize: 'none', spellcheck: 'false', required: true });
+  const password = h('input', { 'aria-label': 'Password', type: 'password', autocomplete: 'current-password', required: true });
+  const problem = h('p.stale', { hidden: true, role: 'alert' });
+  const button = h('button.primary', {}, 'Log in');
+
+  /** @param {Event} event */
+  async function logIn(event) {
+    event.preventDefault();
+    button.disabled = true;
+    try {
+      await ask('login', {}, { body: { name: name.value.trim(), password: password.value } });
+      location.reload();
+    } catch (error) {
+      update(problem, sentence(error instanceof Error ? error.message : String(error)));
+      problem.hidden = false;
+      button.disabled = false;
+      password.select();
+    }
+  }
+
+  main.replaceChildren(h('form.login', { onsubmit: logIn },
+    h('h1', {}, 'Log in'),
+    h('p.soft', {}, 'Use the name and password that you give to a Kafka client.'),
+    h('label.field', {}, h('span', {}, 'Name'), name),
+    h('label.field', {}, h('span', {}, 'Password'), password),
+    problem,
+    button,
+    !isSecureContext && h('p.soft', {}, 'This connection is not encrypted: others on the network can read your password.')));
+  name.focus();
+}
+
+/**
+ * Shows the user's name in the bar, and the way out of a session.
+ * @param {{ user?: string, hasSession?: boolean }} cluster
+ */
+export function showUser({ user, hasSession }) {
+  const logOut = () => ask('logout', {}, { body: {} }).finally(() => location.reload());
+  update(document.getElementById('user'), user && h('span', { title: user }, user),
+    hasSession && h('button.quiet', { type: 'button', onclick: logOut }, 'Log out'));
+}

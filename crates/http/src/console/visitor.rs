@@ -1,0 +1,101 @@
+//! The user of a request, and the cluster as that user may see it.
+
+use std::collections::VecDeque;
+use std::sync::Arc;
+
+use axum::extract::FromRequestParts;
+use axum::http::StatusCode;
+use axum::http::request::Parts;
+use parking_lot::Mutex;
+use raftsman_broker::api::console_client_id;
+use raftsman_client::{Client, ClientError, ClientOptions};
+use raftsman_metadata::{MetadataImage, Operation, Resource};
+use raftsman_types::Caller;
+
+use super::Shared;
+use super::answer::Failure;
+use super::disks::Disks;
+use super::login::HasSession;
+
+/// The most users whose connections to brokers are kept.
+const CLIENTS_MAX: usize = 16;
+
+/// What handlers know of a request's user.
+pub(crate) struct Visitor {
+    pub caller: Caller,
+    pub has_session: bool,
+    /// Brokers judge its requests by the user's rights.
+    pub client: Client,
+    console: Shared,
+}
+
+impl FromRequestParts<Shared> for Visitor {
+    type Rejection = Failure;
+
+    async fn from_request_parts(request: &mut Parts, console: &Shared) -> Result<Visitor, Failure> {
+        let unnamed = || Failure::new(StatusCode::INTERNAL_SERVER_ERROR, "the listener has not named the caller");
+        let caller = request.extensions.get::<Caller>().cloned().ok_or_else(unnamed)?;
+        let client = console.clients.of(console.authorizer.is_configured().then_some(&caller))?;
+        let has_session = request.extensions.get::<HasSession>().is_some();
+        Ok(Visitor { caller, has_session, client, console: console.clone() })
+    }
+}
+
+impl Visitor {
+    /// For lists. A refusal is not logged.
+    pub fn may_describe(&self, resource: Resource<'_>) -> bool {
+        self.console.authorizer.permits(&self.console.metadata.load(), &self.caller, Operation::Describe, resource)
+    }
+
+    /// The metadata without the topics that the user may not describe.
+    pub fn image(&self) -> Arc<MetadataImage> {
+        let (all, authorizer) = (self.console.metadata.load(), &self.console.authorizer);
+        if !authorizer.is_enforcing() {
+            return all;
+        }
+        let mut visible = (*all).clone();
+        for (name, id) in &all.topic_ids {
+            if !authorizer.permits(&all, &self.caller, Operation::Describe, Resource::Topic(name)) {
+                visible.topic_ids.remove(name);
+                visible.topics.remove(id);
+            }
+        }
+        Arc::new(visible)
+    }
+
+    /// Empty if the user may not describe the cluster, which DescribeLogDirs needs.
+    pub(super) async fn disks(&self) -> Arc<Disks> {
+        match self.may_describe(Resource::Cluster) {
+            true => self.console.disks.load(&self.client).await,
+            false => Arc::default(),
+        }
+    }
+}
+
+/// A Kafka client for each recent user.
+pub(super) struct Clients {
+    bootstrap: String,
+    options: ClientOptions,
+    /// The one that was used last comes first.
+    recent: Mutex<VecDeque<Client>>,
+}
+
+impl Clients {
+    pub fn new(bootstrap: String, options: ClientOptions) -> Clients {
+        Clients { bootstrap, options, recent: Mutex::default() }
+    }
+
+    /// Without an authorizer there is no `user`, and all share one client.
+    fn of(&self, user: Option<&Caller>) -> Result<Client, ClientError> {
+        let client_id = console_client_id(user);
+        let mut recent = self.recent.lock();
+        let position = recent.iter().position(|client| client.options().client_id == client_id);
+        let client = match position.and_then(|position| recent.remove(position)) {
+            Some(client) => client,
+            None => Client::unconnected(&self.bootstrap, ClientOptions { client_id, ..self.options.clone() })?,
+        };
+        recent.push_front(client.clone());
+        recent.truncate(CLIENTS_MAX);
+        Ok(client)
+    }
+}

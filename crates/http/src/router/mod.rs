@@ -1,0 +1,122 @@
+//! All routes of a node, and the right that each needs. Each listener serves only its own part,
+//! because the console shows records and `health.listener` is open to every monitoring system.
+
+#[cfg(test)]
+mod tests;
+
+use axum::extract::{Request, State};
+use axum::middleware::{Next, from_fn_with_state};
+use axum::response::Response;
+use axum::routing::{MethodRouter, get, post};
+use axum::{Extension, Router};
+use raftsman_metadata::Operation::{self, Describe, DescribeConfigs, Read};
+use raftsman_metadata::Resource;
+use raftsman_types::{Caller, Principal};
+
+use crate::console::answer::Failure;
+use crate::console::login::{self, HasSession};
+use crate::console::query::Query;
+use crate::console::{Shared, brokers, cluster, groups, page, produce, protect, records, topics, unknown_request};
+use crate::health::{self, NodeHandles};
+use crate::metrics;
+
+/// What is checked before a handler of the console runs. Where the console has a login, everything
+/// but `Nothing` needs a user.
+#[derive(Debug, Clone, Copy)]
+enum Needs {
+    Nothing,
+    /// The handler leaves out what the user may not describe, or checks a name in the body.
+    User,
+    Cluster(Operation),
+    /// A right on the topic that this parameter of the URL names.
+    Topic(Operation, &'static str),
+    /// A right on the group that this parameter of the URL names.
+    Group(Operation, &'static str),
+}
+
+type Table = Vec<(&'static str, MethodRouter<Shared>, Needs)>;
+
+/// Only `/metrics` names topics and groups, so the others are open.
+fn health_routes(node: &NodeHandles) -> Vec<(&'static str, MethodRouter<NodeHandles>)> {
+    vec![
+        ("/health", get(health::health)),
+        ("/ready", get(health::ready)),
+        ("/serving", get(health::serving)),
+        ("/metrics", get(health::metrics).route_layer(from_fn_with_state(node.clone(), metrics::access::check))),
+    ]
+}
+
+fn page_routes() -> Table {
+    vec![("/", get(page::index), Needs::Nothing), ("/{file}", get(page::asset), Needs::Nothing)]
+}
+
+/// The routes under `/api`.
+fn data_routes() -> Table {
+    vec![
+        ("/login", post(login::log_in), Needs::Nothing),
+        ("/logout", post(login::log_out), Needs::Nothing),
+        ("/cluster", get(cluster::cluster), Needs::User),
+        ("/disks", get(brokers::disks), Needs::User),
+        ("/broker-settings", get(brokers::settings), Needs::Cluster(DescribeConfigs)),
+        ("/moves", get(brokers::moves), Needs::User),
+        ("/topics", get(topics::topics), Needs::User),
+        ("/topic", get(topics::topic), Needs::Topic(Describe, "name")),
+        ("/topic-settings", get(topics::settings), Needs::Topic(DescribeConfigs, "name")),
+        ("/records", get(records::records), Needs::Topic(Read, "topic")),
+        ("/record", get(records::record), Needs::Topic(Read, "topic")),
+        ("/record", post(produce::produce), Needs::User),
+        ("/groups", get(groups::groups), Needs::User),
+        ("/group", get(groups::group), Needs::Group(Describe, "name")),
+    ]
+}
+
+pub(crate) fn health(node: NodeHandles) -> Router {
+    let routes = health_routes(&node).into_iter();
+    routes.fold(Router::new(), |router, (path, handler)| router.route(path, handler)).with_state(node)
+}
+
+pub(crate) fn console(console: Shared) -> Router {
+    router(page_routes(), &console)
+        .nest("/api", router(data_routes(), &console).fallback(unknown_request))
+        .layer(from_fn_with_state(console.clone(), protect))
+        .with_state(console)
+}
+
+fn router(table: Table, console: &Shared) -> Router<Shared> {
+    table.into_iter().fold(Router::new(), |router, (path, handler, needs)| {
+        router.route(path, handler.route_layer(from_fn_with_state((needs, console.clone()), check)))
+    })
+}
+
+/// The user is that of the connection's certificate, else that of the request's session.
+async fn check(
+    State((needs, console)): State<(Needs, Shared)>,
+    Extension(mut caller): Extension<Caller>,
+    query: Query,
+    mut request: Request,
+    next: Next,
+) -> Result<Response, Failure> {
+    let name = |parameter| query.get(parameter).unwrap_or_default();
+    let right = match needs {
+        Needs::Nothing => return Ok(next.run(request).await),
+        Needs::User => None,
+        Needs::Cluster(operation) => Some((operation, Resource::Cluster)),
+        Needs::Topic(operation, parameter) => Some((operation, Resource::Topic(name(parameter)))),
+        Needs::Group(operation, parameter) => Some((operation, Resource::Group(name(parameter)))),
+    };
+    let logins = console.logins.as_ref().filter(|_| caller.principal == Principal::anonymous());
+    let session = logins.map(|logins| (logins, request.headers().clone()));
+    if let Some((logins, headers)) = &session {
+        let Some(user) = logins.user(headers, &console.metadata.load()) else { return Ok(logins.demand()) };
+        caller.principal = user;
+        request.extensions_mut().insert(caller.clone());
+        request.extensions_mut().insert(HasSession);
+    }
+    if let Some((operation, resource)) = right {
+        console.authorize(&caller, operation, resource)?;
+    }
+    let response = next.run(request).await;
+    // Some requests wait for news, and the session may have ended meanwhile.
+    let ended = session.filter(|(logins, headers)| logins.user(headers, &console.metadata.load()).is_none());
+    Ok(ended.map_or(response, |(logins, _)| logins.demand()))
+}

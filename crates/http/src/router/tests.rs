@@ -1,0 +1,191 @@
+//! Walks all routes as callers without a login or without rights.
+
+use std::net::TcpListener;
+use std::sync::Arc;
+use std::time::SystemTime;
+
+use axum::body::{Body, to_bytes};
+use axum::http::header::{AUTHORIZATION, COOKIE, HeaderName, RETRY_AFTER, SET_COOKIE};
+use raftsman_metadata::{Acl, Authorizer, AuthorizerSettings, MetadataImage};
+use raftsman_net::listener::IsEncrypted;
+use raftsman_types::{ScramCredential, ScramMechanism};
+use serde_json::{Value, json};
+use tempfile::TempDir;
+use tokio::sync::watch;
+use tower::ServiceExt;
+
+use super::*;
+use crate::console::sample;
+use crate::health::Status;
+use crate::metrics::Measured;
+use crate::metrics::access::BearerToken;
+
+const ANONYMOUS: &str = "ANONYMOUS";
+
+/// A request for each data route that needs a user, with its status for a user without rights.
+/// `NAME` stands for a topic or group.
+const WALK: &[(&str, &str, u16)] = &[
+    ("/cluster", "", 200),
+    ("/disks", "", 200),
+    ("/broker-settings?id=1", "", 403),
+    ("/moves", "", 200),
+    ("/topics?find=NAME", "", 200),
+    ("/topic?name=NAME", "", 403),
+    ("/topic-settings?name=NAME", "", 403),
+    ("/records?topic=NAME", "", 403),
+    ("/record?topic=NAME&partition=0&offset=0", "", 403),
+    ("/record", r#"{"topic":"NAME"}"#, 403),
+    // The list comes from brokers, and those of this test do not answer.
+    ("/groups?topic=NAME", "", 502),
+    ("/group?name=NAME", "", 403),
+];
+
+/// Sends a POST if there is a body. `user` is the principal of the connection.
+async fn send(router: &Router, user: &str, uri: &str, body: &str, header: Option<(HeaderName, &str)>) -> Response {
+    let request = if body.is_empty() { axum::http::Request::get(uri) } else { axum::http::Request::post(uri) };
+    let request = header.into_iter().fold(request, |request, (name, value)| request.header(name, value));
+    let request = request.header("host", "localhost").header("x-raftsman-console", "1");
+    let request = request.extension(Caller::of(Principal::User(user.into()))).extension(IsEncrypted(true));
+    router.clone().oneshot(request.body(Body::from(body.to_owned())).unwrap()).await.unwrap()
+}
+
+async fn read(response: Response) -> (u16, String) {
+    let status = response.status().as_u16();
+    (status, String::from_utf8(to_bytes(response.into_body(), usize::MAX).await.unwrap().to_vec()).unwrap())
+}
+
+/// A console with a login for alice and an authorizer. Its broker never answers.
+fn closed(acls: impl IntoIterator<Item = Acl>) -> (Router, Shared, (TcpListener, TempDir)) {
+    let image = sample::image(&[("orders", &[[1, 2, 3]]), ("payroll", &[[1, 2, 3], [2, 3, 1]])]);
+    let (broker, log_dir) = (TcpListener::bind("127.0.0.1:0").unwrap(), tempfile::tempdir().unwrap());
+    let image = MetadataImage { acls: acls.into_iter().collect(), ..image };
+    let parts = sample::closed_console(image, broker.local_addr().unwrap(), log_dir.path());
+    (console(parts.clone()), parts, (broker, log_dir))
+}
+
+async fn log_in(router: &Router, password: &str) -> Response {
+    send(router, ANONYMOUS, "/api/login", &json!({ "name": "alice", "password": password }).to_string(), None).await
+}
+
+async fn session(router: &Router) -> String {
+    let response = log_in(router, "secret").await;
+    let (cookie, attributes) = response.headers()[SET_COOKIE].to_str().unwrap().split_once("; ").unwrap();
+    assert_eq!(attributes, "Max-Age=43200; HttpOnly; SameSite=Strict; Secure");
+    cookie.to_owned()
+}
+
+#[test]
+fn the_walk_covers_every_route() {
+    let walked: Vec<_> = WALK.iter().filter_map(|(uri, ..)| uri.split('?').next()).collect();
+    let (open, checked): (Vec<_>, Vec<_>) =
+        data_routes().into_iter().chain(page_routes()).partition(|(.., needs)| matches!(needs, Needs::Nothing));
+    assert_eq!(checked.iter().map(|(path, ..)| *path).collect::<Vec<_>>(), walked);
+    assert_eq!(open.iter().map(|(path, ..)| *path).collect::<Vec<_>>(), ["/login", "/logout", "/", "/{file}"]);
+    let of_health = health_routes(&node(Authorizer::NONE, None)).into_iter().map(|(path, _)| path);
+    assert_eq!(of_health.collect::<Vec<_>>(), ["/health", "/ready", "/serving", "/metrics"]);
+}
+
+#[tokio::test]
+async fn a_user_without_rights_learns_no_name_and_not_whether_one_exists() {
+    let (router, _, _broker) = closed([]);
+    let cookie = session(&router).await;
+    for &(uri, body, status) in WALK {
+        for (user, cookie, status) in [
+            (ANONYMOUS, "", 401),
+            (ANONYMOUS, "raftsman-session-1=guessed", 401),
+            (ANONYMOUS, cookie.as_str(), status),
+            ("CN=bob", "", status),
+        ] {
+            let mut answers = Vec::new();
+            for name in ["orders", "missing"] {
+                let (uri, body) = (format!("/api{uri}").replace("NAME", name), body.replace("NAME", name));
+                let (code, text) = read(send(&router, user, &uri, &body, Some((COOKIE, cookie))).await).await;
+                assert!(code == status && !text.contains("payroll"), "{user}, {uri}: {code} {text}");
+                let mut answer: Value = serde_json::from_str(&text.replace(name, "NAME")).unwrap();
+                answer["now"] = Value::Null;
+                answers.push(answer);
+            }
+            assert!(status == 502 || answers[0] == answers[1], "{user}, {uri}: {answers:?}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn lists_and_totals_have_only_what_the_user_may_describe() {
+    let (router, _, _broker) = closed([Acl::allow("alice", Describe, Resource::Topic("orders"))]);
+    let ask = async |uri| read(send(&router, "alice", uri, "", None).await).await;
+    let cluster: Value = serde_json::from_str(&ask("/api/cluster").await.1).unwrap();
+    assert_eq!([&cluster["topics"], &cluster["partitions"], &cluster["brokers"][1]["replicas"]], [1, 1, 1]);
+    let topics: Value = serde_json::from_str(&ask("/api/topics").await.1).unwrap();
+    assert_eq!((&topics["found"], &topics["topics"][0]["name"]), (&json!(1), &json!("orders")));
+    for uri in ["/api/records?topic=orders", "/api/record?topic=orders", "/api/topic-settings?name=orders"] {
+        assert_eq!(ask(uri).await.0, 403, "{uri}");
+    }
+    assert_eq!(send(&router, "alice", "/api/record", r#"{"topic":"orders"}"#, None).await.status(), 403);
+}
+
+#[tokio::test]
+async fn a_session_ends_with_a_logout_or_a_new_password() {
+    let (router, parts, _broker) = closed([]);
+    let status = async |uri, body, cookie: &String| {
+        send(&router, ANONYMOUS, uri, body, Some((COOKIE, cookie.as_str()))).await.status().as_u16()
+    };
+    let (first, second) = (session(&router).await, session(&router).await);
+    assert_eq!(status("/api/logout", "{}", &first).await, 200);
+    assert_eq!((status("/api/topics", "", &first).await, status("/api/topics", "", &second).await), (401, 200));
+    let mut image = (*parts.metadata.load()).clone();
+    let credential = ScramCredential { salt: vec![1], iterations: 4096, stored_key: vec![2], server_key: vec![3] };
+    image.scram_users.insert(("alice".into(), ScramMechanism::Sha512), Arc::new(credential));
+    parts.metadata.publish(Arc::new(image));
+    assert_eq!(status("/api/topics", "", &second).await, 401);
+}
+
+#[tokio::test]
+async fn wrong_passwords_get_no_cookie_and_soon_no_check() {
+    let (router, _, _broker) = closed([]);
+    for guess in 0.. {
+        let response = log_in(&router, "guess").await;
+        assert!(guess < 100 && !response.headers().contains_key(SET_COOKIE));
+        if response.status() != 401 {
+            assert!(response.status() == 429 && response.headers().contains_key(RETRY_AFTER));
+            break;
+        }
+    }
+}
+
+fn node(authorizer: Authorizer, token: Option<&str>) -> NodeHandles {
+    let (_, status) = watch::channel(Status { is_ready: true, ..Status::default() });
+    let measured = Measured {
+        started: SystemTime::now(),
+        broker: None,
+        networks: Vec::new(),
+        certificates: Vec::new(),
+        controller: None,
+    };
+    NodeHandles { status, measured, authorizer, metrics_token: token.map(BearerToken::new) }
+}
+
+#[tokio::test]
+async fn metrics_need_the_token_or_a_user_with_the_right() {
+    let closed =
+        Authorizer::standard(AuthorizerSettings { super_users: ["admin".into()].into(), ..Default::default() });
+    for (authorizer, token, user, header, status) in [
+        (&Authorizer::NONE, None, ANONYMOUS, "", 200),
+        (&Authorizer::NONE, Some("secret"), ANONYMOUS, "", 401),
+        (&Authorizer::NONE, Some("secret"), ANONYMOUS, "Bearer secre", 401),
+        (&closed, Some("secret"), ANONYMOUS, "bearer secret", 200),
+        (&closed, Some("secret"), "bob", "Bearer ", 403),
+        (&closed, Some("secret"), "admin", "", 200),
+        (&closed, None, ANONYMOUS, "Bearer ", 403),
+    ] {
+        let router = health(node(authorizer.clone(), token));
+        let (code, text) = read(send(&router, user, "/metrics", "", Some((AUTHORIZATION, header))).await).await;
+        let expected = if status == 200 { "raftsman_node_ready 1\n" } else { "metrics.bearer.token" };
+        assert!(code == status && text.contains(expected), "{user}, {header:?}: {code} {text}");
+        for path in ["/health", "/ready", "/serving"] {
+            let (code, text) = read(send(&router, user, path, "", None).await).await;
+            assert!(code == 200 && text.starts_with("ready\n"), "{path}: {code} {text}");
+        }
+        assert_eq!(send(&router, user, "/api/records", "", None).await.status(), 404);
+    }
+}
