@@ -45,7 +45,7 @@ pub use exchange::{Exchange, ExchangeError, PipelinedExchange, ServedVersions};
 pub use limits::controller::ControllerLimiter;
 pub use listener_security::{ListenerSecurity, PreviousProtocol};
 pub use metrics::{ListenerMetrics, NetworkMetrics};
-pub use raftsman_sasl::{self as sasl_keys, Mechanism};
+pub use raftsman_sasl::Mechanism;
 pub use raftsman_tls::{ClientAuth, ClientTls, ServerTls, TlsSettings};
 pub use root_cause::root_cause;
 pub use sasl::{KeySource, SaslServer, SaslSettings};

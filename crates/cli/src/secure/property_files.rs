@@ -5,7 +5,7 @@ use std::path::Path;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use raftsman_net::join_host_port;
-use raftsman_net::sasl_keys::{SCRAM_ITERATIONS, new_salt, salt_password, scram_credential};
+use raftsman_sasl::{SCRAM_ITERATIONS, new_salt, salt_password, scram_credential};
 use raftsman_types::ScramMechanism;
 
 use super::plan::{Plan, escaped};

@@ -81,7 +81,6 @@ impl Authenticator {
     }
 
     /// Whether the client has authenticated with a delegation token.
-    #[allow(dead_code)]
     pub fn is_by_token(&self) -> bool {
         self.session.as_ref().is_some_and(|session| session.is_by_token)
     }

@@ -94,7 +94,7 @@ impl SaslServer {
             verifier: Verifier { plain: settings.users, scram, tokens: settings.token_rules },
             credentials: OnceLock::new(),
             keys,
-            log: LoginLog::default(),
+            log: LoginLog::new(),
             salting: Arc::new(Semaphore::new(1)),
         }
     }

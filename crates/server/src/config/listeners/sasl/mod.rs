@@ -27,7 +27,6 @@ const USER_PREFIX: &str = "user_";
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum NodeTraffic {
     InterBroker,
-    #[cfg_attr(not(test), allow(dead_code))]
     Controller,
 }
 
