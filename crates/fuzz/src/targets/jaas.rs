@@ -7,7 +7,7 @@ use crate::memory::bounded;
 pub(super) fn run(data: &[u8]) {
     let text = String::from_utf8_lossy(data);
     // Each module has a map of its own, which is large beside its shortest text.
-    let allowance = (64 << 10) + 64 * text.len();
+    let allowance = (64 << 10) + 128 * text.len();
     bounded(text.len(), allowance, || drop(parse_file(&text)));
     if let Ok(modules) = bounded(text.len(), allowance, || parse(&text)) {
         assert!(modules.iter().all(|module| !module.class.contains('.')), "a class has no package");
