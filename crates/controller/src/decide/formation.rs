@@ -15,17 +15,19 @@ pub fn activate(controller: BrokerId) -> Vec<MetadataRecord> {
 
 /// The records that form a cluster: its id, its feature levels, its controllers, its first users,
 /// and `min.insync.replicas` of the node that forms it. They are one entry, so all or none of them
-/// take effect. New kinds of records are enabled only if all controllers can read them, or if there
-/// are first users: without those, nobody could log in to enable them later.
+/// take effect. New kinds of records are enabled only if all controllers can read them, or if the
+/// cluster starts closed: it needs users and ACLs at once, also if a controller is late.
 pub fn form_cluster(
     settings: &ClusterSettings,
     cluster_id: &Arc<str>,
     controllers: &Controllers,
 ) -> Vec<MetadataRecord> {
+    let has_authorizer = settings.file.get(node::AUTHORIZER_CLASS_NAME.name()).is_some_and(|class| !class.is_empty());
+    let is_closed = has_authorizer || !settings.first_users.is_empty();
     let mut records = vec![MetadataRecord::FormCluster { cluster_id: cluster_id.clone() }];
     for &(name, level) in features::FINALIZED_AT_FORMATION {
         if name != features::RAFTSMAN_METADATA_VERSION
-            || !settings.first_users.is_empty()
+            || is_closed
             || controllers.objection(&MetadataImage::default(), name, level).is_none()
         {
             records.push(MetadataRecord::SetFeatureLevel { name: name.into(), level });

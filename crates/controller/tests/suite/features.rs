@@ -52,6 +52,13 @@ fn a_new_cluster_has_the_level_only_if_all_controllers_support_it() {
 }
 
 #[test]
+fn a_new_cluster_with_an_authorizer_has_the_level_although_a_controller_is_late() {
+    let file = [("authorizer.class.name".to_owned(), "StandardAuthorizer".to_owned())].into();
+    let world = World::formed_by(controllers(SILENT), ClusterSettings { file, ..ClusterSettings::default() });
+    assert_eq!(world.image.feature_level(RECORDS), 1);
+}
+
+#[test]
 fn a_rolling_upgrade_writes_nothing_new_until_all_nodes_support_the_level() {
     let mut world = formed_with(EARLIER_RELEASE);
     world.run(&Request::RegisterBroker(RegisterBroker { features: without(RECORDS), ..registration(5, 0) }));
