@@ -36,7 +36,7 @@ use crate::raft::types::pace::real;
 use crate::raft::types::{LogId, QuorumNode, RaftId, TypeConfig, Vote};
 use address_book::AddressBook;
 use contacts::Contacts;
-use peers::{channel, client};
+use peers::{Peers, channel, client};
 
 /// The pause before an unreachable member is tried again. With openraft's 500 ms a restarted member
 /// would lag behind.
@@ -54,7 +54,7 @@ pub(super) struct NetworkFactory {
     pub identity: Arc<Identity>,
     pub address_book: Arc<AddressBook>,
     pub contacts: Arc<Contacts>,
-    pub security: Security,
+    pub peers: Arc<Peers>,
 }
 
 impl RaftNetworkFactory<TypeConfig> for NetworkFactory {
@@ -63,8 +63,8 @@ impl RaftNetworkFactory<TypeConfig> for NetworkFactory {
     async fn new_client(&mut self, target: RaftId, node: &QuorumNode) -> Network {
         let (identity, address_book, contacts) =
             (self.identity.clone(), self.address_book.clone(), self.contacts.clone());
-        let (security, node) = (self.security.clone(), node.clone());
-        Network { identity, address_book, contacts, security, target, node, connection: None, large_append: None }
+        let (peers, node) = (self.peers.clone(), node.clone());
+        Network { identity, address_book, contacts, peers, target, node, connection: None, large_append: None }
     }
 }
 
@@ -73,7 +73,7 @@ pub(super) struct Network {
     identity: Arc<Identity>,
     address_book: Arc<AddressBook>,
     contacts: Arc<Contacts>,
-    security: Security,
+    peers: Arc<Peers>,
     target: RaftId,
     node: QuorumNode,
     /// The address at which the member was last looked for, and a client for it.
@@ -109,11 +109,21 @@ impl Network {
         {
             return Ok(client.clone());
         }
-        let made = channel(&address, &self.security).map(client).map_err(|error| {
+        let made = channel(&address, &self.peers.security).map(client).map_err(|error| {
             self.address_book.mark_missed(&self.node, &address);
             Unreachable::new(&Status::invalid_argument(format!("{address} is no address: {error}")))
         })?;
         Ok(self.connection.insert((address, made)).1.clone())
+    }
+
+    /// openraft makes a `Network` for each vote. A handshake and a login take longer than a round
+    /// of an election, so with them a vote uses the connection that is open already.
+    fn client_for_vote(&mut self) -> Result<RaftClient<Channel>, Unreachable> {
+        if !matches!(self.peers.security, Security::Plaintext) {
+            let address = self.address_book.address_of(&self.node);
+            self.connection = self.peers.client(&address).ok().map(|client| (address, client));
+        }
+        self.client()
     }
 
     /// Notes that the member is alive, or that it was not found at the address.
@@ -203,7 +213,7 @@ impl RaftNetwork<TypeConfig> for Network {
 
     async fn vote(&mut self, rpc: VoteRequest<RaftId>, option: RPCOption) -> Result<VoteResponse<RaftId>, RpcError> {
         let request = vote_request_to_pb(&rpc, self.envelope());
-        let mut client = self.client()?;
+        let mut client = self.client_for_vote()?;
         let reply = answer(client.vote(request), &option).await;
         self.learn(&reply);
         let reply = reply?;

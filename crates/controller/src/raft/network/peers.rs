@@ -24,10 +24,10 @@ pub(super) fn client(channel: Channel) -> RaftClient<Channel> {
     RaftClient::new(channel).max_decoding_message_size(MAX_MESSAGE_BYTES)
 }
 
-/// Connections for everything but Raft's own messages, one per address.
+/// Connections for everything but Raft's appends and snapshots, one per address.
 #[derive(Debug)]
 pub(in crate::raft) struct Peers {
-    security: Security,
+    pub(super) security: Security,
     channels: Mutex<HashMap<String, Channel>>,
 }
 

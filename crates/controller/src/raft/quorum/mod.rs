@@ -49,7 +49,7 @@ pub(crate) struct Quorum {
     pub(super) log: LogStore,
     pub(super) identity: Arc<Identity>,
     pub(super) address_book: Arc<AddressBook>,
-    pub(super) peers: Peers,
+    pub(super) peers: Arc<Peers>,
     pub(super) feed: Arc<MetadataFeed>,
     pub(super) contacts: Arc<Contacts>,
     pub authorizer: Authorizer,
@@ -122,11 +122,12 @@ impl Quorum {
         let identity = Arc::new(storage.identity);
         let address_book = Arc::new(AddressBook::new(config));
         let contacts = Arc::<Contacts>::default();
+        let peers = Arc::new(Peers::new(config.controller_security.clone()));
         let network = NetworkFactory {
             identity: identity.clone(),
             address_book: address_book.clone(),
             contacts: contacts.clone(),
-            security: config.controller_security.clone(),
+            peers: peers.clone(),
         };
         let mut log = storage.log.clone();
         let vote = log.read_vote().await.map_err(|e| format!("Raft cannot start: {e}"))?;
@@ -140,7 +141,7 @@ impl Quorum {
             log,
             identity,
             address_book,
-            peers: Peers::new(config.controller_security.clone()),
+            peers,
             feed: storage.feed,
             contacts,
             authorizer: config.authorizer.clone(),
