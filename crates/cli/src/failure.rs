@@ -56,6 +56,10 @@ fn similar_topic_setting(name: &str) -> Option<&'static str> {
 
 fn unreachable(servers: &str, cause: &str) -> String {
     let cause = cause.strip_prefix(&format!("connection to {servers}: ")).unwrap_or(cause);
+    // A node has answered, and the cause says what to do.
+    if ["TLS", "certificate"].iter().any(|word| cause.contains(word)) {
+        return format!("cannot connect to {servers}: {cause}");
+    }
     let is_here = |server: &str| ["localhost:", "127.", "[::1]"].iter().any(|host| server.starts_with(host));
     let hint = if cause.contains("lookup address") {
         "this machine does not know the name; the name of a container is known only in its network"

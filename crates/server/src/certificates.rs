@@ -1,11 +1,12 @@
 //! Keeps a node's keys and trusted certificates current, and warns of certificates that will fail.
 
 use std::collections::BTreeMap;
+use std::fmt;
 use std::sync::Arc;
 use std::time::{Duration, Instant, SystemTime};
 
 use raftsman_broker::cluster::MetadataCache;
-use raftsman_metadata::ConfigResource;
+use raftsman_broker::config::{Stores, altered_stores};
 use raftsman_net::{ClientAuth, ClientTls, ServerTls, TlsSettings};
 use raftsman_settings::listener;
 use raftsman_types::BrokerId;
@@ -72,13 +73,20 @@ impl Certificates {
         served.collect()
     }
 
+    /// Lets the broker check stores before they are altered.
+    pub fn stores(&self, config: &ServerConfig) -> Arc<dyn Stores> {
+        Arc::new(ServedStores { config: config.clone(), served: self.served() })
+    }
+
     /// Replaces keys and certificates when their files change, or the settings of the broker in
     /// `metadata`. Returns at once if the node has no TLS, and otherwise only if its runtime ends.
     pub async fn keep_current(mut self, config: ServerConfig, metadata: Option<MetadataCache>) {
         let (mut applied, mut warned) = (BTreeMap::new(), None::<Instant>);
         while !self.0.is_empty() {
-            let altered =
-                metadata.as_ref().map(|metadata| altered_stores(metadata, config.node_id)).unwrap_or_default();
+            let altered = metadata
+                .as_ref()
+                .map(|metadata| altered_stores(&metadata.load(), BrokerId(config.node_id)))
+                .unwrap_or_default();
             if altered != applied {
                 self.alter(&config, &altered);
                 applied = altered;
@@ -122,13 +130,32 @@ impl Use {
     }
 }
 
-/// The keystores and truststores that were set for this broker while it runs.
-fn altered_stores(metadata: &MetadataCache, node_id: i32) -> BTreeMap<String, String> {
-    let image = metadata.load();
-    let own = image.configs.get(&ConfigResource::broker(BrokerId(node_id))).into_iter().flat_map(|own| own.iter());
-    own.filter(|(key, _)| listener::is_store(key)).map(|(key, value)| (key.to_string(), value.to_string())).collect()
+struct ServedStores {
+    config: ServerConfig,
+    served: Vec<(String, Arc<ServerTls>)>,
 }
 
-fn refused(listener: &str, why: impl std::fmt::Display) -> ConfigError {
+impl fmt::Debug for ServedStores {
+    /// The settings have passwords.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_list().entries(&self.served).finish()
+    }
+}
+
+impl Stores for ServedStores {
+    fn check(&self, altered: &BTreeMap<String, String>) -> Result<(), String> {
+        let has_tls = |key: &str| self.served.iter().any(|(name, _)| listener::strip(key, name).is_some());
+        if let Some(key) = altered.keys().find(|key| !has_tls(key)) {
+            return Err(format!("{key} cannot protect anything: this broker has no such listener with TLS"));
+        }
+        self.served.iter().try_for_each(|(name, tls)| {
+            let settings = tls_settings(&self.config.settings, &self.config.listeners, name, altered);
+            let checked = settings.and_then(|new| tls.check_replacement(&new).map_err(|why| refused(name, why)));
+            checked.map_err(|error| error.to_string())
+        })
+    }
+}
+
+fn refused(listener: &str, why: impl fmt::Display) -> ConfigError {
     ConfigError::Contradiction(format!("listener {listener}: {why}"))
 }

@@ -85,6 +85,7 @@ pub(crate) fn broker_config(
         token_key: token_key(settings),
         raw: settings.given(),
         loggers: logging::loggers(),
+        stores: Some(security.certificates.stores(config)),
     })
 }
 

@@ -4,6 +4,7 @@ mod group;
 mod listener;
 mod loggers;
 mod share;
+mod stores;
 mod transactions;
 
 use std::collections::BTreeMap;
@@ -22,6 +23,7 @@ pub use raftsman_net::{BROKERS_ROOM, Login, MAX_CONNECTIONS, NetworkConfig, Sasl
 pub use raftsman_quota::Window;
 pub use raftsman_replica::CleanerConfig;
 pub use share::{Limit, ShareConfig, ShareGroupConfig};
+pub use stores::{Stores, altered_stores};
 pub use transactions::{TransactionConfig, TransactionsConfig};
 
 /// Everything a broker is told at its start. Each field names its key in `server.properties`; defaults are Kafka's
@@ -111,6 +113,8 @@ pub struct BrokerConfig {
     pub in_force: BTreeMap<&'static str, String>,
     /// Levels of the process's log.
     pub loggers: Arc<dyn Loggers>,
+    /// Checks keystores before they are altered. Without it, any are accepted.
+    pub stores: Option<Arc<dyn Stores>>,
 }
 
 /// Only for tests, because it has no authorizer.
@@ -166,6 +170,7 @@ impl BrokerConfig {
             raw: BTreeMap::new(),
             in_force: BTreeMap::new(),
             loggers: Arc::new(NoLoggers),
+            stores: None,
         }
     }
 

@@ -64,7 +64,8 @@ impl Encrypted {
                 Some(why) => refusal(why),
                 None => io::Error::new(
                     error.kind(),
-                    "the other side has closed the connection during the TLS handshake: is this a port without TLS?",
+                    "the other side has closed the connection during the TLS handshake: it is a port without TLS, \
+                     or its node is stopping",
                 ),
             }),
         }

@@ -147,7 +147,9 @@ async fn a_certificate_is_replaced_by_its_file_or_by_a_setting() {
         let request = IncrementalAlterConfigsRequest { resources, ..Default::default() };
         connection.request(&request, 1).await.unwrap().responses.remove(0)
     };
-    assert_eq!(alter(&keystore(directory.path(), "next.pem", &third)).await.error_message, None);
+    let refusal = alter("/no/such.pem").await.error_message.unwrap();
+    assert!(refusal.contains("CLIENTS") && refusal.contains("no such file"), "{refusal}");
+    assert_eq!(alter(&keystore(directory.path(), "next.pem", &third)).await.error_code, 0);
     until_trusted_by(&node, &third).await;
     stop(node).await;
 }

@@ -36,6 +36,7 @@ use raftsman_types::{ErrorCode, Uuid};
 use super::cordons::{self, NewValue};
 use super::forward::{Forwarded, Outcome};
 use super::released;
+use super::stores::{self, Changes};
 use crate::api::{Context, Node};
 
 /// Makes a listener's table from its own lines and those that brokers and controllers share. Each
@@ -175,7 +176,13 @@ impl Forwarded for AlterConfigsRequest {
             let (resource_type, resource) = (resource.resource_type, &*resource.resource_name);
             Some(NewValue { resource_type, resource, key: &change.name, value: change.value.as_deref()? })
         });
-        cordons::refused(ctx, values)
+        let all = self.resources.iter().map(|resource| Changes {
+            resource_type: resource.resource_type,
+            resource: &resource.resource_name,
+            values: resource.configs.iter().map(|c| (&*c.name, c.value.as_deref())).collect(),
+            replaces_all: true,
+        });
+        cordons::refused(ctx, values).or_else(|| stores::refused(ctx, all))
     }
 
     fn released_form(&self, _version: i16) -> Option<Operation> {
@@ -198,6 +205,7 @@ impl Forwarded for IncrementalAlterConfigsRequest {
     }
 
     fn forbidden(&self, ctx: &Context<impl Node>, _version: i16) -> Option<Outcome> {
+        const DELETE: i8 = 1;
         const SUBTRACT: i8 = 3;
         let changes = self.resources.iter().flat_map(|resource| resource.configs.iter().map(move |c| (resource, c)));
         let values =
@@ -205,7 +213,17 @@ impl Forwarded for IncrementalAlterConfigsRequest {
                 let (resource_type, resource) = (resource.resource_type, &*resource.resource_name);
                 Some(NewValue { resource_type, resource, key: &change.name, value: change.value.as_deref()? })
             });
-        cordons::refused(ctx, values)
+        let all = self.resources.iter().map(|resource| Changes {
+            resource_type: resource.resource_type,
+            resource: &resource.resource_name,
+            values: resource
+                .configs
+                .iter()
+                .map(|c| (&*c.name, c.value.as_deref().filter(|_| c.config_operation != DELETE)))
+                .collect(),
+            replaces_all: false,
+        });
+        cordons::refused(ctx, values).or_else(|| stores::refused(ctx, all))
     }
 
     fn released_form(&self, _version: i16) -> Option<Operation> {

@@ -1,0 +1,41 @@
+//! Checks the keystores and truststores that a request gives to this broker's listeners (KIP-226).
+
+use raftsman_metadata::ConfigResourceType;
+use raftsman_settings::{BrokerConfigScope, DynamicBrokerConfig, listener};
+use raftsman_types::ErrorCode;
+
+use super::forward::Outcome;
+use crate::api::authorize::{Operation, Resource};
+use crate::api::{Context, Node};
+use crate::config::altered_stores;
+
+/// The settings that a request names for one resource. One without a value is deleted.
+pub(super) struct Changes<'a> {
+    pub resource_type: i8,
+    pub resource: &'a str,
+    pub values: Vec<(&'a str, Option<&'a str>)>,
+    /// Whether the settings that are not named are deleted.
+    pub replaces_all: bool,
+}
+
+/// The refusal if this broker could not use the stores. Only the broker can read its files. It
+/// blocks while it does, and does so once for a request.
+pub(super) fn refused<'a>(ctx: &Context<impl Node>, mut all: impl Iterator<Item = Changes<'a>>) -> Option<Outcome> {
+    let config = ctx.state.config();
+    let (stores, own_id) = (config.stores.as_ref()?, config.node_id.to_string());
+    let changes = all.find(|c| c.resource_type == ConfigResourceType::Broker.code() && c.resource == own_id)?;
+    let named: Vec<_> = changes.values.into_iter().filter(|(key, _)| listener::is_store(key)).collect();
+    let image = ctx.state.metadata().load();
+    // The controller refuses the others, and no file is opened for them.
+    let is_allowed = ctx.authorizer().permits(&image, &ctx.caller, Operation::AlterConfigs, Resource::Cluster);
+    let is_valid = |(key, value): &(&str, Option<&str>)| {
+        value.is_none_or(|value| DynamicBrokerConfig::validate(key, value, BrokerConfigScope::Broker).is_ok())
+    };
+    if named.is_empty() || !is_allowed || !named.iter().all(is_valid) {
+        return None;
+    }
+    let mut altered = altered_stores(&image, config.node_id);
+    altered.retain(|key, _| !changes.replaces_all && named.iter().all(|(named, _)| named != key));
+    altered.extend(named.into_iter().filter_map(|(key, value)| Some((key.to_owned(), value?.to_owned()))));
+    stores.check(&altered).err().map(|why| Outcome::of(ErrorCode::InvalidRequest, why))
+}
