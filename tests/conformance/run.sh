@@ -82,7 +82,7 @@ start() {
 classes_of() {
     case $1 in
         clients) set -- kafka-clients-integration-tests common/test/api/Cluster ;;
-        tools) set -- kafka-tools common/test/api/Cluster EmbeddedKafkaCluster ;;
+        tools) set -- kafka-tools common/test/api/Cluster EmbeddedKafkaCluster QuorumTestHarness ;;
         server) set -- kafka-server common/test/api/Cluster ;;
         core) set -- kafka_2.13 common/test/api/Cluster QuorumTestHarness ;;
         streams) set -- kafka-streams-integration-tests EmbeddedKafkaCluster ;;

@@ -41,7 +41,8 @@ import org.junit.platform.launcher.core.LauncherFactory;
 /**
  * Runs test classes one after the other and writes a line for each test as it ends.
  *
- * <p>{@code list JAR WORD...}: names the test classes in JAR that have one of the words in their bytes, or inherit from one that has.
+ * <p>{@code list JAR WORD...}: names the test classes in JAR that have one of the words in their bytes, or inherit from one that has
+ * or whose name is one of them.
  * {@code run SUITE SECONDS FOLDER CLASS[#METHOD]...}: runs those of which FOLDER/results.tsv has no line yet, and adds to it and
  * to failures.log. A hung test ends this process with code 3: the same call again goes on after it.
  */
@@ -101,7 +102,7 @@ public final class Run implements TestExecutionListener {
             if (name.matches(STANDARD_INCLUDE_PATTERN)) {
                 Class<?> type = Class.forName(name, false, Run.class.getClassLoader());
                 for (Class<?> c = type; c != null && !Modifier.isAbstract(type.getModifiers()); c = c.getSuperclass()) {
-                    if (having.contains(c.getName())) {
+                    if (having.contains(c.getName()) || words.contains(c.getSimpleName())) {
                         found.add(name);
                     }
                 }
