@@ -9,4 +9,5 @@ mod ecosystem;
 mod power_cuts;
 mod quickstarts;
 mod released;
+mod security;
 mod sim;

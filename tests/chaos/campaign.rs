@@ -4,6 +4,8 @@
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::Instant;
 
+use raftsman_testkit::Protection;
+
 use crate::chaos::fault::{FAULTS, Fault};
 use crate::chaos::run::Run;
 use crate::chaos::table::Table;
@@ -38,10 +40,12 @@ fn campaign() {
     let cells: Vec<(Fault, &'static str)> = cells.filter(is_possible).collect();
     let runs = number("RAFTSMAN_CHAOS_RUNS", cells.len() as u64);
     let first_seed = number("RAFTSMAN_CHAOS_SEED", 1);
+    let named = |name: String| Protection::named(&name).unwrap_or_else(|| panic!("{name} is no protection"));
+    let protection = std::env::var("RAFTSMAN_CHAOS_CLOSED").ok().map(named);
     let started = Instant::now();
     let mut table = Table::default();
     for (index, (fault, workload)) in (0..runs).zip(cells.into_iter().cycle()) {
-        let run = Run { fault, workload, seed: first_seed + index, strikes: fault.strikes() };
+        let run = Run { fault, workload, seed: first_seed + index, strikes: fault.strikes(), protection };
         let begun = Instant::now();
         let result = catch_unwind(AssertUnwindSafe(|| run.execute())).unwrap_or_else(|panic| Err(words_of(&*panic)));
         let outcome = match &result {

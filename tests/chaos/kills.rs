@@ -88,7 +88,7 @@ fn kill_leaders(number: u64, apart: Duration) -> Result<ClusterResult, String> {
     let mut cluster = ProcessCluster::start(&ClusterOptions::default());
     cluster.tools().create_topic(TOPIC, PARTITIONS as usize, 3);
     // The producer's log of sequences and epochs is kept if a record is duplicated.
-    let workload = Rdkafka::start(&cluster.bootstrap_servers(), runtime.handle(), PARTITIONS, &["debug=eos,msg"])?;
+    let workload = Rdkafka::start(&cluster.access(), runtime.handle(), PARTITIONS, &["debug=eos,msg"])?;
     // The first records can wait half a second for the producer id. They must not count as waits
     // for a new leader.
     for _ in 0..2 {

@@ -3,8 +3,7 @@
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
-use raftsman_client::Client;
-use raftsman_testkit::{ClusterOptions, ProcessCluster, target, try_wait_until};
+use raftsman_testkit::{Access, ClusterOptions, ProcessCluster, Protection, target, try_wait_until};
 use rand::SeedableRng;
 use rand::rngs::StdRng;
 use tokio::runtime::Runtime;
@@ -24,6 +23,8 @@ pub struct Run {
     pub seed: u64,
     /// How often the fault occurs.
     pub strikes: usize,
+    /// How the cluster is closed, if it is.
+    pub protection: Option<Protection>,
 }
 
 /// The result of a run.
@@ -48,8 +49,9 @@ impl Run {
     pub fn execute(self) -> Result<ChaosReport, String> {
         let runtime = Runtime::new().map_err(|error| error.to_string())?;
         let options = ClusterOptions { settings: catalog::settings(self.workload), ..self.fault.cluster() };
-        let mut cluster = ProcessCluster::start(&options);
-        let report = self.execute_on(&mut cluster, &runtime);
+        let mut cluster = ProcessCluster::prepare(&options);
+        let clients = self.start(&mut cluster);
+        let report = self.execute_on(&mut cluster, &clients, &runtime);
         let failure = match &report {
             Err(error) => Some((error.clone(), String::new())),
             Ok(report) => report.outcome.failure().map(|failure| (failure, report.outcome.evidence.clone())),
@@ -63,18 +65,40 @@ impl Run {
         }
     }
 
-    fn execute_on(&self, cluster: &mut ProcessCluster, runtime: &Runtime) -> Result<ChaosReport, String> {
-        let bootstrap = cluster.bootstrap_servers();
+    /// Starts the nodes, and returns how the workload reaches them. It is no super user, so a node
+    /// that serves before it has the ACLs fails the run.
+    fn start(&self, cluster: &mut ProcessCluster) -> Access {
+        let Some(protection) = self.protection else {
+            cluster.start_nodes();
+            return cluster.access();
+        };
+        // Releases have no other protection.
+        let protection = if self.fault == Fault::Upgrade { Protection::Plain } else { protection };
+        let certificates = cluster.close(protection);
+        cluster.start_nodes();
+        if protection != Protection::Plain {
+            let everything = ["--topic", "*", "--group", "*", "--transactional-id", "*"];
+            cluster.allow(Protection::USER, &[&["--operation", "All"], &everything[..]].concat());
+        }
+        Access { identity: protection.identity(Protection::USER, &certificates), ..cluster.access() }
+    }
+
+    fn execute_on(
+        &self,
+        cluster: &mut ProcessCluster,
+        clients: &Access,
+        runtime: &Runtime,
+    ) -> Result<ChaosReport, String> {
         cluster.tools().create_topic(TOPIC, catalog::partitions(self.workload) as usize, 3);
         // Some clients give up if the server that they ask does not know the topic yet.
-        for server in bootstrap.split(',') {
-            let client = Client::unconnected(server, impatient()).map_err(|error| error.to_string())?;
+        for server in clients.servers.split(',') {
+            let client = clients.at(server).client(impatient()).map_err(|error| error.to_string())?;
             try_wait_until("every node to know the topic", PATIENCE, || runtime.block_on(client.topic(TOPIC)).is_ok())?;
         }
-        let workload = catalog::start(self.workload, &bootstrap, runtime.handle(), self.seed)?;
+        let workload = catalog::start(self.workload, clients, runtime.handle(), self.seed)?;
         let mut random = StdRng::seed_from_u64(self.seed);
         let mut story = Vec::new();
-        let watcher = Client::unconnected(&bootstrap, impatient()).map_err(|error| error.to_string())?;
+        let watcher = cluster.access().client(impatient()).map_err(|error| error.to_string())?;
         let mut nemesis = Nemesis {
             cluster,
             client: &watcher,
@@ -125,7 +149,9 @@ impl Run {
 
     /// The command that repeats this run.
     pub fn command(&self) -> String {
-        format!("cargo xtask chaos --fault {} --workload {} --seed {}", self.fault.name(), self.workload, self.seed)
+        let Run { fault, workload, seed, .. } = self;
+        let closed = self.protection.map(|protection| format!(" --closed {}", protection.name())).unwrap_or_default();
+        format!("cargo xtask chaos --fault {} --workload {workload} --seed {seed}{closed}", fault.name())
     }
 
     fn keep(&self, cluster: &ProcessCluster, text: &str) -> PathBuf {

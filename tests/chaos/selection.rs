@@ -18,7 +18,7 @@ fn strike(fault: Fault, workload: &'static str, seed: u64, strikes: usize) {
     if let Err(why) = fault.provide() {
         skip(&why);
     }
-    let run = Run { fault, workload, seed, strikes };
+    let run = Run { fault, workload, seed, strikes, protection: None };
     if let Err(error) = run.execute() {
         panic!("{error}\nrepeat it with: {}", run.command());
     }

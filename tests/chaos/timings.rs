@@ -37,7 +37,7 @@ impl TimedCluster {
         let bootstrap = cluster.bootstrap_servers();
         let client = Client::unconnected(&bootstrap, impatient()).map_err(|error| error.to_string())?;
         cluster.tools().create_topic(TOPIC, PARTITIONS as usize, 3);
-        let workload = Box::new(Rdkafka::start(&bootstrap, runtime.handle(), PARTITIONS, settings)?);
+        let workload = Box::new(Rdkafka::start(&cluster.access(), runtime.handle(), PARTITIONS, settings)?);
         workload.waits().wait_for_every_lane(PATIENCE)?;
         Ok(TimedCluster { runtime, cluster, client, random: StdRng::seed_from_u64(1), workload })
     }

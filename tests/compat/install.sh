@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Provides what tests need besides Rust: clients with pinned versions in target/compat, and Debian's packages if it runs as root.
-# usage: install.sh python | java | jdk | kcat | chromium | linters | faketime | root | namespaces | history | docker | docker-stop
+# usage: install.sh python | java | jdk | kcat | go | chromium | linters | faketime | root | namespaces | history | docker | docker-stop
 # Prints nothing if everything is there. Fails with the reason if this machine cannot have it.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
@@ -46,6 +46,10 @@ case $1 in
     ;;
   kcat)
     command -v kcat >/dev/null || apt_install kcat
+    ;;
+  go)
+    # Debian's is too old for franz-go.
+    command -v go >/dev/null || lack "Go is missing: install it from go.dev"
     ;;
   chromium)
     command -v chromium >/dev/null || apt_install chromium

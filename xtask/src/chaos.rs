@@ -18,6 +18,9 @@ pub struct Arguments {
     /// The release from which the fault `upgrade` starts; by default the newest
     #[arg(long, value_name = "COMMIT")]
     release: Option<String>,
+    /// Close the clusters in this way. The fault `upgrade` then uses `plain`, which releases have
+    #[arg(long, value_parser = ["scram", "mutual-tls", "plain"], conflicts_with_all = ["kills", "timings"])]
+    closed: Option<String>,
     /// Only kill leaders, this many times
     #[arg(long)]
     kills: Option<u64>,
@@ -47,6 +50,7 @@ pub fn run(arguments: Arguments) -> Result<(), String> {
         ("RAFTSMAN_CHAOS_WORKLOAD", arguments.workload),
         ("RAFTSMAN_CHAOS_SEED", text(arguments.seed)),
         ("RAFTSMAN_RELEASE", arguments.release),
+        ("RAFTSMAN_CHAOS_CLOSED", arguments.closed),
         ("RAFTSMAN_CHAOS_KILLS", text(arguments.kills)),
         ("RAFTSMAN_CHAOS_CLUSTERS", text(arguments.clusters)),
         ("RAFTSMAN_CHAOS_APART", text(arguments.apart)),

@@ -2,12 +2,15 @@
 //!
 //! [`ProcessCluster`] is the one rig for clusters of real processes. Its nodes can be killed, and
 //! their disks, networks and clocks made to fail; [`Tools`] administers it, and a [`Load`] checks
-//! what clients saw. `simulation` runs the same code without processes.
+//! what clients saw. A [`Protection`] closes it, and clients then need an [`Access`].
+//! `simulation` runs the same code without processes.
 //!
 //! Tests wait for conditions with [`wait_until`], never for a fixed time, and [`require`] what they
 //! need besides Rust.
 
+mod access;
 mod binary;
+mod certificates;
 mod crash;
 pub mod disk_faults;
 mod java;
@@ -20,6 +23,7 @@ mod paths;
 pub mod power;
 mod process_cluster;
 mod process_node;
+mod protection;
 mod released;
 mod running_command;
 #[cfg(feature = "simulation")]
@@ -27,7 +31,9 @@ pub mod simulation;
 mod tools;
 mod wait;
 
+pub use access::{Access, Identity, Password};
 pub use binary::{cargo, raftsman_binary};
+pub use certificates::Certificates;
 pub use crash::{crash_below, crash_in, report_crash};
 pub use java::{ENDS_WITH_PARENT, apache_kafka, execute, java};
 pub use load::{Load, LoadOptions, LoadReport, key_of};
@@ -38,6 +44,7 @@ pub use node_network::NodeNetwork;
 pub use paths::{repository, target};
 pub use process_cluster::{ClusterOptions, ProcessCluster, free_ports};
 pub use process_node::ProcessNode;
+pub use protection::Protection;
 pub use raftsman_client::{CommitFloor, Found, History, Indeterminate, Outcome, Reads, Verdict};
 pub use released::{RELEASES, released_binary};
 pub use running_command::{RunningCommand, is_alive, signal_process};

@@ -11,7 +11,7 @@ use raftsman_types::TopicPartition;
 use tokio::runtime::Runtime;
 use tokio::task::JoinHandle;
 
-use crate::read_log;
+use crate::{Access, read_log};
 
 /// How long to wait for records of a partition before reading ends.
 const READ_PATIENCE: Duration = Duration::from_secs(60);
@@ -59,7 +59,7 @@ pub struct Load {
     runtime: Runtime,
     shared: Arc<LoadProgress>,
     writers: Vec<JoinHandle<()>>,
-    bootstrap: String,
+    access: Access,
     options: LoadOptions,
 }
 
@@ -84,13 +84,14 @@ struct LoadProgress {
 }
 
 impl Load {
-    pub fn start(bootstrap: &str, options: LoadOptions) -> Load {
+    pub fn start(access: impl Into<Access>, options: LoadOptions) -> Load {
+        let access = access.into();
         let mut builder = tokio::runtime::Builder::new_multi_thread();
         let runtime = builder.worker_threads(1).enable_all().build().expect("a runtime can be made");
         let shared = Arc::new(LoadProgress::default());
-        let write = |partition| write_until_stopped(bootstrap.to_owned(), partition, options.clone(), shared.clone());
+        let write = |partition| write_until_stopped(access.clone(), partition, options.clone(), shared.clone());
         let writers = (0..options.partitions).map(|partition| runtime.spawn(write(partition))).collect();
-        Load { writers, runtime, shared, bootstrap: bootstrap.to_owned(), options }
+        Load { writers, runtime, shared, access, options }
     }
 
     /// The number of records that have been acknowledged so far.
@@ -148,7 +149,7 @@ impl Load {
     /// A producer's task has panicked, or the topic cannot be read.
     pub fn stop_and_read(mut self) -> (LoadReport, Vec<Found>) {
         let report = self.end();
-        let reading = read_all(&self.bootstrap, &self.options, &report.history);
+        let reading = read_all(&self.access, &self.options, &report.history);
         let found = self.runtime.block_on(reading);
         (report, found)
     }
@@ -161,7 +162,7 @@ impl Drop for Load {
         if !std::thread::panicking() || self.writers.is_empty() {
             return;
         }
-        let reading = read_log(&self.bootstrap, &self.options.topic, self.options.partitions, LOSS_PATIENCE * 2);
+        let reading = read_log(&self.access, &self.options.topic, self.options.partitions, LOSS_PATIENCE * 2);
         match self.runtime.block_on(reading) {
             Ok(mut found) => {
                 found.iter_mut().for_each(|record| record.name.truncate(record.name.trim_end().len()));
@@ -188,9 +189,9 @@ pub fn key_of(name: &str, keys: usize) -> usize {
 }
 
 /// Writes numbered records to one partition, several at a time, and records their acks in order.
-async fn write_until_stopped(bootstrap: String, partition: i32, options: LoadOptions, shared: Arc<LoadProgress>) {
+async fn write_until_stopped(access: Access, partition: i32, options: LoadOptions, shared: Arc<LoadProgress>) {
     // A node that has just been started may not answer yet.
-    let client = Client::unconnected(&bootstrap, options.client.clone()).expect("addresses are well formed");
+    let client = access.client(options.client.clone()).expect("addresses are well formed");
     wait_for_topic(&client, &options.topic).await;
     let producer = Producer::new(client, options.producer.clone());
     let mut in_flight: VecDeque<(String, Delivery)> = VecDeque::new();
@@ -243,8 +244,8 @@ async fn wait_for_topic(client: &Client, topic: &str) {
 /// Reads all records of all partitions, ordered by partition and offset. If acked records are
 /// missing, it keeps reading for a while, because the high watermark of a new leader may lag
 /// behind.
-async fn read_all(bootstrap: &str, options: &LoadOptions, history: &History) -> Vec<Found> {
-    let client = Client::unconnected(bootstrap, ClientOptions::default()).expect("addresses are well formed");
+async fn read_all(access: &Access, options: &LoadOptions, history: &History) -> Vec<Found> {
+    let client = access.client(ClientOptions::default()).expect("addresses are well formed");
     let from_the_start = ConsumerOptions { offset_reset: OffsetReset::Fail, ..Default::default() };
     let mut consumer = Consumer::new(client, from_the_start);
     let at = |partition| TopicPartition { topic: options.topic.as_str().into(), partition };

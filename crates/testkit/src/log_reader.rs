@@ -1,7 +1,9 @@
 use std::time::Duration;
 
-use raftsman_client::{Client, ClientError, ClientOptions, Consumer, ConsumerOptions, Found, OffsetReset, StartAt};
+use raftsman_client::{ClientError, ClientOptions, Consumer, ConsumerOptions, Found, OffsetReset, StartAt};
 use raftsman_types::TopicPartition;
+
+use crate::Access;
 
 /// Reads the first `partitions` partitions of a topic from the start to their high watermarks. The
 /// result is ordered by partition and offset.
@@ -9,12 +11,12 @@ use raftsman_types::TopicPartition;
 /// # Errors
 /// A partition cannot be read to its end within `at_most`.
 pub async fn read_log(
-    bootstrap: &str,
+    access: impl Into<Access>,
     topic: &str,
     partitions: i32,
     at_most: Duration,
 ) -> Result<Vec<Found>, ClientError> {
-    read(bootstrap, topic, partitions, false, at_most).await
+    read(&access.into(), topic, partitions, false, at_most).await
 }
 
 /// The same as a `read_committed` consumer sees it: without aborted records, and up to the first
@@ -23,34 +25,34 @@ pub async fn read_log(
 /// # Errors
 /// As for [`read_log`].
 pub async fn read_committed_log(
-    bootstrap: &str,
+    access: impl Into<Access>,
     topic: &str,
     partitions: i32,
     at_most: Duration,
 ) -> Result<Vec<Found>, ClientError> {
-    read(bootstrap, topic, partitions, true, at_most).await
+    read(&access.into(), topic, partitions, true, at_most).await
 }
 
 async fn read(
-    bootstrap: &str,
+    access: &Access,
     topic: &str,
     partitions: i32,
     read_committed: bool,
     at_most: Duration,
 ) -> Result<Vec<Found>, ClientError> {
-    let reading = read_to_the_end(bootstrap, topic, partitions, read_committed);
+    let reading = read_to_the_end(access, topic, partitions, read_committed);
     let timed_out = |_| ClientError::TimedOut { ms: at_most.as_millis(), what: format!("reading topic {topic}") };
     tokio::time::timeout(at_most, reading).await.map_err(timed_out)?
 }
 
 async fn read_to_the_end(
-    bootstrap: &str,
+    access: &Access,
     topic: &str,
     partitions: i32,
     read_committed: bool,
 ) -> Result<Vec<Found>, ClientError> {
     let options = ClientOptions { request_timeout: Duration::from_secs(2), ..ClientOptions::default() };
-    let client = Client::unconnected(bootstrap, options)?;
+    let client = access.client(options)?;
     client.topic(topic).await?;
     let options = ConsumerOptions {
         offset_reset: OffsetReset::Fail,

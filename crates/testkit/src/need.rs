@@ -18,6 +18,8 @@ pub enum Need {
     /// A JDK and Maven.
     Jdk,
     Kcat,
+    /// A Go toolchain.
+    Go,
     Chromium,
     Faketime,
     /// A running daemon, docker-compose 1.29 and Compose 2.
@@ -48,6 +50,7 @@ impl Need {
             Need::KafkaTools => "java",
             Need::Jdk => "jdk",
             Need::Kcat => "kcat",
+            Need::Go => "go",
             Need::Chromium => "chromium",
             Need::Faketime => "faketime",
             Need::Docker => "docker",

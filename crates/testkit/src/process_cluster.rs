@@ -7,7 +7,10 @@ use std::time::Duration;
 use tempfile::TempDir;
 
 use crate::disk_faults::FaultyDisk;
-use crate::{Load, LoadOptions, NodeClock, NodeNetwork, PATIENCE, ProcessNode, Tools, wait_until};
+use crate::{
+    Access, Certificates, Identity, Load, LoadOptions, NodeClock, NodeNetwork, PATIENCE, ProcessNode, Protection,
+    Tools, wait_until,
+};
 
 #[derive(Debug, Clone, Default)]
 pub struct ClusterOptions {
@@ -72,8 +75,10 @@ pub struct ProcessCluster {
     pub clocks: Vec<NodeClock>,
     /// One for each node with [`ClusterOptions::has_faulty_disks`], else empty.
     pub disks: Vec<FaultyDisk>,
-    // Removed when the cluster is dropped.
-    _data: TempDir,
+    /// As whom the rig asks the nodes. [`close`](ProcessCluster::close) makes it a super user.
+    pub administrator: Identity,
+    /// Removed when the cluster is dropped.
+    data: TempDir,
 }
 
 impl ProcessCluster {
@@ -149,7 +154,16 @@ impl ProcessCluster {
             true => nodes.iter_mut().map(ProcessNode::use_faulty_disk).collect(),
             false => Vec::new(),
         };
-        ProcessCluster { nodes, network, clocks, disks, _data: data }
+        ProcessCluster { nodes, network, clocks, disks, administrator: Identity::default(), data }
+    }
+
+    /// Gives the nodes the settings of a protection for their next starts. Returns the authority
+    /// that has signed their certificates.
+    pub fn close(&mut self, protection: Protection) -> Certificates {
+        let certificates = Certificates::create(&self.data.path().join("certificates"));
+        protection.configure(&mut self.nodes, &certificates);
+        self.administrator = protection.identity(Protection::ADMINISTRATOR, &certificates);
+        certificates
     }
 
     /// Adds a node that is only a broker, with the settings of the others. It is not started.
@@ -181,6 +195,11 @@ impl ProcessCluster {
         addresses.join(",")
     }
 
+    /// All nodes, for the administrator.
+    pub fn access(&self) -> Access {
+        Access { servers: self.bootstrap_servers(), identity: self.administrator.clone() }
+    }
+
     /// Sends SIGKILL to every node before any of them can notice that another has ended.
     pub fn kill_all_at_once(&mut self) {
         for node in &self.nodes {
@@ -209,13 +228,27 @@ impl ProcessCluster {
             .try_for_each(|node| std::fs::write(folder.join(format!("node-{}.log", node.id)), node.output()))
     }
 
+    /// Gives a user the rights that these arguments of `kafka-acls` name, and waits until every
+    /// node knows them. All nodes must run.
+    #[track_caller]
+    pub fn allow(&self, user: &str, rights: &[&str]) {
+        let principal = format!("User:{user}");
+        let arguments = [&["--add", "--allow-principal", &principal], rights].concat();
+        // A broker answers a change when it has the metadata of that moment. Adding an ACL again
+        // changes nothing.
+        for node in &self.nodes {
+            let tools = Tools::at(self.access().at(node.client_address));
+            tools.run("kafka-acls", &arguments).expect("the administrator may add ACLs");
+        }
+    }
+
     /// Starts a load on a topic.
     pub fn load(&self, topic: &str, partitions: i32) -> Load {
-        Load::start(&self.bootstrap_servers(), LoadOptions::new(topic, partitions))
+        Load::start(self.access(), LoadOptions::new(topic, partitions))
     }
 
     pub fn tools(&self) -> Tools {
-        Tools::at(self.bootstrap_servers())
+        Tools::at(self.access())
     }
 
     /// # Panics
@@ -250,9 +283,9 @@ impl ProcessCluster {
     /// # Panics
     /// A node has ended, or does not know all brokers in time.
     pub fn wait_until_complete(&mut self) {
-        let count = self.nodes.len();
+        let (count, access) = (self.nodes.len(), self.access());
         for node in &mut self.nodes {
-            let tools = Tools::at(node.client_address.to_string());
+            let tools = Tools::at(access.at(node.client_address));
             wait_until(&format!("node {} to see {count} brokers", node.id), PATIENCE, || {
                 assert!(node.is_running(), "node {} ended instead of serving", node.id);
                 let described = tools.ask(async |client| client.describe_cluster().await);

@@ -61,11 +61,12 @@ impl ProcessNode {
         let program = self.program.clone().unwrap_or_else(raftsman_binary);
         let mut words = self.launcher.iter().map(OsString::from).chain([program.into(), "server".into()]);
         let mut command = Command::new(words.next().expect("there is the program at least"));
-        command.args(words).envs(self.environment.iter().cloned());
+        command.args(words);
         for (key, value) in &self.settings {
             command.arg("--override").arg(format!("{key}={value}"));
         }
         command.env("RUST_LOG", std::env::var("RAFTSMAN_TEST_LOG").unwrap_or_else(|_| "info,openraft=off".into()));
+        command.envs(self.environment.iter().cloned());
         command.stdin(Stdio::null()).stdout(output.try_clone().expect("a file can be shared")).stderr(output);
         let filter = self.disk.as_ref().map(|disk| disk.install(&mut command));
         self.child = Some(command.spawn().expect("the raftsman binary can be started"));
@@ -161,6 +162,11 @@ impl ProcessNode {
         self.child.as_ref().map(Child::id)
     }
 
+    /// The name in the node's certificate.
+    pub fn name(&self) -> String {
+        format!("node-{}", self.id)
+    }
+
     pub fn settings(&self) -> &[(String, String)] {
         &self.settings
     }
@@ -184,8 +190,13 @@ impl ProcessNode {
 
     /// Changes a setting for the next starts.
     pub fn set(&mut self, key: &str, value: &str) {
-        self.settings.retain(|(k, _)| k != key);
+        self.unset(key);
         self.settings.push((key.to_owned(), value.to_owned()));
+    }
+
+    /// Removes a setting for the next starts.
+    pub fn unset(&mut self, key: &str) {
+        self.settings.retain(|(k, _)| k != key);
     }
 
     /// Sets a command line that is put before that of the next starts, such as `prlimit` with its

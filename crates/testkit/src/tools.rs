@@ -4,32 +4,36 @@ use std::time::Duration;
 use raftsman_client::{Client, ClientError, ClientOptions, NewTopic, PartitionMetadata};
 use raftsman_types::ErrorCode;
 
-use crate::{PATIENCE, crash_in, raftsman_binary, report_crash, wait_until, wait_until_some};
+use crate::{Access, Identity, PATIENCE, crash_in, raftsman_binary, report_crash, wait_until, wait_until_some};
 
 /// How long a request waits for a node that is stopped or cut off.
 const ANSWER_PATIENCE: Duration = Duration::from_secs(3);
 
 /// Administers a cluster: asks about it, changes it, and waits for its states.
 pub struct Tools {
-    bootstrap_servers: String,
+    access: Access,
 }
 
 impl Tools {
-    pub fn at(bootstrap_servers: impl Into<String>) -> Tools {
-        Tools { bootstrap_servers: bootstrap_servers.into() }
+    pub fn at(access: impl Into<Access>) -> Tools {
+        Tools { access: access.into() }
     }
 
     /// Runs one of our command-line tools and returns its output. `--bootstrap-server` is added to
-    /// the arguments.
+    /// the arguments, and `--command-config` for a closed cluster.
     ///
     /// # Errors
     /// The tool failed. The error is what it printed.
     pub fn run(&self, tool: &str, arguments: &[&str]) -> Result<String, String> {
-        let output = Command::new(raftsman_binary())
-            .args([tool, "--bootstrap-server", &self.bootstrap_servers])
-            .args(arguments)
-            .output()
-            .map_err(|error| format!("{tool} cannot be started: {error}"))?;
+        let mut command = Command::new(raftsman_binary());
+        command.args([tool, "--bootstrap-server", &self.access.servers]).args(arguments);
+        let file;
+        if self.access.identity != Identity::default() {
+            file = tempfile::NamedTempFile::new().expect("a temporary file can be made");
+            std::fs::write(&file, self.access.identity.properties()).expect("the file can be written");
+            command.arg("--command-config").arg(file.path());
+        }
+        let output = command.output().map_err(|error| format!("{tool} cannot be started: {error}"))?;
         let errors = String::from_utf8_lossy(&output.stderr);
         if let Some(crash) = crash_in(&errors) {
             report_crash(tool, &crash);
@@ -60,7 +64,7 @@ impl Tools {
             api_timeout: timeout,
             ..ClientOptions::default()
         };
-        let asking = async { call(&Client::unconnected(&self.bootstrap_servers, options)?).await };
+        let asking = async { call(&self.access.client(options)?).await };
         runtime.expect("a runtime can be made").block_on(asking)
     }
 

@@ -43,7 +43,7 @@ impl Nemesis<'_> {
     /// Asks an upgraded node to finalize the level of new records, and checks whether that is
     /// allowed.
     fn finalize(&self, server: &str, is_allowed: bool) -> Result<(), String> {
-        let client = Client::unconnected(server, impatient()).map_err(|error| error.to_string())?;
+        let client = self.cluster.access().at(server).client(impatient()).map_err(|error| error.to_string())?;
         let update = [FeatureUpdate { name: RECORDS.to_owned(), level: 1, upgrade: FeatureUpgrade::Upgrade }];
         let what = format!("{server} to finalize {RECORDS}");
         if is_allowed {
@@ -62,7 +62,7 @@ impl Nemesis<'_> {
     }
 
     fn wait_for_level(&self, server: &str, level: i16) -> Result<(), String> {
-        let client = Client::unconnected(server, impatient()).map_err(|error| error.to_string())?;
+        let client = self.cluster.access().at(server).client(impatient()).map_err(|error| error.to_string())?;
         try_wait_until_some(&format!("{server} to show {RECORDS}={level}"), PATIENCE, || {
             let described = self.runtime.block_on(client.describe_features()).ok()?;
             (described.features.get(RECORDS).map_or(0, |feature| feature.finalized) == level).then_some(())
@@ -73,7 +73,7 @@ impl Nemesis<'_> {
     /// Also looks up the coordinator of a new group.
     fn administer(&self, server: &str, name: &str) -> Result<(), String> {
         // A client that has not connected yet knows only this server.
-        let client = Client::unconnected(server, impatient()).map_err(|error| error.to_string())?;
+        let client = self.cluster.access().at(server).client(impatient()).map_err(|error| error.to_string())?;
         let topic =
             NewTopic { name: name.to_owned(), partitions: Some(1), replication_factor: Some(3), ..NewTopic::default() };
         let at = |what: &str| format!("{server} to {what} {name}");

@@ -1,5 +1,6 @@
 //! All workloads by name.
 
+use raftsman_testkit::Access;
 use tokio::runtime::Handle;
 
 use super::members::{self, MemberKind};
@@ -55,19 +56,19 @@ pub fn settings(name: &str) -> Vec<(String, String)> {
 ///
 /// # Errors
 /// There is no such workload, or its clients cannot be started.
-pub fn start(name: &str, bootstrap: &str, runtime: &Handle, seed: u64) -> Result<Box<dyn Workload>, String> {
+pub fn start(name: &str, access: &Access, runtime: &Handle, seed: u64) -> Result<Box<dyn Workload>, String> {
     if let Some(kinds) = kinds_of_members(name) {
-        return Ok(Box::new(members::MembersWorkload::start(kinds, bootstrap, runtime, seed)));
+        return Ok(Box::new(members::MembersWorkload::start(kinds, access, runtime, seed)));
     }
     match name {
-        "produce" => Ok(Box::new(produce::ProduceWorkload::start(bootstrap, runtime))),
-        "rdkafka" => Ok(Box::new(rdkafka::Rdkafka::start(bootstrap, runtime, PARTITIONS, &[])?)),
-        "group" => Ok(Box::new(group::GroupWorkload::start(bootstrap, runtime))),
-        "queue" => Ok(Box::new(queue::QueueWorkload::start(bootstrap, runtime, None)?)),
-        "share-group" => Ok(Box::new(queue::QueueWorkload::start(bootstrap, runtime, Some(seed))?)),
-        "topics" => Ok(Box::new(topics::TopicsWorkload::start(bootstrap, runtime))),
-        "transactions" => Ok(Box::new(transactions::TransactionsWorkload::start(bootstrap, runtime))),
-        "copy" => Ok(Box::new(copy::CopyWorkload::start(bootstrap, runtime)?)),
+        "produce" => Ok(Box::new(produce::ProduceWorkload::start(access, runtime))),
+        "rdkafka" => Ok(Box::new(rdkafka::Rdkafka::start(access, runtime, PARTITIONS, &[])?)),
+        "group" => Ok(Box::new(group::GroupWorkload::start(access, runtime))),
+        "queue" => Ok(Box::new(queue::QueueWorkload::start(access, runtime, None)?)),
+        "share-group" => Ok(Box::new(queue::QueueWorkload::start(access, runtime, Some(seed))?)),
+        "topics" => Ok(Box::new(topics::TopicsWorkload::start(access, runtime))),
+        "transactions" => Ok(Box::new(transactions::TransactionsWorkload::start(access, runtime))),
+        "copy" => Ok(Box::new(copy::CopyWorkload::start(access, runtime)?)),
         unknown => Err(format!("{unknown} is none of {}", WORKLOADS.join(", "))),
     }
 }

@@ -11,7 +11,7 @@ use raftsman_client::{
     Client, ClientError, Consumer, ConsumerOptions, ConsumerRecord, GroupConsumer, GroupOptions, OffsetReset,
     ProducerRecord, StartAt, TransactionalProducer,
 };
-use raftsman_testkit::{Found, History, Tools, read_committed_log, try_wait_until};
+use raftsman_testkit::{Access, Found, History, Tools, read_committed_log, try_wait_until};
 use raftsman_types::{ErrorCode, TopicPartition};
 use tokio::runtime::Handle;
 use tokio::task::JoinHandle;
@@ -33,7 +33,7 @@ const SESSION: Duration = Duration::from_secs(6);
 const PATIENCE: Duration = Duration::from_secs(150);
 
 pub struct CopyWorkload {
-    bootstrap: String,
+    access: Access,
     runtime: Handle,
     writers: Writers,
     tasks: Vec<JoinHandle<Result<(), String>>>,
@@ -47,17 +47,17 @@ impl CopyWorkload {
     ///
     /// # Errors
     /// The topic for the copies cannot be created.
-    pub fn start(bootstrap: &str, runtime: &Handle) -> Result<CopyWorkload, String> {
-        Tools::at(bootstrap).create_topic(COPIES, PARTITIONS as usize, 3);
-        let client = Client::unconnected(bootstrap, impatient()).map_err(|error| error.to_string())?;
+    pub fn start(access: &Access, runtime: &Handle) -> Result<CopyWorkload, String> {
+        Tools::at(access).create_topic(COPIES, PARTITIONS as usize, 3);
+        let client = access.client(impatient()).map_err(|error| error.to_string())?;
         runtime.block_on(client.topic(COPIES)).map_err(|error| error.to_string())?;
         let waits = Waits::of(PARTITIONS as usize);
-        let writers = Writers::start(bootstrap, runtime, PARTITIONS, PACE, None);
+        let writers = Writers::start(access, runtime, PARTITIONS, PACE, None);
         let stop = Arc::new(AtomicBool::new(false));
-        let member = |number| runtime.spawn(copy_until_stopped(bootstrap.to_owned(), number, stop.clone()));
+        let member = |number| runtime.spawn(copy_until_stopped(access.clone(), number, stop.clone()));
         let mut tasks: Vec<_> = (0..MEMBERS).map(member).collect();
-        tasks.push(runtime.spawn(watch(bootstrap.to_owned(), writers.written.clone(), stop.clone(), waits.clone())));
-        Ok(CopyWorkload { bootstrap: bootstrap.to_owned(), runtime: runtime.clone(), writers, tasks, stop, waits })
+        tasks.push(runtime.spawn(watch(access.clone(), writers.written.clone(), stop.clone(), waits.clone())));
+        Ok(CopyWorkload { access: access.clone(), runtime: runtime.clone(), writers, tasks, stop, waits })
     }
 }
 
@@ -72,14 +72,14 @@ impl Workload for CopyWorkload {
 
     fn finish(self: Box<Self>) -> Result<WorkloadResult, String> {
         let written = self.writers.finish(&self.runtime)?;
-        let log = read_back(&self.runtime, &self.bootstrap, PARTITIONS)?;
-        let judged = judge(&self.runtime, &self.bootstrap, PARTITIONS, &written.history())?;
+        let log = read_back(&self.runtime, &self.access, PARTITIONS)?;
+        let judged = judge(&self.runtime, &self.access, PARTITIONS, &written.history())?;
         // The copies must equal the log.
         let mut history = History::default();
         log.iter().for_each(|record| history.ack(record.partition, record.name.clone()));
         let mut copies: Result<Vec<Found>, String> = Err("never read".to_owned());
         let copied = try_wait_until("every record to be copied", PATIENCE, || {
-            let read = self.runtime.block_on(read_committed_log(&self.bootstrap, COPIES, PARTITIONS, READ_PATIENCE));
+            let read = self.runtime.block_on(read_committed_log(&self.access, COPIES, PARTITIONS, READ_PATIENCE));
             copies = read.map_err(|error| format!("the copies cannot be read: {error}"));
             copies.as_ref().is_ok_and(|copies| copies.len() >= log.len())
         });
@@ -99,9 +99,9 @@ impl Workload for CopyWorkload {
 
 /// Copies until it is stopped. After an error the member starts again, as a restarted process
 /// would.
-async fn copy_until_stopped(bootstrap: String, number: usize, stop: Arc<AtomicBool>) -> Result<(), String> {
+async fn copy_until_stopped(access: Access, number: usize, stop: Arc<AtomicBool>) -> Result<(), String> {
     while !stop.load(Ordering::Relaxed) {
-        let client = match Client::connect(&bootstrap, impatient()).await {
+        let client = match access.connect(impatient()).await {
             Ok(client) => client,
             Err(_) => {
                 tokio::time::sleep(POLL).await;
@@ -173,8 +173,8 @@ async fn copy_all(
 }
 
 /// Measures how long it takes until copies can be read.
-async fn watch(bootstrap: String, written: SentRecords, stop: Arc<AtomicBool>, waits: Waits) -> Result<(), String> {
-    let client = Client::unconnected(&bootstrap, impatient()).map_err(|error| error.to_string())?;
+async fn watch(access: Access, written: SentRecords, stop: Arc<AtomicBool>, waits: Waits) -> Result<(), String> {
+    let client = access.client(impatient()).map_err(|error| error.to_string())?;
     let options = ConsumerOptions { read_committed: true, ..ConsumerOptions::default() };
     let mut consumer = Consumer::new(client, options);
     let at = |partition| (TopicPartition { topic: COPIES.into(), partition }, StartAt::Earliest);

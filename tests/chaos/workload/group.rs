@@ -6,8 +6,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-use raftsman_client::{Client, ClientError, ConsumerOptions, GroupConsumer, GroupOptions, OffsetReset};
-use raftsman_testkit::{Found, try_wait_until};
+use raftsman_client::{ClientError, ConsumerOptions, GroupConsumer, GroupOptions, OffsetReset};
+use raftsman_testkit::{Access, Found, try_wait_until};
 use tokio::runtime::Handle;
 use tokio::task::JoinHandle;
 
@@ -25,7 +25,7 @@ const SESSION: Duration = Duration::from_secs(6);
 const PATIENCE: Duration = Duration::from_secs(60);
 
 pub struct GroupWorkload {
-    bootstrap: String,
+    access: Access,
     runtime: Handle,
     writers: Writers,
     members: Vec<JoinHandle<Result<(), String>>>,
@@ -35,14 +35,14 @@ pub struct GroupWorkload {
 
 impl GroupWorkload {
     /// Starts writers and members.
-    pub fn start(bootstrap: &str, runtime: &Handle) -> GroupWorkload {
+    pub fn start(access: &Access, runtime: &Handle) -> GroupWorkload {
         // The time from sending a record until the group first reads it.
         let waits = Waits::of(PARTITIONS as usize);
-        let writers = Writers::start(bootstrap, runtime, PARTITIONS, PACE, None);
+        let writers = Writers::start(access, runtime, PARTITIONS, PACE, None);
         let stop = Arc::new(AtomicBool::new(false));
         let member = |_| {
             let member = GroupReader {
-                bootstrap: bootstrap.to_owned(),
+                access: access.clone(),
                 written: writers.written.clone(),
                 stop: Arc::clone(&stop),
                 waits: waits.clone(),
@@ -50,7 +50,7 @@ impl GroupWorkload {
             runtime.spawn(member.run())
         };
         let members = (0..MEMBERS).map(member).collect();
-        GroupWorkload { bootstrap: bootstrap.to_owned(), runtime: runtime.clone(), writers, members, stop, waits }
+        GroupWorkload { access: access.clone(), runtime: runtime.clone(), writers, members, stop, waits }
     }
 }
 
@@ -65,20 +65,20 @@ impl Workload for GroupWorkload {
 
     fn finish(self: Box<Self>) -> Result<WorkloadResult, String> {
         let written = self.writers.finish(&self.runtime)?;
-        let log = read_back(&self.runtime, &self.bootstrap, PARTITIONS)?;
+        let log = read_back(&self.runtime, &self.access, PARTITIONS)?;
         // If this fails, the verdict lists the records that were not read.
         let read = try_wait_until("the group to read everything", PATIENCE, || written.history().reads().has_all(&log));
         self.stop.store(true, Ordering::Relaxed);
         let mut faults: Vec<String> = read.err().into_iter().collect();
         faults.extend(ended(&self.runtime, self.members, PATIENCE)?);
         let history = written.history();
-        let judged = judge(&self.runtime, &self.bootstrap, PARTITIONS, &history)?;
+        let judged = judge(&self.runtime, &self.access, PARTITIONS, &history)?;
         Ok(WorkloadResult { faults, ..judged })
     }
 }
 
 struct GroupReader {
-    bootstrap: String,
+    access: Access,
     written: SentRecords,
     stop: Arc<AtomicBool>,
     waits: Waits,
@@ -92,7 +92,7 @@ impl GroupReader {
     }
 
     async fn read(&self) -> Result<(), ClientError> {
-        let client = Client::connect(&self.bootstrap, impatient()).await?;
+        let client = self.access.connect(impatient()).await?;
         let options = GroupOptions {
             group_id: GROUP.to_owned(),
             session_timeout: SESSION,

@@ -16,7 +16,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use raftsman_client::{ClientError, ClientOptions, Found, History, Indeterminate, Verdict};
-use raftsman_testkit::read_log;
+use raftsman_testkit::{Access, read_log};
 use tokio::runtime::Handle;
 use tokio::task::JoinHandle;
 
@@ -148,10 +148,10 @@ async fn until_stopped<F: Future<Output = Result<(), ClientError>>>(
 
 /// Reads the whole log and compares it with the records that were sent, and with those that
 /// consumers got meanwhile.
-fn judge(runtime: &Handle, bootstrap: &str, partitions: i32, history: &History) -> Result<WorkloadResult, String> {
+fn judge(runtime: &Handle, access: &Access, partitions: i32, history: &History) -> Result<WorkloadResult, String> {
     let started = Instant::now();
     loop {
-        let found = read_back(runtime, bootstrap, partitions)?;
+        let found = read_back(runtime, access, partitions)?;
         let verdict = history.judge(&found);
         if verdict.unseen.is_empty() || started.elapsed() > READ_AGAIN {
             let evidence =
@@ -162,10 +162,10 @@ fn judge(runtime: &Handle, bootstrap: &str, partitions: i32, history: &History) 
     }
 }
 
-fn read_back(runtime: &Handle, bootstrap: &str, partitions: i32) -> Result<Vec<Found>, String> {
+fn read_back(runtime: &Handle, access: &Access, partitions: i32) -> Result<Vec<Found>, String> {
     let started = Instant::now();
     loop {
-        match runtime.block_on(read_log(bootstrap, TOPIC, partitions, READ_PATIENCE)) {
+        match runtime.block_on(read_log(access, TOPIC, partitions, READ_PATIENCE)) {
             Ok(found) => return Ok(found),
             Err(error) if error.is_retriable() && started.elapsed() < READ_AGAIN => (),
             Err(error) => return Err(format!("the log cannot be read back: {error}")),

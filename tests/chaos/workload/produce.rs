@@ -5,8 +5,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use raftsman_client::{Client, Delivery, Producer, ProducerOptions, ProducerRecord};
-use raftsman_testkit::{History, Outcome};
+use raftsman_client::{Delivery, Producer, ProducerOptions, ProducerRecord};
+use raftsman_testkit::{Access, History, Outcome};
 use tokio::runtime::Handle;
 use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
@@ -62,10 +62,9 @@ impl SentRecords {
 impl Writers {
     /// Starts the producers, which send a record in each `pace`. `acks` records the time from
     /// sending each record to its ack.
-    pub fn start(bootstrap: &str, runtime: &Handle, partitions: i32, pace: Duration, acks: Option<Waits>) -> Writers {
+    pub fn start(access: &Access, runtime: &Handle, partitions: i32, pace: Duration, acks: Option<Waits>) -> Writers {
         let written = SentRecords::default();
-        let task =
-            |partition| runtime.spawn(write(bootstrap.to_owned(), partition, pace, written.clone(), acks.clone()));
+        let task = |partition| runtime.spawn(write(access.clone(), partition, pace, written.clone(), acks.clone()));
         let tasks = (0..partitions).map(task).collect();
         Writers { written, tasks }
     }
@@ -86,13 +85,13 @@ impl Writers {
 
 /// Writes numbered records to one partition, several at a time.
 async fn write(
-    bootstrap: String,
+    access: Access,
     partition: i32,
     pace: Duration,
     written: SentRecords,
     acks: Option<Waits>,
 ) -> Result<(), String> {
-    let client = Client::unconnected(&bootstrap, impatient()).map_err(|error| error.to_string())?;
+    let client = access.client(impatient()).map_err(|error| error.to_string())?;
     let options = ProducerOptions { request_timeout: Duration::from_secs(1), ..ProducerOptions::default() };
     let producer = Producer::new(client, options);
     let (sent, to_settle) = mpsc::channel(IN_FLIGHT_MAX);
@@ -138,17 +137,17 @@ async fn settle(
 }
 
 pub struct ProduceWorkload {
-    bootstrap: String,
+    access: Access,
     runtime: Handle,
     writers: Writers,
     waits: Waits,
 }
 
 impl ProduceWorkload {
-    pub fn start(bootstrap: &str, runtime: &Handle) -> ProduceWorkload {
+    pub fn start(access: &Access, runtime: &Handle) -> ProduceWorkload {
         let waits = Waits::of(PARTITIONS as usize);
-        let writers = Writers::start(bootstrap, runtime, PARTITIONS, PACE, Some(waits.clone()));
-        ProduceWorkload { bootstrap: bootstrap.to_owned(), runtime: runtime.clone(), writers, waits }
+        let writers = Writers::start(access, runtime, PARTITIONS, PACE, Some(waits.clone()));
+        ProduceWorkload { access: access.clone(), runtime: runtime.clone(), writers, waits }
     }
 }
 
@@ -160,6 +159,6 @@ impl Workload for ProduceWorkload {
     fn finish(self: Box<Self>) -> Result<WorkloadResult, String> {
         let written = self.writers.finish(&self.runtime)?;
         let history = written.history();
-        judge(&self.runtime, &self.bootstrap, PARTITIONS, &history)
+        judge(&self.runtime, &self.access, PARTITIONS, &history)
     }
 }

@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
-use raftsman_testkit::{History, Need, Outcome, PATIENCE, python, try_wait_until};
+use raftsman_testkit::{Access, History, Need, Outcome, PATIENCE, python, try_wait_until};
 use tempfile::NamedTempFile;
 use tokio::runtime::Handle;
 
@@ -17,7 +17,7 @@ const RECORDS_PER_SECOND: &str = "600";
 
 /// The producer's process and its acks.
 pub struct Rdkafka {
-    bootstrap: String,
+    access: Access,
     runtime: Handle,
     child: Child,
     listener: JoinHandle<Result<(), String>>,
@@ -33,12 +33,13 @@ impl Rdkafka {
     ///
     /// # Errors
     /// librdkafka cannot be installed or started.
-    pub fn start(bootstrap: &str, runtime: &Handle, partitions: i32, settings: &[&str]) -> Result<Rdkafka, String> {
+    pub fn start(access: &Access, runtime: &Handle, partitions: i32, settings: &[&str]) -> Result<Rdkafka, String> {
         Need::Python.provide()?;
         let log = NamedTempFile::new().map_err(|error| error.to_string())?;
         let said = log.reopen().map_err(|error| error.to_string())?;
         let mut child = python("chaos/python/rdkafka_produce.py")
-            .args([bootstrap, TOPIC, &partitions.to_string(), RECORDS_PER_SECOND])
+            .args([&access.servers, TOPIC, &partitions.to_string(), RECORDS_PER_SECOND])
+            .args(access.identity.librdkafka_settings())
             .args(settings)
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
@@ -51,8 +52,8 @@ impl Rdkafka {
             let (history, waits) = (Arc::clone(&history), waits.clone());
             std::thread::spawn(move || listen(output, &history, &waits))
         };
-        let (bootstrap, runtime) = (bootstrap.to_owned(), runtime.clone());
-        Ok(Rdkafka { bootstrap, runtime, child, listener, log, history, partitions, waits })
+        let (access, runtime) = (access.clone(), runtime.clone());
+        Ok(Rdkafka { access, runtime, child, listener, log, history, partitions, waits })
     }
 }
 
@@ -73,7 +74,7 @@ impl Workload for Rdkafka {
         self.listener.join().map_err(|_| "the producer's listener panicked")??;
         ended?;
         let history = self.history.lock().unwrap_or_else(PoisonError::into_inner);
-        let mut outcome = judge(&self.runtime, &self.bootstrap, self.partitions, &history)?;
+        let mut outcome = judge(&self.runtime, &self.access, self.partitions, &history)?;
         if !outcome.evidence.is_empty() {
             outcome.evidence += &std::fs::read_to_string(self.log.path()).map_err(|error| error.to_string())?;
         }

@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use raftsman_client::{
     Acked, Client, ClientError, History, NewTopic, Outcome, Producer, ProducerOptions, ProducerRecord,
 };
-use raftsman_testkit::{read_log, try_wait_until_some};
+use raftsman_testkit::{Access, read_log, try_wait_until_some};
 use raftsman_types::{ErrorCode, TopicId};
 use tokio::runtime::Handle;
 use tokio::task::JoinHandle;
@@ -28,7 +28,7 @@ const STALE_READS: Duration = Duration::from_secs(10);
 type LastTopic = Option<(String, TopicId)>;
 
 pub struct TopicsWorkload {
-    bootstrap: String,
+    access: Access,
     runtime: Handle,
     clients: Vec<JoinHandle<Result<LastTopic, String>>>,
     stop: Arc<AtomicBool>,
@@ -37,14 +37,14 @@ pub struct TopicsWorkload {
 }
 
 impl TopicsWorkload {
-    pub fn start(bootstrap: &str, runtime: &Handle) -> TopicsWorkload {
+    pub fn start(access: &Access, runtime: &Handle) -> TopicsWorkload {
         let waits = Waits::of(CLIENTS);
         let (stop, changes) = (Arc::new(AtomicBool::new(false)), Arc::new(AtomicUsize::new(0)));
         let client = |lane| {
             let churn = Churn {
                 lane,
                 name: format!("churned-{lane}"),
-                bootstrap: bootstrap.to_owned(),
+                access: access.clone(),
                 stop: Arc::clone(&stop),
                 changes: Arc::clone(&changes),
                 waits: waits.clone(),
@@ -54,15 +54,15 @@ impl TopicsWorkload {
             runtime.spawn_blocking(move || handle.block_on(churn.run()))
         };
         let clients = (0..CLIENTS).map(client).collect();
-        TopicsWorkload { bootstrap: bootstrap.to_owned(), runtime: runtime.clone(), clients, stop, changes, waits }
+        TopicsWorkload { access: access.clone(), runtime: runtime.clone(), clients, stop, changes, waits }
     }
 
     /// Waits until every node knows exactly these topics of this workload.
     fn wait_for_agreement(&self, expected: &BTreeMap<String, TopicId>) -> Result<(), String> {
-        for server in self.bootstrap.split(',') {
+        for server in self.access.servers.split(',') {
             let mut last = String::new();
             let agrees = try_wait_until_some(&format!("{server} to know what the others know"), PATIENCE, || {
-                let known = self.runtime.block_on(topics_at(server));
+                let known = self.runtime.block_on(topics_at(&self.access.at(server)));
                 last = format!("{known:?}");
                 (known.ok()? == *expected).then_some(())
             });
@@ -96,9 +96,9 @@ impl Workload for TopicsWorkload {
     }
 }
 
-async fn topics_at(server: &str) -> Result<BTreeMap<String, TopicId>, ClientError> {
+async fn topics_at(server: &Access) -> Result<BTreeMap<String, TopicId>, ClientError> {
     // A new client knows only this server. Otherwise `describe_topics` could ask another broker.
-    let client = Client::unconnected(server, impatient())?;
+    let client = server.client(impatient())?;
     let topics = client.describe_topics(None).await?.topics;
     let own = topics.into_iter().filter(|(name, _)| name.starts_with("churned-"));
     Ok(own.map(|(name, topic)| (name.to_string(), topic.id)).collect())
@@ -107,7 +107,7 @@ async fn topics_at(server: &str) -> Result<BTreeMap<String, TopicId>, ClientErro
 struct Churn {
     lane: usize,
     name: String,
-    bootstrap: String,
+    access: Access,
     stop: Arc<AtomicBool>,
     changes: Arc<AtomicUsize>,
     waits: Waits,
@@ -140,7 +140,7 @@ impl Churn {
 
     async fn create(&self, partitions: i32) -> Result<(), ClientError> {
         let begun = Instant::now();
-        let client = Client::unconnected(&self.bootstrap, impatient())?;
+        let client = self.access.client(impatient())?;
         let topic = NewTopic {
             name: self.name.clone(),
             partitions: Some(partitions),
@@ -168,7 +168,7 @@ impl Churn {
     async fn wait_for_fresh_id(&self, known: &HashSet<TopicId>) -> Result<TopicId, String> {
         let deadline = Instant::now() + PATIENCE;
         loop {
-            let client = Client::unconnected(&self.bootstrap, impatient()).map_err(|e| self.tell("describing", &e))?;
+            let client = self.access.client(impatient()).map_err(|e| self.tell("describing", &e))?;
             let seen = client.topic(&self.name).await;
             let id = seen.as_ref().ok().and_then(|metadata| Some(metadata.topics.get(self.name.as_str())?.id));
             match id.filter(|id| !known.contains(id)) {
@@ -182,7 +182,7 @@ impl Churn {
     async fn delete(&self) -> Result<(), ClientError> {
         let begun = Instant::now();
         let deadline = begun + PATIENCE;
-        let client = Client::unconnected(&self.bootstrap, impatient())?;
+        let client = self.access.client(impatient())?;
         let mut tries = 0;
         loop {
             tries += 1;
@@ -200,7 +200,7 @@ impl Churn {
 
     /// Writes a few records to each partition, and checks that the topic has these and no others.
     async fn write_and_read(&self, partitions: i32, round: i32) -> Result<(), String> {
-        let client = Client::unconnected(&self.bootstrap, impatient()).map_err(|e| self.tell("writing", &e))?;
+        let client = self.access.client(impatient()).map_err(|e| self.tell("writing", &e))?;
         let options = ProducerOptions { request_timeout: Duration::from_secs(1), ..ProducerOptions::default() };
         let producer = Producer::new(client.clone(), options);
         let mut history = History::default();
@@ -222,7 +222,7 @@ impl Churn {
         producer.close().await;
         let started = Instant::now();
         loop {
-            let verdict = match read_log(&self.bootstrap, &self.name, partitions, PATIENCE).await {
+            let verdict = match read_log(&self.access, &self.name, partitions, PATIENCE).await {
                 Err(error) if is_worth_a_try(&error) && started.elapsed() < PATIENCE => {
                     tokio::time::sleep(PAUSE).await;
                     continue;

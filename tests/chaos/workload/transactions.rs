@@ -10,7 +10,7 @@ use raftsman_client::{
     Client, ClientError, Consumer, ConsumerOptions, OffsetReset, ProducerOptions, ProducerRecord, StartAt, Transaction,
     TransactionHistory, TransactionOptions, TransactionOutcome, TransactionalProducer,
 };
-use raftsman_testkit::{Found, read_committed_log, try_wait_until};
+use raftsman_testkit::{Access, Found, read_committed_log, try_wait_until};
 use raftsman_types::{ErrorCode, TopicPartition};
 use tokio::runtime::Handle;
 use tokio::task::JoinHandle;
@@ -28,7 +28,7 @@ const POLL: Duration = Duration::from_millis(100);
 const PATIENCE: Duration = Duration::from_secs(150);
 
 pub struct TransactionsWorkload {
-    bootstrap: String,
+    access: Access,
     runtime: Handle,
     shared: TransactionLog,
     producers: Vec<JoinHandle<Result<(), String>>>,
@@ -57,7 +57,7 @@ impl TransactionLog {
 }
 
 impl TransactionsWorkload {
-    pub fn start(bootstrap: &str, runtime: &Handle) -> TransactionsWorkload {
+    pub fn start(access: &Access, runtime: &Handle) -> TransactionsWorkload {
         let shared = TransactionLog {
             history: Arc::default(),
             begun: Arc::default(),
@@ -65,10 +65,10 @@ impl TransactionsWorkload {
             stop_reading: Arc::default(),
             waits: Waits::of(PARTITIONS as usize),
         };
-        let produce = |number| runtime.spawn(produce(bootstrap.to_owned(), number, shared.clone()));
+        let produce = |number| runtime.spawn(produce(access.clone(), number, shared.clone()));
         let producers = (0..PRODUCERS).map(produce).collect();
-        let reader = runtime.spawn(read(bootstrap.to_owned(), shared.clone()));
-        TransactionsWorkload { bootstrap: bootstrap.to_owned(), runtime: runtime.clone(), shared, producers, reader }
+        let reader = runtime.spawn(read(access.clone(), shared.clone()));
+        TransactionsWorkload { access: access.clone(), runtime: runtime.clone(), shared, producers, reader }
     }
 }
 
@@ -96,7 +96,7 @@ impl Workload for TransactionsWorkload {
         let mut outcome = WorkloadResult::default();
         // If this fails, the verdict has the records that are missing.
         let _ = try_wait_until("every transaction to be visible", READ_PATIENCE, || {
-            let log = self.runtime.block_on(read_committed_log(&self.bootstrap, TOPIC, PARTITIONS, READ_PATIENCE));
+            let log = self.runtime.block_on(read_committed_log(&self.access, TOPIC, PARTITIONS, READ_PATIENCE));
             let Ok(found) = log.inspect_err(|error| outcome.faults = vec![error.to_string()]) else { return false };
             let verdict = history.judge(&found);
             let evidence = if verdict.is_clean() { String::new() } else { format!("{history:#?}\nfound: {found:#?}") };
@@ -133,8 +133,8 @@ pub async fn start(client: &Client, transactional_id: &str) -> Result<Transactio
 }
 
 /// Writes one transaction after the other.
-async fn produce(bootstrap: String, number: usize, shared: TransactionLog) -> Result<(), String> {
-    let client = Client::unconnected(&bootstrap, impatient()).map_err(|error| error.to_string())?;
+async fn produce(access: Access, number: usize, shared: TransactionLog) -> Result<(), String> {
+    let client = access.client(impatient()).map_err(|error| error.to_string())?;
     let transactional_id = format!("writer-{number}");
     let mut producer = start(&client, &transactional_id).await?;
     let mut pace = tokio::time::interval(PACE);
@@ -214,8 +214,8 @@ pub fn expected(error: &ClientError) -> Result<(), String> {
 
 /// Reads every partition with `read_committed` until it is stopped. After an error it goes on with
 /// a new consumer.
-async fn read(bootstrap: String, shared: TransactionLog) -> Result<(), String> {
-    let client = Client::unconnected(&bootstrap, impatient()).map_err(|error| error.to_string())?;
+async fn read(access: Access, shared: TransactionLog) -> Result<(), String> {
+    let client = access.client(impatient()).map_err(|error| error.to_string())?;
     let mut next: BTreeMap<i32, i64> = (0..PARTITIONS).map(|partition| (partition, 0)).collect();
     while !shared.stop_reading.load(Ordering::Relaxed) {
         match read_on(&client, &mut next, &shared).await {

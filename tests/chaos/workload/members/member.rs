@@ -51,7 +51,7 @@ impl GroupMember {
     pub async fn run(group: GroupContext, pause: Pause) -> Result<(), String> {
         let kind = group.next_kind();
         while !group.is_stopped() {
-            let client = Client::unconnected(&group.bootstrap, impatient()).map_err(|error| error.to_string())?;
+            let client = group.access.client(impatient()).map_err(|error| error.to_string())?;
             let now = Instant::now();
             let mut member = GroupMember {
                 group: group.clone(),

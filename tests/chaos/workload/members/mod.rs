@@ -13,10 +13,10 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use raftsman_client::{Client, ClientError};
+use raftsman_client::ClientError;
 use tokio::runtime::Handle;
 
-use raftsman_testkit::try_wait_until;
+use raftsman_testkit::{Access, try_wait_until};
 
 use super::hazards::{MEMBERS, RunningMembers, sessions_of};
 use super::produce::{SentRecords, Writers};
@@ -36,7 +36,7 @@ struct GroupContext {
     kinds: &'static [MemberKind],
     /// How many members were started.
     members: Arc<AtomicUsize>,
-    bootstrap: String,
+    access: Access,
     written: SentRecords,
     ownership: Arc<Mutex<Ownership>>,
     waits: Waits,
@@ -72,7 +72,7 @@ impl GroupContext {
 
     /// Reads the committed offsets after all members have stopped.
     fn find_offsets(&self, runtime: &Handle) -> Result<(), String> {
-        let client = Client::unconnected(&self.bootstrap, impatient()).map_err(|error| error.to_string())?;
+        let client = self.access.client(impatient()).map_err(|error| error.to_string())?;
         let asked = self.now();
         let committed = runtime.block_on(client.committed_offsets(GROUP));
         let committed = committed.map_err(|error| format!("the committed offsets cannot be read: {error}"))?;
@@ -106,14 +106,14 @@ pub fn settings(kinds: &[MemberKind]) -> Vec<(String, String)> {
 
 impl MembersWorkload {
     /// Starts producers, and a group with members of these kinds.
-    pub fn start(kinds: &'static [MemberKind], bootstrap: &str, runtime: &Handle, seed: u64) -> MembersWorkload {
+    pub fn start(kinds: &'static [MemberKind], access: &Access, runtime: &Handle, seed: u64) -> MembersWorkload {
         // The time from sending a record until the group first reads it.
         let waits = Waits::of(PARTITIONS as usize);
-        let writers = Writers::start(bootstrap, runtime, PARTITIONS, PACE, None);
+        let writers = Writers::start(access, runtime, PARTITIONS, PACE, None);
         let group = GroupContext {
             kinds,
             members: Arc::default(),
-            bootstrap: bootstrap.to_owned(),
+            access: access.clone(),
             written: writers.written.clone(),
             ownership: Arc::default(),
             waits,
@@ -145,7 +145,7 @@ impl Workload for MembersWorkload {
         let MembersWorkload { runtime, writers, group, members } = *self;
         let written = writers.finish(&runtime)?;
         let members = members.finish()?;
-        let log = read_back(&runtime, &group.bootstrap, PARTITIONS)?;
+        let log = read_back(&runtime, &group.access, PARTITIONS)?;
         // If this fails, the verdict lists the records that were not read.
         let read = try_wait_until("the group to read everything", PATIENCE, || written.history().reads().has_all(&log));
         group.stop.store(true, Ordering::Relaxed);
@@ -154,7 +154,7 @@ impl Workload for MembersWorkload {
         group.find_offsets(&runtime)?;
         let (ownership, errors) = (group.ownership(), &group.errors);
         faults.extend(ownership.faults());
-        let judged = judge(&runtime, &group.bootstrap, PARTITIONS, &written.history())?;
+        let judged = judge(&runtime, &group.access, PARTITIONS, &written.history())?;
         let evidence = match faults.is_empty() {
             true => judged.evidence,
             false => format!("{errors:#?}\n{ownership:#?}\n{}", judged.evidence),

@@ -9,13 +9,13 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use raftsman_client::{
-    Acknowledgement, Client, ClientError, ClientOptions, ConfigChange, ConfigResource, ResourceKind, Settled,
-    ShareConsumer, ShareOffset, ShareOptions, ShareRecord,
+    Acknowledgement, ClientError, ClientOptions, ConfigChange, ConfigResource, ResourceKind, Settled, ShareConsumer,
+    ShareOffset, ShareOptions, ShareRecord,
 };
 use raftsman_types::ErrorCode;
 use tokio::runtime::Handle;
 
-use raftsman_testkit::try_wait_until;
+use raftsman_testkit::{Access, try_wait_until};
 
 use super::hazards::{self, Pause, RunningMembers, sessions_of};
 use super::produce::{PACE, SentRecords, Writers};
@@ -42,7 +42,7 @@ pub fn settings() -> Vec<(String, String)> {
 }
 
 pub struct QueueWorkload {
-    bootstrap: String,
+    access: Access,
     runtime: Handle,
     writers: Writers,
     members: RunningMembers,
@@ -58,15 +58,15 @@ impl QueueWorkload {
     ///
     /// # Errors
     /// The group cannot be told to begin with the first record.
-    pub fn start(bootstrap: &str, runtime: &Handle, hazards: Option<u64>) -> Result<QueueWorkload, String> {
-        runtime.block_on(configure(bootstrap)).map_err(|error| error.to_string())?;
+    pub fn start(access: &Access, runtime: &Handle, hazards: Option<u64>) -> Result<QueueWorkload, String> {
+        runtime.block_on(configure(access)).map_err(|error| error.to_string())?;
         // The time from sending a record until a member gets it.
         let waits = Waits::of(PARTITIONS as usize);
         // Each acknowledgement is stored by three brokers, too.
-        let writers = Writers::start(bootstrap, runtime, PARTITIONS, PACE * 3, None);
+        let writers = Writers::start(access, runtime, PARTITIONS, PACE * 3, None);
         let (stop, ledger) = (Arc::new(AtomicBool::new(false)), Arc::<Mutex<Ledger>>::default());
         let member = QueueWorker {
-            bootstrap: bootstrap.to_owned(),
+            access: access.clone(),
             written: writers.written.clone(),
             ledger: Arc::clone(&ledger),
             stop: Arc::clone(&stop),
@@ -78,14 +78,14 @@ impl QueueWorkload {
         let start = move |pause| spawner.spawn(QueueWorker { pause, ..member.clone() }.run());
         let count = if hazards.is_some() { hazards::MEMBERS } else { MEMBERS };
         let members = RunningMembers::start(runtime, count, hazards.unwrap_or_default(), start);
-        let (bootstrap, runtime, has_hazards) = (bootstrap.to_owned(), runtime.clone(), hazards.is_some());
-        Ok(QueueWorkload { bootstrap, runtime, writers, members, has_hazards, ledger, stop, waits })
+        let (access, runtime, has_hazards) = (access.clone(), runtime.clone(), hazards.is_some());
+        Ok(QueueWorkload { access, runtime, writers, members, has_hazards, ledger, stop, waits })
     }
 }
 
 /// Waits until the group has finished all records, also those whose holders are gone.
-fn wait_for_the_end(runtime: &Handle, bootstrap: &str) -> Result<(), String> {
-    let client = Client::unconnected(bootstrap, impatient()).map_err(|error| error.to_string())?;
+fn wait_for_the_end(runtime: &Handle, access: &Access) -> Result<(), String> {
+    let client = access.client(impatient()).map_err(|error| error.to_string())?;
     let mut offsets = None;
     let is_at_end = || {
         offsets = runtime.block_on(client.share_offsets(GROUP)).ok();
@@ -96,8 +96,8 @@ fn wait_for_the_end(runtime: &Handle, bootstrap: &str) -> Result<(), String> {
         .map_err(|error| format!("{error}: {offsets:?}"))
 }
 
-async fn configure(bootstrap: &str) -> Result<(), ClientError> {
-    let client = Client::unconnected(bootstrap, ClientOptions::default())?;
+async fn configure(access: &Access) -> Result<(), ClientError> {
+    let client = access.client(ClientOptions::default())?;
     let group = ConfigResource { kind: ResourceKind::Group, name: GROUP.to_owned() };
     let set = |name: &str, value: &str| ConfigChange::Set(name.to_owned(), value.to_owned());
     // A high limit, so that records which faults cause to be redelivered are not given up.
@@ -123,13 +123,13 @@ impl Workload for QueueWorkload {
     fn finish(self: Box<Self>) -> Result<WorkloadResult, String> {
         let written = self.writers.finish(&self.runtime)?;
         let members = self.members.finish()?;
-        let log = read_back(&self.runtime, &self.bootstrap, PARTITIONS)?;
+        let log = read_back(&self.runtime, &self.access, PARTITIONS)?;
         let is_processed = || {
             let ledger = lock(&self.ledger);
             log.iter().all(|found| ledger.has((found.partition, found.offset)))
         };
         let processed = try_wait_until("the share group to process everything", PATIENCE, is_processed);
-        let processed = processed.and_then(|()| wait_for_the_end(&self.runtime, &self.bootstrap));
+        let processed = processed.and_then(|()| wait_for_the_end(&self.runtime, &self.access));
         self.stop.store(true, Ordering::Relaxed);
         let mut faults: Vec<String> = processed.err().into_iter().collect();
         faults.extend(ended(&self.runtime, members, PATIENCE)?);
@@ -137,7 +137,7 @@ impl Workload for QueueWorkload {
         let left_out = log.iter().filter(|found| !ledger.has((found.partition, found.offset)));
         faults.extend(left_out.take(5).map(|found| format!("nobody has processed {found:?}")));
         faults.extend(ledger.faults().into_iter().take(5));
-        let judged = judge(&self.runtime, &self.bootstrap, PARTITIONS, &written.history())?;
+        let judged = judge(&self.runtime, &self.access, PARTITIONS, &written.history())?;
         let evidence = if faults.is_empty() { judged.evidence } else { format!("{ledger:#?}\n{}", judged.evidence) };
         Ok(WorkloadResult { faults, evidence, ..judged })
     }
@@ -149,7 +149,7 @@ fn lock(ledger: &Mutex<Ledger>) -> MutexGuard<'_, Ledger> {
 
 #[derive(Clone)]
 struct QueueWorker {
-    bootstrap: String,
+    access: Access,
     written: SentRecords,
     ledger: Arc<Mutex<Ledger>>,
     stop: Arc<AtomicBool>,
@@ -166,7 +166,7 @@ impl QueueWorker {
     }
 
     async fn process(&self) -> Result<(), ClientError> {
-        let client = Client::connect(&self.bootstrap, impatient()).await?;
+        let client = self.access.connect(impatient()).await?;
         let options = ShareOptions { group_id: GROUP.to_owned(), max_wait: POLL, max_records: 50, is_strict: false };
         let mut consumer = ShareConsumer::new(client, vec![TOPIC.into()], options);
         let number = lock(&self.ledger).number();

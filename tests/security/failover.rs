@@ -1,0 +1,78 @@
+//! Three nodes that are closed on every listener lose nodes and get new certificates under load.
+
+use raftsman_testkit::{
+    Access, Certificates, ClusterOptions, Identity, Load, LoadOptions, PATIENCE, ProcessCluster, Protection, Tools,
+    wait_until, wait_until_some,
+};
+
+const TOPIC: &str = "orders";
+const PARTITIONS: i32 = 3;
+
+#[test]
+fn scram_among_controllers_and_brokers_loses_nothing() {
+    let (mut cluster, _, load) = start(Protection::Scram);
+    kill_leader_and_controller(&mut cluster, &load);
+    // Nobody can ask for the metadata's users while all nodes start.
+    cluster.kill_all_at_once();
+    cluster.start_nodes();
+    load.wait_for_acks(100, PATIENCE);
+    load.stop_and_check();
+}
+
+/// The kills make all nodes connect to each other with the new certificates.
+#[test]
+fn mutual_tls_with_replaced_certificates_loses_nothing() {
+    let (mut cluster, certificates, load) = start(Protection::MutualTls);
+    replace_authority(&cluster, &certificates);
+    kill_leader_and_controller(&mut cluster, &load);
+    load.stop_and_check();
+}
+
+/// Starts a cluster, and a load of a user who may use only one topic.
+fn start(protection: Protection) -> (ProcessCluster, Certificates, Load) {
+    let mut cluster = ProcessCluster::prepare(&ClusterOptions::default());
+    let certificates = cluster.close(protection);
+    cluster.start_nodes();
+    cluster.tools().create_topic(TOPIC, PARTITIONS as usize, 3);
+    cluster.allow(Protection::USER, &["--operation", "Read", "--operation", "Write", "--topic", TOPIC]);
+    let user = Access { identity: protection.identity(Protection::USER, &certificates), ..cluster.access() };
+    let refusal = Tools::at(&user).ask(async |client| client.delete_topic(TOPIC).await).expect_err("she may not");
+    assert_eq!(refusal.code(), Some(raftsman_types::ErrorCode::TopicAuthorizationFailed), "{refusal}");
+    let load = Load::start(user, LoadOptions::new(TOPIC, PARTITIONS));
+    load.wait_for_acks(100, PATIENCE);
+    (cluster, certificates, load)
+}
+
+fn kill_leader_and_controller(cluster: &mut ProcessCluster, load: &Load) {
+    let leader = |tools: &Tools| tools.leader(TOPIC, 0);
+    let controller = |tools: &Tools| wait_until_some("a controller", PATIENCE, || tools.active_controller().ok());
+    for choose in [leader, controller] {
+        let victim = choose(&cluster.tools());
+        cluster.kill_and_wait_until_missed(victim, TOPIC);
+        load.wait_for_acks(100, PATIENCE);
+        cluster.start_nodes();
+        cluster.tools().wait_until_in_sync(TOPIC, 3);
+    }
+}
+
+/// Has everybody trust a second authority, too, and then gives the nodes certificates of that.
+fn replace_authority(cluster: &ProcessCluster, first: &Certificates) {
+    let second = Certificates::create(&first.trusted().with_file_name("second"));
+    let both = [first, &second].map(|authority| std::fs::read_to_string(authority.trusted()).expect("it is there"));
+    std::fs::write(first.trusted(), both.concat()).expect("the file can be written");
+    let new_client = Protection::MutualTls.identity(Protection::ADMINISTRATOR, &second);
+    let wait_until_served = |what: &str, identity: &Identity| {
+        for node in &cluster.nodes {
+            let tools = Tools::at(Access { servers: node.client_address.to_string(), identity: identity.clone() });
+            let is_served = || tools.ask(async |client| client.describe_cluster().await).is_ok();
+            wait_until(&format!("node {} to {what}", node.id), PATIENCE, is_served);
+        }
+    };
+    wait_until_served("trust the second authority", &Identity { trusted: Some(first.trusted()), ..new_client.clone() });
+    for node in &cluster.nodes {
+        let replacement = second.issue(&node.name(), &[&node.client_address.ip().to_string()]);
+        let keystore = node.setting("ssl.keystore.location").expect("a closed node has a certificate");
+        std::fs::rename(replacement, keystore).expect("the file can be replaced");
+    }
+    wait_until_served("show its new certificate", &new_client);
+}

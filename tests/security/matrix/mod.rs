@@ -1,0 +1,114 @@
+//! Every client on every kind of listener with every mechanism that it has. In each case it writes
+//! a record and reads it in a group, or is refused.
+//!
+//! [`node`] has the listeners and the cases, and [`clients`] runs them. The folders have the
+//! programs for clients in other languages.
+
+mod case;
+mod clients;
+mod node;
+
+use raftsman_testkit::{Need, require};
+
+use case::{Case, Expected};
+use node::MatrixNode;
+pub use node::create_delegation_token;
+
+/// Words with which a client reports each kind of refusal. None of them is about a timeout.
+struct Refusals {
+    login: &'static str,
+    expired_certificate: &'static str,
+    foreign_certificate: &'static str,
+    right: &'static str,
+}
+
+/// Runs the cases that a client can express. `run` returns `ok` or an error's text for each.
+fn check(is_possible: fn(&Case) -> bool, run: impl Fn(&[Case]) -> Vec<String>, refusals: &Refusals) {
+    let node = MatrixNode::start();
+    let cases: Vec<Case> = node.cases().into_iter().filter(is_possible).collect();
+    let outcomes = run(&cases);
+    assert_eq!(outcomes.len(), cases.len(), "{outcomes:#?}");
+    let is_wrong = |(case, outcome): &(&Case, &String)| match case.expected {
+        Expected::Success => *outcome != "ok",
+        Expected::LoginRefused => !outcome.contains(refusals.login),
+        Expected::CertificateExpired => !outcome.contains(refusals.expired_certificate),
+        Expected::CertificateForeign => !outcome.contains(refusals.foreign_certificate),
+        Expected::RightMissing => !outcome.contains(refusals.right),
+    };
+    let describe = |(case, outcome): (&Case, &String)| format!("{}: not {:?}, but {outcome}", case.name, case.expected);
+    let wrong: Vec<String> = cases.iter().zip(&outcomes).filter(is_wrong).map(describe).collect();
+    assert!(wrong.is_empty(), "{} of {} cases:\n{}", wrong.len(), cases.len(), wrong.join("\n"));
+}
+
+const LIBRDKAFKA: Refusals = Refusals {
+    login: "SASL authentication error",
+    expired_certificate: "alert certificate expired",
+    foreign_certificate: "alert unknown ca",
+    right: "Topic authorization failed",
+};
+
+#[test]
+fn our_tools() {
+    let refusals = Refusals {
+        login: "Authentication failed",
+        expired_certificate: "expired",
+        foreign_certificate: "certificate",
+        right: "TOPIC_AUTHORIZATION_FAILED",
+    };
+    check(|_| true, |cases| cases.iter().map(clients::our_tools).collect(), &refusals);
+}
+
+#[test]
+#[ignore = "needs Java"]
+fn java() {
+    require(&[Need::Jdk]);
+    let refusals = Refusals {
+        login: "SaslAuthenticationException",
+        expired_certificate: "SslAuthenticationException",
+        foreign_certificate: "SslAuthenticationException",
+        right: "TopicAuthorizationException",
+    };
+    check(|_| true, clients::java, &refusals);
+}
+
+#[test]
+#[ignore = "needs Python"]
+fn librdkafka() {
+    require(&[Need::Python]);
+    check(|case| !case.is_delegation_token, |cases| clients::python("librdkafka", cases), &LIBRDKAFKA);
+}
+
+#[test]
+#[ignore = "needs Python"]
+fn kafka_python() {
+    require(&[Need::Python]);
+    let refusals = Refusals {
+        login: "SaslAuthenticationFailedError",
+        expired_certificate: "CERTIFICATE_EXPIRED",
+        foreign_certificate: "UNKNOWN_CA",
+        right: "TopicAuthorizationFailedError",
+    };
+    check(|case| !case.is_delegation_token, |cases| clients::python("kafka-python", cases), &refusals);
+}
+
+#[test]
+#[ignore = "needs Go"]
+fn franz_go() {
+    require(&[Need::Go]);
+    let refusals = Refusals {
+        login: "SASL_AUTHENTICATION_FAILED",
+        expired_certificate: "tls: expired certificate",
+        foreign_certificate: "tls: unknown certificate authority",
+        right: "TOPIC_AUTHORIZATION_FAILED",
+    };
+    check(|_| true, clients::franz_go, &refusals);
+}
+
+/// Debian's kcat has a librdkafka before 2.6.1, whose SCRAM nonce Kafka 4 refuses.
+#[test]
+#[ignore = "needs kcat"]
+fn kcat() {
+    require(&[Need::Kcat]);
+    let is_possible = |case: &Case| !case.is_delegation_token && case.bearer.is_none();
+    check(is_possible, |cases| cases.iter().map(clients::kcat).collect(), &LIBRDKAFKA);
+}

@@ -1,0 +1,8 @@
+//! Closed clusters of real processes: TLS, logins and ACLs, as clients and operators meet them.
+
+mod closing;
+mod failover;
+mod kafkas_files;
+mod matrix;
+mod secrets;
+mod token_issuer;
