@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use raftsman_broker::share::stepped::{FINAL, FIRST, Member, Sessions};
 use raftsman_protocol::Str;
-use raftsman_types::{ErrorCode, TopicIdPartition};
+use raftsman_types::{ErrorCode, Principal, TopicIdPartition};
 
 use self::leading::LedPartition;
 use super::BrokerProcess;
@@ -94,7 +94,7 @@ impl BrokerProcess {
             partitions.rotate_left(first);
             partitions.clone()
         };
-        match self.shares.sessions.advance(&member, request.epoch, request.limits, in_turn) {
+        match self.shares.sessions.advance(&member, &Principal::anonymous(), request.epoch, request.limits, in_turn) {
             Err(error) => self.answer_share(connection, correlation, Err(error), env),
             Ok((id, partitions)) => {
                 let sessions = self.shares.connections.entry(connection).or_default();
