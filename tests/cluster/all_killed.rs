@@ -11,7 +11,7 @@ const ACKS_PER_ROUND: usize = 300;
 fn killing_every_node_at_once_loses_nothing_acked() {
     let mut cluster = ProcessCluster::start(&ClusterOptions::default());
     cluster.tools().create_topic("orders", PARTITIONS as usize, 3);
-    let load = Load::start(&cluster.bootstrap_servers(), LoadOptions::new("orders", PARTITIONS));
+    let load = Load::start(cluster.bootstrap_servers(), LoadOptions::new("orders", PARTITIONS));
     for _ in 0..ROUNDS {
         load.wait_for_acks(ACKS_PER_ROUND, PATIENCE);
         cluster.kill_all_at_once();

@@ -34,7 +34,7 @@ fn replicas_move_between_log_directories_and_survive_kills() {
     let tools = cluster.tools();
     tools.create_topic("orders", PARTITIONS as usize, 1);
     let options = LoadOptions { value_bytes: 2_000, ..LoadOptions::new("orders", PARTITIONS) };
-    let load = Load::start(&cluster.bootstrap_servers(), options);
+    let load = Load::start(cluster.bootstrap_servers(), options);
     let file = cluster.node(1).directory().join("plan.json");
     let file = file.to_str().expect("the path is text").to_owned();
     for round in 0..MOVES {

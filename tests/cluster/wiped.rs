@@ -55,7 +55,7 @@ fn a_replica_that_lost_its_data_does_not_lead() {
     let addresses: Vec<String> = cluster.nodes[1..].iter().map(|node| node.client_address.to_string()).collect();
     let tools = Tools::at(addresses.join(","));
     tools.create_topic("orders", 2, 2);
-    let load = raftsman_testkit::Load::start(&addresses.join(","), raftsman_testkit::LoadOptions::new("orders", 2));
+    let load = raftsman_testkit::Load::start(addresses.join(","), raftsman_testkit::LoadOptions::new("orders", 2));
     load.wait_for_acks(200, PATIENCE);
     tools.wait_until_in_sync("orders", 2);
     cluster.kill_all_at_once();

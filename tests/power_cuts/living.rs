@@ -83,7 +83,7 @@ impl ShrinkingTopic {
         options.keys = KEYS;
         // A low limit makes small batches.
         options.in_flight_max = 5;
-        ShrinkingTopic { load: Load::start(&machines.cluster.bootstrap_servers(), options), name, removal }
+        ShrinkingTopic { load: Load::start(machines.cluster.bootstrap_servers(), options), name, removal }
     }
 
     /// Waits until one of these nodes has started to remove old records.

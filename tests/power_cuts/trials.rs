@@ -105,7 +105,7 @@ fn trial(machines: &mut Machines, number: usize, nodes: &[usize], random: &mut S
         options.in_flight_max = 5;
         options.producer.delivery_timeout = Duration::from_secs(5);
     }
-    let load = Load::start(&machines.cluster.bootstrap_servers(), options);
+    let load = Load::start(machines.cluster.bootstrap_servers(), options);
     // If acknowledged records may be lost, these topics cannot be checked.
     let removals: &[Removal] = if loses_nothing { &[Removal::Compacted, Removal::Retained] } else { &[] };
     let living: Vec<ShrinkingTopic> =
