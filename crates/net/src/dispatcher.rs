@@ -104,6 +104,14 @@ pub trait ConnectionDispatcher: Send {
     /// [`Close`] for a frame that is no request this broker serves.
     fn dispatch(&mut self, frame: Bytes, caller: &Caller) -> Result<Dispatched, Close>;
 
+    /// As [`Self::dispatch`], for the ApiVersions request of a client that still has to log in.
+    ///
+    /// # Errors
+    /// As there.
+    fn dispatch_before_login(&mut self, frame: Bytes, caller: &Caller) -> Result<Dispatched, Close> {
+        self.dispatch(frame, caller)
+    }
+
     /// Whether the next request may be read before the earlier ones are answered. Not if one of them
     /// is likely to mute the connection: later ones would run too early, or wait in memory.
     fn may_read_ahead(&self) -> bool {

@@ -41,6 +41,12 @@ impl TokenBucket {
         self.spent *= factor;
     }
 
+    /// Forgives the debt that would take longer than `longest` to pay.
+    pub fn forgive_beyond(&mut self, window: Window, now: MonotonicTime, rate: f64, longest: Duration) {
+        let tokens = self.balance(window, now, rate).tokens;
+        self.spent += (tokens + rate * longest.as_secs_f64()).min(0.0);
+    }
+
     pub fn spend(&mut self, window: Window, now: MonotonicTime, rate: f64, tokens: f64) -> Balance {
         let before = self.balance(window, now, rate);
         self.spent += tokens;

@@ -17,6 +17,9 @@ use crate::rate::{SampledRate, Window, pause_for};
 
 /// After this long without a pause, the next one counts as a new beginning.
 const CALM: Duration = Duration::from_secs(60);
+/// The most debt of earlier requests that is kept, as the time to pay for it. Clients that connect
+/// anew for each request never pause, and their debt would silence the quota's clients for days.
+const DEBT_MAX: Duration = Duration::from_secs(300);
 
 /// How often and how long the clients of one meter were told to pause.
 #[derive(Debug, Clone, PartialEq)]
@@ -79,6 +82,7 @@ impl Quota {
     /// Counts usage that has happened, and returns the pause that follows from it.
     pub fn charge(&self, now: MonotonicTime, amount: f64) -> Duration {
         let mut meter = self.meter.lock();
+        meter.bucket.forgive_beyond(self.window, now, self.limit, DEBT_MAX);
         self.record(&mut meter, now, amount);
         self.checked_room(&mut meter, now).err().unwrap_or_default()
     }
@@ -193,6 +197,14 @@ mod tests {
                 }
             });
         }
+    }
+
+    #[test]
+    fn the_debt_of_clients_that_never_pause_does_not_pile_up() {
+        let (quota, at) = (quota(100.0), |seconds: u64| MonotonicTime::from_millis(seconds * 1000));
+        let pauses = (0..=3600).map(|second| quota.charge(at(second), 200.0));
+        assert_eq!(pauses.max(), Some(DEBT_MAX + Duration::from_secs(2)));
+        assert!(quota.room(at(3901)).is_err() && quota.room(at(3902)).is_ok());
     }
 
     #[test]

@@ -35,11 +35,12 @@ const LOG_LINES_PER_SECOND: f64 = 1.0;
 #[derive(Debug)]
 pub struct Meters {
     window: Window,
-    tables: Mutex<Tables>,
+    tables: Mutex<BTreeMap<QuotaKind, Tables>>,
     log_lines: Mutex<TokenBucket>,
 }
 
-/// Client ids have their own table, so that invented ones leave room for users and addresses.
+/// The meters of one kind. Client ids have their own table, so that invented ones leave room for
+/// users.
 #[derive(Debug, Default)]
 struct Tables {
     with_client_id: Table,
@@ -48,7 +49,7 @@ struct Tables {
 
 #[derive(Debug, Default)]
 struct Table {
-    meters: BTreeMap<(QuotaKind, Subject), Arc<Mutex<Meter>>>,
+    meters: BTreeMap<Subject, Arc<Mutex<Meter>>>,
     swept: MonotonicTime,
 }
 
@@ -88,7 +89,7 @@ impl Meters {
     /// The meters that were throttled last, within the past hour.
     pub fn throttled(&self, now: MonotonicTime) -> Vec<Throttled> {
         let tables = self.tables.lock();
-        let meters = tables.with_client_id.meters.values().chain(tables.other.meters.values());
+        let meters = tables.values().flat_map(Tables::meters);
         let is_shown = |throttled: &Throttled| throttled.count > 0 && now.since(throttled.until) < KEPT;
         let mut shown: Vec<_> = meters.map(|meter| meter.lock().throttled.clone()).filter(is_shown).collect();
         drop(tables);
@@ -99,36 +100,43 @@ impl Meters {
 
     fn quota(&self, now: MonotonicTime, kind: QuotaKind, found: Match) -> Quota {
         let Match { limit, mut subject, is_default } = found;
-        let Tables { with_client_id, other } = &mut *self.tables.lock();
+        let mut tables = self.tables.lock();
+        let Tables { with_client_id, other } = tables.entry(kind).or_default();
         let others = |name: Option<Arc<str>>| name.map(|_| Arc::from(OTHERS));
         let has_client_id = subject.client_id.as_deref().is_some_and(|id| id != OTHERS);
-        let table = if has_client_id && (with_client_id.has_room(now, kind, &subject) || !is_default) {
+        let table = if has_client_id && (with_client_id.has_room(now, &subject) || !is_default) {
             with_client_id
         } else {
             // The further client ids of one user do not share a meter with those of another.
             subject.client_id = others(subject.client_id);
-            if !other.has_room(now, kind, &subject) && is_default {
+            if !other.has_room(now, &subject) && is_default {
                 (subject.user, subject.address) = (others(subject.user), others(subject.address));
             }
             other
         };
-        let new = |(_, subject): &(_, Subject)| Arc::new(Mutex::new(Meter::new(kind, subject.clone(), now)));
-        let meter = table.meters.entry((kind, subject)).or_insert_with_key(new).clone();
+        let new = |subject: &Subject| Arc::new(Mutex::new(Meter::new(kind, subject.clone(), now)));
+        let meter = table.meters.entry(subject).or_insert_with_key(new).clone();
         meter.lock().set_limit(limit);
         Quota { limit, window: self.window, meter }
     }
 }
 
+impl Tables {
+    fn meters(&self) -> impl Iterator<Item = &Arc<Mutex<Meter>>> {
+        self.with_client_id.meters.values().chain(self.other.meters.values())
+    }
+}
+
 impl Table {
     /// Whether the subject has a meter or can get one. Drops unused meters from time to time.
-    fn has_room(&mut self, now: MonotonicTime, kind: QuotaKind, subject: &Subject) -> bool {
+    fn has_room(&mut self, now: MonotonicTime, subject: &Subject) -> bool {
         let is_full = self.meters.len() >= METERS_MAX;
         let (interval, kept) = if is_full { (SWEEP_WHEN_FULL, Duration::ZERO) } else { (SWEEP, KEPT) };
         if now.since(self.swept) >= interval {
             self.swept = now;
             self.meters.retain(|_, meter| Arc::strong_count(meter) > 1 || now < meter.lock().matters_until + kept);
         }
-        self.meters.len() < METERS_MAX || self.meters.contains_key(&(kind, subject.clone()))
+        self.meters.len() < METERS_MAX || self.meters.contains_key(subject)
     }
 }
 
@@ -172,8 +180,7 @@ mod tests {
         }
 
         fn len(&self) -> usize {
-            let tables = self.meters.tables.lock();
-            tables.with_client_id.meters.len() + tables.other.meters.len()
+            self.meters.tables.lock().values().flat_map(Tables::meters).count()
         }
     }
 
@@ -204,6 +211,17 @@ mod tests {
         node.now = node.now + 11 * SECOND;
         assert_eq!(node.produce("eve", "later", 1000.0), 0);
         assert!(node.len() <= 4, "{} meters", node.len());
+    }
+
+    #[test]
+    fn a_second_kind_of_quota_takes_no_room_from_the_first() {
+        let mut node = Node::new();
+        node.image.quotas.insert((QuotaEntity::from_parts([("client-id", None)]).unwrap(), QuotaKind::Fetch), 1.0);
+        for id in (0..METERS_MAX).map(|id| id.to_string()) {
+            let caller = Caller::of(Principal::anonymous()).with_client_id(Some(&id));
+            node.meters.of_caller(&node.image, node.now, QuotaKind::Fetch, &caller).unwrap();
+            assert_eq!(node.produce("ann", &id, 1000.0), 0, "{id}");
+        }
     }
 
     #[test]

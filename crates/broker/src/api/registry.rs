@@ -18,7 +18,7 @@ use super::{
     Answered, BrokerState, Close, Context, Node, admin, cluster, console_user, data, groups, security, share,
     transactions, waiting_room,
 };
-use crate::quotas::ConnectionQuotas;
+use crate::quotas::{CallerQuotas, ConnectionQuotas};
 use crate::share::ShareConnection;
 
 /// The longest time for which a connection is muted. A muted connection is not read, so it would
@@ -40,6 +40,8 @@ pub struct Api<S: 'static = BrokerState> {
 /// The bytes of a request after its header.
 pub(super) struct Call {
     pub(super) body: Reader,
+    /// The size of the request with its header.
+    pub(super) request_bytes: usize,
     pub(super) version: i16,
     pub(super) correlation_id: i32,
 }
@@ -206,7 +208,7 @@ impl Call {
         let began = Instant::now();
         let quotas = &context.quotas;
         let for_bytes =
-            if R::KEY == ApiKey::Produce { quotas.charge_produce(self.body.remaining()) } else { Duration::ZERO };
+            if R::KEY == ApiKey::Produce { quotas.charge_produce(self.request_bytes) } else { Duration::ZERO };
         let handling = async { handle(&context, self.decode()?, self.version).await.map(Into::into) };
         let (answered, for_time) = quotas.charge_time(pin!(handling)).await;
         let Answered { response, throttle } = answered?;
@@ -305,14 +307,9 @@ impl ClientConnection {
     fn api(&self, code: i16) -> Option<&'static Api> {
         usize::try_from(code).ok().and_then(|index| *self.by_key.get(index)?)
     }
-}
 
-impl ConnectionDispatcher for ClientConnection {
-    fn may_read_ahead(&self) -> bool {
-        !self.is_near_quota
-    }
-
-    fn dispatch(&mut self, frame: Bytes, caller: &Caller) -> Result<Dispatched, Close> {
+    fn prepare(&mut self, frame: Bytes, caller: &Caller, has_quotas: bool) -> Result<Dispatched, Close> {
+        let request_bytes = frame.len();
         let mut body = Reader::new(frame);
         let header =
             RequestHeader::decode(&mut body).map_err(|e| Close::because(format!("a malformed request header: {e}")))?;
@@ -323,12 +320,12 @@ impl ConnectionDispatcher for ClientConnection {
                 None => format!("no API has the key {}; is this a client of Kafka's protocol?", header.api_key),
             }));
         };
+        let caller = console_user::resolve(&self.state, caller.with_client_id(header.client_id.as_deref()))?;
+        let quotas = if has_quotas { self.quotas.of(&caller)? } else { CallerQuotas::default() };
         if !api.serves(version) {
             return refuse_version(api, &header);
         }
-        let caller = console_user::resolve(&self.state, caller.with_client_id(header.client_id.as_deref()))?;
-        let quotas = self.quotas.of(&caller)?;
-        self.is_near_quota = !quotas.fits_produce(if api.key == ApiKey::Produce { body.remaining() } else { 0 });
+        self.is_near_quota = !quotas.fits_produce(if api.key == ApiKey::Produce { request_bytes } else { 0 });
         let context = Arc::new(Context {
             caller,
             quotas,
@@ -339,7 +336,7 @@ impl ConnectionDispatcher for ClientConnection {
             share: self.share.clone(),
             state: self.state.clone(),
         });
-        let mut call = Call { body, version, correlation_id: header.correlation_id };
+        let mut call = Call { body, request_bytes, version, correlation_id: header.correlation_id };
         if !self.state.standing.is_admitted() && api.key != ApiKey::ApiVersions {
             return waiting_room::refuse(api.key, &mut call);
         }
@@ -349,6 +346,22 @@ impl ConnectionDispatcher for ClientConnection {
             // In order, so that later requests wait as well.
             Some(listening) => Dispatched { answer: Box::pin(listening.then(|()| answer)), overlaps: false },
         })
+    }
+}
+
+impl ConnectionDispatcher for ClientConnection {
+    fn may_read_ahead(&self) -> bool {
+        !self.is_near_quota
+    }
+
+    fn dispatch(&mut self, frame: Bytes, caller: &Caller) -> Result<Dispatched, Close> {
+        self.prepare(frame, caller, true)
+    }
+
+    /// Without quotas. Otherwise a stranger could use up those of any client id and fill the table
+    /// of meters, and all logins would share the quota of `ANONYMOUS`.
+    fn dispatch_before_login(&mut self, frame: Bytes, caller: &Caller) -> Result<Dispatched, Close> {
+        self.prepare(frame, caller, false)
     }
 }
 

@@ -310,7 +310,10 @@ impl Connection {
         }
         match self.identity.take(frame)? {
             Step::Serve(frame) => {
-                let request = self.dispatcher.dispatch(frame, self.identity.caller())?;
+                let request = match self.identity.is_known() {
+                    true => self.dispatcher.dispatch(frame, self.identity.caller())?,
+                    false => self.dispatcher.dispatch_before_login(frame, self.identity.caller())?,
+                };
                 self.pipeline.push(request, charge);
                 return Ok(());
             }

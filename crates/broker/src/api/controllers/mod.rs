@@ -63,6 +63,7 @@ struct ClientConnection {
 
 impl ConnectionDispatcher for ClientConnection {
     fn dispatch(&mut self, frame: Bytes, caller: &Caller) -> Result<Dispatched, Close> {
+        let request_bytes = frame.len();
         let mut body = Reader::new(frame);
         let header =
             RequestHeader::decode(&mut body).map_err(|e| Close::because(format!("a malformed request header: {e}")))?;
@@ -88,7 +89,7 @@ impl ConnectionDispatcher for ClientConnection {
             quotas: CallerQuotas::default(),
             state: self.node.clone(),
         });
-        let call = Call { body, version, correlation_id: header.correlation_id };
+        let call = Call { body, request_bytes, version, correlation_id: header.correlation_id };
         Ok(Dispatched { answer: (api.begin)(context, call), overlaps: api.overlaps })
     }
 }

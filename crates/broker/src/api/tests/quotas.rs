@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use bytes::Bytes;
 use raftsman_metadata::QuotaKind;
 use raftsman_protocol::messages::describe_client_quotas::{ComponentData, DescribeClientQuotasRequest};
 use raftsman_protocol::messages::fetch::{FetchPartition, FetchRequest, FetchResponse, FetchTopic};
@@ -9,7 +10,7 @@ use raftsman_protocol::messages::metadata::MetadataRequest;
 use raftsman_protocol::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
 use raftsman_protocol::{Records, Str};
 use raftsman_records::{Compression, split_batches};
-use raftsman_types::BrokerId;
+use raftsman_types::{BrokerId, Caller, Principal};
 
 use super::sole::{SoleBroker, batch};
 
@@ -77,6 +78,25 @@ async fn request_time_throttles_any_api_and_mutes_versions_without_the_field() {
     let sole = broker(QuotaKind::RequestTime);
     assert_eq!(sole.broker.ask(&MetadataRequest::default(), 9).await.unwrap().throttle_time_ms, 1000);
     assert_eq!(sole.broker.request(&MetadataRequest::default(), 1).await.unwrap().throttle, Duration::from_secs(1));
+}
+
+#[tokio::test]
+async fn a_client_that_still_has_to_log_in_is_charged_to_nobody() {
+    let sole = broker(QuotaKind::RequestTime);
+    let frame = Bytes::from_static(b"\0\x12\0\0\0\0\0\x01\0\x03app");
+    let stranger = Caller::of(Principal::anonymous());
+    let before = sole.broker.client.lock().dispatch_before_login(frame.clone(), &stranger).unwrap();
+    assert!(before.answer.await.unwrap().throttle.is_zero());
+    assert_eq!(sole.broker.dispatch(frame).await.unwrap().throttle, Duration::from_secs(1));
+}
+
+#[tokio::test]
+async fn the_header_of_a_produce_request_counts() {
+    let mut sole = SoleBroker::new(&[]);
+    sole.set_quota(EACH_CLIENT, QuotaKind::Produce, Some(100.0));
+    for (id, is_throttled) in [("short".to_owned(), false), ("long".repeat(1000), true)] {
+        assert_eq!(!sole.broker.request_as(&id, &produce(1), 9).await.unwrap().throttle.is_zero(), is_throttled);
+    }
 }
 
 #[tokio::test]
