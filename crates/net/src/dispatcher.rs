@@ -68,11 +68,16 @@ impl Dispatched {
         Dispatched { answer: Box::pin(std::future::ready(Ok(frame.into()))), overlaps: false }
     }
 
-    /// No request: ends the connection after a pause.
-    pub(crate) fn closes_after(delay: Duration, close: Close) -> Dispatched {
+    /// No request: ends the connection.
+    pub(crate) fn closes(close: Close) -> Dispatched {
+        Dispatched { answer: Box::pin(std::future::ready(Err(close))), overlaps: false }
+    }
+
+    /// The same after a pause.
+    pub(crate) fn after(self, delay: Duration) -> Dispatched {
         let answer = async move {
             tokio::time::sleep(delay).await;
-            Err(close)
+            self.answer.await
         };
         Dispatched { answer: Box::pin(answer), overlaps: false }
     }

@@ -318,12 +318,13 @@ impl Connection {
                 return Ok(());
             }
             Step::Answer(answer) => self.pipeline.push(Dispatched::answered(answer), charge),
-            Step::Refuse(answer, close) => {
-                if let Some(answer) = answer {
-                    self.pipeline.push(Dispatched::answered(answer), charge);
-                }
-                let delay = self.identity.failure_delay();
-                self.pipeline.push(Dispatched::closes_after(delay, close), self.shared.budget.charge());
+            // Clients try again as soon as they have the answer, so it is the answer that waits.
+            Step::Refuse(Some(answer), close) => {
+                self.pipeline.push(Dispatched::answered(answer).after(self.identity.failure_delay()), charge);
+                self.pipeline.push(Dispatched::closes(close), self.shared.budget.charge());
+            }
+            Step::Refuse(None, close) => {
+                self.pipeline.push(Dispatched::closes(close).after(self.identity.failure_delay()), charge);
             }
         }
         self.limit_frames();

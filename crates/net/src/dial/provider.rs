@@ -160,6 +160,7 @@ impl Provider {
                 if error.is_final || left.is_zero() {
                     return Err(error.text);
                 }
+                tracing::warn!("the start waits up to {} ms more for {error}", left.as_millis());
                 runtime.block_on(async { sleep(pause.min(left)).await });
                 pause = pause.saturating_mul(2);
             }

@@ -2,6 +2,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use raftsman_protocol::messages::api_versions::{ApiVersionsRequest, ApiVersionsResponse};
 use raftsman_protocol::messages::sasl_authenticate::{SaslAuthenticateRequest, SaslAuthenticateResponse};
 use raftsman_protocol::messages::sasl_handshake::{SaslHandshakeRequest, SaslHandshakeResponse};
 use raftsman_protocol::{ApiKey, Frame, Message, Reader, RequestHeader, Str, Writer, encode_response};
@@ -107,6 +108,7 @@ impl Authenticator {
         // broker refuses such requests.
         let authenticates = self.session.as_ref().is_none_or(|session| session.ends.is_some());
         match key {
+            Some(ApiKey::ApiVersions) if self.session.is_none() && awaits_token => self.late_api_versions(frame),
             Some(ApiKey::ApiVersions) if self.session.is_none() => Ok(Step::Serve(frame)),
             Some(ApiKey::SaslHandshake) if authenticates => self.handshake(frame),
             Some(ApiKey::SaslAuthenticate) if awaits_token => self.token(frame, now),
@@ -127,6 +129,14 @@ impl Authenticator {
         }
     }
 
+    fn late_api_versions(&mut self, frame: Bytes) -> Result<Step, Close> {
+        let (header, _): (_, ApiVersionsRequest) = decode(frame)?;
+        self.stage = Stage::Refused;
+        let answer = ApiVersionsResponse { error_code: ErrorCode::IllegalSaslState.code(), ..Default::default() };
+        let answer = encode(ApiKey::ApiVersions, &header, &answer)?;
+        Ok(Step::Refuse(Some(answer), Close::because("ApiVersions between SaslHandshake and the login's end")))
+    }
+
     fn handshake(&mut self, frame: Bytes) -> Result<Step, Close> {
         let (header, request): (_, SaslHandshakeRequest) = decode(frame)?;
         // A session is renewed with the mechanism that has begun it.
@@ -139,6 +149,10 @@ impl Authenticator {
         };
         let chosen = Mechanism::from_name(&request.mechanism).filter(|chosen| offered.contains(chosen));
         let (error, reason) = match (std::mem::replace(&mut self.stage, Stage::Refused), chosen) {
+            // A refusal would be final for the client. Without an answer it tries again.
+            (Stage::Begins, Some(Mechanism::OauthBearer)) if self.server.awaits_keys() => {
+                return Ok(Step::Refuse(None, Close::because("the OAuth provider's keys are not there yet")));
+            }
             (Stage::Begins, Some(mechanism)) => {
                 let is_bare = header.api_version < TOKENS_AS_REQUESTS_FROM;
                 self.stage = Stage::Token { mechanism, is_bare, login: Progress::Running(ServerLogin::new(mechanism)) };
@@ -228,8 +242,8 @@ impl Authenticator {
             None => self.server.log.accepted(attempt, identity),
             Some(old) if old.principal == principal && old.is_by_token == is_by_token => {}
             Some(old) => {
-                let message =
-                    format!("Cannot change principals during re-authentication from {}: {principal}", old.principal);
+                let [old, new] = [&old.principal, &principal].map(|it| it.to_string().replacen(':', ".", 1));
+                let message = format!("Cannot change principals during re-authentication from {old}: {new}");
                 self.server.log.failed(attempt, Some(&identity.name), &message);
                 return Err(message);
             }

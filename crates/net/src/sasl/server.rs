@@ -28,8 +28,8 @@ pub struct SaslSettings {
     /// `sasl.server.max.receive.size`: the largest request of a client that is not authenticated
     /// yet.
     pub max_receive_bytes: usize,
-    /// `connection.failed.authentication.delay.ms`: how long a refused connection stays open, to
-    /// slow down guessing.
+    /// `connection.failed.authentication.delay.ms`: how long a refusal waits, to slow down clients
+    /// that try again.
     pub failure_delay: Duration,
 }
 
@@ -74,7 +74,7 @@ impl SaslServer {
     /// Blocks until the OAuth provider's keys are fetched, if there are any.
     ///
     /// # Errors
-    /// They cannot be fetched.
+    /// They cannot be fetched, and are required.
     pub fn start(settings: SaslSettings) -> Result<SaslServer, String> {
         let keys = settings.token_keys.clone().map(SigningKeys::start).transpose()?;
         Ok(SaslServer::new(settings, keys))
@@ -150,8 +150,13 @@ impl SaslServer {
         self.mechanisms.iter().find(|(served, _)| *served == mechanism)?.1
     }
 
+    /// Whether the listener has started without its OAuth provider's keys, and still lacks them.
+    pub(super) fn awaits_keys(&self) -> bool {
+        self.keys.as_ref().is_some_and(|keys| keys.current().is_none())
+    }
+
     pub(super) fn step(&self, login: ServerLogin, message: &[u8]) -> ServerStep {
-        let keys = self.keys.as_ref().map(SigningKeys::current).unwrap_or_default();
+        let keys = self.keys.as_ref().and_then(SigningKeys::current).unwrap_or_default();
         let around = Surroundings { credentials: self.credentials(), keys: &keys, now: wall_time() };
         let step = login.step(message, &self.verifier, around, &mut rand::rng());
         if let (ServerStep::BadToken { is_key_unknown: true, .. }, Some(keys)) = (&step, &self.keys) {

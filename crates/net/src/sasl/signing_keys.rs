@@ -19,18 +19,27 @@ pub struct KeySource {
     pub provider: Provider,
     /// `sasl.oauthbearer.jwks.endpoint.refresh.ms`.
     pub refresh: Duration,
+    /// If not, a listener starts without the keys when the provider gives none.
+    pub is_required: bool,
 }
 
 /// The thread ends when this is dropped.
 pub(super) struct SigningKeys {
-    current: watch::Receiver<Arc<KeySet>>,
+    current: watch::Receiver<Option<Arc<KeySet>>>,
     refetch: mpsc::Sender<()>,
 }
 
 impl SigningKeys {
-    /// Blocks until the keys are there.
+    /// Blocks until the keys are there, or the provider has been tried long enough.
     pub fn start(source: KeySource) -> Result<SigningKeys, String> {
-        let (publish, current) = watch::channel(source.provider.at_start(|| source.fetch())?);
+        let first = match source.provider.at_start(|| source.fetch()) {
+            Err(why) if !source.is_required => {
+                tracing::warn!("nobody can log in with OAUTHBEARER until there are keys from {why}");
+                None
+            }
+            first => Some(first?),
+        };
+        let (publish, current) = watch::channel(first);
         let (refetch, wanted) = mpsc::channel(1);
         let started = std::thread::Builder::new().name("jwks".to_owned()).spawn(move || {
             match tokio::runtime::Builder::new_current_thread().enable_all().build() {
@@ -42,7 +51,7 @@ impl SigningKeys {
         Ok(SigningKeys { current, refetch })
     }
 
-    pub fn current(&self) -> Arc<KeySet> {
+    pub fn current(&self) -> Option<Arc<KeySet>> {
         self.current.borrow().clone()
     }
 
@@ -59,16 +68,20 @@ impl KeySource {
         keys.map(Arc::new).map_err(|why| self.provider.unusable(why))
     }
 
-    async fn follow(&self, publish: &watch::Sender<Arc<KeySet>>, mut wanted: mpsc::Receiver<()>) {
+    async fn follow(&self, publish: &watch::Sender<Option<Arc<KeySet>>>, mut wanted: mpsc::Receiver<()>) {
         let pause = REFETCH_PAUSE.min(self.refresh);
-        let mut wait = self.refresh;
+        let mut wait = if publish.borrow().is_some() { self.refresh } else { Duration::ZERO };
         while timeout(wait, wanted.recv()).await != Ok(None) {
             wait = match self.fetch().await {
                 Ok(keys) => {
-                    if publish.send_replace(keys.clone()) != keys {
+                    if publish.send_replace(Some(keys.clone())) != Some(keys) {
                         tracing::info!("the keys of {} have changed", self.provider);
                     }
                     self.refresh - pause
+                }
+                Err(error) if publish.borrow().is_none() => {
+                    tracing::warn!("there are still no keys from {error}");
+                    Duration::ZERO
                 }
                 Err(error) => {
                     tracing::warn!("OAuth tokens are checked with the keys from before: {error}");

@@ -69,11 +69,15 @@ impl Listener {
     }
 
     fn with_keys(provider: Provider) -> Listener {
+        Listener::with_source(KeySource { provider, refresh: Duration::from_secs(3600), is_required: true })
+    }
+
+    fn with_source(keys: KeySource) -> Listener {
         let trust = Trust::Signed { issuer: Some("issuer".into()), audiences: vec!["kafka".into()] };
         Listener::start(SaslSettings {
             mechanisms: vec![(Mechanism::OauthBearer, None)],
             token_rules: Some(TokenRules { trust, subject_claim: "sub".into(), clock_skew: Duration::ZERO }),
-            token_keys: Some(KeySource { provider, refresh: Duration::from_secs(3600) }),
+            token_keys: Some(keys),
             ..SaslSettings::plain(&[])
         })
     }
@@ -226,6 +230,18 @@ fn an_unknown_key_is_fetched_but_not_for_each_token() {
     (0..50).for_each(|_| drop(listener.refusal(&login)));
     let fetches = unchanged.requests.lock().len() as u64;
     assert!(fetches <= 2 + began.elapsed().as_secs() / REFETCH_PAUSE.as_secs(), "{fetches}");
+}
+
+#[test]
+fn without_keys_a_token_is_neither_accepted_nor_refused_for_good() {
+    let login = bearer(Endpoint::start(&[(200, &token_answer())], None).provider());
+    let optional = |keys: Endpoint| {
+        Listener::with_source(KeySource { provider: keys.provider(), refresh: LIMIT * 60, is_required: false })
+    };
+    let error = optional(Endpoint::start(&[(404, "")], None)).log_in(&login).err().unwrap();
+    assert_ne!(error.kind(), io::ErrorKind::PermissionDenied, "{error}");
+    let listener = optional(Endpoint::start(&[(404, ""), (200, KEYS)], None));
+    super::eventually("the keys are there", || listener.log_in(&login).is_ok());
 }
 
 #[test]

@@ -3,6 +3,7 @@ use std::net::TcpStream;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use raftsman_protocol::messages::api_versions::ApiVersionsRequest;
 use raftsman_protocol::messages::sasl_authenticate::{SaslAuthenticateRequest, SaslAuthenticateResponse};
 use raftsman_protocol::messages::sasl_handshake::{SaslHandshakeRequest, SaslHandshakeResponse};
 use raftsman_protocol::{Request, RequestHeader, decode_response, encode_request};
@@ -80,6 +81,17 @@ fn a_refused_client_is_told_why_and_loses_its_connection() {
 }
 
 #[test]
+fn a_refusal_waits_for_the_delay() {
+    let server = Arc::new(SaslServer::plain(&[("alice", "secret")]));
+    let net = serve_as(config(), None, Some(server.clone()));
+    let mut socket = net.connect();
+    handshake(&mut socket, "PLAIN", 1);
+    let asked = Instant::now();
+    assert_ne!(authenticate(&mut socket, "\0alice\0wrong").error_code, 0);
+    assert!(asked.elapsed() >= server.failure_delay);
+}
+
+#[test]
 fn old_clients_send_bare_tokens() {
     let net = listener();
     let mut socket = net.connect();
@@ -128,13 +140,18 @@ fn a_session_is_renewed_only_by_the_same_user_and_mechanism() {
     });
     assert_eq!(handshake(&mut first, "OAUTHBEARER", 1).error_code, ErrorCode::UnsupportedSaslMechanism.code());
     handshake(&mut second, "PLAIN", 1);
-    assert!(authenticate(&mut second, "\0carol\0other").error_message.unwrap().contains("Cannot change principals"));
+    assert!(
+        authenticate(&mut second, "\0carol\0other").error_message.unwrap().ends_with("from User.alice: User.carol")
+    );
     assert!(!is_served(&mut first) && !is_served(&mut second));
 }
 
 #[test]
-fn a_login_has_only_one_handshake() {
+fn only_a_token_may_follow_the_handshake() {
     let net = listener();
+    let mut socket = net.connect();
+    handshake(&mut socket, "PLAIN", 1);
+    assert_eq!(ask(&mut socket, &ApiVersionsRequest::default(), 0).error_code, ErrorCode::IllegalSaslState.code());
     let mut socket = net.connect();
     handshake(&mut socket, "PLAIN", 1);
     assert_eq!(handshake(&mut socket, "PLAIN", 1).error_code, ErrorCode::IllegalSaslState.code());

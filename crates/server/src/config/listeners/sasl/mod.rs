@@ -65,29 +65,37 @@ pub(in crate::config) fn sasl_settings(
     };
     let enabled = enabled_mechanisms(whole, own)?;
     for &mechanism in &enabled {
-        let (values, module) = (of(mechanism), ModuleOptions::of_listener(of(mechanism))?);
-        match mechanism {
-            Mechanism::Plain => sasl.users = plain_users(listener, module)?,
-            Mechanism::Scram(_) => {}
-            Mechanism::OauthBearer if enabled.contains(&Mechanism::Plain) && !oauth::is_configured(&values) => {
-                tracing::warn!("listener {listener} does not offer {mechanism}: {}", oauth::NO_KEYS);
-                continue;
-            }
-            Mechanism::OauthBearer => {
-                let checks = oauth::token_checks(&values, &module.options.unwrap_or_default());
-                let (rules, keys) = checks.map_err(|why| of_listener(listener, &why))?;
-                if keys.is_none() {
-                    tracing::warn!(
-                        "listener {listener} takes unsecured OAuth tokens: everybody can log in as any user"
-                    );
-                }
-                (sasl.token_rules, sasl.token_keys) = (Some(rules), keys);
-            }
+        // Earlier releases served only PLAIN, and started whatever stood beside it.
+        let is_required = mechanism == Mechanism::Plain
+            || !enabled.contains(&Mechanism::Plain)
+            || own.is_some_and(|own| own.mechanism() == mechanism);
+        match offer(&mut sasl, of(mechanism), is_required) {
+            Err(why) if !is_required => tracing::warn!("{mechanism} is not offered: {why}"),
+            offered => offered?,
         }
-        let lifetime = Duration::from_millis(settings.number(&values.key(node::CONNECTIONS_MAX_REAUTH_MS))?);
-        sasl.mechanisms.push((mechanism, (!lifetime.is_zero()).then_some(lifetime)));
     }
     Ok(sasl)
+}
+
+/// Adds a mechanism. After an error nothing is changed.
+fn offer(sasl: &mut SaslSettings, values: OfListener<'_>, is_required: bool) -> Result<(), ConfigError> {
+    let OfListener { settings, listener, mechanism } = values;
+    let module = ModuleOptions::of_listener(values)?;
+    let lifetime = Duration::from_millis(settings.number(&values.key(node::CONNECTIONS_MAX_REAUTH_MS))?);
+    match mechanism {
+        Mechanism::Plain => sasl.users = plain_users(listener, module)?,
+        Mechanism::Scram(_) => {}
+        Mechanism::OauthBearer => {
+            let checks = oauth::token_checks(&values, &module.options.unwrap_or_default(), is_required);
+            let (rules, keys) = checks.map_err(|why| of_listener(listener, &why))?;
+            if keys.is_none() {
+                tracing::warn!("listener {listener} takes unsecured OAuth tokens: everybody can log in as any user");
+            }
+            (sasl.token_rules, sasl.token_keys) = (Some(rules), keys);
+        }
+    }
+    sasl.mechanisms.push((mechanism, (!lifetime.is_zero()).then_some(lifetime)));
+    Ok(())
 }
 
 /// Mechanisms that are not served are left out, because Kafka's default is one of them.

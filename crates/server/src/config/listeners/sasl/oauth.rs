@@ -10,8 +10,8 @@ use raftsman_settings::{Setting, node};
 use super::modules::Options;
 use super::values::LoginValues;
 
-pub(super) const NO_KEYS: &str = "set sasl.oauthbearer.jwks.endpoint.url to the provider's keys, because tokens cannot be \
-                                  checked without them";
+const NO_KEYS: &str =
+    "set sasl.oauthbearer.jwks.endpoint.url to the provider's keys, because tokens cannot be checked without them";
 const UNSECURED_VALIDATOR: &str =
     "org.apache.kafka.common.security.oauthbearer.internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler";
 /// Kafka's classes for logging in and for checking tokens. What they do follows from other settings.
@@ -42,21 +42,13 @@ pub(super) fn check_class(values: &impl LoginValues, setting: Setting<String>) -
     Err(format!("{setting}={class} is not supported, because Java classes are not run: remove it"))
 }
 
-fn takes_unsecured(values: &impl LoginValues) -> bool {
-    values.text(node::SASL_SERVER_CALLBACK_HANDLER_CLASS).as_deref() == Some(UNSECURED_VALIDATOR)
-}
-
-/// Whether the settings say in any way how tokens are checked.
-pub(super) fn is_configured(values: &impl LoginValues) -> bool {
-    takes_unsecured(values) || values.text(node::SASL_OAUTHBEARER_JWKS_ENDPOINT_URL).is_some()
-}
-
 /// There are no keys only if unsecured tokens are asked for.
 pub(super) fn token_checks(
     values: &impl LoginValues,
     options: &Options,
+    is_required: bool,
 ) -> Result<(TokenRules, Option<KeySource>), String> {
-    if takes_unsecured(values) {
+    if values.text(node::SASL_SERVER_CALLBACK_HANDLER_CLASS).as_deref() == Some(UNSECURED_VALIDATOR) {
         return Ok((unsecured_rules(options)?, None));
     }
     check_class(values, node::SASL_OAUTHBEARER_JWT_VALIDATOR_CLASS)?;
@@ -94,7 +86,7 @@ pub(super) fn token_checks(
         clock_skew: Duration::from_secs(skew_seconds.try_into().unwrap_or(0)),
     };
     let refresh = values.millis(node::SASL_OAUTHBEARER_JWKS_ENDPOINT_REFRESH_MS)?.unwrap_or_default();
-    Ok((rules, Some(KeySource { provider, refresh: refresh.max(KEYS_REFRESH_MIN) })))
+    Ok((rules, Some(KeySource { provider, refresh: refresh.max(KEYS_REFRESH_MIN), is_required })))
 }
 
 fn unsecured_rules(options: &Options) -> Result<TokenRules, String> {

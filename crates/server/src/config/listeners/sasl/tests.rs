@@ -106,6 +106,21 @@ fn oauth_needs_keys_an_issuer_and_an_audience_unless_they_are_waived() {
     assert_refused(server.map_err(|error| error.to_string()), "/no/such/keys.json");
 }
 
+#[test]
+fn what_stands_beside_plain_ends_the_start_only_if_nodes_use_it() {
+    let enabled = "sasl.enabled.mechanisms=PLAIN,OAUTHBEARER,SCRAM-SHA-256\n";
+    let scram = "listener.name.out.scram-sha-256.sasl.jaas.config=ScramLoginModule required password=\"hunter2\n";
+    assert_eq!(listener(&[enabled, PLAIN, scram, KEYS, ISSUER]).unwrap().mechanisms, [(Mechanism::Plain, None)]);
+    let no_keys = settings(&[enabled, PLAIN, KEYS, ISSUER, AUDIENCE]).unwrap();
+    assert_eq!(sasl_server(&no_keys, "OUT", None).unwrap().mechanisms().count(), 3);
+
+    let own = "sasl.jaas.config=OAuthBearerLoginModule required unsecuredLoginStringClaim_sub=node;";
+    let own = client(&["sasl.mechanism=OAUTHBEARER\n", own]).unwrap();
+    for (settings, why) in [(no_keys, "/no/such/keys.json"), (settings(&[enabled, PLAIN]).unwrap(), "endpoint.url")] {
+        assert_refused(sasl_server(&settings, "OUT", Some(&own)).map_err(|error| error.to_string()), why);
+    }
+}
+
 /// CVE-2025-27817, CVE-2025-27819.
 #[test]
 fn urls_and_modules_cannot_be_set_by_request() {
