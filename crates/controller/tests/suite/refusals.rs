@@ -27,8 +27,9 @@ use raftsman_protocol::{ApiKey, Writer};
 use raftsman_types::Uuid;
 
 use crate::acls::{of_topic, reading};
-use crate::support::users::{alter_users, create_token, with_tokens};
+use crate::support::users::{alter_users, create_token, expire_token, renew_token, with_tokens};
 use crate::support::{World, alter_quotas, new_topic};
+use crate::users::issue;
 
 /// The user of [`World::forwarded`].
 const CLIENT: &str = "alice";
@@ -109,6 +110,7 @@ fn every_forwarded_api_is_walked() {
     topics();
     settings();
     cluster();
+    users_and_tokens();
     let is_served = |key: &ApiKey| {
         (0..8).any(|version| !matches!(KafkaRequest::decode(key.code(), version, Bytes::new()), Ok(None)))
     };
@@ -233,6 +235,22 @@ fn cluster() {
 fn users_and_tokens() {
     let mut world = world();
     world.settings = with_tokens();
+    let of_ann = issue(&mut world, create_token(None, &[], -1));
+    let of_others = [
+        create_token(Some("User:bob"), &[], -1),
+        renew_token(&of_ann, 1),
+        expire_token(&of_ann, -1),
+        alter_users(&[("missing", 1)], &[("ann", 1, 4096)]),
+    ];
+    for request in of_others {
+        match request {
+            KafkaRequest::CreateDelegationToken(request) => walk(&mut world, &request),
+            KafkaRequest::RenewDelegationToken(request) => walk(&mut world, &request),
+            KafkaRequest::ExpireDelegationToken(request) => walk(&mut world, &request),
+            KafkaRequest::AlterUserScramCredentials(request) => walk(&mut world, &request),
+            other => panic!("{other:?}"),
+        }
+    }
     let for_bob = (Operation::CreateTokens, Resource::User("User:bob"));
     let request = world.forwarded(3, create_token(Some("User:bob"), &[], -1));
     check(

@@ -42,7 +42,7 @@ fn change(world: &mut World, caller: Caller, request: KafkaRequest) -> Result<i6
 }
 
 /// The HMAC of a token that `ann` has asked for.
-fn issue(world: &mut World, request: KafkaRequest) -> Vec<u8> {
+pub fn issue(world: &mut World, request: KafkaRequest) -> Vec<u8> {
     let response = ask(world, user("ann"), request);
     let KafkaResponse::CreateDelegationToken(response) = response else { panic!("{response:?}") };
     assert_eq!(response.hmac, TokenKey::new("key").hmac(&response.token_id));

@@ -2,9 +2,11 @@
 
 use raftsman_protocol::messages::fetch::FetchResponse;
 use raftsman_protocol::{RequestHeader, decode_response, encode_request};
+use raftsman_records::Compression;
 use raftsman_types::{Caller, Principal};
 
 use super::*;
+use crate::api::tests::sole::batch;
 use crate::api::{Close, console_client_id};
 
 fn user(name: &str) -> Caller {
@@ -114,6 +116,28 @@ async fn a_stolen_producer_id_is_useless() {
     }
     let answer = ask_as(broker, &user(CLIENT), &produce(TRANSACTION, 1), 11).await.unwrap();
     assert_eq!(answer.responses[0].partition_responses[0].error_code, 0, "the owner goes on after a reconnect");
+}
+
+/// There are no ACLs, and the node is no super user.
+#[tokio::test]
+async fn a_nodes_own_user_may_ask_what_brokers_ask_each_other() {
+    let settings = AuthorizerSettings { own_users: [CLIENT.into()].into(), ..Default::default() };
+    let sole =
+        SoleBroker::with_authorizer(&[("errors.deadletterqueue.group.enable", "true")], Authorizer::standard(settings));
+    let broker = &sole.broker;
+    change_metadata(broker, |image| image.acls = Default::default());
+    assert_eq!(sole.produce(batch(Compression::None, &["a dead letter"]), 12).await.error_code, 0);
+    assert_eq!(sole.list_offsets(-2, 1, 7).await.error_code, 0);
+    assert_eq!(
+        broker.ask(&message!(add_partitions_to_txn::AddPartitionsToTxnRequest {}), 5).await.unwrap().error_code,
+        0
+    );
+    let markers = message!(write_txn_markers::WriteTxnMarkersRequest {
+        markers: [{ topics: [{ name: MISSING, partition_indexes: vec![0] }] }]
+    });
+    let code = broker.ask(&markers, 1).await.unwrap().markers[0].topics[0].partitions[0].error_code;
+    assert_eq!(code, ErrorCode::UnknownTopicOrPartition.code());
+    assert_eq!(sole.fetch(0, 1 << 20, 12).await.error_code, 29, "it has no other rights");
 }
 
 #[tokio::test]

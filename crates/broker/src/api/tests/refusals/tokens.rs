@@ -80,6 +80,7 @@ pub(super) async fn who_sees_a_token() {
     let checked =
         rights.map(|(operation, resource)| (ApiKey::DescribeDelegationToken, (operation, resource.resource_type())));
     CHECKED.with_borrow_mut(|all| all.extend(checked));
+    STEPS.with_borrow_mut(|steps| steps.extend(walk::steps(&all())));
     for (name, seen) in [("cy", 1), ("dan", 0)] {
         let request = message!(describe_delegation_token::DescribeDelegationTokenRequest {
             owners: [{ principal_type: "User", principal_name: name }]

@@ -5,7 +5,9 @@ use std::time::Instant;
 
 use raftsman_net::{Dispatcher, Peer};
 use raftsman_protocol::{RequestHeader, encode_request};
-use raftsman_types::TopicIdPartition;
+use raftsman_types::{Caller, Principal, TopicIdPartition};
+use tonic::codegen::{Service, http};
+use tonic::{Code, Status};
 
 use super::*;
 use crate::api::controllers::{ControllerApis, ControllerNode};
@@ -30,12 +32,19 @@ const FORWARDED: &[ApiKey] = &[
     ApiKey::AlterClientQuotas,
     ApiKey::AlterConfigs,
     ApiKey::AlterPartitionReassignments,
+    ApiKey::AlterUserScramCredentials,
+    ApiKey::CreateAcls,
+    ApiKey::CreateDelegationToken,
     ApiKey::CreatePartitions,
     ApiKey::CreateTopics,
+    ApiKey::DeleteAcls,
     ApiKey::DeleteTopics,
     ApiKey::ElectLeaders,
+    ApiKey::ExpireDelegationToken,
     ApiKey::RemoveRaftVoter,
+    ApiKey::RenewDelegationToken,
     ApiKey::UnregisterBroker,
+    ApiKey::UnregisterController,
     ApiKey::UpdateFeatures,
 ];
 
@@ -63,6 +72,7 @@ pub(super) async fn walk(steps: &[Step]) {
     change_metadata(broker, |image| image.acls = Default::default());
     let before = state_of(broker).await;
     let mut failures = walk_listener(broker, registry::APIS, steps).await;
+    failures.extend(walk_replication(broker).await);
     let node = ControllerNode::new((*broker.state.config).clone(), broker.state.metadata.clone());
     let address = "127.0.0.1:5000".parse().unwrap();
     let peer = Peer { listener: "CONTROLLER".into(), address, connected_at: Instant::now() };
@@ -87,6 +97,19 @@ async fn walk_listener<S>(broker: &TestBroker, apis: &[registry::Api<S>], steps:
                 failures.push(format!("{} version {version}: {existing:?}, {missing:?}", api.key));
             }
         }
+    }
+    failures
+}
+
+/// The controllers' gRPC services are walked in their own crate.
+async fn walk_replication(broker: &TestBroker) -> Vec<String> {
+    let mut service = broker.state.replicas.service().server(broker.state.config.authorizer.clone());
+    let mut failures = Vec::new();
+    for (path, _) in raftsman_rpc::METHODS.iter().filter(|(path, _)| path.starts_with("/raftsman.replica.")) {
+        let request = http::Request::post(*path).extension(Caller::of(Principal::anonymous()));
+        let response = service.call(request.body(tonic::body::Body::empty()).unwrap()).await.unwrap();
+        let code = Status::from_header_map(response.headers()).map(|status| status.code());
+        failures.extend((code != Some(Code::PermissionDenied)).then(|| format!("{path}: {code:?}")));
     }
     failures
 }
