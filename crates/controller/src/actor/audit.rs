@@ -117,9 +117,27 @@ mod tests {
     use std::sync::Arc;
 
     use raftsman_metadata::ConfigResource;
-    use raftsman_types::Uuid;
+    use raftsman_protocol::messages::create_topics::{CreatableTopic, CreateTopicsRequest};
+    use raftsman_types::{Principal, Uuid};
 
     use super::*;
+    use crate::actor::Effect;
+    use crate::actor::tests::Bench;
+    use crate::decide::{Forwarded, KafkaRequest};
+
+    #[test]
+    fn a_change_is_logged_once_it_is_committed() {
+        let mut bench = Bench::with_broker();
+        let topic = CreatableTopic { name: "t".into(), num_partitions: 2, replication_factor: 1, ..Default::default() };
+        let request = KafkaRequest::CreateTopics(CreateTopicsRequest { topics: vec![topic], ..Default::default() });
+        let (sender, caller) = (bench.reference(1), Caller::of(Principal::User("ann".into())));
+        let changes = vec!["created topic t".to_owned(), "added 2 partitions of topic t".to_owned()];
+        let expected = Effect::Audit(Audit { caller: caller.clone(), changes, is_certain: true });
+        bench.ask(Request::Forwarded(Box::new(Forwarded { sender, caller, version: 7, request })));
+        assert!(!bench.other.contains(&expected));
+        bench.commit_all();
+        assert!(bench.other.contains(&expected), "{:?}", bench.other);
+    }
 
     #[test]
     fn changes_are_named_without_secrets() {

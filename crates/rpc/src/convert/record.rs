@@ -91,11 +91,8 @@ fn kind_to_pb(record: &MetadataRecord) -> Kind {
             value: value.as_ref().map(|v| v.to_string()),
         }),
         MetadataRecord::AllocateProducerIds { broker, broker_epoch, next_producer_id } => {
-            Kind::AllocateProducerIds(pb::ProducerIdBlock {
-                broker: broker.0,
-                broker_epoch: broker_epoch.0,
-                next_producer_id: *next_producer_id,
-            })
+            let (broker, broker_epoch, next_producer_id) = (broker.0, broker_epoch.0, *next_producer_id);
+            Kind::AllocateProducerIds(pb::ProducerIdBlock { broker, broker_epoch, next_producer_id })
         }
     }
 }

@@ -2,6 +2,7 @@
 
 use std::collections::{HashMap, HashSet};
 use std::hash::{BuildHasher, RandomState};
+use std::mem::{discriminant, take};
 use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
@@ -18,9 +19,10 @@ pub(crate) fn authorizer(settings: Option<AuthorizerSettings>) -> Authorizer {
     let Some(settings) = settings else { return Authorizer::NONE };
     let (limit, hasher) = (Mutex::new(RefusalLimit::new(Instant::now())), RandomState::new());
     Authorizer::reporting(settings, move |refusal| {
-        let Refusal { caller, operation, resource_type, name, .. } = *refusal;
+        let Refusal { caller, operation, resource_type, name, cause, .. } = *refusal;
         let principal = hasher.hash_one(&caller.principal);
-        let subject = hasher.hash_one((principal, caller.address, operation, resource_type, name));
+        let subject =
+            hasher.hash_one((principal, caller.address, operation, resource_type, name, discriminant(&cause)));
         let Some(left_out) = limit.lock().admit(Instant::now(), principal, subject) else { return };
         tracing::info!(
             target: "raftsman_audit::refusal",
@@ -58,7 +60,7 @@ impl RefusalLimit {
             return None;
         }
         *self.lines_by_principal.entry(principal).or_default() += 1;
-        Some(std::mem::take(&mut self.left_out))
+        Some(take(&mut self.left_out))
     }
 }
 
