@@ -91,12 +91,15 @@ fn line(entry: &ConfigEntry) -> String {
 
 /// Prints quotas, and for users without clients their SCRAM credentials.
 async fn quotas(client: &Client, entities: &[Entity]) -> Result<(), Failure> {
-    super::quotas::describe(client, entities).await?;
-    let [Entity { entity_type: EntityType::Users, name }] = entities else { return Ok(()) };
-    if name.as_deref() == Some("") {
-        return Ok(());
+    let users = match entities {
+        [Entity { entity_type: EntityType::Users, name }] if name.as_deref() != Some("") => name.as_slice(),
+        _ => return super::quotas::describe(client, entities).await,
+    };
+    // As in Kafka, controllers describe credentials but no quotas.
+    if !client.options().at_controllers {
+        super::quotas::describe(client, entities).await?;
     }
-    scram::describe(client, name.as_slice()).await
+    scram::describe(client, users).await
 }
 
 #[cfg(test)]
