@@ -1,6 +1,7 @@
 //! Closed clusters of real processes: TLS, logins and ACLs, as clients and operators meet them.
 
 mod closing;
+mod console;
 mod failover;
 mod kafkas_files;
 mod matrix;

@@ -1,0 +1,70 @@
+//! The console and the metrics of a closed cluster whose nodes are no super users.
+
+use std::io::{Read, Write};
+use std::net::{SocketAddr, TcpStream};
+
+use raftsman_testkit::{ClusterOptions, PATIENCE, Password, ProcessCluster, Protection, wait_until, wait_until_some};
+use serde_json::json;
+
+const NO_HEADER: &str = "Accept: */*";
+
+/// The status and the whole answer. A request with a body is a POST.
+fn ask(address: SocketAddr, path: &str, header: &str, body: &str) -> (u16, String) {
+    let mut stream = wait_until_some("the listener to be open", PATIENCE, || TcpStream::connect(address).ok());
+    let (method, length) = (if body.is_empty() { "GET" } else { "POST" }, body.len());
+    let head = format!("Host: {address}\r\nX-Raftsman-Console: 1\r\n{header}\r\nContent-Length: {length}");
+    stream.write_all(format!("{method} {path} HTTP/1.0\r\n{head}\r\n\r\n{body}").as_bytes()).expect("asked");
+    let mut answer = String::new();
+    stream.read_to_string(&mut answer).expect("answered");
+    (answer.split(' ').nth(1).and_then(|status| status.parse().ok()).expect("it is HTTP"), answer)
+}
+
+/// The header with the session's cookie.
+fn log_in(console: SocketAddr, user: &str) -> String {
+    let login = json!({ "name": user, "password": Password::of(user, None).secret }).to_string();
+    let (_, answer) = ask(console, "/api/login", NO_HEADER, &login);
+    let cookie = answer.lines().find_map(|line| line.strip_prefix("set-cookie: ")?.split(';').next());
+    format!("Cookie: {}", cookie.unwrap_or_else(|| panic!("no cookie in {answer}")))
+}
+
+#[test]
+fn the_console_has_the_rights_of_its_user() {
+    let settings = [("console.write.enable", "true"), ("metrics.bearer.token", "for-prometheus")];
+    let mut cluster = ProcessCluster::prepare(&ClusterOptions::new(2, &settings));
+    let _certificates = cluster.close(Protection::Scram);
+    let (console, health) = (cluster.node(1).free_address(), cluster.node(1).free_address());
+    cluster.node(1).set("console.listener", &console.to_string());
+    cluster.node(1).set("health.listener", &health.to_string());
+    cluster.node(2).set("console.listener", "none");
+    cluster.start_nodes();
+    for topic in ["orders", "payroll"] {
+        cluster.tools().create_topic(topic, 2, 2);
+    }
+    cluster.allow(Protection::USER, &["--operation", "Read", "--operation", "Write", "--topic", "orders"]);
+
+    assert_eq!(ask(console, "/api/topics", NO_HEADER, "").0, 401);
+    let (alice, admin) = (log_in(console, Protection::USER), log_in(console, Protection::ADMINISTRATOR));
+    assert!(ask(console, "/api/topics", &admin, "").1.contains("payroll"));
+    let (_, topics) = ask(console, "/api/topics", &alice, "");
+    assert!(topics.contains("orders") && !topics.contains("payroll"), "{topics}");
+    // The nodes' own user may neither write nor read these topics.
+    for (topic, status) in [("orders", 200), ("payroll", 403)] {
+        for partition in 0..2 {
+            let record = json!({ "topic": topic, "partition": partition, "value": { "text": "by hand" } });
+            let (written, answer) = ask(console, "/api/record", &alice, &record.to_string());
+            assert_eq!(written, status, "{answer}");
+            let path = format!("/api/record?topic={topic}&partition={partition}&offset=0");
+            let (read, answer) = ask(console, &path, &alice, "");
+            assert_eq!((read, answer.contains("by hand")), (status, status == 200), "{answer}");
+        }
+    }
+    cluster.node(1).wait_for_line(&["User:alice", "Write", "payroll"]);
+
+    let change = ["--alter", "--entity-type", "users", "--entity-name", Protection::USER, "--add-config"];
+    let change = [&change[..], &["SCRAM-SHA-512=[password=another]"]].concat();
+    cluster.tools().run("kafka-configs", &change).expect("the administrator may change passwords");
+    wait_until("the session to end", PATIENCE, || ask(console, "/api/topics", &alice, "").0 == 401);
+
+    assert_eq!((ask(health, "/health", NO_HEADER, "").0, ask(health, "/metrics", NO_HEADER, "").0), (200, 401));
+    assert_eq!(ask(health, "/metrics", "Authorization: Bearer for-prometheus", "").0, 200);
+}
