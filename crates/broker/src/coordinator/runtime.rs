@@ -102,7 +102,7 @@ impl<M: Machine> Runtime<M> {
     /// no longer leads, and tells machines of deleted topics. Does not wait for loading. The replicas have to know of the
     /// change before.
     pub fn publish(self: &Arc<Self>, delta: &MetadataDelta, image: &Arc<MetadataImage>) {
-        *self.image.write() = Arc::clone(image);
+        let before = std::mem::replace(&mut *self.image.write(), Arc::clone(image));
         let own: Vec<&PartitionDelta> = delta.partitions.iter().filter(|changed| &*changed.topic == M::TOPIC).collect();
         if !delta.configs.is_empty() {
             *self.limits.write() = Limits::of(M::TOPIC, image, self.broker_id, self.message_max_bytes);
@@ -112,7 +112,8 @@ impl<M: Machine> Runtime<M> {
             self.shards_changed.notify_waiters();
             moves::describe(M::TOPIC, delta, self.broker_id).into_iter().for_each(|line| self.report(line));
         }
-        if changes_topics(delta) {
+        // ACLs decide which topics a member's pattern matches, and which it may have created.
+        if changes_topics(delta) || before.acls != image.acls {
             for driver in self.drivers() {
                 driver.topics_changed(image);
             }

@@ -170,7 +170,7 @@ impl<M: Machine> ShardDriver<M> {
         }
     }
 
-    /// Topics, their replicas, brokers, or settings of groups or brokers have changed. A
+    /// Topics, their replicas, brokers, ACLs, or settings of groups or brokers have changed. A
     /// shard also gets the metadata once it has been loaded.
     pub fn topics_changed(self: &Arc<Self>, image: &Arc<MetadataImage>) {
         let mut inner = self.inner.lock();

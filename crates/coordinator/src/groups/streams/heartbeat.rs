@@ -105,7 +105,11 @@ pub(super) fn beat(
     let is_given = request.member_epoch != current.epoch || has_new_tasks || is_urgent && has_others();
     let mut status = Vec::new();
     if is_delayed {
-        status.push(condition(Condition::AssignmentDelayed, "Tasks are assigned a little later, with other changes."));
+        let detail = match beat.first_assignment_in.is_zero() {
+            true => "Tasks are assigned a little later, with other changes.",
+            false => "Assignment delayed due to the configured initial rebalance delay.",
+        };
+        status.push(condition(Condition::AssignmentDelayed, detail));
     }
     status.extend(stale_topology(&draft.group, id));
     let missing = obstacle_status(&mut status, survey.plan.as_ref().err().cloned(), beat.failure);
