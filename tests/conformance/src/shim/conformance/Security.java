@@ -71,6 +71,7 @@ public final class Security {
         settings.keySet().removeIf(key -> key.matches(PLUGINS));
         if (StandardAuthorizer.class.getName().equals(settings.get(AUTHORIZER))) {
             settings.merge("super.users", "User:" + USER, (others, shim) -> others + ";" + shim);
+            settings.put("metrics.bearer.token", PASSWORD);
         } else {
             settings.remove(AUTHORIZER);
         }
