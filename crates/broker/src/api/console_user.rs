@@ -2,7 +2,8 @@
 //!
 //! The console connects as a node, because it has neither its user's key nor, after the login, the
 //! password. Its client id names the user. Brokers believe that only from those who may forward
-//! requests to controllers in any principal's name as well.
+//! requests to controllers in any principal's name as well. On the same terms, the client id tells
+//! a broker that does not log in from other anonymous clients, whose ACLs would hinder it.
 
 use std::net::IpAddr;
 
@@ -10,6 +11,7 @@ use raftsman_metadata::{Operation, Resource};
 use raftsman_types::{Caller, Principal};
 
 use super::{BrokerState, Close};
+use crate::peers::is_of_broker;
 
 /// The client id of the console, also for quotas.
 const CLIENT_ID: &str = "raftsman-console";
@@ -29,10 +31,17 @@ pub fn console_client_id(user: Option<&Caller>) -> String {
 pub(super) fn resolve(state: &BrokerState, caller: Caller) -> Result<Caller, Close> {
     let authorizer = &state.config.authorizer;
     let named = caller.client_id.as_deref().filter(|_| authorizer.is_configured()).and_then(parse);
-    let Some((address, principal)) = named else { return Ok(caller) };
-    let is_node = caller.listener.as_deref() == Some(&*state.config.inter_broker_listener)
-        && authorizer.is_authorized(&state.metadata.load(), &caller, Operation::ClusterAction, Resource::Cluster);
-    if !is_node {
+    let is_node = || {
+        caller.listener.as_deref() == Some(&*state.config.inter_broker_listener)
+            && authorizer.is_authorized(&state.metadata.load(), &caller, Operation::ClusterAction, Resource::Cluster)
+    };
+    let Some((address, principal)) = named else {
+        let is_anonymous_broker = authorizer.settings().is_some_and(|settings| settings.has_anonymous_nodes)
+            && caller.client_id.as_deref().is_some_and(|id| is_of_broker(&state.metadata.load(), id))
+            && is_node();
+        return Ok(if is_anonymous_broker { Caller { principal: Principal::Node, ..caller } } else { caller });
+    };
+    if !is_node() {
         return Err(Close::because("only a node's console may ask in another user's name"));
     }
     Ok(Caller { principal, address, client_id: Some(CLIENT_ID.into()), ..caller })

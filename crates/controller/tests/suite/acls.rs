@@ -91,6 +91,27 @@ fn a_large_request_is_written_whole_or_not_at_all() {
 }
 
 #[test]
+fn no_change_takes_cluster_action_from_nodes_that_do_not_log_in() {
+    let world = &mut world();
+    let settings = world.authorizer.settings().unwrap().clone();
+    world.authorizer =
+        Authorizer::standard(AuthorizerSettings { has_anonymous_nodes: true, allows_if_no_acl: true, ..settings });
+    let of_bob = AclCreation { resource_type: 4, operation: 7, ..reading("kafka-cluster") };
+    let of_nodes = AclCreation { principal: "User:ANONYMOUS".into(), operation: 9, ..of_bob.clone() };
+    let of_one_host = AclCreation { host: "10.0.0.1".into(), ..of_nodes.clone() };
+    let denial = AclCreation { principal: "User:*".into(), permission_type: 2, ..of_one_host.clone() };
+    for refused in [vec![reading("t"), of_bob.clone()], vec![of_one_host], vec![of_nodes.clone(), denial]] {
+        let lines = text::reply(&create(world, refused).reply);
+        assert!(lines[0].contains("--allow-principal User:ANONYMOUS") && world.image.acls.is_empty(), "{lines:?}");
+    }
+    create(world, vec![reading("t"), of_bob, of_nodes]);
+    assert_eq!(world.image.acls.len(), 3);
+    let all = DeleteAclsFilter { resource_type_filter: 4, ..of_topic(None) };
+    assert_eq!(delete(world, vec![DeleteAclsFilter { operation: 9, ..all.clone() }]), [(44, 0)]);
+    assert_eq!(delete(world, vec![all]), [(0, 2)]);
+}
+
+#[test]
 fn acls_need_an_authorizer_and_their_level() {
     let world = &mut world();
     world.image.features.remove(RAFTSMAN_METADATA_VERSION);

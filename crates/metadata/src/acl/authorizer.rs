@@ -22,6 +22,9 @@ pub struct AuthorizerSettings {
     /// The users as which this node connects to others. No ACL takes from them what nodes need of
     /// each other.
     pub own_users: BTreeSet<Arc<str>>,
+    /// Whether nodes connect as `User:ANONYMOUS`, and have ClusterAction as long as the ACLs leave
+    /// it to that principal. Until the metadata is loaded, it is taken that they do.
+    pub has_anonymous_nodes: bool,
     /// `allow.everyone.if.no.acl.found`.
     pub allows_if_no_acl: bool,
     /// `authorizer.log.only`: refusals are reported, and the requests go on.
@@ -154,6 +157,18 @@ impl Authorizer {
         })
     }
 
+    /// Whether this change of the ACLs takes ClusterAction from nodes that do not log in. The
+    /// addresses from which they connect are not known, so they need it from every host.
+    pub fn would_lock_out_nodes(&self, before: &MetadataImage, after: &MetadataImage) -> bool {
+        let caller = Caller::of(Principal::anonymous());
+        let Some((standard, asked)) = self.asked(&caller, Operation::ClusterAction) else { return false };
+        let is_open = |image: &MetadataImage| {
+            standard.by_acls(image, asked, ResourceType::Cluster, Resource::Cluster.name()).is_ok()
+                && !image.acls.deny_from_some_host(asked, Resource::Cluster)
+        };
+        standard.settings.has_anonymous_nodes && is_open(before) && !is_open(after)
+    }
+
     fn has_right(&self, image: &MetadataImage, caller: &Caller, operation: Operation, resource: Resource<'_>) -> bool {
         self.asked(caller, operation).is_none_or(|(standard, asked)| standard.judge(image, asked, resource).is_ok())
     }
@@ -179,10 +194,15 @@ impl Standard {
     ) -> Result<(), RefusalCause<'a>> {
         let judged = self.by_acls(image, asked, resource.resource_type(), resource.name());
         let is_own = || self.settings.own_users.contains(asked.user);
-        if judged.is_err() && is_own() && is_needed_by_nodes(image, asked.operation, resource) {
-            Ok(())
-        } else {
-            judged
+        let is_anonymous_node = || {
+            self.settings.has_anonymous_nodes
+                && (asked.operation, resource) == (Operation::ClusterAction, Resource::Cluster)
+                && Principal::User(asked.user.into()) == Principal::anonymous()
+        };
+        match judged {
+            Err(_) if is_own() && is_needed_by_nodes(image, asked.operation, resource) => Ok(()),
+            Err(RefusalCause::NotLoaded) if is_anonymous_node() => Ok(()),
+            judged => judged,
         }
     }
 

@@ -103,6 +103,13 @@ impl Acls {
         verdict
     }
 
+    /// Whether a DENY matches, whatever its host.
+    pub(super) fn deny_from_some_host(&self, asked: Asked<'_>, resource: Resource<'_>) -> bool {
+        let lists = self.0.by_name[tree_index(resource.resource_type())].covering(resource.name());
+        let mut rules = lists.flat_map(|rules| rules.of(asked.user));
+        rules.any(|rule| rule.acl.permission == Permission::Deny && rule.acl.includes(asked.operation))
+    }
+
     /// Whether an ALLOW covers some resource of the type that no DENY covers.
     pub(super) fn allow_any(&self, asked: Asked<'_>, resource_type: ResourceType) -> bool {
         let is_overruled = |allow: &Acl| {

@@ -161,7 +161,7 @@ fn no_acl_and_no_lack_of_metadata_locks_out_super_users_or_nodes() {
         super_users: ["admin".into()].into(),
         own_users: ["node".into()].into(),
         allows_if_no_acl: true,
-        only_logs: false,
+        ..Default::default()
     });
     let hostile = MetadataImage { acls: [Acl::deny("*", All, Resource::Cluster)].into_iter().collect(), ..formed() };
     for image in [MetadataImage::default(), hostile] {
@@ -169,6 +169,20 @@ fn no_acl_and_no_lack_of_metadata_locks_out_super_users_or_nodes() {
         assert_eq!([may("admin", Alter), may("node", ClusterAction), may("node", Describe)], [true; 3]);
         assert_eq!([may("node", Alter), may("ann", Describe), may("ANONYMOUS", ClusterAction)], [false; 3]);
     }
+}
+
+#[test]
+fn before_the_metadata_anonymous_nodes_have_only_cluster_action_and_then_what_the_acls_say() {
+    let settings = AuthorizerSettings { has_anonymous_nodes: true, allows_if_no_acl: true, ..Default::default() };
+    let authorizer = Authorizer::standard(settings);
+    let may = |image: &MetadataImage| {
+        [("ANONYMOUS", ClusterAction), ("ANONYMOUS", Alter), ("ann", ClusterAction)]
+            .map(|(name, operation)| authorizer.is_authorized(image, &user(name), operation, Resource::Cluster))
+    };
+    assert_eq!(may(&MetadataImage::default()), [true, false, false]);
+    assert_eq!(may(&formed()), [true; 3]);
+    let closed = MetadataImage { acls: [Acl::allow("bob", All, Resource::Cluster)].into_iter().collect(), ..formed() };
+    assert_eq!(may(&closed), [false; 3]);
 }
 
 #[test]

@@ -28,6 +28,7 @@ pub(super) fn derive(
     let authorizer = AuthorizerSettings {
         super_users: super_users(settings, warnings)?,
         own_users: BTreeSet::new(),
+        has_anonymous_nodes: false,
         allows_if_no_acl: settings.flag(node::ALLOW_EVERYONE_IF_NO_ACL_FOUND),
         only_logs: settings.flag(node::AUTHORIZER_LOG_ONLY),
     };
@@ -55,6 +56,12 @@ pub(crate) fn with_own_users(
             tracing::warn!(
                 "{principal} is in super.users, so everybody who reaches listener {listener}, or another one without \
                  a login, may do everything"
+            );
+        } else if authorizer.allows_if_no_acl {
+            authorizer.has_anonymous_nodes = true;
+            tracing::warn!(
+                "nodes do not log in on listener {listener}, so everybody who reaches it may act as a node, and so get \
+                 past all ACLs: give it SASL or client certificates (docs/security.md)"
             );
         } else if !authorizer.only_logs {
             return Err(ConfigError::Contradiction(format!(

@@ -40,6 +40,10 @@ pub(super) fn create_acls(
         AclCreationResult { error_code, error_message }
     });
     let results = results.collect();
+    if let Some((error_code, error_message)) = lockout(call, &draft) {
+        let results = vec![AclCreationResult { error_code, error_message }; request.creations.len()];
+        return Decision::unchanged(CreateAclsResponse { results, ..Default::default() });
+    }
     draft.finish(CreateAclsResponse { results, ..Default::default() })
 }
 
@@ -65,6 +69,11 @@ pub(super) fn delete_acls(
         DeleteAclsFilterResult { error_code, error_message, matching_acls }
     });
     let filter_results = results.collect();
+    if let Some((error_code, error_message)) = lockout(call, &draft) {
+        let refused = DeleteAclsFilterResult { error_code, error_message, matching_acls: Vec::new() };
+        let filter_results = vec![refused; request.filters.len()];
+        return Decision::unchanged(DeleteAclsResponse { filter_results, ..Default::default() });
+    }
     draft.finish(DeleteAclsResponse { filter_results, ..Default::default() })
 }
 
@@ -79,6 +88,16 @@ fn admit(call: &Call<'_>, is_too_large: bool) -> Result<(), RequestError> {
     } else {
         Ok(())
     }
+}
+
+/// The answer to each item of a request after which nodes would refuse each other.
+fn lockout(call: &Call<'_>, draft: &Draft) -> Option<(i16, Option<Str>)> {
+    // Short enough that 10,000 of them fit into a reply.
+    const MESSAGE: &str = "Nodes do not log in and would be locked out. No DENY of ClusterAction may match them, and \
+                           other ACLs of the cluster need this one: kafka-acls --add --allow-principal User:ANONYMOUS \
+                           --operation ClusterAction --operation Describe --cluster";
+    let is_refused = call.situation.authorizer.would_lock_out_nodes(call.situation.image, draft.image());
+    is_refused.then(|| (ErrorCode::PolicyViolation.code(), Some(MESSAGE.into())))
 }
 
 fn code_and_message(error: Option<RequestError>) -> (i16, Option<Str>) {

@@ -10,7 +10,7 @@ fn an_authorizer_works_or_the_start_ends_with_the_remedy() {
         ("super.users=User:admin".to_owned(), "StandardAuthorizer"),
         ("authorizer.log.only=true".to_owned(), "StandardAuthorizer"),
         (format!("listener.name.plaintext.{STANDARD}"), "set authorizer.class.name instead"),
-        (format!("{STANDARD}\nallow.everyone.if.no.acl.found=true"), "add User:ANONYMOUS to super.users"),
+        (STANDARD.to_owned(), "add User:ANONYMOUS to super.users"),
         (format!("{STANDARD}\nsuper.users=admin"), "as in User:admin"),
     ] {
         let started = load(&file, &[], &[]).and_then(|(config, _)| NodeSecurity::load(&config).map(drop));
@@ -30,6 +30,14 @@ fn super_users_are_separated_by_semicolons_and_anonymous_is_never_a_nodes_own_us
     assert_eq!(settings.super_users, ["ANONYMOUS".into(), "CN=a,O=b".into()].into());
     assert!(settings.own_users.is_empty() && authorizer.is_enforcing());
     assert!(warnings.iter().any(|warning| warning.to_string().contains("User:x,User:y")), "{warnings:?}");
+}
+
+#[test]
+fn nodes_without_a_login_start_if_everybody_may_use_what_has_no_acl() {
+    let (config, _) = load(&format!("{STANDARD}\nallow.everyone.if.no.acl.found=true"), &[], &[]).unwrap();
+    let authorizer = NodeSecurity::load(&config).unwrap().authorizer;
+    let settings = authorizer.settings().unwrap();
+    assert!(settings.has_anonymous_nodes && settings.own_users.is_empty() && authorizer.is_enforcing());
 }
 
 #[test]

@@ -141,6 +141,24 @@ async fn a_nodes_own_user_may_ask_what_brokers_ask_each_other() {
 }
 
 #[tokio::test]
+async fn the_acls_of_a_topic_hinder_anonymous_clients_but_no_anonymous_broker() {
+    let settings = AuthorizerSettings { has_anonymous_nodes: true, allows_if_no_acl: true, ..Default::default() };
+    let sole = SoleBroker::with_authorizer(&[], Authorizer::standard(settings));
+    let broker = &sole.broker;
+    let image = broker.state.metadata.load();
+    let known = image.brokers.values().next().unwrap();
+    let of_broker = format!("{}{}-{}", raftsman_net::BROKER_CLIENT_PREFIX, known.id, known.incarnation.0);
+    let request = message!(metadata::MetadataRequest { topics: [{ name: TOPIC }] });
+    let code = async |client_id: &str, closed: &[Resource<'_>]| {
+        let acls = closed.iter().map(|resource| raftsman_metadata::Acl::allow(STRANGER, Operation::All, *resource));
+        change_metadata(broker, |image| image.acls = acls.collect());
+        let caller = user(CLIENT).with_client_id(Some(client_id));
+        ask_as(broker, &caller, &request, 12).await.unwrap().topics[0].error_code
+    };
+    assert_eq!([code(&of_broker, &[T]).await, code("app", &[T]).await, code(&of_broker, &[T, C]).await], [0, 29, 29]);
+}
+
+#[tokio::test]
 async fn only_a_node_on_its_own_listener_may_ask_for_a_user_of_the_console() {
     let sole = coordinator();
     let broker = &sole.broker;
