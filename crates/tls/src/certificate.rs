@@ -7,7 +7,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use rustls::pki_types::{SignatureVerificationAlgorithm, UnixTime};
 use rustls::{CertificateError, sign};
 use x509_parser::certificate::X509Certificate;
-use x509_parser::extensions::GeneralName;
+use x509_parser::extensions::{GeneralName, KeyUsage};
 use x509_parser::time::ASN1Time;
 use x509_parser::x509::X509Version;
 
@@ -52,6 +52,11 @@ impl<'a> Certificate<'a> {
     /// Whether it limits the names that it may vouch for.
     pub fn constrains_names(&self) -> bool {
         !matches!(self.name_constraints(), Ok(None))
+    }
+
+    /// Whether its key usages include this one, or are not limited.
+    pub fn may(&self, usage: fn(&KeyUsage) -> bool) -> bool {
+        self.key_usage().is_ok_and(|usages| usages.is_none_or(|usages| usage(usages.value)))
     }
 
     pub fn begins_at(&self) -> SystemTime {

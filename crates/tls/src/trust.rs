@@ -5,6 +5,8 @@
 //! - a certificate that is itself in the truststore;
 //! - one of version 1, or one marked as an authority, that a trusted authority signed directly;
 //! - a host that only the CN names.
+//!
+//! Key usages and Netscape's certificate types are checked here, as in Java: webpki ignores them.
 
 use std::sync::Arc;
 use std::time::{Duration, UNIX_EPOCH};
@@ -18,7 +20,7 @@ use rustls::server::{ParsedCertificate, WebPkiClientVerifier};
 use rustls::{
     CertificateError, DigitallySignedStruct, DistinguishedName, Error, OtherError, RootCertStore, SignatureScheme,
 };
-use x509_parser::extensions::{ExtendedKeyUsage, ParsedExtension, X509Extension};
+use x509_parser::extensions::{ExtendedKeyUsage, KeyUsage, NSCertType, ParsedExtension, X509Extension};
 
 use crate::certificate::Certificate;
 use crate::error::TlsError;
@@ -26,6 +28,15 @@ use crate::provider::ring_provider;
 
 /// Java refuses handshake messages above 32 KiB. Without the list, clients choose for themselves.
 const MAX_HINT_BYTES: usize = 30_000;
+
+/// How extensions allow a certificate for one side of a connection.
+struct Purpose {
+    by_usage: fn(&ExtendedKeyUsage<'_>) -> bool,
+    by_type: fn(&NSCertType) -> bool,
+}
+
+const SERVER: Purpose = Purpose { by_usage: |usage| usage.any || usage.server_auth, by_type: NSCertType::ssl_server };
+const CLIENT: Purpose = Purpose { by_usage: |usage| usage.any || usage.client_auth, by_type: NSCertType::ssl_client };
 
 /// The certificates of a truststore.
 #[derive(Debug)]
@@ -73,16 +84,29 @@ impl Trust {
     fn verify(
         &self,
         leaf: &Certificate<'_>,
+        intermediates: &[CertificateDer<'_>],
         now: UnixTime,
-        allows_purpose: fn(&ExtendedKeyUsage<'_>) -> bool,
-        webpki: impl FnOnce() -> Result<(), Error>,
+        purpose: &Purpose,
+        webpki: impl FnOnce(&[CertificateDer<'_>]) -> Result<(), Error>,
     ) -> Result<(), Error> {
         leaf.check_dates(UNIX_EPOCH + Duration::from_secs(now.as_secs()))?;
         if self.trusted.iter().any(|(_, der)| der.as_ref() == leaf.as_raw()) {
             return Ok(());
         }
+        if !leaf.may(KeyUsage::digital_signature) {
+            return Err(refused(leaf, "lacks the key usage digitalSignature; have it issued with that"));
+        }
+        let is_for_others = |extension: &X509Extension<'_>| match extension.parsed_extension() {
+            ParsedExtension::NSCertType(kind) => !(purpose.by_type)(kind),
+            _ => false,
+        };
+        if leaf.extensions().iter().any(is_for_others) {
+            return Err(refused(leaf, "has a Netscape type that forbids this use; have it issued without nsCertType"));
+        }
         if !leaf.is_version_1() && !leaf.is_ca() {
-            return webpki().map_err(|error| match error {
+            let may_issue = |der: &&CertificateDer<'_>| parse(der).is_ok_and(|link| link.may(KeyUsage::key_cert_sign));
+            let issuers: Vec<_> = intermediates.iter().filter(may_issue).cloned().collect();
+            return webpki(&issuers).map_err(|error| match error {
                 Error::InvalidCertificate(CertificateError::UnknownIssuer | CertificateError::BadSignature) => {
                     untrusted(leaf)
                 }
@@ -96,7 +120,7 @@ impl Trust {
             return Err(untrusted(leaf));
         }
         let check = |extension: &X509Extension<'_>| match extension.parsed_extension() {
-            ParsedExtension::ExtendedKeyUsage(usage) if allows_purpose(usage) => Ok(()),
+            ParsedExtension::ExtendedKeyUsage(usage) if (purpose.by_usage)(usage) => Ok(()),
             ParsedExtension::ExtendedKeyUsage(_) => Err(CertificateError::InvalidPurpose),
             ParsedExtension::ParseError { .. } => Err(CertificateError::BadEncoding),
             ParsedExtension::BasicConstraints(_)
@@ -106,6 +130,19 @@ impl Trust {
             _ => Ok(()),
         };
         Ok(leaf.extensions().iter().try_for_each(check)?)
+    }
+
+    /// Checks a server's chain, but not its host.
+    pub fn verify_server(
+        &self,
+        der: &CertificateDer<'_>,
+        intermediates: &[CertificateDer<'_>],
+        now: UnixTime,
+    ) -> Result<(), Error> {
+        self.verify(&parse(der)?, intermediates, now, &SERVER, |issuers| {
+            let leaf = ParsedCertificate::try_from(der)?;
+            verify_server_cert_signed_by_trust_anchor(&leaf, &self.authorities, issuers, now, self.algorithms.all)
+        })
     }
 
     /// webpki applies an authority's name constraints to alternative names only. A host in the CN
@@ -137,17 +174,16 @@ type Signed = Result<HandshakeSignatureValid, Error>;
 /// A trusted certificate of a single peer must not vouch for others: its holder could take any
 /// name. Version 1 has no mark for authorities.
 fn is_authority(certificate: &Certificate<'_>) -> bool {
-    certificate.is_ca() || (certificate.is_version_1() && certificate.is_self_issued())
+    (certificate.is_ca() && certificate.may(KeyUsage::key_cert_sign))
+        || (certificate.is_version_1() && certificate.is_self_issued())
 }
 
 fn parse(der: &[u8]) -> Result<Certificate<'_>, Error> {
     Certificate::parse(der).map_err(|_| CertificateError::BadEncoding.into())
 }
 
-/// An error that names the certificate, which those of rustls do not.
 fn untrusted(leaf: &Certificate<'_>) -> Error {
-    let [subject, issuer] =
-        [leaf.subject_name(), leaf.issuer_name()].map(|name| name.chars().take(300).collect::<String>());
+    let issuer = shortened(&leaf.issuer_name());
     let reason = match leaf.unsupported_signature() {
         _ if leaf.is_self_issued() => "is self-signed and not trusted; add it to the truststore".to_owned(),
         Some(algorithm) => {
@@ -158,8 +194,17 @@ fn untrusted(leaf: &Certificate<'_>) -> Error {
              truststore (ssl.truststore.location)"
         ),
     };
-    let error = TlsError::new(format!("the peer's certificate {subject} {reason}"));
+    refused(leaf, &reason)
+}
+
+/// An error that names the certificate, which those of rustls do not.
+fn refused(leaf: &Certificate<'_>, reason: &str) -> Error {
+    let error = TlsError::new(format!("the peer's certificate {} {reason}", shortened(&leaf.subject_name())));
     CertificateError::Other(OtherError(Arc::new(error))).into()
+}
+
+fn shortened(name: &str) -> String {
+    name.chars().take(300).collect()
 }
 
 /// Checks servers, for a client.
@@ -179,11 +224,7 @@ impl ServerCertVerifier for ServerVerifier {
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
         let (trust, leaf) = (&self.trust, parse(der)?);
-        let webpki = || {
-            let (leaf, algorithms) = (ParsedCertificate::try_from(der)?, trust.algorithms.all);
-            verify_server_cert_signed_by_trust_anchor(&leaf, &trust.authorities, intermediates, now, algorithms)
-        };
-        trust.verify(&leaf, now, |usage| usage.any || usage.server_auth, webpki)?;
+        trust.verify_server(der, intermediates, now)?;
         let host = name.to_str();
         if self.accepts_any_host
             || leaf.has_alternative_host(&host)
@@ -244,11 +285,10 @@ impl ClientCertVerifier for ClientVerifier {
         intermediates: &[CertificateDer<'_>],
         now: UnixTime,
     ) -> Result<ClientCertVerified, Error> {
-        let webpki = || match &self.webpki {
-            Some(webpki) => webpki.verify_client_cert(der, intermediates, now).map(drop),
+        self.trust.verify(&parse(der)?, intermediates, now, &CLIENT, |issuers| match &self.webpki {
+            Some(webpki) => webpki.verify_client_cert(der, issuers, now).map(drop),
             None => Err(CertificateError::UnknownIssuer.into()),
-        };
-        self.trust.verify(&parse(der)?, now, |usage| usage.any || usage.client_auth, webpki)?;
+        })?;
         Ok(ClientCertVerified::assertion())
     }
 

@@ -104,6 +104,12 @@ leaf by-same-name /CN=localhost same-name ''
 self constrained /CN=constrained "${ec[@]}" -addext 'nameConstraints=critical,permitted;DNS:example.com'
 leaf constrained-cn /CN=localhost constrained 'basicConstraints=CA:false'
 leaf constrained-version1 /CN=localhost constrained ''
+leaf not-for-signing /CN=limited self-signed 'keyUsage=keyAgreement'
+leaf marked-not-for-signing /CN=limited self-signed 'basicConstraints=CA:true\nkeyUsage=keyCertSign'
+leaf netscape-email /CN=limited self-signed 'nsCertType=email'
+leaf not-issuing /CN=not-issuing self-signed 'basicConstraints=CA:true\nkeyUsage=digitalSignature'
+leaf by-not-issuing /CN=limited not-issuing "$host"
+cat not-issuing.crt >>by-not-issuing.pem
 leaf sha1 /CN=localhost ca ''
 sign sha1 ca '' -sha1
 with sha1 sha1 <sha1.key
