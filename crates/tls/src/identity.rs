@@ -44,6 +44,11 @@ impl Identities {
         self.0.iter().filter_map(|key| chain(key).next())
     }
 
+    /// Each key's own certificate, with those of its issuers.
+    pub fn chains(&self) -> impl Iterator<Item = (&CertificateDer<'static>, &[CertificateDer<'static>])> {
+        self.0.iter().filter_map(|key| key.cert.split_first())
+    }
+
     /// The chain that peers get unless they ask for another.
     pub fn first_chain(&self) -> impl Iterator<Item = Certificate<'_>> {
         self.0.iter().take(1).flat_map(|key| chain(key))

@@ -8,13 +8,16 @@ use std::sync::Arc;
 use std::time::SystemTime;
 
 use parking_lot::{Mutex, RwLock};
+use rustls::server::danger::ClientCertVerifier;
 use tracing::{info, warn};
 
+use crate::certificate::unix_time;
 use crate::error::TlsError;
+use crate::explain::{Side, explain};
 use crate::identity::{Identities, date_warning};
-use crate::settings::TlsSettings;
+use crate::settings::{ClientAuth, TlsSettings};
 use crate::store;
-use crate::trust::Trust;
+use crate::trust::{ClientVerifier, Trust};
 
 /// Everything that a configuration is made of.
 #[derive(PartialEq)]
@@ -56,6 +59,26 @@ impl<C> Loaded<C> {
         let identities = Arc::new(inputs.identities()?);
         let config = Arc::new(build(&inputs, identities.clone())?);
         Ok(Loaded { inputs, identities, config })
+    }
+
+    /// Whether a node with the same stores would accept this one, as a server and as a client.
+    fn check_trusts_itself(&self) -> Result<(), TlsError> {
+        let (settings, now) = (&self.inputs.settings, unix_time(SystemTime::now()));
+        let any = |side, mut results: Vec<Result<(), rustls::Error>>| {
+            results.sort_by_key(Result::is_ok);
+            let refused = |error| TlsError::new(format!("nodes would refuse each other: {}", explain(&error, side)));
+            results.pop().unwrap_or(Ok(())).map_err(refused)
+        };
+        let (trust, chains) = (self.inputs.trust()?, || self.identities.chains());
+        any(Side::Client, chains().map(|(own, issuers)| trust.verify_server(own, issuers, now)).collect())?;
+        if settings.client_auth() == ClientAuth::None {
+            return Ok(());
+        }
+        let verifier = ClientVerifier::new(trust, settings.provider().0, true);
+        any(
+            Side::Server,
+            chains().map(|(own, issuers)| verifier.verify_client_cert(own, issuers, now).map(drop)).collect(),
+        )
     }
 
     /// Peers know a node by its subject and hosts, so a replacement that loses them locks it out.
@@ -128,6 +151,10 @@ impl<C> Reloadable<C> {
         }
         let new = Loaded::new(inputs, self.build)?;
         new.check_follows(&old)?;
+        // A truststore that has only the certificates of the other nodes never passes this check.
+        if settings.is_between_nodes && old.check_trusts_itself().is_ok() {
+            new.check_trusts_itself()?;
+        }
         Ok(Some(new))
     }
 

@@ -98,6 +98,7 @@ pub struct TlsSettings {
     pub(crate) mapping_rules: MappingRules,
     pub(crate) allows_dn_changes: bool,
     pub(crate) allows_san_changes: bool,
+    pub(crate) is_between_nodes: bool,
 }
 
 impl TlsSettings {
@@ -151,7 +152,15 @@ impl TlsSettings {
             mapping_rules: rules.map_err(|error| error.about(MAPPING_RULES))?.unwrap_or_default(),
             allows_dn_changes: is_true(node::SSL_ALLOW_DN_CHANGES.name())?,
             allows_san_changes: is_true(node::SSL_ALLOW_SAN_CHANGES.name())?,
+            is_between_nodes: false,
         })
+    }
+
+    /// Marks the settings of a listener to which other nodes connect with the same ones. Their
+    /// stores are not replaced by some that would refuse each other.
+    #[must_use]
+    pub fn between_nodes(self) -> TlsSettings {
+        TlsSettings { is_between_nodes: true, ..self }
     }
 
     pub fn client_auth(&self) -> ClientAuth {

@@ -114,6 +114,27 @@ fn a_truststore_can_be_replaced_but_not_removed() {
 }
 
 #[test]
+fn a_replacement_does_not_lock_a_node_out() {
+    let stores = |own: &str, trusted: &str| {
+        let trusted = format!("truststore.location=@{trusted}");
+        settings(&[&keystore(own), &trusted, "client.auth=required", "allow.dn.changes=true", "allow.san.changes=true"])
+    };
+    let of_nodes = |own, trusted| stores(own, trusted).between_nodes();
+    let start = |settings| ServerTls::new("listener TEST", settings).unwrap();
+    let for_nodes = start(of_nodes("ec.pem", "ca.crt"));
+    let dialling = ClientTls::new("client", of_nodes("ec.pem", "ca.crt")).unwrap();
+    let (for_clients, of_others_only) = (start(stores("ec.pem", "ca.crt")), start(of_nodes("ec.pem", "rsa.pem")));
+    for (own, trusted) in [("self-signed.pem", "ca.crt"), ("ec.pem", "self-signed.pem"), ("server-only.pem", "ca.crt")]
+    {
+        assert_fails(for_nodes.check_replacement(&of_nodes(own, trusted)), "nodes would refuse each other");
+        assert!(!dialling.reload_if_changed(&of_nodes(own, trusted)));
+        assert_eq!(for_clients.check_replacement(&stores(own, trusted)), Ok(()));
+        assert_eq!(of_others_only.check_replacement(&of_nodes(own, trusted)), Ok(()));
+    }
+    assert!(for_nodes.reload_if_changed(&of_nodes("self-signed.pem", "self-signed.pem")));
+}
+
+#[test]
 fn warnings_name_a_missing_host_and_the_expiry() {
     let (listener, now) = (Listener::start(), SystemTime::now());
     let warnings = |host, days| listener.tls.warnings(&[host], now + DAY * days).join("\n");

@@ -35,7 +35,9 @@ pub fn tls_settings(
         let general = || settings.as_written(key).filter(|_| is_ssl || key != CLIENT_AUTH.name());
         altered.get(&own).map(String::as_str).or_else(|| settings.as_written(&own)).or_else(general).map(str::to_owned)
     };
-    TlsSettings::read(lookup).map_err(|error| ConfigError::Contradiction(format!("listener {name}: {error}")))
+    let tls =
+        TlsSettings::read(lookup).map_err(|error| ConfigError::Contradiction(format!("listener {name}: {error}")))?;
+    Ok(if name == listeners.inter_broker || name == listeners.of_controllers { tls.between_nodes() } else { tls })
 }
 
 /// Whether an HTTP listener serves TLS. It does if it has a key of its own, unless that belongs to
