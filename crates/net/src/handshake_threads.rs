@@ -29,6 +29,28 @@ impl HandshakeThreads {
         ended.unwrap_or_else(|| Err(io::Error::other("the threads for handshakes have ended")))
     }
 
+    /// Returns when the work that waits for the threads now has had its turn.
+    pub(crate) async fn catch_up(&self) {
+        let started = self.0.lock().as_ref().map(|runtime| runtime.spawn(async {}));
+        if let Some(turn) = started {
+            // If the threads have ended, nothing waits for them.
+            let _ = turn.await;
+        }
+    }
+
+    /// Blocks all threads until the result is dropped.
+    #[cfg(test)]
+    pub(crate) fn occupy(&self) -> Vec<std::sync::mpsc::Sender<()>> {
+        let handle = self.handle().unwrap();
+        let block = |_| {
+            let ((release, released), (begin, begun)) = (std::sync::mpsc::channel(), std::sync::mpsc::channel());
+            handle.spawn(async move { (begin.send(()), released.recv()) });
+            begun.recv().unwrap();
+            release
+        };
+        (0..handle.metrics().num_workers()).map(block).collect()
+    }
+
     fn handle(&self) -> io::Result<Handle> {
         let mut runtime = self.0.lock();
         if let Some(runtime) = &*runtime {

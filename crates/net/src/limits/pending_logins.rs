@@ -6,6 +6,8 @@ use parking_lot::Mutex;
 use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep, timeout_at};
 
+use crate::handshake_threads::HandshakeThreads;
+
 /// How long a connection keeps its place even if others wait for one.
 const SHORTEST_STAY: Duration = Duration::from_secs(2);
 /// How often a full listener checks for a free place.
@@ -44,9 +46,26 @@ pub(crate) enum Overdue {
 
 impl PendingLogins {
     /// Returns when fewer than `limit` are pending.
-    pub(crate) async fn make_room(&self, limit: usize) {
-        while !self.try_make_room(limit, Instant::now()) {
-            sleep(RETRY).await;
+    ///
+    /// Nobody is closed while handshakes wait for their threads. When thousands of clients connect
+    /// at once, each would otherwise be closed before its turn, and none would get in.
+    pub(crate) async fn make_room(&self, limit: usize, handshakes: &HandshakeThreads) {
+        let one_has_left = async {
+            while self.0.lock().by_age.len() >= limit {
+                sleep(RETRY).await;
+            }
+        };
+        let one_is_displaced = async {
+            handshakes.catch_up().await;
+            while !self.try_make_room(limit, Instant::now()) {
+                sleep(RETRY).await;
+                handshakes.catch_up().await;
+            }
+        };
+        tokio::select! {
+            biased;
+            () = one_has_left => {}
+            () = one_is_displaced => {}
         }
     }
 
@@ -103,5 +122,18 @@ mod tests {
         assert!(!pending.try_make_room(1, before));
         drop(second);
         assert!(pending.try_make_room(1, before));
+    }
+
+    #[tokio::test]
+    async fn nobody_makes_room_while_handshakes_wait_for_their_threads() {
+        let (pending, handshakes) = (PendingLogins::default(), HandshakeThreads::default());
+        let (_place, deadline) = pending.enter();
+        pending.0.lock().by_age.values_mut().for_each(|(began, _)| *began -= SHORTEST_STAY);
+        let work = handshakes.occupy();
+        let mut room = std::pin::pin!(pending.make_room(1, &handshakes));
+        assert!(tokio::time::timeout(RETRY * 4, &mut room).await.is_err());
+        drop(work);
+        room.await;
+        assert_eq!(deadline.passed(Duration::from_secs(3600)).await, Overdue::Displaced);
     }
 }

@@ -57,7 +57,10 @@ impl Protocol for BrokerProtocol {
 
     async fn admit(&mut self, address: IpAddr) -> Result<ConnectionPermit, Refusal> {
         let (limits, with_brokers) = (self.threads.limits(), self.listener.http2.is_some());
-        self.listener.pending_logins.make_room(self.threads.config().max_pending_logins).await;
+        self.listener
+            .pending_logins
+            .make_room(self.threads.config().max_pending_logins, self.threads.handshakes())
+            .await;
         // Taken after the accept, so that a listener without clients holds no place that another
         // could use.
         let room = limits.room(&self.limiter, with_brokers).await;
