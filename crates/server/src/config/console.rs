@@ -48,6 +48,12 @@ impl ConsoleConfig {
             warnings.extend(is_given.then_some(Warning::Assumed(ignored)));
             return Ok(None);
         }
+        if text.starts_with("https://") && !is_https(settings, listeners, CONSOLE) {
+            let key = node::SSL_KEYSTORE_LOCATION.of_listener(CONSOLE);
+            return Err(ConfigError::Contradiction(format!(
+                "{KEY} begins with https://, which needs a key: set {key}"
+            )));
+        }
         let mut is_closed = false;
         for listener in &listeners.broker {
             is_closed |= identifies_clients(settings, listeners, &listener.name)?;
@@ -138,6 +144,13 @@ mod tests {
         }
         let error = load(&[(KEY.name(), "7092")]).unwrap_err().to_string();
         assert!(error.contains("host:port") && error.contains("none"), "{error}");
+    }
+
+    #[test]
+    fn https_needs_a_key() {
+        let (https, key) = ((KEY.name(), "https://localhost:7092"), "listener.name.console.ssl.keystore.location");
+        assert!(load(&[https]).unwrap_err().to_string().contains(key));
+        assert_eq!(load(&[https, (key, "console.pem")]).unwrap().0.unwrap().port, 7092);
     }
 
     #[test]
