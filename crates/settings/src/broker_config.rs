@@ -40,7 +40,11 @@ impl DynamicBrokerConfig {
                 BrokerConfigScope::Cluster => Err(InvalidConfig::OnlyPerBroker(name.to_owned())),
             },
             _ if listener::strip_any(name).is_some_and(|rest| !listener::LIMITS.contains(&rest)) => {
-                Err(InvalidConfig::NoEffectYet(name.to_owned()))
+                let has_effect_in_files = listener::strip_any(name).is_some_and(listener::is_served)
+                    || (key.has_effect && key.name.starts_with("ssl."));
+                let refusal =
+                    if has_effect_in_files { InvalidConfig::NotDynamicYet } else { InvalidConfig::NoEffectYet };
+                Err(refusal(name.to_owned()))
             }
             ConfigUpdate::NotYet if key.has_effect => Err(InvalidConfig::NotDynamicYet(name.to_owned())),
             ConfigUpdate::ClusterWide if scope == BrokerConfigScope::Broker => {

@@ -137,9 +137,13 @@ fn only_some_broker_settings_can_be_altered_while_brokers_run() {
     assert_eq!(refused("node.id", "2", Cluster).as_deref(), Some("Cannot update these configs dynamically: [node.id]"));
     let only_prefixed = refused("ssl.truststore.type", "PKCS12", Broker);
     assert!(only_prefixed.is_some_and(|message| message.contains("listener.name.NAME.ssl.truststore.type")));
-    for of_listener in ["ssl.client.auth", "scram-sha-256.sasl.jaas.config", "max.connections.per.ip"] {
+    for (of_listener, part) in [
+        ("ssl.client.auth", "set it in server.properties"),
+        ("scram-sha-256.sasl.jaas.config", "set it in server.properties"),
+        ("max.connections.per.ip", "no effect"),
+    ] {
         let name = format!("listener.name.outside.{of_listener}");
-        assert!(refused(&name, "2", Broker).is_some_and(|message| message.contains("no effect")), "{name}");
+        assert!(refused(&name, "2", Broker).is_some_and(|message| message.contains(part)), "{name}");
     }
     let keystore = "listener.name.outside.ssl.keystore.location";
     assert_eq!(refused(keystore, "/new.p12", Broker), None);
