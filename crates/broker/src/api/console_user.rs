@@ -1,13 +1,17 @@
 //! Lets the console ask brokers with the rights of its user.
 //!
 //! The console connects as a node, because it has neither its user's key nor, after the login, the
-//! password. Its client id names the user. Brokers believe that only from those who may forward
-//! requests to controllers in any principal's name as well. On the same terms, the client id tells
-//! a broker that does not log in from other anonymous clients, whose ACLs would hinder it.
+//! password. Its client id names the user. Brokers believe that only from those who may act as a
+//! node, and only for the requests that the console sends: clients often share the inter-broker
+//! listener, and ClusterAction must not let them change ACLs or get tokens there.
+//!
+//! A broker that does not log in has a client id that tells it from other anonymous clients, whose
+//! ACLs would hinder it.
 
 use std::net::IpAddr;
 
 use raftsman_metadata::{Operation, Resource};
+use raftsman_protocol::ApiKey;
 use raftsman_types::{Caller, Principal};
 
 use super::{BrokerState, Close};
@@ -15,6 +19,27 @@ use crate::peers::is_of_broker;
 
 /// The client id of the console, also for quotas.
 const CLIENT_ID: &str = "raftsman-console";
+
+/// All that the console sends.
+const REQUESTS: &[ApiKey] = &[
+    ApiKey::ApiVersions,
+    ApiKey::Metadata,
+    ApiKey::DescribeTopicPartitions,
+    ApiKey::DescribeConfigs,
+    ApiKey::DescribeLogDirs,
+    ApiKey::ListOffsets,
+    ApiKey::Fetch,
+    ApiKey::InitProducerId,
+    ApiKey::Produce,
+    ApiKey::FindCoordinator,
+    ApiKey::ListGroups,
+    ApiKey::DescribeGroups,
+    ApiKey::ConsumerGroupDescribe,
+    ApiKey::ShareGroupDescribe,
+    ApiKey::StreamsGroupDescribe,
+    ApiKey::OffsetFetch,
+    ApiKey::DescribeShareGroupOffsets,
+];
 
 /// The client id with which the console acts for this caller, or for nobody.
 pub fn console_client_id(user: Option<&Caller>) -> String {
@@ -27,8 +52,9 @@ pub fn console_client_id(user: Option<&Caller>) -> String {
 /// The caller whose rights apply to a request.
 ///
 /// # Errors
-/// The client id names a user, and the connection is not that of a node.
-pub(super) fn resolve(state: &BrokerState, caller: Caller) -> Result<Caller, Close> {
+/// The client id names a user, and the connection is not that of a node, or the request is none of
+/// the console's.
+pub(super) fn resolve(state: &BrokerState, caller: Caller, key: ApiKey) -> Result<Caller, Close> {
     let authorizer = &state.config.authorizer;
     let named = caller.client_id.as_deref().filter(|_| authorizer.is_configured()).and_then(parse);
     let is_node = || {
@@ -43,6 +69,9 @@ pub(super) fn resolve(state: &BrokerState, caller: Caller) -> Result<Caller, Clo
     };
     if !is_node() {
         return Err(Close::because("only a node's console may ask in another user's name"));
+    }
+    if !REQUESTS.contains(&key) {
+        return Err(Close::because(format!("{key} cannot be sent in another user's name")));
     }
     Ok(Caller { principal, address, client_id: Some(CLIENT_ID.into()), ..caller })
 }

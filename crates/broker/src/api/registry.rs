@@ -320,7 +320,7 @@ impl ClientConnection {
                 None => format!("no API has the key {}; is this a client of Kafka's protocol?", header.api_key),
             }));
         };
-        let caller = console_user::resolve(&self.state, caller.with_client_id(header.client_id.as_deref()))?;
+        let caller = console_user::resolve(&self.state, caller.with_client_id(header.client_id.as_deref()), api.key)?;
         let quotas = if has_quotas { self.quotas.of(&caller)? } else { CallerQuotas::default() };
         if !api.serves(version) {
             return refuse_version(api, &header);

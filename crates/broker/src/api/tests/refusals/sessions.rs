@@ -172,4 +172,9 @@ async fn only_a_node_on_its_own_listener_may_ask_for_a_user_of_the_console() {
     assert_eq!(code(user("node"), STRANGER).await, Some(29));
     assert_eq!(code(user(STRANGER), CLIENT).await, None);
     assert_eq!(code(Caller { listener: Some("OUTSIDE".into()), ..user("node") }, CLIENT).await, None);
+
+    let request = message!(describe_delegation_token::DescribeDelegationTokenRequest {});
+    let named = Caller { client_id: Some(console_client_id(Some(&user(CLIENT))).into()), ..user("node") };
+    assert!(ask_as(broker, &user("node"), &request, 3).await.is_ok());
+    assert!(ask_as(broker, &named, &request, 3).await.is_err(), "the console has no use for tokens");
 }
