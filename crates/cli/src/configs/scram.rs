@@ -59,6 +59,10 @@ fn parse(change: &ConfigChange) -> Result<Change<'_>, String> {
     if password.is_empty() {
         return Err("Password must not be empty".to_owned());
     }
+    // An open bracket in a password hides the comma before the next mechanism.
+    if ScramMechanism::ALL.iter().any(|next| password.contains(&format!("{}=[", next.name()))) {
+        return Err(format!("Cannot tell where the password of {name} ends: set each mechanism in its own command"));
+    }
     let (least, most) = SCRAM_ITERATIONS.into_inner();
     match iterations.trim().parse::<i64>().map_err(|_| invalid())? {
         -1 => Ok((mechanism, Some((least, password)))),
@@ -121,6 +125,7 @@ mod tests {
             (set("[iterations=x,password=hunter2]"), "Invalid credential property"),
             (set("[iterations=1,password=hunter2]"), "less than the minimum 4096"),
             (set("[iterations=9999999999,password=hunter2]"), "Too many iterations"),
+            (set("[password=hunter2[],SCRAM-SHA-256=[password=hunter2[]"), "in its own command"),
             (set("[password=]"), "must not be empty"),
             (ConfigChange::Delete("producer_byte_rate".to_owned()), "both quota and SCRAM"),
         ] {

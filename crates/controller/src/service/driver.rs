@@ -162,6 +162,12 @@ impl Driver {
                 if let Some(actor) = &mut self.actor {
                     actor.add_first_users(first_users);
                 }
+            } else if !self.config.settings.first_users.is_empty() && self.quorum.feed().image().scram_users.is_empty()
+            {
+                tracing::warn!(
+                    "the cluster has no SCRAM users, and this controller's first users have no effect, because it has formed \
+                     already: add users with kafka-configs, and remove initial.scram.users and the file first-users"
+                );
             }
             self.advance();
             self.step(Event::LeadershipGained);
