@@ -5,7 +5,7 @@ use raftsman_testkit::{Access, ClusterOptions, Load, LoadOptions, PATIENCE, Proc
 const TOPIC: &str = "orders";
 const PREVIOUS: &str = "previous.security.protocol.map";
 const DIAL_PREVIOUS: &str = "previous.security.protocol.dial.enable";
-const AUTHORIZER: &str = "authorizer.class.name";
+const AUTHORIZER: [&str; 2] = ["authorizer.class.name", "super.users"];
 const LOG_ONLY: &str = "authorizer.log.only";
 
 #[test]
@@ -18,10 +18,10 @@ fn an_open_cluster_is_closed_under_load_and_no_record_fails() {
     let open_load = Load::start(&open, gentle("before"));
     let certificates = cluster.close(Protection::Scram);
     let administrator = std::mem::take(&mut cluster.administrator);
-    let authorizer = cluster.nodes[0].setting(AUTHORIZER).expect("the rig sets it").to_owned();
+    let authorizer = AUTHORIZER.map(|key| (key, cluster.nodes[0].setting(key).expect("the rig sets it").to_owned()));
 
     roll(&mut cluster, &open_load, |node| {
-        node.unset(AUTHORIZER);
+        AUTHORIZER.iter().for_each(|key| node.unset(key));
         node.unset("initial.scram.users");
         node.set(PREVIOUS, "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT");
         node.set(DIAL_PREVIOUS, "true");
@@ -39,13 +39,15 @@ fn an_open_cluster_is_closed_under_load_and_no_record_fails() {
     open_load.stop_and_check();
     roll(&mut cluster, &load, |node| {
         node.unset(PREVIOUS);
-        node.set(AUTHORIZER, &authorizer);
+        authorizer.iter().for_each(|(key, value)| node.set(key, value));
         node.set(LOG_ONLY, "true");
     });
     let anonymous = raftsman_testkit::Tools::at(&open).ask(async |client| client.describe_cluster().await);
     anonymous.expect_err("the listener is closed");
 
-    cluster.nodes[2].wait_for_line(&["kafka-acls", "User:alice", TOPIC]);
+    let is_logged =
+        || cluster.nodes.iter().any(|node| !node.lines_with(&["kafka-acls", "User:alice", TOPIC]).is_empty());
+    raftsman_testkit::wait_until("a node to log what it would refuse", PATIENCE, is_logged);
     cluster.allow(Protection::USER, &["--operation", "Read", "--operation", "Write", "--topic", TOPIC]);
     roll(&mut cluster, &load, |node| node.unset(LOG_ONLY));
     let listed = raftsman_testkit::Tools::at(&user).run("kafka-topics", &["--list"]);

@@ -10,7 +10,8 @@ const PARTITIONS: i32 = 3;
 
 #[test]
 fn scram_among_controllers_and_brokers_loses_nothing() {
-    let (mut cluster, _, load) = start(Protection::Scram);
+    let (mut cluster, _, user) = start(Protection::Scram);
+    let load = start_load(user);
     kill_leader_and_controller(&mut cluster, &load);
     // Nobody can ask for the metadata's users while all nodes start.
     cluster.kill_all_at_once();
@@ -22,14 +23,19 @@ fn scram_among_controllers_and_brokers_loses_nothing() {
 /// The kills make all nodes connect to each other with the new certificates.
 #[test]
 fn mutual_tls_with_replaced_certificates_loses_nothing() {
-    let (mut cluster, certificates, load) = start(Protection::MutualTls);
-    replace_authority(&cluster, &certificates);
+    let (mut cluster, first, user) = start(Protection::MutualTls);
+    // Everybody trusts a second authority, too. Clients read that only when they start.
+    let second = Certificates::create(&first.trusted().with_file_name("second"));
+    let both = [&first, &second].map(|authority| std::fs::read_to_string(authority.trusted()).expect("it is there"));
+    std::fs::write(first.trusted(), both.concat()).expect("the file can be written");
+    let load = start_load(user);
+    replace_certificates(&cluster, &first, &second);
     kill_leader_and_controller(&mut cluster, &load);
     load.stop_and_check();
 }
 
-/// Starts a cluster, and a load of a user who may use only one topic.
-fn start(protection: Protection) -> (ProcessCluster, Certificates, Load) {
+/// Starts a cluster with a user who may only read and write one topic.
+fn start(protection: Protection) -> (ProcessCluster, Certificates, Access) {
     let mut cluster = ProcessCluster::prepare(&ClusterOptions::default());
     let certificates = cluster.close(protection);
     cluster.start_nodes();
@@ -38,9 +44,13 @@ fn start(protection: Protection) -> (ProcessCluster, Certificates, Load) {
     let user = Access { identity: protection.identity(Protection::USER, &certificates), ..cluster.access() };
     let refusal = Tools::at(&user).ask(async |client| client.delete_topic(TOPIC).await).expect_err("she may not");
     assert_eq!(refusal.code(), Some(raftsman_types::ErrorCode::TopicAuthorizationFailed), "{refusal}");
+    (cluster, certificates, user)
+}
+
+fn start_load(user: Access) -> Load {
     let load = Load::start(user, LoadOptions::new(TOPIC, PARTITIONS));
     load.wait_for_acks(100, PATIENCE);
-    (cluster, certificates, load)
+    load
 }
 
 fn kill_leader_and_controller(cluster: &mut ProcessCluster, load: &Load) {
@@ -55,12 +65,9 @@ fn kill_leader_and_controller(cluster: &mut ProcessCluster, load: &Load) {
     }
 }
 
-/// Has everybody trust a second authority, too, and then gives the nodes certificates of that.
-fn replace_authority(cluster: &ProcessCluster, first: &Certificates) {
-    let second = Certificates::create(&first.trusted().with_file_name("second"));
-    let both = [first, &second].map(|authority| std::fs::read_to_string(authority.trusted()).expect("it is there"));
-    std::fs::write(first.trusted(), both.concat()).expect("the file can be written");
-    let new_client = Protection::MutualTls.identity(Protection::ADMINISTRATOR, &second);
+/// Waits until the nodes trust the second authority, and then gives them certificates of that.
+fn replace_certificates(cluster: &ProcessCluster, first: &Certificates, second: &Certificates) {
+    let new_client = Protection::MutualTls.identity(Protection::ADMINISTRATOR, second);
     let wait_until_served = |what: &str, identity: &Identity| {
         for node in &cluster.nodes {
             let tools = Tools::at(Access { servers: node.client_address.to_string(), identity: identity.clone() });

@@ -43,14 +43,14 @@ fn check(is_possible: fn(&Case) -> bool, run: impl Fn(&[Case]) -> Vec<String>, r
 const LIBRDKAFKA: Refusals = Refusals {
     login: "SASL authentication error",
     expired_certificate: "alert certificate expired",
-    foreign_certificate: "alert unknown ca",
+    foreign_certificate: "alert certificate unknown",
     right: "Topic authorization failed",
 };
 
 #[test]
 fn our_tools() {
     let refusals = Refusals {
-        login: "Authentication failed",
+        login: "refuses the login",
         expired_certificate: "expired",
         foreign_certificate: "certificate",
         right: "TOPIC_AUTHORIZATION_FAILED",
@@ -85,7 +85,7 @@ fn kafka_python() {
     let refusals = Refusals {
         login: "SaslAuthenticationFailedError",
         expired_certificate: "CERTIFICATE_EXPIRED",
-        foreign_certificate: "UNKNOWN_CA",
+        foreign_certificate: "CERTIFICATE_UNKNOWN",
         right: "TopicAuthorizationFailedError",
     };
     check(|case| !case.is_delegation_token, |cases| clients::python("kafka-python", cases), &refusals);
@@ -98,7 +98,7 @@ fn franz_go() {
     let refusals = Refusals {
         login: "SASL_AUTHENTICATION_FAILED",
         expired_certificate: "tls: expired certificate",
-        foreign_certificate: "tls: unknown certificate authority",
+        foreign_certificate: "tls: unknown certificate",
         right: "TOPIC_AUTHORIZATION_FAILED",
     };
     check(|_| true, clients::franz_go, &refusals);

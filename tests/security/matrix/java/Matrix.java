@@ -4,8 +4,10 @@ import java.io.StringReader;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
+import java.util.Objects;
 import java.util.Properties;
 import java.util.concurrent.ExecutionException;
+import java.util.stream.Stream;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
@@ -26,7 +28,7 @@ public final class Matrix {
             try {
                 System.out.println(writeAndRead(settings, each.get("topic").asText(), each.get("name").asText()));
             } catch (ExecutionException | KafkaException e) {
-                System.out.println((e + " <- " + e.getCause()).replace('\n', ' '));
+                System.out.println(Stream.<Throwable>iterate(e, Objects::nonNull, Throwable::getCause).toList().toString().replace('\n', ' '));
             }
         }
     }

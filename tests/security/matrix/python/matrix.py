@@ -4,6 +4,7 @@ usage: matrix.py librdkafka | kafka-python
 """
 
 import json
+import logging
 import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -26,18 +27,17 @@ def librdkafka(case):
     end = time.monotonic() + PATIENCE
     while not errors and not delivered and time.monotonic() < end:
         producer.poll(0.05)
-    producer.purge()
-    if errors or delivered != [None]:
-        return f"not written: {errors} {delivered}"
+    if errors or not delivered or delivered[0] is not None:
+        return "not written: " + "; ".join(error.str() for error in errors + delivered if error is not None)
     consumer = confluent_kafka.Consumer({**settings, "group.id": case["name"], "auto.offset.reset": "earliest"})
     consumer.subscribe([case["topic"]])
     try:
         while not errors and time.monotonic() < end:
             record = consumer.poll(0.05)
             if record is not None and record.value() == case["name"].encode():
-                consumer.commit(record, asynchronous=False)
+                consumer.commit(message=record, asynchronous=False)
                 return "ok"
-        return f"not read: {errors}"
+        return "not read: " + "; ".join(error.str() for error in errors)
     finally:
         consumer.close()
 
@@ -48,6 +48,17 @@ class TokenFile(AbstractTokenProvider):
 
     def token(self):
         return self.path.read_text()
+
+
+class EndBootstrap(logging.Handler):
+    """kafka-python logs why its first connection failed, and tries again until its time is over."""
+
+    def emit(self, record):
+        if record.msg.startswith("Bootstrap connection to"):
+            raise kafka.errors.KafkaError(repr(record.args[1]))
+
+
+logging.getLogger("kafka").addHandler(EndBootstrap(logging.WARNING))
 
 
 def kafka_python(case):
