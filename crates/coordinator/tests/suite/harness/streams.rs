@@ -170,6 +170,7 @@ fn show_description(group: &DescribedGroup) -> String {
     if group.error_code != 0 {
         return format!("describe {}", ErrorCode::from_code(group.error_code).name());
     }
+    assert_eq!(group.assignor_name.as_deref(), Some("sticky"));
     let count = |assignment: &Assignment| assignment.active_tasks.iter().map(|ids| ids.partitions.len()).sum::<usize>();
     let members = group.members.iter().map(|member| {
         let (has, gets) = (count(&member.assignment), count(&member.target_assignment));
