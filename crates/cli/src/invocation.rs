@@ -217,11 +217,6 @@ fn is_tool(root: &Command, name: &str) -> bool {
         || MISSING.iter().any(|(missing, _)| *missing == name)
 }
 
-/// How the user calls this program.
-pub fn program() -> String {
-    std::env::args().next().unwrap_or_else(|| "raftsman".to_owned())
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -39,3 +39,8 @@ pub(crate) fn unless_closed(written: io::Result<()>) -> io::Result<()> {
 pub(crate) fn count(number: usize, what: &str) -> String {
     format!("{number} {what}{}", if number == 1 { "" } else { "s" })
 }
+
+/// How the user calls this program.
+pub(crate) fn program() -> String {
+    std::env::args().next().unwrap_or_else(|| "raftsman".to_owned())
+}

@@ -16,7 +16,7 @@ use raftsman_broker::cluster::Status as BrokerStatus;
 use raftsman_metadata::{Authorizer, MetadataImage};
 use tokio::sync::watch;
 
-use crate::metrics::access::BearerToken;
+use crate::metrics::token::BearerToken;
 use crate::metrics::{self, Measured};
 
 /// The health of a node.

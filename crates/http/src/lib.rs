@@ -13,4 +13,4 @@ pub use console::ConsoleOptions;
 pub use health::{NodeHandles, Status};
 pub use listeners::{Console, serve_health};
 pub use metrics::Measured;
-pub use metrics::access::BearerToken;
+pub use metrics::token::BearerToken;

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use raftsman_types::BrokerId;
 
+pub use crate::image::FeatureRange;
 use crate::{BrokerRegistration, MetadataImage};
 
 /// The release of Kafka that this version corresponds to.
@@ -60,9 +61,6 @@ pub const FINALIZED_AT_FORMATION: &[(&str, i16)] = &[
     (STREAMS_VERSION, 1),
     (RAFTSMAN_METADATA_VERSION, 1),
 ];
-
-/// A feature's name, with the lowest and highest level that a node supports.
-pub type FeatureRange = (Arc<str>, i16, i16);
 
 /// [`SUPPORTED`] as a node registers it.
 pub fn supported() -> Vec<FeatureRange> {

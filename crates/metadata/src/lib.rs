@@ -6,6 +6,7 @@
 //! decides anything and never fails.
 
 mod acl;
+mod authorizer;
 mod config;
 mod delta;
 mod entry;
@@ -20,9 +21,9 @@ mod settings;
 mod snapshot;
 
 pub use acl::{
-    Acl, AclFilter, Acls, Authorizer, AuthorizerSettings, Operation, PatternType, Permission, Refusal, RefusalCause,
-    Resource, ResourceType, Right,
+    Acl, AclFilter, Acls, Operation, PatternType, Permission, Refusal, RefusalCause, Resource, ResourceType, Right,
 };
+pub use authorizer::{Authorizer, AuthorizerSettings};
 pub use config::{ConfigResource, ConfigResourceType, Settings};
 pub use delta::{MetadataDelta, PartitionDelta};
 pub use entry::{EntryOutcome, MetadataEntry};

@@ -10,6 +10,9 @@ use raftsman_types::{Caller, Principal};
 
 use crate::Close;
 
+/// Length of the shortest request header.
+pub(crate) const HEADER_BYTES_MIN: usize = 8;
+
 /// The other end of an accepted connection.
 #[derive(Debug, Clone)]
 pub struct Peer {

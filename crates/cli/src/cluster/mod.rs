@@ -23,8 +23,7 @@ use raftsman_client::Security;
 use raftsman_net::listener::ListeningSocket;
 use raftsman_server::ServerConfig;
 
-use crate::invocation::program;
-use crate::output::{complain, say};
+use crate::output::{complain, program, say};
 
 use layout::NodeLayout;
 pub use layout::{NodeLocation, bootstrap_servers, lay_out};

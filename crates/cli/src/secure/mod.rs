@@ -16,8 +16,7 @@ use std::process::ExitCode;
 use clap::Args;
 
 use crate::failure::Failure;
-use crate::invocation::program;
-use crate::output::say;
+use crate::output::{program, say};
 use folder::{AUTHORITY_DAYS, Folder, SERVER_PROPERTIES};
 pub use folder::{JAVA_CLIENT, LIBRDKAFKA_CLIENT, PASSWORD};
 use plan::{Hosts, LAST_PORT, Plan};

@@ -3,7 +3,6 @@
 //!
 //! Reading order: `table` (all metrics), [`text`], `page` (the format).
 
-pub(crate) mod access;
 mod broker;
 mod clients;
 mod controller;
@@ -13,6 +12,7 @@ mod page;
 mod process;
 mod quotas;
 mod table;
+pub(crate) mod token;
 
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};

@@ -1,6 +1,7 @@
 //! All routes of a node, and the right that each needs. Each listener serves only its own part,
 //! because the console shows records and `health.listener` is open to every monitoring system.
 
+mod metrics_access;
 #[cfg(test)]
 mod tests;
 
@@ -18,7 +19,6 @@ use crate::console::login::{self, HasSession};
 use crate::console::query::Query;
 use crate::console::{Shared, brokers, cluster, groups, page, produce, protect, records, topics, unknown_request};
 use crate::health::{self, NodeHandles};
-use crate::metrics;
 
 /// What is checked before a handler of the console runs. Where the console has a login, everything
 /// but `Nothing` needs a user.
@@ -42,7 +42,7 @@ fn health_routes(node: &NodeHandles) -> Vec<(&'static str, MethodRouter<NodeHand
         ("/health", get(health::health)),
         ("/ready", get(health::ready)),
         ("/serving", get(health::serving)),
-        ("/metrics", get(health::metrics).route_layer(from_fn_with_state(node.clone(), metrics::access::check))),
+        ("/metrics", get(health::metrics).route_layer(from_fn_with_state(node.clone(), metrics_access::check))),
     ]
 }
 

@@ -18,7 +18,7 @@ use super::*;
 use crate::console::sample;
 use crate::health::Status;
 use crate::metrics::Measured;
-use crate::metrics::access::BearerToken;
+use crate::metrics::token::BearerToken;
 
 const ANONYMOUS: &str = "ANONYMOUS";
 

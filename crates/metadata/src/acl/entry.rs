@@ -7,7 +7,7 @@ use ipnet::IpNet;
 use super::rights::{Operation, PatternType, Permission, Resource, ResourceType};
 
 /// As a literal name, a host or a user's name: any.
-pub(super) const WILDCARD: &str = "*";
+pub(crate) const WILDCARD: &str = "*";
 /// The only type of principal that logins yield.
 pub(super) const USER: &str = "User:";
 

@@ -22,7 +22,7 @@ struct Indexes {
 }
 
 /// What the ACLs say about one operation of one user.
-pub(super) enum Verdict<'a> {
+pub(crate) enum Verdict<'a> {
     Allowed,
     Denied(&'a Acl),
     /// The resource has ACLs, but none for this.
@@ -87,7 +87,7 @@ impl Acls {
         }
     }
 
-    pub(super) fn judge(&self, asked: Asked<'_>, resource_type: ResourceType, name: &str) -> Verdict<'_> {
+    pub(crate) fn judge(&self, asked: Asked<'_>, resource_type: ResourceType, name: &str) -> Verdict<'_> {
         let mut verdict = Verdict::NoAcl;
         for rules in self.0.by_name[tree_index(resource_type)].covering(name) {
             if matches!(verdict, Verdict::NoAcl) {
@@ -104,14 +104,14 @@ impl Acls {
     }
 
     /// Whether a DENY matches, whatever its host.
-    pub(super) fn deny_from_some_host(&self, asked: Asked<'_>, resource: Resource<'_>) -> bool {
+    pub(crate) fn deny_from_some_host(&self, asked: Asked<'_>, resource: Resource<'_>) -> bool {
         let lists = self.0.by_name[tree_index(resource.resource_type())].covering(resource.name());
         let mut rules = lists.flat_map(|rules| rules.of(asked.user));
         rules.any(|rule| rule.acl.permission == Permission::Deny && rule.acl.includes(asked.operation))
     }
 
     /// Whether an ALLOW covers some resource of the type that no DENY covers.
-    pub(super) fn allow_any(&self, asked: Asked<'_>, resource_type: ResourceType) -> bool {
+    pub(crate) fn allow_any(&self, asked: Asked<'_>, resource_type: ResourceType) -> bool {
         let is_overruled = |allow: &Acl| {
             let is_one_name = allow.pattern_type == PatternType::Literal && *allow.name != *WILDCARD;
             let covers_all = |deny: &Acl| match deny.pattern_type {
@@ -137,7 +137,7 @@ impl Acls {
 
 /// An operation of a user, whatever its resource.
 #[derive(Clone, Copy)]
-pub(super) struct Asked<'a> {
+pub(crate) struct Asked<'a> {
     pub user: &'a str,
     pub address: Option<IpAddr>,
     pub operation: Operation,

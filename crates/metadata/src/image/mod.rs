@@ -13,8 +13,10 @@ pub use partition::{PartitionImage, RecoveryState};
 pub use topic::TopicImage;
 pub use users::{DelegationToken, DelegationTokens, ScramUsers, TokenDigest};
 
-use crate::features::FeatureRange;
 use crate::{Acls, ConfigResource, ConfigResourceType, QuotaEntity, QuotaKind, Settings};
+
+/// A feature's name, with the lowest and highest level that a node supports.
+pub type FeatureRange = (Arc<str>, i16, i16);
 
 /// All metadata at one version. It consists of persistent maps, so cloning it is cheap at any size.
 #[derive(Debug, Clone, Default, PartialEq)]

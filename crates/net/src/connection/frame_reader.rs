@@ -4,6 +4,7 @@ use bytes::{Bytes, BytesMut};
 use tokio::time::Instant;
 
 use crate::connection::byte_budget::{ByteBudget, Charge};
+use crate::dispatcher::HEADER_BYTES_MIN;
 use crate::stream::TLS_HANDSHAKE;
 
 /// Buffer size of an idle connection.
@@ -21,8 +22,6 @@ const PROGRESS_BYTES: usize = 512 << 10;
 const BYTES_PER_SECOND_WHEN_SPENT: usize = 1 << 20;
 /// Required speed of a first request.
 const SLOWEST_FIRST_BYTES_PER_SECOND: usize = 64 << 10;
-/// Length of the shortest request header.
-pub(crate) const HEADER_BYTES_MIN: usize = 8;
 /// Length of HTTP/2's preface: `PRI * HTTP/2.0` and `SM`, each followed by an empty line.
 const HTTP2_PREFACE_BYTES: usize = 24;
 

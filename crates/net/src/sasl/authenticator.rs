@@ -14,7 +14,7 @@ use super::audit::Attempt;
 use super::server::SaslServer;
 use crate::Close;
 use crate::clock::time_until;
-use crate::connection::frame_reader::HEADER_BYTES_MIN;
+use crate::dispatcher::HEADER_BYTES_MIN;
 use crate::dispatcher::Peer;
 
 /// The first version of SaslHandshake whose tokens follow as SaslAuthenticate requests. Those of

@@ -1,8 +1,5 @@
 //! Who may read `/metrics`, which names topics, groups and users.
 
-use std::fmt;
-use std::sync::Arc;
-
 use axum::Extension;
 use axum::extract::{Request, State};
 use axum::http::StatusCode;
@@ -11,36 +8,12 @@ use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use raftsman_metadata::{Operation, Resource};
 use raftsman_types::{Caller, Principal};
-use subtle::ConstantTimeEq;
 
 use crate::health::NodeHandles;
 
-/// The value of `metrics.bearer.token`. `Debug` does not show it.
-#[derive(Clone)]
-pub struct BearerToken(Arc<str>);
-
-impl BearerToken {
-    pub fn new(token: &str) -> BearerToken {
-        BearerToken(token.into())
-    }
-
-    /// Whether this is the token of an `Authorization` header. The time shows only its length.
-    fn is_in(&self, header: &str) -> bool {
-        header.split_once(' ').is_some_and(|(scheme, token)| {
-            scheme.eq_ignore_ascii_case("bearer") && bool::from(token.trim().as_bytes().ct_eq(self.0.as_bytes()))
-        })
-    }
-}
-
-impl fmt::Debug for BearerToken {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("BearerToken")
-    }
-}
-
 /// Lets a request pass if it has the token, or if its caller may describe the cluster. Where there
 /// is a token, that caller must have a certificate.
-pub(crate) async fn check(
+pub(super) async fn check(
     State(node): State<NodeHandles>,
     Extension(caller): Extension<Caller>,
     request: Request,

@@ -8,11 +8,8 @@ use std::sync::Arc;
 use raftsman_settings::topic;
 use raftsman_types::{Caller, Counter, Principal};
 
-use super::entry::{Acl, WILDCARD};
-use super::refusal::{Refusal, RefusalCause};
-use super::rights::{Operation, Resource, ResourceType};
-use super::set::{Asked, Verdict};
 use crate::MetadataImage;
+use crate::acl::{Acl, Asked, Operation, Refusal, RefusalCause, Resource, ResourceType, Verdict, WILDCARD};
 
 /// The default refuses everything that no ACL allows.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
