@@ -46,7 +46,7 @@ mod tests {
         for threads in [0, 1, 3, 200] {
             assert_eq!(parallel_map(&items, threads, |item| item * 2), items.iter().map(|i| i * 2).collect::<Vec<_>>());
         }
-        assert_eq!(parallel_map(&[] as &[usize], 4, |item| *item), []);
+        assert!(parallel_map(&[] as &[usize], 4, |item| *item).is_empty());
     }
 
     #[test]
