@@ -3,10 +3,12 @@
 use std::io::Write;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::process::Command;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use raftsman_client::{Client, ClientError, ClientOptions, ClusterDescription, QuorumDescription};
-use raftsman_testkit::{ClusterOptions, PATIENCE, ProcessCluster, ProcessNode, raftsman_binary, wait_until_some};
+use raftsman_testkit::{
+    ClusterOptions, PATIENCE, ProcessCluster, ProcessNode, raftsman_binary, timed_out, wait_until_some,
+};
 use raftsman_types::ErrorCode;
 use tokio::runtime::Runtime;
 
@@ -23,10 +25,13 @@ fn controller(node: &ProcessNode) -> String {
 
 /// Runs kafka-metadata-quorum and returns what it prints.
 fn quorum_tool(arguments: &[&str]) -> String {
+    let began = Instant::now();
     let output = Command::new(raftsman_binary()).arg("kafka-metadata-quorum").args(arguments).output();
     let output = output.expect("the tool can be started");
     let printed = String::from_utf8_lossy(&output.stdout).into_owned();
-    assert!(output.status.success(), "{arguments:?}: {printed}{}", String::from_utf8_lossy(&output.stderr));
+    let errors = String::from_utf8_lossy(&output.stderr);
+    assert!(!errors.contains("not confirmed in time"), "{}", timed_out("the voters to change", began.elapsed()));
+    assert!(output.status.success(), "{arguments:?}: {printed}{errors}");
     printed
 }
 
