@@ -4,6 +4,7 @@
 
 mod acls;
 mod features;
+mod invalid_requests;
 mod properties;
 mod quorum;
 mod quotas;
