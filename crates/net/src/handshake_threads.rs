@@ -41,11 +41,11 @@ impl HandshakeThreads {
     /// Blocks all threads until the result is dropped.
     #[cfg(test)]
     pub(crate) fn occupy(&self) -> Vec<std::sync::mpsc::Sender<()>> {
-        let handle = self.handle().unwrap();
+        let handle = self.handle().expect("the threads start");
         let block = |_| {
             let ((release, released), (begin, begun)) = (std::sync::mpsc::channel(), std::sync::mpsc::channel());
             handle.spawn(async move { (begin.send(()), released.recv()) });
-            begun.recv().unwrap();
+            begun.recv().expect("the task begins");
             release
         };
         (0..handle.metrics().num_workers()).map(block).collect()

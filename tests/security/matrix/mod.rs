@@ -95,7 +95,7 @@ fn kafka_python() {
 }
 
 #[test]
-#[ignore = "needs Go"]
+#[ignore = "long: compiles franz-go, and needs Go"]
 fn franz_go() {
     require(&[Need::Go]);
     let refusals = Refusals {

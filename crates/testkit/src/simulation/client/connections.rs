@@ -25,6 +25,7 @@ pub(super) struct ClientConnections {
 
 /// What an event on a connection means for the client.
 #[derive(Debug)]
+#[allow(clippy::large_enum_variant, reason = "only a simulation holds these values")]
 pub(super) enum ConnectionOutcome {
     Nothing,
     /// A connection is ready or the metadata is new, so the client can try again.

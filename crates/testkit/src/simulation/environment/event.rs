@@ -40,6 +40,7 @@ impl Endpoint {
 pub(crate) struct ConnectionId(pub u64);
 
 #[derive(Debug)]
+#[allow(clippy::large_enum_variant, reason = "only a simulation holds these values")]
 pub(crate) enum Event {
     /// A dial arrives at its target, which may not be listening.
     Dial(ConnectionId),
@@ -77,6 +78,7 @@ pub(crate) enum Event {
 
 /// An event at one end of a connection.
 #[derive(Debug)]
+#[allow(clippy::large_enum_variant, reason = "only a simulation holds these values")]
 pub(crate) enum EndEvent {
     Connected,
     /// The dial failed. The flag tells a refusal by the target from a timeout.

@@ -20,6 +20,7 @@ pub(super) struct Snapshot {
 
 /// A message between nodes. The first field is always the sender's term.
 #[derive(Debug, Clone)]
+#[allow(clippy::large_enum_variant, reason = "only a simulation holds these values")]
 pub(super) enum StandInMessage {
     RequestVote { term: u64, last_index: u64, last_term: u64 },
     Vote { term: u64, granted: bool },
