@@ -72,6 +72,8 @@ tests![
     group_blob,
     grpc_message,
     metadata_store,
+    jks_store,
+    mapping_rules,
     properties,
     jaas,
     scram,

@@ -11,7 +11,7 @@ use raftsman_testkit::{
 const SASL: &str = "security.protocol=SASL_SSL\nsasl.jaas.config=org.apache.kafka.common.security";
 
 #[test]
-#[ignore = "needs Java's keytool, and openssl"]
+#[ignore = "needs Java and openssl"]
 fn a_closed_kafkas_files_work_unchanged() {
     require(&[Need::Jdk]);
     let (sources, folder) = (repository().join("tests/security/kafkas_files"), tempfile::tempdir().expect("a folder"));

@@ -201,20 +201,14 @@ impl Message for AlterClientQuotasResponse {
 }
 
 /// Part of `AlterClientQuotasResponse`.
-#[derive(Debug, Clone, PartialEq)]
+#[derive(Debug, Clone, PartialEq, Default)]
 pub struct EntryResult {
     /// Versions 0-1.
     pub error_code: i16,
-    /// Versions 0-1, nullable.
+    /// Versions 0-1, nullable, default null.
     pub error_message: Option<Str>,
     /// Versions 0-1.
     pub entity: Vec<EntityResult>,
-}
-
-impl Default for EntryResult {
-    fn default() -> Self {
-        Self { error_code: 0, error_message: Some(Str::default()), entity: Vec::new() }
-    }
 }
 
 impl EntryResult {

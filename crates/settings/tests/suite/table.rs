@@ -165,9 +165,7 @@ fn protection_and_placeholders_cannot_be_set_while_brokers_run_but_limits_of_lis
         let checked = DynamicBrokerConfig::validate(key, value, BrokerConfigScope::Cluster);
         checked.err().map(|error| error.to_string()).unwrap_or_default()
     };
-    for (key, value) in [("principal.builder.class", "com.example.Strict")] {
-        assert!(refusal(key, value).contains("promises a protection"), "{key}");
-    }
+    assert!(refusal("principal.builder.class", "com.example.Strict").contains("promises a protection"));
     assert!(refusal("super.users", "User:admin").contains("dynamically"));
     assert!(refusal("ssl.provider", "${file:/secrets:key}").contains("placeholder"));
     assert!(refusal("listener.name.outside.max.connections", "-1").contains("at least 0"));

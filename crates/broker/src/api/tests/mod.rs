@@ -161,7 +161,9 @@ impl TestBroker {
     }
 
     async fn dispatch(&self, frame: Bytes) -> Result<Reply, Close> {
-        let dispatched = self.client.lock().dispatch(frame, &raftsman_types::Caller::of(Principal::anonymous()))?;
+        let anonymous = raftsman_types::Caller::of(Principal::anonymous());
+        let caller = raftsman_types::Caller { address: Some([127, 0, 0, 1].into()), ..anonymous };
+        let dispatched = self.client.lock().dispatch(frame, &caller)?;
         dispatched.answer.await
     }
 

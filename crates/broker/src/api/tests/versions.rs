@@ -24,7 +24,7 @@ async fn the_table_is_the_registry() {
         assert_eq!(response.error_code, 0);
         let keys: Vec<i16> = response.api_keys.iter().map(|api| api.api_key).collect();
         // Groups of the newer protocols are not finalized: of consumers, share groups and streams groups.
-        let is_finalized = |key: &i16| ![68, 69, 76, 77, 78, 79, 88, 89, 90, 91, 92].contains(key);
+        let is_finalized = |key: &i16| ![68, 69, 76, 77, 78, 79, 88, 89, 90, 91, 92, 93].contains(key);
         let expected: BTreeSet<i16> = APIS.iter().map(|api| api.key.code()).filter(is_finalized).collect();
         assert_eq!(keys, expected.into_iter().collect::<Vec<i16>>(), "sorted, each once");
         for api in &response.api_keys {

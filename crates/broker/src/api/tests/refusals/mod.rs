@@ -158,13 +158,16 @@ async fn check<R: Request<Response: Debug>>(
     CHECKED.with_borrow_mut(|checked| {
         checked.extend(rights.iter().map(|(operation, resource)| (R::KEY, (*operation, resource.resource_type()))));
     });
-    STEPS.with_borrow_mut(|steps| steps.extend(walk::steps(&request())));
+    // Making a request may advance a session's epoch, so each one that is made is sent.
+    let first = request();
+    STEPS.with_borrow_mut(|steps| steps.extend(walk::steps(&first)));
+    let mut first = Some(first);
     let mut cases = vec![(CLIENT, rights.to_vec(), true), (STRANGER, rights.to_vec(), false)];
     cases.extend(rights.iter().map(|kept| (CLIENT, rights.iter().copied().filter(|r| r != kept).collect(), false)));
     let mut failures = Vec::new();
     for (user, denied, is_refused) in cases {
         deny(broker, user, &denied);
-        let answer = broker.ask(&request(), version).await.unwrap();
+        let answer = broker.ask(&first.take().unwrap_or_else(request), version).await.unwrap();
         if is_refusal(&answer) != is_refused {
             failures.push(format!("version {version}, row {rights:?}, {user} without {denied:?}: {answer:?}"));
         }

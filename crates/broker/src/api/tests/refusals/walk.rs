@@ -103,6 +103,8 @@ async fn walk_listener<S>(broker: &TestBroker, apis: &[registry::Api<S>], steps:
 
 /// The controllers' gRPC services are walked in their own crate.
 async fn walk_replication(broker: &TestBroker) -> Vec<String> {
+    // The service judges by the replicas' metadata.
+    broker.state.replicas.publish(&Default::default(), &broker.state.metadata.load());
     let mut service = broker.state.replicas.service().server(broker.state.config.authorizer.clone());
     let mut failures = Vec::new();
     for (path, _) in raftsman_rpc::METHODS.iter().filter(|(path, _)| path.starts_with("/raftsman.replica.")) {
