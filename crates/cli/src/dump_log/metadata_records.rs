@@ -2,9 +2,8 @@
 //! And what its control records say.
 
 use bytes::Bytes;
-use raftsman_protocol::{Reader, Value};
+use raftsman_protocol::Reader;
 use raftsman_records::{ControlRecordType, Record};
-use raftsman_settings::ConfigKey;
 
 use super::json::Json;
 use super::record_types::{CLUSTER_METADATA, MessageSchema, QUORUM_CONTROL};
@@ -36,23 +35,11 @@ fn json(bytes: &Bytes) -> Result<String, String> {
     let (kind, version) = (number("type")?, number("version")?);
     let message = find(CLUSTER_METADATA, kind).ok_or_else(|| format!("Unknown metadata id {kind}"))?;
     let failed = |error| format!("Failed to deserialize record with type {kind}: {error}");
-    let mut data = (message.read)(&mut r, version).map_err(failed)?;
-    hide_credentials(&mut data);
+    let data = (message.read)(&mut r, version).map_err(failed)?;
     if r.remaining() > 0 {
         return Err(format!("Found {} byte(s) of garbage after {kind}", r.remaining()));
     }
     Ok(format!(r#"{{"type":"{}","version":{version},"data":{}}}"#, screaming(message.name), Json(&data)))
-}
-
-/// Hides the keys of a SCRAM credential, and the value of a password setting.
-fn hide_credentials(data: &mut Value) {
-    let is_password = matches!(data.get("name"), Some(Value::Text(name))
-        if ConfigKey::of_node_or_listener(name).is_some_and(ConfigKey::is_sensitive));
-    for field in ["salt", "storedKey", "serverKey"].into_iter().chain(is_password.then_some("value")) {
-        if let Some(value) = data.get_mut(field).filter(|value| **value != Value::Null) {
-            *value = Value::Text("[hidden]".into());
-        }
-    }
 }
 
 fn find(records: &'static [(i16, MessageSchema)], kind: i16) -> Option<&'static MessageSchema> {
@@ -110,15 +97,6 @@ mod tests {
         change.extend([1, 1, 4, 0, 0, 0, 3]);
         let expected = r#"{"type":"PARTITION_CHANGE_RECORD","version":0,"data":{"partitionId":1,"topicId":"BwcHBwcHBwcHBwcHBwcHBw","leader":3}}"#;
         assert_eq!(shown(Some(change.leak())), expected);
-    }
-
-    #[test]
-    fn credentials_and_passwords_are_hidden() {
-        let user = shown(Some(b"\x01\x0b\x00\x04ann\x01\x02s\x02k\x02k\x00\x00\x10\x00\x00"));
-        let data = r#"{"name":"ann","mechanism":1,"salt":"[hidden]","storedKey":"[hidden]","serverKey":"[hidden]","iterations":4096}"#;
-        assert!(user.contains(data), "{user}");
-        let setting = shown(Some(b"\x01\x04\x00\x04\x021\x11ssl.key.password\x02x\x00"));
-        assert!(setting.contains(r#""name":"ssl.key.password","value":"[hidden]""#), "{setting}");
     }
 
     #[test]
