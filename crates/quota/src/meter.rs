@@ -18,7 +18,7 @@ use crate::rate::{SampledRate, Window, pause_for};
 /// After this long without a pause, the next one counts as a new beginning.
 const CALM: Duration = Duration::from_secs(60);
 /// The most debt of earlier requests that is kept, as the time to pay for it. Clients that connect
-/// anew for each request never pause, and their debt would silence the quota's clients for days.
+/// again for each request never pause, and their debt would silence the quota's clients for days.
 const DEBT_MAX: Duration = Duration::from_secs(300);
 
 /// How often and how long the clients of one meter were told to pause.

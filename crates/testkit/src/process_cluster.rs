@@ -75,7 +75,7 @@ pub struct ProcessCluster {
     pub clocks: Vec<NodeClock>,
     /// One for each node with [`ClusterOptions::has_faulty_disks`], else empty.
     pub disks: Vec<FaultyDisk>,
-    /// As whom the rig asks the nodes. [`close`](ProcessCluster::close) makes it a super user.
+    /// The identity of the rig's clients. [`close`](ProcessCluster::close) makes it a super user.
     pub administrator: Identity,
     /// Removed when the cluster is dropped.
     data: TempDir,
