@@ -42,6 +42,7 @@ case $1 in
     ;;
   jdk)
     command -v javac >/dev/null || apt_install openjdk-17-jdk-headless
+    command -v openssl >/dev/null || apt_install openssl
     command -v mvn >/dev/null || apt_install maven
     ;;
   kcat)
