@@ -2,6 +2,7 @@
 //! literal ACLs and those of all its prefixes, and allocates nothing. A change copies only the
 //! nodes on its path.
 
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::mem::take;
 use std::sync::Arc;
 
@@ -25,25 +26,36 @@ impl Rule {
     }
 }
 
-/// The rules of one name and pattern type, ordered by user and id.
+/// The rules of one name and pattern type, ordered by the hashes of their users and by id. A search
+/// reads only the hashes, because the way to each user's name takes three pointers.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Rules(Vec<Arc<Rule>>);
+pub(super) struct Rules(Vec<(u64, Arc<Rule>)>);
+
+/// Every decision looks for the wildcard, so its hash is a constant.
+fn hash(user: Option<&str>) -> u64 {
+    user.filter(|user| *user != WILDCARD).map_or(0, |user| BuildHasherDefault::<DefaultHasher>::new().hash_one(user))
+}
 
 impl Rules {
-    pub fn all(&self) -> impl Iterator<Item = &Rule> {
-        self.0.iter().map(|rule| &**rule)
+    /// Ordered by user and id.
+    pub fn all(&self) -> Vec<&Rule> {
+        let mut all: Vec<&Rule> = self.0.iter().map(|(_, rule)| &**rule).collect();
+        all.sort_unstable_by_key(|&rule| (rule.user(), rule.id));
+        all
     }
 
     /// The rules that name this user, and those for every user.
     pub fn of<'a>(&'a self, user: &str) -> impl Iterator<Item = &'a Rule> {
         [user, WILDCARD].into_iter().flat_map(|user| {
-            let first = self.0.partition_point(|rule| rule.user() < Some(user));
-            self.0[first..].iter().map(|rule| &**rule).take_while(move |rule| rule.user() == Some(user))
+            let wanted = hash(Some(user));
+            let first = self.0.partition_point(|(hash, _)| *hash < wanted);
+            let candidates = self.0[first..].iter().take_while(move |(hash, _)| *hash == wanted);
+            candidates.map(|(_, rule)| &**rule).filter(move |rule| rule.user() == Some(user))
         })
     }
 
     fn position(&self, rule: &Rule) -> Result<usize, usize> {
-        self.0.binary_search_by(|other| (other.user(), other.id).cmp(&(rule.user(), rule.id)))
+        self.0.binary_search_by_key(&(hash(rule.user()), rule.id), |(hash, other)| (*hash, other.id))
     }
 }
 
@@ -61,7 +73,7 @@ impl NameTree {
     pub fn insert(&mut self, rule: &Arc<Rule>) {
         self.change(rule.acl.name.as_bytes(), rule.acl.pattern_type, |rules| {
             if let Err(at) = rules.position(rule) {
-                rules.0.insert(at, rule.clone());
+                rules.0.insert(at, (hash(rule.user()), rule.clone()));
             }
         });
     }
