@@ -5,16 +5,29 @@ use tokio::runtime::{Builder, Handle, Runtime};
 use tokio::task::JoinSet;
 
 const THREADS_MAX: usize = 4;
+/// When the processors are busy, a thread with this niceness gets a third of the time of another.
+const LISTENERS_NICENESS: i32 = 5;
+
+/// For the handshakes and passwords of the HTTP listeners. They are apart from those of Kafka's
+/// listeners, so that a health probe does not wait behind thousands of clients.
+pub(crate) static HTTP_HANDSHAKES: HandshakeThreads = HandshakeThreads::for_listeners();
 
 /// Threads for handshakes. Each handshake takes about a millisecond of computing, for which no
 /// request and no vote should wait. The threads use a quarter of the processors at most, and start
 /// with the first handshake.
-#[derive(Default)]
-pub(crate) struct HandshakeThreads(Mutex<Option<Runtime>>);
+pub(crate) struct HandshakeThreads {
+    runtime: Mutex<Option<Runtime>>,
+    niceness: i32,
+}
 
 impl HandshakeThreads {
-    pub(crate) const fn new() -> HandshakeThreads {
-        HandshakeThreads(Mutex::new(None))
+    pub(crate) const fn for_dialling() -> HandshakeThreads {
+        HandshakeThreads { runtime: Mutex::new(None), niceness: 0 }
+    }
+
+    /// Strangers decide how much work these threads have, so they run at a lower priority.
+    pub(crate) const fn for_listeners() -> HandshakeThreads {
+        HandshakeThreads { runtime: Mutex::new(None), niceness: LISTENERS_NICENESS }
     }
 
     /// Runs `work` until it is done or the future is dropped. Its socket stays with the runtime
@@ -31,7 +44,7 @@ impl HandshakeThreads {
 
     /// Returns when the work that waits for the threads now has had its turn.
     pub(crate) async fn catch_up(&self) {
-        let started = self.0.lock().as_ref().map(|runtime| runtime.spawn(async {}));
+        let started = self.runtime.lock().as_ref().map(|runtime| runtime.spawn(async {}));
         if let Some(turn) = started {
             // If the threads have ended, nothing waits for them.
             let _ = turn.await;
@@ -52,22 +65,52 @@ impl HandshakeThreads {
     }
 
     fn handle(&self) -> io::Result<Handle> {
-        let mut runtime = self.0.lock();
+        let mut runtime = self.runtime.lock();
         if let Some(runtime) = &*runtime {
             return Ok(runtime.handle().clone());
         }
         let threads = (std::thread::available_parallelism().map_or(1, usize::from) / 4).clamp(1, THREADS_MAX);
-        let started =
-            Builder::new_multi_thread().worker_threads(threads).thread_name("handshake").enable_all().build()?;
+        let niceness = self.niceness;
+        let started = Builder::new_multi_thread()
+            .worker_threads(threads)
+            .thread_name("handshake")
+            .on_thread_start(move || lower_priority(niceness))
+            .enable_all()
+            .build()?;
         Ok(runtime.insert(started).handle().clone())
+    }
+}
+
+/// Only Linux has a niceness for each thread. Elsewhere the call would affect the whole process.
+fn lower_priority(niceness: i32) {
+    if cfg!(target_os = "linux")
+        && let Err(error) = rustix::process::nice(niceness)
+    {
+        tracing::warn!("handshakes run at the same priority as requests: {error}");
     }
 }
 
 impl Drop for HandshakeThreads {
     fn drop(&mut self) {
         // An ordinary drop blocks, which is not allowed in a task.
-        if let Some(runtime) = self.0.get_mut().take() {
+        if let Some(runtime) = self.runtime.get_mut().take() {
             runtime.shutdown_background();
         }
+    }
+}
+
+#[cfg(all(test, target_os = "linux"))]
+mod tests {
+    use rustix::process::getpriority_process;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn only_the_threads_of_listeners_have_a_lower_priority() {
+        let own = getpriority_process(None).unwrap();
+        let of = async |threads: HandshakeThreads| threads.run(async { Ok(getpriority_process(None)?) }).await.unwrap();
+        assert_eq!(of(HandshakeThreads::for_listeners()).await, (own + LISTENERS_NICENESS).min(19));
+        assert_eq!(of(HandshakeThreads::for_dialling()).await, own);
+        assert_eq!(getpriority_process(None).unwrap(), own);
     }
 }

@@ -24,6 +24,10 @@ pub struct ListenerMetrics {
     pub refused: Counter,
     pub logins: Counter,
     pub failed_logins: Counter,
+    /// Logins on a connection that has a session already (KIP-368). `logins` and `failed_logins`
+    /// do not include them.
+    pub reauthentications: Counter,
+    pub failed_reauthentications: Counter,
     /// TLS handshakes that either side has refused, and plaintext on a TLS port.
     pub failed_handshakes: Counter,
     of_previous_protocol: AtomicU64,

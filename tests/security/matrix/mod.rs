@@ -14,8 +14,7 @@ use case::{Case, Expected};
 use node::MatrixNode;
 pub use node::create_delegation_token;
 
-/// Words with which a client reports each kind of refusal, with `|` between alternatives. None of
-/// them is about a timeout.
+/// Words with which a client reports each kind of refusal. None of them is about a timeout.
 struct Refusals {
     login: &'static str,
     expired_certificate: &'static str,
@@ -29,13 +28,12 @@ fn check(is_possible: fn(&Case) -> bool, run: impl Fn(&[Case]) -> Vec<String>, r
     let cases: Vec<Case> = node.cases().into_iter().filter(is_possible).collect();
     let outcomes = run(&cases);
     assert_eq!(outcomes.len(), cases.len(), "{outcomes:#?}");
-    let says = |outcome: &str, words: &str| words.split('|').any(|words| outcome.contains(words));
     let is_wrong = |(case, outcome): &(&Case, &String)| match case.expected {
         Expected::Success => *outcome != "ok",
-        Expected::LoginRefused => !says(outcome, refusals.login),
-        Expected::CertificateExpired => !says(outcome, refusals.expired_certificate),
-        Expected::CertificateForeign => !says(outcome, refusals.foreign_certificate),
-        Expected::RightMissing => !says(outcome, refusals.right),
+        Expected::LoginRefused => !outcome.contains(refusals.login),
+        Expected::CertificateExpired => !outcome.contains(refusals.expired_certificate),
+        Expected::CertificateForeign => !outcome.contains(refusals.foreign_certificate),
+        Expected::RightMissing => !outcome.contains(refusals.right),
     };
     let describe = |(case, outcome): (&Case, &String)| format!("{}: not {:?}, but {outcome}", case.name, case.expected);
     let wrong: Vec<String> = cases.iter().zip(&outcomes).filter(is_wrong).map(describe).collect();
@@ -85,8 +83,7 @@ fn librdkafka() {
 fn kafka_python() {
     require(&[Need::Python]);
     let refusals = Refusals {
-        // It drops an answer that it reads together with the connection's end.
-        login: "SaslAuthenticationFailedError|socket disconnected",
+        login: "SaslAuthenticationFailedError",
         expired_certificate: "CERTIFICATE_EXPIRED",
         foreign_certificate: "CERTIFICATE_UNKNOWN",
         right: "TopicAuthorizationFailedError",

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use raftsman_metadata::MetadataImage;
 use raftsman_sasl::{Credentials, TokenCredential, TokenKey, token_digest, token_password};
 use raftsman_types::{ScramCredential, ScramMechanism};
 
@@ -31,7 +32,14 @@ impl Credentials for MetadataCredentials {
         Some(TokenCredential { owner: token.owner.clone(), password: token_password(&hmac), expires: token.expires })
     }
 
-    fn cluster_id(&self) -> Option<Arc<str>> {
-        self.metadata.load().cluster_id.clone()
+    fn shared_secret(&self) -> Option<[u8; 16]> {
+        shared_secret(&self.metadata.load())
     }
+}
+
+/// The lowest directory id of the first broker. It is random and outlasts restarts and failed disks.
+/// Only DescribeQuorum shows it, which needs the same right as listing the users.
+fn shared_secret(image: &MetadataImage) -> Option<[u8; 16]> {
+    let broker = image.brokers.values().next()?;
+    broker.directories.iter().chain(&broker.offline_directories).map(|directory| directory.0.0).min()
 }

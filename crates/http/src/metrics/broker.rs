@@ -54,6 +54,8 @@ pub(super) fn connections(page: &mut Page, networks: &[Arc<NetworkMetrics>]) {
     add(&CONNECTIONS_REFUSED, |listener| listener.refused.get());
     add(&LOGINS, |listener| listener.logins.get());
     add(&FAILED_LOGINS, |listener| listener.failed_logins.get());
+    add(&REAUTHENTICATIONS, |listener| listener.reauthentications.get());
+    add(&FAILED_REAUTHENTICATIONS, |listener| listener.failed_reauthentications.get());
     add(&FAILED_HANDSHAKES, |listener| listener.failed_handshakes.get());
     add(&PREVIOUS_PROTOCOL_CONNECTIONS, ListenerMetrics::open_with_previous_protocol);
 }

@@ -89,6 +89,10 @@ metrics! {
             "Successful SASL logins.";
         FAILED_LOGINS = Counter "kafka_server_socket_server_metrics_failed_authentication_total" ["listener"]
             "SASL logins that were refused.";
+        REAUTHENTICATIONS = Counter "kafka_server_socket_server_metrics_successful_reauthentication_total" ["listener"]
+            "SASL sessions that were renewed on their connection. They do not count as logins.";
+        FAILED_REAUTHENTICATIONS = Counter "kafka_server_socket_server_metrics_failed_reauthentication_total" ["listener"]
+            "Renewals of SASL sessions that were refused.";
         FAILED_HANDSHAKES = Counter "raftsman_network_failed_handshakes_total" ["listener"]
             "TLS handshakes that either side refused, and plaintext on a TLS port.";
         PREVIOUS_PROTOCOL_CONNECTIONS = Gauge "raftsman_network_previous_protocol_connections" ["listener"]

@@ -4,13 +4,18 @@ use std::time::Duration;
 use bytes::Bytes;
 use raftsman_protocol::ApiKey;
 use raftsman_types::{Caller, Principal};
-use tokio::time::Instant;
+use tokio::io::AsyncReadExt;
+use tokio::time::{Instant, timeout};
 
 use crate::Close;
 use crate::dispatcher::Peer;
 use crate::limits::pending_logins::PendingLogin;
 use crate::metrics::{ListenerMetrics, OfPreviousProtocol};
 use crate::sasl::{Authenticator, SaslServer, Step};
+use crate::stream::Stream;
+
+/// How long a client has to read the refusal of its login.
+pub(crate) const REFUSAL_LINGER: Duration = Duration::from_secs(1);
 
 /// Who the client of a connection is, and how far its login has come.
 pub(crate) struct Identity {
@@ -21,6 +26,7 @@ pub(crate) struct Identity {
     /// Held until the client has logged in.
     pending: Option<PendingLogin>,
     previous: Option<OfPreviousProtocol>,
+    is_refusal_answered: bool,
 }
 
 enum Login {
@@ -34,7 +40,15 @@ impl Identity {
     /// A client that is `principal` unless a login is asked of it.
     pub(crate) fn new(peer: &Arc<Peer>, principal: Principal, metrics: Arc<ListenerMetrics>) -> Identity {
         let caller = peer.caller(principal);
-        Identity { caller, peer: peer.clone(), metrics, login: Login::None, pending: None, previous: None }
+        Identity {
+            caller,
+            peer: peer.clone(),
+            metrics,
+            login: Login::None,
+            pending: None,
+            previous: None,
+            is_refusal_answered: false,
+        }
     }
 
     pub(crate) fn require_login(&mut self, server: Arc<SaslServer>, pending: Option<PendingLogin>) {
@@ -84,6 +98,19 @@ impl Identity {
         }
     }
 
+    /// After the answer that refuses a login, waits until the client closes or sends more.
+    /// kafka-python drops an answer that it reads together with the connection's end.
+    pub(super) async fn linger_after_refusal(&mut self, stream: &mut Stream) {
+        if !self.is_refusal_answered {
+            return;
+        }
+        if let Some(pending) = &self.pending {
+            pending.set_silent(true);
+        }
+        // The connection is closed whatever the result is.
+        let _ = timeout(REFUSAL_LINGER, stream.read(&mut [0; 512])).await;
+    }
+
     /// Decides whether a frame belongs to the login.
     ///
     /// # Errors
@@ -97,16 +124,27 @@ impl Identity {
             }
         }
         let Login::Required(authenticator, _) = &mut self.login else { return Ok(Step::Serve(frame)) };
-        let was_known = authenticator.principal().is_some();
+        if let Some(pending) = &self.pending {
+            pending.set_silent(false);
+        }
+        let logins_before = authenticator.logins();
+        let was_known = logins_before > 0;
         let step = authenticator.take(frame, Instant::now())?;
-        if matches!(step, Step::Refuse(..)) {
-            self.metrics.failed_logins.add(1);
+        let (accepted, failed) = match was_known {
+            true => (&self.metrics.reauthentications, &self.metrics.failed_reauthentications),
+            false => (&self.metrics.logins, &self.metrics.failed_logins),
+        };
+        if authenticator.logins() > logins_before {
+            accepted.add(1);
+        }
+        if let Step::Refuse(answer, _) = &step {
+            failed.add(1);
+            self.is_refusal_answered = answer.is_some();
         }
         if let Some(principal) = authenticator.principal().filter(|_| !was_known) {
             self.caller.principal = principal.clone();
             self.caller.is_by_token = authenticator.is_by_token();
             self.pending = None;
-            self.metrics.logins.add(1);
         }
         Ok(step)
     }

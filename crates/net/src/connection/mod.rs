@@ -107,7 +107,7 @@ impl Shared {
             limits: Arc::new(ConnectionLimits::new(&config)),
             rate: Arc::new(CreationRate::new(config.max_connection_creation_rate)),
             metrics: Arc::default(),
-            handshakes: Arc::default(),
+            handshakes: Arc::new(HandshakeThreads::for_listeners()),
             config: Arc::new(config),
         }
     }
@@ -197,6 +197,7 @@ impl Connection {
     pub(crate) async fn serve(mut self) -> (End, Stream, Identity) {
         let end = std::future::poll_fn(|cx| self.poll(cx)).await;
         self.socket.put_back(self.reader.into_rest());
+        Box::pin(self.identity.linger_after_refusal(&mut self.socket)).await;
         (end, self.socket, self.identity)
     }
 

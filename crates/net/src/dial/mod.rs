@@ -31,7 +31,7 @@ use crate::stream::Stream;
 const LOGIN_TIMEOUT: Duration = Duration::from_secs(4);
 
 /// For gRPC connections, which are also opened by the threads of Raft and of heartbeats.
-static HANDSHAKES: HandshakeThreads = HandshakeThreads::new();
+static HANDSHAKES: HandshakeThreads = HandshakeThreads::for_dialling();
 
 /// What a listener requires before its protocol begins, with this side's credentials.
 #[derive(Debug, Clone)]

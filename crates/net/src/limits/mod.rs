@@ -22,6 +22,9 @@ use crate::{LimitsOfListener, NetworkConfig};
 /// Places reserved for brokers that one address may use; at most half of them. Any client can use
 /// one until its first bytes show that it is no broker.
 const BROKERS_ROOM_PER_IP: usize = 32;
+/// Logins that a listener allows at a time even if it is full, so that a few slow ones do not delay
+/// the brokers.
+const PENDING_LOGINS_MIN: usize = 64;
 
 /// Limits on the number of connections: of all listeners together (`max.connections`), of each
 /// listener, and from one address on any listener (`max.connections.per.ip`). Brokers always find
@@ -128,6 +131,12 @@ impl ConnectionLimits {
     /// are closed.
     pub(crate) fn is_crowded(&self) -> bool {
         self.clients.is_crowded()
+    }
+
+    /// How many connections of a listener may be without a login: half as many as there are free
+    /// places. Otherwise they could use up `max.connections` before any of them has to make room.
+    pub(crate) fn pending_logins_max(&self, listener: &ListenerLimiter) -> usize {
+        (listener.permits.available().min(self.clients.available()) / 2).max(PENDING_LOGINS_MIN)
     }
 
     /// Waits until a listener may serve another connection. The inter-broker listener

@@ -1,4 +1,4 @@
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -10,11 +10,14 @@ use crate::handshake_threads::HandshakeThreads;
 
 /// How long a connection keeps its place even if others wait for one.
 const SHORTEST_STAY: Duration = Duration::from_secs(2);
+/// The same for a silent connection. A client sends its first bytes right after connecting.
+const SHORTEST_SILENT_STAY: Duration = Duration::from_millis(100);
 /// How often a full listener checks for a free place.
 const RETRY: Duration = Duration::from_millis(5);
 
 /// The connections of a listener that have not completed their handshake and login. When there are
-/// too many, the oldest is closed, so that silent connections keep nobody out.
+/// too many, the oldest is closed, so that they keep nobody out. Silent ones go first and sooner,
+/// because new clients wait in the socket's queue meanwhile.
 #[derive(Clone, Default)]
 pub(crate) struct PendingLogins(Arc<Mutex<Places>>);
 
@@ -22,6 +25,25 @@ pub(crate) struct PendingLogins(Arc<Mutex<Places>>);
 struct Places {
     next: u64,
     by_age: BTreeMap<u64, (Instant, oneshot::Sender<()>)>,
+    /// Those of `by_age` that have not begun a handshake or a login, or were refused.
+    silent: BTreeSet<u64>,
+}
+
+impl Places {
+    /// Closes a connection if it was accepted at least `stay` ago. Returns whether it did.
+    fn displace(&mut self, number: u64, stay: Duration, now: Instant) -> bool {
+        let is_due = self.by_age.get(&number).is_some_and(|(began, _)| *began + stay <= now);
+        if is_due && let Some(displace) = self.remove(number) {
+            // The connection may be ending already.
+            let _ = displace.send(());
+        }
+        is_due
+    }
+
+    fn remove(&mut self, number: u64) -> Option<oneshot::Sender<()>> {
+        self.silent.remove(&number);
+        self.by_age.remove(&number).map(|(_, displace)| displace)
+    }
 }
 
 /// The place of one connection. It is dropped when the client is known.
@@ -47,15 +69,16 @@ pub(crate) enum Overdue {
 impl PendingLogins {
     /// Returns when fewer than `limit` are pending.
     ///
-    /// Nobody is closed while handshakes wait for their threads. When thousands of clients connect
-    /// at once, each would otherwise be closed before its turn, and none would get in.
+    /// Only silent connections are closed while handshakes wait for their threads. When thousands
+    /// of clients connect at once, each would otherwise be closed before its turn, and none would
+    /// get in.
     pub(crate) async fn make_room(&self, limit: usize, handshakes: &HandshakeThreads) {
-        let one_has_left = async {
-            while self.0.lock().by_age.len() >= limit {
+        let without_handshakes = async {
+            while !self.displace_silent(limit, Instant::now()) {
                 sleep(RETRY).await;
             }
         };
-        let one_is_displaced = async {
+        let after_handshakes = async {
             handshakes.catch_up().await;
             while !self.try_make_room(limit, Instant::now()) {
                 sleep(RETRY).await;
@@ -64,19 +87,29 @@ impl PendingLogins {
         };
         tokio::select! {
             biased;
-            () = one_has_left => {}
-            () = one_is_displaced => {}
+            () = without_handshakes => {}
+            () = after_handshakes => {}
         }
+    }
+
+    /// Returns whether there is room. While silent connections hold less than half of the places,
+    /// they are likely to be slow clients, and stay as long as the others.
+    fn displace_silent(&self, limit: usize, now: Instant) -> bool {
+        let mut places = self.0.lock();
+        while places.by_age.len() >= limit
+            && places.silent.len() >= limit / 2
+            && let Some(oldest) = places.silent.first().copied()
+            && places.displace(oldest, SHORTEST_SILENT_STAY, now)
+        {}
+        places.by_age.len() < limit
     }
 
     fn try_make_room(&self, limit: usize, now: Instant) -> bool {
         let mut places = self.0.lock();
-        if places.by_age.len() >= limit
-            && let Some(oldest) = places.by_age.first_entry().filter(|oldest| oldest.get().0 + SHORTEST_STAY <= now)
-        {
-            // The connection may be ending already.
-            let _ = oldest.remove().1.send(());
-        }
+        while places.by_age.len() >= limit
+            && let Some(oldest) = places.by_age.keys().next().copied()
+            && places.displace(oldest, SHORTEST_STAY, now)
+        {}
         places.by_age.len() < limit
     }
 
@@ -86,13 +119,26 @@ impl PendingLogins {
         let number = places.next;
         places.next += 1;
         places.by_age.insert(number, (began, displace));
+        places.silent.insert(number);
         (PendingLogin { number, all: self.clone() }, LoginDeadline { began, displaced })
+    }
+}
+
+impl PendingLogin {
+    /// A new connection is silent.
+    pub(crate) fn set_silent(&self, is_silent: bool) {
+        let mut places = self.all.0.lock();
+        if is_silent && places.by_age.contains_key(&self.number) {
+            places.silent.insert(self.number);
+        } else {
+            places.silent.remove(&self.number);
+        }
     }
 }
 
 impl Drop for PendingLogin {
     fn drop(&mut self) {
-        self.all.0.lock().by_age.remove(&self.number);
+        self.all.0.lock().remove(self.number);
     }
 }
 
@@ -125,11 +171,30 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn nobody_makes_room_while_handshakes_wait_for_their_threads() {
-        let (pending, handshakes) = (PendingLogins::default(), HandshakeThreads::default());
-        let (_place, deadline) = pending.enter();
+    async fn silent_connections_go_first_and_sooner_while_they_hold_half_of_the_places() {
+        let (pending, before) = (PendingLogins::default(), Instant::now());
+        let places = [(); 4].map(|()| pending.enter().0);
+        let left = || pending.0.lock().by_age.keys().copied().collect::<Vec<_>>();
+        let soon = Instant::now() + SHORTEST_SILENT_STAY;
+        assert!(!pending.displace_silent(4, before));
+        places[..3].iter().for_each(|place| place.set_silent(false));
+        assert!(!pending.displace_silent(4, soon), "one slow client among others");
+        places[1].set_silent(true);
+        assert!(pending.displace_silent(4, soon));
+        assert_eq!(left(), [0, 2, 3]);
+        places[1].set_silent(true);
+        assert!(!pending.displace_silent(2, soon));
+        assert_eq!(left(), [0, 2]);
+    }
+
+    #[tokio::test]
+    async fn only_silent_connections_make_room_while_handshakes_wait_for_their_threads() {
+        let (pending, handshakes) = (PendingLogins::default(), HandshakeThreads::for_listeners());
+        let ((place, deadline), _silent) = (pending.enter(), pending.enter());
+        place.set_silent(false);
         pending.0.lock().by_age.values_mut().for_each(|(began, _)| *began -= SHORTEST_STAY);
         let work = handshakes.occupy();
+        tokio::time::timeout(Duration::from_secs(60), pending.make_room(2, &handshakes)).await.unwrap();
         let mut room = std::pin::pin!(pending.make_room(1, &handshakes));
         assert!(tokio::time::timeout(RETRY * 4, &mut room).await.is_err());
         drop(work);

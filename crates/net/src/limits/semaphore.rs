@@ -56,10 +56,14 @@ impl ResizableSemaphore {
         Some(self.permit(self.semaphore.clone().acquire_owned().await.ok()?))
     }
 
+    pub(crate) fn available(&self) -> usize {
+        self.semaphore.available_permits()
+    }
+
     /// Whether more than half of the permits are taken.
     pub(crate) fn is_crowded(&self) -> bool {
         let size = *self.size.lock();
-        self.semaphore.available_permits() < size - size / 2
+        self.available() < size - size / 2
     }
 
     fn permit(&self, permit: OwnedSemaphorePermit) -> Permit {

@@ -57,10 +57,8 @@ impl Protocol for BrokerProtocol {
 
     async fn admit(&mut self, address: IpAddr) -> Result<ConnectionPermit, Refusal> {
         let (limits, with_brokers) = (self.threads.limits(), self.listener.http2.is_some());
-        self.listener
-            .pending_logins
-            .make_room(self.threads.config().max_pending_logins, self.threads.handshakes())
-            .await;
+        let pending_max = limits.pending_logins_max(&self.limiter).min(self.threads.config().max_pending_logins);
+        self.listener.pending_logins.make_room(pending_max, self.threads.handshakes()).await;
         // Taken after the accept, so that a listener without clients holds no place that another
         // could use.
         let room = limits.room(&self.limiter, with_brokers).await;

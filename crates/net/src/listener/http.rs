@@ -25,6 +25,7 @@ use tower::util::MapRequest;
 
 use super::acceptor::{Acceptor, Protocol, Refusal, Retry};
 use crate::dispatcher::Peer;
+use crate::handshake_threads::HTTP_HANDSHAKES;
 use crate::log_rate::LogRate;
 use crate::panics::contain_future;
 use crate::stream::Stream;
@@ -93,10 +94,13 @@ async fn serve_connection(
     tls: Option<Arc<ServerTls>>,
 ) -> io::Result<()> {
     let mut user = None;
-    if let Some(tls) = &tls {
-        let log = |error: &io::Error| log_refusal(&peer, error);
-        stream = timeout(limits.request_timeout, stream.accept_tls(tls)).await?.inspect_err(log)?;
-        user = stream.certified_user(tls).inspect_err(log)?;
+    if let Some(tls) = tls.clone() {
+        let handshake = HTTP_HANDSHAKES.run(async move {
+            let stream = stream.accept_tls(&tls).await?;
+            stream.certified_user(&tls).map(|user| (stream, user))
+        });
+        let ended = timeout(limits.request_timeout, handshake).await?;
+        (stream, user) = ended.inspect_err(|error| log_refusal(&peer, error))?;
     }
     let caller = peer.caller(user.map_or_else(Principal::anonymous, |name| Principal::User(name.into())));
     let is_encrypted = IsEncrypted(tls.is_some());

@@ -30,6 +30,7 @@ pub(crate) struct Authenticator {
     peer: Arc<Peer>,
     stage: Stage,
     session: Option<Session>,
+    logins: u64,
 }
 
 enum Stage {
@@ -73,12 +74,17 @@ type Reply = Result<(Vec<u8>, Option<Duration>), String>;
 
 impl Authenticator {
     pub fn new(server: Arc<SaslServer>, peer: Arc<Peer>) -> Authenticator {
-        Authenticator { server, peer, stage: Stage::Begins, session: None }
+        Authenticator { server, peer, stage: Stage::Begins, session: None, logins: 0 }
     }
 
     /// The client's principal after authentication.
     pub fn principal(&self) -> Option<&Principal> {
         self.session.as_ref().map(|session| &session.principal)
+    }
+
+    /// The number of successful logins, re-authentications included.
+    pub fn logins(&self) -> u64 {
+        self.logins
     }
 
     /// Whether the client has authenticated with a delegation token.
@@ -253,6 +259,7 @@ impl Authenticator {
         self.session =
             Some(Session { principal, mechanism, is_by_token, ends: lifetime.map(|lifetime| now + lifetime) });
         self.stage = Stage::Begins;
+        self.logins += 1;
         Ok(lifetime)
     }
 

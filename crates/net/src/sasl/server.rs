@@ -13,6 +13,7 @@ use super::audit::{Attempt, LoginLog};
 use super::signing_keys::{KeySource, SigningKeys};
 use crate::clock::wall_time;
 use crate::dial::Login;
+use crate::handshake_threads::HTTP_HANDSHAKES;
 
 /// How clients of a listener authenticate.
 #[derive(Clone)]
@@ -108,11 +109,6 @@ impl SaslServer {
         self.mechanisms.iter().map(|(mechanism, _)| *mechanism)
     }
 
-    /// Whether some logins are checked against the metadata.
-    pub fn uses_metadata(&self) -> bool {
-        self.mechanisms().any(|mechanism| matches!(mechanism, Mechanism::Scram(_)))
-    }
-
     /// Whether [`check_password`](SaslServer::check_password) can succeed.
     pub fn takes_passwords(&self) -> bool {
         self.mechanisms().any(|mechanism| mechanism != Mechanism::OauthBearer)
@@ -138,12 +134,12 @@ impl SaslServer {
     /// The first mechanism for which the user has this password. Hashes one password at a time.
     async fn mechanism_with(self: Arc<Self>, name: String, password: String) -> Option<Mechanism> {
         let turn = self.salting.clone().acquire_owned().await.ok()?;
-        let checked = tokio::task::spawn_blocking(move || {
+        let checked = HTTP_HANDSHAKES.run(async move {
             let _turn = turn;
             let fits = |mechanism| self.verifier.has_password(mechanism, &name, &password, self.credentials());
-            self.mechanisms().find(|mechanism| fits(*mechanism))
+            Ok(self.mechanisms().find(|mechanism| fits(*mechanism)))
         });
-        checked.await.ok().flatten()
+        checked.await.inspect_err(|error| tracing::warn!("a password cannot be checked: {error}")).ok().flatten()
     }
 
     pub(super) fn session_lifetime(&self, mechanism: Mechanism) -> Option<Duration> {

@@ -44,7 +44,7 @@ impl Credentials for Metadata {
         })
     }
 
-    fn cluster_id(&self) -> Option<Arc<str>> {
+    fn shared_secret(&self) -> Option<[u8; 16]> {
         None
     }
 }

@@ -9,7 +9,8 @@ use raftsman_protocol::messages::sasl_handshake::{SaslHandshakeRequest, SaslHand
 use raftsman_protocol::{Request, RequestHeader, decode_response, encode_request};
 use raftsman_types::ErrorCode;
 
-use super::{Net, config, frame_of, serve_as};
+use super::{Net, config, frame_of, is_closed, serve_as};
+use crate::connection::identity::REFUSAL_LINGER;
 use crate::{Login, Mechanism, SaslServer, SaslSettings, Security, connect};
 
 fn server(session_lifetime: Option<Duration>) -> SaslServer {
@@ -37,11 +38,11 @@ fn ask<R: Request>(socket: &mut TcpStream, request: &R, version: i16) -> R::Resp
     decode_response::<R>(read_frame(socket).unwrap().into(), version).unwrap().1
 }
 
-fn handshake(socket: &mut TcpStream, mechanism: &'static str, version: i16) -> SaslHandshakeResponse {
+pub(super) fn handshake(socket: &mut TcpStream, mechanism: &'static str, version: i16) -> SaslHandshakeResponse {
     ask(socket, &SaslHandshakeRequest { mechanism: mechanism.into() }, version)
 }
 
-fn authenticate(socket: &mut TcpStream, token: &'static str) -> SaslAuthenticateResponse {
+pub(super) fn authenticate(socket: &mut TcpStream, token: &'static str) -> SaslAuthenticateResponse {
     ask(socket, &SaslAuthenticateRequest { auth_bytes: token.into() }, 2)
 }
 
@@ -81,7 +82,7 @@ fn a_refused_client_is_told_why_and_loses_its_connection() {
 }
 
 #[test]
-fn a_refusal_waits_for_the_delay() {
+fn a_refusal_waits_for_the_delay_and_the_close_for_the_client_to_read_it() {
     let server = Arc::new(SaslServer::plain(&[("alice", "secret")]));
     let net = serve_as(config(), None, Some(server.clone()));
     let mut socket = net.connect();
@@ -89,6 +90,8 @@ fn a_refusal_waits_for_the_delay() {
     let asked = Instant::now();
     assert_ne!(authenticate(&mut socket, "\0alice\0wrong").error_code, 0);
     assert!(asked.elapsed() >= server.failure_delay);
+    assert!(is_closed(&mut socket));
+    assert!(asked.elapsed() >= server.failure_delay + REFUSAL_LINGER);
 }
 
 #[test]
@@ -138,12 +141,17 @@ fn a_session_is_renewed_only_by_the_same_user_and_mechanism() {
         assert_eq!(authenticate(&mut socket, "\0alice\0secret").error_code, 0);
         socket
     });
+    handshake(&mut first, "PLAIN", 1);
+    assert_eq!(authenticate(&mut first, "\0alice\0secret").error_code, 0);
     assert_eq!(handshake(&mut first, "OAUTHBEARER", 1).error_code, ErrorCode::UnsupportedSaslMechanism.code());
     handshake(&mut second, "PLAIN", 1);
     assert!(
         authenticate(&mut second, "\0carol\0other").error_message.unwrap().ends_with("from User.alice: User.carol")
     );
     assert!(!is_served(&mut first) && !is_served(&mut second));
+    let (_, counted) = net.threads.metrics().listeners().remove(0);
+    assert_eq!((counted.logins.get(), counted.failed_logins.get()), (2, 0));
+    assert_eq!((counted.reauthentications.get(), counted.failed_reauthentications.get()), (1, 2));
 }
 
 #[test]

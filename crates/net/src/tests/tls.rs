@@ -15,6 +15,7 @@ use tokio::sync::watch;
 use tower::ServiceExt;
 
 use super::{Net, TestDispatcher, config, eventually, is_closed, request, serve_secured};
+use crate::handshake_threads::HTTP_HANDSHAKES;
 use crate::listener::{Acceptor, HttpLimits, IsEncrypted, ListeningSocket, serve_controller, serve_http};
 use crate::{
     ClientTls, ControllerLimiter, Exchange, ListenerSecurity, Login, NetworkConfig, NetworkThreads, PreviousProtocol,
@@ -198,11 +199,18 @@ fn nothing_extends_the_time_for_handshake_and_login() {
 
 #[test]
 fn silent_connections_make_room_for_a_client_that_logs_in() {
-    let limits = NetworkConfig { max_pending_logins: 2, first_request_timeout: Duration::from_secs(3600), ..config() };
-    let net = serve_secured(limits, None, ListenerSecurity { sasl: users(), ..ListenerSecurity::default() });
-    let mut silent = [net.connect(), net.connect()];
-    assert_eq!(net.principal(&Security::new(None, alice())).unwrap(), "User:alice");
-    assert!(is_closed(&mut silent[0]));
+    let patient = || NetworkConfig { first_request_timeout: Duration::from_secs(3600), ..config() };
+    for (places, limits) in [
+        (2, NetworkConfig { max_pending_logins: 2, ..patient() }),
+        (70, NetworkConfig { max_connections: 70, ..patient() }),
+    ] {
+        let net = serve_secured(limits, None, ListenerSecurity { sasl: users(), ..ListenerSecurity::default() });
+        let mut silent: Vec<_> = (0..places).map(|_| net.connect()).collect();
+        let mut client = net.connect();
+        assert!(is_closed(&mut silent[0]), "of {places}");
+        super::sasl::handshake(&mut client, "PLAIN", 1);
+        assert_eq!(super::sasl::authenticate(&mut client, "\0alice\0secret").error_code, 0);
+    }
 }
 
 #[test]
@@ -281,4 +289,16 @@ async fn an_http_route_knows_the_certificate_of_its_caller() {
     for stranger in [Security::Plaintext, keys.client(None, None)] {
         assert!(!ask(stranger).await.unwrap_or_default().contains("User:"));
     }
+
+    // Handshakes and typed passwords need the threads for handshakes.
+    let (bob, servers) = (keys.client(Some(&keys.issue("bob")), None), [users().unwrap()]);
+    let work = HTTP_HANDSHAKES.occupy();
+    let mut asking = Box::pin(ask(bob));
+    let mut checking = Box::pin(SaslServer::check_password(&servers, "alice", "secret", None));
+    tokio::select! {
+        _ = &mut asking => panic!("the handshake has run elsewhere"),
+        _ = &mut checking => panic!("the password was checked elsewhere"),
+        () = tokio::time::sleep(Duration::from_millis(200)) => drop(work),
+    }
+    assert!(checking.await && asking.await.unwrap().contains("User:CN=bob"));
 }

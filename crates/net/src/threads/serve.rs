@@ -147,6 +147,9 @@ async fn begin(
         }
         previous = security.previous.filter(|_| first[0] != TLS_HANDSHAKE[0]);
         if previous.is_none() {
+            if let Some(pending) = &pending {
+                pending.set_silent(false);
+            }
             let (tls, names_user) = (tls.clone(), security.sasl.is_none());
             let handshake = shared.handshakes.run(async move {
                 let stream = stream.accept_tls(&tls).await?;

@@ -14,7 +14,7 @@ use crate::outcome::{Identity, Refusal};
 pub struct ScramUsers {
     /// Name and password of this node. Nodes need them to reach the metadata that has the others.
     own: Option<(String, String)>,
-    /// For made-up salts, until the cluster's id is known.
+    /// For made-up salts, until the metadata has a shared secret.
     seed: [u8; 32],
     salted: SaltedPasswords,
 }
@@ -65,8 +65,8 @@ impl ScramUsers {
         is_token: bool,
         credentials: Option<&dyn Credentials>,
     ) -> (Vec<u8>, u32) {
-        let cluster_id = credentials.and_then(Credentials::cluster_id);
-        let seed = cluster_id.as_deref().map_or(&self.seed[..], str::as_bytes);
+        let shared = credentials.and_then(Credentials::shared_secret);
+        let seed = shared.as_ref().map_or(&self.seed[..], |shared| &shared[..]);
         // A token's salt differs from that of a user of its name, whether or not the user exists.
         let made_up = made_up_salt(mechanism, seed, &format!("{is_token},{name}"));
         match credentials.filter(|_| !is_token).and_then(|credentials| credentials.user(mechanism, name)) {

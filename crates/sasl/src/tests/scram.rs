@@ -33,8 +33,8 @@ impl Credentials for Metadata {
         Some(TokenCredential { owner: "ann".into(), password, expires: WallTime(expires) })
     }
 
-    fn cluster_id(&self) -> Option<Arc<str>> {
-        Some("cluster".into())
+    fn shared_secret(&self) -> Option<[u8; 16]> {
+        Some([7; 16])
     }
 }
 

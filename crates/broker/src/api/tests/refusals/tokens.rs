@@ -5,7 +5,7 @@ use raftsman_metadata::{Authorizer, AuthorizerSettings, DelegationToken, Metadat
 use raftsman_net::{Close, ConnectionDispatcher, Dispatched, ListenerSecurity};
 use raftsman_protocol::messages::describe_delegation_token::DescribeDelegationTokenRequest;
 use raftsman_sasl::{Credentials, TokenKey, token_digest, token_password};
-use raftsman_types::{Caller, Principal};
+use raftsman_types::{Caller, DirectoryId, Principal, Uuid};
 
 use super::*;
 use crate::api::tests::client;
@@ -113,4 +113,19 @@ async fn a_token_counts_only_under_its_key() {
         let found = found.map(|token| (token.owner, token.password));
         assert_eq!(found, (key == Some("key")).then(|| ("ann".into(), password.clone())));
     }
+}
+
+#[tokio::test]
+async fn made_up_salts_follow_from_a_directory_id_even_if_its_disk_fails() {
+    let secret = |image| {
+        let broker = TestBroker::new(image, BrokerConfig::default());
+        MetadataCredentials::new(broker.state.metadata.clone(), None).shared_secret()
+    };
+    let mut image = crate::api::tests::cluster();
+    let mut first = (**image.brokers.values().next().unwrap()).clone();
+    let expected = Some(first.directories[0].0.0);
+    assert_eq!(secret(image.clone()), expected);
+    first.offline_directories = std::mem::replace(&mut first.directories, vec![DirectoryId(Uuid([99; 16]))]);
+    image.brokers.insert(first.id, Arc::new(first));
+    assert_eq!(secret(image), expected);
 }
