@@ -40,6 +40,10 @@ pub(super) use refusable;
 /// Kafka's message for CLUSTER_AUTHORIZATION_FAILED.
 pub(super) const CLUSTER_REFUSAL: &str = "Cluster authorization failed.";
 
+/// Kafka's message for a group that is not described because of its topics.
+pub(super) const HIDDEN_TOPICS: &str =
+    "The group has described topic(s) that the client is not authorized to describe.";
+
 impl<S: Node> Context<S> {
     pub fn authorizer(&self) -> &Authorizer {
         &self.state.config().authorizer

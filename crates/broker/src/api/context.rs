@@ -5,7 +5,8 @@ use raftsman_net::Peer;
 use raftsman_protocol::Str;
 use raftsman_types::Caller;
 
-use super::data::{FetchSessions, ProduceHistory};
+use super::fetch_sessions::FetchSessions;
+use super::produce_queue::ProduceHistory;
 use crate::cluster::{ControllerClient, MetadataCache, ProducerIds, Standing};
 use crate::config::BrokerConfig;
 use crate::coordinator::{Asker, CoordinatorService, MarkerWriter, ShareStateService, TransactionService};

@@ -14,10 +14,14 @@ use raftsman_protocol::{ApiKey, Frame, Message, Reader, Request, RequestHeader, 
 use raftsman_types::Caller;
 
 use super::authorize::Refusable;
+use super::produce_queue::ProduceHistory;
 use super::{
     Answered, BrokerState, Close, Context, Node, admin, cluster, console_user, data, groups, security, share,
     transactions, waiting_room,
 };
+use crate::cluster::{ControllerClient, MetadataCache};
+use crate::config::BrokerConfig;
+use crate::metrics::RequestMetrics;
 use crate::quotas::{CallerQuotas, ConnectionQuotas};
 use crate::share::ShareConnection;
 
@@ -191,6 +195,50 @@ pub static APIS: &[Api] = admin::with_forwarded![
         needs DescribeConfigs Cluster),
 ];
 
+impl Node for BrokerState {
+    fn config(&self) -> &BrokerConfig {
+        &self.config
+    }
+
+    fn metadata(&self) -> &MetadataCache {
+        &self.metadata
+    }
+
+    fn controller(&self) -> &ControllerClient {
+        &self.controller
+    }
+
+    fn cluster_id(&self) -> Option<Arc<str>> {
+        self.standing.cluster_id()
+    }
+
+    fn apis(&self) -> Vec<(ApiKey, i16, i16)> {
+        // Clients of both group protocols choose the new one if it is offered.
+        let has_consumer_groups = groups::serves_consumer_groups(self);
+        let has_share_groups = share::serves_share_groups(self);
+        let has_streams_groups = groups::serves_streams_groups(self);
+        let is_offered = |api: &&Api| match api.key {
+            ApiKey::ConsumerGroupHeartbeat | ApiKey::ConsumerGroupDescribe => has_consumer_groups,
+            ApiKey::ShareGroupHeartbeat
+            | ApiKey::ShareGroupDescribe
+            | ApiKey::ShareFetch
+            | ApiKey::ShareAcknowledge
+            | ApiKey::DescribeShareGroupOffsets
+            | ApiKey::AlterShareGroupOffsets
+            | ApiKey::DeleteShareGroupOffsets => has_share_groups,
+            ApiKey::StreamsGroupHeartbeat
+            | ApiKey::StreamsGroupDescribe
+            | ApiKey::StreamsGroupTopologyDescriptionUpdate => has_streams_groups,
+            _ => true,
+        };
+        APIS.iter().filter(is_offered).map(|api| (api.key, api.min_version, api.max_version)).collect()
+    }
+
+    fn requests(&self) -> &RequestMetrics {
+        &self.requests
+    }
+}
+
 impl<S> Api<S> {
     pub(super) fn serves(&self, version: i16) -> bool {
         (self.min_version..=self.max_version).contains(&version)
@@ -264,7 +312,7 @@ struct ClientConnection {
     by_key: Arc<[Option<&'static Api>]>,
     peer: Arc<Peer>,
     software: Arc<OnceLock<(Arc<str>, Arc<str>)>>,
-    produced: Arc<data::ProduceHistory>,
+    produced: Arc<ProduceHistory>,
     share: Arc<ShareConnection>,
     quotas: ConnectionQuotas,
     /// Whether the last request did not fit into `producer_byte_rate`.

@@ -110,7 +110,7 @@ impl Groups {
         };
         if let Some(group) = consumer_group(turn.state, &request.group_id) {
             let (behind, sender) = (group.check_commit(committer)?, group.member(member_id));
-            let deleted = sender.map(|member| member.held_of_deleted_topics(&self.image, &self.deleted_topics));
+            let deleted = sender.map(|member| self.deleted_topics.held_by(member, &self.image));
             let deleted = deleted.unwrap_or_default();
             return Ok(decide(&|topic, partition| match sender {
                 Some(member)
@@ -127,7 +127,7 @@ impl Groups {
         if let Some(group) = streams_group(turn.state, &request.group_id) {
             let behind = group.check_commit(committer)?;
             let sender = group.member(member_id);
-            let inputs = sender.map(|member| group.outdated_inputs(member, &self.deleted_topics)).unwrap_or_default();
+            let inputs = sender.map(|member| self.deleted_topics.outdated_inputs(group, member)).unwrap_or_default();
             let is_outdated = |topic: &OffsetCommitRequestTopic, partition: i32| {
                 // A deleted topic's offsets are removed when its tasks are marked, so a stored
                 // offset above 0 belongs to another topic.

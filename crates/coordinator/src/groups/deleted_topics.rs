@@ -1,12 +1,16 @@
-use std::collections::{HashMap, VecDeque};
+use std::collections::{BTreeSet, HashMap, VecDeque};
 use std::time::Duration;
 
+use raftsman_metadata::MetadataImage;
 use raftsman_protocol::Str;
-use raftsman_types::Uuid;
+use raftsman_types::TopicId;
 
 use super::offsets::decide_delete_topics;
+use super::state::consumer;
+use super::state::streams::{self, OUTDATED, StreamsGroup, inputs};
 use super::streams::decide_outdated_tasks;
 use super::{Subject, Timer, Turn};
+use crate::ClientPattern;
 use crate::runtime::DeletedTopic;
 
 /// How many deleted topics are remembered.
@@ -72,11 +76,43 @@ impl DeletedTopics {
         self.unwritten.get(group_id).is_some_and(|topics| topics.iter().any(|topic| topic.name == *name))
     }
 
-    pub fn name_of(&self, id: &Uuid) -> Option<&Str> {
-        self.recent.iter().find(|topic| topic.id == *id).map(|topic| &topic.name)
+    /// The partitions of deleted topics that a member still holds, by topic name. If a topic's
+    /// name is unknown, all names that the member subscribes to are used.
+    pub fn held_by(&self, member: &consumer::Member, image: &MetadataImage) -> BTreeSet<(Str, i32)> {
+        let topics = member.current.iter().flat_map(|current| current.assigned.iter().chain(&current.revoking));
+        let mut held = BTreeSet::new();
+        for (id, partitions) in topics.filter(|(id, _)| image.topic(TopicId(**id)).is_none()) {
+            let known = self.recent.iter().find(|topic| topic.id == *id);
+            for name in known.map_or_else(|| subscribed_names(member, image), |topic| vec![topic.name.clone()]) {
+                held.extend(partitions.keys().map(|index| (name.clone(), *index)));
+            }
+        }
+        held
     }
 
-    pub fn has_name(&self, name: &Str) -> bool {
-        self.recent.iter().any(|topic| topic.name == *name)
+    /// The partitions of deleted topics that a member's outdated tasks read. The mark does not name
+    /// the topic, so all inputs of a task count if none of them is known to be deleted.
+    pub fn outdated_inputs(&self, group: &StreamsGroup, member: &streams::Member) -> BTreeSet<(Str, i32)> {
+        let held = member.current.iter().flat_map(|current| current.assigned.iter().chain(&current.revoking));
+        let mut partitions = BTreeSet::new();
+        for (task, _) in held.filter(|(_, since)| **since == OUTDATED) {
+            let subtopology = group.subtopologies().iter().filter(|of| of.subtopology_id == task.subtopology);
+            let (known, others): (Vec<&Str>, Vec<&Str>) = subtopology
+                .flat_map(inputs)
+                .partition(|topic| self.recent.iter().any(|deleted| deleted.name == **topic));
+            let topics = if known.is_empty() { others } else { known };
+            partitions.extend(topics.into_iter().map(|topic| (topic.clone(), task.partition)));
+        }
+        partitions
     }
+}
+
+/// The names that a member subscribes to, with those that its pattern matches now.
+fn subscribed_names(member: &consumer::Member, image: &MetadataImage) -> Vec<Str> {
+    let named = member.subscription.iter().flat_map(|subscription| &subscription.subscribed_topic_names);
+    let mut names: Vec<Str> = named.cloned().collect();
+    if let Some(Ok(pattern)) = member.pattern().map(|pattern| ClientPattern::of_topics(pattern)) {
+        names.extend(image.topic_ids.keys().filter(|name| pattern.matches(name)).map(|name| Str::copy_from(name)));
+    }
+    names
 }

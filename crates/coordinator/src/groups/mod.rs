@@ -5,6 +5,8 @@
 //! [`share`] groups (KIP-932) and [`streams`] groups (KIP-1071) everything but timers is stored.
 //! Functions in `offsets` read the state and decide records; none changes it.
 //!
+//! The kinds of groups use `config`, `state` and `request`, which use none of them.
+//!
 //! Reading order: [`Request`], [`State`], `serve`, `classic`, `consumer`, `offsets`.
 
 mod classic;
@@ -14,17 +16,15 @@ mod consumer;
 mod consumer_protocol;
 mod deleted_topics;
 mod expiry;
-mod members;
 mod offsets;
 mod pace;
-mod record;
+mod refusal;
 mod report;
 mod request;
 mod serve;
 mod share;
 mod state;
 mod streams;
-mod tally;
 mod topic_changes;
 
 use std::collections::{BTreeSet, HashMap, HashSet};
@@ -38,16 +38,18 @@ use rand::Rng;
 use crate::CoordinatorMetrics;
 use crate::runtime::{self, Deadlines, Input, Machine, RequestId};
 use classic::Group;
-pub use config::CoordinatorConfig;
-pub use consumer::{Assignor, Bounded, Change, ConsumerGroup, ConsumerGroupConfig, Current, Subscriber, Wait};
+pub use config::{Assignor, Bounded, ConsumerGroupConfig, CoordinatorConfig, ShareGroupConfig, StreamsGroupConfig};
+pub use consumer::Wait;
 use consumer::{MemberOf, MemberTimers};
 use deleted_topics::DeletedTopics;
-pub use record::{Record, RecordKey, Subject};
-pub use request::{Reply, Request, ShareGroupTopics, ShareTopicsChange};
-pub use share::{NewSharePartitions, ShareChange, ShareGroup, ShareGroupConfig, ShareMember};
-pub use state::{State, StoredGroup};
+pub use request::{Reply, Request, ShareGroupTopics, ShareTopicsChange, Subscriber};
+pub use share::NewSharePartitions;
+pub use state::consumer::{Change, ConsumerGroup, Current};
+pub use state::share::{ShareChange, ShareGroup, ShareMember};
+pub use state::streams::{Change as StreamsChange, Role, StreamsGroup, Task, Tasks};
+pub use state::{Record, RecordKey, State, StoredGroup, Subject};
 use streams::SoftState;
-pub use streams::{Change as StreamsChange, Role, StreamsGroup, StreamsGroupConfig, Task, Tasks, TopicsToCreate};
+pub use streams::TopicsToCreate;
 use topic_changes::TopicChanges;
 
 /// The in-memory state of one partition's groups.

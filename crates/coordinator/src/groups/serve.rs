@@ -11,15 +11,16 @@ use raftsman_protocol::messages::sync_group::SyncGroupRequest;
 use raftsman_types::ErrorCode;
 use rand::Rng;
 
-use super::classic::{self, Group, describe_absent, describe_stored, list_stored};
-use super::consumer::{ConsumerGroup, Draft, consumer_group, refused_description};
+use super::classic::{Group, describe_absent, describe_stored, list_stored};
+use super::consumer::{Draft, consumer_group, refused_description};
 use super::offsets::{
     Outcome, decide_delete_group, decide_delete_offsets, fetch, fetch_stable, pending_offsets, pending_offsets_of,
     refused_delete, refused_fetch,
 };
 use super::share::share_group;
-use super::streams::{self, streams_group};
-use super::{Groups, Reply, Request, State, Stored, StreamsGroup, Subject, Turn};
+use super::state::consumer::ConsumerGroup;
+use super::streams::streams_group;
+use super::{Groups, Reply, Request, State, Stored, StreamsGroup, Subject, Turn, classic, streams};
 use crate::runtime::Origin;
 
 impl Groups {

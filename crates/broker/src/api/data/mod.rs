@@ -5,9 +5,5 @@ pub(super) mod fetch;
 pub(super) mod list_offsets;
 pub(super) mod offset_for_leader_epoch;
 pub(super) mod produce;
-mod produce_queue;
 mod produce_refusal;
 mod produce_transactions;
-
-pub use fetch::FetchSessions;
-pub use produce_queue::ProduceHistory;

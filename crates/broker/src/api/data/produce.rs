@@ -17,9 +17,9 @@ use crate::api::metadata_lag::await_metadata;
 use crate::api::{Answered, Close, Context};
 use raftsman_replica::{Acks, AppendError, AppendOrigin, Appended, RefusedBatches};
 
-use super::produce_queue::AppendTurn;
 use super::produce_refusal::{AppendRefusal, target};
 use super::produce_transactions::Transactions;
+use crate::api::produce_queue::AppendTurn;
 
 /// Below this version records may be of the formats before v2.
 const V2_ONLY_FROM: i16 = 3;

@@ -10,10 +10,10 @@ use raftsman_protocol::messages::consumer_group_describe::{
 };
 use raftsman_types::ErrorCode;
 
-use crate::api::authorize::{Operation, Resource};
+use crate::api::authorize::{HIDDEN_TOPICS, Operation, Resource};
 use crate::api::{Close, Context};
 
-use super::{HIDDEN_TOPICS, serves_consumer_groups};
+use super::serves_consumer_groups;
 
 /// Answers with what is committed.
 pub async fn handle(

@@ -20,10 +20,6 @@ pub(super) mod streams_group_topology_description_update;
 pub(super) mod sync_group;
 pub(super) mod txn_offset_commit;
 
-/// Kafka's message for a group that is not described because of its topics.
-pub(super) const HIDDEN_TOPICS: &str =
-    "The group has described topic(s) that the client is not authorized to describe.";
-
 /// Whether consumer groups are served: this broker's settings enable them, and all other brokers
 /// can take them over.
 pub(super) fn serves_consumer_groups(state: &BrokerState) -> bool {

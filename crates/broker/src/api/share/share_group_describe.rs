@@ -11,8 +11,7 @@ use raftsman_protocol::messages::share_group_describe::{
 use raftsman_types::ErrorCode;
 
 use super::serves_share_groups;
-use crate::api::authorize::{Operation, Resource};
-use crate::api::groups::HIDDEN_TOPICS;
+use crate::api::authorize::{HIDDEN_TOPICS, Operation, Resource};
 use crate::api::{Close, Context};
 
 /// Answers with what is committed.

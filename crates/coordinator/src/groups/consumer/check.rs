@@ -2,15 +2,12 @@ use raftsman_protocol::Str;
 use raftsman_protocol::messages::consumer_group_heartbeat::{ConsumerGroupHeartbeatRequest, TopicPartitions};
 use raftsman_types::{ErrorCode, Uuid};
 
+use super::Refusal;
 use super::reconcile::owns_only;
-use super::{ConsumerGroup, Member, Refusal};
 use crate::ClientPattern;
 use crate::groups::CoordinatorConfig;
+use crate::groups::state::consumer::{ConsumerGroup, JOINS, LEAVES_FOR_NOW, Member};
 
-/// The epoch with which a member joins.
-pub(in crate::groups) const JOINS: i32 = 0;
-/// The epoch with which a static member leaves temporarily.
-pub(in crate::groups) const LEAVES_FOR_NOW: i32 = -2;
 /// From this version on members choose their ids themselves.
 const MEMBER_IDS_FROM: i16 = 1;
 /// The first version of OffsetCommit that tells an epoch from a generation.

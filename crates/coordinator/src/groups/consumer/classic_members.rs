@@ -18,14 +18,13 @@ use raftsman_types::ErrorCode;
 
 use super::draft::{DecisionInputs, Draft};
 use super::heartbeat::{check_room, follow, is_assignment_due, note, nothing_known, replace};
-use super::state::partitions_of;
 use super::timers::{MemberOf, Wait};
-use super::{ConsumerGroup, Member, MemberState};
 use crate::groups::classic::{
     answer_to, as_millis, left, millis, new_member_id, rebalance_timeout, refused_join, refused_sync,
 };
-use crate::groups::consumer_protocol::{self, CONSUMER_PROTOCOL_TYPE};
-use crate::groups::{Groups, Reply, Turn};
+use crate::groups::consumer_protocol::CONSUMER_PROTOCOL_TYPE;
+use crate::groups::state::consumer::{ConsumerGroup, Member, MemberState, partitions_of};
+use crate::groups::{Groups, Reply, Turn, consumer_protocol};
 use crate::runtime::Origin;
 
 /// The first version whose clients take a member id from an error and join again with it (KIP-394).

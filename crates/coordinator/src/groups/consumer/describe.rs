@@ -7,8 +7,9 @@ use raftsman_protocol::messages::list_groups::ListedGroup;
 use raftsman_types::{ErrorCode, TopicId};
 
 use super::draft::preferred_assignor;
-use super::{ConsumerGroup, Member, Partitions};
 use crate::groups::CoordinatorConfig;
+use crate::groups::consumer_protocol::Partitions;
+use crate::groups::state::consumer::{ConsumerGroup, Member};
 
 /// Kafka's numbers for the protocol that a member speaks (KIP-1099).
 const CLASSIC_MEMBER: i8 = 0;

@@ -9,10 +9,10 @@ use raftsman_protocol::messages::group_metadata_record::{GroupMetadataValue, Mem
 use raftsman_protocol::messages::join_group::JoinGroupRequest;
 
 use super::draft::{DecisionInputs, Draft};
-use super::state::partitions_of;
-use super::{Change, ConsumerGroup, Member};
 use crate::groups::classic::{as_millis, millis};
-use crate::groups::consumer_protocol::{self, CONSUMER_PROTOCOL_TYPE};
+use crate::groups::consumer_protocol;
+use crate::groups::consumer_protocol::CONSUMER_PROTOCOL_TYPE;
+use crate::groups::state::consumer::{Change, ConsumerGroup, Member, partitions_of};
 
 impl Draft<'_> {
     /// Deletes everything that is stored of the group but its offsets.

@@ -14,11 +14,12 @@ use raftsman_types::{ErrorCode, Uuid, WallTime};
 
 use super::assignor::{Candidate, ReplicaRacks};
 use super::hints::AssignmentHints;
-use super::reconcile::{self, Goal};
-use super::topics::Subscriber;
-use super::{Assignor, Change, ConsumerGroup, Current, Member, Partitions, topics};
+use super::reconcile::Goal;
+use super::{reconcile, topics};
 use crate::ClientPattern;
-use crate::groups::{CoordinatorConfig, Record};
+use crate::groups::consumer_protocol::Partitions;
+use crate::groups::state::consumer::{Change, ConsumerGroup, Current, Member};
+use crate::groups::{Assignor, CoordinatorConfig, Record, Subscriber};
 use crate::runtime::Now;
 
 /// The inputs of a decision about a group, besides the group itself.

@@ -9,14 +9,15 @@ use raftsman_protocol::messages::consumer_group_heartbeat::{
 use raftsman_protocol::messages::consumer_group_records::ConsumerGroupMemberMetadataValue;
 use raftsman_types::{ErrorCode, Uuid};
 
-use super::check::{JOINS, LEAVES_FOR_NOW};
+use super::Refusal;
 use super::draft::{DecisionInputs, Draft};
 use super::hints::AssignmentHints;
-use super::state::partitions_of;
 use super::timers::MemberOf;
-use super::topics::Subscriber;
-use super::{Change, ConsumerGroup, Current, Held, Member, Refusal};
+use crate::groups::Subscriber;
 use crate::groups::pace::{calming_interval, settling_interval};
+use crate::groups::state::consumer::{
+    Change, ConsumerGroup, Current, Held, JOINS, LEAVES_FOR_NOW, Member, partitions_of,
+};
 
 /// A member that has not listed its new partitions after this time is sent them again.
 const NAMED_WITHIN: Duration = Duration::from_secs(5);

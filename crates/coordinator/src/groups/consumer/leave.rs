@@ -3,10 +3,10 @@ use raftsman_protocol::messages::consumer_group_heartbeat::{
 };
 use raftsman_types::ErrorCode;
 
-use super::check::LEAVES_FOR_NOW;
+use super::Refusal;
 use super::draft::Draft;
 use super::heartbeat::fenced;
-use super::{Current, Held, MemberState, Refusal};
+use crate::groups::state::consumer::{Current, Held, LEAVES_FOR_NOW, MemberState};
 
 /// Lets a member leave. A static member that will be back keeps its partitions while its session lasts.
 pub(in crate::groups) fn leave(

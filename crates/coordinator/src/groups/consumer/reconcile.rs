@@ -3,7 +3,8 @@ use std::collections::BTreeSet;
 use raftsman_protocol::messages::consumer_group_heartbeat::TopicPartitions;
 use raftsman_types::Uuid;
 
-use super::{Current, Held, MemberState, Partitions};
+use crate::groups::consumer_protocol::Partitions;
+use crate::groups::state::consumer::{Current, Held, MemberState};
 
 /// A member's target, and what limits its next step.
 #[derive(Debug, Clone, Copy)]

@@ -10,17 +10,17 @@ use raftsman_protocol::messages::join_group::JoinGroupRequest;
 use raftsman_types::{ErrorCode, MonotonicTime, Uuid};
 use rand::Rng;
 
-use super::check::{JOINS, check_heartbeat};
+use super::check::check_heartbeat;
 use super::classic_members::supports;
 use super::draft::{DecisionInputs, Draft};
 use super::heartbeat::{MemberHeartbeat, assignment, beat, is_other, wanted_interval};
 use super::hints::AssignmentHints;
 use super::leave::leave;
 use super::timers::{MemberOf, Wait};
-use super::topics::Subscriber;
-use super::{Change, ConsumerGroup, Member, Refusal, upgrade};
+use super::{Refusal, upgrade};
 use crate::groups::classic::Group;
-use crate::groups::{Groups, Record, Reply, State, Turn};
+use crate::groups::state::consumer::{Change, ConsumerGroup, JOINS, Member};
+use crate::groups::{Groups, Record, Reply, State, Subscriber, Turn};
 use crate::runtime::Origin;
 use crate::{Client, Incident};
 

@@ -2,20 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use raftsman_metadata::{Authorizer, MetadataImage, Operation, Resource};
+use raftsman_metadata::{MetadataImage, Operation, Resource};
 use raftsman_protocol::Str;
-use raftsman_types::{BrokerId, Caller};
+use raftsman_types::BrokerId;
 
 use super::assignor::ReplicaRacks;
 use crate::ClientPattern;
-
-/// The sender of a heartbeat. Its rights decide which topics a regular expression matches, and
-/// whether the internal topics of a streams group are created.
-#[derive(Debug, Clone, PartialEq)]
-pub struct Subscriber {
-    pub caller: Caller,
-    pub authorizer: Authorizer,
-}
+use crate::groups::Subscriber;
 
 /// The topics that match, of those that the member may know of.
 pub(super) fn matching(image: &MetadataImage, subscriber: &Subscriber, pattern: &ClientPattern) -> Vec<Str> {

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use raftsman_metadata::MetadataImage;
 use raftsman_protocol::messages::consumer_group_records::ConsumerGroupTargetAssignmentMetadataValue;
 
-use super::{Change, Current, Held, MemberState};
 use crate::groups::classic::Group;
+use crate::groups::state::consumer::{Change, Current, Held, MemberState};
 
 /// The changes that make a consumer group with the classic group's members and partitions, and with
 /// its generation as the epoch. The error says why that is not possible.

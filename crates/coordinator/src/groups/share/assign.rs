@@ -2,7 +2,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use raftsman_types::Uuid;
 
-use crate::groups::consumer::Partitions;
+use crate::groups::consumer_protocol::Partitions;
 
 /// A member as the assignor sees it.
 #[derive(Debug, Clone, Copy)]

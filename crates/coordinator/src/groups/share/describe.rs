@@ -6,8 +6,8 @@ use raftsman_protocol::messages::share_group_describe::{
 };
 use raftsman_types::{ErrorCode, TopicId};
 
-use super::{ShareGroup, ShareMember};
-use crate::groups::consumer::Partitions;
+use crate::groups::consumer_protocol::Partitions;
+use crate::groups::state::share::{ShareGroup, ShareMember};
 
 /// The protocol type and the group type.
 const SHARE: &str = "share";

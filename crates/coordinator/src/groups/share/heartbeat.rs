@@ -12,10 +12,10 @@ use raftsman_protocol::messages::share_group_records::{
 use raftsman_types::{ErrorCode, TopicId, Uuid, WallTime};
 
 use super::assign::{Reader, assign};
-use super::state::Assigned;
-use super::{ShareChange, ShareGroup, ShareMember};
 use crate::groups::Record;
-use crate::groups::consumer::{Partitions, Refusal, hash_topics};
+use crate::groups::consumer::{Refusal, hash_topics};
+use crate::groups::consumer_protocol::Partitions;
+use crate::groups::state::share::{Assigned, ShareChange, ShareGroup, ShareMember};
 use crate::runtime::Origin;
 
 /// The epoch with which a member joins.

@@ -4,22 +4,16 @@
 //! member gets it: with its next heartbeat, each member has what the newest epoch gives it. What the group has done with single
 //! records is known to the partitions' leaders ([`share_partition`](crate::share_partition)).
 //!
-//! Reading order: [`ShareGroup`], `heartbeat`, `assign`, `topics`, `serve`.
+//! Reading order: `state::share`, `heartbeat`, `assign`, `topics`, `serve`.
 
 mod assign;
-mod change;
-mod config;
 mod describe;
 mod heartbeat;
 mod serve;
-mod state;
 #[cfg(test)]
 mod tests;
 mod topics;
 
-pub use change::{ShareChange, ShareChangeKey};
-pub use config::ShareGroupConfig;
 pub(super) use describe::refused_share_description;
 pub(super) use serve::{refused_share_heartbeat, share_group};
-pub use state::{ShareGroup, ShareMember};
 pub use topics::NewSharePartitions;

@@ -8,9 +8,11 @@ use raftsman_protocol::messages::share_group_heartbeat::{
 use raftsman_types::ErrorCode;
 
 use super::heartbeat::{Draft, LEAVES, check};
-use super::{ShareGroup, refused_share_description};
-use crate::groups::consumer::{MemberOf, Partitions, Refusal, Wait};
+use super::refused_share_description;
+use crate::groups::consumer::{MemberOf, Refusal, Wait};
+use crate::groups::consumer_protocol::Partitions;
 use crate::groups::pace::{calming_interval, settling_interval};
+use crate::groups::state::share::ShareGroup;
 use crate::groups::{Groups, Reply, ShareTopicsChange, State, Turn};
 use crate::runtime::Origin;
 use crate::{Client, Incident, Missed};

@@ -3,7 +3,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use raftsman_types::Uuid;
 
 use super::assign::{Reader, assign};
-use crate::groups::consumer::Partitions;
+use crate::groups::consumer_protocol::Partitions;
 
 const A: Uuid = Uuid([1; 16]);
 const B: Uuid = Uuid([2; 16]);

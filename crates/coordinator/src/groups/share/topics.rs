@@ -19,7 +19,8 @@ use raftsman_protocol::messages::share_group_records::{ShareGroupStatePartitionM
 use raftsman_types::{TopicId, Uuid};
 
 use super::heartbeat::Draft;
-use super::{ShareChange, ShareGroup, share_group};
+use super::share_group;
+use crate::groups::state::share::{ShareChange, ShareGroup};
 use crate::groups::{Call, Groups, ShareTopicsChange, Subject, Turn};
 
 /// How long a group waits for the answer to an initialization before it asks again.

@@ -15,7 +15,8 @@ use raftsman_protocol::messages::streams_group_heartbeat::TaskOffset;
 use raftsman_protocol::messages::streams_group_records::KeyValue;
 
 use super::topology::TaskPlan;
-use super::{Role, Task, Tasks};
+use crate::groups::config::Standbys;
+use crate::groups::state::streams::{Role, Task, Tasks};
 
 /// A member, as the assignor sees it.
 #[derive(Debug)]
@@ -40,14 +41,6 @@ impl<'a> Candidate<'a> {
     fn tag(&self, name: &str) -> Option<&'a str> {
         self.tags.iter().find(|tag| *tag.key == *name).map(|tag| tag.value.as_str())
     }
-}
-
-/// The copies that are kept of each task with state.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(super) struct Standbys {
-    pub count: usize,
-    /// The tags in which the processes with a task should differ.
-    pub spread_over: Vec<String>,
 }
 
 /// Gives every task to a member, and copies of each task with state to members of other processes, if there are enough. The result

@@ -5,9 +5,9 @@ use raftsman_protocol::messages::streams_group_heartbeat::{StreamsGroupHeartbeat
 use raftsman_types::ErrorCode;
 
 use super::reconcile::owns_only;
-use super::state::inputs;
-use super::{Member, Role, StreamsGroup, Task, Tasks};
-use crate::groups::consumer::{Committer, JOINS, LEAVES_FOR_NOW, Refusal, check_known_epoch};
+use crate::groups::consumer::{Committer, Refusal, check_known_epoch};
+use crate::groups::state::consumer::{JOINS, LEAVES_FOR_NOW};
+use crate::groups::state::streams::{Member, Role, StreamsGroup, Task, Tasks, inputs};
 
 /// The first version of OffsetCommit that tells an epoch from a generation.
 const COMMITS_EPOCHS_FROM: i16 = 9;

@@ -11,8 +11,7 @@ use raftsman_protocol::messages::streams_group_records::{
 use raftsman_types::ErrorCode;
 
 use super::progress::Progress;
-use super::state::of_role;
-use super::{Member, Role, StreamsGroup, Task};
+use crate::groups::state::streams::{Member, Role, StreamsGroup, Task, of_role};
 
 /// Kafka's name for an assignor that moves as few tasks as possible.
 const ASSIGNOR: &str = "sticky";

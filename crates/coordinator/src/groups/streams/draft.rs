@@ -9,12 +9,13 @@ use raftsman_types::WallTime;
 
 use super::assignor::{Candidate, assign};
 use super::progress::Progress;
-use super::reconcile::{self, Goal};
+use super::reconcile;
+use super::reconcile::Goal;
 use super::survey::Survey;
 use super::topology::TaskPlan;
-use super::{Change, Current, StreamsGroup, Task, Tasks};
 use crate::groups::Record;
 use crate::groups::consumer::DecisionInputs;
+use crate::groups::state::streams::{Change, Current, StreamsGroup, Task, Tasks};
 
 /// Kafka's names, in records, of the settings that assignments depend on.
 const STANDBY_REPLICAS: &str = "num.standby.replicas";

@@ -8,8 +8,7 @@ use raftsman_protocol::Str;
 use raftsman_protocol::messages::streams_group_heartbeat::{Endpoint, EndpointToPartitions, TopicPartition};
 use raftsman_protocol::messages::streams_group_records::Subtopology;
 
-use super::state::{inputs, of_role};
-use super::{Member, Role, StreamsGroup};
+use crate::groups::state::streams::{Member, Role, StreamsGroup, inputs, of_role};
 
 /// The partitions of all members that have an endpoint (`application.server`).
 pub(super) fn find(group: &StreamsGroup, image: &MetadataImage) -> Vec<EndpointToPartitions> {

@@ -11,12 +11,13 @@ use raftsman_protocol::messages::streams_group_records::{Endpoint, KeyValue, Str
 use raftsman_types::ErrorCode;
 
 use super::progress::Progress;
-use super::state::of_role;
 use super::survey::Survey;
 use super::topology::{Obstacle, listed};
-use super::{Change, Current, Draft, Held, Member, Role, StreamsGroup, Tasks, check, describe, endpoints};
-use crate::groups::consumer::{DecisionInputs, JOINS, LEAVES_FOR_NOW, Refusal};
+use super::{Draft, check, describe, endpoints};
+use crate::groups::consumer::{DecisionInputs, Refusal};
 use crate::groups::pace::{calming_interval, settling_interval};
+use crate::groups::state::consumer::{JOINS, LEAVES_FOR_NOW};
+use crate::groups::state::streams::{Change, Current, Held, Member, Role, StreamsGroup, Tasks, of_role};
 use crate::runtime::Now;
 
 /// The longest time between two reports of a member with warm-up tasks.
@@ -304,7 +305,7 @@ pub(super) fn leave(
     let member = find(draft, &id, request.instance_id.as_ref())?;
     if request.member_epoch == LEAVES_FOR_NOW {
         let current = member.current.as_deref().cloned().unwrap_or_default();
-        let state = crate::groups::consumer::MemberState::Stable;
+        let state = crate::groups::state::consumer::MemberState::Stable;
         draft.set_current(&id, Current { epoch: LEAVES_FOR_NOW, state, revoking: Held::new(), ..current });
     } else {
         draft.remove(&id);

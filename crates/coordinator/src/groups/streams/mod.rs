@@ -7,13 +7,11 @@
 //! another member gets it. Besides its active tasks, a member may keep copies of the state of
 //! others (standby tasks), and build up the state of tasks that will move to it (warm-up tasks).
 //!
-//! Everything but [`SoftState`] is durable. Reading order: [`StreamsGroup`], `topology`,
+//! Everything but [`SoftState`] is durable. Reading order: `state::streams`, `topology`,
 //! `assignor`, `heartbeat`, `reconcile`, `serve`.
 
 mod assignor;
-mod change;
 mod check;
-mod config;
 mod describe;
 mod draft;
 mod endpoints;
@@ -23,17 +21,12 @@ mod progress;
 mod reconcile;
 mod serve;
 mod soft;
-mod state;
 mod survey;
 mod topology;
-mod totals;
 
-pub use change::{Change, ChangeKey};
-pub use config::StreamsGroupConfig;
 pub(super) use describe::refused_description;
 pub(super) use draft::Draft;
 pub(super) use outdated::decide_outdated_tasks;
 pub(super) use serve::{refused_heartbeat, streams_group};
 pub(super) use soft::SoftState;
 pub use soft::TopicsToCreate;
-pub use state::{Current, Held, Member, Role, StreamsGroup, Task, Tasks};

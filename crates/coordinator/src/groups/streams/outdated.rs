@@ -5,15 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use raftsman_protocol::Str;
 
-use super::state::inputs;
-use super::{Current, Draft, Member, Role, StreamsGroup};
-use crate::groups::consumer::MemberState;
-use crate::groups::deleted_topics::DeletedTopics;
+use super::Draft;
+use crate::groups::state::streams::{Current, OUTDATED, Role, StreamsGroup, inputs};
 use crate::groups::{Record, State};
 use crate::runtime::DeletedTopic;
-
-/// Stored instead of the task's assignment epoch to mark it as outdated.
-pub(super) const OUTDATED: i32 = i32::MAX;
 
 /// Marks the active tasks that read one of these topics, and starts an epoch in their groups.
 pub(in crate::groups) fn decide_outdated_tasks(
@@ -50,37 +45,13 @@ pub(in crate::groups) fn decide_outdated_tasks(
     records
 }
 
-impl Current {
-    /// Whether the member has nothing to give up or to wait for. Earlier versions do not know the
-    /// mark, and store members as stable that have outdated tasks.
-    pub(super) fn is_stable(&self) -> bool {
-        self.state == MemberState::Stable && self.assigned.values().all(|since| *since != OUTDATED)
-    }
-}
-
-impl StreamsGroup {
-    /// The partitions of deleted topics that a member's outdated tasks read. The mark does not name
-    /// the topic, so all inputs of a task count if none of them is known to be deleted.
-    pub(in crate::groups) fn outdated_inputs(&self, member: &Member, deleted: &DeletedTopics) -> BTreeSet<(Str, i32)> {
-        let held = member.current.iter().flat_map(|current| current.assigned.iter().chain(&current.revoking));
-        let mut partitions = BTreeSet::new();
-        for (task, _) in held.filter(|(_, since)| **since == OUTDATED) {
-            let subtopology = self.subtopologies().iter().filter(|of| of.subtopology_id == task.subtopology);
-            let (known, others): (Vec<&Str>, Vec<&Str>) =
-                subtopology.flat_map(inputs).partition(|topic| deleted.has_name(topic));
-            let topics = if known.is_empty() { others } else { known };
-            partitions.extend(topics.into_iter().map(|topic| (topic.clone(), task.partition)));
-        }
-        partitions
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use std::sync::Arc;
 
-    use super::super::{Change, Held, Task, Tasks};
     use super::*;
+    use crate::groups::state::consumer::MemberState;
+    use crate::groups::state::streams::{Change, Held, Task, Tasks};
 
     #[test]
     fn a_mark_that_an_earlier_version_left_on_a_stable_member_goes() {

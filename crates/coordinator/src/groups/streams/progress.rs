@@ -7,7 +7,7 @@ use raftsman_protocol::Str;
 use raftsman_protocol::messages::streams_group_heartbeat::{StreamsGroupHeartbeatRequest, TaskOffset};
 use raftsman_types::MonotonicTime;
 
-use super::{Member, Role, Task};
+use crate::groups::state::streams::{Member, Role, Task};
 
 /// The offset that Kafka Streams reports if it does not know one.
 const UNKNOWN: i64 = i64::MAX;

@@ -1,6 +1,5 @@
-use super::outdated::OUTDATED;
-use super::{Current, Held, Role, Task, Tasks};
-use crate::groups::consumer::MemberState;
+use crate::groups::state::consumer::MemberState;
+use crate::groups::state::streams::{Current, Held, OUTDATED, Role, Task, Tasks};
 
 /// What a member is led to.
 #[derive(Clone, Copy)]
@@ -79,17 +78,17 @@ pub(super) fn owns_only(owned: Option<&Tasks>, held: &Held) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use super::super::Role::{Active, Standby};
+    use super::Role::{Active, Standby};
     use super::*;
 
-    fn task((role, partition): &(super::super::Role, i32)) -> Task {
+    fn task((role, partition): &(Role, i32)) -> Task {
         Task { role: *role, subtopology: "0".into(), partition: *partition }
     }
 
     #[test]
     fn a_member_gives_up_tasks_before_it_gets_others() {
         use MemberState::{Stable, Unreleased, Unrevoked};
-        type List<'a> = &'a [(super::super::Role, i32)];
+        type List<'a> = &'a [(Role, i32)];
         type Case<'a> =
             (MemberState, List<'a>, List<'a>, List<'a>, Option<List<'a>>, (i32, MemberState, List<'a>, List<'a>));
         // A member in epoch 5 that has the active tasks 0 and 1, on the way to epoch 7.

@@ -11,8 +11,10 @@ use raftsman_types::ErrorCode;
 
 use super::check::check_heartbeat;
 use super::heartbeat::{MemberHeartbeat, beat, leave, report_forbidden, shutdown_status};
-use super::{Draft, Member, StreamsGroup, TopicsToCreate, refused_description};
-use crate::groups::consumer::{DecisionInputs, JOINS, MemberOf, Refusal, Wait, consumer_group};
+use super::{Draft, TopicsToCreate, refused_description};
+use crate::groups::consumer::{DecisionInputs, MemberOf, Refusal, Wait, consumer_group};
+use crate::groups::state::consumer::JOINS;
+use crate::groups::state::streams::{Member, StreamsGroup};
 use crate::groups::{Call, Groups, Record, Reply, State, Subscriber, Turn};
 use crate::runtime::Origin;
 use crate::{Client, Incident};

@@ -5,9 +5,10 @@ use raftsman_metadata::MetadataImage;
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::streams_group_records::StreamsGroupTopologyValue;
 
-use super::StreamsGroup;
-use super::topology::{self, Obstacle, TaskPlan};
+use super::topology;
+use super::topology::{Obstacle, TaskPlan};
 use crate::groups::consumer::hash_topics;
+use crate::groups::state::streams::StreamsGroup;
 
 /// The result of checking a topology against the cluster's topics. It is cached until either
 /// changes, so that the cost of a heartbeat does not grow with the topology.

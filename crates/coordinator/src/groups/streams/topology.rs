@@ -9,7 +9,7 @@ use raftsman_protocol::messages::streams_group_records::{
     CopartitionGroup, StreamsGroupTopologyValue, Subtopology, TopicInfo,
 };
 
-use super::state::inputs;
+use crate::groups::state::streams::inputs;
 
 /// How many topics a message names; the others are only counted.
 const TOPICS_IN_MESSAGES: usize = 10;

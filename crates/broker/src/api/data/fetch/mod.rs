@@ -1,12 +1,10 @@
 //! Fetch (key 1): reads committed records, and waits if there are too few (KIP-74). Reading order:
-//! [`partitions`], [`sessions`], [`reading`], [`response`].
+//! `api::fetch_sessions`, [`reading`], [`response`].
 
 mod empty_batches;
 mod nearest;
-mod partitions;
 mod reading;
 mod response;
-mod sessions;
 
 use std::time::Duration;
 
@@ -15,12 +13,10 @@ use raftsman_records::LegacyFormat;
 use raftsman_replica::Fetched;
 use raftsman_types::ErrorCode;
 
-use self::partitions::Partitions;
 use self::reading::{FetchParameters, PartitionRead, PartitionReads};
-use self::sessions::Fetch;
-pub use self::sessions::FetchSessions;
 use crate::api::authorize::{Operation, Resource};
 use crate::api::data::down_conversion;
+use crate::api::fetch_sessions::{Fetch, Partitions};
 use crate::api::metadata_lag::await_metadata;
 use crate::api::{Answered, Close, Context};
 

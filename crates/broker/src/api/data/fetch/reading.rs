@@ -8,11 +8,10 @@ use tokio::time::Instant;
 
 use super::empty_batches::fetch_records;
 use super::nearest::{is_in_sync, nearest};
-use super::partitions::{PartitionNumber, TopicKey};
-use super::sessions::Session;
 use crate::api::Context;
 use crate::api::authorize::{Operation, Resource};
 use crate::api::data::down_conversion;
+use crate::api::fetch_sessions::{PartitionNumber, Session, TopicKey};
 
 /// From this version on a request has a limit for the whole answer, and one batch may exceed it
 /// (KIP-74).

@@ -5,11 +5,10 @@ use raftsman_protocol::messages::fetch::{
 };
 use raftsman_types::ErrorCode;
 
-use super::partitions::TopicKey;
 use super::reading::{PartitionRead, PartitionReads};
-use super::sessions::Fetch;
 use crate::api::Context;
 use crate::api::cluster::leader_hints::LeaderHints;
+use crate::api::fetch_sessions::{Fetch, TopicKey};
 
 /// From this version on an answer can name the leader (KIP-595), and from the next one on its
 /// address (KIP-951).

@@ -12,21 +12,11 @@ use raftsman_protocol::Str;
 use raftsman_types::Uuid;
 
 pub(super) use self::racks::ReplicaRacks;
-use super::Partitions;
+use crate::groups::Assignor;
+use crate::groups::consumer_protocol::Partitions;
 
 /// A partition, by its topic's id and its index.
 type PartitionId = (Uuid, i32);
-
-/// A way to divide partitions.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Assignor {
-    /// Members get equal numbers of partitions, give or take one. Where possible, they get
-    /// partitions with a replica in their rack and keep those they have.
-    Uniform,
-    /// Each member gets a range of each topic, so that partitions with the same index go to one
-    /// member.
-    Range,
-}
 
 /// A member, as assignors see it.
 #[derive(Debug)]
@@ -44,20 +34,6 @@ pub(super) struct Candidate<'a> {
 }
 
 impl Assignor {
-    pub const ALL: &'static [Assignor] = &[Assignor::Uniform, Assignor::Range];
-
-    pub fn from_name(name: &str) -> Option<Assignor> {
-        Assignor::ALL.iter().find(|assignor| assignor.name() == name).copied()
-    }
-
-    /// The name in settings and requests.
-    pub fn name(self) -> &'static str {
-        match self {
-            Assignor::Uniform => "uniform",
-            Assignor::Range => "range",
-        }
-    }
-
     /// Gives every partition of the topics (`counts`) to a member that subscribes to it. The result has the order of the
     /// members.
     pub(super) fn assign(

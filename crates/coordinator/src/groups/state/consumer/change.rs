@@ -12,7 +12,8 @@ use raftsman_protocol::messages::consumer_group_records::{
 };
 use raftsman_protocol::{EncodeError, Message, Reader, Str};
 
-use super::{Current, Held, MemberState, Partitions};
+use super::{Current, Held, MemberState};
+use crate::groups::consumer_protocol::Partitions;
 use crate::runtime::{RecordError, read_versioned, versioned};
 
 const EPOCH: i16 = 3;
@@ -52,7 +53,7 @@ pub enum Change {
 pub struct ChangeKey(i16, Str);
 
 impl Change {
-    pub(in crate::groups) fn key(&self) -> ChangeKey {
+    pub(crate) fn key(&self) -> ChangeKey {
         let (kind, name) = match self {
             Change::Epoch(_) => (EPOCH, None),
             Change::PartitionMetadata { .. } => (PARTITION_METADATA, None),
@@ -65,7 +66,7 @@ impl Change {
         ChangeKey(kind, name.cloned().unwrap_or_default())
     }
 
-    pub(in crate::groups) fn encode(&self, group: &Str) -> Result<(Bytes, Option<Bytes>), EncodeError> {
+    pub(crate) fn encode(&self, group: &Str) -> Result<(Bytes, Option<Bytes>), EncodeError> {
         let group_id = group.clone();
         Ok(match self {
             Change::Epoch(value) => (versioned(&ConsumerGroupMetadataKey { group_id }, EPOCH)?, bytes(value.as_ref())?),
@@ -98,7 +99,7 @@ impl Change {
     }
 
     /// Reads a record whose key has this version. Returns `None` if it is of another kind.
-    pub(in crate::groups) fn decode(
+    pub(crate) fn decode(
         kind: i16,
         key: &mut Reader,
         value: Option<Bytes>,
@@ -230,7 +231,7 @@ fn held_value(held: &Held) -> Vec<TopicPartitions> {
 }
 
 impl MemberState {
-    pub(in crate::groups) fn from_code(code: i8) -> MemberState {
+    pub(crate) fn from_code(code: i8) -> MemberState {
         match code {
             0 => MemberState::Stable,
             1 => MemberState::Unrevoked,
@@ -239,7 +240,7 @@ impl MemberState {
         }
     }
 
-    pub(in crate::groups) fn code(self) -> i8 {
+    pub(crate) fn code(self) -> i8 {
         match self {
             MemberState::Stable => 0,
             MemberState::Unrevoked => 1,

@@ -11,9 +11,8 @@ use raftsman_protocol::messages::streams_group_records::{
 };
 use raftsman_protocol::{EncodeError, Message, Reader, Str};
 
-use super::state::of_role;
-use super::{Current, Held, Role, Task, Tasks};
-use crate::groups::consumer::MemberState;
+use super::{Current, Held, Role, Task, Tasks, of_role};
+use crate::groups::state::consumer::MemberState;
 use crate::runtime::{RecordError, read_versioned, versioned};
 
 const EPOCH: i16 = 17;
@@ -47,7 +46,7 @@ pub enum Change {
 pub struct ChangeKey(i16, Str);
 
 impl Change {
-    pub(in crate::groups) fn key(&self) -> ChangeKey {
+    pub(crate) fn key(&self) -> ChangeKey {
         let (kind, member) = match self {
             Change::Epoch(_) => (EPOCH, None),
             Change::Topology(_) => (TOPOLOGY, None),
@@ -59,7 +58,7 @@ impl Change {
         ChangeKey(kind, member.cloned().unwrap_or_default())
     }
 
-    pub(in crate::groups) fn encode(&self, group: &Str) -> Result<(Bytes, Option<Bytes>), EncodeError> {
+    pub(crate) fn encode(&self, group: &Str) -> Result<(Bytes, Option<Bytes>), EncodeError> {
         let group_id = group.clone();
         Ok(match self {
             Change::Epoch(value) => (versioned(&StreamsGroupMetadataKey { group_id }, EPOCH)?, bytes(value.as_ref())?),
@@ -86,7 +85,7 @@ impl Change {
     }
 
     /// Reads a record whose key has this version. Returns `None` if it is of another kind.
-    pub(in crate::groups) fn decode(
+    pub(crate) fn decode(
         kind: i16,
         key: &mut Reader,
         value: Option<Bytes>,

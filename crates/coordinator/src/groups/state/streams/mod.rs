@@ -1,3 +1,6 @@
+mod change;
+mod totals;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -7,10 +10,13 @@ use raftsman_protocol::messages::streams_group_records::{
     StreamsGroupTopologyValue, Subtopology,
 };
 
-use super::Change;
-use super::totals::Totals;
-use crate::groups::consumer::{LEAVES_FOR_NOW, MemberState};
-use crate::groups::members::Members;
+pub use self::change::{Change, ChangeKey};
+use self::totals::Totals;
+use super::consumer::{LEAVES_FOR_NOW, MemberState};
+use super::members::Members;
+
+/// Stored instead of the task's assignment epoch to mark it as outdated.
+pub(crate) const OUTDATED: i32 = i32::MAX;
 
 /// What a member does with a task.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -33,7 +39,7 @@ pub struct Task {
 
 impl Task {
     /// The task without its role.
-    pub(super) fn id(&self) -> (&Str, i32) {
+    pub(crate) fn id(&self) -> (&Str, i32) {
         (&self.subtopology, self.partition)
     }
 }
@@ -47,10 +53,10 @@ pub type Held = BTreeMap<Task, i32>;
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct StreamsGroup {
     /// The group's epoch, and what its assignment was made for. Without it, there is no group.
-    pub(super) epoch: Option<StreamsGroupMetadataValue>,
-    pub(super) topology: Option<Arc<StreamsGroupTopologyValue>>,
+    pub(crate) epoch: Option<StreamsGroupMetadataValue>,
+    pub(crate) topology: Option<Arc<StreamsGroupTopologyValue>>,
     /// The epoch of the target assignment, and when it was made.
-    pub(super) assignment: Option<StreamsGroupTargetAssignmentMetadataValue>,
+    pub(crate) assignment: Option<StreamsGroupTargetAssignmentMetadataValue>,
     members: Members<Member>,
 }
 
@@ -58,11 +64,11 @@ pub struct StreamsGroup {
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Member {
     /// The member's client and process. The member exists only if this is set.
-    pub(super) metadata: Option<Arc<StreamsGroupMemberMetadataValue>>,
+    pub(crate) metadata: Option<Arc<StreamsGroupMemberMetadataValue>>,
     /// Its part of the target assignment.
-    pub(super) target: Option<Arc<Tasks>>,
+    pub(crate) target: Option<Arc<Tasks>>,
     /// Its current assignment.
-    pub(super) current: Option<Arc<Current>>,
+    pub(crate) current: Option<Arc<Current>>,
     /// [`Current::is_stable`], kept so that a heartbeat does not cost as much as the member's tasks.
     is_stable: bool,
 }
@@ -81,7 +87,7 @@ pub struct Current {
 
 impl StreamsGroup {
     /// Applies a record. Cannot fail: a tombstone for what is not there changes nothing.
-    pub(in crate::groups) fn replay(&mut self, change: &Change) {
+    pub(crate) fn replay(&mut self, change: &Change) {
         match change {
             Change::Epoch(value) => self.epoch = value.clone(),
             Change::Topology(value) => self.topology = value.clone(),
@@ -110,7 +116,7 @@ impl StreamsGroup {
     }
 
     /// The wall time of the target assignment; 0 if it is not known.
-    pub(in crate::groups) fn assigned_at_ms(&self) -> i64 {
+    pub(crate) fn assigned_at_ms(&self) -> i64 {
         self.assignment.as_ref().map_or(0, |value| value.assignment_timestamp)
     }
 
@@ -127,21 +133,21 @@ impl StreamsGroup {
         self.size() == 0
     }
 
-    pub(super) fn size(&self) -> usize {
+    pub(crate) fn size(&self) -> usize {
         self.members.count()
     }
 
-    pub(super) fn totals(&self) -> &Totals {
+    pub(crate) fn totals(&self) -> &Totals {
         self.members.totals()
     }
 
     /// The member with this `group.instance.id`.
-    pub(super) fn static_member(&self, instance_id: &str) -> Option<(&Str, &Member)> {
+    pub(crate) fn static_member(&self, instance_id: &str) -> Option<(&Str, &Member)> {
         self.members.by_instance(instance_id)
     }
 
     /// Whether all topics are there that the topology needs, so that there can be tasks.
-    pub(super) fn is_ready(&self) -> bool {
+    pub(crate) fn is_ready(&self) -> bool {
         let validated = self.epoch.as_ref().map(|value| value.validated_topology_epoch);
         self.topology.as_ref().is_some_and(|topology| Some(topology.epoch) == validated)
     }
@@ -162,12 +168,12 @@ impl StreamsGroup {
     }
 
     /// Whether every member has what the newest epoch gives it, except for static members that have left for now.
-    pub(super) fn is_settled(&self) -> bool {
+    pub(crate) fn is_settled(&self) -> bool {
         let (epoch, settled) = (self.assignment_epoch(), &self.totals().settled);
         self.epoch() == epoch && settled.count(&epoch) + settled.count(&LEAVES_FOR_NOW) == self.size()
     }
 
-    pub(super) fn subtopologies(&self) -> &[Subtopology] {
+    pub(crate) fn subtopologies(&self) -> &[Subtopology] {
         self.topology.as_ref().map(|topology| topology.subtopologies.as_slice()).unwrap_or_default()
     }
 
@@ -177,7 +183,7 @@ impl StreamsGroup {
     }
 
     /// All topics that the application cannot do without.
-    pub(super) fn needed_topics(&self) -> BTreeSet<Str> {
+    pub(crate) fn needed_topics(&self) -> BTreeSet<Str> {
         let changelogs = self.subtopologies().iter().flat_map(|subtopology| &subtopology.state_changelog_topics);
         let mut topics = self.input_topics();
         topics.extend(changelogs.map(|topic| topic.name.clone()));
@@ -186,7 +192,7 @@ impl StreamsGroup {
 }
 
 /// The topics that a subtopology reads.
-pub(super) fn inputs(subtopology: &Subtopology) -> impl Iterator<Item = &Str> {
+pub(crate) fn inputs(subtopology: &Subtopology) -> impl Iterator<Item = &Str> {
     let repartitioned = subtopology.repartition_source_topics.iter().map(|topic| &topic.name);
     subtopology.source_topics.iter().chain(repartitioned)
 }
@@ -197,7 +203,7 @@ impl Member {
     }
 
     /// The process that it is a thread of. Threads of a process share its state on disk.
-    pub(super) fn process_id(&self) -> &str {
+    pub(crate) fn process_id(&self) -> &str {
         self.metadata.as_ref().map_or("", |metadata| metadata.process_id.as_str())
     }
 
@@ -207,24 +213,32 @@ impl Member {
     }
 
     /// The warm-up tasks in its target.
-    pub(super) fn warmups(&self) -> impl Iterator<Item = &Task> {
+    pub(crate) fn warmups(&self) -> impl Iterator<Item = &Task> {
         // Tasks are ordered by role, and this role is the last.
         let first = || Task { role: Role::Warmup, subtopology: Str::default(), partition: i32::MIN };
         self.target.iter().flat_map(move |target| target.range(first()..))
     }
 
-    pub(super) fn is_reconciled_to(&self, epoch: i32) -> bool {
+    pub(crate) fn is_reconciled_to(&self, epoch: i32) -> bool {
         self.is_stable && self.epoch() == epoch
     }
 
     /// Whether it has to give up tasks first.
-    pub(super) fn is_revoking(&self) -> bool {
+    pub(crate) fn is_revoking(&self) -> bool {
         self.current.as_ref().is_some_and(|current| current.state == MemberState::Unrevoked)
     }
 }
 
+impl Current {
+    /// Whether the member has nothing to give up or to wait for. Earlier versions do not know the
+    /// mark, and store members as stable that have outdated tasks.
+    pub(crate) fn is_stable(&self) -> bool {
+        self.state == MemberState::Stable && self.assigned.values().all(|since| *since != OUTDATED)
+    }
+}
+
 /// The tasks of one role, by subtopology.
-pub(super) fn of_role<'a>(tasks: impl IntoIterator<Item = &'a Task>, role: Role) -> BTreeMap<Str, Vec<i32>> {
+pub(crate) fn of_role<'a>(tasks: impl IntoIterator<Item = &'a Task>, role: Role) -> BTreeMap<Str, Vec<i32>> {
     let mut grouped: BTreeMap<Str, Vec<i32>> = BTreeMap::new();
     for task in tasks.into_iter().filter(|task| task.role == role) {
         grouped.entry(task.subtopology.clone()).or_default().push(task.partition);

@@ -1,21 +1,27 @@
+mod change;
+mod totals;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use imbl::OrdMap;
-use raftsman_metadata::MetadataImage;
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::consumer_group_records::{
     ConsumerGroupMemberMetadataValue, ConsumerGroupMetadataValue, ConsumerGroupRegularExpressionValue,
     ConsumerGroupTargetAssignmentMetadataValue,
 };
-use raftsman_types::{TopicId, Uuid};
+use raftsman_types::Uuid;
 
-use super::check::LEAVES_FOR_NOW;
-use super::totals::Totals;
-use super::{Change, Partitions};
+pub use self::change::{Change, ChangeKey};
+use self::totals::Totals;
+use super::members::Members;
 use crate::ClientPattern;
-use crate::groups::deleted_topics::DeletedTopics;
-use crate::groups::members::Members;
+use crate::groups::consumer_protocol::Partitions;
+
+/// The epoch with which a member joins.
+pub(crate) const JOINS: i32 = 0;
+/// The epoch with which a static member leaves temporarily.
+pub(crate) const LEAVES_FOR_NOW: i32 = -2;
 
 /// Partitions by topic id, each with the epoch in which the member got it.
 pub type Held = BTreeMap<Uuid, BTreeMap<i32, i32>>;
@@ -25,25 +31,25 @@ pub type Held = BTreeMap<Uuid, BTreeMap<i32, i32>>;
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct ConsumerGroup {
     /// The group's epoch, and a hash of the topics that its assignment was made for. Without it, there is no group.
-    pub(super) epoch: Option<ConsumerGroupMetadataValue>,
+    pub(crate) epoch: Option<ConsumerGroupMetadataValue>,
     /// The epoch of the target assignment, and when it was made.
-    pub(super) assignment: Option<ConsumerGroupTargetAssignmentMetadataValue>,
+    pub(crate) assignment: Option<ConsumerGroupTargetAssignmentMetadataValue>,
     members: Members<Member>,
     /// The topics that match each regular expression.
-    pub(super) patterns: OrdMap<Str, Arc<ConsumerGroupRegularExpressionValue>>,
+    pub(crate) patterns: OrdMap<Str, Arc<ConsumerGroupRegularExpressionValue>>,
     /// Whether there is a record that only Kafka 4.0 needs. It is deleted with the next change.
-    pub(super) has_partition_metadata: bool,
+    pub(crate) has_partition_metadata: bool,
 }
 
 /// What is stored of a member.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Member {
     /// The member's subscription and client. The member exists only if this is set.
-    pub(super) subscription: Option<Arc<ConsumerGroupMemberMetadataValue>>,
+    pub(crate) subscription: Option<Arc<ConsumerGroupMemberMetadataValue>>,
     /// Its part of the target assignment.
-    pub(super) target: Option<Arc<Partitions>>,
+    pub(crate) target: Option<Arc<Partitions>>,
     /// Its current assignment.
-    pub(super) current: Option<Arc<Current>>,
+    pub(crate) current: Option<Arc<Current>>,
 }
 
 /// The partitions that a member has, and how far it has followed the target assignment.
@@ -74,7 +80,7 @@ pub enum MemberState {
 
 impl ConsumerGroup {
     /// Applies a record. Cannot fail: a tombstone for what is not there changes nothing.
-    pub(in crate::groups) fn replay(&mut self, change: &Change) {
+    pub(crate) fn replay(&mut self, change: &Change) {
         match change {
             Change::Epoch(value) => self.epoch = value.clone(),
             Change::PartitionMetadata { is_there } => self.has_partition_metadata = *is_there,
@@ -106,11 +112,11 @@ impl ConsumerGroup {
     }
 
     /// The wall time of the target assignment; 0 if it is not known.
-    pub(in crate::groups) fn assigned_at_ms(&self) -> i64 {
+    pub(crate) fn assigned_at_ms(&self) -> i64 {
         self.assignment.as_ref().map_or(0, |value| value.assignment_timestamp)
     }
 
-    pub(super) fn metadata_hash(&self) -> i64 {
+    pub(crate) fn metadata_hash(&self) -> i64 {
         self.epoch.as_ref().map_or(0, |value| value.metadata_hash)
     }
 
@@ -127,16 +133,16 @@ impl ConsumerGroup {
         self.size() == 0
     }
 
-    pub(super) fn size(&self) -> usize {
+    pub(crate) fn size(&self) -> usize {
         self.members.count()
     }
 
-    pub(super) fn totals(&self) -> &Totals {
+    pub(crate) fn totals(&self) -> &Totals {
         self.members.totals()
     }
 
     /// The member with this `group.instance.id`.
-    pub(super) fn static_member(&self, instance_id: &str) -> Option<(&Str, &Member)> {
+    pub(crate) fn static_member(&self, instance_id: &str) -> Option<(&Str, &Member)> {
         self.members.by_instance(instance_id)
     }
 
@@ -154,30 +160,30 @@ impl ConsumerGroup {
     }
 
     /// Whether every member has what the newest epoch gives it, except for static members that have left for now.
-    pub(super) fn is_settled(&self) -> bool {
+    pub(crate) fn is_settled(&self) -> bool {
         let (epoch, settled) = (self.assignment_epoch(), &self.totals().settled);
         self.epoch() == epoch && settled.count(&epoch) + settled.count(&LEAVES_FOR_NOW) == self.size()
     }
 
     /// Whether a single member gets all partitions.
-    pub(super) fn has_one_owner(&self) -> bool {
+    pub(crate) fn has_one_owner(&self) -> bool {
         self.totals().owners == 1
     }
 
     /// Whether any member has or gets partitions.
-    pub(super) fn has_partitions(&self) -> bool {
+    pub(crate) fn has_partitions(&self) -> bool {
         self.totals().owners > 0 || !self.totals().held.is_empty()
     }
 
     /// The partitions in a member's target that it has to wait for, because others still have them.
-    pub(super) fn taken_from<'a>(&'a self, member: &'a Member) -> impl Iterator<Item = (Uuid, i32)> {
+    pub(crate) fn taken_from<'a>(&'a self, member: &'a Member) -> impl Iterator<Item = (Uuid, i32)> {
         let target = member.target.iter().flat_map(|target| target.iter());
         let wanted = target.flat_map(|(topic, indexes)| indexes.iter().map(move |index| (*topic, *index)));
         wanted.filter(move |place| !member.holds(&place.0, place.1) && self.totals().held.count(place) > 0)
     }
 
     /// The topics that a member subscribes to, by name or pattern. They need not exist.
-    pub(super) fn topics_of<'a>(&'a self, member: &'a Member) -> impl Iterator<Item = &'a Str> {
+    pub(crate) fn topics_of<'a>(&'a self, member: &'a Member) -> impl Iterator<Item = &'a Str> {
         let subscription = member.subscription.as_deref();
         let pattern = subscription.and_then(|subscription| subscription.subscribed_topic_regex.as_ref());
         let matching = pattern.and_then(|pattern| self.patterns.get(pattern));
@@ -192,7 +198,7 @@ impl ConsumerGroup {
     }
 
     /// Whether anyone subscribes to one of these topics, or would if it existed.
-    pub(super) fn reads_any(&self, names: &[Arc<str>]) -> bool {
+    pub(crate) fn reads_any(&self, names: &[Arc<str>]) -> bool {
         let mut patterns = self.totals().patterns.keys().filter_map(|pattern| ClientPattern::of_topics(pattern).ok());
         names.iter().any(|name| self.totals().names.count::<str>(name) > 0)
             || patterns.any(|pattern| names.iter().any(|name| pattern.matches(name)))
@@ -204,16 +210,16 @@ impl Member {
         self.current.as_ref().map_or(0, |current| current.epoch)
     }
 
-    pub(super) fn instance_id(&self) -> Option<&Str> {
+    pub(crate) fn instance_id(&self) -> Option<&Str> {
         self.subscription.as_ref()?.instance_id.as_ref()
     }
 
     /// Its `client.rack`, or empty.
-    pub(super) fn rack(&self) -> &str {
+    pub(crate) fn rack(&self) -> &str {
         self.subscription.as_ref().and_then(|subscription| subscription.rack_id.as_deref()).unwrap_or_default()
     }
 
-    pub(super) fn pattern(&self) -> Option<&Str> {
+    pub(crate) fn pattern(&self) -> Option<&Str> {
         self.subscription.as_ref()?.subscribed_topic_regex.as_ref()
     }
 
@@ -227,43 +233,16 @@ impl Member {
         self.current.iter().flat_map(|current| current.held())
     }
 
-    pub(in crate::groups) fn holds(&self, topic: &Uuid, partition: i32) -> bool {
+    pub(crate) fn holds(&self, topic: &Uuid, partition: i32) -> bool {
         self.current.as_ref().is_some_and(|current| current.held_since(topic, partition).is_some())
     }
 
-    /// The partitions of deleted topics that the member still holds, by topic name. If a topic's
-    /// name is unknown, all names that the member subscribes to are used.
-    pub(in crate::groups) fn held_of_deleted_topics(
-        &self,
-        image: &MetadataImage,
-        deleted: &DeletedTopics,
-    ) -> BTreeSet<(Str, i32)> {
-        let topics = self.current.iter().flat_map(|current| current.assigned.iter().chain(&current.revoking));
-        let mut held = BTreeSet::new();
-        for (id, partitions) in topics.filter(|(id, _)| image.topic(TopicId(**id)).is_none()) {
-            for name in deleted.name_of(id).map_or_else(|| self.subscribed_names(image), |name| vec![name.clone()]) {
-                held.extend(partitions.keys().map(|index| (name.clone(), *index)));
-            }
-        }
-        held
-    }
-
-    /// The names that it subscribes to, with those that its pattern matches now.
-    fn subscribed_names(&self, image: &MetadataImage) -> Vec<Str> {
-        let named = self.subscription.iter().flat_map(|subscription| &subscription.subscribed_topic_names);
-        let mut names: Vec<Str> = named.cloned().collect();
-        if let Some(Ok(pattern)) = self.pattern().map(|pattern| ClientPattern::of_topics(pattern)) {
-            names.extend(image.topic_ids.keys().filter(|name| pattern.matches(name)).map(|name| Str::copy_from(name)));
-        }
-        names
-    }
-
-    pub(super) fn is_reconciled_to(&self, epoch: i32) -> bool {
+    pub(crate) fn is_reconciled_to(&self, epoch: i32) -> bool {
         self.current.as_ref().is_some_and(|current| current.state == MemberState::Stable && current.epoch == epoch)
     }
 
     /// Whether it has to give up partitions first.
-    pub(super) fn is_revoking(&self) -> bool {
+    pub(crate) fn is_revoking(&self) -> bool {
         self.current.as_ref().is_some_and(|current| current.state == MemberState::Unrevoked)
     }
 }
@@ -276,13 +255,13 @@ impl Current {
     }
 
     /// The epoch in which the member got a partition that it still has.
-    pub(super) fn held_since(&self, topic: &Uuid, partition: i32) -> Option<i32> {
+    pub(crate) fn held_since(&self, topic: &Uuid, partition: i32) -> Option<i32> {
         let since = |held: &Held| held.get(topic)?.get(&partition).copied();
         since(&self.assigned).or_else(|| since(&self.revoking))
     }
 }
 
 /// The partitions without their epochs.
-pub(super) fn partitions_of(held: &Held) -> Partitions {
+pub(crate) fn partitions_of(held: &Held) -> Partitions {
     held.iter().map(|(topic, partitions)| (*topic, partitions.keys().copied().collect())).collect()
 }

@@ -1,3 +1,5 @@
+mod change;
+
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -8,32 +10,32 @@ use raftsman_protocol::messages::share_group_records::{
 };
 use raftsman_types::Uuid;
 
-use super::ShareChange;
-use crate::groups::consumer::Partitions;
-use crate::groups::members::{Members, StoredMember};
-use crate::groups::tally::{Delta, Tally};
+pub use self::change::{ShareChange, ShareChangeKey};
+use super::members::{Members, StoredMember};
+use super::tally::{Delta, Tally};
+use crate::groups::consumer_protocol::Partitions;
 
 /// What is stored of a share group. Each field is one record, or a map of them by their keys.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct ShareGroup {
     /// The group's epoch, and a hash of the topics that its assignment was made for. Without it, there is no group.
-    pub(super) epoch: Option<ShareGroupMetadataValue>,
+    pub(crate) epoch: Option<ShareGroupMetadataValue>,
     /// The epoch of the target assignment, and when it was made.
-    pub(super) assignment: Option<ShareGroupTargetAssignmentMetadataValue>,
+    pub(crate) assignment: Option<ShareGroupTargetAssignmentMetadataValue>,
     members: Members<ShareMember>,
     /// The topics for which partition leaders may have stored state for the group.
-    pub(super) topics: Option<Arc<ShareGroupStatePartitionMetadataValue>>,
+    pub(crate) topics: Option<Arc<ShareGroupStatePartitionMetadataValue>>,
 }
 
 /// What is stored of a member.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct ShareMember {
     /// The member's subscription and client. The member exists only if this is set.
-    pub(super) subscription: Option<Arc<ShareGroupMemberMetadataValue>>,
+    pub(crate) subscription: Option<Arc<ShareGroupMemberMetadataValue>>,
     /// Its part of the target assignment.
-    pub(super) target: Option<Arc<Partitions>>,
+    pub(crate) target: Option<Arc<Partitions>>,
     /// The assignment that it was last sent.
-    pub(super) current: Option<Arc<Assigned>>,
+    pub(crate) current: Option<Arc<Assigned>>,
 }
 
 /// The partitions that a member knows of.
@@ -47,7 +49,7 @@ pub struct Assigned {
 
 impl ShareGroup {
     /// Applies a record. Cannot fail: a tombstone for what is not there changes nothing.
-    pub(in crate::groups) fn replay(&mut self, change: &ShareChange) {
+    pub(crate) fn replay(&mut self, change: &ShareChange) {
         match change {
             ShareChange::Epoch(value) => self.epoch = value.clone(),
             ShareChange::AssignmentEpoch(value) => self.assignment = value.clone(),
@@ -74,7 +76,7 @@ impl ShareGroup {
         self.assignment.as_ref().map_or(0, |value| value.assignment_epoch)
     }
 
-    pub(super) fn metadata_hash(&self) -> i64 {
+    pub(crate) fn metadata_hash(&self) -> i64 {
         self.epoch.as_ref().map_or(0, |value| value.metadata_hash)
     }
 
@@ -91,7 +93,7 @@ impl ShareGroup {
         self.size() == 0
     }
 
-    pub(super) fn size(&self) -> usize {
+    pub(crate) fn size(&self) -> usize {
         self.members.count()
     }
 
@@ -106,7 +108,7 @@ impl ShareGroup {
     }
 
     /// Whether anyone subscribes to one of these topics.
-    pub(super) fn reads_any(&self, names: &[Arc<str>]) -> bool {
+    pub(crate) fn reads_any(&self, names: &[Arc<str>]) -> bool {
         names.iter().any(|name| self.members.totals().count::<str>(name) > 0)
     }
 
@@ -117,7 +119,7 @@ impl ShareGroup {
     }
 
     /// Tombstones for everything.
-    pub(in crate::groups) fn tombstones(&self) -> Vec<ShareChange> {
+    pub(crate) fn tombstones(&self) -> Vec<ShareChange> {
         let mut changes: Vec<ShareChange> = self.members.stored().flat_map(ShareChange::removal_of).collect();
         changes.extend([ShareChange::Topics(None), ShareChange::AssignmentEpoch(None), ShareChange::Epoch(None)]);
         changes
@@ -144,7 +146,7 @@ impl ShareMember {
         self.current.as_ref().map_or(0, |current| current.epoch)
     }
 
-    pub(super) fn topics(&self) -> &[Str] {
+    pub(crate) fn topics(&self) -> &[Str] {
         self.subscription
             .as_deref()
             .map(|subscription| subscription.subscribed_topic_names.as_slice())

@@ -4,7 +4,7 @@ use raftsman_metadata::MetadataImage;
 use raftsman_settings::{group, node};
 use raftsman_types::BrokerId;
 
-use crate::groups::consumer::Bounded;
+use super::Bounded;
 
 /// Settings of share groups. Each field names its key in `server.properties`; the defaults are Kafka's.
 #[derive(Debug, Clone, PartialEq)]
@@ -35,17 +35,17 @@ impl Default for ShareGroupConfig {
 
 impl ShareGroupConfig {
     /// How long a member of this group may be silent.
-    pub(super) fn session_timeout(&self, image: &MetadataImage, group_id: &str) -> Duration {
+    pub(crate) fn session_timeout(&self, image: &MetadataImage, group_id: &str) -> Duration {
         self.session_timeout.of_group(image, group_id, group::SHARE_SESSION_TIMEOUT_MS)
     }
 
     /// How often members of this group send heartbeats.
-    pub(super) fn heartbeat_interval(&self, image: &MetadataImage, group_id: &str) -> Duration {
+    pub(crate) fn heartbeat_interval(&self, image: &MetadataImage, group_id: &str) -> Duration {
         self.heartbeat_interval.of_group(image, group_id, group::SHARE_HEARTBEAT_INTERVAL_MS)
     }
 
     /// The least time between two assignments of this group.
-    pub(super) fn assignment_interval(&self, image: &MetadataImage, group_id: &str) -> Duration {
+    pub(crate) fn assignment_interval(&self, image: &MetadataImage, group_id: &str) -> Duration {
         let of_broker = self.assignment_interval.changed(image, self.broker, node::GROUP_SHARE_ASSIGNMENT_INTERVAL_MS);
         of_broker.of_group(image, group_id, group::SHARE_ASSIGNMENT_INTERVAL_MS)
     }

@@ -3,10 +3,9 @@ use std::collections::BTreeSet;
 use raftsman_protocol::Str;
 use raftsman_types::Uuid;
 
-use super::check::LEAVES_FOR_NOW;
-use super::{Member, MemberState};
-use crate::groups::members::StoredMember;
-use crate::groups::tally::{Delta, Tally};
+use super::{LEAVES_FOR_NOW, Member, MemberState};
+use crate::groups::state::members::StoredMember;
+use crate::groups::state::tally::{Delta, Tally};
 
 /// Totals over the members of a consumer group.
 #[derive(Debug, Clone, Default, PartialEq)]

@@ -1,3 +1,13 @@
+//! The records of `__consumer_offsets`, and the state that replaying them gives. The rules that
+//! decide records are in the modules of each kind of group.
+
+pub mod consumer;
+mod members;
+mod record;
+pub mod share;
+pub mod streams;
+mod tally;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use raftsman_protocol::Str;
@@ -5,11 +15,11 @@ use raftsman_protocol::messages::group_metadata_record::GroupMetadataValue;
 use raftsman_protocol::messages::offset_commit_record::OffsetCommitValue;
 use raftsman_types::Uuid;
 
-use super::consumer::ConsumerGroup;
-use super::share::ShareGroup;
-use super::streams::StreamsGroup;
-use super::tally::{Delta, Tally};
-use super::{Record, StreamsChange};
+use self::consumer::ConsumerGroup;
+pub use self::record::{Record, RecordKey, Subject};
+use self::share::ShareGroup;
+use self::streams::StreamsGroup;
+use self::tally::{Delta, Tally};
 
 /// The result of replaying one `__consumer_offsets` partition. Only [`State::replay`] changes it.
 #[derive(Debug, Clone, Default, PartialEq)]
@@ -77,7 +87,7 @@ impl State {
                 let stored = self.groups.entry(group.clone()).or_default();
                 let streams = stored.streams.get_or_insert_default();
                 let mut count_inputs = |streams: &StreamsGroup, delta| {
-                    if matches!(change, StreamsChange::Topology(_)) {
+                    if matches!(change, streams::Change::Topology(_)) {
                         let inputs = streams.input_topics().into_iter();
                         self.readers.change(inputs.map(|topic| (topic, group.clone())), delta);
                     }

@@ -3,9 +3,9 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use raftsman_protocol::Str;
 
 use super::{Member, Role, Task};
-use crate::groups::consumer::LEAVES_FOR_NOW;
-use crate::groups::members::StoredMember;
-use crate::groups::tally::{Delta, Tally};
+use crate::groups::state::consumer::LEAVES_FOR_NOW;
+use crate::groups::state::members::StoredMember;
+use crate::groups::state::tally::{Delta, Tally};
 
 /// Totals over the members of a streams group.
 #[derive(Debug, Clone, Default, PartialEq)]
@@ -27,7 +27,7 @@ pub struct Totals {
 impl Totals {
     /// Whether another member blocks this one from getting a task. A task is active on one member
     /// only, and a process has it in one role only.
-    pub(super) fn is_taken(&self, task: &Task, member: &Member) -> bool {
+    pub(crate) fn is_taken(&self, task: &Task, member: &Member) -> bool {
         let own = |role| {
             let task = Task { role, ..task.clone() };
             let held = member.current.iter().flat_map(|current| [&current.assigned, &current.revoking]);

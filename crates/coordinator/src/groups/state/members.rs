@@ -25,7 +25,7 @@ pub trait StoredMember: Debug + Clone + Default + PartialEq {
 
 /// The members of a group, ordered by id. Cloning is cheap at any size: drafts do it.
 #[derive(Debug, Clone, Default, PartialEq)]
-pub(super) struct Members<M: StoredMember> {
+pub(crate) struct Members<M: StoredMember> {
     by_id: OrdMap<Str, Arc<M>>,
     count: usize,
     /// The `group.instance.id` and the member id of each static member.

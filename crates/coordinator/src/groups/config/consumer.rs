@@ -1,10 +1,10 @@
 use std::time::Duration;
 
 use raftsman_metadata::MetadataImage;
-use raftsman_settings::{OfGroup, Setting, group, node};
+use raftsman_settings::{group, node};
 use raftsman_types::BrokerId;
 
-use super::Assignor;
+use super::Bounded;
 
 /// Settings of consumer groups. Each field names its key in `server.properties`; the defaults are Kafka's.
 #[derive(Debug, Clone, PartialEq)]
@@ -27,14 +27,6 @@ pub struct ConsumerGroupConfig {
     pub allows_downgrade: bool,
 }
 
-/// A duration that a group may override, within bounds.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Bounded {
-    pub default_ms: u64,
-    pub min_ms: u64,
-    pub max_ms: u64,
-}
-
 impl Default for ConsumerGroupConfig {
     fn default() -> ConsumerGroupConfig {
         ConsumerGroupConfig {
@@ -52,38 +44,46 @@ impl Default for ConsumerGroupConfig {
 
 impl ConsumerGroupConfig {
     /// How long a member of this group may be silent.
-    pub(super) fn session_timeout(&self, image: &MetadataImage, group_id: &str) -> Duration {
+    pub(crate) fn session_timeout(&self, image: &MetadataImage, group_id: &str) -> Duration {
         self.session_timeout.of_group(image, group_id, group::CONSUMER_SESSION_TIMEOUT_MS)
     }
 
     /// How often members of this group send heartbeats while nothing changes.
-    pub(super) fn heartbeat_interval(&self, image: &MetadataImage, group_id: &str) -> Duration {
+    pub(crate) fn heartbeat_interval(&self, image: &MetadataImage, group_id: &str) -> Duration {
         self.heartbeat_interval.of_group(image, group_id, group::CONSUMER_HEARTBEAT_INTERVAL_MS)
     }
 
     /// The least time between two assignments of this group.
-    pub(super) fn assignment_interval(&self, image: &MetadataImage, group_id: &str) -> Duration {
+    pub(crate) fn assignment_interval(&self, image: &MetadataImage, group_id: &str) -> Duration {
         let of_broker =
             self.assignment_interval.changed(image, self.broker, node::GROUP_CONSUMER_ASSIGNMENT_INTERVAL_MS);
         of_broker.of_group(image, group_id, group::CONSUMER_ASSIGNMENT_INTERVAL_MS)
     }
 }
 
-impl Bounded {
-    /// Replaces the default with the dynamic setting of this broker or the cluster, clamped to the
-    /// bounds.
-    pub fn changed(self, image: &MetadataImage, broker: BrokerId, setting: Setting<i32>) -> Bounded {
-        Bounded { default_ms: self.within(image.broker_setting(broker, setting)), ..self }
+/// A way to divide partitions.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Assignor {
+    /// Members get equal numbers of partitions, give or take one. Where possible, they get
+    /// partitions with a replica in their rack and keep those they have.
+    Uniform,
+    /// Each member gets a range of each topic, so that partitions with the same index go to one
+    /// member.
+    Range,
+}
+
+impl Assignor {
+    pub const ALL: &'static [Assignor] = &[Assignor::Uniform, Assignor::Range];
+
+    pub fn from_name(name: &str) -> Option<Assignor> {
+        Assignor::ALL.iter().find(|assignor| assignor.name() == name).copied()
     }
 
-    /// The group's own value or the default. The former is clamped, because the bounds may have
-    /// changed since it was set.
-    pub fn of_group(self, image: &MetadataImage, group_id: &str, setting: Setting<i32, OfGroup>) -> Duration {
-        Duration::from_millis(self.within(image.group_setting(group_id, setting)))
-    }
-
-    fn within(self, set: Option<i32>) -> u64 {
-        let set = set.and_then(|ms| u64::try_from(ms).ok());
-        set.map_or(self.default_ms, |ms| ms.max(self.min_ms).min(self.max_ms))
+    /// The name in settings and requests.
+    pub fn name(self) -> &'static str {
+        match self {
+            Assignor::Uniform => "uniform",
+            Assignor::Range => "range",
+        }
     }
 }

@@ -10,8 +10,8 @@ use raftsman_protocol::messages::share_group_records::{
 };
 use raftsman_protocol::{EncodeError, Message, Reader, Str};
 
-use super::state::Assigned;
-use crate::groups::consumer::Partitions;
+use super::Assigned;
+use crate::groups::consumer_protocol::Partitions;
 use crate::runtime::{RecordError, read_versioned, versioned};
 
 const SUBSCRIPTION: i16 = 10;
@@ -45,12 +45,12 @@ pub enum ShareChange {
 pub struct ShareChangeKey(i16, Str);
 
 impl ShareChange {
-    pub(super) fn removal_of(member: &Str) -> [ShareChange; 3] {
+    pub(crate) fn removal_of(member: &Str) -> [ShareChange; 3] {
         let id = || member.clone();
         [ShareChange::Current(id(), None), ShareChange::Target(id(), None), ShareChange::Subscription(id(), None)]
     }
 
-    pub(in crate::groups) fn key(&self) -> ShareChangeKey {
+    pub(crate) fn key(&self) -> ShareChangeKey {
         let (kind, name) = match self {
             ShareChange::Epoch(_) => (EPOCH, None),
             ShareChange::Subscription(member, _) => (SUBSCRIPTION, Some(member)),
@@ -62,7 +62,7 @@ impl ShareChange {
         ShareChangeKey(kind, name.cloned().unwrap_or_default())
     }
 
-    pub(in crate::groups) fn encode(&self, group: &Str) -> Result<(Bytes, Option<Bytes>), EncodeError> {
+    pub(crate) fn encode(&self, group: &Str) -> Result<(Bytes, Option<Bytes>), EncodeError> {
         let group_id = group.clone();
         Ok(match self {
             ShareChange::Epoch(value) => {
@@ -92,7 +92,7 @@ impl ShareChange {
     }
 
     /// Reads a record whose key has this version. `None` for other kinds of records.
-    pub(in crate::groups) fn decode(
+    pub(crate) fn decode(
         kind: i16,
         key: &mut Reader,
         value: Option<Bytes>,

@@ -1,8 +1,17 @@
+mod consumer;
+mod share;
+mod streams;
+
 use std::time::Duration;
 
-use super::consumer::ConsumerGroupConfig;
-use super::share::ShareGroupConfig;
-use super::streams::StreamsGroupConfig;
+use raftsman_metadata::MetadataImage;
+use raftsman_settings::{OfGroup, Setting};
+use raftsman_types::BrokerId;
+
+pub use self::consumer::{Assignor, ConsumerGroupConfig};
+pub use self::share::ShareGroupConfig;
+pub(super) use self::streams::Standbys;
+pub use self::streams::StreamsGroupConfig;
 
 /// Settings of groups. Each field names its key in `server.properties`; the defaults are Kafka's.
 #[derive(Debug, Clone, PartialEq)]
@@ -40,5 +49,32 @@ impl Default for CoordinatorConfig {
             share: ShareGroupConfig::default(),
             streams: StreamsGroupConfig::default(),
         }
+    }
+}
+
+/// A duration that a group may override, within bounds.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Bounded {
+    pub default_ms: u64,
+    pub min_ms: u64,
+    pub max_ms: u64,
+}
+
+impl Bounded {
+    /// Replaces the default with the dynamic setting of this broker or the cluster, clamped to the
+    /// bounds.
+    pub fn changed(self, image: &MetadataImage, broker: BrokerId, setting: Setting<i32>) -> Bounded {
+        Bounded { default_ms: self.within(image.broker_setting(broker, setting)), ..self }
+    }
+
+    /// The group's own value or the default. The former is clamped, because the bounds may have
+    /// changed since it was set.
+    pub fn of_group(self, image: &MetadataImage, group_id: &str, setting: Setting<i32, OfGroup>) -> Duration {
+        Duration::from_millis(self.within(image.group_setting(group_id, setting)))
+    }
+
+    fn within(self, set: Option<i32>) -> u64 {
+        let set = set.and_then(|ms| u64::try_from(ms).ok());
+        set.map_or(self.default_ms, |ms| ms.max(self.min_ms).min(self.max_ms))
     }
 }

@@ -9,18 +9,18 @@ use raftsman_types::{ErrorCode, Offset, TopicId};
 pub(super) const TOPIC_IDS_FROM: i16 = 13;
 
 /// A partition's number in its session.
-pub(super) type PartitionNumber = u32;
+pub(crate) type PartitionNumber = u32;
 
 /// How a client names a topic.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
-pub(super) enum TopicKey {
+pub(crate) enum TopicKey {
     Id(TopicId),
     Name(Str),
 }
 
 /// A partition that a client reads, with its fetch position.
 #[derive(Debug)]
-pub(super) struct SessionPartition {
+pub(crate) struct SessionPartition {
     pub topic: TopicKey,
     pub partition: FetchPartition,
     /// High watermark and start of the log as the client knows them. `None` before its first answer
@@ -32,7 +32,7 @@ pub(super) struct SessionPartition {
 /// The partitions of a fetch request or session. A partition is *due* if it may have something that
 /// the client does not know; only due partitions are read.
 #[derive(Debug, Default)]
-pub(super) struct Partitions {
+pub(crate) struct Partitions {
     wanted: Vec<Option<SessionPartition>>,
     free: Vec<PartitionNumber>,
     /// The due partitions, in the order in which they are read.

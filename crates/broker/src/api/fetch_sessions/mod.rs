@@ -1,6 +1,8 @@
 //! Fetch sessions (KIP-227): a client names its partitions once, and then only what has changed. The
 //! answers have only partitions with news.
 
+mod partitions;
+
 use std::collections::{BTreeSet, HashMap};
 use std::time::{Duration, Instant};
 
@@ -10,7 +12,8 @@ use raftsman_protocol::messages::fetch::FetchRequest;
 use raftsman_replica::DataWaiter;
 use raftsman_types::{ErrorCode, Principal};
 
-use super::partitions::{Partitions, TOPIC_IDS_FROM};
+use self::partitions::TOPIC_IDS_FROM;
+pub(super) use self::partitions::{PartitionNumber, Partitions, TopicKey};
 
 /// The epochs of full requests: one that begins a session, and one without a session.
 const FIRST: i32 = 0;

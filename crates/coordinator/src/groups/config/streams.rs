@@ -4,8 +4,7 @@ use raftsman_metadata::MetadataImage;
 use raftsman_settings::{OfGroup, Setting, group, node};
 use raftsman_types::BrokerId;
 
-use super::assignor::Standbys;
-use crate::groups::consumer::Bounded;
+use super::Bounded;
 
 /// Settings of streams groups. Each field names its key in `server.properties`; the defaults are Kafka's.
 #[derive(Debug, Clone, PartialEq)]
@@ -38,6 +37,14 @@ pub struct StreamsGroupConfig {
     pub max_size: usize,
 }
 
+/// The copies that are kept of each task with state.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) struct Standbys {
+    pub count: usize,
+    /// The tags in which the processes with a task should differ.
+    pub spread_over: Vec<String>,
+}
+
 impl Default for StreamsGroupConfig {
     fn default() -> StreamsGroupConfig {
         StreamsGroupConfig {
@@ -60,45 +67,45 @@ impl Default for StreamsGroupConfig {
 
 impl StreamsGroupConfig {
     /// How long a member of this group may be silent.
-    pub(super) fn session_timeout(&self, image: &MetadataImage, group_id: &str) -> Duration {
+    pub(crate) fn session_timeout(&self, image: &MetadataImage, group_id: &str) -> Duration {
         self.session_timeout.of_group(image, group_id, group::STREAMS_SESSION_TIMEOUT_MS)
     }
 
     /// How often members of this group send heartbeats while nothing changes.
-    pub(super) fn heartbeat_interval(&self, image: &MetadataImage, group_id: &str) -> Duration {
+    pub(crate) fn heartbeat_interval(&self, image: &MetadataImage, group_id: &str) -> Duration {
         self.heartbeat_interval.of_group(image, group_id, group::STREAMS_HEARTBEAT_INTERVAL_MS)
     }
 
     /// The least time between two assignments of this group.
-    pub(super) fn assignment_interval(&self, image: &MetadataImage, group_id: &str) -> Duration {
+    pub(crate) fn assignment_interval(&self, image: &MetadataImage, group_id: &str) -> Duration {
         let of_broker =
             self.assignment_interval.changed(image, self.broker, node::GROUP_STREAMS_ASSIGNMENT_INTERVAL_MS);
         of_broker.of_group(image, group_id, group::STREAMS_ASSIGNMENT_INTERVAL_MS)
     }
 
     /// How long the first members of this group wait for more.
-    pub(super) fn initial_rebalance_delay(&self, image: &MetadataImage, group_id: &str) -> Duration {
+    pub(crate) fn initial_rebalance_delay(&self, image: &MetadataImage, group_id: &str) -> Duration {
         self.initial_rebalance_delay.of_group(image, group_id, group::STREAMS_INITIAL_REBALANCE_DELAY_MS)
     }
 
     /// How often members of this group report the offsets of their tasks.
-    pub(super) fn task_offset_interval(&self, image: &MetadataImage, group_id: &str) -> Duration {
+    pub(crate) fn task_offset_interval(&self, image: &MetadataImage, group_id: &str) -> Duration {
         self.task_offset_interval.of_group(image, group_id, group::STREAMS_TASK_OFFSET_INTERVAL_MS)
     }
 
     /// How many warm-up tasks this group may have at a time.
-    pub(super) fn warmups(&self, image: &MetadataImage, group_id: &str) -> usize {
+    pub(crate) fn warmups(&self, image: &MetadataImage, group_id: &str) -> usize {
         let own = own_count(image, group_id, group::STREAMS_NUM_WARMUP_REPLICAS);
         own.map_or(self.warmup_replicas, |own| own.min(self.max_warmup_replicas))
     }
 
     /// How many records a copy of a task's state may lack and count as caught up.
-    pub(super) fn acceptable_recovery_lag(&self, image: &MetadataImage, group_id: &str) -> i64 {
+    pub(crate) fn acceptable_recovery_lag(&self, image: &MetadataImage, group_id: &str) -> i64 {
         image.group_setting(group_id, group::STREAMS_ACCEPTABLE_RECOVERY_LAG).unwrap_or(self.acceptable_recovery_lag)
     }
 
     /// The copies of each task's state that this group keeps.
-    pub(super) fn standbys(&self, image: &MetadataImage, group_id: &str) -> Standbys {
+    pub(crate) fn standbys(&self, image: &MetadataImage, group_id: &str) -> Standbys {
         let count = own_count(image, group_id, group::STREAMS_NUM_STANDBY_REPLICAS);
         let tags = image.group_setting(group_id, group::STREAMS_RACK_AWARE_ASSIGNMENT_TAGS);
         Standbys {
