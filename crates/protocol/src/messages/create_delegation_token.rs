@@ -7,16 +7,16 @@ use bytes::Bytes;
 use crate::message::{check_decode_version, check_encode_version};
 use crate::{ApiKey, DecodeError, EncodeError, Message, Reader, Request, Str, Writer};
 
-/// API 38, versions 1-3.
+/// API 38, versions 0-3.
 #[derive(Debug, Clone, PartialEq)]
 pub struct CreateDelegationTokenRequest {
     /// Version 3, nullable.
     pub owner_principal_type: Option<Str>,
     /// Version 3, nullable.
     pub owner_principal_name: Option<Str>,
-    /// Versions 1-3.
+    /// Versions 0-3.
     pub renewers: Vec<CreatableRenewers>,
-    /// Versions 1-3.
+    /// Versions 0-3.
     pub max_lifetime_ms: i64,
 }
 
@@ -33,7 +33,7 @@ impl Default for CreateDelegationTokenRequest {
 
 impl Message for CreateDelegationTokenRequest {
     const NAME: &'static str = "CreateDelegationTokenRequest";
-    const VERSIONS: std::ops::RangeInclusive<i16> = 1..=3;
+    const VERSIONS: std::ops::RangeInclusive<i16> = 0..=3;
 
     fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         check_decode_version::<Self>(version)?;
@@ -88,9 +88,9 @@ impl Request for CreateDelegationTokenRequest {
 /// Part of `CreateDelegationTokenRequest`.
 #[derive(Debug, Clone, PartialEq, Default)]
 pub struct CreatableRenewers {
-    /// Versions 1-3.
+    /// Versions 0-3.
     pub principal_type: Str,
-    /// Versions 1-3.
+    /// Versions 0-3.
     pub principal_name: Str,
 }
 
@@ -115,30 +115,30 @@ impl CreatableRenewers {
     }
 }
 
-/// API 38, versions 1-3.
+/// API 38, versions 0-3.
 #[derive(Clone, PartialEq, Default)]
 pub struct CreateDelegationTokenResponse {
-    /// Versions 1-3.
+    /// Versions 0-3.
     pub error_code: i16,
-    /// Versions 1-3.
+    /// Versions 0-3.
     pub principal_type: Str,
-    /// Versions 1-3.
+    /// Versions 0-3.
     pub principal_name: Str,
     /// Version 3, dropped in others.
     pub token_requester_principal_type: Str,
     /// Version 3, dropped in others.
     pub token_requester_principal_name: Str,
-    /// Versions 1-3.
+    /// Versions 0-3.
     pub issue_timestamp_ms: i64,
-    /// Versions 1-3.
+    /// Versions 0-3.
     pub expiry_timestamp_ms: i64,
-    /// Versions 1-3.
+    /// Versions 0-3.
     pub max_timestamp_ms: i64,
-    /// Versions 1-3.
+    /// Versions 0-3.
     pub token_id: Str,
-    /// Versions 1-3.
+    /// Versions 0-3.
     pub hmac: Bytes,
-    /// Versions 1-3.
+    /// Versions 0-3.
     pub throttle_time_ms: i32,
 }
 
@@ -161,7 +161,7 @@ impl std::fmt::Debug for CreateDelegationTokenResponse {
 
 impl Message for CreateDelegationTokenResponse {
     const NAME: &'static str = "CreateDelegationTokenResponse";
-    const VERSIONS: std::ops::RangeInclusive<i16> = 1..=3;
+    const VERSIONS: std::ops::RangeInclusive<i16> = 0..=3;
 
     fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         check_decode_version::<Self>(version)?;

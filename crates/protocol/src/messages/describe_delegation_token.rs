@@ -7,10 +7,10 @@ use bytes::Bytes;
 use crate::message::{check_decode_version, check_encode_version};
 use crate::{ApiKey, DecodeError, EncodeError, Message, Reader, Request, Str, Writer};
 
-/// API 41, versions 1-3.
+/// API 41, versions 0-3.
 #[derive(Debug, Clone, PartialEq)]
 pub struct DescribeDelegationTokenRequest {
-    /// Versions 1-3, nullable.
+    /// Versions 0-3, nullable.
     pub owners: Option<Vec<DescribeDelegationTokenOwner>>,
 }
 
@@ -22,7 +22,7 @@ impl Default for DescribeDelegationTokenRequest {
 
 impl Message for DescribeDelegationTokenRequest {
     const NAME: &'static str = "DescribeDelegationTokenRequest";
-    const VERSIONS: std::ops::RangeInclusive<i16> = 1..=3;
+    const VERSIONS: std::ops::RangeInclusive<i16> = 0..=3;
 
     fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         check_decode_version::<Self>(version)?;
@@ -56,9 +56,9 @@ impl Request for DescribeDelegationTokenRequest {
 /// Part of `DescribeDelegationTokenRequest`.
 #[derive(Debug, Clone, PartialEq, Default)]
 pub struct DescribeDelegationTokenOwner {
-    /// Versions 1-3.
+    /// Versions 0-3.
     pub principal_type: Str,
-    /// Versions 1-3.
+    /// Versions 0-3.
     pub principal_name: Str,
 }
 
@@ -83,20 +83,20 @@ impl DescribeDelegationTokenOwner {
     }
 }
 
-/// API 41, versions 1-3.
+/// API 41, versions 0-3.
 #[derive(Debug, Clone, PartialEq, Default)]
 pub struct DescribeDelegationTokenResponse {
-    /// Versions 1-3.
+    /// Versions 0-3.
     pub error_code: i16,
-    /// Versions 1-3.
+    /// Versions 0-3.
     pub tokens: Vec<DescribedDelegationToken>,
-    /// Versions 1-3.
+    /// Versions 0-3.
     pub throttle_time_ms: i32,
 }
 
 impl Message for DescribeDelegationTokenResponse {
     const NAME: &'static str = "DescribeDelegationTokenResponse";
-    const VERSIONS: std::ops::RangeInclusive<i16> = 1..=3;
+    const VERSIONS: std::ops::RangeInclusive<i16> = 0..=3;
 
     fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         check_decode_version::<Self>(version)?;
@@ -140,25 +140,25 @@ impl Message for DescribeDelegationTokenResponse {
 /// Part of `DescribeDelegationTokenResponse`.
 #[derive(Clone, PartialEq, Default)]
 pub struct DescribedDelegationToken {
-    /// Versions 1-3.
+    /// Versions 0-3.
     pub principal_type: Str,
-    /// Versions 1-3.
+    /// Versions 0-3.
     pub principal_name: Str,
     /// Version 3, dropped in others.
     pub token_requester_principal_type: Str,
     /// Version 3, dropped in others.
     pub token_requester_principal_name: Str,
-    /// Versions 1-3.
+    /// Versions 0-3.
     pub issue_timestamp: i64,
-    /// Versions 1-3.
+    /// Versions 0-3.
     pub expiry_timestamp: i64,
-    /// Versions 1-3.
+    /// Versions 0-3.
     pub max_timestamp: i64,
-    /// Versions 1-3.
+    /// Versions 0-3.
     pub token_id: Str,
-    /// Versions 1-3.
+    /// Versions 0-3.
     pub hmac: Bytes,
-    /// Versions 1-3.
+    /// Versions 0-3.
     pub renewers: Vec<DescribedDelegationTokenRenewer>,
 }
 
@@ -225,9 +225,9 @@ impl DescribedDelegationToken {
 /// Part of `DescribeDelegationTokenResponse`.
 #[derive(Debug, Clone, PartialEq, Default)]
 pub struct DescribedDelegationTokenRenewer {
-    /// Versions 1-3.
+    /// Versions 0-3.
     pub principal_type: Str,
-    /// Versions 1-3.
+    /// Versions 0-3.
     pub principal_name: Str,
 }
 

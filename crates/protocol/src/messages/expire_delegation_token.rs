@@ -7,12 +7,12 @@ use bytes::Bytes;
 use crate::message::{check_decode_version, check_encode_version};
 use crate::{ApiKey, DecodeError, EncodeError, Message, Reader, Request, Writer};
 
-/// API 40, versions 1-2.
+/// API 40, versions 0-2.
 #[derive(Clone, PartialEq, Default)]
 pub struct ExpireDelegationTokenRequest {
-    /// Versions 1-2.
+    /// Versions 0-2.
     pub hmac: Bytes,
-    /// Versions 1-2.
+    /// Versions 0-2.
     pub expiry_time_period_ms: i64,
 }
 
@@ -26,7 +26,7 @@ impl std::fmt::Debug for ExpireDelegationTokenRequest {
 
 impl Message for ExpireDelegationTokenRequest {
     const NAME: &'static str = "ExpireDelegationTokenRequest";
-    const VERSIONS: std::ops::RangeInclusive<i16> = 1..=2;
+    const VERSIONS: std::ops::RangeInclusive<i16> = 0..=2;
 
     fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         check_decode_version::<Self>(version)?;
@@ -57,20 +57,20 @@ impl Request for ExpireDelegationTokenRequest {
     type Response = ExpireDelegationTokenResponse;
 }
 
-/// API 40, versions 1-2.
+/// API 40, versions 0-2.
 #[derive(Debug, Clone, PartialEq, Default)]
 pub struct ExpireDelegationTokenResponse {
-    /// Versions 1-2.
+    /// Versions 0-2.
     pub error_code: i16,
-    /// Versions 1-2.
+    /// Versions 0-2.
     pub expiry_timestamp_ms: i64,
-    /// Versions 1-2.
+    /// Versions 0-2.
     pub throttle_time_ms: i32,
 }
 
 impl Message for ExpireDelegationTokenResponse {
     const NAME: &'static str = "ExpireDelegationTokenResponse";
-    const VERSIONS: std::ops::RangeInclusive<i16> = 1..=2;
+    const VERSIONS: std::ops::RangeInclusive<i16> = 0..=2;
 
     fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         check_decode_version::<Self>(version)?;

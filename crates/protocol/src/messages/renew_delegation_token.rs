@@ -7,12 +7,12 @@ use bytes::Bytes;
 use crate::message::{check_decode_version, check_encode_version};
 use crate::{ApiKey, DecodeError, EncodeError, Message, Reader, Request, Writer};
 
-/// API 39, versions 1-2.
+/// API 39, versions 0-2.
 #[derive(Clone, PartialEq, Default)]
 pub struct RenewDelegationTokenRequest {
-    /// Versions 1-2.
+    /// Versions 0-2.
     pub hmac: Bytes,
-    /// Versions 1-2.
+    /// Versions 0-2.
     pub renew_period_ms: i64,
 }
 
@@ -26,7 +26,7 @@ impl std::fmt::Debug for RenewDelegationTokenRequest {
 
 impl Message for RenewDelegationTokenRequest {
     const NAME: &'static str = "RenewDelegationTokenRequest";
-    const VERSIONS: std::ops::RangeInclusive<i16> = 1..=2;
+    const VERSIONS: std::ops::RangeInclusive<i16> = 0..=2;
 
     fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         check_decode_version::<Self>(version)?;
@@ -57,20 +57,20 @@ impl Request for RenewDelegationTokenRequest {
     type Response = RenewDelegationTokenResponse;
 }
 
-/// API 39, versions 1-2.
+/// API 39, versions 0-2.
 #[derive(Debug, Clone, PartialEq, Default)]
 pub struct RenewDelegationTokenResponse {
-    /// Versions 1-2.
+    /// Versions 0-2.
     pub error_code: i16,
-    /// Versions 1-2.
+    /// Versions 0-2.
     pub expiry_timestamp_ms: i64,
-    /// Versions 1-2.
+    /// Versions 0-2.
     pub throttle_time_ms: i32,
 }
 
 impl Message for RenewDelegationTokenResponse {
     const NAME: &'static str = "RenewDelegationTokenResponse";
-    const VERSIONS: std::ops::RangeInclusive<i16> = 1..=2;
+    const VERSIONS: std::ops::RangeInclusive<i16> = 0..=2;
 
     fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         check_decode_version::<Self>(version)?;
