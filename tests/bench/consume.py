@@ -1,6 +1,6 @@
 """Reads COUNT records from the beginning of a topic with librdkafka and prints `<seconds> <bytes>`.
 
-usage: consume.py BOOTSTRAP TOPIC COUNT
+usage: consume.py BOOTSTRAP TOPIC COUNT [key=value ...]    The last arguments are settings of librdkafka.
 """
 
 import sys
@@ -9,7 +9,9 @@ import time
 from confluent_kafka import OFFSET_BEGINNING, Consumer, TopicPartition
 
 bootstrap, topic, count = sys.argv[1], sys.argv[2], int(sys.argv[3])
-consumer = Consumer({"bootstrap.servers": bootstrap, "group.id": "bench", "enable.auto.commit": False})
+settings = {"bootstrap.servers": bootstrap, "group.id": "bench", "enable.auto.commit": False}
+settings.update(pair.split("=", 1) for pair in sys.argv[4:])
+consumer = Consumer(settings)
 partitions = consumer.list_topics(topic, timeout=30).topics[topic].partitions
 consumer.assign([TopicPartition(topic, p, OFFSET_BEGINNING) for p in partitions])
 seen = size = 0

@@ -24,6 +24,7 @@ mod report;
 mod rolling;
 mod scaling;
 mod scratch;
+mod security;
 mod stalls;
 mod startup;
 mod steady;
@@ -96,6 +97,11 @@ enum Alone {
         #[arg(value_parser = log::PARTS, default_values = log::PARTS)]
         parts: Vec<String>,
     },
+    /// Cost of TLS, ACLs and quotas, next to Apache Kafka, and latency under floods of strangers
+    Security {
+        #[arg(value_parser = security::PARTS, default_values = security::PARTS)]
+        parts: Vec<String>,
+    },
     /// Time and memory to open many replicas after a kill
     Replicas {
         #[arg(long, default_value_t = 10_000)]
@@ -156,6 +162,7 @@ fn run_alone(benchmark: Alone) -> Result {
         Alone::Idle { consumers } => idle::run(consumers),
         Alone::Growth { size, scenarios } => growth::run(size, &scenarios),
         Alone::Log { gigabytes, directory, parts } => log::run(gigabytes, &directory, &parts),
+        Alone::Security { parts } => security::run(&parts),
         Alone::Replicas { replicas, threads, directory } => replicas::run(replicas, threads, &directory),
         Alone::Rolling { partitions, records_a_second } => rolling::run(partitions, records_a_second),
         Alone::Plans { brokers, partitions } => plans::run(brokers, partitions),

@@ -4,6 +4,7 @@ use std::path::PathBuf;
 use std::process::Command;
 
 use raftsman_testkit::{ClusterOptions, ENDS_WITH_PARENT, ProcessCluster, apache_kafka};
+use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
 use crate::report::Result;
 
@@ -15,6 +16,12 @@ pub fn start_cluster(options: ClusterOptions) -> ProcessCluster {
 /// The name and [program](ClusterOptions::program) of each of the brokers that are compared.
 pub fn raftsman_and_kafka() -> Result<[(&'static str, Option<PathBuf>); 2]> {
     Ok([("Raftsman", None), ("Apache Kafka", Some(apache_kafka()?))])
+}
+
+/// Raises this process's limit of open files as far as it may.
+pub fn allow_many_files() -> Result {
+    let maximum = getrlimit(Resource::Nofile).maximum;
+    Ok(setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum })?)
 }
 
 /// A command that runs a hidden subcommand of this program, and ends with it.

@@ -7,6 +7,13 @@ pub fn figure(what: &str, measured: String, aim: &str) {
     println!("  {what:<62} {measured:>26}{label}{aim}");
 }
 
+/// There must be at least one value.
+pub fn median(values: impl IntoIterator<Item = f64>) -> f64 {
+    let mut values = Vec::from_iter(values);
+    values.sort_by(f64::total_cmp);
+    values[values.len() / 2]
+}
+
 /// Formats the median of the values, with the least and the greatest.
 pub fn spread(mut values: Vec<f64>, unit: &str) -> String {
     values.sort_by(f64::total_cmp);

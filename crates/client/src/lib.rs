@@ -2,7 +2,7 @@
 //!
 //! It has an admin client, an idempotent producer that keeps each partition in order when a broker
 //! dies, a transactional producer, a consumer with manual assignment, consumer groups and share
-//! groups. It is not a full client library; for example it knows no TLS.
+//! groups. It is not a full client library.
 //!
 //! Reading order: [`connection`](Connection) (one socket), [`Client`] (connections and metadata of
 //! a cluster), then [`Producer`], [`Consumer`], [`GroupConsumer`], [`ShareConsumer`] and the

@@ -118,7 +118,8 @@ impl Identity {
         settings
     }
 
-    fn security(&self) -> Security {
+    /// The same for our own client.
+    pub fn security(&self) -> Security {
         let tls = self.trusted.is_some().then(|| {
             let settings = self.tls_settings();
             let lookup = |key: &str| settings.iter().find(|(known, _)| known == key).map(|(_, value)| value.clone());

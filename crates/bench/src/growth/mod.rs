@@ -7,14 +7,14 @@ mod cluster;
 mod groups;
 mod member;
 mod producers;
-mod requests;
+pub mod requests;
 mod share;
 mod trial;
 
 use member::Kind::{Consumer, Share, Streams};
-use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use trial::{Measured, Trial};
 
+use crate::processes::allow_many_files;
 use crate::report::{Result, figure};
 
 /// The largest n: a share group has at most 1,000 members.
@@ -56,8 +56,7 @@ pub fn run(n: usize, parts: &[String]) -> Result {
         return Err(format!("the scenarios are: {}", names.join("; ")).into());
     }
     // Some scenarios have a connection for each member.
-    let maximum = getrlimit(Resource::Nofile).maximum;
-    setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum })?;
+    allow_many_files()?;
 
     println!(
         "CPU of all nodes for one operation at both sizes, and the ratio. The aim is the ratio that the work needs."

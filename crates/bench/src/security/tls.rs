@@ -1,0 +1,54 @@
+//! The broker's CPU time for a gigabyte, through a listener with TLS and through one without.
+
+use std::path::PathBuf;
+
+use raftsman_testkit::{Access, Certificates, Identity, Need};
+
+use super::prepare_node;
+use crate::load::{RECORD_BYTES, write_and_read};
+use crate::processes::raftsman_and_kafka;
+use crate::report::{Result, figure, median};
+
+const RECORDS: u64 = 500_000;
+/// One more round before them warms the broker up.
+const ROUNDS: usize = 3;
+
+pub fn run() -> Result {
+    Need::Python.provide()?;
+    for (name, program) in raftsman_and_kafka()? {
+        println!("{name}: CPU seconds per GB, written + read back");
+        let aim = if program.is_none() { "0.5" } else { "" };
+        let [open, encrypted] = measure(program)?;
+        let added = [encrypted[0] - open[0], encrypted[1] - open[1]];
+        for (what, [written, read], aim) in [("PLAINTEXT", open, ""), ("SSL", encrypted, ""), ("added", added, aim)] {
+            figure(what, format!("{written:.2} + {read:.2}"), aim);
+        }
+    }
+    Ok(())
+}
+
+/// The medians of writing and reading, without TLS and with it.
+fn measure(program: Option<PathBuf>) -> Result<[[f64; 2]; 2]> {
+    let mut cluster = prepare_node(program);
+    let node = cluster.node(1);
+    let (address, certificates) = (node.free_address(), Certificates::create(&node.directory().join("certificates")));
+    let keystore = certificates.issue("node", &[&address.ip().to_string()]);
+    node.set("listeners", &format!("{},SSL://{address}", node.setting("listeners").unwrap_or_default()));
+    node.set("listener.security.protocol.map", "PLAINTEXT:PLAINTEXT,SSL:SSL,CONTROLLER:PLAINTEXT");
+    node.set("ssl.keystore.type", "PEM");
+    node.set("ssl.keystore.location", &keystore.display().to_string());
+    cluster.start_nodes();
+
+    let identity = Identity { trusted: Some(certificates.trusted()), ..Identity::default() };
+    let listeners = [cluster.access(), Access { servers: address.to_string(), identity }];
+    let mut costs = [Vec::new(), Vec::new()];
+    for round in 0..=ROUNDS {
+        for (access, costs) in listeners.iter().zip(&mut costs) {
+            let topic = format!("{}-{round}", access.identity.protocol());
+            cluster.tools().create_topic(&topic, 1, 1);
+            costs.push(write_and_read(&cluster, access, &topic, RECORDS)?);
+        }
+    }
+    let gigabytes = (RECORDS * RECORD_BYTES) as f64 / 1e9;
+    Ok(costs.map(|rounds| [0, 1].map(|way| median(rounds[1..].iter().map(|costs| costs[way].cpu_seconds / gigabytes)))))
+}
