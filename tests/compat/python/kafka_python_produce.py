@@ -20,7 +20,8 @@ failed = []
 
 
 def acked(value, metadata):
-    print("ack", metadata.partition, value, flush=True)
+    # One write, because both the sender's thread and the main one may call this.
+    print(f"ack {metadata.partition} {value}\n", end="", flush=True)
 
 
 producer = KafkaProducer(bootstrap_servers=bootstrap, acks="all", enable_idempotence=True, max_block_ms=120000)
