@@ -42,7 +42,9 @@ fn compose_builds_a_cluster_that_loses_nothing_with_a_container() {
     load.wait_for_acks(500, PATIENCE);
     load.stop_and_check();
     check_logs(&checkout, "docker-compose");
+    checkout.remove_everything();
 
+    the_closed_cluster_serves_only_its_administrator(&checkout);
     dependencies_are_built_once(&checkout);
 }
 
@@ -51,11 +53,15 @@ fn up(checkout: &Checkout, compose: &str) {
     let printed = checkout.run(&format!("{compose} up --detach 2>&1"));
     let is_new_image = |line: &&str| line.contains("naming to ") && line.ends_with(" done");
     assert_eq!(printed.lines().filter(is_new_image).count(), 1, "{printed}");
-    let states = format!("docker inspect --format '{{{{.State.Health.Status}}}}' $({compose} ps --quiet)");
-    wait_until("three healthy containers", PATIENCE, || checkout.run(&states) == "healthy\n".repeat(3));
+    wait_until_healthy(checkout, compose);
     let console = checkout.run(&format!("{compose} port node1 7092")).trim().parse().expect("an address");
     let page = ask(console, "/");
     assert!(page.contains("<title>"), "{page}");
+}
+
+fn wait_until_healthy(checkout: &Checkout, compose: &str) {
+    let states = format!("docker inspect --format '{{{{.State.Health.Status}}}}' $({compose} ps --quiet)");
+    wait_until("three healthy containers", PATIENCE, || checkout.run(&states) == "healthy\n".repeat(3));
 }
 
 fn follow_the_readme(checkout: &Checkout) {
@@ -84,12 +90,28 @@ fn librdkafka_loses_nothing(checkout: &Checkout) {
     assert!(verdict.is_clean(), "{verdict}");
 }
 
+/// Follows `docs/security/tls.md`.
+fn the_closed_cluster_serves_only_its_administrator(checkout: &Checkout) {
+    let compose = "docker compose --file docker-compose.secure.yml";
+    checkout.run(&format!(
+        "{compose} up --detach && {compose} exec -T node1 cat /secure/admin.properties >admin.properties"
+    ));
+    wait_until_healthy(checkout, compose);
+    let file = checkout.path().join("admin.properties").display().to_string();
+    let create = ["--create", "--topic", "secrets", "--replication-factor", "3", "--command-config", &file];
+    Tools::at(BOOTSTRAP).run("kafka-topics", &create).expect("the administrator may");
+    let refusal = Tools::at(BOOTSTRAP).ask(async |client| client.describe_cluster().await).expect_err("a stranger");
+    assert!(refusal.to_string().contains("TLS"), "{refusal}");
+    check_logs(checkout, compose);
+}
+
 /// Docker restarts a node that has ended by itself, so only its log and a counter show that.
 fn check_logs(checkout: &Checkout, compose: &str) {
     if let Some(crash) = crash_in(&checkout.run(&format!("{compose} logs --no-color"))) {
         report_crash("a container", &crash);
     }
-    let restarts = format!("docker inspect --format '{{{{.RestartCount}}}}' $({compose} ps --all --quiet)");
+    let restarts =
+        format!("docker inspect --format '{{{{.RestartCount}}}}' $({compose} ps --all --quiet node1 node2 node3)");
     assert_eq!(checkout.run(&restarts), "0\n".repeat(3));
 }
 
