@@ -1,9 +1,10 @@
 //! Lets the console ask brokers with the rights of its user.
 //!
 //! The console connects as a node, because it has neither its user's key nor, after the login, the
-//! password. Its client id names the user. Brokers believe that only from those who may act as a
-//! node, and only for the requests that the console sends: clients often share the inter-broker
-//! listener, and ClusterAction must not let them change ACLs or get tokens there.
+//! password. Its client id names the user, and has its broker's incarnation id, which no client is
+//! told. Brokers believe it only with that id, from those who may act as a node, and for the
+//! requests that the console sends: clients often share the inter-broker listener. Handlers, logs
+//! and metrics see only [`CLIENT_ID`].
 //!
 //! A broker that does not log in has a client id that tells it from other anonymous clients, whose
 //! ACLs would hinder it.
@@ -12,7 +13,7 @@ use std::net::IpAddr;
 
 use raftsman_metadata::{Operation, Resource};
 use raftsman_protocol::ApiKey;
-use raftsman_types::{Caller, Principal};
+use raftsman_types::{Caller, IncarnationId, Principal};
 
 use super::{BrokerState, Close};
 use crate::peers::is_of_broker;
@@ -42,9 +43,9 @@ const REQUESTS: &[ApiKey] = &[
 ];
 
 /// The client id with which the console acts for this caller, or for nobody.
-pub fn console_client_id(user: Option<&Caller>) -> String {
+pub fn console_client_id(incarnation: IncarnationId, user: Option<&Caller>) -> String {
     match user {
-        Some(user) => format!("{CLIENT_ID};{};{}", user.host(), user.principal),
+        Some(user) => format!("{CLIENT_ID};{};{};{}", incarnation.0, user.host(), user.principal),
         None => CLIENT_ID.to_owned(),
     }
 }
@@ -52,22 +53,26 @@ pub fn console_client_id(user: Option<&Caller>) -> String {
 /// The caller whose rights apply to a request.
 ///
 /// # Errors
-/// The client id names a user, and the connection is not that of a node, or the request is none of
+/// The client id names a user, and the connection is not that of a broker, or the request is none of
 /// the console's.
 pub(super) fn resolve(state: &BrokerState, caller: Caller, key: ApiKey) -> Result<Caller, Close> {
     let authorizer = &state.config.authorizer;
-    let named = caller.client_id.as_deref().filter(|_| authorizer.is_configured()).and_then(parse);
+    let named = caller.client_id.as_deref().and_then(parse);
     let is_node = || {
         caller.listener.as_deref() == Some(&*state.config.inter_broker_listener)
             && authorizer.is_authorized(&state.metadata.load(), &caller, Operation::ClusterAction, Resource::Cluster)
     };
-    let Some((address, principal)) = named else {
+    let Some((incarnation, address, principal)) = named else {
         let is_anonymous_broker = authorizer.settings().is_some_and(|settings| settings.has_anonymous_nodes)
             && caller.client_id.as_deref().is_some_and(|id| is_of_broker(&state.metadata.load(), id))
             && is_node();
         return Ok(if is_anonymous_broker { Caller { principal: Principal::Node, ..caller } } else { caller });
     };
-    if !is_node() {
+    // Nodes get their authorizers one by one.
+    if !authorizer.is_configured() {
+        return Ok(caller.with_client_id(Some(CLIENT_ID)));
+    }
+    if !is_node() || state.metadata.load().brokers.values().all(|broker| broker.incarnation != incarnation) {
         return Err(Close::because("only a node's console may ask in another user's name"));
     }
     if !REQUESTS.contains(&key) {
@@ -76,9 +81,10 @@ pub(super) fn resolve(state: &BrokerState, caller: Caller, key: ApiKey) -> Resul
     Ok(Caller { principal, address, client_id: Some(CLIENT_ID.into()), ..caller })
 }
 
-fn parse(client_id: &str) -> Option<(Option<IpAddr>, Principal)> {
-    let (address, user) = client_id.strip_prefix(CLIENT_ID)?.strip_prefix(';')?.split_once(";User:")?;
-    Some((address.parse().ok(), Principal::User(user.into())))
+fn parse(client_id: &str) -> Option<(IncarnationId, Option<IpAddr>, Principal)> {
+    let (incarnation, rest) = client_id.strip_prefix(CLIENT_ID)?.strip_prefix(';')?.split_once(';')?;
+    let (address, user) = rest.split_once(";User:")?;
+    Some((IncarnationId(incarnation.parse().ok()?), address.parse().ok(), Principal::User(user.into())))
 }
 
 #[cfg(test)]
@@ -87,12 +93,13 @@ mod tests {
 
     #[test]
     fn a_client_id_names_any_user_but_never_the_node() {
+        let own = IncarnationId(raftsman_types::Uuid([1; 16]));
         for (address, name) in [(Some("::1"), "CN=a;User:b, O=c"), (Some("10.0.0.1"), "alice"), (None, "")] {
             let address = address.map(|address| address.parse().unwrap());
             let user = Caller { address, ..Caller::of(Principal::User(name.into())) };
-            assert_eq!(parse(&console_client_id(Some(&user))), Some((address, user.principal)));
+            assert_eq!(parse(&console_client_id(own, Some(&user))), Some((own, address, user.principal)));
         }
-        assert_eq!(parse(&console_client_id(None)), None);
-        assert_eq!(parse(&console_client_id(Some(&Caller::NODE))), None);
+        assert_eq!(parse(&console_client_id(own, None)), None);
+        assert_eq!(parse(&console_client_id(own, Some(&Caller::NODE))), None);
     }
 }

@@ -6,7 +6,7 @@
 
 use raftsman_metadata::MetadataImage;
 use raftsman_net::BROKER_CLIENT_PREFIX;
-use raftsman_types::BrokerId;
+use raftsman_types::{BrokerId, Uuid};
 
 pub(super) fn of_broker(image: &MetadataImage, id: BrokerId) -> String {
     match image.broker(id) {
@@ -17,6 +17,18 @@ pub(super) fn of_broker(image: &MetadataImage, id: BrokerId) -> String {
 
 /// Whether this is the client id of a registered broker.
 pub(crate) fn is_of_broker(image: &MetadataImage, client_id: &str) -> bool {
-    let id = client_id.strip_prefix(BROKER_CLIENT_PREFIX).and_then(|rest| rest.split_once('-')?.0.parse().ok());
-    id.is_some_and(|id| of_broker(image, BrokerId(id)) == client_id)
+    split(client_id).is_some_and(|(id, _)| of_broker(image, id) == client_id)
+}
+
+/// The client id as logs and metrics may show it. An incarnation id that this broker does not know
+/// may be that of a broker that has just registered.
+pub(crate) fn without_incarnation(client_id: &str) -> &str {
+    let incarnation = split(client_id).map(|(_, rest)| rest).filter(|rest| rest.parse::<Uuid>().is_ok());
+    incarnation.and_then(|rest| client_id.strip_suffix(rest)?.strip_suffix('-')).unwrap_or(client_id)
+}
+
+/// The broker that a client id names, and the text after it.
+fn split(client_id: &str) -> Option<(BrokerId, &str)> {
+    let (id, rest) = client_id.strip_prefix(BROKER_CLIENT_PREFIX)?.split_once('-')?;
+    Some((BrokerId(id.parse().ok()?), rest))
 }

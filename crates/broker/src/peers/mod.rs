@@ -18,7 +18,7 @@ mod share_state;
 mod tests;
 
 pub(crate) use batches::Batches;
-pub(crate) use client_id::is_of_broker;
+pub(crate) use client_id::{is_of_broker, without_incarnation};
 pub use error::PeerError;
 pub(crate) use markers::Marker;
 pub use pool::Peers;

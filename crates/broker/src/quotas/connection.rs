@@ -5,7 +5,7 @@ use raftsman_types::Caller;
 
 use super::caller::CallerQuotas;
 use super::node::ClientQuotas;
-use crate::peers::is_of_broker;
+use crate::peers::{is_of_broker, without_incarnation};
 
 /// Remembers the quotas of a connection's last request.
 pub(crate) struct ConnectionQuotas {
@@ -41,7 +41,11 @@ impl ConnectionQuotas {
             return Err(Close::because("its address exceeds connection_creation_rate"));
         }
         self.has_claimed |= claim.is_some();
-        let quotas = if is_broker { CallerQuotas::default() } else { CallerQuotas::of(&self.node, &image, caller) };
+        let quotas = match claim {
+            None => CallerQuotas::of(&self.node, &image, caller),
+            Some(_) if is_broker => CallerQuotas::default(),
+            Some(id) => CallerQuotas::of(&self.node, &image, &caller.with_client_id(Some(without_incarnation(id)))),
+        };
         self.last = Some((generation, caller.clone(), quotas.clone()));
         Ok(quotas)
     }

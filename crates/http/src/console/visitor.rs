@@ -35,7 +35,9 @@ impl FromRequestParts<Shared> for Visitor {
     async fn from_request_parts(request: &mut Parts, console: &Shared) -> Result<Visitor, Failure> {
         let unnamed = || Failure::new(StatusCode::INTERNAL_SERVER_ERROR, "the listener has not named the caller");
         let caller = request.extensions.get::<Caller>().cloned().ok_or_else(unnamed)?;
-        let client = console.clients.of(console.authorizer.is_configured().then_some(&caller))?;
+        // Without an authorizer no user is named, and all share one client.
+        let user = console.authorizer.is_configured().then_some(&caller);
+        let client = console.clients.of(console_client_id(console.standing.incarnation, user))?;
         let has_session = request.extensions.get::<HasSession>().is_some();
         Ok(Visitor { caller, has_session, client, console: console.clone() })
     }
@@ -85,9 +87,7 @@ impl Clients {
         Clients { bootstrap, options, recent: Mutex::default() }
     }
 
-    /// Without an authorizer there is no `user`, and all share one client.
-    fn of(&self, user: Option<&Caller>) -> Result<Client, ClientError> {
-        let client_id = console_client_id(user);
+    fn of(&self, client_id: String) -> Result<Client, ClientError> {
         let mut recent = self.recent.lock();
         let position = recent.iter().position(|client| client.options().client_id == client_id);
         let client = match position.and_then(|position| recent.remove(position)) {

@@ -2,6 +2,7 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use raftsman_broker::config::SecurityProtocol;
+use raftsman_metadata::AuthorizerSettings;
 use raftsman_net::ClientAuth;
 use raftsman_settings::{Setting, node};
 
@@ -30,7 +31,7 @@ impl ConsoleConfig {
     pub(super) fn derive(
         settings: &Settings,
         listeners: &ListenerMap,
-        has_authorizer: bool,
+        authorizer: Option<&AuthorizerSettings>,
         warnings: &mut Vec<Warning>,
     ) -> Result<Option<ConsoleConfig>, ConfigError> {
         let is_given = settings.is_given(KEY);
@@ -60,7 +61,7 @@ impl ConsoleConfig {
         }
         // Earlier releases had such clusters, and a console without a login for them.
         let has_plain_alone =
-            !has_authorizer && listeners.broker.iter().all(|it| is_open_or_plain(settings, listeners, it));
+            authorizer.is_none() && listeners.broker.iter().all(|it| is_open_or_plain(settings, listeners, it));
         let needs_login = settings.get(node::CONSOLE_LOGIN_ENABLE).unwrap_or(is_closed && !has_plain_alone);
         if is_closed && !needs_login && !is_given {
             return Ok(None);
@@ -72,15 +73,25 @@ impl ConsoleConfig {
                  listener.name.console.ssl.keystore.location, or put a proxy with TLS in front of it",
                 join_host_port(&host, port)
             )));
-        } else if !is_loopback(&host) && !needs_login && !has_authorizer {
+        } else if !is_loopback(&host) && !needs_login {
             let what = if may_write { "read and write" } else { "read" };
             warnings.push(Warning::Assumed(format!(
-                "console.listener is open to other machines: everybody who reaches {} may {what} all topics without a login",
-                join_host_port(&host, port)
+                "console.listener is open to other machines: everybody who reaches {} may {what} {} without a login",
+                join_host_port(&host, port),
+                topics_of_anonymous(authorizer)
             )));
         }
         let host_names = settings.list(node::CONSOLE_HOST_NAMES).into_iter().map(str::to_ascii_lowercase).collect();
         Ok(Some(ConsoleConfig { host, port, is_given, may_write, needs_login, host_names }))
+    }
+}
+
+/// The topics that a visitor without a login can use. The ACLs are not known at the start.
+fn topics_of_anonymous(authorizer: Option<&AuthorizerSettings>) -> &'static str {
+    match authorizer.filter(|it| !it.only_logs && !it.super_users.contains("ANONYMOUS")) {
+        None => "all topics",
+        Some(it) if it.allows_if_no_acl => "all topics that have no ACL, and those that ACLs open to User:ANONYMOUS,",
+        Some(_) => "the topics that ACLs open to User:ANONYMOUS",
     }
 }
 
@@ -114,18 +125,21 @@ mod tests {
     use super::super::ServerConfig;
     use super::*;
 
-    /// The console's settings, and how many warnings are about it.
-    fn load(pairs: &[(&str, &str)]) -> Result<(Option<ConsoleConfig>, usize), ConfigError> {
+    const AUTHORIZER: (&str, &str) =
+        ("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer");
+
+    /// The console's settings, and the warnings about it.
+    fn load(pairs: &[(&str, &str)]) -> Result<(Option<ConsoleConfig>, Vec<String>), ConfigError> {
         let overrides: Vec<_> = pairs.iter().map(|(k, v)| ((*k).to_owned(), (*v).to_owned())).collect();
         let (config, warnings) = ServerConfig::load(None, &overrides, std::iter::empty())?;
-        Ok((config.console, warnings.iter().filter(|warning| warning.to_string().contains("console")).count()))
+        Ok((config.console, warnings.iter().map(ToString::to_string).filter(|it| it.contains("console")).collect()))
     }
 
     #[test]
     fn the_console_is_on_for_this_machine_and_cannot_write() {
         let (console, warnings) = load(&[]).unwrap();
         let console = console.unwrap();
-        assert_eq!((console.host.as_str(), console.port, warnings), ("127.0.0.1", 7092, 0));
+        assert_eq!((console.host.as_str(), console.port, warnings.len()), ("127.0.0.1", 7092, 0));
         assert!(!console.is_given && !console.may_write);
     }
 
@@ -137,10 +151,10 @@ mod tests {
             let (console, warnings) = load(&[(KEY.name(), text)]).unwrap();
             let console = console.unwrap();
             assert_eq!((console.host.as_str(), console.port, console.is_given), (host, port, true), "{text}");
-            assert_eq!(warnings, 0, "{text}");
+            assert_eq!(warnings.len(), 0, "{text}");
         }
         for off in ["none", "OFF", "false"] {
-            assert_eq!(load(&[(KEY.name(), off)]).unwrap(), (None, 0));
+            assert_eq!(load(&[(KEY.name(), off)]).unwrap(), (None, vec![]));
         }
         let error = load(&[(KEY.name(), "7092")]).unwrap_err().to_string();
         assert!(error.contains("host:port") && error.contains("none"), "{error}");
@@ -156,7 +170,20 @@ mod tests {
     #[test]
     fn a_console_for_other_machines_is_a_warning() {
         for open in [":7092", "0.0.0.0:7092", "kafka1:7092"] {
-            assert_eq!(load(&[(KEY.name(), open)]).unwrap().1, 1, "{open}");
+            assert_eq!(load(&[(KEY.name(), open)]).unwrap().1.len(), 1, "{open}");
+        }
+    }
+
+    #[test]
+    fn with_an_authorizer_the_warning_says_which_topics_are_open() {
+        for (setting, topics) in [
+            (("authorizer.log.only", "true"), "read all topics without"),
+            (("super.users", "User:ANONYMOUS"), "read all topics without"),
+            (("allow.everyone.if.no.acl.found", "true"), "read all topics that have no ACL"),
+            (("super.users", "User:admin"), "read the topics that ACLs open"),
+        ] {
+            let (_, warnings) = load(&[(KEY.name(), ":7092"), AUTHORIZER, setting]).unwrap();
+            assert!(matches!(&warnings[..], [warning] if warning.contains(topics)), "{setting:?}: {warnings:?}");
         }
     }
 
@@ -172,9 +199,8 @@ mod tests {
         let needs_login = |more: &[(&str, &str)]| load(&[&sasl[..], more].concat()).unwrap().0.map(|it| it.needs_login);
         assert_eq!(needs_login(&[]), None);
         assert_eq!(needs_login(&[(KEY.name(), "127.0.0.1:7092")]), Some(false));
-        let authorizer = ("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer");
         let scram = ("listener.name.sasl_plaintext.sasl.enabled.mechanisms", "SCRAM-SHA-512");
-        for closing in [("console.login.enable", "true"), authorizer, scram] {
+        for closing in [("console.login.enable", "true"), AUTHORIZER, scram] {
             assert_eq!(needs_login(&[closing]), Some(true), "{closing:?}");
         }
         assert_eq!(needs_login(&[scram, ("console.login.enable", "false")]), None);
@@ -183,8 +209,9 @@ mod tests {
     #[test]
     fn a_controller_has_none() {
         let controller = [("process.roles", "controller"), ("node.id", "1"), ("controller.quorum.voters", "1@c:9093")];
-        assert_eq!(load(&controller).unwrap(), (None, 0));
+        assert_eq!(load(&controller).unwrap(), (None, vec![]));
         let asked = [&controller[..], &[(KEY.name(), "127.0.0.1:7092")]].concat();
-        assert_eq!(load(&asked).unwrap(), (None, 1));
+        let (console, warnings) = load(&asked).unwrap();
+        assert_eq!((console, warnings.len()), (None, 1));
     }
 }

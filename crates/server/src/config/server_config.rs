@@ -109,7 +109,7 @@ impl ServerConfig {
         warnings.extend(own_cluster::check(&settings, alone, &log_dirs)?);
         listeners::check_effect(&settings, &listeners, warnings)?;
         warnings.extend(listeners::warnings(&settings, &listeners));
-        let console = ConsoleConfig::derive(&settings, &listeners, authorizer.is_some(), warnings)?;
+        let console = ConsoleConfig::derive(&settings, &listeners, authorizer.as_ref(), warnings)?;
         Ok(ServerConfig {
             roles,
             node_id,

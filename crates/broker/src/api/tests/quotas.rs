@@ -10,7 +10,7 @@ use raftsman_protocol::messages::metadata::MetadataRequest;
 use raftsman_protocol::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
 use raftsman_protocol::{Records, Str};
 use raftsman_records::{Compression, split_batches};
-use raftsman_types::{BrokerId, Caller, Principal};
+use raftsman_types::{BrokerId, Caller, Principal, Uuid};
 
 use super::sole::{SoleBroker, batch};
 
@@ -114,6 +114,18 @@ async fn brokers_are_exempt_and_clients_that_call_themselves_so_are_not() {
         sole.broker.reconnect(std::time::Instant::now());
         assert_eq!(sole.broker.request_as(id, &produce(1), 9).await.is_ok(), is_served, "{id}");
     }
+}
+
+#[tokio::test]
+async fn a_broker_that_is_not_known_yet_is_throttled_without_its_incarnation_id() {
+    let sole = broker(QuotaKind::Produce);
+    for id in [format!("broker-2-{}", Uuid([2; 16])), "broker-2-app".to_owned()] {
+        sole.broker.request_as(&id, &produce(1), 9).await.unwrap();
+    }
+    let throttled = sole.broker.state.quotas.throttled();
+    let mut names: Vec<_> = throttled.iter().map(|throttled| throttled.subject.client_id.as_deref()).collect();
+    names.sort_unstable();
+    assert_eq!(names, [Some("broker-2"), Some("broker-2-app")]);
 }
 
 #[tokio::test]

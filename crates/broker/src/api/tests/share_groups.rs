@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::task::{Context, Wake, Waker};
 use std::time::Instant;
 
-use raftsman_metadata::{ConfigResource, features};
+use raftsman_metadata::{ConfigResource, QuotaKind, features};
 use raftsman_protocol::messages::describe_share_group_offsets::{
     DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsRequestGroup,
 };
@@ -15,12 +15,13 @@ use raftsman_protocol::messages::share_acknowledge::{
     AcknowledgePartition, AcknowledgeTopic, AcknowledgementBatch, ShareAcknowledgeRequest,
 };
 use raftsman_protocol::messages::share_fetch::{
-    FetchPartition, FetchTopic, PartitionData, ShareFetchRequest, ShareFetchResponse,
+    self, FetchPartition, FetchTopic, PartitionData, ShareFetchRequest, ShareFetchResponse,
 };
 use raftsman_protocol::messages::share_group_heartbeat::{ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse};
 use raftsman_records::Compression;
 use raftsman_types::{ErrorCode, TopicId, Uuid};
 
+use super::quotas::EACH_CLIENT;
 use super::sole::{AT, SoleBroker, batch};
 use crate::share::BYTES_READ;
 
@@ -177,6 +178,32 @@ async fn partitions_with_large_records_take_turns_and_little_is_read_in_vain() {
     assert_eq!(served, [10, 11, 12, 13, 10, 11, 12, 13]);
     // Three times a partition is read to its end, and the batch of the next one does not fit.
     assert_eq!((BYTES_READ.get() - read_before) / RECORD_BYTES, 8 + 3);
+}
+
+#[tokio::test]
+async fn a_member_over_its_quota_acquires_nothing_and_its_acknowledgements_are_carried_out() {
+    let mut sole = leader().await;
+    produce_to(&sole, "orders", &["d"]).await;
+    sole.set_quota(EACH_CLIENT, QuotaKind::Fetch, Some(0.1));
+    let request = |epoch| ShareFetchRequest { max_bytes: 1 << 20, ..fetch_request(GROUP, "m1", epoch, AT.topic_id.0) };
+    // One batch passes although the quota has no room for it.
+    let first = sole.broker.ask(&request(0), 2).await.unwrap();
+    assert!(first.throttle_time_ms > 60_000, "{first:?}");
+    assert_eq!(acquired(first), [(0, 2, 1)]);
+
+    let release =
+        share_fetch::AcknowledgementBatch { first_offset: 0, last_offset: 2, acknowledge_types: vec![RELEASE] };
+    let mut releasing = ShareFetchRequest { share_session_epoch: 1, ..request(0) };
+    releasing.topics[0].partitions[0].acknowledgement_batches.push(release);
+    let throttled = sole.broker.ask(&releasing, 2).await.unwrap();
+    assert!(throttled.throttle_time_ms > 60_000, "{throttled:?}");
+    assert_eq!(throttled.responses[0].partitions[0].acknowledge_error_code, 0);
+    assert_eq!(acquired(throttled), []);
+
+    sole.set_quota(EACH_CLIENT, QuotaKind::Fetch, None);
+    let freed = sole.broker.ask(&request(2), 2).await.unwrap();
+    assert_eq!(freed.throttle_time_ms, 0);
+    assert_eq!(acquired(freed).first(), Some(&(0, 2, 2)));
 }
 
 #[derive(Default)]

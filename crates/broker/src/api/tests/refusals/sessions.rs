@@ -164,17 +164,20 @@ async fn only_a_node_on_its_own_listener_may_ask_for_a_user_of_the_console() {
     let broker = &sole.broker;
     deny(broker, STRANGER, &[(Operation::Describe, T), (Operation::ClusterAction, C)]);
     let request = message!(metadata::MetadataRequest { topics: [{ name: TOPIC }] });
+    let known = broker.state.metadata.load().brokers.values().next().unwrap().incarnation;
     let code = async |connection: Caller, named| {
-        let caller = Caller { client_id: Some(console_client_id(Some(&user(named))).into()), ..connection };
+        let caller = Caller { client_id: Some(console_client_id(known, Some(&user(named))).into()), ..connection };
         ask_as(broker, &caller, &request, 12).await.ok().map(|answer| answer.topics[0].error_code)
     };
     assert_eq!(code(user("node"), CLIENT).await, Some(0));
     assert_eq!(code(user("node"), STRANGER).await, Some(29));
     assert_eq!(code(user(STRANGER), CLIENT).await, None);
     assert_eq!(code(Caller { listener: Some("OUTSIDE".into()), ..user("node") }, CLIENT).await, None);
+    let guessed = console_client_id(raftsman_types::IncarnationId::ZERO, Some(&user(CLIENT)));
+    assert!(ask_as(broker, &user("node").with_client_id(Some(&guessed)), &request, 12).await.is_err());
 
     let request = message!(describe_delegation_token::DescribeDelegationTokenRequest {});
-    let named = Caller { client_id: Some(console_client_id(Some(&user(CLIENT))).into()), ..user("node") };
+    let named = Caller { client_id: Some(console_client_id(known, Some(&user(CLIENT))).into()), ..user("node") };
     assert!(ask_as(broker, &user("node"), &request, 3).await.is_ok());
     assert!(ask_as(broker, &named, &request, 3).await.is_err(), "the console has no use for tokens");
 }
