@@ -99,7 +99,8 @@ impl Drop for HandshakeThreads {
     }
 }
 
-#[cfg(all(test, target_os = "linux"))]
+#[cfg(target_os = "linux")]
+#[cfg(test)]
 mod tests {
     use rustix::process::getpriority_process;
 
