@@ -66,5 +66,7 @@ fn the_console_has_the_rights_of_its_user() {
     wait_until("the session to end", PATIENCE, || ask(console, "/api/topics", &alice, "").0 == 401);
 
     assert_eq!((ask(health, "/health", NO_HEADER, "").0, ask(health, "/metrics", NO_HEADER, "").0), (200, 401));
-    assert_eq!(ask(health, "/metrics", "Authorization: Bearer for-prometheus", "").0, 200);
+    let (status, metrics) = ask(health, "/metrics", "Authorization: Bearer for-prometheus", "");
+    assert_eq!(status, 200);
+    assert!(metrics.contains("raftsman_certificate_expiry_time_seconds{listener="), "{metrics}");
 }

@@ -1,8 +1,10 @@
-//! No password, key or token is in a node's log, even at the most verbose level.
+//! A node's log has logins and changes, but no password, key or token, even at the most verbose level.
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD_NO_PAD;
-use raftsman_testkit::{Access, ClusterOptions, Identity, Password, ProcessCluster, Protection, Tools};
+use raftsman_testkit::{
+    Access, ClusterOptions, Identity, PATIENCE, Password, ProcessCluster, Protection, Tools, wait_until,
+};
 
 use super::matrix::create_delegation_token;
 
@@ -54,6 +56,15 @@ fn no_secret_is_logged() {
     }
     secrets.extend([TOKEN_KEY, LATER_PASSWORD, WRONG_PASSWORD, DYNAMIC_PASSWORD, STORED_KEY].map(str::to_owned));
     secrets.extend([Protection::ADMINISTRATOR, Protection::USER, "node"].map(|user| Password::of(user, None).secret));
+
+    for words in [
+        ["audit: login accepted", "User:alice", "SCRAM-SHA-512"],
+        ["audit: login failed", "User:alice", "wrong password"],
+        ["audit: changed", "User:admin", "password of User:bob"],
+    ] {
+        let is_logged = || cluster.nodes.iter().any(|node| !node.lines_with(&words).is_empty());
+        wait_until(&format!("a line with {words:?}"), PATIENCE, is_logged);
+    }
 
     cluster.kill_all_at_once();
     for node in &cluster.nodes {

@@ -117,6 +117,13 @@ fn missing_foreign_and_expired_certificates_are_refused_by_name() {
         assert!(error.kind() == ErrorKind::PermissionDenied && error.to_string().contains(why), "{why}: {error}");
     }
     eventually("they are counted", || net.threads.metrics().listeners()[0].1.failed_handshakes.get() == 4);
+    // Each host adds 61 bytes to a handshake, which may have 32 KiB.
+    for (count, is_accepted) in [(300, true), (800, false)] {
+        let hosts: Vec<String> = (0..count).map(|number: u32| format!("h{number:050}.example")).collect();
+        let hosts: Vec<&str> = hosts.iter().map(String::as_str).collect();
+        let long = keys.0.issue("long", &hosts, days_from_now(1)).unwrap();
+        assert_eq!(net.principal(&keys.client(Some(&long), None)).is_ok(), is_accepted, "{count} hosts");
+    }
 }
 
 #[test]

@@ -125,6 +125,9 @@ fn the_highest_versions_are_those_of_one_release() {
         let kafkas = KAFKA_4_4.iter().find(|(key, _)| *key == api.key.code());
         assert_eq!(kafkas.map(|(_, highest)| *highest), Some(api.max_version), "{}", api.key);
     }
+    for (key, _) in KAFKA_4_4 {
+        assert!(APIS.iter().any(|api| api.key.code() == *key), "API {key} is not served");
+    }
 }
 
 #[tokio::test]
