@@ -10,10 +10,15 @@ use crate::handshake_threads::HandshakeThreads;
 
 /// How long a connection keeps its place even if others wait for one.
 const SHORTEST_STAY: Duration = Duration::from_secs(2);
-/// The same for a silent connection. A client sends its first bytes right after connecting.
-const SHORTEST_SILENT_STAY: Duration = Duration::from_millis(100);
 /// How often a full listener checks for a free place.
 const RETRY: Duration = Duration::from_millis(5);
+
+/// How long a silent connection keeps one of `limit` places. A JVM that has just started needs some
+/// 200 ms for its first bytes. With few places the stay is shorter, so that a full socket queue
+/// still gets through in about a second.
+fn shortest_silent_stay(limit: usize) -> Duration {
+    Duration::from_millis(limit.clamp(100, 500) as u64)
+}
 
 /// The connections of a listener that have not completed their handshake and login. When there are
 /// too many, the oldest is closed, so that they keep nobody out. Silent ones go first and sooner,
@@ -92,6 +97,21 @@ impl PendingLogins {
         }
     }
 
+    /// Closes the same connections as [`make_room`](PendingLogins::make_room), but waits only for
+    /// silent ones. Waiting for the others would keep a broker in the socket's queue for longer than
+    /// it tries to connect.
+    pub(crate) async fn make_room_soon(&self, limit: usize, handshakes: &HandshakeThreads) {
+        while !self.displace_silent(limit, Instant::now()) {
+            let silent = self.0.lock().silent.len();
+            if silent < limit / 2 {
+                handshakes.catch_up().await;
+                self.try_make_room(limit, Instant::now());
+                return;
+            }
+            sleep(RETRY).await;
+        }
+    }
+
     /// Returns whether there is room. While silent connections hold less than half of the places,
     /// they are likely to be slow clients, and stay as long as the others.
     fn displace_silent(&self, limit: usize, now: Instant) -> bool {
@@ -99,7 +119,7 @@ impl PendingLogins {
         while places.by_age.len() >= limit
             && places.silent.len() >= limit / 2
             && let Some(oldest) = places.silent.first().copied()
-            && places.displace(oldest, SHORTEST_SILENT_STAY, now)
+            && places.displace(oldest, shortest_silent_stay(limit), now)
         {}
         places.by_age.len() < limit
     }
@@ -175,7 +195,7 @@ mod tests {
         let (pending, before) = (PendingLogins::default(), Instant::now());
         let places = [(); 4].map(|()| pending.enter().0);
         let left = || pending.0.lock().by_age.keys().copied().collect::<Vec<_>>();
-        let soon = Instant::now() + SHORTEST_SILENT_STAY;
+        let soon = Instant::now() + shortest_silent_stay(4);
         assert!(!pending.displace_silent(4, before));
         places[..3].iter().for_each(|place| place.set_silent(false));
         assert!(!pending.displace_silent(4, soon), "one slow client among others");
@@ -185,6 +205,26 @@ mod tests {
         places[1].set_silent(true);
         assert!(!pending.displace_silent(2, soon));
         assert_eq!(left(), [0, 2]);
+    }
+
+    #[test]
+    fn a_storm_of_clients_that_are_silent_for_200_ms_loses_none() {
+        let (pending, before) = (PendingLogins::default(), Instant::now());
+        let _places: Vec<_> = (0..300).map(|_| pending.enter()).collect();
+        assert!(!pending.displace_silent(300, before + Duration::from_millis(250)));
+        assert!(pending.displace_silent(300, Instant::now() + Duration::from_millis(300)));
+    }
+
+    #[tokio::test]
+    async fn brokers_do_not_wait_behind_logins_that_have_begun() {
+        let (pending, handshakes) = (PendingLogins::default(), HandshakeThreads::for_listeners());
+        let places = [(); 4].map(|()| pending.enter().0);
+        places.iter().for_each(|place| place.set_silent(false));
+        for (number, (began, _)) in &mut pending.0.lock().by_age {
+            *began = if *number == 0 { *began - SHORTEST_STAY } else { *began + Duration::from_secs(3600) };
+        }
+        tokio::time::timeout(Duration::from_secs(60), pending.make_room_soon(2, &handshakes)).await.unwrap();
+        assert_eq!(pending.0.lock().by_age.keys().copied().collect::<Vec<_>>(), [1, 2, 3]);
     }
 
     #[tokio::test]

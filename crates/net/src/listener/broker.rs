@@ -57,8 +57,12 @@ impl Protocol for BrokerProtocol {
 
     async fn admit(&mut self, address: IpAddr) -> Result<ConnectionPermit, Refusal> {
         let (limits, with_brokers) = (self.threads.limits(), self.listener.http2.is_some());
-        let pending_max = limits.pending_logins_max(&self.limiter).min(self.threads.config().max_pending_logins);
-        self.listener.pending_logins.make_room(pending_max, self.threads.handshakes()).await;
+        let (pending, handshakes) = (&self.listener.pending_logins, self.threads.handshakes());
+        let (share, most) = (limits.pending_logins_max(&self.limiter), self.threads.config().max_pending_logins);
+        if with_brokers {
+            pending.make_room_soon(share, handshakes).await;
+        }
+        pending.make_room(if with_brokers { most } else { share.min(most) }, handshakes).await;
         // Taken after the accept, so that a listener without clients holds no place that another
         // could use.
         let room = limits.room(&self.limiter, with_brokers).await;
