@@ -1,8 +1,9 @@
-//! What TLS, ACLs and quotas cost, and what strangers can do to the latency of users. Each part
-//! compares two states of one node, in turns.
+//! What TLS, ACLs and quotas cost, and what strangers can do to a node and its users. Each part
+//! compares two states of one node.
 
 mod acls;
 mod floods;
+mod memory;
 mod quotas;
 mod tls;
 
@@ -16,11 +17,11 @@ use raftsman_testkit::{ClusterOptions, Identity, ProcessCluster};
 use crate::growth::requests::PRODUCE;
 use crate::report::Result;
 
-pub const PARTS: [&str; 4] = ["tls", "acls", "quotas", "floods"];
+pub const PARTS: [&str; 5] = ["tls", "acls", "quotas", "floods", "memory"];
 const TOPIC: &str = "orders";
 
 pub fn run(parts: &[String]) -> Result {
-    for (name, run) in PARTS.into_iter().zip([tls::run, acls::run, quotas::run, floods::run]) {
+    for (name, run) in PARTS.into_iter().zip([tls::run, acls::run, quotas::run, floods::run, memory::run]) {
         if parts.iter().any(|part| part == name) {
             println!("\n{name}");
             run()?;

@@ -21,50 +21,50 @@ const TOGETHER_MAX: usize = 1_000;
 const WAITING_MAX: usize = 20_000;
 
 /// Something that is asked of another broker, if possible with others of its kind in one request.
-pub(crate) trait Question: Sized + Send + Sync + 'static {
+pub(crate) trait BatchItem: Sized + Send + Sync + 'static {
     type Answer: Send + 'static;
 
-    /// Asks a broker. There is one answer for each question, in their order.
-    fn ask<'a>(peers: &'a Peers, broker: BrokerId, questions: &'a [Self]) -> BoxFuture<'a, Vec<Self::Answer>>;
+    /// Asks a broker. There is one answer for each item, in their order.
+    fn ask<'a>(peers: &'a Peers, broker: BrokerId, items: &'a [Self]) -> BoxFuture<'a, Vec<Self::Answer>>;
 
     /// The answer if the broker cannot be asked.
     fn refusal(&self, error: ErrorCode) -> Self::Answer;
 }
 
-/// Questions for one request, and who waits for the answers.
-type Together<Q> = (Vec<Q>, Vec<oneshot::Sender<<Q as Question>::Answer>>);
+/// Items for one request, and who waits for the answers.
+type Together<I> = (Vec<I>, Vec<oneshot::Sender<<I as BatchItem>::Answer>>);
 
 /// Collects what is asked of each broker while a request to it is under way.
-pub(crate) struct Batches<Q: Question> {
+pub(crate) struct Batches<I: BatchItem> {
     peers: Peers,
     tokio: Handle,
-    queues: Mutex<HashMap<BrokerId, Queue<Q>>>,
+    queues: Mutex<HashMap<BrokerId, Queue<I>>>,
 }
 
-struct Queue<Q: Question> {
-    waiting: Vec<(Q, oneshot::Sender<Q::Answer>)>,
+struct Queue<I: BatchItem> {
+    waiting: Vec<(I, oneshot::Sender<I::Answer>)>,
     /// Whether a request is under way that is not slow yet.
     is_asking: bool,
     slow: usize,
 }
 
-impl<Q: Question> Batches<Q> {
+impl<I: BatchItem> Batches<I> {
     /// Requests are made by tasks on `tokio`.
-    pub fn new(peers: Peers, tokio: Handle) -> Arc<Batches<Q>> {
+    pub fn new(peers: Peers, tokio: Handle) -> Arc<Batches<I>> {
         Arc::new(Batches { peers, tokio, queues: Mutex::default() })
     }
 
     /// Asks a broker. A failure is an answer, too.
-    pub async fn ask(self: &Arc<Self>, broker: BrokerId, question: Q) -> Q::Answer {
+    pub async fn ask(self: &Arc<Self>, broker: BrokerId, item: I) -> I::Answer {
         let answer = {
             let mut queues = self.queues.lock();
             let queue = queues.entry(broker).or_default();
             if queue.waiting.len() >= WAITING_MAX {
-                return question.refusal(ErrorCode::NetworkException);
+                return item.refusal(ErrorCode::NetworkException);
             }
-            let refusal = question.refusal(ErrorCode::NetworkException);
+            let refusal = item.refusal(ErrorCode::NetworkException);
             let (sender, receiver) = oneshot::channel();
-            queue.waiting.push((question, sender));
+            queue.waiting.push((item, sender));
             self.start(broker, queue);
             async move { receiver.await.unwrap_or(refusal) }
         };
@@ -72,7 +72,7 @@ impl<Q: Question> Batches<Q> {
     }
 
     /// Has what waits asked, unless a request is under way that it should wait for.
-    fn start(self: &Arc<Self>, broker: BrokerId, queue: &mut Queue<Q>) {
+    fn start(self: &Arc<Self>, broker: BrokerId, queue: &mut Queue<I>) {
         if !queue.waiting.is_empty() && !queue.is_asking && queue.slow < SLOW_MAX {
             queue.is_asking = true;
             self.tokio.spawn(Arc::clone(self).ask_all(broker));
@@ -81,8 +81,8 @@ impl<Q: Question> Batches<Q> {
 
     /// Asks until nothing waits.
     async fn ask_all(self: Arc<Self>, broker: BrokerId) {
-        while let Some((questions, senders)) = self.next(broker) {
-            let mut asked = pin!(Q::ask(&self.peers, broker, &questions));
+        while let Some((items, senders)) = self.next(broker) {
+            let mut asked = pin!(I::ask(&self.peers, broker, &items));
             let (answers, was_slow) = match tokio::time::timeout(PATIENCE, &mut asked).await {
                 Ok(answers) => (answers, false),
                 Err(_) => {
@@ -101,7 +101,7 @@ impl<Q: Question> Batches<Q> {
         }
     }
 
-    fn next(&self, broker: BrokerId) -> Option<Together<Q>> {
+    fn next(&self, broker: BrokerId) -> Option<Together<I>> {
         let mut queues = self.queues.lock();
         let queue = queues.get_mut(&broker)?;
         let together = queue.waiting.len().min(TOGETHER_MAX);
@@ -110,7 +110,7 @@ impl<Q: Question> Batches<Q> {
     }
 
     /// Notes a change of what is under way, and asks on if that is possible now.
-    fn note(self: &Arc<Self>, broker: BrokerId, change: impl FnOnce(&mut Queue<Q>)) {
+    fn note(self: &Arc<Self>, broker: BrokerId, change: impl FnOnce(&mut Queue<I>)) {
         let mut queues = self.queues.lock();
         let queue = queues.entry(broker).or_default();
         change(queue);
@@ -118,8 +118,8 @@ impl<Q: Question> Batches<Q> {
     }
 }
 
-impl<Q: Question> Default for Queue<Q> {
-    fn default() -> Queue<Q> {
+impl<I: BatchItem> Default for Queue<I> {
+    fn default() -> Queue<I> {
         Queue { waiting: Vec::new(), is_asking: false, slow: 0 }
     }
 }

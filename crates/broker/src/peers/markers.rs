@@ -12,7 +12,7 @@ use raftsman_protocol::messages::write_txn_markers::{
 use raftsman_types::{BrokerId, ErrorCode, ProducerId};
 
 use super::Peers;
-use super::batches::Question;
+use super::batches::BatchItem;
 
 /// The version that says how a transaction's epochs count (KIP-1228).
 const VERSION: i16 = 2;
@@ -32,7 +32,7 @@ pub(crate) struct Marker {
     pub partitions: Vec<Partition>,
 }
 
-impl Question for Marker {
+impl BatchItem for Marker {
     type Answer = Vec<(Partition, ErrorCode)>;
 
     fn ask<'a>(peers: &'a Peers, broker: BrokerId, markers: &'a [Marker]) -> BoxFuture<'a, Vec<Self::Answer>> {

@@ -11,7 +11,7 @@ use raftsman_protocol::messages::add_partitions_to_txn::{
 use raftsman_types::{BrokerId, ErrorCode};
 
 use super::Peers;
-use super::batches::Question;
+use super::batches::BatchItem;
 
 /// The version with TRANSACTION_ABORTABLE (KIP-890).
 const VERSION: i16 = 5;
@@ -19,7 +19,7 @@ const VERSION: i16 = 5;
 const TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Whether partitions belong to a producer's transaction; unless it only verifies, the coordinator adds them.
-impl Question for AddPartitions {
+impl BatchItem for AddPartitions {
     type Answer = Vec<(Partition, ErrorCode)>;
 
     fn ask<'a>(peers: &'a Peers, broker: BrokerId, asked: &'a [AddPartitions]) -> BoxFuture<'a, Vec<Self::Answer>> {
@@ -65,7 +65,7 @@ fn topics(partitions: &BTreeSet<Partition>) -> Vec<AddPartitionsToTxnTopic> {
     topics.map(|(name, partitions)| AddPartitionsToTxnTopic { name: name.clone(), partitions }).collect()
 }
 
-/// Answers come in the order of the questions. One that is missing or about something else says nothing.
+/// Answers come in the order of the items. One that is missing or about something else says nothing.
 fn answer(asked: &AddPartitions, result: Option<AddPartitionsToTxnResult>) -> Vec<(Partition, ErrorCode)> {
     let result = result.filter(|result| result.transactional_id == asked.transactional_id);
     let topics = result.into_iter().flat_map(|result| result.topic_results);
