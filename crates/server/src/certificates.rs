@@ -13,7 +13,7 @@ use raftsman_types::BrokerId;
 
 use crate::config::{ConfigError, ServerConfig, tls_settings};
 
-/// How often files and altered settings are checked for changes.
+/// How often files are checked for changes. Altered settings apply at once.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 const WARNING_INTERVAL: Duration = Duration::from_secs(24 * 3600);
 
@@ -83,14 +83,6 @@ impl Certificates {
     pub async fn keep_current(mut self, config: ServerConfig, metadata: Option<MetadataCache>) {
         let (mut applied, mut warned) = (BTreeMap::new(), None::<Instant>);
         while !self.0.is_empty() {
-            let altered = metadata
-                .as_ref()
-                .map(|metadata| altered_stores(&metadata.load(), BrokerId(config.node_id)))
-                .unwrap_or_default();
-            if altered != applied {
-                self.alter(&config, &altered);
-                applied = altered;
-            }
             let is_due = warned.is_none_or(|at| at.elapsed() >= WARNING_INTERVAL);
             if is_due {
                 warned = Some(Instant::now());
@@ -101,7 +93,11 @@ impl Certificates {
             });
             let Ok(checked) = checking.await else { return };
             self = checked;
-            tokio::time::sleep(CHECK_INTERVAL).await;
+            let altering = next_altered(metadata.as_ref(), BrokerId(config.node_id), &applied);
+            if let Ok(altered) = tokio::time::timeout(CHECK_INTERVAL, altering).await {
+                self.alter(&config, &altered);
+                applied = altered;
+            }
         }
     }
 
@@ -113,6 +109,26 @@ impl Certificates {
             }
         }
     }
+}
+
+/// Waits until a broker's altered stores differ from `applied`, and returns them.
+async fn next_altered(
+    metadata: Option<&MetadataCache>,
+    broker: BrokerId,
+    applied: &BTreeMap<String, String>,
+) -> BTreeMap<String, String> {
+    if let Some(mut images) = metadata.map(MetadataCache::subscribe) {
+        loop {
+            let altered = altered_stores(&images.borrow_and_update(), broker);
+            if altered != *applied {
+                return altered;
+            }
+            if images.changed().await.is_err() {
+                break;
+            }
+        }
+    }
+    std::future::pending().await
 }
 
 impl Use {

@@ -96,6 +96,13 @@ public final class Security {
         } else if (builder != null && RULES.containsKey(builder)) {
             settings.put("ssl.principal.mapping.rules", RULES.get(builder));
         }
+        // A test's brokers may have no token for each other, which here ends the start. Its provider issues one to any client.
+        String keys = test.get(prefix + "oauthbearer.sasl.oauthbearer.jwks.endpoint.url");
+        if (keys != null) {
+            settings.putIfAbsent("sasl.oauthbearer.token.endpoint.url", keys.replaceFirst("jwks$", "token"));
+            settings.putIfAbsent("sasl.oauthbearer.client.credentials.client.id", "broker");
+            settings.putIfAbsent("sasl.oauthbearer.client.credentials.client.secret", PASSWORD);
+        }
         // Kafka accepts unsigned tokens by default. Here that has to be asked for.
         if (protocol.startsWith("SASL") && test.getOrDefault("sasl.enabled.mechanisms", "").contains("OAUTHBEARER")) {
             settings.putIfAbsent(prefix + "oauthbearer.sasl.server.callback.handler.class", OAuthBearerUnsecuredValidatorCallbackHandler.class.getName());
