@@ -179,7 +179,7 @@ impl Draft<'_> {
     }
 
     /// Whether the newest epoch has no assignment yet.
-    fn is_behind(&self) -> bool {
+    pub fn is_behind(&self) -> bool {
         self.group.epoch() > self.group.assignment_epoch()
     }
 

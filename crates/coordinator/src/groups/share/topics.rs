@@ -131,7 +131,8 @@ impl Groups {
         turn.call_if_written(Call::InitializeSharePartitions(asked));
     }
 
-    /// Starts an epoch in which these partitions are assigned. The next heartbeat asks again for the rest.
+    /// Starts an epoch in which these partitions are assigned, unless one still waits for its
+    /// assignment. The next heartbeat asks again for the rest.
     pub(in crate::groups) fn share_partitions_initialized(&mut self, turn: &mut Turn<'_>, done: NewSharePartitions) {
         let NewSharePartitions { group_id, partitions } = done;
         self.share_initializations.remove(&group_id);
@@ -148,7 +149,9 @@ impl Groups {
             let mut draft = Draft { id: group_id, group, records: Vec::new(), image: &self.image, now };
             draft.write(ShareChange::Topics(Some(Arc::new(next))));
             draft.note_created_partitions();
-            draft.start_epoch();
+            if !draft.is_behind() {
+                draft.start_epoch();
+            }
             turn.write(draft.records);
         }
     }
