@@ -1,10 +1,15 @@
+use std::cell::Cell;
 use std::io;
+use std::pin::pin;
+use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 use tokio::runtime::{Builder, Handle, Runtime};
 use tokio::task::JoinSet;
 
-const THREADS_MAX: usize = 4;
+const THREADS_MAX: usize = 8;
+/// A step that takes longer has waited for a processor rather than used it.
+const REST_MAX: Duration = Duration::from_millis(2);
 /// When the processors are busy, a thread with this niceness gets a third of the time of another.
 const LISTENERS_NICENESS: i32 = 5;
 
@@ -13,8 +18,8 @@ const LISTENERS_NICENESS: i32 = 5;
 pub(crate) static HTTP_HANDSHAKES: HandshakeThreads = HandshakeThreads::for_listeners();
 
 /// Threads for handshakes. Each handshake takes about a millisecond of computing, for which no
-/// request and no vote should wait. The threads use a quarter of the processors at most, and start
-/// with the first handshake.
+/// request and no vote should wait. There is a thread for every second processor, and each works
+/// half of the time at most. They start with the first handshake.
 pub(crate) struct HandshakeThreads {
     runtime: Mutex<Option<Runtime>>,
     niceness: i32,
@@ -37,7 +42,7 @@ impl HandshakeThreads {
         work: impl Future<Output = io::Result<T>> + Send + 'static,
     ) -> io::Result<T> {
         let mut task = JoinSet::new();
-        task.spawn_on(work, &self.handle()?);
+        task.spawn_on(with_rests(work), &self.handle()?);
         let ended = task.join_next().await.and_then(Result::ok);
         ended.unwrap_or_else(|| Err(io::Error::other("the threads for handshakes have ended")))
     }
@@ -69,7 +74,7 @@ impl HandshakeThreads {
         if let Some(runtime) = &*runtime {
             return Ok(runtime.handle().clone());
         }
-        let threads = (std::thread::available_parallelism().map_or(1, usize::from) / 4).clamp(1, THREADS_MAX);
+        let threads = (std::thread::available_parallelism().map_or(1, usize::from) / 2).clamp(1, THREADS_MAX);
         let niceness = self.niceness;
         let started = Builder::new_multi_thread()
             .worker_threads(threads)
@@ -79,6 +84,22 @@ impl HandshakeThreads {
             .build()?;
         Ok(runtime.insert(started).handle().clone())
     }
+}
+
+/// Lets the thread sleep after each step of `work` for as long as the step took, if more work
+/// follows. A thread that never sleeps keeps its processor for milliseconds, whatever its priority,
+/// and a request that is woken there has to wait.
+async fn with_rests<T>(work: impl Future<Output = T>) -> T {
+    thread_local!(static RESTS_UNTIL: Cell<Instant> = Cell::new(Instant::now()));
+    let mut work = pin!(work);
+    std::future::poll_fn(|cx| {
+        std::thread::sleep(RESTS_UNTIL.get().saturating_duration_since(Instant::now()));
+        let began = Instant::now();
+        let step = work.as_mut().poll(cx);
+        RESTS_UNTIL.set(Instant::now() + began.elapsed().min(REST_MAX));
+        step
+    })
+    .await
 }
 
 /// Only Linux has a niceness for each thread. Elsewhere the call would affect the whole process.
@@ -105,6 +126,16 @@ mod tests {
     use rustix::process::getpriority_process;
 
     use super::*;
+
+    #[tokio::test]
+    async fn a_thread_rests_between_two_steps() {
+        let ended = with_rests(async {
+            std::thread::sleep(REST_MAX);
+            Instant::now()
+        });
+        let ended = ended.await;
+        assert!(with_rests(async { ended.elapsed() }).await >= REST_MAX);
+    }
 
     #[tokio::test]
     async fn only_the_threads_of_listeners_have_a_lower_priority() {
