@@ -2,6 +2,7 @@
 
 use std::path::PathBuf;
 
+use futures::future::try_join_all;
 use raftsman_client::{Client, ClientOptions, Connection};
 use raftsman_protocol::messages::create_acls::AclCreation;
 use raftsman_protocol::messages::delete_acls::DeleteAclsFilter;
@@ -16,8 +17,12 @@ use crate::report::{Result, figure, spread};
 const ACLS: usize = 10_000;
 /// Kafka's controller takes fewer than 10,000 changes in one request.
 const ACLS_PER_REQUEST: usize = 1_000;
-const ROUNDS: usize = 9;
-const REQUESTS: usize = 10_000;
+const ROUNDS: usize = 15;
+/// Fewer are enough for Kafka, whose requests take longer.
+const KAFKAS_ROUNDS: usize = 3;
+const REQUESTS: usize = 20_000;
+/// With one request at a time, waking the broker would cost far more than the request.
+const IN_FLIGHT: usize = 50;
 /// Lets a JVM compile the code, and any broker finish its work on changed ACLs.
 const WARM_UP: usize = 3_000;
 /// Kafka's numbers.
@@ -31,9 +36,9 @@ const ALLOW: i8 = 3;
 pub fn run() -> Result {
     for (name, program) in raftsman_and_kafka()? {
         println!("{name}: CPU for a Produce of one record");
-        let aim = if program.is_none() { "3 %" } else { "" };
+        let (rounds, aim) = if program.is_none() { (ROUNDS, "3 %") } else { (KAFKAS_ROUNDS, "") };
         let (cluster, user) = start(program);
-        let rounds = block_on(measure(&cluster, &user))?;
+        let rounds = block_on(measure(&cluster, &user, rounds))?;
         figure("one ACL", spread(rounds.iter().map(|[few, _]| *few).collect(), "µs"), "");
         figure(&format!("{ACLS} ACLs"), spread(rounds.iter().map(|[_, many]| *many).collect(), "µs"), "");
         let added = rounds.iter().map(|[few, many]| (many / few - 1.0) * 100.0);
@@ -55,11 +60,11 @@ fn start(program: Option<PathBuf>) -> (ProcessCluster, Identity) {
 }
 
 /// For each round, the microseconds with one ACL and with all.
-async fn measure(cluster: &ProcessCluster, user: &Identity) -> Result<Vec<[f64; 2]>> {
+async fn measure(cluster: &ProcessCluster, user: &Identity, count: usize) -> Result<Vec<[f64; 2]>> {
     let administrator = cluster.access().connect(ClientOptions::default()).await?;
     let user = connect(cluster.nodes[0].client_address, user).await?;
     let mut rounds = Vec::new();
-    for _ in 0..=ROUNDS {
+    for _ in 0..=count {
         let few = micros_per_request(cluster, &user).await?;
         add_others(&administrator).await?;
         rounds.push([few, micros_per_request(cluster, &user).await?]);
@@ -70,13 +75,15 @@ async fn measure(cluster: &ProcessCluster, user: &Identity) -> Result<Vec<[f64; 
 
 async fn micros_per_request(cluster: &ProcessCluster, user: &Connection) -> Result<f64> {
     let request = produce(TOPIC, 1, batch(1));
-    for _ in 0..WARM_UP {
-        write(user, &request).await?;
-    }
+    let send = async |requests: usize| {
+        for _ in 0..requests / IN_FLIGHT {
+            try_join_all((0..IN_FLIGHT).map(|_| write(user, &request))).await?;
+        }
+        Result::<()>::Ok(())
+    };
+    send(WARM_UP).await?;
     let before = ThreadTimes::of_nodes(cluster)?;
-    for _ in 0..REQUESTS {
-        write(user, &request).await?;
-    }
+    send(REQUESTS).await?;
     Ok(ThreadTimes::of_nodes(cluster)?.since(&before).as_secs_f64() * 1e6 / REQUESTS as f64)
 }
 

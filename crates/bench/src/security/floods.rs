@@ -3,6 +3,7 @@
 
 use std::cell::Cell;
 use std::net::SocketAddr;
+use std::process::Command;
 use std::rc::Rc;
 use std::time::{Duration, Instant};
 
@@ -16,7 +17,7 @@ use tokio::time::sleep;
 
 use super::{TOPIC, block_on, connect, prepare_node, write};
 use crate::growth::requests::{batch, produce};
-use crate::processes::allow_many_files;
+use crate::processes::{allow_many_files, output};
 use crate::report::{Result, figure, median, spread};
 
 const ROUNDS: usize = 5;
@@ -110,6 +111,12 @@ async fn measure(address: SocketAddr, user: &Identity) -> Result<Latency> {
     Ok(Latency { p99_micros: micros[REQUESTS * 99 / 100], login_millis: median(logins) })
 }
 
+/// With the lowest niceness alone, a thread would keep its processor for milliseconds.
+fn yield_to_all_threads() -> Result {
+    let thread = std::fs::read_link("/proc/thread-self")?;
+    output(Command::new("chrt").args(["--idle", "--pid", "0"]).arg(thread.file_name().unwrap_or_default())).map(drop)
+}
+
 impl Flood {
     fn identity(self, user: &Identity) -> Identity {
         let guess = |password: &Password| Password { secret: "a-guess".to_owned(), ..password.clone() };
@@ -127,7 +134,7 @@ impl Flood {
         strangers: usize,
         ended: tokio::sync::oneshot::Receiver<()>,
     ) -> Result<f64, String> {
-        rustix::process::nice(19).map_err(|error| error.to_string())?;
+        yield_to_all_threads().map_err(|error| error.to_string())?;
         let runtime = Builder::new_current_thread().enable_all().build().map_err(|error| error.to_string())?;
         let (tasks, connections, began) = (LocalSet::new(), Rc::new(Cell::new(0.0)), Instant::now());
         let options = ClientOptions { security: identity.security(), ..ClientOptions::default() };
