@@ -93,7 +93,8 @@ async fn with_rests<T>(work: impl Future<Output = T>) -> T {
     thread_local!(static RESTS_UNTIL: Cell<Instant> = Cell::new(Instant::now()));
     let mut work = pin!(work);
     std::future::poll_fn(|cx| {
-        std::thread::sleep(RESTS_UNTIL.get().saturating_duration_since(Instant::now()));
+        let rest = RESTS_UNTIL.get().saturating_duration_since(Instant::now());
+        std::thread::sleep(rest); // tidy: all tasks of this thread have to wait
         let began = Instant::now();
         let step = work.as_mut().poll(cx);
         RESTS_UNTIL.set(Instant::now() + began.elapsed().min(REST_MAX));

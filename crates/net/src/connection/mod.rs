@@ -28,7 +28,6 @@ use crate::connection::output::Output;
 use crate::connection::pipeline::Pipeline;
 use crate::dispatcher::HEADER_BYTES_MIN;
 use crate::dispatcher::{ConnectionDispatcher, Dispatched, Dispatcher, Peer};
-use crate::handshake_threads::HandshakeThreads;
 use crate::limits::ConnectionLimits;
 use crate::limits::creation_rate::CreationRate;
 use crate::limits::pending_logins::Overdue;
@@ -96,7 +95,6 @@ pub(crate) struct Shared {
     pub(crate) limits: Arc<ConnectionLimits>,
     pub(crate) rate: Arc<CreationRate>,
     pub(crate) metrics: Arc<NetworkMetrics>,
-    pub(crate) handshakes: Arc<HandshakeThreads>,
 }
 
 impl Shared {
@@ -107,7 +105,6 @@ impl Shared {
             limits: Arc::new(ConnectionLimits::new(&config)),
             rate: Arc::new(CreationRate::new(config.max_connection_creation_rate)),
             metrics: Arc::default(),
-            handshakes: Arc::new(HandshakeThreads::for_listeners()),
             config: Arc::new(config),
         }
     }

@@ -57,7 +57,7 @@ impl Protocol for BrokerProtocol {
 
     async fn admit(&mut self, address: IpAddr) -> Result<ConnectionPermit, Refusal> {
         let (limits, with_brokers) = (self.threads.limits(), self.listener.http2.is_some());
-        let (pending, handshakes) = (&self.listener.pending_logins, self.threads.handshakes());
+        let (pending, handshakes) = (&self.listener.pending_logins, &self.listener.handshakes);
         let (share, most) = (limits.pending_logins_max(&self.limiter), self.threads.config().max_pending_logins);
         if with_brokers {
             pending.make_room_soon(share, handshakes).await;

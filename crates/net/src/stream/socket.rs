@@ -1,7 +1,7 @@
 use std::io::{self, IoSlice};
 use std::os::fd::{AsFd, AsRawFd};
 use std::pin::{Pin, pin};
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 use std::task::{Context, Poll, ready};
 
 use bytes::{Buf, BytesMut};
@@ -91,7 +91,7 @@ impl Socket {
         // Encrypted bytes are never fewer, but some have been read already.
         let certain = bytes.saturating_sub(self.record.bytes + self.read_ahead.len());
         let mark = if certain < AWAITED_BYTES.0 { 1 } else { certain.min(AWAITED_BYTES.1) };
-        if mark != self.low_water_mark {
+        if mark != self.low_water_mark && *HAS_LOW_WATER_MARK {
             set_low_water_mark(&self.tcp, mark)?;
             self.low_water_mark = mark;
         }
@@ -130,7 +130,11 @@ impl Socket {
 
 /// Since version 4.18 Linux reports the bytes that are already there when the mark is lowered.
 /// Elsewhere the reader might sleep on.
-#[cfg(target_os = "linux")]
+static HAS_LOW_WATER_MARK: LazyLock<bool> = LazyLock::new(|| {
+    let release = std::fs::read_to_string("/proc/sys/kernel/osrelease").unwrap_or_default();
+    release.split('.').take(2).map(|number| number.parse().unwrap_or(0)).ge([4, 18])
+});
+
 fn set_low_water_mark(tcp: &TcpStream, bytes: usize) -> io::Result<()> {
     let bytes = libc::c_int::try_from(bytes).map_err(io::Error::other)?;
     let (value, length) = ((&raw const bytes).cast(), size_of_val(&bytes) as libc::socklen_t);
@@ -138,11 +142,6 @@ fn set_low_water_mark(tcp: &TcpStream, bytes: usize) -> io::Result<()> {
     #[expect(unsafe_code, reason = "neither rustix nor socket2 has a binding of this option")]
     let result = unsafe { libc::setsockopt(tcp.as_raw_fd(), libc::SOL_SOCKET, libc::SO_RCVLOWAT, value, length) };
     if result == 0 { Ok(()) } else { Err(io::Error::last_os_error()) }
-}
-
-#[cfg(not(target_os = "linux"))]
-fn set_low_water_mark(_: &TcpStream, _: usize) -> io::Result<()> {
-    Ok(())
 }
 
 impl AsyncRead for Socket {

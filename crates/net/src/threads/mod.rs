@@ -17,7 +17,6 @@ use crate::connection::Shared;
 #[cfg(test)]
 use crate::connection::byte_budget::ByteBudget;
 use crate::dispatcher::Dispatcher;
-use crate::handshake_threads::HandshakeThreads;
 use crate::limits::ConnectionLimits;
 use crate::limits::creation_rate::CreationRate;
 use crate::metrics::NetworkMetrics;
@@ -108,10 +107,6 @@ impl NetworkThreads {
     /// The limit on new connections per second that all listeners share.
     pub(crate) fn creation_rate(&self) -> &CreationRate {
         &self.shared.rate
-    }
-
-    pub(crate) fn handshakes(&self) -> &HandshakeThreads {
-        &self.shared.handshakes
     }
 
     /// Passes a connection to the next thread. Returns false after a stop.

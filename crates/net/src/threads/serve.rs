@@ -12,6 +12,7 @@ use crate::connection::grpc::{GrpcService, serve_grpc};
 use crate::connection::identity::Identity;
 use crate::connection::{Admission, Connection, End, Shared};
 use crate::dispatcher::Peer;
+use crate::handshake_threads::HandshakeThreads;
 use crate::limits::ConnectionPermit;
 use crate::limits::pending_logins::{LoginDeadline, PendingLogin, PendingLogins};
 use crate::listener_security::{ListenerSecurity, PreviousProtocol};
@@ -28,6 +29,8 @@ pub(crate) struct ListenerState {
     pub(crate) http2: Option<Http2>,
     pub(crate) metrics: Arc<ListenerMetrics>,
     pub(crate) pending_logins: PendingLogins,
+    /// Each listener has its own, so that brokers do not wait behind the clients of another.
+    pub(crate) handshakes: HandshakeThreads,
     refusals: LogRate,
 }
 
@@ -54,7 +57,8 @@ pub(crate) struct Accepted {
 impl ListenerState {
     pub(crate) fn new(security: ListenerSecurity, http2: Option<Http2>, metrics: Arc<ListenerMetrics>) -> Arc<Self> {
         let (pending_logins, refusals) = (PendingLogins::default(), LogRate::new(REFUSAL_LINES));
-        Arc::new(ListenerState { security, http2, metrics, pending_logins, refusals })
+        let handshakes = HandshakeThreads::for_listeners();
+        Arc::new(ListenerState { security, http2, metrics, pending_logins, handshakes, refusals })
     }
 
     /// Counts a connection from which nothing was read, and prepares it for another thread.
@@ -103,7 +107,7 @@ pub(super) async fn serve(accepted: Accepted, sockets: Arc<OpenSockets>, shared:
     };
     let admission = Admission { takes_http2: listener.http2.is_some(), brokers_only: place.is_for_brokers() };
     let serving = async {
-        let (stream, identity) = Box::pin(begin(stream, &peer, &listener, &shared, pending)).await?;
+        let (stream, identity) = Box::pin(begin(stream, &peer, &listener, pending)).await?;
         Ok(Connection::new(stream, identity, &peer, shared.clone(), admission).serve().await)
     };
     let served = tokio::select! {
@@ -135,7 +139,6 @@ async fn begin(
     mut stream: Stream,
     peer: &Arc<Peer>,
     listener: &ListenerState,
-    shared: &Shared,
     pending: Option<PendingLogin>,
 ) -> Result<(Stream, Identity), End> {
     let security = &listener.security;
@@ -151,7 +154,7 @@ async fn begin(
                 pending.set_silent(false);
             }
             let (tls, names_user) = (tls.clone(), security.sasl.is_none());
-            let handshake = shared.handshakes.run(async move {
+            let handshake = listener.handshakes.run(async move {
                 let stream = stream.accept_tls(&tls).await?;
                 let user = if names_user { stream.certified_user(&tls)? } else { None };
                 Ok((stream, user))
