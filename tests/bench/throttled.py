@@ -1,7 +1,8 @@
 """Writes and reads as fast as the broker allows, with librdkafka. Prints the bytes a second of both.
 
 usage: throttled.py BOOTSTRAP TOPIC
-The first seconds are left out, because a client that was idle may use a whole window's quota at once.
+The first seconds are left out, because a client that was idle may use a whole window's quota at once. A client that
+wants more than its quota gets it in bursts, one for each window of 11 s, so the measurement lasts 16 windows.
 """
 
 import sys
@@ -9,7 +10,7 @@ import time
 
 from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, Message, Producer, TopicPartition
 
-BEGIN, END = 15, 45
+BEGIN, END = 15, 191
 VALUE = bytes(1024)
 
 bootstrap, topic = sys.argv[1], sys.argv[2]

@@ -23,7 +23,7 @@ pub fn run() -> Result {
 
         let rates: [f64; 2] =
             numbers(&output(python("bench/throttled.py").args([&cluster.bootstrap_servers(), TOPIC]))?)?;
-        println!("{name}: bytes of the records' values, from the 15th to the 45th second");
+        println!("{name}: bytes of the records' values, over three minutes");
         for ((key, quota), rate) in QUOTAS.into_iter().zip(rates) {
             figure(&format!("{key}={quota}"), format!("{:.0} %", rate / quota * 100.0), aim);
         }
