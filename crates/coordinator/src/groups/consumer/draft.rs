@@ -85,7 +85,10 @@ impl<'a> Draft<'a> {
 
     /// Starts the next epoch, in which all members get new targets.
     pub fn raise_epoch(&mut self, metadata_hash: i64) {
-        let epoch = self.group.epoch() + 1;
+        self.write_epoch(self.group.epoch() + 1, metadata_hash);
+    }
+
+    pub fn write_epoch(&mut self, epoch: i32, metadata_hash: i64) {
         if self.group.has_partition_metadata {
             self.write(Change::PartitionMetadata { is_there: false });
         }

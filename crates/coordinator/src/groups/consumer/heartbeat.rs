@@ -112,8 +112,12 @@ pub(super) fn follow(
         patterns.into_iter().for_each(|pattern| draft.match_pattern(view, caller, pattern));
     }
     let hash = draft.hash(view);
-    if has_changed || hash != draft.group.metadata_hash() {
+    let differs = hash != draft.group.metadata_hash();
+    if has_changed || differs && !needs_assignment {
         draft.raise_epoch(hash);
+    } else if differs {
+        // The epoch that waits for its assignment covers the change.
+        draft.write_epoch(draft.group.epoch(), hash);
     }
     draft.has_checked_topics = draft.records.len() == written;
     if is_assignment_due(&draft.group, &draft.id, view, hints.has_orphans) {

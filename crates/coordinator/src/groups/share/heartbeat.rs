@@ -163,18 +163,18 @@ impl Draft<'_> {
         let is_due = (has_changed || self.is_behind()) && self.since_assignment() >= interval;
         let hash = if is_due { self.hash() } else { self.group.metadata_hash() };
         if has_changed || hash != self.group.metadata_hash() {
-            self.start_epoch_with(hash);
+            // The epoch that waits for its assignment covers a change of the topics.
+            self.write_epoch(self.group.epoch() + i32::from(has_changed), hash);
         }
         self.assign_if_due(interval);
     }
 
     /// Starts the next epoch, for which all members get new targets.
     pub fn start_epoch(&mut self) {
-        self.start_epoch_with(self.hash());
+        self.write_epoch(self.group.epoch() + 1, self.hash());
     }
 
-    fn start_epoch_with(&mut self, metadata_hash: i64) {
-        let epoch = self.group.epoch() + 1;
+    fn write_epoch(&mut self, epoch: i32, metadata_hash: i64) {
         self.write(ShareChange::Epoch(Some(ShareGroupMetadataValue { epoch, metadata_hash })));
     }
 
