@@ -167,11 +167,6 @@ impl FrameReader {
         (&mut self.buffer, spare)
     }
 
-    /// How many bytes the current frame lacks, or 0 if its length is not known yet.
-    pub(crate) fn missing(&self) -> usize {
-        self.announced().ok().flatten().map_or(0, |length| (length + 4).saturating_sub(self.buffer.len()))
-    }
-
     /// Notes that bytes have arrived.
     pub(crate) fn received(&mut self) {
         let (now, bytes) = (Instant::now(), self.buffer.len());

@@ -193,7 +193,6 @@ impl Connection {
     /// and the client's identity, so that another protocol can continue with them.
     pub(crate) async fn serve(mut self) -> (End, Stream, Identity) {
         let end = std::future::poll_fn(|cx| self.poll(cx)).await;
-        let end = self.socket.expect_bytes(0).map_or_else(End::from, |()| end);
         self.socket.put_back(self.reader.into_rest());
         Box::pin(self.identity.linger_after_refusal(&mut self.socket)).await;
         (end, self.socket, self.identity)
@@ -369,13 +368,7 @@ impl Connection {
         }
         let (buffer, spare) = self.reader.spare();
         let mut limited = buffer.limit(spare);
-        let mut read = pin!(self.socket.read_buf(&mut limited)).poll(cx);
-        if read.is_pending()
-            && let Err(error) = self.socket.expect_bytes(self.reader.missing())
-        {
-            read = Poll::Ready(Err(error));
-        }
-        match read {
+        match pin!(self.socket.read_buf(&mut limited)).poll(cx) {
             Poll::Pending => false,
             Poll::Ready(Ok(n)) if n > 0 => {
                 self.reader.received();

@@ -84,15 +84,6 @@ impl Stream {
         self.unread = bytes;
     }
 
-    /// Says after a read that was pending how many bytes the reader needs before it can go on, so
-    /// that it is not woken for fewer. It holds until the next call; 0 ends it.
-    pub(crate) fn expect_bytes(&mut self, bytes: usize) -> io::Result<()> {
-        match &mut self.transport {
-            Transport::Plain(_) => Ok(()),
-            Transport::Tls(encrypted) => encrypted.socket().await_plaintext(bytes),
-        }
-    }
-
     /// Reads bytes as they are on the wire, and leaves them in the socket.
     pub(crate) async fn peek(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         self.socket().tcp.peek(buffer).await

@@ -101,28 +101,6 @@ fn the_principal_is_that_of_the_login_or_else_of_the_certificate() {
     assert_eq!(fixed.principal(&Security::Plaintext).unwrap(), "User:fixed");
 }
 
-/// The network thread sleeps until the rest of a long request is there, and never longer.
-#[test]
-fn long_requests_are_answered_however_they_are_cut_into_records() {
-    let keys = Keys::new("ours");
-    let net = serve_secured(config(), None, keys.listener("none"));
-    let exchanges = async {
-        let mut stream = connect(HOST, net.address.port(), &keys.client(None, None)).await.unwrap();
-        for (length, piece) in [(300_000, 16_384), (8, 5), (16_385, 4), (40_000, 39_999), (70_000, 1_000), (8, 12)] {
-            let mut frame = request(b'n', 0);
-            frame[..4].copy_from_slice(&u32::try_from(length).unwrap().to_be_bytes());
-            frame.resize(4 + length, 0);
-            for piece in frame.chunks(piece) {
-                stream.write_all(piece).await.unwrap();
-                stream.flush().await.unwrap();
-            }
-            assert_eq!(answer(&mut stream).await.unwrap(), b"User:ANONYMOUS");
-        }
-    };
-    let answered = net.runtime.block_on(async { tokio::time::timeout(Duration::from_secs(20), exchanges).await });
-    answered.expect("every request is answered");
-}
-
 #[test]
 fn missing_foreign_and_expired_certificates_are_refused_by_name() {
     let (keys, others) = (Keys::new("ours"), Keys::new("others"));
