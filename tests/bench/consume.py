@@ -17,7 +17,7 @@ consumer.assign([TopicPartition(topic, p, OFFSET_BEGINNING) for p in partitions]
 seen = size = 0
 start = time.monotonic()
 while seen < count:
-    messages = consumer.consume(10000, timeout=30)
+    messages = consumer.consume(min(10000, count - seen), timeout=30)
     if not messages:
         sys.exit(f"only {seen} of {count} records came")
     seen += len(messages)

@@ -1,24 +1,22 @@
 //! What consumers cost three nodes while nothing is written: many consumers with a partition each,
 //! and a single one with as many partitions.
 
-use std::io::{BufRead, BufReader, Write};
 use std::path::Path;
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
-use raftsman_testkit::{ClusterOptions, PATIENCE, ProcessCluster, java, wait_until};
+use raftsman_testkit::{ClusterOptions, ProcessCluster, java};
 
 use crate::consumers;
 use crate::meter::{Meter, memory_mib};
-use crate::processes::{numbers, raftsman_and_kafka, start_cluster, subcommand};
+use crate::processes::{Dialogue, raftsman_and_kafka, start_cluster, subcommand};
 use crate::report::{Result, figure};
+use crate::setup::create_topic;
 
 const TOPIC: &str = "idle";
 const GROUP_SIZE: usize = 100;
 /// Each consumer has two connections, and a process may open only so many files.
 const GROUPS_PER_PROCESS: usize = 50;
-/// Kafka refuses a request for 10,000 new partitions.
-const PARTITIONS_AT_ONCE: usize = 5_000;
 /// Longer than Raftsman's groups need to reach their longest heartbeat interval.
 const GROUPS_SETTLE: Duration = Duration::from_secs(70);
 const SETTLES: Duration = Duration::from_secs(10);
@@ -54,26 +52,18 @@ fn cluster_with_topic(program: Option<&Path>, partitions: usize) -> Result<Proce
     // All consumers have the same address.
     let options = ClusterOptions::new(3, &[("max.connections.per.ip", &i32::MAX.to_string())]);
     let cluster = start_cluster(ClusterOptions { program: program.map(Path::to_owned), ..options });
-    cluster.tools().create_topic(TOPIC, partitions.min(PARTITIONS_AT_ONCE), 1);
-    for before in (PARTITIONS_AT_ONCE..partitions).step_by(PARTITIONS_AT_ONCE) {
-        let count = partitions.min(before + PARTITIONS_AT_ONCE).to_string();
-        cluster.tools().run("kafka-topics", &["--alter", "--topic", TOPIC, "--partitions", &count])?;
-    }
-    // The offsets are known once the brokers have created all logs.
-    wait_until("the partitions", PATIENCE, || {
-        let offsets = cluster.tools().run("kafka-get-offsets", &["--topic", TOPIC]);
-        offsets.is_ok_and(|offsets| offsets.lines().count() == partitions)
-    });
+    create_topic(&cluster, TOPIC, partitions, 1)?;
     std::thread::sleep(SETTLES);
     Ok(cluster)
 }
 
 fn measure(cluster: &ProcessCluster, processes: Vec<Command>, consumers: usize, settles: Duration) -> Result {
     figure("three nodes together, no consumers: CPU of a core, memory", usage(cluster, SETTLES), "");
-    let mut clients: Vec<Clients> = processes.into_iter().map(Clients::start).collect::<Result<_>>()?;
+    let mut clients: Vec<Dialogue> = processes.into_iter().map(Dialogue::start).collect::<Result<_>>()?;
+    // Each process answers how many consumers are fetching, and how many fetches they have made.
     let mut count = || {
         clients.iter_mut().try_fold((0, 0), |(fetching, fetches), process| {
-            process.count().map(|more| (fetching + more.0, fetches + more.1))
+            process.ask::<2>().map(|more| (fetching + more[0] as usize, fetches + more[1] as usize))
         })
     };
     // The first answer comes when all consumers have been started.
@@ -98,32 +88,4 @@ fn usage(cluster: &ProcessCluster, time: Duration) -> String {
     std::thread::sleep(time);
     let percent = meter.read().percent_of_a_core();
     format!("{percent:.1} %, {:.0} MiB", memory_mib(cluster).iter().sum::<f64>())
-}
-
-/// The consumers' process, which ends when this is dropped.
-struct Clients(Child);
-
-impl Clients {
-    fn start(mut command: Command) -> Result<Clients> {
-        let child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn();
-        child.map(Clients).map_err(|error| format!("{command:?}: {error}").into())
-    }
-
-    /// Asks how many consumers are fetching, and how many fetches they have made.
-    fn count(&mut self) -> Result<(usize, usize)> {
-        let (input, output) = self.0.stdin.as_mut().zip(self.0.stdout.as_mut()).ok_or("the consumers have no pipes")?;
-        let mut line = String::new();
-        let answered = writeln!(input).and_then(|()| BufReader::new(output).read_line(&mut line));
-        answered.map_err(|error| format!("the consumers failed: {error}"))?;
-        let [fetching, fetches] = numbers(&line)?;
-        Ok((fetching as usize, fetches as usize))
-    }
-}
-
-impl Drop for Clients {
-    fn drop(&mut self) {
-        // Fails only if the process has ended.
-        let _ = self.0.kill();
-        let _ = self.0.wait();
-    }
 }

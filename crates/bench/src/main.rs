@@ -7,9 +7,9 @@
 //! of work says more than throughput.
 
 mod balance;
+mod connection;
 mod consumers;
 mod failover;
-mod footprint;
 mod groups;
 mod growth;
 mod idle;
@@ -25,10 +25,12 @@ mod rolling;
 mod scaling;
 mod scratch;
 mod security;
+mod setup;
 mod stalls;
 mod startup;
 mod steady;
 mod transactions;
+mod versus;
 
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -42,10 +44,8 @@ use crate::report::Result;
 /// The name, purpose and function of a benchmark without arguments.
 type Standard = (&'static str, &'static str, fn() -> Result);
 
-const STANDARD: [Standard; 9] = [
+const STANDARD: [Standard; 7] = [
     ("startup", "time from the start of a node to its first acknowledged record", startup::run),
-    ("footprint", "memory and CPU of nodes without clients", footprint::run),
-    ("load", "CPU per gigabyte, and per million requests of one record", load::run),
     ("failover", "time from the kill of a leader to the next acknowledgement", failover::run),
     ("stalls", "gaps between acknowledgements under steady load without faults", stalls::run),
     ("transactions", "rate, latency and failover of transactions, next to Apache Kafka", transactions::run),
@@ -71,6 +71,8 @@ struct Arguments {
 // The benchmarks with arguments. The hidden ones are loads that a benchmark starts as processes.
 #[derive(Subcommand)]
 enum Alone {
+    /// Latency and cost next to Apache Kafka, as a table and as plots
+    Versus(Box<versus::Options>),
     /// Rebalances of a large consumer group, next to Apache Kafka
     Groups {
         #[arg(default_value_t = 100, value_parser = count().range(2..))]
@@ -158,6 +160,7 @@ fn run_standard(names: &[String]) -> Result {
 
 fn run_alone(benchmark: Alone) -> Result {
     match benchmark {
+        Alone::Versus(options) => versus::run(&options),
         Alone::Groups { members } => groups::run(members),
         Alone::Idle { consumers } => idle::run(consumers),
         Alone::Growth { size, scenarios } => growth::run(size, &scenarios),

@@ -1,11 +1,14 @@
-//! Time, CPU and memory, of this process or of a cluster's nodes.
+//! Time, CPU, memory and disk writes, of this process or of a cluster's nodes.
 
 use std::collections::HashMap;
 use std::ffi::OsString;
-use std::fs;
+use std::fs::{self, File};
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use raftsman_testkit::{ProcessCluster, ProcessNode};
+use rustix::fs::{major, minor, syncfs};
 use rustix::time::{ClockId, clock_gettime};
 
 use crate::report::Result;
@@ -108,4 +111,20 @@ pub fn memory_mib(cluster: &ProcessCluster) -> Vec<f64> {
 pub fn resident_kib(process_id: u32) -> Option<f64> {
     let status = fs::read_to_string(format!("/proc/{process_id}/status")).ok()?;
     status.lines().find_map(|line| line.strip_prefix("VmRSS:"))?.split_whitespace().next()?.parse().ok()
+}
+
+/// Syncs a folder's file system, and returns the bytes that all processes and the kernel have ever
+/// written to its block device. `None` if it has no such device, as tmpfs.
+pub fn sync_and_count_disk_bytes(folder: &Path) -> Result<Option<u64>> {
+    const SECTOR_BYTES: u64 = 512;
+    let folder = File::open(folder)?;
+    syncfs(&folder)?;
+    let device = folder.metadata()?.dev();
+    let stat = PathBuf::from(format!("/sys/dev/block/{}:{}/stat", major(device), minor(device)));
+    if !stat.exists() {
+        return Ok(None);
+    }
+    // Field 7 is the number of written sectors.
+    let sectors: u64 = fs::read_to_string(stat)?.split_whitespace().nth(6).unwrap_or_default().parse()?;
+    Ok(Some(sectors * SECTOR_BYTES))
 }

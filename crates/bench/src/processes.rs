@@ -1,7 +1,8 @@
 //! Starts the clusters and clients of the benchmarks, and reads what clients print.
 
+use std::io::{BufRead, BufReader, Write};
 use std::path::PathBuf;
-use std::process::Command;
+use std::process::{Child, Command, Stdio};
 
 use raftsman_testkit::{ClusterOptions, ENDS_WITH_PARENT, ProcessCluster, apache_kafka};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
@@ -45,4 +46,33 @@ pub fn output(command: &mut Command) -> Result<String> {
 pub fn numbers<const N: usize>(printed: &str) -> Result<[f64; N]> {
     let numbers: Vec<f64> = printed.split_whitespace().filter_map(|word| word.parse().ok()).collect();
     numbers.try_into().map_err(|_| format!("expected {N} numbers, but the client printed {printed:?}").into())
+}
+
+/// A client that answers each line of its input with a line. It ends when this is dropped.
+pub struct Dialogue(Child);
+
+impl Dialogue {
+    pub fn start(mut command: Command) -> Result<Dialogue> {
+        let child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn();
+        child.map(Dialogue).map_err(|error| format!("{command:?}: {error}").into())
+    }
+
+    /// Sends an empty line, and returns the [`numbers`] of the answer.
+    pub fn ask<const N: usize>(&mut self) -> Result<[f64; N]> {
+        let (input, output) = self.0.stdin.as_mut().zip(self.0.stdout.as_mut()).ok_or("the client has no pipes")?;
+        let mut line = String::new();
+        match writeln!(input).and_then(|()| BufReader::new(output).read_line(&mut line)) {
+            Ok(0) => Err(format!("the client ended with {}", self.0.wait()?).into()),
+            Ok(_) => numbers(&line),
+            Err(error) => Err(format!("the client failed: {error}").into()),
+        }
+    }
+}
+
+impl Drop for Dialogue {
+    fn drop(&mut self) {
+        // Fails only if the process has ended.
+        let _ = self.0.kill();
+        let _ = self.0.wait();
+    }
 }

@@ -1,5 +1,7 @@
-use std::fs;
+use std::fs::{self, File};
 use std::path::Path;
+
+use rustix::fs::{Advice, fadvise};
 
 use crate::report::Result;
 
@@ -13,4 +15,11 @@ pub fn in_scratch_folder<T>(parent: &Path, name: &str, measure: impl FnOnce(&Pat
     let outcome = measure(&folder);
     fs::remove_dir_all(&folder)?;
     outcome
+}
+
+/// Syncs a file and removes it from the page cache.
+pub fn forget(path: &Path) -> Result {
+    let file = File::open(path)?;
+    file.sync_data()?;
+    Ok(fadvise(&file, 0, None, Advice::DontNeed)?)
 }

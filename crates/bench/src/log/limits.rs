@@ -3,11 +3,10 @@ use std::hint::black_box;
 use std::io::{Read, Write};
 use std::path::Path;
 
-use rustix::fs::{Advice, fadvise};
-
 use super::Throughput;
 use crate::meter::Meter;
 use crate::report::Result;
+use crate::scratch::forget;
 
 const FILE_BYTES: usize = 1 << 30;
 const BLOCK_BYTES: usize = 1 << 20;
@@ -77,13 +76,6 @@ fn copy() -> Throughput {
         black_box(&to);
     }
     Throughput::since(&meter, FILE_BYTES as u64)
-}
-
-/// Syncs a file and removes it from the page cache.
-pub fn forget(path: &Path) -> Result {
-    let file = File::open(path)?;
-    file.sync_data()?;
-    Ok(fadvise(&file, 0, None, Advice::DontNeed)?)
 }
 
 fn block() -> Vec<u8> {

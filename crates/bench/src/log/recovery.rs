@@ -3,10 +3,11 @@ use std::sync::Arc;
 
 use raftsman_log::LogConfig;
 
-use super::limits::{Limits, forget, read_through};
+use super::limits::{Limits, read_through};
 use super::{EPOCH, NOW, Throughput, batch, open, read};
 use crate::meter::Meter;
 use crate::report::Result;
+use crate::scratch::forget;
 
 /// Recovers and reads a log of several gigabytes that was never closed, both from disk.
 pub fn run(directory: &Path, limits: &Limits, gigabytes: u64, reads: bool, recovers: bool) -> Result {

@@ -8,7 +8,8 @@ use raftsman_protocol::messages::create_acls::AclCreation;
 use raftsman_protocol::messages::delete_acls::DeleteAclsFilter;
 use raftsman_testkit::{Identity, ProcessCluster, Protection};
 
-use super::{TOPIC, block_on, connect, prepare_node, write};
+use super::{TOPIC, prepare_node};
+use crate::connection::{block_on, connect, write};
 use crate::growth::requests::{batch, produce};
 use crate::meter::ThreadTimes;
 use crate::processes::raftsman_and_kafka;

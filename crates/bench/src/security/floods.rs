@@ -15,7 +15,8 @@ use tokio::runtime::Builder;
 use tokio::task::LocalSet;
 use tokio::time::sleep;
 
-use super::{TOPIC, block_on, connect, prepare_node, write};
+use super::{TOPIC, prepare_node};
+use crate::connection::{block_on, connect, write};
 use crate::growth::requests::{batch, produce};
 use crate::processes::{allow_many_files, output};
 use crate::report::{Result, figure, median, spread};

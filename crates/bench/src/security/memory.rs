@@ -7,7 +7,8 @@ use raftsman_net::{Security, Stream};
 use raftsman_testkit::{Identity, Protection};
 use tokio::io::AsyncWriteExt;
 
-use super::{block_on, prepare_node};
+use super::prepare_node;
+use crate::connection::block_on;
 use crate::meter::memory_mib;
 use crate::processes::allow_many_files;
 use crate::report::{Result, figure};

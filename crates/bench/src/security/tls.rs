@@ -2,12 +2,13 @@
 
 use std::path::PathBuf;
 
-use raftsman_testkit::{Access, Certificates, Identity, Need};
+use raftsman_testkit::Need;
 
 use super::prepare_node;
-use crate::load::{RECORD_BYTES, write_and_read};
+use crate::load::{BulkLoad, RECORD_BYTES};
 use crate::processes::raftsman_and_kafka;
 use crate::report::{Result, figure, median};
+use crate::setup::add_tls_listeners;
 
 const RECORDS: u64 = 500_000;
 /// One more round before them warms the broker up.
@@ -30,23 +31,16 @@ pub fn run() -> Result {
 /// The medians of writing and reading, without TLS and with it.
 fn measure(program: Option<PathBuf>) -> Result<[[f64; 2]; 2]> {
     let mut cluster = prepare_node(program);
-    let node = cluster.node(1);
-    let (address, certificates) = (node.free_address(), Certificates::create(&node.directory().join("certificates")));
-    let keystore = certificates.issue("node", &[&address.ip().to_string()]);
-    node.set("listeners", &format!("{},SSL://{address}", node.setting("listeners").unwrap_or_default()));
-    node.set("listener.security.protocol.map", "PLAINTEXT:PLAINTEXT,SSL:SSL,CONTROLLER:PLAINTEXT");
-    node.set("ssl.keystore.type", "PEM");
-    node.set("ssl.keystore.location", &keystore.display().to_string());
+    let encrypted = add_tls_listeners(&mut cluster);
     cluster.start_nodes();
 
-    let identity = Identity { trusted: Some(certificates.trusted()), ..Identity::default() };
-    let listeners = [cluster.access(), Access { servers: address.to_string(), identity }];
+    let listeners = [cluster.access(), encrypted];
     let mut costs = [Vec::new(), Vec::new()];
     for round in 0..=ROUNDS {
         for (access, costs) in listeners.iter().zip(&mut costs) {
             let topic = format!("{}-{round}", access.identity.protocol());
             cluster.tools().create_topic(&topic, 1, 1);
-            costs.push(write_and_read(&cluster, access, &topic, RECORDS)?);
+            costs.push(BulkLoad { cluster: &cluster, access, topic: &topic, records: RECORDS }.write_and_read()?);
         }
     }
     let gigabytes = (RECORDS * RECORD_BYTES) as f64 / 1e9;
