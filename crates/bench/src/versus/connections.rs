@@ -11,8 +11,8 @@ use raftsman_testkit::Identity;
 use tokio::time::{Instant, sleep_until};
 
 use super::figures::{CPU_PER_MILLION, MEMORY, RATE};
-use super::given_or;
 use super::turn::Turn;
+use super::{counted, given_or};
 use crate::connection::{block_on, connect, write};
 use crate::growth::requests::{batch, produce};
 use crate::meter::{Meter, memory_mib};
@@ -50,7 +50,7 @@ pub fn run(turn: &mut Turn) -> Result {
                 (MEMORY, median(memory_mib(&cluster))),
                 (RATE, records / cost.seconds),
             ];
-            turn.record(&format!("{count} connections"), &values);
+            turn.record(&counted(count, "connection"), &values);
         }
         Ok(())
     })

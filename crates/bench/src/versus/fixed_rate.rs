@@ -7,8 +7,8 @@ use std::time::Duration;
 use raftsman_testkit::{Access, ProcessCluster, java};
 
 use super::figures::{ACK_P50, ACK_P99, ARRIVAL_P99, CPU_PER_GB, DISK, MEMORY, RATE};
-use super::given_or;
 use super::turn::Turn;
+use super::{counted, given_or};
 use crate::meter::{Meter, memory_mib, sync_and_count_disk_bytes};
 use crate::processes::Dialogue;
 use crate::report::{Result, median};
@@ -28,21 +28,21 @@ pub const VARIANTS: [(&str, bool, &str); 4] = [
     ("CPU with TLS and lz4 (s per GB)", true, "lz4"),
     ("CPU with TLS (s per GB)", true, "none"),
     ("CPU with lz4 (s per GB)", false, "lz4"),
-    ("CPU without either (s per GB)", false, "none"),
+    ("CPU, no TLS or lz4 (s per GB)", false, "none"),
 ];
 
 pub fn everyday(turn: &mut Turn) -> Result {
     let rate = given_or(&turn.options.rates, &[EVERYDAY_RATE])[0];
-    grow(turn, &[EVERYDAY_PARTITIONS, 1_000], |partitions| format!("{rate} a second, {partitions} partitions"))
+    grow(turn, &[EVERYDAY_PARTITIONS, 1_000], &format!("{rate} a second, "))
 }
 
 pub fn partitions(turn: &mut Turn) -> Result {
-    grow(turn, &[1, 10, 100, 1_000, 10_000], |partitions| format!("{partitions} partitions"))
+    grow(turn, &[1, 10, 100, 1_000, 10_000], "")
 }
 
 /// Measures the everyday load on a topic that grows. Deleting topics instead would leave the
 /// brokers with work during the next measurement.
-fn grow(turn: &mut Turn, own_counts: &[usize], case: impl Fn(usize) -> String) -> Result {
+fn grow(turn: &mut Turn, own_counts: &[usize], case_prefix: &str) -> Result {
     let counts = given_or(&turn.options.partitions, own_counts);
     let cluster = turn.start(NODES);
     create_topic(&cluster, TOPIC, counts[0], NODES)?;
@@ -51,7 +51,7 @@ fn grow(turn: &mut Turn, own_counts: &[usize], case: impl Fn(usize) -> String) -
             grow_topic(&cluster, TOPIC, counts[index - 1], count)?;
         }
         let measured = Load::everyday(turn, &cluster).measure(turn, &cluster, index == 0)?;
-        turn.record(&case(count), &measured.all());
+        turn.record(&format!("{case_prefix}{}", counted(count, "partition")), &measured.all());
     }
     Ok(())
 }
@@ -64,7 +64,7 @@ pub fn quiet(turn: &mut Turn) -> Result {
     create_topic(&cluster, TOPIC, partitions, NODES)?;
     let load = Load { rate, settings: "linger.ms=0".to_owned(), ..Load::everyday(turn, &cluster) };
     let measured = load.measure(turn, &cluster, true)?;
-    turn.record(&format!("{rate} a second, {partitions} partitions"), &measured.all());
+    turn.record(&format!("{rate} a second, {}", counted(partitions, "partition")), &measured.all());
     Ok(())
 }
 

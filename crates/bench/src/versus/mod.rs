@@ -100,6 +100,10 @@ fn given_or(given: &[usize], own: &[usize]) -> Vec<usize> {
     values
 }
 
+fn counted(count: usize, noun: &str) -> String {
+    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
+}
+
 pub fn run(options: &Options) -> Result {
     let file = options.output.join("versus.tsv");
     if options.stored {

@@ -157,7 +157,7 @@ fn ticks_around(values: &[f64]) -> Vec<f64> {
 
 fn tick_label(value: &f64) -> String {
     match *value {
-        bytes if bytes % 1024.0 == 0.0 => format!("{} Ki", bytes / 1024.0),
+        bytes if bytes % 1024.0 == 0.0 && bytes % 1000.0 != 0.0 => format!("{} Ki", bytes / 1024.0),
         large if large >= 1000.0 => format!("{}k", large / 1000.0),
         small => (small as f32).to_string(),
     }
