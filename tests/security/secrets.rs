@@ -35,7 +35,12 @@ fn no_secret_is_logged() {
         let alter = |entity: [&str; 2], setting: String| {
             let arguments =
                 ["--alter", "--entity-type", entity[0], "--entity-name", entity[1], "--add-config", &setting];
-            Tools::at(&access).run("kafka-configs", &arguments).expect("the administrator may change settings");
+            // A controller that logs everything can be silent for so long that a broker gives a request up.
+            let is_changed = || match Tools::at(&access).run("kafka-configs", &arguments) {
+                Err(error) if error.contains("the active controller did not answer") => false,
+                outcome => outcome.map(|_| true).expect("the administrator may change settings"),
+            };
+            wait_until("the controller answers", PATIENCE, is_changed);
         };
         alter(["users", "bob"], format!("SCRAM-SHA-512=[password={LATER_PASSWORD}]"));
         alter(
