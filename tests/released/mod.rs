@@ -7,6 +7,7 @@
 
 mod check;
 mod content;
+mod journal;
 mod surface;
 mod write;
 

@@ -68,6 +68,7 @@ tests![
     index_file,
     producer_snapshot,
     checkpoint_file,
+    journal_file,
     first_users,
     group_blob,
     grpc_message,

@@ -49,8 +49,8 @@ pub struct LogConfig {
     /// The most bytes of recent batches cached for reads at the tail. Not a Kafka setting; see
     /// [`crate::CacheBudget`].
     pub tail_cache_bytes: usize,
-    /// The smallest append whose write may be left to the next flush. Not a Kafka setting; see
-    /// [`crate::Log::defer_writes`].
+    /// The smallest append whose write may be left to the next flush if there is no journal. Not a
+    /// Kafka setting; see [`crate::Log::defer_writes`].
     pub defer_from_bytes: usize,
 }
 

@@ -1,6 +1,6 @@
 use std::io::{self, ErrorKind};
 use std::path::PathBuf;
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
 use raftsman_types::Offset;
 
@@ -32,8 +32,13 @@ pub struct FlushTicket {
     /// Whether the log is new, so that the name of its directory has to be synced, too.
     pub(crate) is_new: bool,
     pub(crate) epochs: Option<TicketEpochs>,
+    pub(crate) sync_failure: Arc<SyncFailure>,
     pub(crate) outcome: OnceLock<Result<(), StorageError>>,
 }
+
+/// The failed sync of a log, locked during each sync. The kernel reports a failure only once, so
+/// another thread's sync of the same file would succeed.
+pub(crate) type SyncFailure = Mutex<Option<StorageError>>;
 
 #[derive(Debug)]
 pub(crate) struct TicketFile {
@@ -58,9 +63,14 @@ impl FlushTicket {
         self.upto
     }
 
+    /// The size of the deferred appends that the ticket writes.
+    pub fn deferred_bytes(&self) -> usize {
+        self.files.iter().flat_map(|file| &file.writes).map(DueWrites::bytes).sum()
+    }
+
     /// Writes deferred appends and starts the write-back without waiting for it, so that several
     /// tickets wait for the disk together. [`FlushTicket::sync`] reports any error.
-    pub(crate) fn begin(&self) {
+    pub fn begin(&self) {
         if self.write_out() {
             self.files.iter().for_each(|file| file.file.begin_write_back());
         }
@@ -115,6 +125,14 @@ impl FlushTicket {
 
     fn sync_all(&self) -> Result<(), StorageError> {
         self.write_all()?;
+        let mut failure = self.sync_failure.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(error) = &*failure {
+            return Err(error.clone());
+        }
+        self.sync_files().inspect_err(|error| *failure = (!error.is_transient()).then(|| error.clone()))
+    }
+
+    fn sync_files(&self) -> Result<(), StorageError> {
         for file in &self.files {
             file.file.sync_data().map_err(|error| StorageError::new("sync", &file.path, error))?;
         }

@@ -1,5 +1,5 @@
 //! One partition's log in Kafka's file format: segments, sparse indexes, producer snapshots and the
-//! leader epoch checkpoint; and the shared files of a log directory.
+//! leader epoch checkpoint; and the shared files of a log directory, with its journal.
 //!
 //! The code is synchronous and takes no locks: the broker keeps each [`Log`] behind a lock of its
 //! own. All I/O goes through [`fs::FileSystem`], so the simulator runs this same code and can cut
@@ -27,7 +27,9 @@ mod error;
 mod flush;
 pub mod fs;
 mod index;
+mod journal;
 mod log;
+mod meta_file;
 mod metrics;
 mod producer;
 pub mod raw;
@@ -45,8 +47,10 @@ pub use error::{AppendError, LogError, ReadError, StorageError};
 pub use flush::FlushTicket;
 pub use fs::OpenFiles;
 pub use index::AbortedTransaction;
+pub use journal::{Journal, JournalCommit};
 pub use log::{
-    AppendInfo, DeletedSegments, Log, LogOpening, PreviousShutdown, ReadData, Recovery, SegmentTime, TimestampLookup,
+    AppendInfo, DeletedSegments, GroupTicket, JournalTicket, Log, LogOpening, PreviousShutdown, ReadData, Recovery,
+    SegmentTime, TimestampLookup,
 };
 pub use metrics::DirectoryMetrics;
 pub use producer::{ActiveProducer, TransactionMarker};

@@ -5,6 +5,10 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use bytes::Bytes;
 use raftsman_types::Offset;
 
+/// Most reads begin in the last few appends. A binary search would touch memory that no processor's
+/// cache has any more.
+const NEWEST_TRIED: usize = 8;
+
 /// Memory limit shared by all logs of a broker, for their tail caches or for their deferred writes.
 #[derive(Debug)]
 pub struct CacheBudget {
@@ -79,10 +83,15 @@ impl TailCache {
 
     /// The cached appends from the one that contains `from` on. `None` if `from` is not cached.
     pub(crate) fn appends_from(&self, from: Offset) -> Option<impl Iterator<Item = (Offset, Offset, &Bytes)>> {
-        if self.appends.front()?.base_offset > from || self.appends.back()?.next_offset <= from {
+        if self.appends.back()?.next_offset <= from {
             return None;
         }
-        let first = self.appends.partition_point(|append| append.next_offset <= from);
+        let mut newest = self.appends.iter().enumerate().rev().take(NEWEST_TRIED);
+        let first = match newest.find(|(_, append)| append.base_offset <= from) {
+            Some((i, append)) => i + usize::from(append.next_offset <= from),
+            None if self.appends.front()?.base_offset > from => return None,
+            None => self.appends.partition_point(|append| append.next_offset <= from),
+        };
         Some(self.appends.range(first..).map(|append| (append.base_offset, append.next_offset, &append.bytes)))
     }
 

@@ -64,8 +64,9 @@ pub struct ReplicaConfig {
     /// Bytes of batches that may stay in memory until the next flush writes them, over all
     /// partitions.
     pub deferred_bytes: usize,
-    /// The smallest append that may stay in memory until the next flush.
-    pub defer_from_bytes: usize,
+    /// The largest size of each log directory's journal (`log.journal.bytes`, which Kafka does not
+    /// have); 0 for none.
+    pub journal_bytes: u64,
 }
 
 impl ReplicaConfig {
@@ -93,7 +94,7 @@ impl ReplicaConfig {
             mover_threads: None,
             tail_cache_bytes: 64 << 20,
             deferred_bytes: 64 << 20,
-            defer_from_bytes: 16 << 10,
+            journal_bytes: 64 << 20,
         }
     }
 }

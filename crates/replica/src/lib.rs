@@ -12,7 +12,7 @@
 //!   its log directory, the two ends of replication, and the queues in `core`.
 //! - Types and state without replicas: `requests` (requests, answers and waiting), `contact`
 //!   (whether a controller answers), `disk`, `incidents` (log lines for operators), `throttle`,
-//!   `settings`, `metrics`.
+//!   `settings`, `metrics`, `wakes`.
 //!
 //! All of that is synchronous, except for `background::drivers` and `streams`. In a simulation
 //! [`stepped`] replaces them.
@@ -43,6 +43,7 @@ mod streams;
 mod tests;
 mod throttle;
 mod unread;
+mod wakes;
 
 pub use bookkeeping::absent::MissingReplicas;
 pub use clock::{Clock, SystemClock};
@@ -67,3 +68,4 @@ pub use requests::transactions::{TransactionGuard, TransactionStatus, Transactio
 pub use startup::replicas::OpenError;
 pub use streams::service::{LeaderStream, ReplicationService};
 pub use unread::Unread;
+pub use wakes::HeldWakes;

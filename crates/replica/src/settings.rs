@@ -48,7 +48,6 @@ impl TopicSettings {
             throttled_followers: Arc::new(settings.follower_throttled_replicas.clone()),
             log: LogConfig {
                 producer_id_expiration_ms: producer_id_expiration_ms(image, config),
-                defer_from_bytes: config.defer_from_bytes,
                 ..log_config(&settings)
             },
         }
@@ -154,7 +153,7 @@ mod tests {
     }
 
     fn config() -> ReplicaConfig {
-        ReplicaConfig { producer_id_expiration_ms: 1, defer_from_bytes: 2, ..ReplicaConfig::new(BrokerId(1)) }
+        ReplicaConfig { producer_id_expiration_ms: 1, ..ReplicaConfig::new(BrokerId(1)) }
     }
 
     /// Each setting has a different value, so that the test notices if two are mixed up.
@@ -213,7 +212,7 @@ mod tests {
                 delete_retention_ms: 101,
                 file_delete_delay_ms: 102,
                 tail_cache_bytes: LogConfig::default().tail_cache_bytes,
-                defer_from_bytes: 2,
+                defer_from_bytes: LogConfig::default().defer_from_bytes,
             },
             fetch_settings: FetchSettings { down_conversion: false },
             deletes_records: true,
@@ -229,7 +228,7 @@ mod tests {
 
     #[test]
     fn a_topic_without_settings_has_kafkas_defaults() {
-        let ours = LogConfig { producer_id_expiration_ms: 1, defer_from_bytes: 2, ..LogConfig::default() };
+        let ours = LogConfig { producer_id_expiration_ms: 1, ..LogConfig::default() };
         let settings = settings_of(&[]);
         let defaults = ValidationLimits::at(WallTime(0));
         assert_eq!(settings.log, LogConfig { flush_messages: i64::MAX as u64, ..ours });

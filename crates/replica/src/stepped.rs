@@ -7,6 +7,7 @@
 //!
 //! - [`begin_flush`](SteppedReplicas::begin_flush) and [`Flush::complete`] replace the flusher
 //!   thread, and [`run_housekeeping`](SteppedReplicas::run_housekeeping) the housekeeping thread;
+//! - [`write_behind`](SteppedReplicas::write_behind) replaces the thread that empties the journal;
 //! - [`begin_cleaning`](SteppedReplicas::begin_cleaning) and [`clean`](SteppedReplicas::clean)
 //!   replace the cleaner thread, and [`step_move`](SteppedReplicas::step_move) those that move
 //!   replicas between log directories;
@@ -31,6 +32,7 @@ use tonic::Status;
 use crate::background::cleaner::Cleaner;
 use crate::background::flusher::FlushRound;
 use crate::background::housekeeping::Housekeeping;
+use crate::background::write_behind::WriteBehind;
 use crate::manager::Drivers;
 use crate::partition::isr_queue::IsrBatch;
 use crate::partition::{CompactionRun, Partition};
@@ -47,6 +49,8 @@ pub struct SteppedReplicas {
     manager: ReplicaManager,
     housekeeping: Housekeeping,
     cleaner: Cleaner,
+    /// The turn of each directory's journal that is under way.
+    turns: Vec<Option<WriteBehind>>,
 }
 
 /// The current state of a wait for a commit.
@@ -128,7 +132,8 @@ impl SteppedReplicas {
         let cleaner = Cleaner::new(config.cleaner, [0x5e; 16]);
         let manager = ReplicaManager::open_in(ByHand, config, directories, link, clock)?;
         let housekeeping = Housekeeping::new(manager.core());
-        Ok(SteppedReplicas { manager, housekeeping, cleaner })
+        let turns = manager.inner.directories.iter().map(|_| None).collect();
+        Ok(SteppedReplicas { manager, housekeeping, cleaner, turns })
     }
 
     pub fn manager(&self) -> &ReplicaManager {
@@ -225,6 +230,20 @@ impl SteppedReplicas {
             }
         }
         flushes
+    }
+
+    /// Takes the next step of each journal's turn that is due or under way. Returns whether one is
+    /// under way.
+    pub fn write_behind(&mut self) -> bool {
+        let inner = &self.manager.inner;
+        for (turn, directory) in self.turns.iter_mut().zip(inner.directories.iter()) {
+            *turn = match turn.take() {
+                Some(mut going) => going.step().then_some(going),
+                None if directory.turns.take_due(inner.core.now()) => WriteBehind::begin(inner, directory),
+                None => None,
+            };
+        }
+        self.turns.iter().any(Option::is_some)
     }
 
     /// Starts to compact the next due log. Finish it before the next one begins, as the cleaner

@@ -62,6 +62,7 @@ pub(crate) fn broker_config(
         heartbeat_interval_ms: settings.number(node::BROKER_HEARTBEAT_INTERVAL_MS)?,
         cleaner: cleaner(settings)?,
         replica_lag_time_max_ms: settings.number(node::REPLICA_LAG_TIME_MAX_MS)?,
+        journal_bytes: settings.number(node::LOG_JOURNAL_BYTES)?,
         reserved_bytes: settings.number(node::LOG_DIRS_RESERVED_BYTES)?,
         auto_create_topics: settings.flag(node::AUTO_CREATE_TOPICS_ENABLE),
         num_partitions: settings.number(node::NUM_PARTITIONS)?,

@@ -171,6 +171,7 @@ fn open_replicas(
         session_timeout: Duration::from_millis(config.session_timeout_ms),
         inter_broker_security: config.inter_broker_security.clone(),
         reserved_bytes: config.reserved_bytes,
+        journal_bytes: config.journal_bytes,
         disk_patience: 2 * Duration::from_millis(config.session_timeout_ms),
         file: Arc::new(config.raw.clone()),
         cleaner: config.cleaner,

@@ -70,6 +70,8 @@ pub struct BrokerConfig {
     /// `log.dirs.reserved.bytes` (ours): what clients may not fill of each log directory's volume; never more than a
     /// twentieth of it.
     pub reserved_bytes: u64,
+    /// `log.journal.bytes` (ours).
+    pub journal_bytes: u64,
     /// `auto.create.topics.enable`.
     pub auto_create_topics: bool,
     /// `num.partitions`: for topics that are created automatically, if the file has it; else the controller's counts.
@@ -149,6 +151,7 @@ impl BrokerConfig {
             cleaner: CleanerConfig::default(),
             replica_lag_time_max_ms: 30_000,
             reserved_bytes: 256 << 20,
+            journal_bytes: 64 << 20,
             auto_create_topics: true,
             num_partitions: 1,
             default_replication_factor: 1,

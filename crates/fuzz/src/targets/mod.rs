@@ -9,6 +9,7 @@ mod grpc_message;
 mod index_file;
 mod jaas;
 mod jks_store;
+mod journal_file;
 mod jwt;
 mod log_files;
 mod mapping_rules;
@@ -50,6 +51,7 @@ targets![
     index_file,
     producer_snapshot,
     checkpoint_file,
+    journal_file,
     first_users,
     group_blob,
     grpc_message,

@@ -3,11 +3,11 @@ use std::path::Path;
 use raftsman_types::{BrokerId, DirectoryId};
 
 use super::{DirectoryError, LogDirectory};
-use crate::atomic_file::{read_small, write_atomically};
+use crate::atomic_file::read_small;
 use crate::error::LogError;
 use crate::fs::FileSystem;
+use crate::meta_file::{NAME, without_mark, write_identity};
 
-const NAME: &str = "meta.properties";
 /// A key of our own in Kafka's file. Kafka preserves keys that it does not know.
 const JOINED: &str = "raftsman.joined";
 
@@ -54,8 +54,7 @@ impl MetaProperties {
         if *has_joined {
             text.push_str(&format!("{JOINED}=true\n"));
         }
-        write_atomically(fs, &directory.join(NAME), text.as_bytes())?;
-        Ok(())
+        Ok(write_identity(fs, directory, &text)?)
     }
 
     /// Whether neither cluster nor directory id is known. Only a file of version 0 may lack both,
@@ -92,7 +91,7 @@ fn parse(text: &str) -> Result<MetaProperties, String> {
         fields.push((key.trim(), value.trim()));
     }
     let field = |name: &str| fields.iter().find(|(key, _)| *key == name).map(|(_, value)| *value);
-    let version = field("version").ok_or("it has no version")?;
+    let version = field("version").map(without_mark).ok_or("it has no version")?;
     if !["0", "1"].contains(&version) {
         return Err(format!("version {version:?} is unknown, 0 and 1 are known"));
     }

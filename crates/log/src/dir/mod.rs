@@ -5,6 +5,7 @@ mod checkpoints;
 mod clean_shutdown;
 mod meta_properties;
 mod partitions;
+mod replaying;
 mod syncing;
 
 pub use clean_shutdown::CleanShutdown;
@@ -13,12 +14,13 @@ pub use partitions::PartitionDirectory;
 
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::AtomicU64;
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex};
 
 use crate::atomic_file::parent;
 use crate::error::{IoContext, LogError, StorageError};
 use crate::fs::{FileLock, FileSystem, OpenMode, Volume};
+use crate::journal::Journal;
 use crate::metrics::DirectoryMetrics;
 
 #[derive(Debug, thiserror::Error)]
@@ -26,6 +28,11 @@ pub enum DirectoryError {
     /// Another process uses the directory.
     #[error("{} is in use by another process: stop it, or give each node its own log.dirs", path.display())]
     InUse { path: PathBuf },
+    #[error(
+        "the disk has no room for the {bytes} bytes of acknowledged records in the journal: free that much and start again; \
+         do not remove the files raftsman-journal-*: {source}"
+    )]
+    NoRoomForJournal { bytes: u64, source: StorageError },
     /// A file in the directory is invalid, or storage failed.
     #[error(transparent)]
     Log(#[from] LogError),
@@ -56,8 +63,11 @@ pub struct LogDirectory {
     path: PathBuf,
     /// Makes reading, changing and writing a checkpoint file one step.
     checkpoints: Mutex<()>,
-    volume: Arc<dyn Volume>,
-    failed_volume_syncs: AtomicU64,
+    /// A handle for each thread that syncs the volume, because a handle reports a failure only once.
+    volumes: [Mutex<Arc<dyn Volume>>; 2],
+    has_volume_failed: AtomicBool,
+    file_syncs_at_once: usize,
+    journal: Arc<Journal>,
     metrics: DirectoryMetrics,
     _lock: Box<dyn FileLock>,
 }
@@ -80,10 +90,23 @@ impl LogDirectory {
             Err(error) if error.kind() == ErrorKind::WouldBlock => return Err(DirectoryError::InUse { path }),
             Err(error) => return Err(StorageError::new("lock", &lock_path, error).into()),
         };
-        let volume = fs.open_volume(&path).context("open", &path)?;
-        let (checkpoints, failed_volume_syncs) = (Mutex::new(()), AtomicU64::new(0));
-        let metrics = DirectoryMetrics::default();
-        Ok(LogDirectory { fs, path, checkpoints, volume, failed_volume_syncs, metrics, _lock: lock })
+        let open_volume = || fs.open_volume(&path).context("open", &path);
+        let volumes = [open_volume()?, open_volume()?];
+        Ok(LogDirectory {
+            checkpoints: Mutex::new(()),
+            file_syncs_at_once: volumes[0].file_syncs_at_once(),
+            volumes: volumes.map(Mutex::new),
+            has_volume_failed: AtomicBool::new(false),
+            journal: Arc::new(Journal::new(Arc::clone(&fs), path.clone())),
+            metrics: DirectoryMetrics::default(),
+            fs,
+            path,
+            _lock: lock,
+        })
+    }
+
+    pub fn journal(&self) -> &Arc<Journal> {
+        &self.journal
     }
 
     pub fn path(&self) -> &Path {

@@ -1,6 +1,7 @@
 //! Syncs many logs at once.
 
 use std::io::{self, ErrorKind};
+use std::sync::PoisonError;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread;
 
@@ -14,14 +15,25 @@ const SINGLE_SYNCS_MAX: usize = 8;
 
 impl LogDirectory {
     /// Makes everything ever written to the directory durable, including what a process that has
-    /// ended left behind. Returns false if the file system does not support that or reported an
-    /// error; each log then has to sync its own files.
+    /// ended left behind. Returns false if the file system does not support that or has ever reported
+    /// an error; each log then has to sync its own files. Linux reports a failed write-back once for
+    /// the whole volume, and it may concern any file, also one that is flushed much later.
     pub fn sync_volume(&self) -> bool {
-        match self.volume.sync() {
+        let [first, second] = &self.volumes;
+        let volume = first.try_lock().unwrap_or_else(|_| second.lock().unwrap_or_else(PoisonError::into_inner));
+        if self.has_volume_failed.load(Ordering::Acquire) {
+            return false;
+        }
+        match volume.sync() {
             Ok(()) => true,
             Err(error) if error.kind() == ErrorKind::Unsupported => false,
             Err(error) => {
-                self.report_failed_sync(&error);
+                tracing::warn!(
+                    directory = %self.path.display(),
+                    "something on its volume could not be written, perhaps another program's; each log's own files are \
+                     synced until the broker restarts: {error}"
+                );
+                self.has_volume_failed.store(true, Ordering::Release);
                 false
             }
         }
@@ -49,55 +61,39 @@ impl LogDirectory {
         tickets.iter().try_for_each(|ticket| ticket.sync())
     }
 
-    /// Syncs the volume once for all tickets. If that fails, or cannot be relied on, each log's
-    /// files are synced one by one: Linux reports a failed write-back once for the whole volume,
-    /// and it may concern a file of another program. The files were opened before the writes, so
-    /// their own handles report every write-back that failed.
+    /// Syncs the volume once for all tickets, or else each log's files. These were opened before the
+    /// writes, so their own handles report every write-back that failed.
     fn sync_together(&self, tickets: &[&FlushTicket], on_progress: &(dyn Fn() + Sync)) {
         let written: Vec<&FlushTicket> = tickets.iter().copied().filter(|ticket| ticket.write_out()).collect();
         if written.is_empty() {
             return;
         }
-        match self.volume.sync() {
-            Ok(()) => return written.iter().for_each(|ticket| ticket.volume_synced()),
-            Err(error) if error.kind() == ErrorKind::Unsupported => {}
-            Err(error) => self.report_failed_sync(&error),
+        if self.sync_volume() {
+            return written.iter().for_each(|ticket| ticket.volume_synced());
         }
         on_progress();
         written.iter().for_each(|ticket| ticket.begin());
-        sync_each(&written, self.volume.file_syncs_at_once(), on_progress);
-    }
-
-    /// Logs with decreasing frequency: if another program keeps failing to write, every flush sees
-    /// that error.
-    fn report_failed_sync(&self, error: &io::Error) {
-        let times = self.failed_volume_syncs.fetch_add(1, Ordering::Relaxed) + 1;
-        if times.is_power_of_two() {
-            tracing::warn!(
-                directory = %self.path.display(),
-                times,
-                "something on its volume could not be written, perhaps another program's; each log's own files are synced to \
-                 see: {error}"
-            );
-        }
-    }
-}
-
-/// Syncs tickets on up to `threads` threads, including this one.
-fn sync_each(tickets: &[&FlushTicket], threads: usize, on_progress: &(dyn Fn() + Sync)) {
-    let next = AtomicUsize::new(0);
-    let take_turns = || {
-        while let Some(ticket) = tickets.get(next.fetch_add(1, Ordering::Relaxed)) {
+        in_parallel(&written, self.file_syncs_at_once, |ticket| {
             if let Err(error) = ticket.sync() {
                 // The ticket keeps the error for its log.
                 tracing::debug!("a sync failed: {error}");
             }
             on_progress();
+        });
+    }
+}
+
+/// Works on the items on up to `threads` threads, including this one.
+pub(super) fn in_parallel<T: Sync>(items: &[T], threads: usize, work: impl Fn(&T) + Sync) {
+    let next = AtomicUsize::new(0);
+    let take_turns = || {
+        while let Some(item) = items.get(next.fetch_add(1, Ordering::Relaxed)) {
+            work(item);
         }
     };
     thread::scope(|scope| {
         let helper = || thread::Builder::new().name("flusher".to_owned()).spawn_scoped(scope, take_turns);
-        for _ in 1..threads.min(tickets.len()) {
+        for _ in 1..threads.min(items.len()) {
             if helper().is_err() {
                 // Fewer threads only take longer.
                 break;

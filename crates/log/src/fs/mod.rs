@@ -42,6 +42,9 @@ pub enum OpenMode {
     Create,
     /// Read and write; created if missing, otherwise emptied.
     Truncate,
+    /// Like `Create`, for whole blocks of 4 KiB from memory that is aligned to them. They bypass the
+    /// page cache where the file system allows it.
+    Direct,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]

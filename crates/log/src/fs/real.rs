@@ -44,7 +44,20 @@ const SLICES_MAX: usize = 1024;
 #[derive(Debug)]
 struct RealFile {
     file: fs::File,
+    is_direct: bool,
     dont_cache: Arc<DontCache>,
+}
+
+/// Switches direct I/O on or off. Returns whether the file system agreed.
+#[cfg(target_os = "linux")]
+fn set_direct(file: &fs::File, is_direct: bool) -> bool {
+    use rustix::fs::{OFlags, fcntl_setfl};
+    fcntl_setfl(file, if is_direct { OFlags::DIRECT } else { OFlags::empty() }).is_ok()
+}
+
+#[cfg(not(target_os = "linux"))]
+fn set_direct(_file: &fs::File, _is_direct: bool) -> bool {
+    false
 }
 
 impl RealFs {
@@ -62,14 +75,16 @@ impl FileSystem for RealFs {
             OpenMode::ReadWrite => {
                 options.write(true);
             }
-            OpenMode::Create => {
+            OpenMode::Create | OpenMode::Direct => {
                 options.write(true).create(true);
             }
             OpenMode::Truncate => {
                 options.write(true).create(true).truncate(true);
             }
         }
-        Ok(Arc::new(RealFile { file: options.open(path)?, dont_cache: Arc::clone(&self.dont_cache) }))
+        let file = options.open(path)?;
+        let is_direct = mode == OpenMode::Direct && set_direct(&file, true);
+        Ok(Arc::new(RealFile { file, is_direct, dont_cache: Arc::clone(&self.dont_cache) }))
     }
 
     fn create_directories(&self, path: &Path) -> io::Result<()> {
@@ -225,7 +240,16 @@ impl File for RealFile {
     }
 
     fn write_all_at(&self, bytes: &[u8], offset: u64) -> io::Result<()> {
-        self.write_slices(&mut [IoSlice::new(bytes)], offset)
+        if !self.is_direct {
+            return self.write_slices(&mut [IoSlice::new(bytes)], offset);
+        }
+        match self.file.write_all_at(bytes, offset) {
+            // The file system needs another alignment.
+            Err(error) if error.kind() == ErrorKind::InvalidInput && set_direct(&self.file, false) => {
+                self.file.write_all_at(bytes, offset)
+            }
+            written => written,
+        }
     }
 
     fn write_pieces_at(&self, pieces: &[Bytes], offset: u64) -> io::Result<()> {

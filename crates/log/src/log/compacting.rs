@@ -140,9 +140,9 @@ impl Log {
     /// compaction is over.
     pub fn announce_swap(&mut self, group: &CleanedGroup) -> Result<bool, LogError> {
         self.check_online()?;
-        if self.replaced_by(group).is_none() {
-            return Ok(false);
-        }
+        let Some(replaced) = self.replaced_by(group) else { return Ok(false) };
+        // These segments are below the recovery point, so they do not need the journal.
+        self.forget_journalled(self.segments[replaced.end].base_offset)?;
         let files = CleanedFiles { storage: &self.storage, base_offset: group.base_offset };
         let renamed = files.rename(".cleaned", ".swap");
         // The log file may be missing because its directory was deleted. Then nothing was

@@ -9,16 +9,16 @@ use crate::flush::{FlushTicket, TicketEpochs, TicketFile};
 use crate::segment::Segment;
 
 impl Log {
-    /// Whether the whole log is durable, including its indexes, snapshots and epochs. Data that
-    /// recovery cut off may come back after a power cut, and is then cut off again.
+    /// Whether the whole log is durable in its own files, including indexes, snapshots and epochs.
+    /// Data that recovery cut off may come back after a power cut, and is then cut off again.
     pub fn is_flushed(&self) -> bool {
-        self.flushed_offset >= self.log_end_offset
+        self.synced_offset >= self.log_end_offset
             && self.epoch_version <= self.epoch_version_durable
             && self.unsynced_side_files.is_empty()
     }
 
-    /// Collects what has to be synced to make the whole log durable. `None` if it is durable
-    /// already or the log is offline. Cheap: the work is done by [`FlushTicket::sync`].
+    /// Collects what has to be synced to make the whole log durable in its own files. `None` if it
+    /// is already, or the log is offline. Cheap: the work is done by [`FlushTicket::sync`].
     pub fn begin_flush(&mut self) -> Option<FlushTicket> {
         if self.offline.is_some() {
             return None;
@@ -50,6 +50,7 @@ impl Log {
             names,
             is_new: self.is_new,
             epochs,
+            sync_failure: Arc::clone(&self.sync_failure),
             outcome,
         })
     }
@@ -103,6 +104,7 @@ impl Log {
             self.epoch_version_durable = self.epoch_version_durable.max(epochs.version);
         }
         self.flushed_offset = self.flushed_offset.max(ticket.upto);
+        self.synced_offset = self.synced_offset.max(ticket.upto);
         assert!(self.flushed_offset <= self.log_end_offset, "nothing past the log's end can be flushed");
         Ok(self.flushed_offset)
     }

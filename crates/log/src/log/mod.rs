@@ -6,6 +6,7 @@ mod deferring;
 mod epoch_comparison;
 mod epoch_recovery;
 mod flushing;
+mod journalling;
 mod open;
 mod partition_files;
 mod reading;
@@ -22,6 +23,7 @@ mod truncation;
 pub(crate) use partition_files::read_topic_id;
 
 pub use append::AppendInfo;
+pub use journalling::{GroupTicket, JournalTicket};
 pub use open::{LogOpening, PreviousShutdown};
 pub use reading::ReadData;
 pub use recovery::Recovery;
@@ -32,13 +34,15 @@ use std::path::Path;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use raftsman_types::{LeaderEpoch, Offset, TopicId, WallTime};
+use raftsman_types::{LeaderEpoch, Offset, TopicId, TopicIdPartition, WallTime};
 
 use self::partition_files::Caps;
 use crate::config::LogConfig;
 use crate::epoch_cache::EpochCache;
 use crate::epoch_file::EpochFile;
 use crate::error::{LogError, StorageError};
+use crate::flush::SyncFailure;
+use crate::journal::Journal;
 use crate::producer::ProducerState;
 use crate::segment::Segment;
 use crate::storage::LogStorage;
@@ -54,8 +58,12 @@ pub struct Log {
     segments: Vec<Segment>,
     log_start_offset: Offset,
     log_end_offset: Offset,
-    /// Everything below this offset is durable.
+    /// Everything below this offset is durable, in the segments or in the journal.
     flushed_offset: Offset,
+    /// Everything below this offset is durable in the segments.
+    synced_offset: Offset,
+    journal: Option<(Arc<Journal>, TopicIdPartition)>,
+    sync_failure: Arc<SyncFailure>,
     last_flush: WallTime,
     /// Incremented by each truncation, which invalidates the flushes started before it.
     generation: u64,
@@ -145,10 +153,11 @@ impl Log {
         self.flushed_offset
     }
 
-    /// The flushed offset: the log's entry in the directory's `recovery-point-offset-checkpoint`.
-    /// Call [`Log::recovery_point_checkpointed`] after it was written there.
+    /// Everything below this offset is durable without the journal. It is the log's entry in the
+    /// directory's `recovery-point-offset-checkpoint`: call [`Log::recovery_point_checkpointed`] after
+    /// it was written there.
     pub fn recovery_point(&self) -> Offset {
-        self.flushed_offset
+        self.synced_offset
     }
 
     /// The first offset of the oldest open transaction, or the log end offset if there is none.

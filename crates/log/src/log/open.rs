@@ -227,14 +227,13 @@ impl Log {
             // A torn tail was cut off durably.
             loaded.segments.iter_mut().for_each(|segment| segment.synced_size = segment.size);
         }
+        let flushed_offset = if is_unsynced { recovery_point.clamp(0, log_end_offset) } else { log_end_offset };
         Ok(Log {
             segments: loaded.segments,
             log_start_offset,
             log_end_offset,
-            flushed_offset: match is_unsynced {
-                true => recovery_point.clamp(0, log_end_offset),
-                false => log_end_offset,
-            },
+            flushed_offset,
+            synced_offset: flushed_offset,
             names_changed: u64::from(was_scanned),
             // Neither the log nor its directory's name is known to have been flushed.
             is_new: is_unsynced && recovery_point <= 0,
@@ -257,6 +256,9 @@ impl Log {
             log_start_offset: 0,
             log_end_offset: 0,
             flushed_offset: 0,
+            synced_offset: 0,
+            journal: None,
+            sync_failure: Arc::default(),
             last_flush: now,
             generation: 0,
             names_changed: 0,

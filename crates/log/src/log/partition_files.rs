@@ -188,7 +188,7 @@ impl Log {
     /// next call.
     pub fn recovery_point_checkpointed(&mut self, recovery_point: Offset) -> Result<(), LogError> {
         self.check_online()?;
-        if recovery_point > self.flushed_offset {
+        if recovery_point > self.synced_offset {
             return Ok(());
         }
         if let Some(caps) = self.caps {

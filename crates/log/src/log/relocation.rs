@@ -19,6 +19,8 @@ impl Log {
         self.check_online()?;
         let bounds = |log: &Log| (log.log_start_offset, log.log_end_offset);
         assert_eq!(bounds(self), bounds(original), "only a complete copy takes over");
+        // An earlier replica in this log directory may have left entries.
+        self.leave_journal()?;
         self.epochs = original.epochs.clone();
         self.epoch_version += 1;
         let fs = Arc::clone(&self.storage.fs);
@@ -33,6 +35,8 @@ impl Log {
         self.names_changed += 1;
         // The name of the directory has to be synced.
         self.is_new = true;
+        // Until then a crash brings the original back.
+        self.flushed_offset = self.flushed_offset.min(original.synced_offset);
         // Flushes and compactions of the original must not be mistaken for those of this log.
         self.generation = self.generation.max(original.generation) + 1;
         self.compactions = self.compactions.max(original.compactions) + 1;

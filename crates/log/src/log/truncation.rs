@@ -26,6 +26,7 @@ impl Log {
         let mut cut_at = offset;
         let removes_records = offset < self.log_end_offset;
         if removes_records {
+            self.leave_journal()?;
             let cut = self.cut(offset);
             self.take_offline_unless_transient(cut)?;
             let producers = list_snapshots(&self.storage)
@@ -54,6 +55,7 @@ impl Log {
     pub fn reset_to(&mut self, start_offset: Offset) -> Result<(), LogError> {
         self.check_online()?;
         self.storage.reserve_files()?;
+        self.leave_journal()?;
         let reset = self.drop_everything(start_offset);
         self.take_offline_unless_transient(reset)?;
         self.write_epochs_or_later()?;
@@ -149,6 +151,7 @@ impl Log {
         cut.map_err(|error| if removed_any { error.into_permanent() } else { error })?;
         self.log_end_offset = new_end;
         self.flushed_offset = self.flushed_offset.min(new_end);
+        self.synced_offset = self.synced_offset.min(new_end);
         self.forget_compaction_past(new_end);
         // This lowers the log start only if the log started within the removed batch.
         self.log_start_offset = self.log_start_offset.min(new_end);
@@ -185,7 +188,7 @@ impl Log {
     /// removed here is not needed.
     fn forget_past(&mut self, new_end: Offset, log_start: Offset) -> Result<(), StorageError> {
         self.generation += 1;
-        if new_end < self.flushed_offset || new_end < self.log_start_offset {
+        if new_end < self.flushed_offset.max(self.synced_offset) || new_end < self.log_start_offset {
             self.cap(new_end.max(0), log_start.max(0))?;
         }
         let mut any = false;
@@ -228,7 +231,7 @@ impl Log {
         self.names_synced = self.names_changed;
         self.log_start_offset = start_offset;
         self.log_end_offset = start_offset;
-        self.flushed_offset = start_offset;
+        (self.flushed_offset, self.synced_offset) = (start_offset, start_offset);
         self.forget_compaction_past(0);
         self.tail.clear();
         self.producers.clear();

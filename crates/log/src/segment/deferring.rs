@@ -10,13 +10,16 @@ use crate::error::{IoContext, StorageError};
 use crate::storage::LogStorage;
 use crate::tail_cache::CacheBudget;
 
-/// The conditions for leaving writes to the next flush.
+/// The most bytes and appends that are deferred in one segment. An append that exceeds this is
+/// written at once, together with the deferred ones.
+const DEFERRED_BYTES_MAX: u64 = 8 << 20;
+const DEFERRED_APPENDS_MAX: usize = 1024;
+
+/// The conditions for leaving writes to a later flush.
 #[derive(Debug, Clone)]
 pub(crate) struct Deferral {
     /// Smaller appends are written at once, unless earlier ones are deferred.
     pub(crate) from_bytes: usize,
-    /// The most bytes deferred in one segment.
-    pub(crate) max_bytes: u64,
     /// Limits the deferred bytes of all logs that share it.
     pub(crate) budget: Option<Arc<CacheBudget>>,
 }
@@ -25,9 +28,9 @@ impl Segment {
     /// Adds an append to the deferred writes, if that is allowed.
     pub(super) fn defer(&mut self, bytes: &Bytes, headers: &[BatchHeader], deferral: Option<&Deferral>) -> bool {
         let (Some(deferral), Some(first)) = (deferral, headers.first()) else { return false };
-        let waiting = self.pending.as_ref().map_or(0, PendingWrites::bytes);
-        let too_small = waiting == 0 && bytes.len() < deferral.from_bytes;
-        if too_small || waiting + bytes.len() as u64 > deferral.max_bytes {
+        let (appends, waiting) = self.pending.as_ref().map_or((0, 0), |pending| (pending.len(), pending.bytes()));
+        let is_too_small = appends == 0 && bytes.len() < deferral.from_bytes;
+        if is_too_small || appends >= DEFERRED_APPENDS_MAX || waiting + bytes.len() as u64 > DEFERRED_BYTES_MAX {
             return false;
         }
         let size = self.size;

@@ -37,8 +37,10 @@ pub(crate) struct Segment {
     pub(crate) base_offset: Offset,
     /// Size of all batches, including those that are not written yet.
     pub(crate) size: u64,
-    /// How many of these bytes are known to be durable.
+    /// How many of these bytes are known to be durable in the file.
     pub(crate) synced_size: u64,
+    /// Bytes from `synced_size` up to here are durable in the journal.
+    pub(crate) journalled_size: u64,
     /// Deferred writes, which the next flush has to write.
     pending: Option<PendingWrites>,
     /// Usually open only while the segment is in use or has something to flush.
@@ -70,6 +72,7 @@ impl Segment {
             base_offset,
             size,
             synced_size: size,
+            journalled_size: 0,
             pending: None,
             file: SegmentFile::default(),
             offset_index: SparseIndex::empty(),
@@ -315,7 +318,7 @@ impl Segment {
         self.file_to_write(storage)?.sync_data().context("sync", &path)?;
         self.file.synced();
         self.size = position;
-        self.synced_size = position;
+        (self.synced_size, self.journalled_size) = (position, 0);
         let base_offset = self.base_offset;
         self.transactions.truncate(storage, base_offset, offset)?;
         let keep = |relative: u32| base_offset + i64::from(relative) < offset;
@@ -382,6 +385,10 @@ impl Segment {
 
     pub(crate) fn is_dirty(&self) -> bool {
         self.synced_size < self.size
+    }
+
+    pub(crate) fn durable_size(&self) -> u64 {
+        self.synced_size.max(self.journalled_size)
     }
 
     pub(crate) fn path(&self, storage: &LogStorage) -> PathBuf {

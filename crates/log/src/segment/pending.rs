@@ -59,6 +59,10 @@ pub(crate) struct DueWrites {
 }
 
 impl DueWrites {
+    pub(crate) fn bytes(&self) -> usize {
+        self.pieces.iter().map(Bytes::len).sum()
+    }
+
     /// Writes what is not written yet. Does nothing if the log has already written or discarded it.
     pub(crate) fn write(&self, file: &dyn File) -> io::Result<()> {
         let mut write_state = self.write_state.lock();
@@ -107,6 +111,10 @@ impl PendingWrites {
 
     pub(crate) fn is_empty(&self) -> bool {
         self.pieces.is_empty()
+    }
+
+    pub(crate) fn len(&self) -> usize {
+        self.pieces.len()
     }
 
     pub(crate) fn bytes(&self) -> u64 {
@@ -202,18 +210,13 @@ impl File for PendingView {
             let length = buffer.len().min(before as usize);
             return self.file.read_at(&mut buffer[..length], offset);
         }
-        let mut from = offset - self.start;
-        for piece in &self.pieces {
-            let length = piece.len() as u64;
-            if from < length {
-                let rest = &piece[from as usize..];
-                let read = rest.len().min(buffer.len());
-                buffer[..read].copy_from_slice(&rest[..read]);
-                return Ok(read);
-            }
-            from -= length;
+        let mut read = 0;
+        for piece in cut_front(&self.pieces, offset - self.start) {
+            let length = piece.len().min(buffer.len() - read);
+            buffer[read..read + length].copy_from_slice(&piece[..length]);
+            read += length;
         }
-        Ok(0)
+        Ok(read)
     }
 
     fn write_all_at(&self, _bytes: &[u8], _offset: u64) -> io::Result<()> {

@@ -8,7 +8,7 @@ use parking_lot::Mutex;
 use tokio::runtime::Handle;
 use tokio::task::AbortHandle;
 
-use super::{cleaner, housekeeping};
+use super::{cleaner, housekeeping, write_behind};
 use crate::background::cleaner::Cleaner;
 use crate::background::flusher;
 use crate::config::CleanerConfig;
@@ -63,6 +63,11 @@ impl Drivers for Threads {
             let (core, directory) = (Arc::clone(&inner.core), Arc::clone(directory));
             let thread = std::thread::Builder::new().name("flusher".to_owned());
             threads.push(thread.spawn(move || flusher::drive(&core, &directory))?);
+        }
+        for directory in inner.directories.iter() {
+            let (core, directory, inner) = (Arc::clone(&inner.core), Arc::clone(directory), Arc::downgrade(inner));
+            let thread = std::thread::Builder::new().name("write-behind".to_owned());
+            threads.push(thread.spawn(move || write_behind::drive(&core, &directory, &inner))?);
         }
         self.start_cleaners(&mut threads, inner)?;
         let (core, inner) = (Arc::clone(&inner.core), Arc::downgrade(inner));

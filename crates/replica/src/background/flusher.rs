@@ -4,44 +4,84 @@
 use std::sync::Arc;
 use std::time::Instant;
 
-use raftsman_log::FlushTicket;
+use raftsman_log::{FlushTicket, GroupTicket, JournalTicket};
 
 use crate::disk::log_sync_error;
 use crate::partition::Partition;
 use crate::partition::core::Core;
 use crate::partition::directory::Directory;
+use crate::wakes::HeldWakes;
 
 /// One group commit: the records that a directory's logs had when it began.
 pub(crate) struct FlushRound {
     core: Arc<Core>,
     directory: Arc<Directory>,
+    journalled: Vec<(Arc<Partition>, JournalTicket)>,
     tickets: Vec<(Arc<Partition>, FlushTicket)>,
 }
 
 impl FlushRound {
     /// Covers the records that these logs have written until now.
     pub fn begin(core: &Arc<Core>, directory: &Arc<Directory>, dirty: Vec<Arc<Partition>>) -> FlushRound {
-        let begin = |partition: Arc<Partition>| partition.begin_flush(directory).map(|ticket| (partition, ticket));
-        let tickets = dirty.into_iter().filter_map(begin).collect();
+        let (mut journalled, mut tickets) = (Vec::with_capacity(dirty.len()), Vec::new());
+        for partition in dirty {
+            match partition.begin_flush(directory) {
+                Some(GroupTicket::Journal(ticket)) => journalled.push((partition, ticket)),
+                Some(GroupTicket::Files(ticket)) => tickets.push((partition, ticket)),
+                None => {}
+            }
+        }
         directory.disk.flush_began(core.now());
-        FlushRound { core: Arc::clone(core), directory: Arc::clone(directory), tickets }
+        FlushRound { core: Arc::clone(core), directory: Arc::clone(directory), journalled, tickets }
     }
 
-    /// Syncs the files and reports the result to each log.
-    pub fn complete(self) {
-        let (disk, began, any) = (&self.directory.disk, Instant::now(), !self.tickets.is_empty());
-        let all: Vec<&FlushTicket> = self.tickets.iter().map(|(_, ticket)| ticket).collect();
-        self.directory.files.begin_syncs(&all, &|| disk.progressed(self.core.now()));
-        disk.progressed(self.core.now());
-        for (partition, ticket) in self.tickets {
+    /// Writes the journal, syncs the files, and reports the results to the logs.
+    pub fn complete(mut self) {
+        let (began, uses_journal) = (Instant::now(), !self.journalled.is_empty());
+        let any = uses_journal || !self.tickets.is_empty();
+        if uses_journal {
+            self.commit_journal();
+        }
+        let Self { core, directory, tickets, .. } = self;
+        let is_crowded = directory.files.journal().is_crowded();
+        if uses_journal || is_crowded {
+            directory.turns.used(core.now(), is_crowded);
+        }
+        let progressed = || directory.disk.progressed(core.now());
+        let all: Vec<&FlushTicket> = tickets.iter().map(|(_, ticket)| ticket).collect();
+        directory.files.begin_syncs(&all, &progressed);
+        progressed();
+        for ticket in all {
             log_sync_error(ticket.sync());
-            disk.progressed(self.core.now());
-            partition.flushed(ticket, &self.directory);
+            progressed();
         }
-        disk.flush_ended(self.core.now());
+        let held = HeldWakes::begin();
+        for (partition, ticket) in tickets {
+            partition.flushed(ticket, &directory);
+        }
+        drop(held);
+        directory.disk.flush_ended(core.now());
         if any {
-            self.directory.files.metrics().flushes.record(began.elapsed());
+            directory.files.metrics().flushes.record(began.elapsed());
         }
+    }
+
+    fn commit_journal(&mut self) {
+        let (directory, journalled) = (&self.directory, self.journalled.drain(..));
+        match directory.files.journal().commit() {
+            Ok(commit) => {
+                let _held = HeldWakes::begin();
+                journalled.for_each(|(partition, ticket)| partition.journalled(ticket, &commit, directory));
+            }
+            Err(error) if error.is_transient() => {
+                tracing::debug!(directory = %directory.path.display(), "the logs sync their own files: {error}");
+                let ticket = |partition: Arc<Partition>| Some((partition.begin_sync(directory).ok()??, partition));
+                let tickets = journalled.filter_map(|(partition, _)| ticket(partition));
+                self.tickets.extend(tickets.map(|(ticket, partition)| (partition, ticket)));
+            }
+            Err(error) => directory.fail(&self.core, &error),
+        }
+        directory.disk.progressed(self.core.now());
     }
 }
 

@@ -4,3 +4,4 @@ pub(crate) mod compaction_queue;
 pub(crate) mod drivers;
 pub(crate) mod flusher;
 pub(crate) mod housekeeping;
+pub(crate) mod write_behind;

@@ -1,7 +1,7 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use parking_lot::{Condvar, Mutex, MutexGuard};
+use parking_lot::{Condvar, Mutex};
 use raftsman_types::MonotonicTime;
 
 /// The minimum time between two group commits while no ack waits for them. Consumers wait for the
@@ -45,24 +45,23 @@ impl<T> Default for FlushQueue<T> {
 }
 
 impl<T> FlushQueue<T> {
-    pub fn push(&self, dirty: T, urgency: FlushUrgency) {
+    /// Call [`wake`](FlushQueue::wake) afterwards.
+    pub fn push(&self, dirty: T) {
         let mut state = self.state.lock();
-        if state.stop {
+        if !state.stop {
+            state.dirty.push(dirty);
+        }
+    }
+
+    /// Has the thread flush what is queued.
+    pub fn wake(&self, urgency: FlushUrgency) {
+        if self.urgent.load(Ordering::Acquire) {
             return;
         }
-        state.dirty.push(dirty);
-        self.wake_for(state, urgency);
-    }
-
-    /// Makes the queued flushes urgent. If the thread has just taken them, the next group commit
-    /// begins slightly early.
-    pub fn make_urgent(&self) {
-        if !self.urgent.load(Ordering::Acquire) {
-            self.wake_for(self.state.lock(), FlushUrgency::Urgent);
+        let mut state = self.state.lock();
+        if state.dirty.is_empty() {
+            return;
         }
-    }
-
-    fn wake_for(&self, mut state: MutexGuard<'_, QueueState<T>>, urgency: FlushUrgency) {
         if urgency == FlushUrgency::Urgent {
             self.urgent.store(true, Ordering::Release);
         }
@@ -129,6 +128,11 @@ mod tests {
 
     use super::*;
 
+    fn push(queue: &FlushQueue<u8>, dirty: u8, urgency: FlushUrgency) {
+        queue.push(dirty);
+        queue.wake(urgency);
+    }
+
     #[test]
     fn a_delayed_flush_waits_until_it_is_due_or_another_one_is_urgent() {
         let queue = Arc::new(FlushQueue::default());
@@ -140,16 +144,16 @@ mod tests {
                 taken.send(all).unwrap();
             }
         });
-        queue.push(1, FlushUrgency::Delayed);
+        push(&queue, 1, FlushUrgency::Delayed);
         assert_eq!(due.recv().unwrap(), [1], "the first flush does not wait");
-        queue.push(2, FlushUrgency::Delayed);
-        queue.push(3, FlushUrgency::Delayed);
-        queue.push(4, FlushUrgency::Urgent);
+        push(&queue, 2, FlushUrgency::Delayed);
+        push(&queue, 3, FlushUrgency::Delayed);
+        push(&queue, 4, FlushUrgency::Urgent);
         assert_eq!(due.recv().unwrap(), [2, 3, 4], "they are flushed together with the urgent one, and not before");
-        queue.push(5, FlushUrgency::Delayed);
-        queue.make_urgent();
+        push(&queue, 5, FlushUrgency::Delayed);
+        queue.wake(FlushUrgency::Urgent);
         assert_eq!(due.recv().unwrap(), [5]);
-        queue.push(6, FlushUrgency::Delayed);
+        push(&queue, 6, FlushUrgency::Delayed);
         queue.stop();
         assert_eq!(due.recv().unwrap(), [6], "a stop does not wait for the delayed flush");
         assert!(due.recv().is_err(), "the thread has ended");
@@ -159,9 +163,9 @@ mod tests {
     fn a_delayed_flush_begins_when_it_is_due() {
         let queue = FlushQueue::default();
         let began = MonotonicTime::from_millis(10);
-        queue.push(1, FlushUrgency::Urgent);
+        push(&queue, 1, FlushUrgency::Urgent);
         assert_eq!(queue.next(|| began).unwrap(), [1]);
-        queue.push(2, FlushUrgency::Delayed);
+        push(&queue, 2, FlushUrgency::Delayed);
         let clock = AtomicBool::new(false);
         let later = || if clock.swap(true, Ordering::Relaxed) { began + DELAYED_FLUSH_INTERVAL } else { began };
         assert_eq!(queue.next(later).unwrap(), [2]);

@@ -4,6 +4,7 @@ pub(crate) mod flush_queue;
 pub(crate) mod log_memory;
 pub(crate) mod retired;
 pub(crate) mod space;
+pub(crate) mod turn_schedule;
 pub(crate) mod watch;
 pub(crate) mod writes;
 

@@ -402,6 +402,7 @@ impl Replicas {
         self.core.housekeeping.stop();
         for directory in self.directories.iter() {
             directory.flushes.stop();
+            directory.turns.stop();
         }
     }
 }

@@ -13,6 +13,7 @@ use crate::AppendError;
 use crate::disk::flush_queue::FlushQueue;
 use crate::disk::retired::RetiredReplicas;
 use crate::disk::space::{DiskSpace, SpaceLevel};
+use crate::disk::turn_schedule::TurnSchedule;
 use crate::disk::watch::DiskWatch;
 use crate::incidents::Incident;
 use crate::log_interval::LogInterval;
@@ -26,6 +27,7 @@ pub(crate) struct Directory {
     /// Access to its files, except for those inside partitions.
     pub files: LogDirectory,
     pub flushes: FlushQueue<Arc<Partition>>,
+    pub turns: TurnSchedule,
     pub disk: DiskWatch,
     /// What its checkpoint files contain, if this process has written them.
     pub checkpointed: Mutex<Option<CheckpointedOffsets>>,
@@ -68,6 +70,7 @@ impl Directory {
             path: files.path().to_owned(),
             files,
             flushes: FlushQueue::default(),
+            turns: TurnSchedule::default(),
             disk: DiskWatch::new(disk_patience),
             checkpointed: Mutex::default(),
             checkpoint_queued: AtomicBool::new(false),

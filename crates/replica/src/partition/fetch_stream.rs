@@ -13,6 +13,7 @@ use tokio::sync::Notify;
 
 use crate::partition::Partition;
 use crate::partition::core::Core;
+use crate::wakes::wake_soon;
 
 /// The most subscriptions, and the most acks, in one frame.
 const PER_FRAME_MAX: usize = 1000;
@@ -178,14 +179,15 @@ impl FetchStream {
     }
 
     /// Queues an ack. It replaces an older one of the same subscription.
-    pub fn ack(&self, ack: pb::Ack) {
+    pub fn ack(self: &Arc<Self>, ack: pb::Ack) {
         let mut state = self.state.lock();
         if !state.connected || !state.by_subscription.contains_key(&ack.subscription) {
             return;
         }
         state.acks.insert(ack.subscription, ack);
         drop(state);
-        self.waker.wake();
+        let stream = Arc::clone(self);
+        wake_soon(move || stream.waker.wake());
     }
 
     /// Ends a subscription because this broker's disk is full.

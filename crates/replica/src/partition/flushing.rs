@@ -4,13 +4,17 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use parking_lot::MutexGuard;
-use raftsman_log::FlushTicket;
+use raftsman_log::{FlushTicket, GroupTicket, JournalCommit, JournalTicket, Log, LogError};
 use raftsman_replication::{FollowerEvent, LeaderEvent};
 use raftsman_types::{Offset, WallTime};
 
 use super::{Availability, Partition, ReplicaState, Role};
 use crate::disk::flush_queue::FlushUrgency;
 use crate::partition::directory::Directory;
+use crate::wakes::wake_soon;
+
+/// A replica cannot be flushed, because its log directory has failed.
+pub(crate) struct LogIsOffline;
 
 impl Partition {
     /// Called periodically. Closes the files of a log that was not written to since the last call.
@@ -73,7 +77,7 @@ impl Partition {
 
     /// Begins this log's part of a group commit in `directory`. The returned ticket covers all
     /// records that are written so far.
-    pub fn begin_flush(self: &Arc<Self>, directory: &Arc<Directory>) -> Option<FlushTicket> {
+    pub fn begin_flush(self: &Arc<Self>, directory: &Arc<Directory>) -> Option<GroupTicket> {
         let mut state = self.state.lock();
         self.flush_queued.store(false, Ordering::Release);
         if !Arc::ptr_eq(self.directory(), directory) {
@@ -82,17 +86,53 @@ impl Partition {
             self.queue_flush();
             return None;
         }
-        if state.availability == Availability::Online { state.log.begin_flush() } else { None }
+        match (state.availability == Availability::Online, &state.role) {
+            (false, _) => None,
+            // A copy has no role, and would not be found when the journal turns.
+            (true, Role::Idle) => state.log.begin_flush().map(GroupTicket::Files),
+            (true, _) => state.log.begin_group_flush(),
+        }
     }
 
-    /// Completes this log's part of a group commit in `directory`.
-    pub fn flushed(self: &Arc<Self>, ticket: FlushTicket, directory: &Arc<Directory>) {
+    /// Begins a flush after which the log does not need the journal of `directory`. `None` if it does
+    /// not need it now.
+    pub fn begin_sync(&self, directory: &Arc<Directory>) -> Result<Option<FlushTicket>, LogIsOffline> {
+        let mut state = self.state.lock();
+        Ok(if self.is_open_in(&state, directory)? { state.log.begin_flush() } else { None })
+    }
+
+    /// False for a replica that has been deleted or moved.
+    fn is_open_in(&self, state: &ReplicaState, directory: &Arc<Directory>) -> Result<bool, LogIsOffline> {
+        if !Arc::ptr_eq(self.directory(), directory) {
+            return Ok(false);
+        }
+        match state.availability == Availability::Offline || state.log.offline_error().is_some() {
+            true => Err(LogIsOffline),
+            false => Ok(state.availability == Availability::Online),
+        }
+    }
+
+    /// Completes a flush of this log's files in `directory`. Returns false if it has failed.
+    pub fn flushed(self: &Arc<Self>, ticket: FlushTicket, directory: &Arc<Directory>) -> bool {
+        self.complete_flush(directory, |log| log.complete_flush(ticket))
+    }
+
+    /// Completes a flush through the journal of `directory`.
+    pub fn journalled(self: &Arc<Self>, ticket: JournalTicket, commit: &JournalCommit, directory: &Arc<Directory>) {
+        self.complete_flush(directory, |log| log.complete_journalled(ticket, commit));
+    }
+
+    fn complete_flush(
+        self: &Arc<Self>,
+        directory: &Arc<Directory>,
+        complete: impl FnOnce(&mut Log) -> Result<Offset, LogError>,
+    ) -> bool {
         let mut state = self.state.lock();
         if state.availability != Availability::Online || !Arc::ptr_eq(self.directory(), directory) {
-            return;
+            return self.is_open_in(&state, directory).is_ok();
         }
         let was_empty = state.log.recovery_point() == 0;
-        let flushed_offset = match state.log.complete_flush(ticket) {
+        let flushed_offset = match complete(&mut state.log) {
             Ok(flushed_offset) => flushed_offset,
             Err(error) => {
                 self.directory().log_failed(&self.core, &error);
@@ -100,12 +140,12 @@ impl Partition {
                     // An ack may wait for this flush, so it is tried again at the next tick.
                     self.core.housekeeping.leader(Arc::clone(self));
                 }
-                return;
+                return false;
             }
         };
         self.update_durable_log_start(&mut state);
         self.count_flushed(&mut state);
-        if was_empty && flushed_offset > 0 {
+        if was_empty && state.log.recovery_point() > 0 {
             // From now on the checkpoint proves that the replica existed, in case its files are
             // lost.
             self.directory().queue_checkpoint(&self.core);
@@ -121,6 +161,7 @@ impl Partition {
             // It is usually queued already, with the right urgency.
             self.queue_flush_with(FlushUrgency::Delayed);
         }
+        true
     }
 
     /// Tells the replica's state machine how far the log is flushed.
@@ -157,10 +198,13 @@ impl Partition {
     }
 
     pub(super) fn queue_flush_with(self: &Arc<Self>, urgency: FlushUrgency) {
-        if !self.flush_queued.swap(true, Ordering::AcqRel) {
-            self.directory().flushes.push(Arc::clone(self), urgency);
-        } else if urgency == FlushUrgency::Urgent {
-            self.directory().flushes.make_urgent();
+        let directory = Arc::clone(self.directory());
+        let is_new = !self.flush_queued.swap(true, Ordering::AcqRel);
+        if is_new {
+            directory.flushes.push(Arc::clone(self));
+        }
+        if is_new || urgency == FlushUrgency::Urgent {
+            wake_soon(move || directory.flushes.wake(urgency));
         }
     }
 }

@@ -138,7 +138,7 @@ impl Partition {
         at: TopicIdPartition,
         topic: Arc<str>,
         directory: Arc<Directory>,
-        log: Log,
+        mut log: Log,
         high_watermark: Offset,
         settings: TopicSettings,
     ) -> Arc<Partition> {
@@ -148,6 +148,9 @@ impl Partition {
         let durable_log_start =
             if log.accepts_checkpointed_start(log.log_start_offset()) { log.log_start_offset() } else { 0 };
         let is_named = log.directory() == directory.files.partition_path(&topic, at.partition);
+        if core.config.journal_bytes > 0 {
+            log.set_journal(Arc::clone(directory.files.journal()), at);
+        }
         let traffic = core.metrics.topic(&topic);
         let activity = core.activity.clone();
         Arc::new(Partition {

@@ -15,6 +15,7 @@ use raftsman_types::{BrokerEpoch, BrokerId, ErrorCode, LeaderEpoch, MonotonicTim
 use crate::contact::heartbeats::{from_micros, micros};
 use crate::partition::core::Core;
 use crate::partition::{COLD_READS_MAX, FollowerRead, Partition, SendDelay};
+use crate::wakes::wake_soon;
 
 /// The most answers in one frame.
 const ANSWERS_MAX: usize = 1000;
@@ -204,7 +205,7 @@ impl SendStream {
     }
 
     /// Queues a subscription because its partition's log has grown.
-    pub fn has_data(&self, subscription: u32) {
+    pub fn has_data(self: &Arc<Self>, subscription: u32) {
         let mut state = self.state.lock();
         let Some(entry) = state.subscriptions.get_mut(&subscription) else { return };
         if std::mem::replace(&mut entry.ready, true) {
@@ -212,7 +213,8 @@ impl SendStream {
         }
         state.ready.push_back(subscription);
         drop(state);
-        self.waker.wake();
+        let stream = Arc::clone(self);
+        wake_soon(move || stream.waker.wake());
     }
 
     /// Notes that the partition's high watermark has risen. The next data carries it to the

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use raftsman_log::Log;
 use raftsman_metadata::{MetadataImage, PartitionImage, TopicImage};
-use raftsman_types::{TopicIdPartition, TopicPartition};
+use raftsman_types::{Offset, TopicIdPartition, TopicPartition};
 
 use crate::ReplicaManager;
 use crate::disk::recorded_directory;
@@ -41,8 +41,15 @@ impl ReplicaManager {
         if !self.free_path(&directory, &path, at) {
             return None;
         }
-        let flushed_offset = left.map_or(Some(0), |copy| self.inner.adopt_copy(&copy, &path))?;
-        match Log::open(fs, path, at.topic_id, settings.log.clone(), false, flushed_offset, core.wall_time()) {
+        // An earlier replica of the partition may have left entries in the journal.
+        let opened = match directory.files.journal().forget(at, Offset::MAX) {
+            Ok(()) => {
+                let flushed_offset = left.map_or(Some(0), |copy| self.inner.adopt_copy(&copy, &path))?;
+                Log::open(fs, path, at.topic_id, settings.log.clone(), false, flushed_offset, core.wall_time())
+            }
+            Err(error) => Err(error.into()),
+        };
+        match opened {
             Ok((mut log, _)) => {
                 self.inner.memory.grant(&mut log);
                 self.inner.moves.forget_chosen(&name);

@@ -6,6 +6,7 @@ use raftsman_types::Offset;
 use tokio::sync::{Notify, oneshot};
 
 use crate::AppendError;
+use crate::wakes::wake_soon;
 
 /// The answer to a request that waits for a commit.
 pub(crate) type CommitOutcome = Result<(), AppendError>;
@@ -41,7 +42,7 @@ impl CommitWaiters {
         {
             if let Some((_, waiter)) = self.waiting.pop_front() {
                 // The receiver is gone if the request's deadline has passed.
-                let _ = waiter.send(Ok(()));
+                wake_soon(move || drop(waiter.send(Ok(()))));
             }
         }
     }
@@ -64,11 +65,12 @@ pub(crate) struct ChangedPartitions {
 }
 
 impl ChangedPartitions {
-    pub fn add(&self, partition: u32) {
+    pub fn add(self: &Arc<Self>, partition: u32) {
         if self.partitions.lock().insert(partition) {
             // A reader that is not waiting keeps the notification and returns at once from its next
             // wait.
-            self.signal.notify_one();
+            let changed = Arc::clone(self);
+            wake_soon(move || changed.signal.notify_one());
         }
     }
 

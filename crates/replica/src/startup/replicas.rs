@@ -183,11 +183,12 @@ impl OpenedDirectory {
         let id = properties.directory_id.ok_or_else(not_formatted)?;
         let began = core.now();
         let mark = files.take_clean_shutdown()?;
+        let recovery_points = files.read_recovery_points()?;
+        let found = self.readable(&files)?;
+        let replayed_bytes = files.replay_journal(&found)?;
         // One sync of the volume for all replicas: for most of them, recovery then finds nothing
         // left to sync.
         let is_synced = mark.is_none() && files.sync_volume();
-        let recovery_points = files.read_recovery_points()?;
-        let found = self.readable(&files)?;
         let checkpoints = Checkpoints {
             clean: mark.is_some(),
             is_synced,
@@ -212,6 +213,7 @@ impl OpenedDirectory {
             directory = %directory.path.display(),
             replicas = found.len(),
             clean = checkpoints.clean,
+            replayed_bytes,
             checked_bytes = progress.checked_bytes(),
             "opened the log directory in {:?}",
             core.now().since(began)
@@ -305,7 +307,9 @@ pub(crate) fn close(inner: &Replicas) -> bool {
     let replicas = inner.replicas_and_copies();
     let mut all_clean = true;
     for directory in inner.directories.iter() {
-        let closed = match close_logs(directory, &replicas) {
+        // An offline directory's logs may need their journal.
+        let remove_journal = |()| if directory.is_offline() { Ok(()) } else { directory.files.journal().remove() };
+        let closed = match close_logs(directory, &replicas).and_then(remove_journal) {
             Ok(()) => true,
             Err(error) if error.is_transient() => {
                 tracing::warn!(

@@ -10,6 +10,7 @@ use raftsman_types::{MonotonicTime, TopicIdPartition};
 use crate::partition::Partition;
 use crate::partition::core::Core;
 use crate::partition::fetch_stream::FetchStream;
+use crate::wakes::HeldWakes;
 
 /// The interval between checks of followers that wait for time to pass.
 const RETRY_TICK: Duration = Duration::from_millis(10);
@@ -71,7 +72,7 @@ impl FollowerConnection {
                 self.retry_if_waiting(&partition, waits);
             }
         }
-        let mut bytes = 0;
+        let (mut bytes, _held) = (0, HeldWakes::begin());
         for data in frame.data {
             let (subscription, length) = (data.subscription, data.records.len());
             bytes += length;

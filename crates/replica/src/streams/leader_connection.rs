@@ -8,6 +8,7 @@ use tonic::Status;
 
 use crate::ReplicaManager;
 use crate::partition::send_stream::SendStream;
+use crate::wakes::HeldWakes;
 
 /// A leader's end of one follower's connection, without the transport: frames go in and come out.
 pub(crate) struct LeaderConnection {
@@ -37,7 +38,7 @@ impl LeaderConnection {
     }
 
     pub fn receive(&self, frame: pb::FollowerFrame) {
-        let send_stream = &self.send_stream;
+        let (send_stream, _held) = (&self.send_stream, HeldWakes::begin());
         for subscription in frame.unsubscribe {
             if let Some(partition) = send_stream.partition(subscription) {
                 send_stream.forget(subscription);

@@ -5,6 +5,7 @@ mod deleting;
 mod failed_directories;
 mod faults;
 mod full_disk;
+mod journal;
 mod metadata_changes;
 mod moving_directories;
 mod open_files;

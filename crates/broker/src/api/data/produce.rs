@@ -15,7 +15,7 @@ use tokio::time::Instant;
 use crate::api::cluster::leader_hints::LeaderHints;
 use crate::api::metadata_lag::await_metadata;
 use crate::api::{Answered, Close, Context};
-use raftsman_replica::{Acks, AppendError, AppendOrigin, Appended, RefusedBatches};
+use raftsman_replica::{Acks, AppendError, AppendOrigin, Appended, HeldWakes, RefusedBatches};
 
 use super::produce_refusal::{AppendRefusal, target};
 use super::produce_transactions::Transactions;
@@ -133,7 +133,7 @@ async fn append_all<'a>(
     mut turn: Option<AppendTurn<'a>>,
 ) -> Vec<Topic> {
     let image = ctx.state.metadata.load();
-    let mut yield_at = None;
+    let (mut yield_at, mut held) = (None, HeldWakes::begin());
     let mut appended = Vec::with_capacity(topics.len());
     for data in topics {
         let target = target(ctx, &image, &data.name, TopicId(data.topic_id), terms.version);
@@ -146,12 +146,13 @@ async fn append_all<'a>(
         for partition in data.partition_data {
             let now = Instant::now();
             if now >= *yield_at.get_or_insert(now + APPEND_BUDGET) {
+                drop(held);
                 // The connection's later requests must not overtake this one meanwhile.
                 if turn.is_none() {
                     turn = Some(ctx.produced.queue.turn().await);
                 }
                 tokio::task::yield_now().await;
-                yield_at = Some(Instant::now() + APPEND_BUDGET);
+                (yield_at, held) = (Some(Instant::now() + APPEND_BUDGET), HeldWakes::begin());
             }
             let mut refused = ctx.produced.refused_batches.lock();
             let append = append_in_order(ctx, &mut refused, &topic, partition, terms, transactions);

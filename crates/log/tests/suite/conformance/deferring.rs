@@ -65,6 +65,15 @@ fn a_small_append_is_deferred_only_after_a_large_one() {
 }
 
 #[test]
+fn no_more_than_1024_appends_are_deferred() {
+    let mut rig = Rig::deferring(LogConfig::default());
+    rig.append_batches(1024, 1);
+    assert_eq!(rig.log.written_offset(), 0);
+    rig.append_batches(1, 1);
+    assert_eq!(rig.log.written_offset(), 1025);
+}
+
+#[test]
 fn a_flush_does_not_write_after_a_truncation() {
     for kept in [0, 5, 6, 20] {
         let mut rig = deferring();

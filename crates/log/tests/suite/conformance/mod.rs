@@ -13,6 +13,7 @@ mod flushing;
 mod followers;
 mod full_disk;
 mod indexes;
+mod journal;
 mod life;
 mod model;
 mod no_room;

@@ -74,6 +74,8 @@ pub(crate) struct Broker {
     pub(crate) replicas: SteppedReplicas,
     /// Whether the controllers are reachable.
     pub(crate) has_controllers: bool,
+    /// Whether the journals turn when they are due.
+    pub(crate) writes_behind: bool,
     pub(crate) acked: Vec<String>,
 }
 
@@ -82,7 +84,8 @@ impl Broker {
         let (fs, clock, link) = (MemoryFs::new(), Arc::<TestClock>::default(), Arc::<Link>::default());
         let replicas = open(&fs, &clock, &link);
         let image = MetadataImage::default();
-        let mut broker = Broker { fs, clock, link, image, replicas, has_controllers: true, acked: Vec::new() };
+        let mut broker =
+            Broker { fs, clock, link, image, replicas, has_controllers: true, writes_behind: true, acked: Vec::new() };
         broker.register();
         broker.change(|image| create_topic(image, AT, "orders", A));
         broker.settle();
@@ -146,6 +149,9 @@ impl Broker {
         self.replicas.run_housekeeping();
         for _ in 0..3 {
             self.replicas.begin_flush().into_iter().for_each(crate::stepped::Flush::complete);
+        }
+        if self.writes_behind {
+            self.replicas.write_behind();
         }
         let place = self.link.place.lock().take();
         if let Some(directory) = place.filter(|_| self.has_controllers) {
@@ -270,6 +276,6 @@ pub(crate) fn open(fs: &MemoryFs, clock: &Arc<TestClock>, link: &Arc<Link>) -> S
     };
     let directories = PATHS.into_iter().zip([A, B]).map(directory).collect();
     let session_timeout = std::time::Duration::from_secs(360_000);
-    let config = ReplicaConfig { session_timeout, ..ReplicaConfig::new(BrokerId(1)) };
+    let config = ReplicaConfig { session_timeout, journal_bytes: 256 << 10, ..ReplicaConfig::new(BrokerId(1)) };
     SteppedReplicas::open(config, directories, Arc::clone(link) as Arc<_>, Arc::clone(clock) as Arc<_>).unwrap()
 }

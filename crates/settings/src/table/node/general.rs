@@ -18,6 +18,9 @@ settings! {
     LOG_DIRS_RESERVED_BYTES: i64 = "log.dirs.reserved.bytes", long(0), "268435456", AtStart, Live WhereSet;
         "Room that clients' records may not take on the disk of a log directory, at most a twentieth of the disk. \
          Produce is refused below it."
+    LOG_JOURNAL_BYTES: i64 = "log.journal.bytes", long(0), "67108864", AtStart, Live WhereSet;
+        "Size up to which the journal of each log directory grows. It flushes the small batches of all partitions with \
+         one write. With 0 each partition's own file is flushed."
     LOG_DIR_FAILURE_TIMEOUT_MS: i64 = "log.dir.failure.timeout.ms", long(1), "30000", AtStart, Idle;
         "How long a broker with a failed log directory may go without telling the controller before it stops."
     CORDONED_LOG_DIRS: CordonedLogDirs = "cordoned.log.dirs", LIST, "", Running, Live;

@@ -135,8 +135,8 @@ impl BrokerProcess {
             // More threads would make runs nondeterministic.
             recovery_threads: 1,
             frame_bytes: 2000,
-            // On every other node all writes wait for the flush.
-            defer_from_bytes: if setup.node % 2 == 0 { 0 } else { 1 << 20 },
+            // One journal is often full, one seldom, and one node has none.
+            journal_bytes: [0, 64 << 10, 512 << 10][setup.node as usize % 3],
             credit_bytes: 4000,
             ..ReplicaConfig::new(BrokerId(setup.node))
         };
@@ -181,6 +181,7 @@ impl BrokerProcess {
         if broker.setup.living {
             broker.clean(env);
         }
+        broker.write_behind(env);
         broker.move_replicas(env);
         broker.follow_metadata(env);
         broker.register(env);
@@ -242,6 +243,7 @@ impl BrokerProcess {
             }
             NodeTimer::Flushed if self.stalled => {}
             NodeTimer::Flushed => self.flushes.drain(..).for_each(Flush::complete),
+            NodeTimer::WriteBehind => self.write_behind(env),
             NodeTimer::Clean => self.clean(env),
             NodeTimer::MoveReplicas => self.move_replicas(env),
             NodeTimer::Heartbeat => self.heartbeat_is_due(env),
@@ -298,6 +300,12 @@ impl BrokerProcess {
             self.deletions.closed(connection);
         }
         self.drain_soon(env);
+    }
+
+    fn write_behind(&mut self, env: &mut Environment) {
+        let goes_on = !self.stalled && self.replicas.write_behind() && !env.one_in(12);
+        let wait = if goes_on { Duration::from_micros(env.between(50, 5000)) } else { env.millis(10, 200) };
+        self.set_timer(env, wait, NodeTimer::WriteBehind);
     }
 
     /// Runs one step of the cleaner. Steps are apart in time, so that other events come between

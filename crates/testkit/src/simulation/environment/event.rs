@@ -108,6 +108,7 @@ pub(crate) enum NodeTimer {
     Clean,
     /// Replicas move between log directories.
     MoveReplicas,
+    WriteBehind,
     AskAgain(u64),
     FollowMetadata,
     DialLeader(BrokerId),

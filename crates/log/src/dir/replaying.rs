@@ -1,0 +1,79 @@
+use std::sync::{Mutex, PoisonError};
+
+use raftsman_types::TopicIdPartition;
+
+use super::syncing::in_parallel;
+use super::{DirectoryError, LogDirectory, PartitionDirectory};
+use crate::error::StorageError;
+use crate::journal::JournalContent;
+
+impl LogDirectory {
+    /// Writes what the journal of an earlier process holds into the segments of these replicas,
+    /// durably, and removes the journal. Call it before any log is opened. Returns the number of
+    /// bytes. A replay that is interrupted can be repeated.
+    ///
+    /// # Errors
+    /// Storage, or a journal that is damaged or out of date. The journal is kept then.
+    pub fn replay_journal(&self, replicas: &[PartitionDirectory]) -> Result<u64, DirectoryError> {
+        let mut bytes = 0;
+        if let Some(content) = JournalContent::read(&*self.fs, &self.path)? {
+            let with_id = replicas.iter().filter_map(|replica| {
+                Some((TopicIdPartition { topic_id: replica.topic_id?, partition: replica.partition }, replica))
+            });
+            let replicas: Vec<_> = with_id.filter(|(at, _)| content.has(*at)).collect();
+            bytes = match self.write_durably(&content, &replicas) {
+                Err(error) if error.is_out_of_space() => {
+                    self.make_room(&content)?;
+                    self.write_durably(&content, &replicas).map_err(|source| match source.is_out_of_space() {
+                        true => DirectoryError::NoRoomForJournal { bytes: content.bytes(), source },
+                        false => source.into(),
+                    })?
+                }
+                written => written?,
+            };
+            let mut others = content.partitions().filter(|at| replicas.iter().all(|(found, _)| found != at));
+            if content.partitions().count() > replicas.len()
+                && let Some(example) = others.next()
+            {
+                tracing::warn!(
+                    directory = %self.path.display(),
+                    partitions = content.partitions().count() - replicas.len(),
+                    %example,
+                    "the journal has records of replicas that are not here; unless these were deleted or moved by the \
+                     broker, their folders lack the records of the last seconds"
+                );
+            }
+        }
+        self.journal.remove()?;
+        Ok(bytes)
+    }
+
+    fn write_durably(
+        &self,
+        content: &JournalContent,
+        replicas: &[(TopicIdPartition, &PartitionDirectory)],
+    ) -> Result<u64, StorageError> {
+        let write_all = |threads: usize, sync_each: bool| {
+            let outcomes = Mutex::new(Vec::new());
+            in_parallel(replicas, threads, |(at, replica)| {
+                let written = content.write_into(&*self.fs, *at, &replica.path, sync_each);
+                outcomes.lock().unwrap_or_else(PoisonError::into_inner).push(written);
+            });
+            outcomes.into_inner().unwrap_or_else(PoisonError::into_inner).into_iter().sum::<Result<u64, _>>()
+        };
+        let bytes = write_all(1, false)?;
+        if bytes > 0 && !self.sync_volume() {
+            // Written again, because only a handle from before a write is sure to report its failure.
+            write_all(self.file_syncs_at_once, true)?;
+        }
+        Ok(bytes)
+    }
+
+    /// Frees what a node would otherwise free only once its logs are open.
+    fn make_room(&self, content: &JournalContent) -> Result<(), DirectoryError> {
+        for retired in self.retired_partitions()? {
+            self.remove_retired(&retired, usize::MAX)?;
+        }
+        Ok(content.trim_files(&*self.fs)?)
+    }
+}

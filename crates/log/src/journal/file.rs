@@ -1,0 +1,117 @@
+//! One of the journal's two files.
+
+use std::hash::{BuildHasher, RandomState};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use super::format::BLOCK_BYTES;
+use crate::atomic_file::remove_if_there;
+use crate::error::{IoContext, StorageError};
+use crate::fs::{File, FileSystem, OpenMode};
+
+pub(super) const NAME_PREFIX: &str = "raftsman-journal-";
+/// Zeros are written in pieces of this size, so that flushes get their turn on the disk.
+const ZEROS_BYTES: u64 = 256 << 10;
+
+/// One use of a file, from its start. It is the file's name: a rename empties the file in one step.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Lap {
+    pub(super) number: u64,
+    pub(super) salt: u64,
+}
+
+impl Lap {
+    pub(super) fn new(number: u64) -> Lap {
+        // A frame of zeros must not be valid.
+        Lap { number, salt: RandomState::new().hash_one(number) | 1 }
+    }
+
+    /// The laps of a directory's files, oldest first.
+    pub(super) fn list(fs: &dyn FileSystem, directory: &Path) -> Result<Vec<Lap>, StorageError> {
+        let of_name = |name: &str| {
+            let (number, salt) = name.strip_prefix(NAME_PREFIX)?.split_once('-')?;
+            Some(Lap { number: number.parse().ok()?, salt: u64::from_str_radix(salt, 16).ok()? })
+        };
+        let entries = fs.list(directory).context("list", directory)?;
+        let is_its_name = |lap: &Lap, name: &str| lap.path(directory).ends_with(name);
+        let found = entries.iter().filter_map(|entry| of_name(&entry.name).filter(|lap| is_its_name(lap, &entry.name)));
+        let mut laps: Vec<Lap> = found.collect();
+        laps.sort_unstable();
+        Ok(laps)
+    }
+
+    pub(super) fn path(self, directory: &Path) -> PathBuf {
+        directory.join(format!("{NAME_PREFIX}{:020}-{:016x}", self.number, self.salt))
+    }
+}
+
+#[derive(Debug)]
+pub(super) struct JournalFile {
+    pub(super) lap: Lap,
+    pub(super) path: PathBuf,
+    /// Blocks up to here exist, so writing them changes nothing else on the disk.
+    pub(super) capacity: u64,
+    file: Arc<dyn File>,
+}
+
+impl JournalFile {
+    /// The caller has to sync the directory.
+    pub(super) fn create(fs: &dyn FileSystem, directory: &Path, lap: Lap) -> Result<JournalFile, StorageError> {
+        let path = lap.path(directory);
+        let file = fs.open(&path, OpenMode::Direct).context("create", &path)?;
+        Ok(JournalFile { lap, path, capacity: 0, file })
+    }
+
+    /// Extends the file with zeros. After a transient error it has its old size.
+    pub(super) fn grow(&mut self, capacity: u64) -> Result<(), StorageError> {
+        let mut zeros = AlignedBuffer::default();
+        for position in (self.capacity..capacity).step_by(ZEROS_BYTES as usize) {
+            let piece = zeros.first((capacity - position).min(ZEROS_BYTES) as usize);
+            if let Err(error) = self.file.write_all_at(piece, position).context("write", &self.path) {
+                self.file.set_length(self.capacity).context("truncate", &self.path)?;
+                return Err(error);
+            }
+        }
+        self.file.sync_data().context("sync", &self.path)?;
+        self.capacity = self.capacity.max(capacity);
+        Ok(())
+    }
+
+    pub(super) fn write_durably(&self, frame: &[u8], position: u64) -> Result<(), StorageError> {
+        self.file.write_all_at(frame, position).context("write", &self.path)?;
+        self.file.sync_data().context("sync", &self.path)
+    }
+
+    /// Discards all entries durably.
+    pub(super) fn reuse(&mut self, fs: &dyn FileSystem, directory: &Path, lap: Lap) -> Result<(), StorageError> {
+        let path = lap.path(directory);
+        fs.rename(&self.path, &path).context("rename", &self.path)?;
+        (self.lap, self.path) = (lap, path);
+        fs.sync_directory(directory).context("sync", directory)
+    }
+}
+
+/// Removes a directory's journal files durably. The older goes first, because the newer may revoke
+/// its entries.
+pub(super) fn remove_all(fs: &dyn FileSystem, directory: &Path) -> Result<(), StorageError> {
+    for lap in Lap::list(fs, directory)? {
+        remove_if_there(fs, &lap.path(directory))?;
+        fs.sync_directory(directory).context("sync", directory)?;
+    }
+    Ok(())
+}
+
+/// Memory that begins at a block's boundary, as direct I/O needs it.
+#[derive(Debug, Default)]
+pub(super) struct AlignedBuffer(Vec<u8>);
+
+impl AlignedBuffer {
+    /// The first `length` bytes: zeros, or what was written to them before.
+    pub(super) fn first(&mut self, length: usize) -> &mut [u8] {
+        if self.0.len() < length + BLOCK_BYTES {
+            self.0 = vec![0; length + BLOCK_BYTES];
+        }
+        let start = self.0.as_ptr().align_offset(BLOCK_BYTES);
+        &mut self.0[start..start + length]
+    }
+}

@@ -1,0 +1,121 @@
+//! The bytes of a journal file.
+//!
+//! A file is a row of frames, each at the start of a block. All numbers are big-endian.
+//!
+//! | part | fields |
+//! |---|---|
+//! | frame | salt (8), length of the entries (4), their CRC-32C (4), the entries, zeros up to the block's end |
+//! | entry | kind (1), topic id (16), partition (4), offset (8) |
+//! | after kind 1 | position (8), length (4), batches |
+//!
+//! The salt is a random number in the file's name and changes whenever the file is used again. So
+//! neither an old frame nor a record that imitates a frame is ever believed.
+
+use bytes::{Buf, BufMut, Bytes};
+use raftsman_records::crc32c;
+use raftsman_types::{Offset, TopicId, TopicIdPartition, Uuid};
+
+/// Frames are aligned to this, so that a torn write cannot damage an earlier frame.
+pub(super) const BLOCK_BYTES: usize = 4096;
+const FRAME_HEADER_BYTES: usize = 16;
+const ENTRY_HEADER_BYTES: usize = 29;
+const WRITE_HEADER_BYTES: usize = 12;
+const WRITE: u8 = 1;
+const FORGET: u8 = 2;
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) enum Entry {
+    /// The segment with this base offset has these bytes at this position.
+    Write { at: TopicIdPartition, base_offset: Offset, position: u64, chunks: Vec<Bytes> },
+    /// Earlier entries for segments that begin below this offset do not count.
+    Forget { at: TopicIdPartition, below: Offset },
+}
+
+impl Entry {
+    pub(super) fn encoded_bytes(&self) -> usize {
+        match self {
+            Entry::Write { chunks, .. } => ENTRY_HEADER_BYTES + WRITE_HEADER_BYTES + length_of(chunks),
+            Entry::Forget { .. } => ENTRY_HEADER_BYTES,
+        }
+    }
+
+    fn encode(&self, out: &mut &mut [u8]) {
+        let (kind, at, offset) = match self {
+            Entry::Write { at, base_offset, .. } => (WRITE, at, base_offset),
+            Entry::Forget { at, below } => (FORGET, at, below),
+        };
+        out.put_u8(kind);
+        out.put_slice(&at.topic_id.0.0);
+        out.put_i32(at.partition);
+        out.put_i64(*offset);
+        if let Entry::Write { position, chunks, .. } = self {
+            out.put_u64(*position);
+            out.put_u32(length_of(chunks) as u32);
+            chunks.iter().for_each(|chunk| out.put_slice(chunk));
+        }
+    }
+
+    fn decode(bytes: &mut Bytes) -> Option<Entry> {
+        let kind = bytes.try_get_u8().ok()?;
+        let topic_id = TopicId(Uuid(bytes.try_get_u128().ok()?.to_be_bytes()));
+        let at = TopicIdPartition { topic_id, partition: bytes.try_get_i32().ok()? };
+        let offset = bytes.try_get_i64().ok()?;
+        match kind {
+            WRITE => {
+                let (position, length) = (bytes.try_get_u64().ok()?, bytes.try_get_u32().ok()? as usize);
+                let batches = (length <= bytes.len()).then(|| bytes.split_to(length))?;
+                Some(Entry::Write { at, base_offset: offset, position, chunks: vec![batches] })
+            }
+            FORGET => Some(Entry::Forget { at, below: offset }),
+            _ => None,
+        }
+    }
+}
+
+pub(super) fn length_of(chunks: &[Bytes]) -> usize {
+    chunks.iter().map(Bytes::len).sum()
+}
+
+/// The size of a frame with this many bytes of entries.
+pub(super) fn frame_bytes(entry_bytes: usize) -> usize {
+    (FRAME_HEADER_BYTES + entry_bytes).next_multiple_of(BLOCK_BYTES)
+}
+
+/// Fills `frame`, which has the size that [`frame_bytes`] gives for the entries.
+pub(super) fn encode_frame(salt: u64, entries: &[Entry], frame: &mut [u8]) {
+    let (mut header, body) = frame.split_at_mut(FRAME_HEADER_BYTES);
+    let mut rest = &mut *body;
+    entries.iter().for_each(|entry| entry.encode(&mut rest));
+    rest.fill(0);
+    let padding = rest.len();
+    let length = body.len() - padding;
+    header.put_u64(salt);
+    header.put_u32(length as u32);
+    header.put_u32(crc32c(&body[..length]));
+}
+
+/// The entries of a file, and the position of their end: before a frame that is torn or from an
+/// earlier use of the file.
+///
+/// # Errors
+/// The position of a damaged frame. A frame is written only after the one before it is durable, so
+/// a bad frame before a good one is not torn.
+pub(super) fn decode_file(salt: u64, file: &Bytes) -> Result<(Vec<Entry>, usize), usize> {
+    let (mut entries, mut position) = (Vec::new(), 0);
+    while let Some(mut body) = frame_at(salt, file, position) {
+        let next = position + frame_bytes(body.len());
+        while !body.is_empty() {
+            entries.push(Entry::decode(&mut body).ok_or(position)?);
+        }
+        position = next;
+    }
+    let is_followed = (position..file.len()).step_by(BLOCK_BYTES).any(|later| frame_at(salt, file, later).is_some());
+    if is_followed { Err(position) } else { Ok((entries, position)) }
+}
+
+fn frame_at(salt: u64, file: &Bytes, position: usize) -> Option<Bytes> {
+    let mut header = file.get(position..position + FRAME_HEADER_BYTES)?;
+    let (found, length, crc) = (header.get_u64(), header.get_u32() as usize, header.get_u32());
+    let body = file[position + FRAME_HEADER_BYTES..].get(..length)?;
+    (found == salt && crc32c(body) == crc).then(|| file.slice_ref(body))
+}

@@ -1,0 +1,297 @@
+//! A log directory's journal: one write makes the small appends of all its logs durable.
+//!
+//! The journal has two files. Flushes fill one, while the logs with entries in the other are synced,
+//! after which that file is used again. Nobody ever waits for room: a log that the journal refuses
+//! syncs its own files.
+//!
+//! An entry says which bytes a segment has at which position. Whatever replaces such bytes (a
+//! truncation, a compaction, a new replica) first calls [`Journal::forget`].
+
+mod file;
+mod format;
+mod replay;
+
+pub(crate) use replay::JournalContent;
+
+use std::collections::BTreeMap;
+use std::io::ErrorKind;
+use std::path::PathBuf;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use bytes::Bytes;
+use raftsman_types::{Offset, TopicIdPartition};
+
+use self::file::{AlignedBuffer, JournalFile, Lap};
+use self::format::{BLOCK_BYTES, Entry, encode_frame, frame_bytes};
+use crate::error::{IoContext, LogError, StorageError};
+use crate::fs::FileSystem;
+use crate::meta_file::set_journal_mark;
+
+/// The size of each file at first. A node that writes little never needs more.
+const FIRST_FILE_BYTES: u64 = 1 << 20;
+/// A smaller file would be full with every flush.
+const FILE_BYTES_MIN: u64 = 32 << 10;
+/// The factor by which the files grow when one gets crowded.
+const GROWTH: u64 = 8;
+/// A file is created or grows only if this many times its size is free.
+const FREE_SPACE_FACTOR: u64 = 16;
+
+/// See the module's documentation. Lock order: `other`, `writer`, `queue`.
+#[derive(Debug)]
+pub struct Journal {
+    fs: Arc<dyn FileSystem>,
+    directory: PathBuf,
+    exists: AtomicBool,
+    other: Mutex<Option<OtherFile>>,
+    /// Held during a write.
+    writer: Mutex<Writer>,
+    /// Never held during I/O, so that a stalled disk holds up only those who write.
+    queue: Mutex<Queue>,
+}
+
+/// The file that flushes do not write to.
+#[derive(Debug)]
+struct OtherFile {
+    file: JournalFile,
+    /// False while logs may still need its entries.
+    is_free: bool,
+    wanted_bytes: u64,
+}
+
+/// The partitions with entries in a file, each with the lowest base offset among them.
+type Partitions = BTreeMap<TopicIdPartition, Offset>;
+
+#[derive(Debug, Default)]
+struct Writer {
+    file: Option<JournalFile>,
+    position: u64,
+    buffer: AlignedBuffer,
+    failed: Option<StorageError>,
+}
+
+#[derive(Debug, Default)]
+struct Queue {
+    entries: Vec<Entry>,
+    /// The size of `entries` and of those that are being written.
+    bytes: usize,
+    /// Copies of the writer's figures.
+    position: u64,
+    capacity: u64,
+    has_refused: bool,
+    /// Includes the entries that are not written yet.
+    current: Partitions,
+    previous: Partitions,
+}
+
+/// Proof that everything given to the journal before is durable.
+#[derive(Debug)]
+pub struct JournalCommit(());
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    // A panic ends the process.
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+impl Journal {
+    /// Has no files, and refuses all entries, until the first [`Journal::turn`].
+    pub(crate) fn new(fs: Arc<dyn FileSystem>, directory: PathBuf) -> Journal {
+        let (other, writer, queue, exists) = Default::default();
+        Journal { fs, directory, exists, other, writer, queue }
+    }
+
+    pub(crate) fn exists(&self) -> bool {
+        self.exists.load(Ordering::Relaxed)
+    }
+
+    /// Queues a segment's bytes for the next commit. Returns false if there is no room.
+    pub(crate) fn add(&self, at: TopicIdPartition, base_offset: Offset, position: u64, chunks: Vec<Bytes>) -> bool {
+        let entry = Entry::Write { at, base_offset, position, chunks };
+        let mut queue = lock(&self.queue);
+        let end = queue.position + frame_bytes(queue.bytes + entry.encoded_bytes()) as u64;
+        // The last part is for `forget`, which must work on a full disk.
+        let fits = end <= queue.capacity - queue.capacity / 16;
+        if fits {
+            queue.push(entry);
+        }
+        queue.has_refused |= !fits;
+        fits
+    }
+
+    /// Makes all queued entries durable.
+    ///
+    /// # Errors
+    /// Storage. Unless the error is transient, every later call returns it, too.
+    pub fn commit(&self) -> Result<JournalCommit, LogError> {
+        self.write_queued(&mut lock(&self.writer))?;
+        Ok(JournalCommit(()))
+    }
+
+    fn write_queued(&self, writer: &mut Writer) -> Result<(), StorageError> {
+        if let Some(error) = &writer.failed {
+            return Err(error.clone());
+        }
+        let (entries, bytes) = {
+            let mut queue = lock(&self.queue);
+            (std::mem::take(&mut queue.entries), queue.bytes)
+        };
+        let Some(file) = writer.file.as_ref().filter(|_| !entries.is_empty()) else { return Ok(()) };
+        let frame = writer.buffer.first(frame_bytes(bytes));
+        encode_frame(file.lap.salt, &entries, frame);
+        if let Err(error) = file.write_durably(frame, writer.position) {
+            // The next frame has them, too, and so covers what is left of this one.
+            lock(&self.queue).entries.splice(..0, entries);
+            writer.failed = (!error.is_transient()).then(|| error.clone());
+            return Err(error);
+        }
+        writer.position += frame.len() as u64;
+        let mut queue = lock(&self.queue);
+        queue.bytes -= bytes;
+        queue.position = writer.position;
+        Ok(())
+    }
+
+    /// Whether a replay could write to a partition's segments that begin below an offset.
+    pub(crate) fn has(&self, at: TopicIdPartition, below: Offset) -> bool {
+        let queue = lock(&self.queue);
+        [&queue.current, &queue.previous].iter().any(|file| file.get(&at).is_some_and(|lowest| *lowest < below))
+    }
+
+    /// Durably revokes the entries for a partition's segments that begin below an offset. Writes
+    /// nothing if there are none. The partition must get no entries during the call.
+    ///
+    /// # Errors
+    /// As for [`Journal::commit`].
+    pub fn forget(&self, at: TopicIdPartition, below: Offset) -> Result<(), StorageError> {
+        if !self.has(at, below) {
+            return Ok(());
+        }
+        lock(&self.queue).push(Entry::Forget { at, below });
+        self.write_queued(&mut lock(&self.writer))?;
+        let queue = &mut *lock(&self.queue);
+        for lowest in [&mut queue.current, &mut queue.previous].into_iter().filter_map(|file| file.get_mut(&at)) {
+            *lowest = below.max(*lowest);
+        }
+        Ok(())
+    }
+
+    /// Whether [`Journal::turn`] is urgent, because entries are refused or soon will be.
+    pub fn is_crowded(&self) -> bool {
+        lock(&self.queue).is_crowded()
+    }
+
+    /// Whether some log may rely on the journal.
+    pub fn has_entries(&self) -> bool {
+        let queue = lock(&self.queue);
+        !queue.current.is_empty() || !queue.previous.is_empty()
+    }
+
+    /// Has flushes go on in the other file, if that is free. Returns the partitions whose logs have to
+    /// be flushed to their own files before [`Journal::release`]. The first call creates the files,
+    /// if the disk has room to spare. Together they grow up to `bytes_max`.
+    ///
+    /// # Errors
+    /// Storage. After a transient error, call it again later.
+    pub fn turn(&self, bytes_max: u64) -> Result<Vec<TopicIdPartition>, LogError> {
+        let file_bytes_max = (bytes_max / 2).max(FILE_BYTES_MIN).next_multiple_of(BLOCK_BYTES as u64);
+        let mut other = lock(&self.other);
+        let Some(other) = other.as_mut() else {
+            lock(&self.queue).has_refused = false;
+            *other = Some(self.create(FIRST_FILE_BYTES.min(file_bytes_max))?);
+            return Ok(Vec::new());
+        };
+        let mut writer = lock(&self.writer);
+        if other.is_free {
+            // A frame that failed may be in this file, and must be accounted to it.
+            self.write_queued(&mut writer)?;
+            if lock(&self.queue).is_crowded() {
+                other.wanted_bytes = other.file.capacity.saturating_mul(GROWTH).min(file_bytes_max);
+            }
+            let Some(full) = writer.file.take() else { return Ok(Vec::new()) };
+            self.write_to(&mut writer, std::mem::replace(&mut other.file, full));
+            other.is_free = false;
+        }
+        Ok(lock(&self.queue).previous.keys().copied().collect())
+    }
+
+    fn write_to(&self, writer: &mut Writer, file: JournalFile) {
+        let queue = &mut *lock(&self.queue);
+        queue.previous = std::mem::take(&mut queue.current);
+        queue.entries.iter().for_each(|entry| note(&mut queue.current, entry));
+        (queue.position, queue.capacity, queue.has_refused) = (0, file.capacity, false);
+        (writer.position, writer.buffer, writer.file) = (0, AlignedBuffer::default(), Some(file));
+    }
+
+    fn create(&self, bytes: u64) -> Result<OtherFile, StorageError> {
+        let (fs, directory) = (&*self.fs, &self.directory);
+        if !self.has_room_for(2 * bytes)? {
+            return Err(StorageError::new("create a journal in", directory, ErrorKind::StorageFull.into()));
+        }
+        // An earlier attempt may have left files, which have no entries.
+        file::remove_all(fs, directory)?;
+        let create = |number| -> Result<JournalFile, StorageError> {
+            let mut file = JournalFile::create(fs, directory, Lap::new(number))?;
+            file.grow(bytes)?;
+            Ok(file)
+        };
+        let (first, second) = (create(0)?, create(1)?);
+        fs.sync_directory(directory).context("sync", directory)?;
+        set_journal_mark(fs, directory, true)?;
+        self.write_to(&mut lock(&self.writer), first);
+        self.exists.store(true, Ordering::Relaxed);
+        Ok(OtherFile { file: second, is_free: true, wanted_bytes: bytes })
+    }
+
+    fn has_room_for(&self, bytes: u64) -> Result<bool, StorageError> {
+        let space = self.fs.space(&self.directory).context("measure", &self.directory)?;
+        Ok(bytes <= space.free / FREE_SPACE_FACTOR)
+    }
+
+    /// Frees the file that [`Journal::turn`] has closed.
+    ///
+    /// # Errors
+    /// Storage. After a transient error, start again with `turn`.
+    pub fn release(&self) -> Result<(), LogError> {
+        let mut other = lock(&self.other);
+        let Some(other) = other.as_mut().filter(|other| !other.is_free) else { return Ok(()) };
+        let next = lock(&self.writer).file.as_ref().map_or(0, |current| current.lap.number + 1);
+        other.file.reuse(&*self.fs, &self.directory, Lap::new(next))?;
+        lock(&self.queue).previous.clear();
+        other.is_free = true;
+        if other.file.capacity < other.wanted_bytes && self.has_room_for(other.wanted_bytes)? {
+            other.file.grow(other.wanted_bytes)?;
+        }
+        Ok(())
+    }
+
+    /// Removes the files, and the mark that keeps other programs out. No log may rely on them.
+    ///
+    /// # Errors
+    /// Storage.
+    pub fn remove(&self) -> Result<(), LogError> {
+        let (mut other, mut writer) = (lock(&self.other), lock(&self.writer));
+        (*other, *writer, *lock(&self.queue)) = (None, Writer::default(), Queue::default());
+        self.exists.store(false, Ordering::Relaxed);
+        file::remove_all(&*self.fs, &self.directory)?;
+        Ok(set_journal_mark(&*self.fs, &self.directory, false)?)
+    }
+}
+
+impl Queue {
+    fn push(&mut self, entry: Entry) {
+        self.bytes += entry.encoded_bytes();
+        note(&mut self.current, &entry);
+        self.entries.push(entry);
+    }
+
+    fn is_crowded(&self) -> bool {
+        self.has_refused || self.position > self.capacity / 4 * 3
+    }
+}
+
+fn note(partitions: &mut Partitions, entry: &Entry) {
+    if let Entry::Write { at, base_offset, .. } = *entry {
+        let lowest = partitions.entry(at).or_insert(base_offset);
+        *lowest = base_offset.min(*lowest);
+    }
+}

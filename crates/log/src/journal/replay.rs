@@ -1,0 +1,136 @@
+//! Writes what a journal holds into the segments, after a crash.
+
+use std::collections::BTreeMap;
+use std::io::ErrorKind;
+use std::path::{Path, PathBuf};
+
+use bytes::Bytes;
+use raftsman_types::{Offset, TopicIdPartition};
+
+use super::file::{Lap, NAME_PREFIX};
+use super::format::{Entry, decode_file, length_of};
+use crate::error::{IoContext, LogError, StorageError};
+use crate::fs::{FileSystem, OpenMode, read_full_at};
+use crate::meta_file::lacks_journal_mark;
+
+/// Bytes that follow each other in a segment.
+#[derive(Debug)]
+struct Run {
+    position: u64,
+    end: u64,
+    pieces: Vec<Bytes>,
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct JournalContent {
+    /// What there is for each segment of each partition, by base offset. No partition is empty.
+    segments: BTreeMap<TopicIdPartition, BTreeMap<Offset, Vec<Run>>>,
+    /// Each file, and where its frames end.
+    files: Vec<(PathBuf, u64)>,
+}
+
+impl JournalContent {
+    /// Reads a directory's journal; `None` if it has none.
+    pub(crate) fn read(fs: &dyn FileSystem, directory: &Path) -> Result<Option<JournalContent>, LogError> {
+        let mut content = JournalContent::default();
+        for lap in Lap::list(fs, directory)? {
+            let path = lap.path(directory);
+            let file = fs.open(&path, OpenMode::Read).context("open", &path)?;
+            let mut bytes = vec![0; file.length().context("read", &path)? as usize];
+            let read = read_full_at(&*file, &mut bytes, 0).context("read", &path)?;
+            let (entries, end) = decode_file(lap.salt, &Bytes::from(bytes).slice(..read)).map_err(|position| {
+                let reason = format!(
+                    "it is damaged at byte {position}, and has the last records that were flushed here. Replace the log \
+                     directory by an empty one if other brokers have its replicas; otherwise remove all files named \
+                     {NAME_PREFIX}* to start without those records"
+                );
+                LogError::MalformedFile { path: path.clone(), reason }
+            })?;
+            if !entries.is_empty() && lacks_journal_mark(fs, directory)? {
+                let reason = format!(
+                    "meta.properties does not mention a journal, so the segments may have changed since it was written. If \
+                     another program has used the directory, remove all files named {NAME_PREFIX}*; otherwise append \
+                     +journal to the version in meta.properties"
+                );
+                return Err(LogError::MalformedFile { path, reason });
+            }
+            entries.into_iter().for_each(|entry| content.add(entry));
+            content.files.push((path, end as u64));
+        }
+        content.segments.retain(|_, segments| !segments.is_empty());
+        Ok((!content.files.is_empty()).then_some(content))
+    }
+
+    pub(crate) fn partitions(&self) -> impl Iterator<Item = TopicIdPartition> {
+        self.segments.keys().copied()
+    }
+
+    pub(crate) fn has(&self, at: TopicIdPartition) -> bool {
+        self.segments.contains_key(&at)
+    }
+
+    pub(crate) fn bytes(&self) -> u64 {
+        self.segments.values().flat_map(BTreeMap::values).flatten().map(|run| run.end - run.position).sum()
+    }
+
+    /// Gives back the disk space after the last frames.
+    pub(crate) fn trim_files(&self, fs: &dyn FileSystem) -> Result<(), StorageError> {
+        self.files.iter().try_for_each(|(path, end)| {
+            let file = fs.open(path, OpenMode::ReadWrite).context("open", path)?;
+            file.set_length(*end).and_then(|()| file.sync_data()).context("truncate", path)
+        })
+    }
+
+    fn add(&mut self, entry: Entry) {
+        match entry {
+            Entry::Write { at, base_offset, position, chunks } => {
+                let runs = self.segments.entry(at).or_default().entry(base_offset).or_default();
+                let end = position.saturating_add(length_of(&chunks) as u64);
+                match runs.last_mut().filter(|last| last.end == position) {
+                    Some(last) => {
+                        last.end = end;
+                        last.pieces.extend(chunks);
+                    }
+                    None => runs.push(Run { position, end, pieces: chunks }),
+                }
+            }
+            Entry::Forget { at, below } => {
+                self.segments.entry(at).or_default().retain(|base_offset, _| *base_offset >= below);
+            }
+        }
+    }
+
+    /// Writes a partition's entries into the segments in its directory. Returns how many bytes
+    /// that were.
+    pub(crate) fn write_into(
+        &self,
+        fs: &dyn FileSystem,
+        at: TopicIdPartition,
+        directory: &Path,
+        sync_each: bool,
+    ) -> Result<u64, StorageError> {
+        let mut written = 0;
+        for (base_offset, runs) in self.segments.get(&at).into_iter().flatten() {
+            let path = directory.join(format!("{base_offset:020}.log"));
+            let file = match fs.open(&path, OpenMode::ReadWrite) {
+                // Retention has deleted it.
+                Err(error) if error.kind() == ErrorKind::NotFound => continue,
+                opened => opened.context("open", &path)?,
+            };
+            let mut length = file.length().context("read", &path)?;
+            for run in runs {
+                if run.position > length {
+                    tracing::error!(segment = %path.display(), length, "the segment has lost flushed records: the journal continues it at byte {}", run.position);
+                    break;
+                }
+                file.write_pieces_at(&run.pieces, run.position).context("restore flushed records to", &path)?;
+                length = length.max(run.end);
+                written += run.end - run.position;
+            }
+            if sync_each {
+                file.sync_data().context("sync", &path)?;
+            }
+        }
+        Ok(written)
+    }
+}

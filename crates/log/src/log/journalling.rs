@@ -1,0 +1,112 @@
+//! Flushes through the log directory's journal.
+
+use std::sync::Arc;
+
+use raftsman_types::{Offset, TopicIdPartition};
+
+use super::Log;
+use crate::error::{LogError, StorageError};
+use crate::flush::FlushTicket;
+use crate::journal::{Journal, JournalCommit};
+
+/// The most bytes of one log that a flush gives to the journal. More are written only once, to the
+/// segment. When the disk cannot keep up, flushes get larger, and so stop writing twice.
+const JOURNALLED_BYTES_MAX: u64 = 64 << 10;
+
+/// A log's part of a group commit.
+#[derive(Debug)]
+pub enum GroupTicket {
+    /// Call [`Journal::commit`], then [`Log::complete_journalled`].
+    Journal(JournalTicket),
+    Files(FlushTicket),
+}
+
+/// Batches that wait in the journal's queue.
+#[derive(Debug)]
+pub struct JournalTicket {
+    upto: Offset,
+    generation: u64,
+    base_offset: Offset,
+    size: u64,
+}
+
+impl Log {
+    /// Lets [`Log::begin_group_flush`] use the journal of the log's directory.
+    pub fn set_journal(&mut self, journal: Arc<Journal>, at: TopicIdPartition) {
+        self.journal = Some((journal, at));
+    }
+
+    /// Like [`Log::begin_flush`], but a few new batches go to the journal, and those that are in the
+    /// journal count as durable. The caller of [`Journal::turn`] has to flush the log's own files.
+    pub fn begin_group_flush(&mut self) -> Option<GroupTicket> {
+        if self.offline.is_none() && self.has_only_batches_to_flush() {
+            if self.flushed_offset >= self.log_end_offset {
+                return None;
+            }
+            if let Some(ticket) = self.add_to_journal() {
+                return Some(GroupTicket::Journal(ticket));
+            }
+        }
+        self.begin_flush().map(GroupTicket::Files)
+    }
+
+    /// A replay only writes batches into segments that exist.
+    fn has_only_batches_to_flush(&self) -> bool {
+        !self.is_new
+            && self.names_changed <= self.names_synced
+            && self.epoch_version <= self.epoch_version_durable
+            && self.unsynced_side_files.is_empty()
+            && self.deferred_snapshot.is_none()
+    }
+
+    fn add_to_journal(&self) -> Option<JournalTicket> {
+        let ((journal, at), active) = (self.journal.as_ref()?, self.segments.last()?);
+        let position = active.durable_size();
+        let bytes = active.size - position;
+        if bytes > JOURNALLED_BYTES_MAX || self.flushed_offset < active.base_offset || self.wants_files_flushed() {
+            return None;
+        }
+        // If the batches cannot be read, the flush of the file shows what is wrong.
+        let read = self.read_without_waiting(self.flushed_offset, bytes as usize, self.log_end_offset, false);
+        let data = read.ok()?.ok()?;
+        let is_whole = data.next_offset == self.log_end_offset && data.len() as u64 == bytes;
+        (is_whole && journal.add(*at, active.base_offset, position, data.chunks)).then_some(JournalTicket {
+            upto: self.log_end_offset,
+            generation: self.generation,
+            base_offset: active.base_offset,
+            size: active.size,
+        })
+    }
+
+    /// Counts a ticket's batches as flushed, unless the log was truncated since. Returns the flushed
+    /// offset. The commit must have begun after the ticket was made.
+    ///
+    /// # Errors
+    /// The log is offline.
+    pub fn complete_journalled(&mut self, ticket: JournalTicket, _: &JournalCommit) -> Result<Offset, LogError> {
+        self.check_online()?;
+        if ticket.generation == self.generation {
+            if self.active().base_offset == ticket.base_offset {
+                self.active().journalled_size = ticket.size;
+            }
+            self.flushed_offset = self.flushed_offset.max(ticket.upto);
+        }
+        Ok(self.flushed_offset)
+    }
+
+    /// Makes sure that no replay writes to this log as it is now. Its files are flushed first, so
+    /// that nothing is lost if the change that follows is not made.
+    pub(super) fn leave_journal(&mut self) -> Result<(), LogError> {
+        if self.journal.as_ref().is_some_and(|(journal, at)| journal.has(*at, Offset::MAX)) {
+            self.flush(self.last_flush)?;
+            self.forget_journalled(Offset::MAX)?;
+        }
+        Ok(())
+    }
+
+    /// Revokes the journal's entries for the segments that begin below an offset.
+    pub(super) fn forget_journalled(&mut self, below: Offset) -> Result<(), StorageError> {
+        let forgotten = self.journal.as_ref().map_or(Ok(()), |(journal, at)| journal.forget(*at, below));
+        self.take_offline_unless_transient(forgotten)
+    }
+}

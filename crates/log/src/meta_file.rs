@@ -1,0 +1,67 @@
+//! Access to `meta.properties`, which has two writers: the node, for the directory's identity, and
+//! the journal, for its mark.
+//!
+//! The mark is a suffix of the version. Kafka and releases without a journal refuse such a version,
+//! so they cannot open a directory whose segments lack flushed records.
+
+use std::path::Path;
+use std::sync::{Mutex, PoisonError};
+
+use crate::atomic_file::{read_small, write_atomically};
+use crate::error::StorageError;
+use crate::fs::FileSystem;
+
+pub(crate) const NAME: &str = "meta.properties";
+const JOURNAL_MARK: &str = "+journal";
+/// Follows the mark, because programs quote a version that they do not know.
+const ADVICE: &str = " (start the Raftsman that wrote this, and stop it cleanly)";
+
+/// The node writes the file without having the directory's journal at hand. Writes are rare.
+static WRITING: Mutex<()> = Mutex::new(());
+
+/// Replaces the file durably and keeps its mark.
+pub(crate) fn write_identity(fs: &dyn FileSystem, directory: &Path, text: &str) -> Result<(), StorageError> {
+    let _guard = WRITING.lock().unwrap_or_else(PoisonError::into_inner);
+    let path = directory.join(NAME);
+    let is_marked = read_small(fs, &path)?.is_some_and(|old| has_mark(&old));
+    write_atomically(fs, &path, with_mark(text, is_marked).as_bytes())
+}
+
+/// Sets or removes the mark durably. The other lines stay as they are.
+pub(crate) fn set_journal_mark(fs: &dyn FileSystem, directory: &Path, is_marked: bool) -> Result<(), StorageError> {
+    let _guard = WRITING.lock().unwrap_or_else(PoisonError::into_inner);
+    let path = directory.join(NAME);
+    let old = read_small(fs, &path)?.unwrap_or_default();
+    let old = String::from_utf8_lossy(&old);
+    let new = with_mark(&old, is_marked);
+    if new == old { Ok(()) } else { write_atomically(fs, &path, new.as_bytes()) }
+}
+
+/// Whether the directory has the file, but not the mark.
+pub(crate) fn lacks_journal_mark(fs: &dyn FileSystem, directory: &Path) -> Result<bool, StorageError> {
+    Ok(read_small(fs, &directory.join(NAME))?.is_some_and(|text| !has_mark(&text)))
+}
+
+fn has_mark(text: &[u8]) -> bool {
+    String::from_utf8_lossy(text).lines().any(|line| is_version(line) && line.contains(JOURNAL_MARK))
+}
+
+pub(crate) fn without_mark(version: &str) -> &str {
+    version.strip_suffix(ADVICE).unwrap_or(version).trim_end_matches(JOURNAL_MARK)
+}
+
+fn with_mark(text: &str, is_marked: bool) -> String {
+    let mark = if is_marked { [JOURNAL_MARK, ADVICE].concat() } else { String::new() };
+    let changed = |line: &str| match is_version(line) {
+        true => {
+            let (content, end) = line.split_at(line.trim_end().len());
+            format!("{}{mark}{end}", without_mark(content))
+        }
+        false => line.to_owned(),
+    };
+    text.split_inclusive('\n').map(changed).collect()
+}
+
+fn is_version(line: &str) -> bool {
+    line.split_once('=').is_some_and(|(key, _)| key.trim() == "version")
+}

@@ -1,0 +1,121 @@
+//! Writes the batches in a directory's journal to their segments, so that the journal can be used
+//! again. One thread for each log directory does it, beside the flushes.
+
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+
+use raftsman_log::{FlushTicket, LogError};
+
+use crate::disk::log_sync_error;
+use crate::manager::Replicas;
+use crate::partition::Partition;
+use crate::partition::core::Core;
+use crate::partition::directory::Directory;
+
+/// One step writes up to this many logs or bytes, and a pause follows. If everything were written at
+/// once, the journal's writes would wait behind it.
+const STEP_LOGS_MAX: usize = 8;
+const STEP_BYTES_MAX: usize = 256 << 10;
+const PAUSE: Duration = Duration::from_millis(2);
+
+/// One turn of a journal.
+pub(crate) struct WriteBehind {
+    core: Arc<Core>,
+    directory: Arc<Directory>,
+    unwritten: Vec<Arc<Partition>>,
+    unsynced: Vec<(Arc<Partition>, FlushTicket)>,
+}
+
+impl WriteBehind {
+    pub fn begin(inner: &Replicas, directory: &Arc<Directory>) -> Option<WriteBehind> {
+        if directory.is_offline() {
+            return None;
+        }
+        let (core, directory) = (Arc::clone(&inner.core), Arc::clone(directory));
+        let mut turn = WriteBehind { core, directory, unwritten: Vec::new(), unsynced: Vec::new() };
+        let journalled = turn.directory.files.journal().turn(inner.core.config.journal_bytes);
+        let journalled = journalled.inspect_err(|error| turn.journal_failed(error)).ok()?;
+        let replicas = inner.partitions.read();
+        // The others have been deleted.
+        turn.unwritten = journalled.iter().filter_map(|at| replicas.get(at).cloned()).collect();
+        Some(turn)
+    }
+
+    /// Returns whether there is more to do.
+    pub fn step(&mut self) -> bool {
+        // Half of the files, so that the flushes have the others.
+        let has_room = self.unsynced.len() < self.directory.flushed_together_max() / 2;
+        let has_worked = match () {
+            () if self.directory.is_offline() => return false,
+            () if has_room && !self.unwritten.is_empty() => self.write_some(),
+            () if !self.unsynced.is_empty() => self.sync(),
+            () => {
+                match self.directory.files.journal().release() {
+                    Ok(()) => self.schedule_rest(),
+                    Err(error) => self.journal_failed(&error),
+                }
+                return false;
+            }
+        };
+        if !has_worked {
+            self.postpone();
+        }
+        has_worked
+    }
+
+    fn write_some(&mut self) -> bool {
+        let (mut logs, mut bytes) = (0, 0);
+        while logs < STEP_LOGS_MAX
+            && bytes < STEP_BYTES_MAX
+            && let Some(partition) = self.unwritten.pop()
+        {
+            let Ok(ticket) = partition.begin_sync(&self.directory) else { return false };
+            if let Some(ticket) = ticket {
+                ticket.begin();
+                (logs, bytes) = (logs + 1, bytes + ticket.deferred_bytes());
+                self.unsynced.push((partition, ticket));
+            }
+        }
+        true
+    }
+
+    fn sync(&mut self) -> bool {
+        let tickets: Vec<&FlushTicket> = self.unsynced.iter().map(|(_, ticket)| ticket).collect();
+        self.directory.files.begin_syncs(&tickets, &|| ());
+        let mut are_synced = true;
+        for (partition, ticket) in self.unsynced.drain(..) {
+            log_sync_error(ticket.sync());
+            are_synced &= partition.flushed(ticket, &self.directory);
+        }
+        are_synced
+    }
+
+    fn journal_failed(&self, error: &LogError) {
+        if error.is_transient() {
+            tracing::debug!(directory = %self.directory.path.display(), "the journal has to wait: {error}");
+            self.postpone();
+        } else {
+            self.directory.fail(&self.core, error);
+        }
+    }
+
+    fn postpone(&self) {
+        self.directory.turns.postpone(self.core.now());
+        self.schedule_rest();
+    }
+
+    fn schedule_rest(&self) {
+        if self.directory.files.journal().has_entries() {
+            self.directory.turns.used(self.core.now(), false);
+        }
+    }
+}
+
+/// Runs until the replicas are shut down or dropped.
+pub(crate) fn drive(core: &Core, directory: &Arc<Directory>, inner: &Weak<Replicas>) {
+    while directory.turns.next(|| core.now()) {
+        if let Some(mut turn) = inner.upgrade().and_then(|inner| WriteBehind::begin(&inner, directory)) {
+            while turn.step() && directory.turns.pause(PAUSE) {}
+        }
+    }
+}

@@ -1,0 +1,116 @@
+//! When the batches in a directory's journal are written to their segments.
+
+use std::time::Duration;
+
+use parking_lot::{Condvar, Mutex};
+use raftsman_types::MonotonicTime;
+
+/// The longest time under load. Each segment then gets few and large writes.
+const BUSY_WAIT: Duration = Duration::from_secs(5);
+/// The time after the last flush. Whoever writes some records and then looks at the files finds them.
+const QUIET_WAIT: Duration = Duration::from_millis(200);
+/// The wait after the disk was full or too many files were open.
+const RETRY_WAIT: Duration = Duration::from_secs(1);
+
+#[derive(Default)]
+pub(crate) struct TurnSchedule {
+    state: Mutex<ScheduleState>,
+    changed: Condvar,
+}
+
+#[derive(Default)]
+struct ScheduleState {
+    /// The first and the last use of the journal since its last turn.
+    used: Option<(MonotonicTime, MonotonicTime)>,
+    is_crowded: bool,
+    not_before: Option<MonotonicTime>,
+    stop: bool,
+}
+
+impl ScheduleState {
+    fn due_at(&self) -> Option<MonotonicTime> {
+        let (first, last) = self.used?;
+        let due = if self.is_crowded { first } else { (first + BUSY_WAIT).min(last + QUIET_WAIT) };
+        Some(self.not_before.map_or(due, |earliest| due.max(earliest)))
+    }
+
+    fn take_due(&mut self, now: MonotonicTime) -> bool {
+        let is_due = self.due_at().is_some_and(|due| due <= now);
+        if is_due {
+            (self.used, self.is_crowded) = (None, false);
+        }
+        is_due
+    }
+}
+
+impl TurnSchedule {
+    /// Notes that the journal has got entries, or has refused some.
+    pub fn used(&self, now: MonotonicTime, is_crowded: bool) {
+        let mut state = self.state.lock();
+        let is_sooner = state.used.is_none() || (is_crowded && !state.is_crowded);
+        state.used = Some((state.used.map_or(now, |(first, _)| first), now));
+        state.is_crowded |= is_crowded;
+        drop(state);
+        if is_sooner {
+            self.changed.notify_one();
+        }
+    }
+
+    pub fn postpone(&self, now: MonotonicTime) {
+        self.state.lock().not_before = Some(now + RETRY_WAIT);
+    }
+
+    pub fn stop(&self) {
+        self.state.lock().stop = true;
+        self.changed.notify_one();
+    }
+
+    /// Whether a turn is due. The caller has to make it.
+    pub fn take_due(&self, now: MonotonicTime) -> bool {
+        self.state.lock().take_due(now)
+    }
+
+    /// Waits until a turn is due. Returns false once the schedule is stopped.
+    pub fn next(&self, now: impl Fn() -> MonotonicTime) -> bool {
+        let mut state = self.state.lock();
+        while !state.stop && !state.take_due(now()) {
+            match state.due_at() {
+                Some(due) => drop(self.changed.wait_for(&mut state, due.since(now()))),
+                None => self.changed.wait(&mut state),
+            }
+        }
+        !state.stop
+    }
+
+    /// Leaves the disk to the flushes for a moment, unless the journal is running out of room. Returns
+    /// false once the schedule is stopped.
+    pub fn pause(&self, pause: Duration) -> bool {
+        let mut state = self.state.lock();
+        if !state.stop && !state.is_crowded {
+            self.changed.wait_for(&mut state, pause);
+        }
+        !state.stop
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_turn_is_due_when_the_journal_is_quiet_old_or_crowded() {
+        let (schedule, at) = (TurnSchedule::default(), MonotonicTime::from_millis);
+        assert!(!schedule.take_due(at(1_000)), "it was never used");
+        schedule.used(at(1_000), false);
+        assert!(!schedule.take_due(at(1_199)) && schedule.take_due(at(1_200)) && !schedule.take_due(at(1_900)));
+        for ms in (2_000..7_000).step_by(100) {
+            schedule.used(at(ms), false);
+            assert_eq!(schedule.take_due(at(ms + 100)), ms == 6_900);
+        }
+        schedule.used(at(8_000), true);
+        assert!(schedule.take_due(at(8_000)));
+        schedule.postpone(at(8_000));
+        schedule.used(at(8_001), true);
+        assert!(!schedule.take_due(at(8_999)) && schedule.take_due(at(9_000)));
+    }
+}

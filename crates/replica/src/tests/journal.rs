@@ -1,0 +1,106 @@
+//! A broker's records that only the journal has, and what happens to their replica.
+
+use std::path::Path;
+
+use raftsman_log::fs::{Fault, FaultPlan, FaultTarget, FileSystem};
+
+use super::cluster::ids;
+use super::moving_directories::broker::Broker;
+
+const SEGMENT: &str = "/a/orders-0/00000000000000000000.log";
+
+fn segment_bytes(broker: &Broker) -> u64 {
+    broker.fs.open(Path::new(SEGMENT), raftsman_log::fs::OpenMode::Read).unwrap().length().unwrap()
+}
+
+fn has_journal(broker: &Broker) -> bool {
+    broker.fs.list(Path::new("/a")).unwrap().iter().any(|entry| entry.name.starts_with("raftsman-journal-"))
+}
+
+/// A broker whose last two records are not in the segment.
+fn journalled() -> Broker {
+    let mut broker = Broker::start();
+    for i in 0..5 {
+        broker.produce(&format!("first {i}"));
+    }
+    let before = segment_bytes(&broker);
+    broker.produce("second");
+    broker.produce("third");
+    assert_eq!(segment_bytes(&broker), before);
+    broker
+}
+
+fn wait_for_turn(broker: &mut Broker) {
+    (0..30).for_each(|_| broker.settle());
+}
+
+#[test]
+fn the_segment_gets_its_records_after_a_crash_at_a_stop_and_in_a_quiet_moment() {
+    let ends: [fn(&mut Broker); 4] = [
+        |broker| broker.restart(false),
+        |broker| broker.restart(true),
+        |broker| assert!(broker.replicas.manager().shutdown() && !has_journal(broker)),
+        wait_for_turn,
+    ];
+    for (i, end) in ends.into_iter().enumerate() {
+        let mut broker = journalled();
+        let before = segment_bytes(&broker);
+        end(&mut broker);
+        assert!(segment_bytes(&broker) > before, "end {i}");
+        broker.restart(true);
+        broker.check(&format!("end {i}"), "/a");
+    }
+}
+
+#[test]
+fn the_journal_keeps_what_cannot_be_written_to_the_segment() {
+    for fault in [std::io::ErrorKind::StorageFull, std::io::ErrorKind::Other].map(Fault::Error) {
+        for skip in 0..4 {
+            let mut broker = journalled();
+            broker.fs.inject(FaultPlan { target: FaultTarget::AnyChange, skip, fault });
+            // Until the turn is over, and before it is tried again.
+            (0..9).for_each(|_| broker.settle());
+            assert!(broker.fs.disarm());
+            broker.restart(true);
+            broker.check(&format!("{fault:?} after {skip} changes"), "/a");
+        }
+    }
+}
+
+#[test]
+fn a_new_replica_does_not_get_the_records_of_an_earlier_one() {
+    let mut broker = journalled();
+    broker.change_partition(|partition| {
+        (partition.replicas, partition.isr, partition.leader) = (ids(&[2]), ids(&[2]), None)
+    });
+    broker.change_partition(|partition| {
+        (partition.replicas, partition.isr, partition.leader) = (ids(&[1]), ids(&[1]), Some(ids(&[1])[0]));
+        partition.leader_epoch = partition.leader_epoch.next();
+    });
+    broker.acked.clear();
+    // Its first record is so long that the old entries would overwrite a part of it.
+    broker.produce(&"new".repeat(1000));
+    broker.restart(true);
+    broker.check("created again", "/a");
+}
+
+#[test]
+fn a_replica_that_moves_back_does_not_get_its_old_entries() {
+    let mut broker = journalled();
+    broker.writes_behind = false;
+    broker.move_to("/b").unwrap();
+    broker.finish_move();
+    // The copy in the first directory will have other records at the same places.
+    let replica = broker.replicas.manager().partition(super::cluster::AT).unwrap();
+    broker.change_partition(|partition| partition.leader = None);
+    replica.truncate(1);
+    broker.acked.truncate(1);
+    broker.change_partition(|partition| {
+        (partition.leader, partition.leader_epoch) = (Some(ids(&[1])[0]), partition.leader_epoch.next());
+    });
+    broker.produce(&"new".repeat(1000));
+    broker.move_to("/a").unwrap();
+    broker.finish_move();
+    broker.restart(true);
+    broker.check("moved back", "/a");
+}

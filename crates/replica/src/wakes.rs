@@ -1,0 +1,79 @@
+//! Collects the wake-ups of other threads during work on many partitions.
+//!
+//! A thread that is woken for the first partition of a request finds only that one, and has to be
+//! woken again for the next. That costs more than the work itself. Woken at the end, it does one
+//! flush, sends one message, or gives one answer for all of them.
+
+use std::cell::RefCell;
+use std::marker::PhantomData;
+
+/// The most wake-ups that are held back. With more, the other threads have enough to do.
+const HELD_MAX: usize = 1024;
+
+type Wake = Box<dyn FnOnce()>;
+
+thread_local! {
+    static HELD: RefCell<Option<Vec<Wake>>> = const { RefCell::new(None) };
+}
+
+/// Holds back this thread's wake-ups until it is dropped. Drop it before waiting for anything.
+#[must_use]
+pub struct HeldWakes {
+    is_outermost: bool,
+    stays_on_thread: PhantomData<*const ()>,
+}
+
+impl HeldWakes {
+    pub fn begin() -> HeldWakes {
+        let is_outermost = HELD.with_borrow_mut(|held| held.is_none() && held.replace(Vec::new()).is_none());
+        HeldWakes { is_outermost, stays_on_thread: PhantomData }
+    }
+}
+
+impl Drop for HeldWakes {
+    fn drop(&mut self) {
+        if self.is_outermost {
+            HELD.take().into_iter().flatten().for_each(|wake| wake());
+        }
+    }
+}
+
+/// Runs `wake` now, or at the end of this thread's [`HeldWakes`].
+pub(crate) fn wake_soon(wake: impl FnOnce() + 'static) {
+    let now = HELD.with_borrow_mut(|held| match held {
+        Some(held) if held.len() < HELD_MAX => {
+            held.push(Box::new(wake));
+            None
+        }
+        _ => Some(wake),
+    });
+    if let Some(wake) = now {
+        wake();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::cell::Cell;
+    use std::rc::Rc;
+
+    use super::*;
+
+    #[test]
+    fn wake_ups_wait_for_the_outermost_hold_unless_they_are_many() {
+        let woken = Rc::new(Cell::new(0));
+        let wake = || {
+            let woken = Rc::clone(&woken);
+            wake_soon(move || woken.set(woken.get() + 1));
+        };
+        wake();
+        let (outer, inner) = (HeldWakes::begin(), HeldWakes::begin());
+        (0..HELD_MAX).for_each(|_| wake());
+        drop(inner);
+        assert_eq!(woken.get(), 1);
+        wake();
+        assert_eq!(woken.get(), 2);
+        drop(outer);
+        assert_eq!(woken.get(), HELD_MAX + 2);
+    }
+}
