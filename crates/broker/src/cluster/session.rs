@@ -45,6 +45,20 @@ pub(crate) trait SessionObserver: Send + Sync {
 /// a live process.
 const SESSIONS_OF_A_DUPLICATE: u32 = 5;
 
+/// The first and the last of a row of refusals because another process has this broker's id.
+#[derive(Default)]
+pub(super) struct DuplicateRefusals(Option<(Instant, Instant)>);
+
+impl DuplicateRefusals {
+    /// Counts a refusal, and returns whether the other process is alive. A pause begins a new row:
+    /// a controller that becomes active gives every registration a whole session, also a dead one.
+    pub(super) fn proves_duplicate(&mut self, now: Instant, session: Duration) -> bool {
+        let first = self.0.filter(|(_, last)| now - *last < RETRY + session).map_or(now, |(first, _)| first);
+        self.0 = Some((first, now));
+        now - first > session * SESSIONS_OF_A_DUPLICATE
+    }
+}
+
 /// Registers this broker with the active controller and sends heartbeats, and registers again when it has to.
 pub(crate) struct Session {
     pub(crate) client: ControllerClient,
@@ -79,7 +93,7 @@ impl Session {
 
     async fn register(&mut self) -> Result<(), String> {
         let mut said = None;
-        let mut duplicate_since = None;
+        let mut refusals = DuplicateRefusals::default();
         loop {
             let request = self.registration.request(&self.standing, self.client.sender(), &self.observer.missing());
             let (trouble, wait) = match self.client.register(request).await {
@@ -99,8 +113,7 @@ impl Session {
                         // The previous start of this node may still have a session, which ends soon
                         // if that process is gone.
                         ErrorCode::DuplicateBrokerRegistration => {
-                            let since = *duplicate_since.get_or_insert_with(Instant::now);
-                            if since.elapsed() > self.session_timeout * SESSIONS_OF_A_DUPLICATE {
+                            if refusals.proves_duplicate(Instant::now(), self.session_timeout) {
                                 return Err(format!("node.id={}: {}", self.standing.node_id, reply.error_message));
                             }
                             (reply.error_message, RETRY)

@@ -10,6 +10,7 @@ use tokio::runtime::Handle;
 use tokio::sync::watch;
 
 use super::fake_controller::{FakeController, Script};
+use crate::cluster::session::DuplicateRefusals;
 use crate::cluster::{ControllerClient, MetadataCache, Registration, Session, SessionObserver, Standing, Status};
 use raftsman_replica::{HeartbeatAnswer, MissingReplicas};
 
@@ -227,4 +228,13 @@ async fn a_broker_of_another_cluster_gives_up_with_the_controllers_words() {
     let mut running = run(&controller);
     let status = running.statuses.wait_for(|status| status.failure.is_some()).await.unwrap().clone();
     assert_eq!(status.failure.as_deref(), Some("this is cluster c"));
+}
+
+#[test]
+fn time_without_an_active_controller_does_not_prove_a_duplicate() {
+    let (began, mut refusals) = (tokio::time::Instant::now(), DuplicateRefusals::default());
+    let mut proves = |ms: u64| refusals.proves_duplicate(began + Duration::from_millis(ms), Duration::from_secs(1));
+    assert!(!proves(0));
+    assert!(!(8_000..=13_000).step_by(50).any(&mut proves));
+    assert!(proves(13_050));
 }
