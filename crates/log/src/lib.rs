@@ -1,8 +1,8 @@
 //! One partition's log in Kafka's file format: segments, sparse indexes, producer snapshots and the
 //! leader epoch checkpoint; and the shared files of a log directory, with its journal.
 //!
-//! The code is synchronous and takes no locks: the broker keeps each [`Log`] behind a lock of its
-//! own. All I/O goes through [`fs::FileSystem`], so the simulator runs this same code and can cut
+//! The code is synchronous. The broker keeps each [`Log`] behind a lock of its own; what logs share,
+//! such as the [`Journal`], locks itself. All I/O goes through [`fs::FileSystem`], so the simulator runs this same code and can cut
 //! the power between any two calls.
 //!
 //! Rules that hold throughout:

@@ -11,6 +11,7 @@ mod syncing;
 pub use clean_shutdown::CleanShutdown;
 pub use meta_properties::MetaProperties;
 pub use partitions::PartitionDirectory;
+pub use replaying::Replayed;
 
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};

@@ -1,3 +1,4 @@
+use std::collections::BTreeSet;
 use std::sync::{Mutex, PoisonError};
 
 use raftsman_types::TopicIdPartition;
@@ -7,21 +8,29 @@ use super::{DirectoryError, LogDirectory, PartitionDirectory};
 use crate::error::StorageError;
 use crate::journal::JournalContent;
 
+/// The result of replaying a journal.
+#[derive(Debug, Default)]
+pub struct Replayed {
+    pub bytes: u64,
+    /// Partitions whose entries were dropped, because no replica has their topic id and number.
+    pub unmatched: BTreeSet<TopicIdPartition>,
+}
+
 impl LogDirectory {
     /// Writes what the journal of an earlier process holds into the segments of these replicas,
-    /// durably, and removes the journal. Call it before any log is opened. Returns the number of
-    /// bytes. A replay that is interrupted can be repeated.
+    /// durably, and removes the journal. Call it before any log is opened. A replay that is
+    /// interrupted can be repeated.
     ///
     /// # Errors
     /// Storage, or a journal that is damaged or out of date. The journal is kept then.
-    pub fn replay_journal(&self, replicas: &[PartitionDirectory]) -> Result<u64, DirectoryError> {
-        let mut bytes = 0;
+    pub fn replay_journal(&self, replicas: &[PartitionDirectory]) -> Result<Replayed, DirectoryError> {
+        let mut replayed = Replayed::default();
         if let Some(content) = JournalContent::read(&*self.fs, &self.path)? {
             let with_id = replicas.iter().filter_map(|replica| {
                 Some((TopicIdPartition { topic_id: replica.topic_id?, partition: replica.partition }, replica))
             });
             let replicas: Vec<_> = with_id.filter(|(at, _)| content.has(*at)).collect();
-            bytes = match self.write_durably(&content, &replicas) {
+            replayed.bytes = match self.write_durably(&content, &replicas) {
                 Err(error) if error.is_out_of_space() => {
                     self.make_room(&content)?;
                     self.write_durably(&content, &replicas).map_err(|source| match source.is_out_of_space() {
@@ -31,21 +40,20 @@ impl LogDirectory {
                 }
                 written => written?,
             };
-            let mut others = content.partitions().filter(|at| replicas.iter().all(|(found, _)| found != at));
-            if content.partitions().count() > replicas.len()
-                && let Some(example) = others.next()
-            {
-                tracing::warn!(
-                    directory = %self.path.display(),
-                    partitions = content.partitions().count() - replicas.len(),
-                    %example,
-                    "the journal has records of replicas that are not here; unless these were deleted or moved by the \
-                     broker, their folders lack the records of the last seconds"
-                );
-            }
+            let matched: BTreeSet<TopicIdPartition> = replicas.iter().map(|(at, _)| *at).collect();
+            replayed.unmatched = content.partitions().filter(|at| !matched.contains(at)).collect();
+        }
+        if let Some(example) = replayed.unmatched.first() {
+            tracing::warn!(
+                directory = %self.path.display(),
+                partitions = replayed.unmatched.len(),
+                %example,
+                "the journal has records of replicas that are not here; unless these were deleted or moved by the broker, \
+                 their folders lack the records of the last seconds"
+            );
         }
         self.journal.remove()?;
-        Ok(bytes)
+        Ok(replayed)
     }
 
     fn write_durably(

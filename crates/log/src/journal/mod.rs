@@ -109,7 +109,7 @@ impl Journal {
         let entry = Entry::Write { at, base_offset, position, chunks };
         let mut queue = lock(&self.queue);
         let end = queue.position + frame_bytes(queue.bytes + entry.encoded_bytes()) as u64;
-        // The last part is for `forget`, which must work on a full disk.
+        // The last part is for `forget`, so that it works on a full disk.
         let fits = end <= queue.capacity - queue.capacity / 16;
         if fits {
             queue.push(entry);
@@ -202,8 +202,6 @@ impl Journal {
         };
         let mut writer = lock(&self.writer);
         if other.is_free {
-            // A frame that failed may be in this file, and must be accounted to it.
-            self.write_queued(&mut writer)?;
             if lock(&self.queue).is_crowded() {
                 other.wanted_bytes = other.file.capacity.saturating_mul(GROWTH).min(file_bytes_max);
             }

@@ -8,7 +8,7 @@ use crate::segment::Deferral;
 use crate::tail_cache::CacheBudget;
 
 impl Log {
-    /// Allows appends to be written by the next flush instead of at once. A flush writes many of
+    /// Allows appends to be written by the next flush of the files instead of at once. It writes many of
     /// them in one call, on a thread that may block, at half the cost. Use this only where a batch
     /// is not acknowledged before it is flushed; reads see it immediately. Off when a log is
     /// opened.

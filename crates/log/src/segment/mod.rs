@@ -41,7 +41,7 @@ pub(crate) struct Segment {
     pub(crate) synced_size: u64,
     /// Bytes from `synced_size` up to here are durable in the journal.
     pub(crate) journalled_size: u64,
-    /// Deferred writes, which the next flush has to write.
+    /// Deferred writes, which the next flush of the file has to write.
     pending: Option<PendingWrites>,
     /// Usually open only while the segment is in use or has something to flush.
     file: SegmentFile,

@@ -10,6 +10,7 @@ use raftsman_types::{Offset, WallTime};
 
 use super::{Availability, Partition, ReplicaState, Role};
 use crate::disk::flush_queue::FlushUrgency;
+use crate::disk::log_sync_error;
 use crate::partition::directory::Directory;
 use crate::wakes::wake_soon;
 
@@ -99,6 +100,15 @@ impl Partition {
     pub fn begin_sync(&self, directory: &Arc<Directory>) -> Result<Option<FlushTicket>, LogIsOffline> {
         let mut state = self.state.lock();
         Ok(if self.is_open_in(&state, directory)? { state.log.begin_flush() } else { None })
+    }
+
+    /// Flushes the log's own files on this thread.
+    pub fn sync_files(self: &Arc<Self>) {
+        let directory = self.directory();
+        if let Ok(Some(ticket)) = self.begin_sync(directory) {
+            log_sync_error(ticket.sync());
+            self.flushed(ticket, directory);
+        }
     }
 
     /// False for a replica that has been deleted or moved.

@@ -156,19 +156,13 @@ impl Partition {
 
     /// Stops counting further records as flushed. A copy that has flushed the records counted so
     /// far can then take over at once, however much is still appended. The hold ends after
-    /// [`HOLD_MAX`]. The counted records are flushed to the log's own files: until the copy's new name
-    /// is durable, a crash brings this log back, and the journal does not wait for it.
+    /// [`HOLD_MAX`].
     pub fn hold_flushes(self: &Arc<Self>) {
         let mut state = self.state.lock();
         let upto = state.position().flushed;
         state.held_flushes = Some(HeldFlushes { upto, until: self.core.now() + HOLD_MAX });
         drop(state);
         self.core.housekeeping.leader(Arc::clone(self));
-        let directory = self.directory();
-        if let Ok(Some(ticket)) = self.begin_sync(directory) {
-            crate::disk::log_sync_error(ticket.sync());
-            self.flushed(ticket, directory);
-        }
     }
 
     pub fn release_flushes(self: &Arc<Self>) {
@@ -213,10 +207,17 @@ impl Partition {
             target.queue_checkpoint(&self.core);
             return Ok(None);
         }
-        if copied.start != position.start || copied.flushed.min(state.log.recovery_point()) < position.flushed {
+        if copied.start != position.start || copied.flushed < position.flushed {
             return Ok(None);
         }
         next.log.take_over(&state.log, target.files.partition_path(&self.topic, self.at.partition))?;
+        // Until the copy's new name is durable, a crash brings the old log back. That may need its
+        // journal, which keeps its entries only as long as this lock is held.
+        if next.log.flushed_offset() < position.flushed
+            && let Err(error) = next.log.flush(self.core.wall_time())
+        {
+            target.log_failed(&self.core, &error);
+        }
         drop(write);
         std::mem::swap(&mut state.log, &mut next.log);
         self.directory.move_to(directories, index);

@@ -39,6 +39,8 @@ impl ReplicaManager {
     /// Renames replicas whose topics the metadata does not know. Returns whether their paths are
     /// free.
     pub(super) fn set_strays_aside(&self, strays: Vec<TopicIdPartition>) -> bool {
+        // Their files are kept, and the journal is not replayed into them.
+        strays.iter().filter_map(|at| self.partition(*at)).for_each(|stray| stray.sync_files());
         let (core, ended) = (&self.inner.core, self.end(strays.into_iter()));
         let mut are_free = true;
         for (directory, paths) in grouped(&ended, |_| ()).into_values() {

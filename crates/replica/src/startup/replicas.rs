@@ -185,7 +185,7 @@ impl OpenedDirectory {
         let mark = files.take_clean_shutdown()?;
         let recovery_points = files.read_recovery_points()?;
         let found = self.readable(&files)?;
-        let replayed_bytes = files.replay_journal(&found)?;
+        let replayed = files.replay_journal(&found)?;
         // One sync of the volume for all replicas: for most of them, recovery then finds nothing
         // left to sync.
         let is_synced = mark.is_none() && files.sync_volume();
@@ -197,7 +197,7 @@ impl OpenedDirectory {
             high_watermarks: files.read_high_watermarks()?,
             compacted: files.read_compacted_offsets()?,
         };
-        self.find_gone(&files, &checkpoints, &found)?;
+        self.find_gone(&files, &checkpoints, &found, &replayed.unmatched)?;
         let retired = files.retired_partitions()?;
         let copies = files.future_partitions()?;
         let config = &core.config;
@@ -213,7 +213,7 @@ impl OpenedDirectory {
             directory = %directory.path.display(),
             replicas = found.len(),
             clean = checkpoints.clean,
-            replayed_bytes,
+            replayed_bytes = replayed.bytes,
             checked_bytes = progress.checked_bytes(),
             "opened the log directory in {:?}",
             core.now().since(began)
@@ -244,19 +244,23 @@ impl OpenedDirectory {
 
     /// Finds replicas that are lost. If a replica had been flushed, it existed; of others a power
     /// failure may leave nothing at all. A directory without a topic id is an interrupted creation,
-    /// unless it had been flushed and now has no records.
+    /// unless it had been flushed and now has no records, or may lack records that the journal had.
     fn find_gone(
         &mut self,
         files: &LogDirectory,
         checkpoints: &Checkpoints,
         found: &[PartitionDirectory],
+        unreplayed: &BTreeSet<TopicIdPartition>,
     ) -> Result<(), OpenError> {
+        let unreplayed: BTreeSet<i32> = unreplayed.iter().map(|at| at.partition).collect();
         let mut there: BTreeSet<TopicPartition> = found.iter().map(name_of).collect();
         let flushed = |name: &TopicPartition| checkpoints.recovery_points.get(name).is_some_and(|offset| *offset > 0);
         for replica in found.iter().filter(|replica| replica.topic_id.is_none()) {
             let name = name_of(replica);
             if flushed(&name) && !files.has_records(&replica.path)? {
                 there.remove(&name);
+            } else if unreplayed.contains(&replica.partition) && files.has_records(&replica.path)? {
+                self.gone.insert(name);
             } else {
                 self.incomplete.insert(name);
             }

@@ -3,9 +3,10 @@
 use std::path::Path;
 
 use raftsman_log::fs::{Fault, FaultPlan, FaultTarget, FileSystem};
+use raftsman_types::{TopicId, TopicIdPartition, Uuid};
 
 use super::cluster::ids;
-use super::moving_directories::broker::Broker;
+use super::moving_directories::broker::{A, Broker, STEPS_MAX, create_topic};
 
 const SEGMENT: &str = "/a/orders-0/00000000000000000000.log";
 
@@ -65,6 +66,35 @@ fn the_journal_keeps_what_cannot_be_written_to_the_segment() {
             broker.check(&format!("{fault:?} after {skip} changes"), "/a");
         }
     }
+}
+
+#[test]
+fn a_move_needs_no_room_for_journalled_records_on_the_old_disk() {
+    let mut broker = journalled();
+    broker.writes_behind = false;
+    let before = segment_bytes(&broker);
+    let old = broker.fs.open(Path::new(SEGMENT), raftsman_log::fs::OpenMode::Read).unwrap();
+    broker.move_to("/b").unwrap();
+    for _ in 0..STEPS_MAX {
+        if broker.replicas.step_move() && broker.place() == Path::new("/b") {
+            break;
+        }
+        broker.settle();
+    }
+    assert_eq!(old.length().unwrap(), before, "the old segment was not written");
+    broker.restart(true);
+    assert_eq!((broker.place(), broker.values()), ("/b".into(), broker.acked.clone()));
+}
+
+#[test]
+fn a_stray_has_its_journalled_records() {
+    let mut broker = journalled();
+    let before = segment_bytes(&broker);
+    let segment = broker.fs.open(Path::new(SEGMENT), raftsman_log::fs::OpenMode::Read).unwrap();
+    // Another topic takes its name.
+    let other = TopicIdPartition { topic_id: TopicId(Uuid([99; 16])), partition: 0 };
+    broker.change(|image| create_topic(image, other, "orders", A));
+    assert!(segment.length().unwrap() > before);
 }
 
 #[test]

@@ -402,6 +402,6 @@ fn flushes_go_through_the_journal_on_a_real_disk() {
     files.journal().commit().expect("written");
     drop((log, files));
     let files = open();
-    assert!(files.replay_journal(&files.partitions().expect("listed")).expect("replayed") > 0);
+    assert!(files.replay_journal(&files.partitions().expect("listed")).expect("replayed").bytes > 0);
     assert_eq!(open_log(&files, 1, 0).expect("opened").log_end_offset(), 2);
 }
