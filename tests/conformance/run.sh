@@ -35,7 +35,8 @@ fi
 
 # Tests and brokers run in a network with only loopback, because some of Kafka's tests connect to other addresses on purpose.
 # The nodes of a test end with its JVM, which is the first process of their namespace.
-alone=(unshare --map-root-user --net --pid --mount-proc --kill-child)
+# A disk that another test unmounts must not stay mounted here.
+alone=(unshare --map-root-user --net --pid --mount-proc --propagation slave --kill-child)
 "${alone[@]}" ip link set lo up || { echo "needs unshare and ip, to run the tests with no network but loopback" >&2; exit 2; }
 mkdir -p "$out/tmp" "$out/console"
 mapfile -t sources < <(find "$here/src" -name '*.java' | sort)
