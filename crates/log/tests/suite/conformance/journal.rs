@@ -273,6 +273,18 @@ fn a_full_disk_or_a_failed_write_at_every_change_loses_nothing() {
 }
 
 #[test]
+fn a_replay_leaves_a_compacted_segment_alone() {
+    let mut world = World::journalled();
+    world.produce(9).and_then(|()| world.compact()).and_then(|()| world.produce(1)).expect("nothing fails");
+    assert!(world.replicas[1].log.compacted_upto() > 0);
+    let segment = Path::new("/data/t-1/00000000000000000000.log");
+    let compacted = content(&world.fs, segment);
+    world.fs.crash();
+    replay(&world.fs).expect("replayed");
+    assert_eq!(content(&world.fs, segment), compacted);
+}
+
+#[test]
 fn a_flush_of_many_logs_is_one_write_and_one_sync() {
     let mut world = World::journalled();
     let before = world.fs.changes();
