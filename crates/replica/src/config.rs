@@ -61,7 +61,7 @@ pub struct ReplicaConfig {
     pub mover_threads: Option<usize>,
     /// Bytes of recent batches kept in memory for reads at the end of the log, over all partitions.
     pub tail_cache_bytes: usize,
-    /// Bytes of batches that may stay in memory until the next flush writes them, over all
+    /// Bytes of batches that may stay in memory until they are written to segments, over all
     /// partitions.
     pub deferred_bytes: usize,
     /// The largest size of each log directory's journal (`log.journal.bytes`, which Kafka does not

@@ -7,7 +7,7 @@ use raftsman_types::MonotonicTime;
 
 /// The longest time under load. Each segment then gets few and large writes.
 const BUSY_WAIT: Duration = Duration::from_secs(5);
-/// The time after the last flush. Whoever writes some records and then looks at the files finds them.
+/// The wait after the last flush. It is short, so that tools that read segments soon see new records.
 const QUIET_WAIT: Duration = Duration::from_millis(200);
 /// The wait after the disk was full or too many files were open.
 const RETRY_WAIT: Duration = Duration::from_secs(1);

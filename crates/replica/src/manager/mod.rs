@@ -185,7 +185,7 @@ impl ReplicaManager {
         self.inner.clean_shutdown_epoch
     }
 
-    /// Appends records on this thread and returns once the kernel has them. For acks=all, wait for
+    /// Appends records on this thread and returns once the log has them. For acks=all, wait for
     /// [`committed`](ReplicaManager::committed) afterwards.
     ///
     /// # Errors
