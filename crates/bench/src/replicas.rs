@@ -84,6 +84,7 @@ fn fill(directory: &Path, replicas: usize) -> Result {
         node_id: BrokerId(1),
         directory_id: Some(DirectoryId(Uuid([3; 16]))),
         has_joined: false,
+        handover: None,
     })?;
     let config = Arc::new(LogConfig::default());
     let mut builder = BatchBuilder::new(Compression::None);

@@ -4,8 +4,8 @@ use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId, ScramCredential, ScramM
 
 use crate::features::FeatureRange;
 use crate::{
-    Acl, BrokerRegistration, ConfigResource, DelegationToken, Durability, PartitionImage, QuotaEntity, QuotaKind,
-    RecoveryState, TokenDigest,
+    Acl, BrokerRegistration, ConfigResource, DelegationToken, Durability, KafkaOrigin, PartitionImage, QuotaEntity,
+    QuotaKind, RecoveryState, TokenDigest,
 };
 
 /// A change of the metadata. Records are stored in the metadata log, in the format of
@@ -24,6 +24,8 @@ pub enum MetadataRecord {
     FormCluster {
         cluster_id: Arc<str>,
     },
+    /// The cluster was taken over from Kafka. Only snapshots have this record.
+    TakeOver(KafkaOrigin),
     /// A feature was finalized at this level (KIP-584). Level 0 removes the feature.
     SetFeatureLevel {
         name: Arc<str>,

@@ -3,7 +3,7 @@
 //! | level | adds |
 //! |---|---|
 //! | 0 | everything that releases without this feature write |
-//! | 1 | `RegisterController`, `UnregisterController`, `SetQuota`, ACLs, SCRAM credentials, delegation tokens |
+//! | 1 | `RegisterController`, `UnregisterController`, `SetQuota`, `TakeOver`, ACLs, SCRAM credentials, delegation tokens |
 //!
 //! An older node stops at an unknown record and silently drops an unknown field. So both need a new
 //! level, in `features::SUPPORTED` and here. The patterns name every record and every field, so
@@ -13,8 +13,8 @@
 use raftsman_types::{ScramCredential, ScramMechanism};
 
 use crate::{
-    Acl, BrokerRegistration, BrokerState, ConfigResource, ConfigResourceType, DelegationToken, Durability, Listener,
-    MetadataRecord, PartitionChange, PartitionImage, QuotaEntity, QuotaKind, RecoveryState,
+    Acl, BrokerRegistration, BrokerState, ConfigResource, ConfigResourceType, DelegationToken, Durability, KafkaOrigin,
+    Listener, MetadataRecord, PartitionChange, PartitionImage, QuotaEntity, QuotaKind, RecoveryState,
 };
 
 impl MetadataRecord {
@@ -52,6 +52,7 @@ impl MetadataRecord {
                 1
             }
             Self::DeleteAcl { id: _ } => 1,
+            Self::TakeOver(KafkaOrigin { metadata_version: _, kraft_version: _, quorum_epoch: _, first_version: _ }) => 1,
             Self::SetScramCredential { user: _, mechanism: ScramMechanism::Sha256 | ScramMechanism::Sha512, credential } => {
                 let (None | Some(ScramCredential { salt: _, iterations: _, stored_key: _, server_key: _ })) = credential.as_deref();
                 1

@@ -65,6 +65,7 @@ impl MetadataImage {
         match record {
             MetadataRecord::Activate { controller, epoch } => self.activate(*controller, *epoch)?,
             MetadataRecord::FormCluster { cluster_id } => self.cluster_id = Some(cluster_id.clone()),
+            MetadataRecord::TakeOver(origin) => self.origin = Some(*origin),
             MetadataRecord::SetFeatureLevel { name, level: 0 } => {
                 self.features.remove(name);
             }

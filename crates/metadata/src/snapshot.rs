@@ -60,6 +60,7 @@ impl MetadataImage {
             next_producer_id: self.next_producer_id,
         });
         cluster
+            .chain(self.origin.map(MetadataRecord::TakeOver))
             .chain(controller)
             .chain(features)
             .chain(controllers)

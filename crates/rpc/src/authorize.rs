@@ -39,6 +39,7 @@ pub const METHODS: &[(&str, Operation)] = &[
     ("/raftsman.raft.v1.Raft/Join", ClusterAction),
     ("/raftsman.replica.v1.Replication/Replicate", ClusterAction),
     ("/raftsman.replica.v1.Replication/Unread", ClusterAction),
+    ("/raftsman.takeover.v1.Takeover/Report", ClusterAction),
 ];
 
 /// A service that only callers with the right in [`METHODS`] reach. The listener puts the
@@ -144,6 +145,7 @@ mod tests {
             include_str!("../../../proto/controller.proto"),
             include_str!("../../../proto/raft.proto"),
             include_str!("../../../proto/replica.proto"),
+            include_str!("../../../proto/takeover.proto"),
         ];
         let (mut package, mut service, mut paths) = ("", "", Vec::new());
         for line in files.iter().flat_map(|file| file.lines()) {

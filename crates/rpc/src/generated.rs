@@ -21,6 +21,12 @@ pub mod replica {
     }
 }
 
+pub mod takeover {
+    pub mod v1 {
+        include!("generated/takeover.rs");
+    }
+}
+
 pub mod raft {
     pub mod v1 {
         include!("generated/raft.rs");

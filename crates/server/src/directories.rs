@@ -172,6 +172,7 @@ impl Directories {
             node_id: BrokerId(self.node_id),
             directory_id: None,
             has_joined: false,
+            handover: None,
         });
         if properties.directory_id.is_none() {
             properties.directory_id = Some(DirectoryId(Uuid::from_random(random())));

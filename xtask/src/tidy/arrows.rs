@@ -12,6 +12,7 @@ const ARROWS: &[(&str, &[&str])] = &[
     ("quota", &["types", "metadata"]),
     ("replication", &["types"]),
     ("coordinator", &["types", "settings", "records", "protocol", "metadata"]),
+    ("takeover", &["types", "settings", "records", "protocol", "metadata", "sasl"]),
     ("log", &["types", "records"]),
     ("tls", &["types", "settings"]),
     ("sasl", &["types"]),
@@ -38,7 +39,10 @@ const ARROWS: &[(&str, &[&str])] = &[
     ),
     ("client", &["types", "sasl", "records", "protocol", "net"]),
     ("http", &["types", "settings", "metadata", "net", "replica", "broker", "controller", "client"]),
-    ("server", &["types", "settings", "metadata", "log", "broker", "controller", "net", "http", "sasl"]),
+    (
+        "server",
+        &["types", "settings", "metadata", "log", "broker", "controller", "net", "http", "sasl", "rpc", "takeover"],
+    ),
     (
         "cli",
         &[
@@ -61,6 +65,7 @@ const PURE_CRATES: &[&str] = &[
     "replication",
     "coordinator",
     "sasl",
+    "takeover",
 ];
 
 /// Finds forbidden dependencies in the crates' manifests.

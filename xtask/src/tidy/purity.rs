@@ -12,6 +12,7 @@ const PURE: &[&str] = &[
     "crates/quota/",
     "crates/replication/",
     "crates/sasl/",
+    "crates/takeover/",
     "crates/coordinator/",
     "crates/controller/src/decide",
     "crates/controller/src/heartbeat",

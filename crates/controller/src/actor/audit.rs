@@ -103,6 +103,7 @@ fn describe(image: &MetadataImage, record: &MetadataRecord) -> Option<String> {
         // No client asks for these.
         | MetadataRecord::Activate { .. }
         | MetadataRecord::FormCluster { .. }
+        | MetadataRecord::TakeOver(_)
         | MetadataRecord::RegisterController { .. }
         | MetadataRecord::RegisterBroker(_)
         | MetadataRecord::FenceBroker { .. }

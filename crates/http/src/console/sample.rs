@@ -25,7 +25,8 @@ pub(crate) fn closed_console(image: MetadataImage, broker: SocketAddr, log_dir: 
     let node_id = BrokerId(1);
     let directory = LogDirectory::open(Arc::new(RealFs::new()), log_dir).unwrap();
     let directory_id = Some(DirectoryId(Uuid([1; 16])));
-    let properties = MetaProperties { cluster_id: Some("c".to_owned()), node_id, directory_id, has_joined: true };
+    let properties =
+        MetaProperties { cluster_id: Some("c".to_owned()), node_id, directory_id, has_joined: true, handover: None };
     directory.write_meta_properties(&properties).unwrap();
     let standing = Arc::new(Standing::new(node_id, IncarnationId(Uuid([9; 16])), image.cluster_id.clone()));
     let link = Arc::new(ControllerClient::new(Handle::current(), standing.clone(), Vec::new(), Security::Plaintext));

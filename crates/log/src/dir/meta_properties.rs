@@ -11,6 +11,25 @@ use crate::meta_file::{NAME, without_mark, write_identity};
 /// A key of our own in Kafka's file. Kafka preserves keys that it does not know.
 const JOINED: &str = "raftsman.joined";
 
+/// The side to which a directory has passed, or is passing. Both are written as a version that Kafka
+/// and older releases refuse. They quote it, so it says what to do.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Handover {
+    /// Raftsman has claimed the directory from Kafka.
+    FromKafka,
+    /// `raftsman takeover --back` has begun and not finished.
+    ToKafka,
+}
+
+impl Handover {
+    fn version(self) -> &'static str {
+        match self {
+            Handover::FromKafka => "1+raftsman (for Kafka, run raftsman takeover --back)",
+            Handover::ToKafka => "1+returning (finish with raftsman takeover --back)",
+        }
+    }
+}
+
 /// The identity of a log directory: Kafka's `meta.properties`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct MetaProperties {
@@ -23,6 +42,7 @@ pub struct MetaProperties {
     /// Whether the node has been a member of that cluster (`raftsman.joined`). `cluster.id` alone
     /// does not tell: formatting a directory sets it, too.
     pub has_joined: bool,
+    pub handover: Option<Handover>,
 }
 
 impl MetaProperties {
@@ -41,8 +61,9 @@ impl MetaProperties {
     /// Writes the file durably and atomically. The process must hold the directory's lock, though
     /// the caller need not have the [`LogDirectory`] at hand.
     pub fn write(&self, fs: &dyn FileSystem, directory: &Path) -> Result<(), DirectoryError> {
-        let MetaProperties { cluster_id, node_id, directory_id, has_joined } = self;
-        let (version, id_name) = if self.has_no_ids() { (0, "broker.id") } else { (1, "node.id") };
+        let MetaProperties { cluster_id, node_id, directory_id, has_joined, handover } = self;
+        let (version, id_name) = if self.has_no_ids() { ("0", "broker.id") } else { ("1", "node.id") };
+        let version = handover.map_or(version, Handover::version);
         let mut text = format!("version={version}\n");
         if let Some(id) = cluster_id {
             text.push_str(&format!("cluster.id={id}\n"));
@@ -60,7 +81,7 @@ impl MetaProperties {
     /// Whether neither cluster nor directory id is known. Only a file of version 0 may lack both,
     /// so it is written as version 0 again.
     fn has_no_ids(&self) -> bool {
-        self.cluster_id.is_none() && self.directory_id.is_none()
+        self.cluster_id.is_none() && self.directory_id.is_none() && self.handover.is_none()
     }
 }
 
@@ -92,6 +113,8 @@ fn parse(text: &str) -> Result<MetaProperties, String> {
     }
     let field = |name: &str| fields.iter().find(|(key, _)| *key == name).map(|(_, value)| *value);
     let version = field("version").map(without_mark).ok_or("it has no version")?;
+    let handover = [Handover::FromKafka, Handover::ToKafka].into_iter().find(|it| it.version() == version);
+    let version = if handover.is_some() { "1" } else { version };
     if !["0", "1"].contains(&version) {
         return Err(format!("version {version:?} is unknown, 0 and 1 are known"));
     }
@@ -113,5 +136,5 @@ fn parse(text: &str) -> Result<MetaProperties, String> {
         return Err("it has neither cluster.id nor directory.id".to_owned());
     }
     let has_joined = field(JOINED) == Some("true");
-    Ok(MetaProperties { cluster_id, node_id: BrokerId(node_id), directory_id, has_joined })
+    Ok(MetaProperties { cluster_id, node_id: BrokerId(node_id), directory_id, has_joined, handover })
 }

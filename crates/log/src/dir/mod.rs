@@ -9,7 +9,7 @@ mod replaying;
 mod syncing;
 
 pub use clean_shutdown::CleanShutdown;
-pub use meta_properties::MetaProperties;
+pub use meta_properties::{Handover, MetaProperties};
 pub use partitions::PartitionDirectory;
 pub use replaying::Replayed;
 

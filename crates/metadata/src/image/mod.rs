@@ -1,4 +1,5 @@
 mod broker;
+mod origin;
 mod partition;
 mod topic;
 mod users;
@@ -9,6 +10,7 @@ use imbl::{OrdMap, OrdSet};
 use raftsman_types::{BrokerEpoch, BrokerId, TopicId, TopicIdPartition};
 
 pub use broker::{BrokerRegistration, BrokerState, Listener};
+pub use origin::KafkaOrigin;
 pub use partition::{PartitionImage, RecoveryState};
 pub use topic::TopicImage;
 pub use users::{DelegationToken, DelegationTokens, ScramUsers, TokenDigest};
@@ -25,6 +27,8 @@ pub struct MetadataImage {
     pub version: u64,
     /// `None` until the cluster has been formed.
     pub cluster_id: Option<Arc<str>>,
+    /// `None` unless the cluster was taken over from Kafka.
+    pub origin: Option<KafkaOrigin>,
     /// The active controller's `node.id` and the version at which it became active.
     pub controller: Option<(BrokerId, u64)>,
     /// Finalized feature levels (KIP-584).

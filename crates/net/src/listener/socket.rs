@@ -61,6 +61,14 @@ impl ListeningSocket {
         ListeningSocket { https, ..self }
     }
 
+    /// A second handle of the same port. The port stays open until both are dropped.
+    ///
+    /// # Errors
+    /// The process has no file descriptor left.
+    pub fn try_clone(&self) -> io::Result<ListeningSocket> {
+        Ok(ListeningSocket { socket: self.socket.try_clone()?, https: self.https.clone() })
+    }
+
     pub fn has_tls(&self) -> bool {
         self.https.is_some()
     }

@@ -355,6 +355,7 @@ fn formatted(files: Arc<dyn FileSystem>, path: PathBuf, id: i32, directory_id: D
             node_id: BrokerId(id),
             directory_id: Some(directory_id),
             has_joined: true,
+            handover: None,
         };
         files.write_meta_properties(&properties).unwrap();
     }

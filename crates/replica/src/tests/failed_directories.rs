@@ -78,8 +78,13 @@ impl Rig {
 
     fn files(&self, name: &str, id: DirectoryId) -> LogDirectory {
         let files = LogDirectory::open(Arc::new(RealFs::new()), self.path(name)).unwrap();
-        let properties =
-            MetaProperties { cluster_id: None, node_id: BrokerId(1), directory_id: Some(id), has_joined: true };
+        let properties = MetaProperties {
+            cluster_id: None,
+            node_id: BrokerId(1),
+            directory_id: Some(id),
+            has_joined: true,
+            handover: None,
+        };
         files.write_meta_properties(&properties).unwrap();
         files
     }

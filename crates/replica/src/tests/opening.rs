@@ -58,7 +58,8 @@ fn formatted(fs: Arc<dyn FileSystem>, path: &Path) -> LogDirectory {
 fn formatted_as(fs: Arc<dyn FileSystem>, path: &Path, id: DirectoryId) -> LogDirectory {
     let files = LogDirectory::open(fs, path).unwrap();
     let directory_id = Some(id);
-    let properties = MetaProperties { cluster_id: None, node_id: BrokerId(1), directory_id, has_joined: false };
+    let properties =
+        MetaProperties { cluster_id: None, node_id: BrokerId(1), directory_id, has_joined: false, handover: None };
     files.write_meta_properties(&properties).unwrap();
     files
 }

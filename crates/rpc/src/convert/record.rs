@@ -1,6 +1,6 @@
 use std::sync::Arc;
 
-use raftsman_metadata::{BrokerRegistration, MetadataRecord, PartitionChange};
+use raftsman_metadata::{BrokerRegistration, KafkaOrigin, MetadataRecord, PartitionChange};
 use raftsman_types::{BrokerEpoch, BrokerId, TopicIdPartition};
 
 use super::acl::{acl_from_pb, acl_to_pb};
@@ -28,6 +28,30 @@ impl From<&MetadataRecord> for pb::Record {
     }
 }
 
+impl From<&KafkaOrigin> for pb::KafkaOrigin {
+    fn from(origin: &KafkaOrigin) -> pb::KafkaOrigin {
+        pb::KafkaOrigin {
+            metadata_version: origin.metadata_version.into(),
+            kraft_version: origin.kraft_version.into(),
+            quorum_epoch: origin.quorum_epoch,
+            first_version: origin.first_version,
+        }
+    }
+}
+
+impl TryFrom<&pb::KafkaOrigin> for KafkaOrigin {
+    type Error = ConvertError;
+
+    fn try_from(origin: &pb::KafkaOrigin) -> Result<KafkaOrigin, ConvertError> {
+        Ok(KafkaOrigin {
+            metadata_version: narrow("metadata_version", origin.metadata_version)?,
+            kraft_version: narrow("kraft_version", origin.kraft_version)?,
+            quorum_epoch: origin.quorum_epoch,
+            first_version: origin.first_version,
+        })
+    }
+}
+
 fn kind_to_pb(record: &MetadataRecord) -> Kind {
     match record {
         MetadataRecord::Activate { controller, epoch } => {
@@ -36,6 +60,7 @@ fn kind_to_pb(record: &MetadataRecord) -> Kind {
         MetadataRecord::FormCluster { cluster_id } => {
             Kind::FormCluster(pb::FormCluster { cluster_id: cluster_id.to_string() })
         }
+        MetadataRecord::TakeOver(origin) => Kind::TakeOver(origin.into()),
         MetadataRecord::SetFeatureLevel { name, level } => {
             Kind::SetFeatureLevel(pb::SetFeatureLevel { name: name.to_string(), level: (*level).into() })
         }
@@ -120,6 +145,7 @@ fn kind_from_pb(kind: &Kind) -> Result<MetadataRecord, ConvertError> {
     Ok(match kind {
         Kind::Activate(r) => MetadataRecord::Activate { controller: BrokerId(r.controller), epoch: r.epoch },
         Kind::FormCluster(r) => MetadataRecord::FormCluster { cluster_id: text(&r.cluster_id) },
+        Kind::TakeOver(r) => MetadataRecord::TakeOver(r.try_into()?),
         Kind::SetFeatureLevel(r) => {
             MetadataRecord::SetFeatureLevel { name: text(&r.name), level: narrow("level", r.level)? }
         }

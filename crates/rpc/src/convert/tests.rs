@@ -102,6 +102,12 @@ fn records() -> Vec<MetadataRecord> {
         MetadataRecord::SetFeatureLevel { name: "metadata.version".into(), level: -3 },
         MetadataRecord::RegisterController { controller: broker, features: registration().features },
         MetadataRecord::UnregisterController { controller: broker },
+        MetadataRecord::TakeOver(raftsman_metadata::KafkaOrigin {
+            metadata_version: 21,
+            kraft_version: 1,
+            quorum_epoch: 7,
+            first_version: 1068,
+        }),
         MetadataRecord::RegisterBroker(Arc::new(registration())),
         MetadataRecord::RegisterBroker(Arc::new(bare_registration)),
         MetadataRecord::RegisterBroker(Arc::new(unfenced)),

@@ -13,7 +13,7 @@ pub struct Record {
     pub record_version: u32,
     #[prost(
         oneof = "record::Record",
-        tags = "2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 22, 19, 20, 21, 23"
+        tags = "2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 22, 19, 20, 21, 23, 24"
     )]
     pub record: ::core::option::Option<record::Record>,
 }
@@ -65,6 +65,8 @@ pub mod record {
         RemoveDelegationToken(super::RemoveDelegationToken),
         #[prost(message, tag = "23")]
         UnregisterController(super::ControllerReference),
+        #[prost(message, tag = "24")]
+        TakeOver(super::KafkaOrigin),
     }
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
@@ -80,6 +82,17 @@ pub struct Activate {
 pub struct FormCluster {
     #[prost(string, tag = "1")]
     pub cluster_id: ::prost::alloc::string::String,
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct KafkaOrigin {
+    #[prost(int32, tag = "1")]
+    pub metadata_version: i32,
+    #[prost(int32, tag = "2")]
+    pub kraft_version: i32,
+    #[prost(int32, tag = "3")]
+    pub quorum_epoch: i32,
+    #[prost(uint64, tag = "4")]
+    pub first_version: u64,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct SetFeatureLevel {

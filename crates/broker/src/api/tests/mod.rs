@@ -92,6 +92,7 @@ impl TestBroker {
             node_id: config.node_id,
             directory_id: Some(DirectoryId(Uuid([1; 16]))),
             has_joined: true,
+            handover: None,
         };
         directory.write_meta_properties(&properties).unwrap();
         let incarnation = IncarnationId(Uuid([9; 16]));

@@ -84,6 +84,7 @@ fn meta_properties_identify_a_directory() {
         node_id: BrokerId(3),
         directory_id: Some(DirectoryId(Uuid([9; 16]))),
         has_joined: true,
+        handover: None,
     };
     dir.write_meta_properties(&properties).expect("written");
     fs.crash();
@@ -103,7 +104,13 @@ fn meta_properties_keep_version_0_until_there_is_an_id() {
     let dir = directory(&fs);
     put(&fs, "/data/meta.properties", b"version=0\nbroker.id=4\n");
     let mut oldest = dir.read_meta_properties().expect("read").expect("there");
-    let nothing_else = MetaProperties { cluster_id: None, node_id: BrokerId(4), directory_id: None, has_joined: false };
+    let nothing_else = MetaProperties {
+        cluster_id: None,
+        node_id: BrokerId(4),
+        directory_id: None,
+        has_joined: false,
+        handover: None,
+    };
     assert_eq!(oldest, nothing_else);
     dir.write_meta_properties(&oldest).expect("written");
     assert_eq!(dir.read_meta_properties().expect("read"), Some(oldest.clone()), "what was read comes back");

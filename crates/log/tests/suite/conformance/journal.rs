@@ -51,7 +51,13 @@ fn open_log(files: &LogDirectory, partition: i32, recovery_point: Offset) -> Res
 }
 
 fn identity() -> MetaProperties {
-    MetaProperties { cluster_id: Some("c".to_owned()), node_id: BrokerId(1), directory_id: None, has_joined: true }
+    MetaProperties {
+        cluster_id: Some("c".to_owned()),
+        node_id: BrokerId(1),
+        directory_id: None,
+        has_joined: true,
+        handover: None,
+    }
 }
 
 fn replay(fs: &MemoryFs) -> Result<LogDirectory, DirectoryError> {

@@ -111,6 +111,7 @@ impl Writer {
             node_id: BrokerId(3),
             directory_id: Some(DirectoryId(Uuid([9; 16]))),
             has_joined: true,
+            handover: None,
         };
         directory.write_meta_properties(&properties).expect("written");
         let path = directory.partition_path(TOPIC, 0);

@@ -269,7 +269,8 @@ pub(crate) fn open(fs: &MemoryFs, clock: &Arc<TestClock>, link: &Arc<Link>) -> S
         let files = LogDirectory::open(Arc::new(fs.clone()), path).unwrap();
         if files.read_meta_properties().unwrap().is_none() {
             let (cluster_id, node_id) = (Some("test".to_owned()), BrokerId(1));
-            let properties = MetaProperties { cluster_id, node_id, directory_id: Some(id), has_joined: true };
+            let properties =
+                MetaProperties { cluster_id, node_id, directory_id: Some(id), has_joined: true, handover: None };
             files.write_meta_properties(&properties).unwrap();
         }
         files

@@ -10,6 +10,8 @@ settings! {
         "Names of the listeners for controllers. Brokers connect to the first."
     CONTROLLER_QUORUM_AUTO_JOIN_ENABLE: bool = "controller.quorum.auto.join.enable", BOOLEAN, "false", AtStart, Live;
         "Lets a new controller become a voter by itself, where controller.quorum.voters is not set."
+    TAKEOVER_WITHOUT: List = "takeover.without", LIST, "", AtStart, Live WhereSet;
+        "Ids of nodes that a takeover from Kafka, or the way back, does not wait for; the same on all controllers."
     CONTROLLER_QUORUM_ELECTION_TIMEOUT_MS: i32 = "controller.quorum.election.timeout.ms", int(0), "1000", AtStart, Idle;
         "How long a controller waits for votes before it starts another election."
     CONTROLLER_QUORUM_ELECTION_BACKOFF_MAX_MS: i32 = "controller.quorum.election.backoff.max.ms",

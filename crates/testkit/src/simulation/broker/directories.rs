@@ -32,6 +32,7 @@ pub(super) fn open(setup: &BrokerSetup, disk: &MemoryFs) -> Result<Vec<(Director
                     node_id,
                     directory_id,
                     has_joined: false,
+                    handover: None,
                 })?;
                 fresh
             }

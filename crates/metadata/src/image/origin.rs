@@ -1,0 +1,21 @@
+use crate::BrokerRegistration;
+
+/// The Kafka cluster that this one has taken over.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct KafkaOrigin {
+    /// Kafka's finalized `metadata.version`.
+    pub metadata_version: i16,
+    /// Kafka's finalized `kraft.version`.
+    pub kraft_version: i16,
+    /// The last epoch of Kafka's metadata log.
+    pub quorum_epoch: i32,
+    /// The version of the first image. It is above all broker epochs that Kafka has given.
+    pub first_version: u64,
+}
+
+impl KafkaOrigin {
+    /// Whether this registration is Kafka's: the broker has not registered since the takeover.
+    pub fn is_source_of(&self, broker: &BrokerRegistration) -> bool {
+        u64::try_from(broker.broker_epoch.0).is_ok_and(|epoch| epoch < self.first_version)
+    }
+}
