@@ -62,7 +62,7 @@ impl BatchBuilder {
         self
     }
 
-    pub(crate) fn control(mut self) -> BatchBuilder {
+    pub fn control(mut self) -> BatchBuilder {
         self.control = true;
         self
     }
