@@ -22,19 +22,28 @@ script() {
 }
 # link TARGET PATH
 link() { mkdir -p "$(dirname "$image/$2")" && ln -s "$1" "$image/$2"; }
+# start PATH COMMAND: a script for one command. It does not start another shell, which would drop some variables.
+start() { script "$1" '#!/bin/sh' "set -- $2 \"\$@\"" '. /usr/local/bin/raftsman'; }
 
-program "$1" usr/local/bin/raftsman
+program "$1" usr/local/lib/raftsman/raftsman
+program "$here/raftsman.sh" usr/local/bin/raftsman
+install -m 644 "$here/variables.sh" "$here/directories.sh" "$image/usr/local/lib/raftsman"
 for file in "$here"/../../bin/kafka-*.sh "$here"/../../bin/zookeeper-*.sh; do
+    tool=$(basename "$file" .sh)
     # Confluent's image has the tools without the ending.
-    for name in "$(basename "$file")" "$(basename "$file" .sh)"; do
-        link raftsman "usr/local/bin/$name"
-        link /usr/local/bin/raftsman "opt/kafka/bin/$name"
-        link /usr/local/bin/raftsman "opt/bitnami/kafka/bin/$name"
+    for name in "$tool.sh" "$tool"; do
+        for folder in usr/local/bin opt/kafka/bin opt/bitnami/kafka/bin; do
+            case $tool in
+                kafka-server-start | kafka-storage | kafka-run-class) start "$folder/$name" "$tool" ;;
+                *) link /usr/local/lib/raftsman/raftsman "$folder/$name" ;;
+            esac
+        done
     done
 done
 
 program "$2" bin/busybox
-for applet in sh awk basename cat chmod chown cp cut date dirname echo env grep head hostname id ls mkdir rm sed sleep tr; do
+for applet in sh awk basename cat chmod chown cp cut date dirname echo env grep head hostname id ln ls mkdir nsenter rm sed sleep \
+    stat tr true; do
     link busybox "bin/$applet"
 done
 link /bin/busybox usr/bin/env
@@ -43,17 +52,17 @@ script bin/bash '#!/bin/busybox sh' 'exec /bin/busybox sh "$@"'
 for name in entrypoint.sh opt/bitnami/scripts/kafka/entrypoint.sh __cacert_entrypoint.sh; do
     program "$here/entrypoint.sh" $name
 done
-for name in etc/kafka/docker/run etc/confluent/docker/run etc/confluent/docker/launch opt/bitnami/scripts/kafka/run.sh; do
-    script $name '#!/bin/sh' 'exec /usr/local/bin/raftsman server "$@"'
+for name in etc/kafka/docker/run etc/confluent/docker/run etc/confluent/docker/launch opt/bitnami/scripts/kafka/run.sh run.sh; do
+    start $name server
 done
-# These prepare a start in the other images. Raftsman reads its variables itself.
+# These prepare a start in the other images. Here the start itself does that.
 for name in etc/confluent/docker/bash-config etc/confluent/docker/configure etc/confluent/docker/ensure \
     opt/bitnami/scripts/kafka/setup.sh; do
     script $name '#!/bin/sh'
 done
 
 # Any user id may write here, as in Kafka's images and on OpenShift.
-for name in var/lib/raftsman tmp etc/kafka/secrets usr/sbin run; do
+for name in var/lib/raftsman tmp etc/kafka/secrets opt/bitnami/kafka/config usr/sbin run; do
     mkdir -p "$image/$name"
     chmod 1777 "$image/$name"
 done

@@ -1,7 +1,9 @@
 //! `docker compose up` on a fresh checkout, with `deploy/Dockerfile` and a builder image that
 //! `builder.sh` makes on this machine. It is one test, because the nodes have fixed ports.
+//! [`start`] tries the image's scripts without Docker.
 
 mod checkout;
+mod start;
 
 use std::net::TcpListener;
 

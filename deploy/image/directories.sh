@@ -1,0 +1,110 @@
+# Finds a node's directories and their owner, for raftsman.sh. Lists of directories have commas, as `log.dirs` has.
+# shellcheck shell=dash disable=SC2154 # raftsman.sh sets $file, $mounted and $overrides
+
+OWN=/var/lib/raftsman
+# The defaults of Bitnami's image, of Confluent's, and of Apache's with and without variables.
+KAFKAS='/bitnami/kafka/data /var/lib/kafka/data /tmp/kafka-logs /tmp/kraft-combined-logs'
+
+# last_value KEY: reads properties from the input.
+last_value() {
+    tr -d '\r' | sed -e '/^[[:space:]]*[#!]/d' -e ':a' -e '/\\$/{N;s/\\\n[[:space:]]*//;ba' -e '}' |
+        sed -n "s/^[[:space:]]*$1[[:space:]=:][[:space:]=:]*//p" | sed -n '$p'
+}
+
+# setting KEY VARIABLE: the value that the node will take, without blanks at commas and without quotation marks.
+setting() {
+    local value
+    value=$(echo "$overrides" | last_value "$1")
+    value=${value:-$(variable "$2")}
+    if [ -z "$value" ] && [ -r "$file" ]; then value=$(last_value "$1" <"$file"); fi
+    echo "$value" | tr -d "\"'" | sed -E 's/[[:space:]]*(,|^|$)[[:space:]]*/\1/g'
+}
+
+# first TEST DIRECTORIES: prints the first one that passes, or fails.
+first() {
+    local IFS=, directory
+    for directory in $2; do
+        if "$1" "$directory"; then echo "$directory" && return; fi
+    done
+    return 1
+}
+any() { first "$@" >/dev/null; }
+exists() { [ -d "$1" ]; }
+# A directory that cannot be entered may have data.
+has_data() { [ -e "$1/meta.properties" ] || { [ -d "$1" ] && [ ! -x "$1" ]; }; }
+is_kafkas() {
+    grep -qs '^version=1+raftsman' "$1/meta.properties" && return
+    set -- "$1"/__cluster_metadata-0/*.log "$1"/__cluster_metadata-0/*.checkpoint
+    for each; do [ -e "$each" ] && return; done
+    return 1
+}
+comes_from_kafka() { any is_kafkas "$directories"; }
+
+# Sets KAFKA_LOG_DIRS unless the user has, and $directories to all directories of the node. Ends the start if the node would begin
+# empty beside Kafka's data.
+choose_directories() {
+    local place
+    if [ "${KAFKA_LOG_DIRS:-$OWN}" = $OWN ] && [ -z "${KAFKA_CFG_LOG_DIRS-}$(echo "$overrides" | last_value log.dirs)" ]; then
+        unset KAFKA_LOG_DIRS
+        choose_log_dirs
+    fi
+    directories=$(setting log.dirs LOG_DIRS),$(setting metadata.log.dir METADATA_LOG_DIR)
+    directories=${directories%,}
+    any has_data "$directories" && return
+    for place in $KAFKAS; do
+        if has_data "$place"; then
+            fail "$place has a node's data, but this node would start empty in $directories: set log.dirs" \
+                "(KAFKA_LOG_DIRS) to $place, or do not mount it"
+        fi
+    done
+}
+
+choose_log_dirs() {
+    local new=$OWN named found='' place
+    for place in /var/lib/kafka/data /bitnami/kafka; do
+        if exists $place; then new=$place/raftsman; fi
+    done
+    named=$(setting log.dirs LOG_DIRS)
+    named=${named:-$(setting log.dir LOG_DIR)}
+    if [ $new != $OWN ] && has_data $new; then
+        for place in $KAFKAS; do
+            has_data "$place" && warn "$place is not used, because this node has data of its own in $new. To take Kafka's data" \
+                "over instead, move $new out of the volume"
+        done
+        export KAFKA_LOG_DIRS=$new
+        return
+    fi
+    for place in $KAFKAS; do
+        if [ -z "$named" ] && has_data "$place"; then found=${found:+$found and }$place; fi
+    done
+    if any has_data "$named"; then found=$named; fi
+    case ,$named, in
+        *,$OWN,*) ;;
+        *) if has_data $OWN; then found=${found:+$found and }$OWN; fi ;;
+    esac
+    case $found:$named in
+        *' and '*:*) fail "$found each have a node's data: set KAFKA_CFG_LOG_DIRS to the one that counts" ;;
+        :*\$\{*) fail "log.dirs in $file has a placeholder: set KAFKA_LOG_DIRS to the directories" ;;
+    esac
+    # A file from outside of containers may name a directory that is on no volume.
+    if [ -n "$named" ] && { [ -n "$mounted" ] || any exists "$named"; }; then new=$named; fi
+    export KAFKA_LOG_DIRS="${found:-$new}"
+}
+
+# Prints USER:GROUP of the node's data, or of the folder in which it will be.
+owner_of_data() {
+    local path
+    path=$(first has_data "$directories")/meta.properties || path=${directories%%,*}
+    while [ ! -e "$path" ]; do path=$(dirname "$path"); done
+    stat -L -c %u:%g "$path"
+}
+
+user_line() { echo "give the container the line user: \"$(owner_of_data)\" (docker run --user $(owner_of_data))"; }
+
+# Appends nothing to a file. That also tells the truth where ACLs decide. The node reports other causes than the user itself.
+require_writable() {
+    local directory name=meta.properties
+    [ "$(owner_of_data | cut -d: -f1)" = "$(id -u)" ] && return
+    directory=$(first has_data "$directories") || { directory=${directories%%,*} name=.lock; }
+    (mkdir -p "$directory" && : >>"$directory/$name") 2>/dev/null || fail "user $(id -u) cannot write $directory: $(user_line)"
+}

@@ -1,0 +1,22 @@
+#!/usr/bin/env bash
+# Runs a command in the files of the image as a container would, with its own mounts, processes and network. Needs root.
+# usage: run-without-docker.sh FOLDER PROGRAM USER:GROUP [NAME=VALUE...] COMMAND...    PROGRAM takes the place of Raftsman's.
+set -euo pipefail
+if [ $$ != 1 ]; then exec unshare --mount --pid --net --uts --fork --kill-child bash "$0" "$@"; fi
+root=$1 program=$2 user=$3
+shift 3
+variables=(PATH=/usr/local/bin:/opt/kafka/bin:/usr/bin:/bin:/usr/sbin KAFKA_LOG_DIRS=/var/lib/raftsman)
+while [[ $1 == *=* ]]; do
+  variables+=("$1")
+  shift
+done
+mkdir -p "$root"/{proc,dev}
+touch "$root/dev/null"
+mount -t proc proc "$root/proc"
+mount --bind /dev/null "$root/dev/null"
+mount --bind "$program" "$root/usr/local/lib/raftsman/raftsman"
+for library in $(ldd "$program" 2>/dev/null | grep -o '/[^ ]*'); do install -D "$library" "$root$library"; done
+ip link set lo up
+hostname node
+echo '127.0.0.1 localhost node' >"$root/etc/hosts"
+exec env -i "${variables[@]}" "$(command -v chroot)" --userspec="$user" "$root" "$@"
