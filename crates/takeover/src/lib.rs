@@ -1,1 +1,19 @@
-//! Takeover.
+//! Takes a cluster over from Apache Kafka, and gives it back. Pure: the crate `server` has the files
+//! and the connections.
+//!
+//! The partitions' files are the same for both, so only the metadata is converted. [`kraft`] reads
+//! Kafka's metadata log and writes its snapshots. [`import`] turns Kafka's metadata into an image,
+//! and [`export`] an image into Kafka's records. [`check_node`] compares a node's settings with what
+//! it was under Kafka. [`agreement`] decides when the nodes may change their directories.
+
+pub mod agreement;
+mod export;
+mod findings;
+mod import;
+pub mod kraft;
+mod node_check;
+
+pub use export::{Export, ExportOptions, export, export_position};
+pub use findings::Findings;
+pub use import::{ImportOptions, import};
+pub use node_check::{NodeFacts, check_node, different_defaults};

@@ -1,0 +1,192 @@
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use raftsman_metadata::{BrokerState, MetadataImage};
+use raftsman_types::{BrokerId, MonotonicTime};
+
+use super::{Direction, Report, Stage};
+use crate::findings::listed;
+use crate::kraft::{KafkaMetadata, Position};
+use crate::node_check::no_authorizer;
+
+/// How long the report of a node that has not claimed its directories counts. Without its process the
+/// lock is gone, and the old side may run there again.
+const READY_FOR: Duration = Duration::from_secs(2);
+
+/// A voter's answer to a report.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Decision {
+    /// Another voter decides. The text says whom this one misses, and may be empty.
+    Defer(String),
+    /// What the deciding voter waits for.
+    Wait(String),
+    /// What stands in the way.
+    Stop(String),
+    Claim,
+    /// All have claimed their directories: the reporting node takes its last step.
+    Commit,
+}
+
+/// The reports that one controller has, with what its own metadata says about the cluster.
+#[derive(Debug)]
+pub struct Meeting {
+    node_id: BrokerId,
+    voters: BTreeSet<BrokerId>,
+    brokers: BTreeSet<BrokerId>,
+    /// What stands in the way if this controller's metadata is the cluster's.
+    obstacle: Option<String>,
+    /// The metadata that is taken over. `None` on the way back.
+    kafka: Option<KafkaMetadata>,
+    own: Report,
+    others: BTreeMap<BrokerId, (Report, MonotonicTime)>,
+}
+
+impl Meeting {
+    /// `image` is this controller's metadata, or what `import` makes of it.
+    pub fn new(
+        own: Report,
+        voters: BTreeSet<BrokerId>,
+        image: &MetadataImage,
+        kafka: Option<KafkaMetadata>,
+        obstacle: Option<String>,
+    ) -> Meeting {
+        // Brokers that were taken out of service are often still registered.
+        let partitions = image.topics.values().flat_map(|topic| topic.partitions.values());
+        let mut brokers: BTreeSet<BrokerId> = partitions.flat_map(|partition| &partition.replicas).copied().collect();
+        brokers.retain(|id| image.broker(*id).is_some());
+        brokers.extend(image.brokers.values().filter(|it| it.state != BrokerState::Fenced).map(|it| it.id));
+        let in_service = kafka.iter().flat_map(|kafka| &kafka.brokers).filter(|(_, broker)| !broker.fenced);
+        brokers.extend(in_service.map(|(id, _)| *id));
+        Meeting { node_id: own.node_id, voters, brokers, obstacle, kafka, own, others: BTreeMap::new() }
+    }
+
+    /// Takes a node's report, which may be this controller's own, and says what that node does next.
+    pub fn hear(&mut self, now: MonotonicTime, report: Report) -> Decision {
+        let (node_id, stage) = (report.node_id, report.stage);
+        if report.cluster_id != self.own.cluster_id {
+            return Decision::Stop(format!(
+                "node {node_id} belongs to cluster {}, but controller {} to cluster {}: check controller.quorum.voters, and \
+                 which directory is mounted",
+                report.cluster_id, self.node_id, self.own.cluster_id
+            ));
+        }
+        if report.direction != self.own.direction {
+            return Decision::Defer(format!("controller {}, which goes the other way", self.node_id));
+        }
+        if node_id == self.node_id {
+            self.own = report;
+        } else if self.required().any(|required| required == node_id) {
+            self.others.insert(node_id, (report, now));
+        }
+        self.others.retain(|_, (report, heard)| report.stage > Stage::Ready || now.since(*heard) <= READY_FOR);
+        self.hindrance().unwrap_or_else(|| self.next_step(node_id, stage))
+    }
+
+    /// The reports of the nodes that are waited for, as far as they are there.
+    pub fn reports(&self) -> impl Iterator<Item = &Report> {
+        [&self.own].into_iter().chain(self.others.values().map(|(report, _)| report))
+    }
+
+    pub fn voter_reports(&self) -> impl Iterator<Item = &Report> {
+        self.reports().filter(|report| self.voters.contains(&report.node_id))
+    }
+
+    /// Whether a voter is Kafka's with another export, or with what Kafka has made of one. Then this
+    /// controller was left out of the way back, and its metadata is outdated.
+    pub fn is_superseded(&self, export: Position) -> bool {
+        let mut returned =
+            self.voter_reports().filter(|report| report.stage == Stage::Done && !report.has_raftsman_log);
+        returned.any(|report| report.position.epoch >= export.epoch && report.position != export)
+    }
+
+    /// The nodes that are waited for.
+    pub fn required(&self) -> impl Iterator<Item = BrokerId> {
+        self.voters.union(&self.brokers).copied().filter(|id| !self.own.without.contains(id))
+    }
+
+    /// Why this controller cannot decide, or not yet.
+    fn hindrance(&self) -> Option<Decision> {
+        let (id, without) = (self.node_id, &self.own.without);
+        if !self.voters.contains(&id) || without.contains(&id) {
+            return Some(Decision::Defer(String::new()));
+        }
+        if self.voters.difference(without).count() * 2 <= self.voters.len() {
+            return Some(Decision::Stop(format!(
+                "takeover.without of controller {id} gives up half of the voters {} or more, and only a majority has all \
+                 metadata: bring more of them back",
+                listed(&self.voters)
+            )));
+        }
+        let missing: Vec<BrokerId> =
+            self.required().filter(|node| *node != id && !self.others.contains_key(node)).collect();
+        let waited_for = match missing.as_slice() {
+            [] => String::new(),
+            [one] => format!("node {one}"),
+            several => format!("nodes {}", listed(several)),
+        };
+        let longest = self.voter_reports().max_by_key(|it| (it.has_raftsman_log, it.position, Reverse(it.node_id)));
+        if longest.is_some_and(|longest| longest.node_id != id) {
+            return Some(Decision::Defer(waited_for));
+        }
+        if !missing.is_empty() {
+            return Some(Decision::Wait(waited_for));
+        }
+        // With different lists, two voters could each give up the other one and decide.
+        if let Some(other) = self.voter_reports().find(|report| report.without != *without) {
+            return Some(Decision::Wait(format!(
+                "controllers {id} and {} to have the same takeover.without",
+                other.node_id
+            )));
+        }
+        self.obstacle.clone().or_else(|| self.reports().find_map(|report| self.objection(report))).map(Decision::Stop)
+    }
+
+    /// Brokers set aside replicas that the metadata does not know, so it must not be older than they are.
+    fn objection(&self, report: &Report) -> Option<String> {
+        let (kafka, node, id) = (self.kafka.as_ref()?, report.node_id, self.node_id);
+        const REMEDY: &str = "put the controllers' newest metadata back";
+        if !kafka.acls.is_empty() && !report.has_authorizer {
+            return Some(no_authorizer(node));
+        }
+        if report.position > kafka.position {
+            return Some(format!(
+                "the metadata of node {node} ends at {}, but that of all voters at {} or before: {REMEDY}",
+                report.position, kafka.position
+            ));
+        }
+        let newer = report.newer_replicas.iter().find(|replica| !kafka.has_reached(replica.at, replica.epoch))?;
+        let (topic_id, partition) = (newer.at.topic_id, newer.at.partition);
+        Some(match kafka.topics.get(&topic_id) {
+            Some(topic) => format!(
+                "{}-{partition} on node {node} has leader epoch {}, which the metadata of controller {id} has not reached: \
+                 {REMEDY}",
+                topic.name, newer.epoch
+            ),
+            None => format!(
+                "node {node} has a folder with topic id {topic_id} in its partition.metadata, which the metadata of \
+                 controller {id} does not know: {REMEDY}, or move the folder away if its topic was deleted"
+            ),
+        })
+    }
+
+    fn next_step(&self, node_id: BrokerId, stage: Stage) -> Decision {
+        let behind = |stage: Stage| listed(self.reports().filter(|it| it.stage < stage).map(|it| it.node_id));
+        let unclaimed = behind(Stage::Claimed);
+        let is_own = node_id == self.node_id;
+        let unfinished = self.others.values().filter(|(it, _)| it.stage < Stage::Done).map(|(it, _)| it.node_id);
+        match (self.own.direction, stage) {
+            (_, Stage::Ready) => Decision::Claim,
+            _ if !unclaimed.is_empty() => Decision::Wait(format!("the directories of node {unclaimed} to be marked")),
+            (Direction::FromKafka, _) if is_own => Decision::Commit,
+            (Direction::FromKafka, _) => Decision::Wait(format!("controller {} to form the cluster", self.node_id)),
+            // The others need this controller's metadata until they have stored it.
+            (Direction::ToKafka, _) => match listed(unfinished) {
+                unfinished if is_own && !unfinished.is_empty() => {
+                    Decision::Wait(format!("node {unfinished} to store Kafka's metadata"))
+                }
+                _ => Decision::Commit,
+            },
+        }
+    }
+}

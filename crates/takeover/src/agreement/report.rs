@@ -1,0 +1,76 @@
+use std::collections::BTreeSet;
+
+use raftsman_types::{BrokerId, DirectoryId, LeaderEpoch, TopicIdPartition};
+
+use crate::kraft::Position;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Direction {
+    FromKafka,
+    ToKafka,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Stage {
+    /// The node has locked its directories and changed nothing.
+    Ready,
+    /// The old side refuses to start on the directories.
+    Claimed,
+    /// On the way back: the directories are Kafka's.
+    Done,
+}
+
+/// A voter of the cluster that is about to be formed.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct FirstMember {
+    pub raft_id: u64,
+    pub directory_id: DirectoryId,
+    pub host: String,
+    pub port: u16,
+}
+
+/// The last leader epoch in a replica's folder.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct ReplicaEpoch {
+    pub at: TopicIdPartition,
+    pub epoch: LeaderEpoch,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Report {
+    pub node_id: BrokerId,
+    pub cluster_id: String,
+    pub direction: Direction,
+    pub stage: Stage,
+    /// Whether `position` is one in Raftsman's metadata log, and not in Kafka's.
+    pub has_raftsman_log: bool,
+    pub position: Position,
+    /// `takeover.without`.
+    pub without: BTreeSet<BrokerId>,
+    /// Set by a controller that has claimed its directories from Kafka.
+    pub member: Option<FirstMember>,
+    pub has_authorizer: bool,
+    /// The value in the node's file.
+    pub min_insync_replicas: Option<i32>,
+    /// Replicas that are ahead of the node's own copy of Kafka's metadata.
+    pub newer_replicas: Vec<ReplicaEpoch>,
+}
+
+impl Report {
+    /// The report of a node that has no metadata.
+    pub fn new(node_id: BrokerId, cluster_id: &str, direction: Direction) -> Report {
+        Report {
+            node_id,
+            cluster_id: cluster_id.to_owned(),
+            direction,
+            stage: Stage::Ready,
+            has_raftsman_log: false,
+            position: Position::default(),
+            without: BTreeSet::new(),
+            member: None,
+            has_authorizer: false,
+            min_insync_replicas: None,
+            newer_replicas: Vec::new(),
+        }
+    }
+}

@@ -1,0 +1,260 @@
+//! Turns an image into one snapshot of Kafka's metadata log.
+
+use bytes::Bytes;
+use raftsman_metadata::{
+    BrokerRegistration, ConfigResource, ConfigResourceType, DelegationToken, MetadataImage, PartitionImage, Settings,
+    features,
+};
+use raftsman_protocol::messages::cluster_metadata_records::*;
+use raftsman_protocol::{EncodeError, Str};
+use raftsman_settings::{node, topic};
+use raftsman_types::{BrokerId, LeaderEpoch, TopicId, WallTime};
+
+use crate::Findings;
+use crate::kraft::{KafkaRecord, Position, Voter, level, write_snapshot};
+
+/// How far the snapshot's epoch is above Kafka's last one. A voter that the takeover gave up may have
+/// been elected in epochs that left nothing in the others' logs.
+const EPOCHS_SKIPPED: i32 = 100_000;
+const SHARE_STATE_TOPIC: &str = "__share_group_state";
+
+/// Feature levels, each with the lowest `metadata.version` of a Kafka that has it.
+const FEATURE_LEVELS: [(&str, i16, i16); 6] = [
+    (features::GROUP_VERSION, 1, level::KAFKA_4),
+    (features::TRANSACTION_VERSION, 1, level::KAFKA_4),
+    (features::ELIGIBLE_LEADER_REPLICAS_VERSION, 1, level::ELIGIBLE_LEADER_REPLICAS),
+    (features::SHARE_VERSION, 1, level::KAFKA_4_1),
+    (features::STREAMS_VERSION, 1, level::KAFKA_4_1),
+    (features::SHARE_VERSION, 2, level::DEAD_LETTERS),
+];
+
+#[derive(Debug, Clone, Copy)]
+pub struct ExportOptions<'a> {
+    /// The voters of a dynamic quorum (KIP-853). Empty if the files name them.
+    pub voters: &'a [Voter],
+    /// Whether `metadata.version` may rise above the original one, if the cluster needs that.
+    pub may_upgrade: bool,
+    pub now: WallTime,
+}
+
+#[derive(Debug, Clone)]
+pub struct Export {
+    pub position: Position,
+    pub metadata_version: i16,
+    pub snapshot: Bytes,
+    pub findings: Findings,
+}
+
+/// Where Kafka's log goes on. Epochs of brokers are offsets there, so it is above the image's version.
+pub fn export_position(image: &MetadataImage) -> Position {
+    let epoch = image.origin.map_or(0, |origin| origin.quorum_epoch).saturating_add(EPOCHS_SKIPPED);
+    Position { epoch: epoch.into(), end_offset: i64::try_from(image.version + 1).unwrap_or(i64::MAX) }
+}
+
+/// The snapshot must not be used if the findings have an obstacle.
+///
+/// # Errors
+/// A text is longer than Kafka's records allow.
+pub fn export(image: &MetadataImage, options: ExportOptions<'_>) -> Result<Export, EncodeError> {
+    let mut findings = Findings::default();
+    let metadata_version = metadata_version(image, options.may_upgrade, &mut findings);
+    let has_directories = metadata_version >= level::DIRECTORIES;
+    let mut records = feature_records(image, metadata_version);
+    for broker in image.brokers.values() {
+        records.push((broker_record(broker, has_directories), if has_directories { 3 } else { 0 }));
+    }
+    for topic in image.topics.values() {
+        records.push((KafkaRecord::Topic(TopicRecord { name: text(&topic.name), topic_id: topic.id.0 }), 0));
+        for (index, partition) in &topic.partitions {
+            records.push((partition_record(topic.id, *index, partition, has_directories), has_directories.into()));
+        }
+    }
+    let producer_ids = ProducerIdsRecord { broker_id: -1, broker_epoch: -1, next_producer_id: image.next_producer_id };
+    let rest = config_records(image, metadata_version, &mut findings).into_iter().chain(access_records(image));
+    records.extend(rest.map(|record| (record, 0)));
+    records.extend((image.next_producer_id > 0).then_some((KafkaRecord::ProducerIds(producer_ids), 0)));
+    let position = export_position(image);
+    let epoch = LeaderEpoch(i32::try_from(position.epoch).unwrap_or(i32::MAX));
+    let snapshot = write_snapshot(epoch, options.now, options.voters, &records)?;
+    Ok(Export { position, metadata_version, snapshot, findings })
+}
+
+/// The level that the cluster had under Kafka, or a higher one if it has come to need that.
+fn metadata_version(image: &MetadataImage, may_upgrade: bool, findings: &mut Findings) -> i16 {
+    let original = image.origin.map_or(level::OURS, |origin| origin.metadata_version);
+    let finalized = FEATURE_LEVELS.iter().filter(|(name, level, _)| image.feature_level(name) >= *level);
+    let mut needs: Vec<(String, i16)> =
+        finalized.map(|(name, level, needed)| (format!("{name}={level}"), *needed)).collect();
+    let contents = [
+        ("SCRAM users", !image.scram_users.is_empty(), level::SCRAM),
+        ("delegation tokens", !image.tokens.is_empty(), level::DELEGATION_TOKENS),
+        ("ACLs for networks", image.acls.iter().any(|(_, acl)| acl.host.contains('/')), level::NETWORKS_IN_ACLS),
+    ];
+    needs.extend(
+        contents.into_iter().filter(|(_, is_there, _)| *is_there).map(|(what, _, needed)| (what.into(), needed)),
+    );
+    needs.retain(|(_, needed)| *needed > original);
+    let Some(needed) = needs.iter().map(|(_, needed)| *needed).max() else { return original };
+    if !may_upgrade {
+        let what: Vec<&str> = needs.iter().map(|(what, _)| what.as_str()).collect();
+        findings.obstacles.push(format!(
+            "the cluster has {}, which Kafka {} lacks: start Raftsman and remove that, or add --newer-kafka on all nodes and \
+             start Kafka {} or later",
+            what.join(", "),
+            level::release(original),
+            level::release(needed)
+        ));
+    }
+    needed
+}
+
+fn feature_records(image: &MetadataImage, metadata_version: i16) -> Vec<(KafkaRecord, i16)> {
+    let is_kafkas = |name: &str| FEATURE_LEVELS.iter().any(|(known, _, _)| *known == name);
+    let others = image.features.iter().map(|(name, level)| (&**name, *level)).filter(|(name, _)| is_kafkas(name));
+    let levels = [(features::METADATA_VERSION, metadata_version)].into_iter().chain(others);
+    let record =
+        |(name, feature_level)| KafkaRecord::FeatureLevel(FeatureLevelRecord { name: text(name), feature_level });
+    levels.map(|level| (record(level), 0)).collect()
+}
+
+/// The features are left out: the broker registers again with Kafka's.
+fn broker_record(broker: &BrokerRegistration, has_directories: bool) -> KafkaRecord {
+    let end_points = broker.listeners.iter().map(|listener| BrokerEndpoint {
+        name: text(&listener.name),
+        host: text(&listener.host),
+        port: listener.port,
+        security_protocol: listener.security_protocol,
+    });
+    KafkaRecord::RegisterBroker(RegisterBrokerRecord {
+        broker_id: broker.id.0,
+        incarnation_id: broker.incarnation.0,
+        broker_epoch: broker.broker_epoch.0,
+        end_points: end_points.collect(),
+        rack: broker.rack.as_deref().map(text),
+        fenced: true,
+        log_dirs: broker.directories.iter().filter(|_| has_directories).map(|id| id.0).collect(),
+        ..RegisterBrokerRecord::default()
+    })
+}
+
+/// Kafka elects from the ISR when a broker is back, so that is never empty. Eligible replicas have all
+/// committed records, too.
+fn partition_record(topic_id: TopicId, index: i32, partition: &PartitionImage, has_directories: bool) -> KafkaRecord {
+    let ids = |list: &[BrokerId]| list.iter().map(|id| id.0).collect::<Vec<_>>();
+    let choices = [&partition.isr[..], &partition.elr, partition.last_known_leader.as_slice()];
+    KafkaRecord::Partition(PartitionRecord {
+        partition_id: index,
+        topic_id: topic_id.0,
+        replicas: ids(&partition.replicas),
+        // If no replica is known to have the records, Kafka's operator has to elect one.
+        isr: choices.into_iter().find(|choice| !choice.is_empty()).map(ids).unwrap_or_default(),
+        removing_replicas: ids(&partition.removing_replicas),
+        adding_replicas: ids(&partition.adding_replicas),
+        leader: -1,
+        leader_epoch: partition.leader_epoch.0.saturating_add(1),
+        partition_epoch: partition.partition_epoch.0.saturating_add(1),
+        directories: partition.directories.iter().filter(|_| has_directories).map(|id| id.0).collect(),
+        ..PartitionRecord::default()
+    })
+}
+
+fn config_records(image: &MetadataImage, metadata_version: i16, findings: &mut Findings) -> Vec<KafkaRecord> {
+    let mut configs = image.configs.clone();
+    let mut change = |resource: ConfigResource, change: &dyn Fn(&mut Settings)| {
+        change(std::sync::Arc::make_mut(configs.entry(resource).or_default()));
+    };
+    if image.topic_by_name(SHARE_STATE_TOPIC).is_some() {
+        // Kafka's records there build on each other, so it must not be compacted.
+        change(ConfigResource::topic(SHARE_STATE_TOPIC), &|settings| {
+            settings.insert(topic::CLEANUP_POLICY.name().into(), "delete".into());
+            settings.insert(topic::RETENTION_MS.name().into(), "-1".into());
+        });
+    }
+    if image.feature_level(features::ELIGIBLE_LEADER_REPLICAS_VERSION) > 0 {
+        // Kafka relies on this value with eligible leader replicas.
+        change(ConfigResource::cluster(), &|settings| {
+            settings.entry(node::MIN_INSYNC_REPLICAS.name().into()).or_insert_with(|| "1".into());
+        });
+    }
+    let (mut records, mut left_out) = (Vec::new(), std::collections::BTreeSet::new());
+    for (resource, settings) in &configs {
+        let is_known = match resource.resource_type {
+            ConfigResourceType::ClientMetrics => metadata_version >= level::CLIENT_METRICS,
+            ConfigResourceType::Group => metadata_version >= level::KAFKA_4,
+            _ => true,
+        };
+        for (key, value) in settings.iter() {
+            if !is_known || is_own(key) {
+                left_out.insert(key);
+                continue;
+            }
+            records.push(KafkaRecord::Config(ConfigRecord {
+                resource_type: resource.resource_type.code(),
+                resource_name: text(&resource.name),
+                name: text(key),
+                value: Some(text(value)),
+            }));
+        }
+    }
+    findings.losses.extend(left_out.iter().map(|key| format!("the setting {key} is left out: this Kafka lacks it")));
+    records
+}
+
+/// Whether a dynamic setting is Raftsman's own.
+fn is_own(key: &str) -> bool {
+    [topic::DURABILITY.name(), node::LOG_DURABILITY.name()].contains(&key) || key.starts_with("balancer.")
+}
+
+fn access_records(image: &MetadataImage) -> impl Iterator<Item = KafkaRecord> {
+    let quotas = image.quotas.iter().map(|((entity, kind), value)| {
+        let parts = entity.parts().into_iter();
+        KafkaRecord::ClientQuota(ClientQuotaRecord {
+            entity: parts
+                .map(|(kind, name)| EntityData { entity_type: kind.into(), entity_name: name.map(Str::from) })
+                .collect(),
+            key: kind.key().into(),
+            value: *value,
+            remove: false,
+        })
+    });
+    let acls = image.acls.iter().map(|(id, acl)| {
+        KafkaRecord::Acl(AccessControlEntryRecord {
+            id,
+            resource_type: acl.resource_type.code(),
+            resource_name: text(&acl.name),
+            pattern_type: acl.pattern_type.code(),
+            principal: text(&acl.principal),
+            host: text(&acl.host),
+            operation: acl.operation.code(),
+            permission_type: acl.permission.code(),
+        })
+    });
+    let users = image.scram_users.iter().map(|((user, mechanism), credential)| {
+        KafkaRecord::ScramCredential(UserScramCredentialRecord {
+            name: text(user),
+            mechanism: *mechanism as i8,
+            salt: credential.salt.clone().into(),
+            stored_key: credential.stored_key.clone().into(),
+            server_key: credential.server_key.clone().into(),
+            iterations: i32::try_from(credential.iterations).unwrap_or(i32::MAX),
+        })
+    });
+    quotas.chain(acls).chain(users).chain(image.tokens.iter().map(|token| token_record(token)))
+}
+
+fn token_record(token: &DelegationToken) -> KafkaRecord {
+    let principal = |user: &str| Str::from(format!("User:{user}"));
+    KafkaRecord::DelegationToken(DelegationTokenRecord {
+        owner: principal(&token.owner),
+        requester: principal(&token.requester),
+        renewers: token.renewers.iter().map(|renewer| principal(renewer)).collect(),
+        issue_timestamp: token.issued.0,
+        max_timestamp: token.max_expires.0,
+        expiration_timestamp: token.expires.0,
+        token_id: text(&token.id),
+    })
+}
+
+fn text(text: &str) -> Str {
+    Str::copy_from(text)
+}

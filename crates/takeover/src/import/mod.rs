@@ -1,0 +1,143 @@
+//! Turns Kafka's metadata into the first image of a cluster.
+
+mod access;
+mod partition;
+mod settings;
+
+use std::sync::Arc;
+
+use raftsman_metadata::{
+    BrokerRegistration, BrokerState, Durability, KafkaOrigin, Listener, MetadataImage, MetadataRecord, features,
+};
+use raftsman_protocol::messages::cluster_metadata_records::RegisterBrokerRecord;
+use raftsman_sasl::TokenKey;
+use raftsman_types::{BrokerEpoch, BrokerId, IncarnationId};
+
+pub(crate) use settings::is_protective;
+
+use crate::Findings;
+use crate::kraft::{KafkaMetadata, level};
+
+/// The states of a migration from ZooKeeper in which that still has a part.
+const MIGRATING: [i8; 2] = [1, 2];
+
+/// What Kafka's metadata log does not have.
+#[derive(Debug, Clone, Copy)]
+pub struct ImportOptions<'a> {
+    pub cluster_id: &'a str,
+    pub token_key: Option<&'a TokenKey>,
+}
+
+/// The image must not be used if the findings have an obstacle.
+pub fn import(kafka: &KafkaMetadata, options: ImportOptions<'_>) -> (MetadataImage, Findings) {
+    let mut import = Import::default();
+    // Epochs of brokers are versions here and offsets in Kafka. They have to keep rising.
+    let epochs = kafka.brokers.values().map(|broker| broker.broker_epoch);
+    let version = epochs.fold(kafka.position.end_offset, i64::max).unsigned_abs() + 1;
+    import.add(MetadataRecord::FormCluster { cluster_id: options.cluster_id.into() });
+    import.add(MetadataRecord::TakeOver(KafkaOrigin {
+        metadata_version: kafka.metadata_version(),
+        kraft_version: kafka.kraft_version,
+        quorum_epoch: i32::try_from(kafka.position.epoch).unwrap_or(i32::MAX),
+        first_version: version,
+    }));
+    import.check_release(kafka);
+    import.add_features(kafka);
+    for broker in kafka.brokers.values() {
+        import.add(MetadataRecord::RegisterBroker(Arc::new(registration(broker))));
+    }
+    for (topic_id, topic) in &kafka.topics {
+        import.add(MetadataRecord::CreateTopic { name: topic.name.as_str().into(), topic_id: *topic_id });
+        for (index, record) in &topic.partitions {
+            let state = Arc::new(partition::convert(record));
+            import.add(MetadataRecord::CreatePartition { topic_id: *topic_id, partition: *index, state });
+        }
+    }
+    import.add_settings(kafka);
+    import.add_access(kafka, options.token_key);
+    import.add(MetadataRecord::AllocateProducerIds {
+        broker: BrokerId::NONE,
+        broker_epoch: BrokerEpoch::NONE,
+        next_producer_id: kafka.next_producer_id,
+    });
+    import.image.version = version;
+    (import.image, import.findings)
+}
+
+#[derive(Default)]
+struct Import {
+    image: MetadataImage,
+    findings: Findings,
+}
+
+impl Import {
+    fn add(&mut self, record: MetadataRecord) {
+        if let Err(broken) = self.image.try_replay_record(&record) {
+            self.refuse(format!("Kafka's metadata contradicts itself ({broken}): mend that under Kafka"));
+        }
+    }
+
+    fn refuse(&mut self, obstacle: String) {
+        self.findings.obstacles.push(obstacle);
+    }
+
+    fn check_release(&mut self, kafka: &KafkaMetadata) {
+        match kafka.metadata_version() {
+            ..level::OLDEST => self.refuse(
+                "the metadata is from before Kafka 3.3, or the cluster has never run: start Kafka 3.3 or later on it, and run \
+                 kafka-features upgrade --metadata 3.3"
+                    .to_owned(),
+            ),
+            level::OLDEST..=level::NEWEST => {}
+            newer => self.refuse(format!(
+                "metadata.version={newer} is from a Kafka after 4.4: take a newer Raftsman, or copy with MirrorMaker 2"
+            )),
+        }
+        let has_zk_broker = kafka.brokers.values().any(|broker| broker.is_migrating_zk_broker);
+        if MIGRATING.contains(&kafka.zk_migration_state) || has_zk_broker {
+            self.refuse("the migration from ZooKeeper is not finished: finalize it under Kafka".to_owned());
+        }
+    }
+
+    /// Levels stay as they are, so that nothing is written that this Kafka could not take back.
+    fn add_features(&mut self, kafka: &KafkaMetadata) {
+        const OWN: [&str; 3] =
+            [features::METADATA_VERSION, features::KRAFT_VERSION, features::RAFTSMAN_METADATA_VERSION];
+        let own = features::FINALIZED_AT_FORMATION.iter().copied().filter(|(name, _)| OWN.contains(name));
+        let kafkas = kafka.features.iter().map(|(name, level)| (name.as_str(), *level));
+        for (name, level) in own.chain(kafkas.filter(|(name, _)| !OWN.contains(name))) {
+            if features::levels(features::SUPPORTED, name).contains(&level) {
+                self.add(MetadataRecord::SetFeatureLevel { name: name.into(), level });
+            } else {
+                self.refuse(format!(
+                    "the feature {name}={level} is not supported: lower it with kafka-features, or copy with MirrorMaker 2"
+                ));
+            }
+        }
+    }
+}
+
+/// The broker can only come back as Raftsman, so it has our features.
+fn registration(broker: &RegisterBrokerRecord) -> BrokerRegistration {
+    let listeners = broker.end_points.iter().map(|endpoint| Listener {
+        name: endpoint.name.as_str().into(),
+        host: endpoint.host.as_str().into(),
+        port: endpoint.port,
+        security_protocol: endpoint.security_protocol,
+    });
+    BrokerRegistration {
+        id: BrokerId(broker.broker_id),
+        broker_epoch: BrokerEpoch(broker.broker_epoch),
+        incarnation: IncarnationId(broker.incarnation_id),
+        listeners: listeners.collect(),
+        inter_broker_listener: broker.end_points.first().map_or("", |first| &first.name).into(),
+        rack: broker.rack.as_deref().map(Arc::from),
+        directories: broker.log_dirs.iter().filter_map(|id| partition::directory(*id)).collect(),
+        offline_directories: Vec::new(),
+        state: BrokerState::Fenced,
+        features: features::supported(),
+        boot_id: "".into(),
+        log_durability: Durability::default(),
+        is_cordoned: false,
+    }
+}

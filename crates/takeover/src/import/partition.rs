@@ -1,0 +1,42 @@
+use raftsman_metadata::{Durability, PartitionImage, RecoveryState};
+use raftsman_protocol::messages::cluster_metadata_records::PartitionRecord;
+use raftsman_types::{BrokerId, DirectoryId, LeaderEpoch, PartitionEpoch, Uuid};
+
+/// Directory ids below this are states and not directories (KIP-858).
+const RESERVED_DIRECTORIES: u128 = 100;
+/// The state of a replica whose directory has failed.
+const LOST: u128 = 2;
+
+/// All brokers are down, so there is no leader, and whoever was in sync is eligible. Brokers leave
+/// that list when they register and may have lost records.
+pub(super) fn convert(record: &PartitionRecord) -> PartitionImage {
+    let ids = |list: &[i32]| list.iter().copied().map(BrokerId).collect::<Vec<_>>();
+    let mut directories = record.directories.clone();
+    if directories.len() != record.replicas.len() {
+        directories = vec![Uuid::ZERO; record.replicas.len()];
+    }
+    let placed = record.replicas.iter().copied().zip(&directories);
+    let whole: Vec<i32> = placed.filter(|(_, id)| u128::from_be_bytes(id.0) != LOST).map(|(id, _)| id).collect();
+    let eligible = record.eligible_leader_replicas.as_deref().unwrap_or_default();
+    let has_everything = |id: &i32| record.isr.contains(id) || eligible.contains(id);
+    let last_known = record.last_known_elr.iter().flatten();
+    let last_leader = [&record.leader].into_iter().chain(&record.isr).chain(last_known).chain(eligible);
+    PartitionImage {
+        replicas: ids(&record.replicas),
+        directories: directories.iter().map(|id| directory(*id).unwrap_or(DirectoryId::ZERO)).collect(),
+        adding_replicas: ids(&record.adding_replicas),
+        removing_replicas: ids(&record.removing_replicas),
+        isr: Vec::new(),
+        elr: whole.iter().copied().filter(has_everything).map(BrokerId).collect(),
+        last_known_leader: last_leader.copied().find(|id| record.replicas.contains(id)).map(BrokerId),
+        leader: None,
+        leader_epoch: LeaderEpoch(record.leader_epoch.saturating_add(1)),
+        partition_epoch: PartitionEpoch(record.partition_epoch.saturating_add(1)),
+        recovery_state: RecoveryState::Recovered,
+        durability: Durability::default(),
+    }
+}
+
+pub(super) fn directory(id: Uuid) -> Option<DirectoryId> {
+    (u128::from_be_bytes(id.0) >= RESERVED_DIRECTORIES).then_some(DirectoryId(id))
+}

@@ -1,0 +1,115 @@
+//! Dynamic settings. Unknown ones are kept, so that Kafka gets them back.
+
+use std::collections::BTreeMap;
+
+use raftsman_metadata::{ConfigResource, ConfigResourceType, MetadataRecord};
+use raftsman_settings::{
+    BrokerConfigScope, ConfigKey, DynamicBrokerConfig, GroupSettings, InvalidConfig, MetricsSubscription, TopicConfig,
+    node, topic,
+};
+
+use super::Import;
+use crate::findings::listed;
+use crate::kraft::KafkaMetadata;
+
+/// Kafka 3 allows smaller values. Nothing is lost with the defaults.
+const SIZES: [&str; 2] = [topic::SEGMENT_BYTES.name(), topic::SEGMENT_INDEX_BYTES.name()];
+
+/// What becomes of a setting, if it does not simply work.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Fate {
+    WithoutEffect,
+    LeftOut,
+    Tiered,
+    Refused,
+}
+
+/// Whether a broker's setting decides who may connect, or what an acknowledgement means.
+pub(crate) fn is_protective(key: &str) -> bool {
+    let words = ["ssl", "sasl", "listeners", "security", "principal"];
+    key.split('.').any(|word| words.contains(&word)) || key == node::MIN_INSYNC_REPLICAS.name()
+}
+
+impl Import {
+    pub(super) fn add_settings(&mut self, kafka: &KafkaMetadata) {
+        let mut affected: BTreeMap<(Fate, &str, String), Vec<String>> = BTreeMap::new();
+        for ((code, name), settings) in &kafka.configs {
+            let Some(resource_type) = ConfigResourceType::from_code(*code) else {
+                self.findings.losses.push(format!("the settings of {name}, a resource of the unknown type {code}"));
+                continue;
+            };
+            let resource = ConfigResource { resource_type, name: name.as_str().into() };
+            for (key, value) in settings {
+                let fate = fate(&resource, key, value);
+                if fate.as_ref().is_none_or(|(fate, _)| *fate == Fate::WithoutEffect) {
+                    let (key, value) = (key.as_str().into(), Some(value.as_str().into()));
+                    self.add(MetadataRecord::SetConfig { resource: resource.clone(), key, value });
+                }
+                if let Some((fate, why)) = fate {
+                    affected.entry((fate, key, why)).or_default().push(named(&resource));
+                }
+            }
+        }
+        for ((fate, key, why), resources) in affected {
+            let (resources, losses) = (listed(resources), &mut self.findings.losses);
+            match fate {
+                Fate::WithoutEffect => losses.push(format!("{key} of {resources} is kept, but has no effect")),
+                Fate::LeftOut => losses.push(format!("{key} of {resources} is left out: {why}")),
+                Fate::Tiered => self.refuse(format!(
+                    "tiered storage is on for {resources}, and the remote records could not be read: turn it off under \
+                     Kafka, or copy with MirrorMaker 2"
+                )),
+                Fate::Refused => {
+                    self.refuse(format!("{key} of {resources} cannot come along ({why}): change it under Kafka"))
+                }
+            }
+        }
+    }
+}
+
+/// The texts never have the value of a broker's setting, which may be a password.
+fn fate(resource: &ConfigResource, key: &str, value: &str) -> Option<(Fate, String)> {
+    let (known, checked) = match resource.resource_type {
+        ConfigResourceType::Topic => (TopicConfig::key(key), TopicConfig::validate(key, value)),
+        ConfigResourceType::Group => (GroupSettings::key(key), GroupSettings::validate(key, value)),
+        ConfigResourceType::ClientMetrics => (MetricsSubscription::key(key), MetricsSubscription::validate(key, value)),
+        ConfigResourceType::Broker | ConfigResourceType::BrokerLogger => return fate_on_broker(resource, key, value),
+    };
+    match (known, checked) {
+        (Some(known), Ok(())) if known.has_effect => None,
+        (None, _) | (_, Ok(())) => Some((Fate::WithoutEffect, String::new())),
+        _ if key == topic::REMOTE_STORAGE_ENABLE.name() => Some((Fate::Tiered, String::new())),
+        (_, Err(error)) if resource.resource_type == ConfigResourceType::Topic && !SIZES.contains(&key) => {
+            Some((Fate::Refused, error.to_string()))
+        }
+        (_, Err(error)) => Some((Fate::LeftOut, error.to_string())),
+    }
+}
+
+/// `check_node` makes sure that the file has the protective settings that are left out.
+fn fate_on_broker(resource: &ConfigResource, key: &str, value: &str) -> Option<(Fate, String)> {
+    let scope = if resource.name.is_empty() { BrokerConfigScope::Cluster } else { BrokerConfigScope::Broker };
+    match DynamicBrokerConfig::validate(key, value, scope) {
+        Ok(()) => {
+            let known = ConfigKey::overridden(key).or_else(|| ConfigKey::of_node(key));
+            known.is_none_or(|known| !known.has_effect).then(|| (Fate::WithoutEffect, String::new()))
+        }
+        Err(error @ InvalidConfig::MissingProtection { .. }) => Some((Fate::Refused, error.to_string())),
+        Err(InvalidConfig::InvalidValue { reason, .. }) if key.contains("retention") || key.contains("cleanup") => {
+            Some((Fate::Refused, reason))
+        }
+        Err(InvalidConfig::InvalidValue { reason, .. }) => Some((Fate::LeftOut, reason)),
+        Err(_) => Some((Fate::LeftOut, "only server.properties can set it".to_owned())),
+    }
+}
+
+fn named(resource: &ConfigResource) -> String {
+    let name = &resource.name;
+    match resource.resource_type {
+        ConfigResourceType::Topic => format!("topic {name}"),
+        ConfigResourceType::Group => format!("group {name}"),
+        ConfigResourceType::ClientMetrics => format!("subscription {name}"),
+        _ if name.is_empty() => "all brokers".to_owned(),
+        _ => format!("broker {name}"),
+    }
+}

@@ -1,0 +1,124 @@
+use raftsman_protocol::messages::cluster_metadata_records::RegisterBrokerRecord;
+use raftsman_takeover::agreement::{Decision, Direction, Meeting, ReplicaEpoch, Report, Stage};
+use raftsman_takeover::kraft::{KafkaMetadata, KafkaRecord, Position};
+use raftsman_types::{BrokerId, LeaderEpoch, MonotonicTime, TopicId, TopicIdPartition, Uuid};
+
+use crate::support::*;
+
+const NOW: MonotonicTime = MonotonicTime::from_millis(0);
+const LATER: MonotonicTime = MonotonicTime::from_millis(60_000);
+
+/// Node 1 is as far as [`kafka`], and the others are behind.
+fn report(node: i32, stage: Stage) -> Report {
+    let position = Position { epoch: 4, end_offset: 101 - i64::from(node) };
+    Report { stage, position, ..Report::new(BrokerId(node), "c", Direction::FromKafka) }
+}
+
+/// Voters are 1, 5 and 6, and brokers 1 to 3.
+fn meeting(own: Report, kafka: &KafkaMetadata) -> Meeting {
+    let taken_over = (own.direction == Direction::FromKafka).then(|| kafka.clone());
+    Meeting::new(own, [1, 5, 6].map(BrokerId).into(), &imported(kafka).0, taken_over, None)
+}
+
+/// The answer to the last report.
+fn hear(meeting: &mut Meeting, reports: impl IntoIterator<Item = Report>) -> Decision {
+    reports.into_iter().map(|report| meeting.hear(NOW, report)).fold(None, |_, decision| Some(decision)).unwrap()
+}
+
+fn all(stage: Stage) -> [Report; 5] {
+    [2, 3, 5, 6, 1].map(|node| report(node, stage))
+}
+
+#[test]
+fn all_claim_when_all_are_there_and_one_commits_when_all_have() {
+    let retired = RegisterBrokerRecord { broker_id: 9, fenced: true, ..RegisterBrokerRecord::default() };
+    let mut meeting = meeting(report(1, Stage::Ready), &kafka([KafkaRecord::RegisterBroker(retired)]));
+    assert_eq!(meeting.hear(NOW, report(2, Stage::Ready)), Decision::Wait("nodes 3, 5, 6".into()));
+    assert_eq!(hear(&mut meeting, all(Stage::Ready)), Decision::Claim);
+    let waiting = hear(&mut meeting, [2, 5, 6, 1].map(|node| report(node, Stage::Claimed)));
+    assert_eq!(waiting, Decision::Wait("the directories of node 3 to be marked".into()));
+    assert_eq!(meeting.hear(LATER, report(1, Stage::Claimed)), Decision::Wait("node 3".into()), "Kafka may run there");
+    assert_eq!(
+        meeting.hear(LATER, report(3, Stage::Claimed)),
+        Decision::Wait("controller 1 to form the cluster".into())
+    );
+    assert_eq!(meeting.hear(LATER, report(1, Stage::Claimed)), Decision::Commit);
+}
+
+#[test]
+fn of_all_orders_of_logs_exactly_one_voter_decides() {
+    let positions = [(3, 100), (4, 90), (4, 100)].map(|(epoch, end_offset)| Position { epoch, end_offset });
+    for choice in 0..27 {
+        let ends = [choice % 3, choice / 3 % 3, choice / 9].map(|index| positions[index]);
+        let voters: Vec<Report> = [1, 5, 6]
+            .into_iter()
+            .zip(ends)
+            .map(|(node, position)| Report { position, ..report(node, Stage::Claimed) })
+            .collect();
+        let commits = |own: &&Report| {
+            let brokers = [2, 3].map(|node| Report { position: Position::default(), ..report(node, Stage::Claimed) });
+            let mut meeting = meeting((*own).clone(), &KafkaMetadata { position: own.position, ..kafka([]) });
+            hear(&mut meeting, brokers.into_iter().chain(voters.clone()).chain([(*own).clone()])) == Decision::Commit
+        };
+        let deciding: Vec<Position> = voters.iter().filter(commits).map(|own| own.position).collect();
+        assert_eq!(deciding, [ends.into_iter().max().unwrap()], "{ends:?}");
+    }
+}
+
+#[test]
+fn a_minority_can_be_given_up_if_all_voters_say_so() {
+    let without =
+        |report: Report, ids: &[i32]| Report { without: ids.iter().copied().map(BrokerId).collect(), ..report };
+    let own = without(report(1, Stage::Ready), &[3, 6]);
+    let mut meeting = meeting(own.clone(), &kafka([]));
+    let differing = hear(&mut meeting, [report(2, Stage::Ready), report(5, Stage::Ready)]);
+    assert_eq!(differing, Decision::Wait("controllers 1 and 5 to have the same takeover.without".into()));
+    assert_eq!(meeting.hear(NOW, without(report(5, Stage::Ready), &[3, 6])), Decision::Claim);
+    assert!(matches!(meeting.hear(NOW, without(own, &[5, 6])), Decision::Stop(text) if text.contains("majority")));
+}
+
+#[test]
+fn a_node_that_is_ahead_of_all_voters_or_open_stops_everything() {
+    let replica = |topic_id, epoch| {
+        let at = TopicIdPartition { topic_id: TopicId(topic_id), partition: 0 };
+        Report { newer_replicas: vec![ReplicaEpoch { at, epoch: LeaderEpoch(epoch) }], ..report(2, Stage::Ready) }
+    };
+    for (odd, words) in [
+        (replica(ORDERS, 5), None),
+        (replica(ORDERS, 6), Some("orders-0 on node 2 has leader epoch 6")),
+        (replica(Uuid([8; 16]), 0), Some("does not know")),
+        (
+            Report { position: Position { epoch: 5, end_offset: 1 }, ..report(2, Stage::Ready) },
+            Some("the metadata of node 2 ends at"),
+        ),
+        (Report { cluster_id: "d".into(), ..report(2, Stage::Ready) }, Some("belongs to cluster d")),
+    ] {
+        let decision =
+            hear(&mut meeting(report(1, Stage::Ready), &kafka([])), all(Stage::Ready).into_iter().chain([odd]));
+        match words {
+            Some(words) => assert!(matches!(&decision, Decision::Stop(text) if text.contains(words)), "{decision:?}"),
+            None => assert_eq!(decision, Decision::Claim),
+        }
+    }
+    let reports = all(Stage::Ready).map(|report| Report { has_authorizer: report.node_id.0 != 3, ..report });
+    let decision = hear(&mut meeting(report(1, Stage::Ready), &kafka([acl(3)])), reports);
+    assert!(matches!(&decision, Decision::Stop(text) if text.contains("node 3 has no authorizer")), "{decision:?}");
+}
+
+#[test]
+fn on_the_way_back_the_voter_with_raftsmans_log_decides_and_finishes_last() {
+    let back = |node, stage| Report { direction: Direction::ToKafka, ..report(node, stage) };
+    let own = Report { has_raftsman_log: true, position: Position::default(), ..back(1, Stage::Claimed) };
+    let mut meeting = meeting(own.clone(), &kafka([]));
+    assert_eq!(hear(&mut meeting, [2, 3, 5, 6].map(|node| back(node, Stage::Claimed))), Decision::Commit);
+    hear(&mut meeting, [2, 5, 6].map(|node| back(node, Stage::Done)));
+    assert_eq!(meeting.hear(NOW, own.clone()), Decision::Wait("node 3 to store Kafka's metadata".into()));
+    assert_eq!(hear(&mut meeting, [back(3, Stage::Done), own]), Decision::Commit);
+    assert!(matches!(meeting.hear(NOW, report(2, Stage::Ready)), Decision::Defer(_)), "it goes the other way");
+
+    let export = Position { epoch: 100_004, end_offset: 500 };
+    meeting.hear(NOW, Report { position: export, ..back(5, Stage::Done) });
+    assert!(!meeting.is_superseded(export));
+    meeting.hear(NOW, Report { position: Position { epoch: 100_005, end_offset: 501 }, ..back(5, Stage::Done) });
+    assert!(meeting.is_superseded(export));
+}

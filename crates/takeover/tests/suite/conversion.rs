@@ -1,0 +1,194 @@
+use raftsman_metadata::{ConfigResource, MetadataImage, MetadataRecord, PartitionImage, StaticSettings};
+use raftsman_protocol::messages::cluster_metadata_records::*;
+use raftsman_takeover::kraft::{KafkaMetadata, KafkaRecord, LogReader};
+use raftsman_takeover::{Export, ExportOptions, NodeFacts, check_node, export};
+use raftsman_types::{BrokerId, DirectoryId, TopicId, Uuid, WallTime};
+
+use crate::support::*;
+
+fn orders(further: impl IntoIterator<Item = KafkaRecord>) -> PartitionImage {
+    let (image, findings) = imported(&kafka(further));
+    assert_eq!(findings.obstacles, Vec::<String>::new());
+    PartitionImage::clone(image.topic_by_name("orders").unwrap().partition(0).unwrap())
+}
+
+fn exported(image: &MetadataImage, may_upgrade: bool) -> (Export, KafkaMetadata) {
+    let export = export(image, ExportOptions { voters: &[], may_upgrade, now: WallTime(0) }).unwrap();
+    let mut reader = LogReader::default();
+    reader.read_snapshot(export.position, &export.snapshot[..]).unwrap();
+    (export, reader.finish())
+}
+
+fn ids<const N: usize>(ids: [i32; N]) -> Vec<BrokerId> {
+    ids.map(BrokerId).into()
+}
+
+#[test]
+fn epochs_go_on_above_kafkas() {
+    let same_leader = change(PartitionChangeRecord { leader: 1, ..Default::default() });
+    let smaller_isr = change(PartitionChangeRecord { isr: Some(vec![1, 3]), ..Default::default() });
+    let partition = orders([same_leader, smaller_isr]);
+    assert_eq!((partition.leader_epoch.0, partition.partition_epoch.0), (7, 11));
+    assert_eq!((partition.leader, partition.last_known_leader), (None, Some(BrokerId(1))));
+    assert_eq!((partition.isr, partition.elr), (Vec::new(), ids([1, 3])));
+    let (image, _) = imported(&kafka([]));
+    assert_eq!(image.version, 101);
+    assert!(
+        image.brokers.values().all(|broker| image.origin.unwrap().is_source_of(broker) && !image.is_active(broker.id))
+    );
+}
+
+#[test]
+fn eligible_replicas_stay_so_unless_cleared_or_lost() {
+    let (lost, disk) = (Uuid(2u128.to_be_bytes()), Uuid([5; 16]));
+    let offline = change(PartitionChangeRecord {
+        leader: -1,
+        isr: Some(Vec::new()),
+        eligible_leader_replicas: Some(vec![2, 3]),
+        last_known_elr: Some(vec![3]),
+        directories: Some(vec![disk, lost, Uuid(1u128.to_be_bytes())]),
+        ..Default::default()
+    });
+    let partition = orders([offline.clone()]);
+    assert_eq!((partition.elr, partition.last_known_leader), (ids([3]), Some(BrokerId(3))));
+    assert_eq!(partition.directories, [DirectoryId(disk), DirectoryId::ZERO, DirectoryId::ZERO]);
+    let clear = |name: &'static str| KafkaRecord::ClearElr(ClearElrRecord { topic_name: name.into() });
+    assert_eq!(orders([offline.clone(), clear("other")]).elr, ids([3]));
+    assert_eq!(orders([offline, clear("")]).elr, ids([]));
+}
+
+#[test]
+fn a_deleted_topic_takes_its_settings_along() {
+    let removal = KafkaRecord::RemoveTopic(RemoveTopicRecord { topic_id: ORDERS });
+    let (image, _) =
+        imported(&kafka([config(2, "orders", "retention.ms", "1"), removal, topic("orders", Uuid([8; 16]))]));
+    assert!(image.configs.is_empty());
+}
+
+#[test]
+fn obstacles_name_their_remedies() {
+    let migrating = KafkaRecord::ZkMigrationState(ZkMigrationStateRecord { zk_migration_state: 1 });
+    for (record, words) in [
+        (feature("metadata.version", 34), "after 4.4"),
+        (feature("metadata.version", 3), "before Kafka 3.3"),
+        (feature("transaction.version", 3), "transaction.version=3 is not supported"),
+        (migrating, "finalize it"),
+        (acl(99), "remove it with kafka-acls"),
+        (config(2, "orders", "remote.storage.enable", "true"), "tiered storage is on for topic orders"),
+        (config(2, "orders", "cleanup.policy", "archive"), "cleanup.policy of topic orders cannot come along"),
+        (config(4, "1", "listener.name.a.principal.builder.class", "org.Mine"), "of broker 1 cannot come along"),
+        (change(PartitionChangeRecord { replicas: Some(Vec::new()), ..Default::default() }), "has no replicas"),
+    ] {
+        assert_one(&imported(&kafka([record])).1.obstacles, words);
+    }
+}
+
+#[test]
+fn settings_that_do_not_work_are_named_and_never_spoil_the_others() {
+    for (record, words, is_kept) in [
+        (config(2, "orders", "of.a.plugin", "1"), "of.a.plugin of topic orders is kept, but has no effect", true),
+        (config(2, "orders", "segment.bytes", "1000"), "segment.bytes of topic orders is left out", false),
+        (config(4, "", "log.segment.bytes", "1000"), "log.segment.bytes of all brokers is left out", false),
+        (
+            config(4, "1", "listener.name.a.plain.sasl.jaas.config", "hunter2"),
+            "only server.properties can set it",
+            false,
+        ),
+    ] {
+        let (image, findings) = imported(&kafka([record]));
+        assert_one(&findings.losses, words);
+        assert_eq!((findings.obstacles.len(), !image.configs.is_empty()), (0, is_kept), "{words}");
+        assert!(!findings.losses[0].contains("hunter2"));
+        image.topic_config("orders", Some(BrokerId(1)), &StaticSettings::new()).unwrap();
+    }
+}
+
+#[test]
+fn a_node_may_not_be_more_open_than_it_was() {
+    let file = StaticSettings::from([("listener.name.a.ssl.client.auth".to_owned(), "required".to_owned())]);
+    let same = NodeFacts {
+        node_id: BrokerId(1),
+        is_broker: true,
+        has_authorizer: false,
+        listeners: vec![("CLIENTS", 2), ("NEW", 1)],
+        directories: Vec::new(),
+        file: &file,
+    };
+    let in_the_file = config(4, "1", "listener.name.a.ssl.client.auth", "required");
+    assert_eq!(check_node(&kafka([in_the_file]), &same).obstacles, Vec::<String>::new());
+    for (listener, words) in
+        [(("CLIENTS", 1), "would be SSL, but under Kafka it was SASL_PLAINTEXT"), (("NEW", 0), "all listeners")]
+    {
+        assert_one(&check_node(&kafka([]), &NodeFacts { listeners: vec![listener], ..same.clone() }).obstacles, words);
+    }
+    let second_disk = BrokerRegistrationChangeRecord { broker_id: 1, log_dirs: vec![ORDERS], ..Default::default() };
+    for (record, words) in [
+        (acl(3), "has no authorizer"),
+        (config(4, "1", "listener.name.b.ssl.client.auth", "required"), "write the same into server.properties"),
+        (config(4, "1", "min.insync.replicas", "2"), "write the same into server.properties"),
+        (KafkaRecord::BrokerChange(second_disk), "is not in log.dirs"),
+    ] {
+        assert_one(&check_node(&kafka([record]), &same).obstacles, words);
+    }
+}
+
+#[test]
+fn kafka_gets_back_what_it_had() {
+    let entity = vec![EntityData { entity_type: "user".into(), entity_name: None }];
+    let before = kafka([
+        acl(3),
+        config(2, "orders", "retention.ms", "1"),
+        config(2, "orders", "of.a.plugin", "1"),
+        KafkaRecord::ClientQuota(ClientQuotaRecord {
+            entity,
+            key: "producer_byte_rate".into(),
+            value: 5.0,
+            remove: false,
+        }),
+        KafkaRecord::ProducerIds(ProducerIdsRecord { next_producer_id: 3000, ..Default::default() }),
+        KafkaRecord::ScramCredential(UserScramCredentialRecord {
+            name: "ann".into(),
+            mechanism: 2,
+            salt: "salt".into(),
+            stored_key: "stored".into(),
+            server_key: "server".into(),
+            iterations: 4096,
+        }),
+        KafkaRecord::DelegationToken(DelegationTokenRecord {
+            owner: "User:ann".into(),
+            requester: "User:bob".into(),
+            renewers: vec!["User:cy".into()],
+            issue_timestamp: 1,
+            max_timestamp: 3,
+            expiration_timestamp: 2,
+            token_id: "id".into(),
+        }),
+        change(PartitionChangeRecord { isr: Some(vec![1, 2]), adding_replicas: Some(vec![3]), ..Default::default() }),
+    ]);
+    let (mut image, _) = imported(&before);
+    let (resource, value) = (ConfigResource::topic("orders"), Some("written".into()));
+    image.replay_record(&MetadataRecord::SetConfig { resource, key: "durability".into(), value });
+    let (export, after) = exported(&image, false);
+    assert_one(&export.findings.losses, "durability");
+    assert!(after.position.epoch > before.position.epoch && after.position.end_offset > 101);
+    assert!(after.brokers.values().map(|it| (it.broker_epoch, it.fenced)).eq([(11, true), (12, true), (13, true)]));
+    let partition = &after.topics[&TopicId(ORDERS)].partitions[&0];
+    assert_eq!((&partition.isr[..], &partition.adding_replicas[..]), (&[1, 2][..], &[3][..]));
+    assert_eq!((partition.leader, partition.leader_epoch), (-1, 7));
+    let rest = |kafka| KafkaMetadata {
+        position: before.position,
+        brokers: Default::default(),
+        topics: Default::default(),
+        ..kafka
+    };
+    assert_eq!(rest(after), rest(before.clone()));
+}
+
+#[test]
+fn what_kafka_would_not_understand_needs_a_newer_one() {
+    let (mut image, _) = imported(&kafka([]));
+    image.replay_record(&MetadataRecord::SetFeatureLevel { name: "group.version".into(), level: 1 });
+    assert_one(&exported(&image, false).0.findings.obstacles, "group.version=1, which Kafka 3.9 lacks");
+    let (export, kafka) = exported(&image, true);
+    assert_eq!((export.findings.obstacles.len(), kafka.metadata_version(), kafka.features.len()), (0, 22, 2));
+}

@@ -1,0 +1,4 @@
+mod agreement;
+mod conversion;
+mod reading;
+mod support;
