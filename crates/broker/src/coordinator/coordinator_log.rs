@@ -7,8 +7,8 @@ use raftsman_types::{LeaderEpoch, Offset, TopicIdPartition};
 use tokio::time::Instant;
 
 use raftsman_replica::{
-    Acks, AppendError, AppendOrigin, Appended, FetchError, FetchRead, Fetched, Isolation, PartitionState,
-    ReplicaManager, TransactionMarker,
+    Acks, AppendError, AppendOrigin, Appended, DeleteRecordsError, FetchError, FetchRead, Fetched, Isolation,
+    PartitionState, ReplicaManager, TransactionMarker,
 };
 
 /// What coordinators need of the replicas on this broker. Tests have their own.
@@ -42,6 +42,9 @@ pub(crate) trait CoordinatorLog: Send + Sync + 'static {
         from: Offset,
         max_bytes: usize,
     ) -> Result<Fetched, FetchError>;
+
+    /// Deletes the committed records below an offset.
+    fn delete_before(&self, at: TopicIdPartition, offset: Offset) -> Result<(), DeleteRecordsError>;
 
     /// The partition as it is now.
     fn state(&self, at: TopicIdPartition) -> Option<PartitionState>;
@@ -101,6 +104,10 @@ impl CoordinatorLog for ReplicaManager {
             isolation: Isolation::ReadUncommitted,
         };
         self.fetch(at, read)
+    }
+
+    fn delete_before(&self, at: TopicIdPartition, offset: Offset) -> Result<(), DeleteRecordsError> {
+        self.delete_records(at, offset).map(drop)
     }
 
     fn state(&self, at: TopicIdPartition) -> Option<PartitionState> {

@@ -2,7 +2,10 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use raftsman_coordinator::runtime::{Machine, Record, Stored, TransactionEnd};
+use raftsman_coordinator::groups::Groups;
+use raftsman_coordinator::runtime::{Machine, Record, RecordError, Stored, TransactionEnd};
+use raftsman_coordinator::share_state::ShareState;
+use raftsman_coordinator::transactions::Transactions;
 use raftsman_records::{BatchError, ControlRecordType, RecordBatch, split_batches};
 use raftsman_types::{LeaderEpoch, Offset, TopicIdPartition};
 
@@ -133,6 +136,21 @@ pub(super) fn read_all<M: Machine>(
     Ok(replayer.finish())
 }
 
+/// Checks that the coordinator of an internal topic understands a record, as loading would read it.
+///
+/// # Errors
+/// The reason why loading would leave the record out.
+pub fn is_readable(topic: &str, key: &[u8], value: Option<&[u8]>) -> Result<(), String> {
+    let (key, value) = (Bytes::copy_from_slice(key), value.map(Bytes::copy_from_slice));
+    let decoded = match topic {
+        Groups::TOPIC => <Groups as Machine>::Record::decode(key, value).map(drop),
+        Transactions::TOPIC => <Transactions as Machine>::Record::decode(key, value).map(drop),
+        ShareState::TOPIC => <ShareState as Machine>::Record::decode(key, value).map(drop),
+        _ => return Err(format!("{topic} is not the topic of a coordinator")),
+    };
+    decoded.map_err(|error| error.to_string())
+}
+
 /// Replays a log into a machine's state.
 struct Replayer<M: Machine> {
     stored: Stored<M>,
@@ -159,7 +177,8 @@ impl<M: Machine> Replayer<M> {
             let Some(key) = record.key else { continue };
             let decoded = match M::Record::decode(key, record.value) {
                 Ok(Some(decoded)) => decoded,
-                Ok(None) => {
+                Ok(None) => continue,
+                Err(RecordError::UnknownType(_)) => {
                     self.unknown += 1;
                     continue;
                 }

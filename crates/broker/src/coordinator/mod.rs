@@ -16,6 +16,7 @@ mod loader;
 mod markers;
 mod moves;
 mod overview;
+mod pruning;
 mod runtime;
 mod service;
 mod shard_driver;
@@ -35,6 +36,7 @@ use raftsman_coordinator::transactions::Transactions;
 
 pub use asker::Asker;
 use coordinator_log::CoordinatorLog;
+pub use loader::is_readable;
 pub use markers::MarkerWriter;
 pub use overview::CommittedOffset;
 pub use raftsman_coordinator::CoordinatorMetrics;

@@ -113,7 +113,7 @@ impl<M: Machine> Runtime<M> {
             moves::describe(M::TOPIC, delta, self.broker_id).into_iter().for_each(|line| self.report(line));
         }
         // ACLs decide which topics a member's pattern matches, and which it may have created.
-        if changes_topics(delta) || before.acls != image.acls {
+        if changes_topics(delta) || before.acls != image.acls || before.features != image.features {
             for driver in self.drivers() {
                 driver.topics_changed(image);
             }

@@ -12,7 +12,7 @@ use tokio::sync::Mutex;
 
 use super::runtime::{Runtime, RuntimeConfig, leader_of};
 use super::shell::Shell;
-use super::{Asker, timer};
+use super::{Asker, pruning, timer};
 use crate::config::BrokerConfig;
 use crate::peers::{Peers, ask_share_state};
 
@@ -43,6 +43,7 @@ impl ShareStateService {
         let shell = Shell::Running(tokio.clone(), Arc::new(|_, call| match call {}));
         let runtime = Runtime::new(shell, Arc::new(replicas), (), shared, Arc::new(SystemClock::start()));
         tokio.spawn(timer::run(Arc::downgrade(&runtime)));
+        tokio.spawn(pruning::run(Arc::downgrade(&runtime)));
         ShareStateService { runtime, own_id: config.node_id, peers, creation: Arc::default() }
     }
 

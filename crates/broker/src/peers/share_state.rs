@@ -58,6 +58,7 @@ pub(crate) async fn ask_share_state(peers: &Peers, broker: BrokerId, request: &R
             outcome(result.as_ref().map(|result| result.error_code))?;
             Ok(result.filter(|result| result.start_offset > NOT_BEGUN).map(|result| Arc::new(from_summary(&result))))
         }
+        Action::Rewrite => Err(ErrorCode::InvalidRequest),
     }
 }
 

@@ -19,7 +19,7 @@ use super::offsets::{Keep, Outcome, decide_commit, pending_offsets_of, refused_c
 use super::serve::{has_epochs, only_stores_offsets};
 use super::streams::streams_group;
 use super::{Groups, Reply, State, Turn};
-use crate::runtime::{Origin, TransactionalProducer};
+use crate::runtime::{Origin, TransactionalProducer, may_write_tags};
 
 /// The first version in which a member that commits to an unknown group is told so (KIP-848).
 const GROUP_ID_NOT_FOUND_FROM: i16 = 9;
@@ -95,7 +95,7 @@ impl Groups {
         let committer = Committer { member_id, epoch, instance_id, is_transactional, version };
         let (config, now) = (turn.config, turn.now.wall);
         let decide = |check: &dyn Fn(&OffsetCommitRequestTopic, i32) -> Result<Keep, ErrorCode>| {
-            decide_commit(config, now, request, check)
+            decide_commit(config, now, request, may_write_tags(&self.image), check)
         };
         let stored = |topic: &OffsetCommitRequestTopic, partition| {
             stored_offset(turn.state, &request.group_id, topic, partition)

@@ -101,12 +101,12 @@ pub trait Record: Debug + Clone + PartialEq + Send + Sync + Sized + 'static {
     /// A text is longer than the format allows.
     fn encode(&self) -> Result<(Bytes, Option<Bytes>), EncodeError>;
 
-    /// Reads a record. Returns `None` for kinds of records that this version does not store. The
-    /// result copies what it needs from the given bytes, so the state does not keep read buffers in
-    /// memory.
+    /// Reads a record. Returns `None` for kinds that Kafka has retired and that nothing depends on.
+    /// The result copies what it needs from the given bytes, so the state does not keep read buffers
+    /// in memory.
     ///
     /// # Errors
-    /// The key or the value is malformed.
+    /// The key or the value is malformed, or of a later version.
     fn decode(key: Bytes, value: Option<Bytes>) -> Result<Option<Self>, RecordError>;
 }
 
@@ -116,6 +116,9 @@ pub enum RecordError {
     /// The key or the value does not follow its schema.
     #[error("a coordinator's record does not follow its schema: {0}")]
     Malformed(#[from] DecodeError),
+    /// The key is of a type that this program does not know.
+    #[error("a record has type {0}, which this version of Raftsman does not know: upgrade it")]
+    UnknownType(i16),
     /// The value has a version newer than this program knows.
     #[error("a {kind} record has version {version}, which this version of Raftsman does not know: upgrade it")]
     UnknownVersion {
@@ -145,8 +148,8 @@ pub enum Input<'a, M: Machine> {
     CallResult(M::CallResult),
     /// These topics were deleted.
     TopicsDeleted(&'a [DeletedTopic]),
-    /// Topics were created, deleted or have grown, or settings of groups or brokers have changed.
-    /// Each machine also gets this once after it was loaded.
+    /// Topics were created, deleted or have grown, or features or the settings of groups or brokers
+    /// have changed. Each machine also gets this once after it was loaded.
     TopicsChanged(&'a Arc<MetadataImage>),
 }
 

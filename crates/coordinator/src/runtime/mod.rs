@@ -27,4 +27,4 @@ pub use partition::partition_for;
 pub use shard::{Effect, Event, Now, Shard, WriteId};
 pub use stored::{Stored, TransactionEnd, TransactionalProducer};
 pub use turn::Turn;
-pub(crate) use versioned::{read_versioned, versioned};
+pub(crate) use versioned::{may_write_tags, read_versioned, versioned};

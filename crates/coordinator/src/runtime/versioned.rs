@@ -1,7 +1,18 @@
 use bytes::Bytes;
+use raftsman_metadata::MetadataImage;
 use raftsman_protocol::{EncodeError, Message, Reader, Writer};
 
 use super::RecordError;
+
+/// Kafka's `metadata.version` 3.5-IV0. Releases before it may not read the value versions that have
+/// tagged fields (KIP-915).
+const TAGS_READABLE_FROM: i16 = 9;
+
+/// Whether values may have tagged fields: the Kafka that the cluster came from has to read them
+/// when the cluster is given back.
+pub(crate) fn may_write_tags(image: &MetadataImage) -> bool {
+    image.origin.is_none_or(|kafka| kafka.metadata_version >= TAGS_READABLE_FROM)
+}
 
 /// A key or value of a coordinator's topic: its version, then the message.
 pub(crate) fn versioned(message: &impl Message, version: i16) -> Result<Bytes, EncodeError> {

@@ -3,7 +3,7 @@ use std::sync::Arc;
 use raftsman_types::{ErrorCode, WallTime};
 
 use super::merge::{finished_count, merge};
-use super::{Action, Change, Record, Reply, Request, State, Stored};
+use super::{Action, Change, Record, Reply, Request, State, Stored, Value};
 
 /// Decides what a request changes, and its answer.
 pub(super) fn decide(state: &State, now: WallTime, request: &Request) -> (Vec<Record>, Reply) {
@@ -13,8 +13,12 @@ pub(super) fn decide(state: &State, now: WallTime, request: &Request) -> (Vec<Re
         Action::Read { leader_epoch } => read(stored, *leader_epoch),
         Action::Write(change) => written(stored, change),
         Action::Summarize => return (Vec::new(), Ok(stored.cloned())),
+        Action::Rewrite => match stored {
+            Some(stored) => Ok((**stored).clone()),
+            None => return (Vec::new(), Ok(None)),
+        },
         Action::Delete => {
-            let gone = stored.map(|_| Record { key: request.key.clone(), value: None });
+            let gone = stored.map(|_| Record { key: request.key.clone(), value: Value::Tombstone });
             return (gone.into_iter().collect(), Ok(None));
         }
     };
@@ -22,14 +26,14 @@ pub(super) fn decide(state: &State, now: WallTime, request: &Request) -> (Vec<Re
         Ok(next) => next,
         Err(error) => return (Vec::new(), Err(error)),
     };
-    if let Some(stored) = stored.filter(|stored| ***stored == next) {
+    if let Some(stored) = stored.filter(|stored| ***stored == next && request.action != Action::Rewrite) {
         return (Vec::new(), Ok(Some(Arc::clone(stored))));
     }
     next.snapshot_epoch = stored.map_or(0, |stored| stored.snapshot_epoch.wrapping_add(1));
     next.created_ms = stored.map_or(now.0, |stored| stored.created_ms);
     next.written_ms = now.0;
     let next = Arc::new(next);
-    (vec![Record { key: request.key.clone(), value: Some(Arc::clone(&next)) }], Ok(Some(next)))
+    (vec![Record { key: request.key.clone(), value: Value::Snapshot(Arc::clone(&next)) }], Ok(Some(next)))
 }
 
 fn initialized(stored: Option<&Arc<Stored>>, state_epoch: i32, start: i64) -> Result<Stored, ErrorCode> {

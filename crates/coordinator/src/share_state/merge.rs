@@ -1,10 +1,34 @@
 use raftsman_types::Offset;
 
-use super::{ACKNOWLEDGED, ARCHIVED, ARCHIVING, StateBatch};
+use super::record::Update;
+use super::{ACKNOWLEDGED, ARCHIVED, ARCHIVING, NOT_BEGUN, StateBatch, Stored};
 
 /// Adds what a leader has written to what was known, from the start on. A record keeps the furthest state that it had: the network
 /// may deliver a write after a newer one. The result is in order, and neighbours that are alike are one batch.
 pub(super) fn merge(known: &[StateBatch], written: &[StateBatch], start: Offset) -> Vec<StateBatch> {
+    merge_by(known, written, start, progress)
+}
+
+/// Applies one of Kafka's updates as Kafka does: -1 keeps a value, and of two states of a record
+/// the one with more deliveries counts, then the higher number.
+pub(super) fn updated(before: &Stored, update: &Update) -> Stored {
+    let start = if update.start < 0 { before.start } else { update.start };
+    let batches = merge_by(&before.batches, &update.batches, start.max(0), |batch| (batch.deliveries, batch.state));
+    Stored {
+        leader_epoch: before.leader_epoch.max(update.leader_epoch),
+        start,
+        finished_count: if start == NOT_BEGUN { -1 } else { finished_count(&batches) },
+        batches,
+        ..*before
+    }
+}
+
+fn merge_by<K: Ord>(
+    known: &[StateBatch],
+    written: &[StateBatch],
+    start: Offset,
+    rank: impl Fn(&StateBatch) -> K,
+) -> Vec<StateBatch> {
     let mut written = written.to_vec();
     written.sort_by_key(|batch| batch.first);
     let ends = known.iter().chain(&written).flat_map(|batch| [batch.first, batch.last.saturating_add(1)]);
@@ -14,7 +38,7 @@ pub(super) fn merge(known: &[StateBatch], written: &[StateBatch], start: Offset)
     let mut merged: Vec<StateBatch> = Vec::with_capacity(edges.len());
     for (first, next) in edges.iter().zip(edges.iter().skip(1)) {
         let both = [at(known, *first), at(&written, *first)];
-        let Some(furthest) = both.into_iter().flatten().max_by_key(|batch| progress(batch)) else { continue };
+        let Some(furthest) = both.into_iter().flatten().max_by_key(|batch| rank(batch)) else { continue };
         let batch = StateBatch { first: *first, last: next - 1, ..*furthest };
         match merged.last_mut() {
             Some(last)

@@ -7,7 +7,9 @@
 //! partition's leader, and that of the state, which grows when an administrator sets another
 //! offset.
 //!
-//! Each write is a whole snapshot in Kafka's format, so that compaction keeps the log short.
+//! Each write is a whole snapshot in Kafka's format, so that compaction keeps the log short. Kafka
+//! also writes updates between its snapshots. They are replayed, and [`Action::Rewrite`] makes them
+//! obsolete.
 
 mod batch;
 mod decide;
@@ -28,7 +30,7 @@ use rand::Rng;
 use crate::runtime::{self, Deadlines, Input, Machine, RequestId};
 pub use batch::StateBatch;
 pub(crate) use batch::{ACKNOWLEDGED, ARCHIVED, ARCHIVING, AVAILABLE};
-pub use record::Record;
+pub use record::{Record, Update, Value};
 
 /// The delay after loading before the search for deleted topics. By then this broker's metadata
 /// knows all topics that the state refers to.
@@ -98,6 +100,9 @@ pub enum Action {
     Delete,
     /// Reads without the batches.
     Summarize,
+    /// Writes the state again, if there is one, so that all its earlier records can be deleted.
+    /// Only the coordinator's own broker asks for this.
+    Rewrite,
 }
 
 /// What a leader has changed.
@@ -152,8 +157,13 @@ impl Machine for ShareState {
 
     fn replay(state: &mut State, record: &Record) {
         match &record.value {
-            Some(value) => drop(state.insert(record.key.clone(), Arc::clone(value))),
-            None => drop(state.remove(&record.key)),
+            Value::Snapshot(stored) => drop(state.insert(record.key.clone(), Arc::clone(stored))),
+            Value::Update(update) => {
+                // In a log that Kafka has pruned, an update may come before the first snapshot.
+                let stored = state.entry(record.key.clone()).or_default();
+                *stored = Arc::new(merge::updated(stored, update));
+            }
+            Value::Tombstone => drop(state.remove(&record.key)),
         }
     }
 
@@ -203,5 +213,5 @@ fn keys_of(state: &State, topic: Uuid) -> impl Iterator<Item = &Key> {
 }
 
 fn forget<'a>(turn: &mut Turn<'_>, keys: impl Iterator<Item = &'a Key>) {
-    turn.write(keys.map(|key| Record { key: key.clone(), value: None }).collect());
+    turn.write(keys.map(|key| Record { key: key.clone(), value: Value::Tombstone }).collect());
 }

@@ -2,22 +2,45 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use raftsman_protocol::messages::share_state_records::{
-    ShareSnapshotKey, ShareSnapshotValue, StateBatch as BatchValue,
+    ShareSnapshotKey, ShareSnapshotValue, ShareUpdateValue, StateBatch as BatchValue,
 };
-use raftsman_protocol::{EncodeError, Message, Reader};
+use raftsman_protocol::{EncodeError, Message, Reader, Writer};
+use raftsman_types::Offset;
 
 use super::{Key, Stored};
 use crate::runtime::{self, RecordError, read_versioned, versioned};
 use crate::share_state::StateBatch;
 
+/// The types of keys. Both have the fields of a snapshot's key.
 const SNAPSHOT: i16 = 0;
+const UPDATE: i16 = 1;
 const VALUE: i16 = 0;
+const KIND: &str = "share group state";
 
-/// One record of `__share_group_state`: a partition's whole state. `None` is a tombstone.
+/// One record of `__share_group_state`.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Record {
     pub key: Key,
-    pub value: Option<Arc<Stored>>,
+    pub value: Value,
+}
+
+#[derive(Debug, Clone, PartialEq)]
+pub enum Value {
+    /// A partition's whole state.
+    Snapshot(Arc<Stored>),
+    /// Only Kafka writes these.
+    Update(Update),
+    Tombstone,
+}
+
+/// What has changed since the record before.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Update {
+    /// -1 if it is unchanged.
+    pub leader_epoch: i32,
+    /// -1 if it is unchanged.
+    pub start: Offset,
+    pub batches: Vec<StateBatch>,
 }
 
 impl runtime::Record for Record {
@@ -33,32 +56,34 @@ impl runtime::Record for Record {
     }
 
     fn encode(&self) -> Result<(Bytes, Option<Bytes>), EncodeError> {
+        let (kind, value) = match &self.value {
+            Value::Snapshot(stored) => (SNAPSHOT, Some(versioned(&snapshot_value(stored), VALUE)?)),
+            Value::Update(update) => (UPDATE, Some(versioned(&update_value(update), VALUE)?)),
+            Value::Tombstone => (SNAPSHOT, None),
+        };
         let Key { group, topic, partition } = self.key.clone();
-        let key = ShareSnapshotKey { group_id: group, topic_id: topic, partition };
-        let value = self.value.as_deref().map(|stored| versioned(&to_value(stored), VALUE)).transpose()?;
-        Ok((versioned(&key, SNAPSHOT)?, value))
+        let mut key = Writer::new();
+        key.i16(kind);
+        ShareSnapshotKey { group_id: group, topic_id: topic, partition }.encode(&mut key, SNAPSHOT)?;
+        Ok((key.into_bytes(), value))
     }
 
-    /// `None` for changes between snapshots, which only Kafka writes.
     fn decode(key: Bytes, value: Option<Bytes>) -> Result<Option<Record>, RecordError> {
         let mut key = Reader::new(key);
-        if key.i16()? != SNAPSHOT {
-            return Ok(None);
-        }
+        let value = match (key.i16()?, value) {
+            (SNAPSHOT, Some(bytes)) => Value::Snapshot(Arc::new(snapshot(read_versioned(bytes, KIND)?))),
+            (SNAPSHOT, None) => Value::Tombstone,
+            (UPDATE, Some(bytes)) => Value::Update(update(read_versioned(bytes, KIND)?)),
+            // Only the tombstone of a snapshot deletes a state.
+            (UPDATE, None) => return Ok(None),
+            (kind, _) => return Err(RecordError::UnknownType(kind)),
+        };
         let ShareSnapshotKey { group_id, topic_id, partition } = ShareSnapshotKey::decode(&mut key, SNAPSHOT)?;
-        let value = value.map(|bytes| read_versioned::<ShareSnapshotValue>(bytes, "share group state")).transpose()?;
-        let key = Key { group: group_id.detached(), topic: topic_id, partition };
-        Ok(Some(Record { key, value: value.map(|value| Arc::new(from_value(value))) }))
+        Ok(Some(Record { key: Key { group: group_id.detached(), topic: topic_id, partition }, value }))
     }
 }
 
-fn to_value(stored: &Stored) -> ShareSnapshotValue {
-    let batch = |batch: &StateBatch| BatchValue {
-        first_offset: batch.first,
-        last_offset: batch.last,
-        delivery_state: batch.state,
-        delivery_count: batch.deliveries,
-    };
+fn snapshot_value(stored: &Stored) -> ShareSnapshotValue {
     ShareSnapshotValue {
         snapshot_epoch: stored.snapshot_epoch,
         state_epoch: stored.state_epoch,
@@ -67,17 +92,11 @@ fn to_value(stored: &Stored) -> ShareSnapshotValue {
         delivery_complete_count: stored.finished_count,
         create_timestamp: stored.created_ms,
         write_timestamp: stored.written_ms,
-        state_batches: stored.batches.iter().map(batch).collect(),
+        state_batches: stored.batches.iter().map(batch_value).collect(),
     }
 }
 
-fn from_value(value: ShareSnapshotValue) -> Stored {
-    let batch = |batch: BatchValue| StateBatch {
-        first: batch.first_offset,
-        last: batch.last_offset,
-        state: batch.delivery_state,
-        deliveries: batch.delivery_count,
-    };
+fn snapshot(value: ShareSnapshotValue) -> Stored {
     Stored {
         snapshot_epoch: value.snapshot_epoch,
         state_epoch: value.state_epoch,
@@ -87,5 +106,37 @@ fn from_value(value: ShareSnapshotValue) -> Stored {
         created_ms: value.create_timestamp,
         written_ms: value.write_timestamp,
         batches: value.state_batches.into_iter().map(batch).collect(),
+    }
+}
+
+fn update_value(update: &Update) -> ShareUpdateValue {
+    ShareUpdateValue {
+        leader_epoch: update.leader_epoch,
+        start_offset: update.start,
+        state_batches: update.batches.iter().map(batch_value).collect(),
+        ..ShareUpdateValue::default()
+    }
+}
+
+fn update(value: ShareUpdateValue) -> Update {
+    let batches = value.state_batches.into_iter().map(batch).collect();
+    Update { leader_epoch: value.leader_epoch, start: value.start_offset, batches }
+}
+
+fn batch_value(batch: &StateBatch) -> BatchValue {
+    BatchValue {
+        first_offset: batch.first,
+        last_offset: batch.last,
+        delivery_state: batch.state,
+        delivery_count: batch.deliveries,
+    }
+}
+
+fn batch(value: BatchValue) -> StateBatch {
+    StateBatch {
+        first: value.first_offset,
+        last: value.last_offset,
+        state: value.delivery_state,
+        deliveries: value.delivery_count,
     }
 }

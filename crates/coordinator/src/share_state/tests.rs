@@ -1,3 +1,4 @@
+use bytes::{BufMut, Bytes};
 use raftsman_types::WallTime;
 
 use super::decide::decide;
@@ -11,10 +12,13 @@ fn batch(first: Offset, last: Offset, state: i8, deliveries: i16) -> StateBatch 
     StateBatch { first, last, state, deliveries }
 }
 
+fn key() -> Key {
+    Key { group: "g".into(), topic: Uuid([7; 16]), partition: 3 }
+}
+
 /// Decides a request, and replays its records as they come back from the log.
 fn ask(state: &mut State, action: Action) -> Reply {
-    let key = Key { group: "g".into(), topic: Uuid([7; 16]), partition: 3 };
-    let (records, reply) = decide(state, WallTime(5), &Request { key, action });
+    let (records, reply) = decide(state, WallTime(5), &Request { key: key(), action });
     for record in records {
         let (key, value) = record.encode().unwrap();
         let decoded = Record::decode(key, value).unwrap().unwrap();
@@ -117,4 +121,60 @@ fn newer_batches_lie_over_older_ones() {
     ];
     assert_eq!(merged, expected);
     assert_eq!(merge::merge(&merged, &[batch(6, 9, FINISHED, 1)], 4)[0], batch(4, 9, FINISHED, 1));
+}
+
+/// Replays a ShareUpdate record, byte for byte in Kafka's format.
+fn replay_update(state: &mut State, leader_epoch: i32, start: Offset, batches: &[StateBatch]) {
+    let key = Bytes::from([&b"\0\x01\0\x01g"[..], &[7; 16], &[0, 0, 0, 3]].concat());
+    // The value's version, and the snapshot epoch.
+    let mut value = vec![0; 6];
+    value.put_i32(leader_epoch);
+    value.put_i64(start);
+    value.put_u8(u8::try_from(batches.len() + 1).unwrap());
+    for batch in batches {
+        value.put_i64(batch.first);
+        value.put_i64(batch.last);
+        value.put_i8(batch.state);
+        value.put_i16(batch.deliveries);
+        value.put_u8(0);
+    }
+    value.put_u8(0);
+    let encoded = (key, Some(Bytes::from(value)));
+    let record = Record::decode(encoded.0.clone(), encoded.1.clone()).unwrap().unwrap();
+    assert_eq!(record.encode().unwrap(), encoded);
+    ShareState::replay(state, &record);
+}
+
+#[test]
+fn kafkas_updates_add_up() {
+    let mut state = State::new();
+    ask(&mut state, Action::Initialize { state_epoch: 2, start: NOT_BEGUN }).unwrap();
+    replay_update(&mut state, 4, -1, &[]);
+    assert_eq!((state[&key()].start, state[&key()].finished_count), (NOT_BEGUN, -1));
+    replay_update(&mut state, 4, 0, &[batch(0, 9, AVAILABLE, 1), batch(10, 19, FINISHED, 1)]);
+    replay_update(&mut state, 4, 3, &[batch(5, 6, FINISHED, 2)]);
+    // The acknowledgement of 19 was stored, but Kafka had reported a failure and delivered it again.
+    replay_update(&mut state, -1, -1, &[batch(9, 9, FINISHED, 1), batch(19, 19, AVAILABLE, 2)]);
+    let expected = [
+        batch(3, 4, AVAILABLE, 1),
+        batch(5, 6, FINISHED, 2),
+        batch(7, 8, AVAILABLE, 1),
+        batch(9, 18, FINISHED, 1),
+        batch(19, 19, AVAILABLE, 2),
+    ];
+    assert_eq!(ask(&mut state, Action::Read { leader_epoch: 3 }), Err(ErrorCode::FencedLeaderEpoch));
+    let read = ask(&mut state, Action::Read { leader_epoch: 5 }).unwrap().unwrap();
+    assert_eq!((read.start, read.batches.as_slice(), read.finished_count), (3, &expected[..], 12));
+    assert_eq!((read.state_epoch, read.snapshot_epoch), (2, 1));
+}
+
+#[test]
+fn a_rewrite_changes_only_the_snapshot_epoch() {
+    let mut state = State::new();
+    assert_eq!(ask(&mut state, Action::Rewrite), Ok(None));
+    assert!(state.is_empty());
+    replay_update(&mut state, 1, 5, &[batch(7, 8, FINISHED, 1)]);
+    let expected = Stored { snapshot_epoch: 1, written_ms: 5, ..(*state[&key()]).clone() };
+    ask(&mut state, Action::Rewrite).unwrap();
+    assert_eq!((&*state[&key()], expected.start), (&expected, 5));
 }

@@ -27,10 +27,11 @@ mod transaction;
 
 use std::collections::HashMap;
 
+use raftsman_metadata::features::TRANSACTION_VERSION;
 use raftsman_protocol::Str;
 use rand::Rng;
 
-use crate::runtime::{self, Deadlines, Input, Machine, RequestId};
+use crate::runtime::{self, Deadlines, Input, Machine, RequestId, may_write_tags};
 use activity::Activity;
 pub use config::TransactionsConfig;
 use decision::UnusedIds;
@@ -43,6 +44,8 @@ pub use transaction::{State, Status, Transaction};
 pub struct Transactions {
     activities: HashMap<Str, Activity>,
     unused_ids: UnusedIds,
+    /// See [`Record::omits_tags`].
+    omits_tags: bool,
 }
 
 type Turn<'a> = runtime::Turn<'a, Transactions>;
@@ -86,8 +89,11 @@ impl Machine for Transactions {
             Input::Timer(first, Timer::Expiry) => self.expire(turn, &first),
             Input::CallResult(CallResult::ProducerId(id, outcome)) => self.producer_id_answered(turn, &id, outcome),
             Input::CallResult(CallResult::Markers(asked, outcomes)) => self.markers_answered(turn, asked, &outcomes),
+            Input::TopicsChanged(image) => {
+                self.omits_tags = !may_write_tags(image) && !image.features.contains_key(TRANSACTION_VERSION);
+            }
             // Where a topic is gone, its markers count as written.
-            Input::TopicsDeleted(_) | Input::TopicsChanged(_) => {}
+            Input::TopicsDeleted(_) => {}
         }
     }
 

@@ -23,6 +23,9 @@ pub struct Record {
     pub id: Str,
     /// What is stored of it from now on.
     pub value: Option<Arc<Transaction>>,
+    /// Whether the value leaves out its tagged fields. The next coordinator then does not recognize
+    /// a client that repeats a request with its previous epoch, as in Kafka 3.
+    pub omits_tags: bool,
 }
 
 impl runtime::Record for Record {
@@ -42,6 +45,9 @@ impl runtime::Record for Record {
         let key = versioned(&TransactionLogKey { transactional_id: self.id.clone() }, KEY)?;
         let value = self.value.as_ref().map(|transaction| {
             let value = to_value(transaction);
+            if self.omits_tags {
+                return versioned(&without_tags(value), PLAIN_VALUE);
+            }
             let is_plain = transaction.previous.is_none()
                 && transaction.next_producer_id.is_none()
                 && value.client_transaction_version == 0;
@@ -54,14 +60,14 @@ impl runtime::Record for Record {
         let mut key = Reader::new(key);
         let version = key.i16()?;
         if version != KEY {
-            return Ok(None);
+            return Err(RecordError::UnknownType(version));
         }
         let id = TransactionLogKey::decode(&mut key, version)?.transactional_id.detached();
         let value = match value {
             Some(bytes) => from_value(read_versioned(bytes, "transaction")?)?,
             None => None,
         };
-        Ok(Some(Record { id, value: value.map(Arc::new) }))
+        Ok(Some(Record { id, value: value.map(Arc::new), omits_tags: false }))
     }
 }
 
@@ -98,6 +104,16 @@ fn to_value(transaction: &Transaction) -> TransactionLogValue {
     }
 }
 
+fn without_tags(value: TransactionLogValue) -> TransactionLogValue {
+    TransactionLogValue {
+        previous_producer_id: ProducerId::NONE.0,
+        next_producer_id: ProducerId::NONE.0,
+        client_transaction_version: 0,
+        last_producer_epoch: ProducerEpoch::NONE.0,
+        ..value
+    }
+}
+
 /// `None` for a transactional id that Kafka was about to delete.
 fn from_value(value: TransactionLogValue) -> Result<Option<Transaction>, RecordError> {
     let Some(status) = status(value.transaction_status)? else { return Ok(None) };
@@ -131,7 +147,12 @@ fn previous(
     status: Status,
 ) -> Option<TransactionalProducer> {
     if value.previous_producer_id < 0 {
-        return None;
+        // Kafka 4.0 does not write the id either. An abort may have fenced the client; a commit
+        // always comes from the epoch before.
+        let is_commit = matches!(status, Status::Ending(end) | Status::Ended(end) if end == TransactionEnd::Committed);
+        let is_bumped = value.client_transaction_version >= EPOCH_BUMPING_CLIENT && producer.epoch.0 > 0;
+        let before = || TransactionalProducer { epoch: ProducerEpoch(producer.epoch.0 - 1), ..producer };
+        return (is_commit && is_bumped && producer.id.0 >= 0).then(before);
     }
     let id = ProducerId(value.previous_producer_id);
     let has_ended = matches!(status, Status::Ending(_) | Status::Ended(_));

@@ -156,7 +156,7 @@ impl Transactions {
             _ => {}
         }
         let next = Arc::new(next);
-        turn.write(vec![Record { id: id.clone(), value: Some(Arc::clone(&next)) }]);
+        turn.write(vec![Record { id: id.clone(), value: Some(Arc::clone(&next)), omits_tags: self.omits_tags }]);
         *current = Some(next);
     }
 }

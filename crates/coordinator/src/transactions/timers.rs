@@ -85,8 +85,8 @@ impl Transactions {
             .state
             .range(first.clone()..)
             .filter(|(id, stored)| is_expired(stored) && !self.activities.contains_key(*id));
-        let records: Vec<Record> =
-            expired.take(RECORDS_PER_PASS).map(|(id, _)| Record { id: id.clone(), value: None }).collect();
+        let tombstone = |id: &Str| Record { id: id.clone(), value: None, omits_tags: false };
+        let records: Vec<Record> = expired.take(RECORDS_PER_PASS).map(|(id, _)| tombstone(id)).collect();
         if !records.is_empty() {
             turn.report(Incident::TransactionalIdsExpired { ids: records.len() });
         }

@@ -8,5 +8,6 @@ mod laws;
 #[path = "../../../fuzz/src/memory.rs"]
 mod memory;
 mod settling;
+mod takeover;
 mod transcripts;
 mod versions;

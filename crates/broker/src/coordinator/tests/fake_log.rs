@@ -10,7 +10,9 @@ use raftsman_types::{LeaderEpoch, Offset, TopicIdPartition};
 use tokio::sync::watch;
 
 use super::super::CoordinatorLog;
-use raftsman_replica::{AppendError, Appended, FetchError, Fetched, PartitionState, ReplicaRole, TransactionMarker};
+use raftsman_replica::{
+    AppendError, Appended, DeleteRecordsError, FetchError, Fetched, PartitionState, ReplicaRole, TransactionMarker,
+};
 
 /// A log for every partition at once, of which a test says what is committed and what fails.
 pub struct FakeLog {
@@ -21,6 +23,7 @@ pub struct FakeLog {
 
 struct Inner {
     batches: Vec<(Offset, Bytes)>,
+    start: Offset,
     end: Offset,
     commits_at_once: bool,
     serves: bool,
@@ -32,6 +35,7 @@ impl Default for FakeLog {
     fn default() -> FakeLog {
         let inner = Inner {
             batches: Vec::new(),
+            start: 0,
             end: 0,
             commits_at_once: true,
             serves: true,
@@ -166,6 +170,13 @@ impl CoordinatorLog for FakeLog {
         Ok(Fetched { chunks, next_offset: next, high_watermark, ..Fetched::default() })
     }
 
+    fn delete_before(&self, _at: TopicIdPartition, offset: Offset) -> Result<(), DeleteRecordsError> {
+        let mut inner = self.inner.lock();
+        inner.start = offset;
+        inner.batches.retain(|(base, _)| *base >= offset);
+        Ok(())
+    }
+
     fn state(&self, _at: TopicIdPartition) -> Option<PartitionState> {
         let inner = self.inner.lock();
         Some(PartitionState {
@@ -174,7 +185,7 @@ impl CoordinatorLog for FakeLog {
             high_watermark: self.high_watermark(),
             log_end_offset: inner.end,
             flushed_offset: inner.end,
-            log_start_offset: 0,
+            log_start_offset: inner.start,
             in_sync: 1,
         })
     }

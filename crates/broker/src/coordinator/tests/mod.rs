@@ -5,6 +5,7 @@ mod errands;
 mod fake_log;
 mod limits;
 mod other_machines;
+mod takeover;
 
 use std::sync::Arc;
 use std::time::Duration;

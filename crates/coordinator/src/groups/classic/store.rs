@@ -22,6 +22,13 @@ const GROUP_OVERHEAD: usize = 160;
 impl Group {
     /// Writes the generation with all members and assignments.
     pub(crate) fn store_members(&self, turn: &mut Turn<'_>) -> Result<(), RecordTooLarge> {
+        let record = self.record(turn)?;
+        turn.write_remembered(record);
+        Ok(())
+    }
+
+    /// The generation with all members and assignments. Reports a record that is too large.
+    pub(crate) fn record(&self, turn: &mut Turn<'_>) -> Result<Record, RecordTooLarge> {
         let value = self.value(self.members.values().map(|member| self.member_value(member)).collect());
         let bytes = GROUP_OVERHEAD + self.id.len() + value.members.iter().map(member_size).sum::<usize>();
         if bytes > turn.max_record_bytes {
@@ -29,8 +36,7 @@ impl Group {
             turn.report(Incident::GroupTooLarge { group: self.id.clone(), members, bytes, limit });
             return Err(RecordTooLarge);
         }
-        turn.write_remembered(Record::Group { group: self.id.clone(), value: Some(value) });
-        Ok(())
+        Ok(Record::Group { group: self.id.clone(), value: Some(value) })
     }
 
     /// Writes a generation without members.

@@ -285,17 +285,18 @@ impl Groups {
         let value = draft.to_classic_group(view, joining).filter(|_| turn.config.consumer.allows_downgrade && fits);
         let Some(value) = value else { return turn.write(draft.records) };
         let mut classic = Group::restore(draft.id.clone(), &value, turn);
-        if classic.store_members(turn).is_err() {
+        let Ok(record) = classic.record(turn) else {
             classic.cancel_timers(turn.deadlines);
             return turn.write(draft.records);
-        }
+        };
+        // Kafka fails to load a log in which records of a consumer group follow the classic group's.
+        draft.dissolve();
+        draft.records.into_iter().chain([record]).for_each(|record| turn.write_remembered(record));
         turn.report(Incident::ProtocolChanged { group: draft.id.clone(), is_classic: true });
         if joining.is_none() {
             classic.rebalance(turn);
         }
-        draft.dissolve();
-        self.classic.insert(draft.id.clone(), classic);
-        draft.records.into_iter().for_each(|record| turn.write_remembered(record));
+        self.classic.insert(draft.id, classic);
     }
 }
 

@@ -27,6 +27,7 @@ pub(crate) fn decide_commit(
     config: &CoordinatorConfig,
     now: WallTime,
     request: &OffsetCommitRequest,
+    stores_topic_ids: bool,
     check: impl Fn(&OffsetCommitRequestTopic, i32) -> Result<Keep, ErrorCode>,
 ) -> Outcome<OffsetCommitResponse> {
     let group = request.group_id.detached();
@@ -37,7 +38,8 @@ pub(crate) fn decide_commit(
         if metadata.is_some_and(|text| text.encode_utf16().count() > config.offset_metadata_max_bytes) {
             return ErrorCode::OffsetMetadataTooLarge;
         }
-        let value = committed(now, request.retention_time_ms, topic, partition);
+        let topic_id = if stores_topic_ids { topic.topic_id } else { Uuid::ZERO };
+        let value = committed(now, request.retention_time_ms, topic_id, partition);
         let value = match check(topic, partition.partition_index) {
             Ok(Keep::Offset) => value,
             Ok(Keep::Start) => OffsetCommitValue { offset: 0, leader_epoch: -1, metadata: Str::default(), ..value },
@@ -58,7 +60,7 @@ pub(crate) fn decide_commit(
 fn committed(
     now: WallTime,
     retention_time_ms: i64,
-    topic: &OffsetCommitRequestTopic,
+    topic_id: Uuid,
     partition: &OffsetCommitRequestPartition,
 ) -> OffsetCommitValue {
     let mut value = OffsetCommitValue {
@@ -68,7 +70,7 @@ fn committed(
         // Only version 1 has the commit's time.
         commit_timestamp: if partition.commit_timestamp == UNSET { now.0 } else { partition.commit_timestamp },
         expire_timestamp: UNSET,
-        topic_id: topic.topic_id,
+        topic_id,
     };
     if retention_time_ms >= 0 {
         // The only record version with an expiry time has neither a leader epoch nor a topic id.

@@ -175,6 +175,11 @@ impl Draft<'_> {
     }
 
     fn write_epoch(&mut self, epoch: i32, metadata_hash: i64) {
+        if !self.group.exists() && self.image.origin.is_some() {
+            // Kafka makes a classic group of any offset that it replays, and fails to load a share
+            // group of that name unless a tombstone comes first.
+            self.records.insert(0, Record::Group { group: self.id.clone(), value: None });
+        }
         self.write(ShareChange::Epoch(Some(ShareGroupMetadataValue { epoch, metadata_hash })));
     }
 

@@ -11,6 +11,8 @@ use crate::runtime::{self, RecordError, read_versioned, versioned};
 
 const OFFSET_COMMIT_KEY: i16 = 1;
 const GROUP_METADATA_KEY: i16 = 2;
+/// The topics of a share group in the previews of Kafka 3.9 and 4.0. A hash has replaced them.
+const RETIRED_SHARE_TOPICS_KEY: i16 = 9;
 /// The newest value version without tagged fields. Kafka writes it for offsets and for groups.
 const PLAIN_VALUE: i16 = 3;
 /// The only value version with an expiry time.
@@ -124,7 +126,6 @@ impl runtime::Record for Record {
         }
     }
 
-    /// `None` for records of later kinds.
     fn decode(key: Bytes, value: Option<Bytes>) -> Result<Option<Record>, RecordError> {
         let mut key = Reader::new(key);
         match key.i16()? {
@@ -138,6 +139,7 @@ impl runtime::Record for Record {
                 let key = GroupMetadataKey::decode(&mut key, GROUP_METADATA_KEY)?;
                 Ok(Some(Record::Group { group: key.group.detached(), value: value.map(group_value).transpose()? }))
             }
+            RETIRED_SHARE_TOPICS_KEY => Ok(None),
             kind => {
                 if let Some((group, change)) = ShareChange::decode(kind, &mut key, value.clone())? {
                     return Ok(Some(Record::Share { group, change }));
@@ -145,8 +147,8 @@ impl runtime::Record for Record {
                 if let Some((group, change)) = streams::Change::decode(kind, &mut key, value.clone())? {
                     return Ok(Some(Record::Streams { group, change }));
                 }
-                let change = Change::decode(kind, &mut key, value)?;
-                Ok(change.map(|(group, change)| Record::Consumer { group, change }))
+                let (group, change) = Change::decode(kind, &mut key, value)?.ok_or(RecordError::UnknownType(kind))?;
+                Ok(Some(Record::Consumer { group, change }))
             }
         }
     }

@@ -29,7 +29,7 @@ fn decode(value: &TransactionLogValue, version: i16) -> Result<Option<Arc<Transa
 
 #[test]
 fn golden_bytes_are_kafkas() {
-    let record = Record { id: "t".into(), value: Some(Arc::new(open())) };
+    let record = Record { id: "t".into(), value: Some(Arc::new(open())), omits_tags: false };
     let (key, value) = record.encode().unwrap();
     assert_eq!(key, ID);
     let expected = [
@@ -59,7 +59,7 @@ fn a_client_with_new_epochs_is_stored_as_kafka_does() {
         bumps_epoch: true,
         ..open()
     };
-    let record = Record { id: "t".into(), value: Some(Arc::new(ending)) };
+    let record = Record { id: "t".into(), value: Some(Arc::new(ending)), omits_tags: false };
     assert_eq!(Record::decode(Bytes::from_static(ID), Some(kafkas.clone())), Ok(Some(record.clone())));
     let (_, ours) = record.encode().unwrap();
     let untagged = kafkas.len() - 25;
@@ -76,7 +76,7 @@ fn bytes(hex: &str) -> Bytes {
 #[test]
 fn a_value_takes_the_lowest_version_that_holds_it() {
     let version = |transaction: Transaction| {
-        let record = Record { id: "t".into(), value: Some(Arc::new(transaction)) };
+        let record = Record { id: "t".into(), value: Some(Arc::new(transaction)), omits_tags: false };
         let (key, value) = record.encode().unwrap();
         let value = value.unwrap();
         assert_eq!(Record::decode(key, Some(value.clone())).unwrap(), Some(record));
@@ -102,6 +102,8 @@ fn a_client_of_kafkas_coordinator_can_repeat_its_request() {
     let previous = |value: TransactionLogValue| decode(&value, 1).unwrap().unwrap().previous;
     assert_eq!(previous(value(3, 5, 2)), Some(producer(5, 2)));
     assert_eq!(previous(value(0, 4, 4)), Some(producer(4, i16::MAX - 1)));
+    assert_eq!(previous(value(3, -1, 4)), Some(producer(5, 2)), "Kafka 4.0 writes no previous id");
+    assert_eq!(previous(value(3, -1, 5)), None, "the abort may have fenced it");
     assert_eq!(previous(value(3, 5, 1)), None, "it has gone on");
     assert_eq!(previous(TransactionLogValue { client_transaction_version: 0, ..value(3, 5, 2) }), None);
     assert_eq!(previous(TransactionLogValue { last_producer_epoch: 1, ..value(3, 5, 0) }), Some(producer(5, 1)));
@@ -128,9 +130,9 @@ fn every_state_of_kafka_loads() {
 }
 
 #[test]
-fn other_kinds_are_none_and_damage_is_an_error() {
-    assert_eq!(Record::decode(Bytes::from_static(&[0, 1, 0, 0]), None), Ok(None));
-    let tombstone = Record { id: "t".into(), value: None };
+fn later_kinds_and_damage_are_errors() {
+    assert_eq!(Record::decode(Bytes::from_static(&[0, 1, 0, 0]), None), Err(RecordError::UnknownType(1)));
+    let tombstone = Record { id: "t".into(), value: None, omits_tags: false };
     assert_eq!(Record::decode(Bytes::from_static(ID), None), Ok(Some(tombstone)));
     let value = |bytes| Record::decode(Bytes::from_static(ID), Some(Bytes::from_static(bytes)));
     assert_eq!(value(&[0, 2]), Err(RecordError::UnknownVersion { kind: "transaction", version: 2 }));

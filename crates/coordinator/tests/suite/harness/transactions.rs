@@ -82,7 +82,7 @@ pub fn stored(id: &Str, producer: TransactionalProducer) -> Record {
         updated_ms: EPOCH_MS,
         bumps_epoch: false,
     };
-    Record { id: id.clone(), value: Some(transaction.into()) }
+    Record { id: id.clone(), value: Some(transaction.into()), omits_tags: false }
 }
 
 /// All partitions got their markers, except these.

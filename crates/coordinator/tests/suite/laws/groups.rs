@@ -115,6 +115,8 @@ pub struct Leaders {
     leaders: BTreeMap<(Life, i32), String>,
     asked_in: BTreeMap<RequestId, Life>,
     deaths: BTreeMap<String, usize>,
+    /// The result of all records so far, transactions ignored.
+    written: State,
 }
 
 /// A group, and how often it has been deleted. Generations start again after a deletion, and on a
@@ -149,6 +151,9 @@ impl Witness<Groups> for Leaders {
     }
 
     fn saw(&mut self, seen: &Seen) {
+        if let Seen::Wrote(record) = seen {
+            self.check_kinds(record);
+        }
         match seen {
             Seen::Answered(id, RequestOutcome::Reply(reply)) => self.check_leader(*id, reply),
             Seen::Wrote(Record::Group { group, value: None }) => {
@@ -161,6 +166,15 @@ impl Witness<Groups> for Leaders {
 }
 
 impl Leaders {
+    /// After each single record, every group is of one kind. Kafka could not load the log otherwise.
+    fn check_kinds(&mut self, record: &Record) {
+        self.written.replay(record);
+        for (id, group) in self.written.groups() {
+            let kinds = [group.metadata.is_some(), group.consumer.is_some(), group.streams.is_some()];
+            assert!(kinds.into_iter().filter(|is| *is).count() <= 1, "{id} is of two kinds after {record:?}");
+        }
+    }
+
     fn check_leader(&mut self, id: RequestId, reply: &Reply) {
         let Reply::JoinGroup(join) = reply else { return };
         if join.error_code == 0 && !join.members.is_empty() && !join.skip_assignment {

@@ -231,7 +231,7 @@ fn held_value(held: &Held) -> Vec<TopicPartitions> {
 }
 
 impl MemberState {
-    pub(crate) fn from_code(code: i8) -> MemberState {
+    fn from_code(code: i8) -> MemberState {
         match code {
             0 => MemberState::Stable,
             1 => MemberState::Unrevoked,
@@ -240,7 +240,7 @@ impl MemberState {
         }
     }
 
-    pub(crate) fn code(self) -> i8 {
+    fn code(self) -> i8 {
         match self {
             MemberState::Stable => 0,
             MemberState::Unrevoked => 1,

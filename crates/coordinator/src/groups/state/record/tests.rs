@@ -98,14 +98,38 @@ fn a_group_comes_back_with_all_its_members() {
 }
 
 #[test]
-fn other_kinds_are_none_and_damage_is_an_error() {
+fn retired_kinds_are_none_and_later_ones_are_errors_like_damage() {
     let of = |key: &'static [u8], value: Option<&'static [u8]>| {
         Record::decode(Bytes::from_static(key), value.map(Bytes::from_static))
     };
     assert_eq!(of(&[0, 9, 0, 1, b'g'], Some(&[0, 0])), Ok(None));
-    assert_eq!(of(&[0, 99], None), Ok(None));
+    assert_eq!(of(&[0, 99], None), Err(RecordError::UnknownType(99)));
     assert!(matches!(of(&[0], None), Err(RecordError::Malformed(_))));
     assert!(matches!(of(&[0, 2, 0, 9, b'g'], None), Err(RecordError::Malformed(_))));
     let newer = of(&[0, 2, 0, 1, b'g'], Some(&[0, 9]));
     assert_eq!(newer, Err(RecordError::UnknownVersion { kind: "group", version: 9 }));
+}
+
+#[test]
+fn states_of_streams_members_have_kafkas_numbers() {
+    use raftsman_protocol::messages::streams_group_records::{
+        AssignedTaskIds, StreamsGroupCurrentMemberAssignmentValue as Value,
+    };
+
+    use crate::groups::state::consumer::MemberState::{Stable, Unknown, Unreleased, Unrevoked};
+
+    let kafkas = [(1, false, Stable, 1), (2, true, Unrevoked, 2), (3, false, Unreleased, 3), (127, true, Unknown, 127)];
+    let of_earlier_releases = [(0, false, Stable, 1), (1, true, Unrevoked, 2), (2, false, Unreleased, 3)];
+    for (state, is_revoking, expected, written) in kafkas.into_iter().chain(of_earlier_releases) {
+        let task = AssignedTaskIds { subtopology_id: "0".into(), partitions: vec![1], assignment_epochs: None };
+        let active_tasks_pending_revocation = Vec::from_iter(is_revoking.then_some(task));
+        let value = versioned(&Value { state, active_tasks_pending_revocation, ..Value::default() }, 0).unwrap();
+        let record = Record::decode(Bytes::from_static(b"\0\x16\0\x01g\0\x01m"), Some(value)).unwrap().unwrap();
+        let Record::Streams { change: streams::Change::Current(_, Some(current)), .. } = &record else {
+            panic!("{record:?} is of another kind");
+        };
+        assert_eq!(current.state, expected);
+        let value: Value = read_versioned(record.encode().unwrap().1.unwrap(), "test").unwrap();
+        assert_eq!(value.state, written);
+    }
 }

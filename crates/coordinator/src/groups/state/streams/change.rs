@@ -164,17 +164,39 @@ fn current(bytes: Bytes) -> Result<Current, RecordError> {
         let lists = [(Role::Active, active), (Role::Standby, standby), (Role::Warmup, warmup)];
         lists.into_iter().flat_map(|(role, list)| held(role, list, value.member_epoch)).collect::<Held>()
     };
+    let revoking = held(
+        &value.active_tasks_pending_revocation,
+        &value.standby_tasks_pending_revocation,
+        &value.warmup_tasks_pending_revocation,
+    );
     Ok(Current {
         epoch: value.member_epoch,
         previous_epoch: value.previous_member_epoch,
-        state: MemberState::from_code(value.state),
+        state: member_state(value.state, &revoking),
         assigned: held(&value.active_tasks, &value.standby_tasks, &value.warmup_tasks),
-        revoking: held(
-            &value.active_tasks_pending_revocation,
-            &value.standby_tasks_pending_revocation,
-            &value.warmup_tasks_pending_revocation,
-        ),
+        revoking,
     })
+}
+
+/// Kafka's numbers for members of streams groups, which differ from those for consumer groups.
+fn state_number(state: MemberState) -> i8 {
+    match state {
+        MemberState::Stable => 1,
+        MemberState::Unrevoked => 2,
+        MemberState::Unreleased => 3,
+        MemberState::Unknown => 127,
+    }
+}
+
+/// Reads Kafka's numbers, and those of earlier releases of Raftsman, which are lower by one. The
+/// tasks that the member has to give up tell them apart.
+fn member_state(number: i8, revoking: &Held) -> MemberState {
+    match number {
+        0..=3 if !revoking.is_empty() => MemberState::Unrevoked,
+        0 | 1 => MemberState::Stable,
+        2 | 3 => MemberState::Unreleased,
+        _ => MemberState::Unknown,
+    }
 }
 
 /// Tasks with their epochs. Records of earlier versions have none, so the member's epoch is used.
@@ -195,7 +217,7 @@ fn current_value(current: &Current) -> StreamsGroupCurrentMemberAssignmentValue 
     StreamsGroupCurrentMemberAssignmentValue {
         member_epoch: current.epoch,
         previous_member_epoch: current.previous_epoch,
-        state: current.state.code(),
+        state: state_number(current.state),
         active_tasks: held_value(assigned, Role::Active),
         standby_tasks: held_value(assigned, Role::Standby),
         warmup_tasks: held_value(assigned, Role::Warmup),

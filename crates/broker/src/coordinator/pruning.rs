@@ -1,0 +1,85 @@
+//! Keeps `__share_group_state` short where it is not compacted, as after a takeover from Kafka.
+//!
+//! Compaction would lose Kafka's updates. Instead, one round writes all states of a partition
+//! again, and the next round deletes the records before them. The pause lets the new snapshots
+//! reach the disks, whatever the topic's durability.
+
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+
+use futures::{StreamExt, TryStreamExt, stream};
+use raftsman_coordinator::share_state::{Action, Key, Request, ShareState};
+use raftsman_metadata::StaticSettings;
+use raftsman_types::{ErrorCode, Offset};
+
+use super::incident_log::Line;
+use super::runtime::Runtime;
+use super::shard_driver::ShardDriver;
+use super::{Asker, SHARE_STATE_TOPIC};
+
+/// The pause between two rounds.
+const INTERVAL: Duration = Duration::from_secs(60);
+/// How many states are written at a time.
+const WRITES_MAX: usize = 256;
+
+type Driver = Arc<ShardDriver<ShareState>>;
+
+/// Shards, each with the offset below which its records are obsolete.
+pub(super) type Obsolete = Vec<(Driver, Offset)>;
+
+pub(super) async fn run(runtime: Weak<Runtime<ShareState>>) {
+    let mut obsolete = Obsolete::new();
+    loop {
+        tokio::time::sleep(INTERVAL).await;
+        let Some(runtime) = runtime.upgrade() else { return };
+        obsolete = round(&runtime, obsolete).await;
+    }
+}
+
+/// Deletes what the last round has made obsolete, and returns what this one has.
+pub(super) async fn round(runtime: &Runtime<ShareState>, obsolete: Obsolete) -> Obsolete {
+    let mut next = Obsolete::new();
+    let config = runtime.image().topic_config(SHARE_STATE_TOPIC, None, &StaticSettings::default());
+    // The replicas report a setting that is invalid.
+    if !config.is_ok_and(|config| !config.cleanup_policy.compact) {
+        return next;
+    }
+    let report = |driver: &Driver, error: String| {
+        let text = format!("{SHARE_STATE_TOPIC}-{} is pruned later: {error}", driver.at.partition);
+        runtime.report(Line::warning("failed prunings of share state", text));
+    };
+    for (driver, offset) in obsolete.into_iter().filter(|(driver, _)| !driver.is_retired()) {
+        if let Err(error) = runtime.log.delete_before(driver.at, offset) {
+            report(&driver, error.to_string());
+        }
+    }
+    for driver in runtime.drivers() {
+        match rewrite(runtime, &driver).await {
+            Ok(offset) => next.extend(offset.map(|offset| (driver, offset))),
+            Err(error) => report(&driver, error.to_string()),
+        }
+    }
+    next
+}
+
+/// Writes all states again if most of the log is obsolete. Returns the offset from which on the log
+/// has a committed snapshot of each.
+async fn rewrite(runtime: &Runtime<ShareState>, driver: &Driver) -> Result<Option<Offset>, ErrorCode> {
+    // The end is read first: a state that is created after the keys were listed lies above it.
+    let Some(log) = runtime.log.state(driver.at) else { return Ok(None) };
+    let records = usize::try_from(log.log_end_offset - log.log_start_offset).unwrap_or(0);
+    let keys: Option<Vec<Key>> = driver.inspect(|_, state| {
+        state.filter(|state| records > 2 * state.len()).map(|state| state.keys().cloned().collect())
+    });
+    let Some(keys) = keys else { return Ok(None) };
+    let timeout = runtime.answer_timeout();
+    let writes = stream::iter(keys).map(|key| async move {
+        let request = Request { key, action: Action::Rewrite };
+        runtime.ask(driver, &Asker::this_broker(), &request, Some(timeout)).await?.map(drop)
+    });
+    writes.buffer_unordered(WRITES_MAX).try_collect::<()>().await?;
+    // Without any state, nothing above has waited for the last tombstones.
+    let committed = runtime.log.committed(driver.at, driver.leader_epoch, log.log_end_offset - 1, timeout);
+    committed.await.map_err(|error| error.error_code())?;
+    Ok(Some(log.log_end_offset))
+}
