@@ -11,3 +11,4 @@ mod quickstarts;
 mod released;
 mod security;
 mod sim;
+mod takeover;

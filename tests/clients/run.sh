@@ -2,7 +2,7 @@
 # Runs a client library's own tests against a cluster of three nodes. `cargo xtask clients` calls it and judges the results.
 # usage: run.sh [--restarts] LIBRARY BINARY OUT [TEST]...    Without tests: all. Results are in OUT/results.tsv: test, result, reason.
 # With --restarts one node after another is stopped and started again while the tests run; OUT/restarts.log has a line for each.
-# RAFTSMAN_CLIENTS_NODE is a program that is tested instead of BINARY, with the same command line (tests/ecosystem/kafka-node.sh).
+# RAFTSMAN_CLIENTS_NODE is a program that is tested instead of BINARY, with the same command line (see tests/ecosystem/kafka-node.sh).
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 cache=${CARGO_TARGET_DIR:-$here/../../target}/clients

@@ -1,5 +1,5 @@
-//! Opens log directories of a Kafka broker, after a clean stop and after a kill, with our logs, our
-//! replicas and a node.
+//! Opens log directories of a Kafka broker, after a clean stop and after a kill, with our logs and our
+//! replicas. The tests in `takeover` start whole nodes on such directories.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -12,7 +12,7 @@ use raftsman_records::split_batches;
 use raftsman_replica::{
     BoxFuture, ControllerLink, IsrChange, IsrChangeFailure, IsrChangeResult, ReplicaConfig, ReplicaManager,
 };
-use raftsman_testkit::{ClusterOptions, Need, PATIENCE, ProcessCluster, require, wait_until};
+use raftsman_testkit::{Need, PATIENCE, require, wait_until};
 use raftsman_types::{BrokerId, DirectoryId, LeaderEpoch, Offset, TopicIdPartition, TopicPartition, WallTime};
 use serde_json::{Value, json};
 
@@ -28,12 +28,6 @@ const TOPICS: [&str; 3] = ["orders", "shortened", "compacted"];
 /// The log start offset after DeleteRecords. It is in the second segment, so that the first one is
 /// deleted.
 const SHORTENED_START: Offset = 638;
-const CHECKPOINTS: [&str; 4] = [
-    "recovery-point-offset-checkpoint",
-    "log-start-offset-checkpoint",
-    "replication-offset-checkpoint",
-    "cleaner-offset-checkpoint",
-];
 /// The size to which Kafka preallocates an index.
 const PREALLOCATED_INDEX_BYTES: u64 = 10 << 20;
 /// Settings that make Kafka write checkpoints and clean logs often.
@@ -75,8 +69,6 @@ fn kafkas_log_directory_opens_after_a_clean_stop_and_after_a_kill() {
     replicas_are_where_kafka_left_them(&killed);
     both_tools_show_the_same(&killed);
     both_tools_show_the_same(&stopped);
-    a_node_leaves_it_alone(&stopped);
-    a_node_serves(&stopped);
 }
 
 /// The records of each topic, as Kafka's clients read them. Each record is a JSON array.
@@ -355,102 +347,4 @@ fn both_tools_show_the_same(left: &KafkaDirectory) {
         agree(&files(&folder, KINDS), &["--print-data-log"]);
         agree(&files(&folder, &["index", "timeindex"]), &["--index-sanity-check"]);
     }
-}
-
-/// Checks that a node that is started on Kafka's unchanged directory ends without changing it. It
-/// has no metadata of Kafka's topics.
-fn a_node_leaves_it_alone(left: &KafkaDirectory) {
-    let mut cluster = ProcessCluster::prepare(&ClusterOptions { nodes: 1, ..ClusterOptions::default() });
-    let node = cluster.node(1);
-    let data = node.directory().join("data");
-    copy(&left.directory, &data);
-    node.start();
-    assert_eq!(node.wait_for_exit(PATIENCE).code(), Some(1), "{}", node.output());
-    let said = node.output();
-    assert!(said.contains("has the data of an Apache Kafka"), "{said}");
-    for topic in TOPICS {
-        let name = format!("{topic}-0");
-        assert_eq!(segments(&data.join(&name)), segments(&left.directory.join(&name)), "{topic}");
-    }
-    let metadata = "__cluster_metadata-0";
-    assert_eq!(segments(&data.join(metadata)), segments(&left.directory.join(metadata)));
-    assert!(data.join(".kafka_cleanshutdown").is_file(), "and Kafka may be started on it again");
-}
-
-/// Follows the documented steps for moving Kafka's partitions into our cluster: create the topics,
-/// stop the node, replace its files and checkpoint lines with Kafka's, and start it.
-fn a_node_serves(left: &KafkaDirectory) {
-    let mut cluster = ProcessCluster::start(&ClusterOptions { nodes: 1, ..ClusterOptions::default() });
-    let bootstrap = cluster.bootstrap_servers();
-    for topic in TOPICS {
-        let policy = if topic == "compacted" { "cleanup.policy=compact" } else { "cleanup.policy=delete" };
-        let create = ["--create", "--topic", topic, "--partitions", "1", "--replication-factor", "1"];
-        let keep = ["--config", "retention.ms=-1", "--config", "segment.bytes=1048576", "--config", policy];
-        cluster.tools().run("kafka-topics", &[&create[..], &keep].concat()).expect("a topic can be created");
-    }
-    let data = cluster.node(1).directory().join("data");
-    TOPICS.iter().for_each(|topic| wait_for_leader(&cluster, topic));
-    stop(&mut cluster);
-    for topic in TOPICS {
-        replace_files(&left.directory.join(format!("{topic}-0")), &data.join(format!("{topic}-0")));
-    }
-    for name in CHECKPOINTS {
-        replace_lines(&left.directory.join(name), &data.join(name));
-    }
-    cluster.node(1).start();
-    cluster.wait_until_listening();
-    assert_eq!(TopicRecords::read(&bootstrap).0, left.content.0);
-    for topic in TOPICS {
-        script(&bootstrap, topic, &["append", "keyed"]);
-    }
-    let longer = TopicRecords::read(&bootstrap);
-    cluster.node(1).kill();
-    cluster.node(1).start();
-    cluster.wait_until_listening();
-    assert_eq!(TopicRecords::read(&bootstrap).0, longer.0, "after a kill");
-    for topic in TOPICS {
-        assert_eq!(longer.0[topic].len(), left.content.0[topic].len() + 20, "{topic}");
-    }
-    let said = cluster.node(1).output();
-    for trouble in
-        ["waits for a new leader epoch", "does not end at its recovery point", "torn tail", "damaged", "put aside"]
-    {
-        assert!(!said.contains(trouble), "{said}");
-    }
-}
-
-fn stop(cluster: &mut ProcessCluster) {
-    assert!(cluster.node(1).stop(PATIENCE).is_some_and(|status| status.success()), "a clean stop");
-}
-
-fn wait_for_leader(cluster: &ProcessCluster, topic: &str) {
-    let tools = cluster.tools();
-    wait_until("the partition to have a leader", PATIENCE, || {
-        tools.describe(topic).is_ok_and(|partitions| partitions.iter().all(|partition| partition.leader == Some(1)))
-    });
-}
-
-/// Replaces all files of a partition but `partition.metadata`, which has the topic's id.
-fn replace_files(theirs: &Path, ours: &Path) {
-    for entry in std::fs::read_dir(ours).expect("a folder can be read") {
-        let path = entry.expect("a folder can be read").path();
-        if path.file_name().is_some_and(|name| name != "partition.metadata") {
-            std::fs::remove_file(path).expect("a file can be removed");
-        }
-    }
-    for file in files(theirs, KINDS).into_iter().chain([theirs.join("leader-epoch-checkpoint")]) {
-        std::fs::copy(&file, ours.join(file.file_name().expect("a file has a name"))).expect("a file can be copied");
-    }
-}
-
-/// Replaces our lines of these topics in a checkpoint file with Kafka's.
-fn replace_lines(theirs: &Path, ours: &Path) {
-    let lines = |path: &Path| {
-        let text = std::fs::read_to_string(path).unwrap_or_default();
-        text.lines().skip(2).map(str::to_owned).collect::<Vec<_>>()
-    };
-    let is_moved = |line: &String| TOPICS.iter().any(|topic| line.starts_with(&format!("{topic} ")));
-    let kept = lines(ours).into_iter().filter(|line| !is_moved(line));
-    let all: Vec<String> = kept.chain(lines(theirs).into_iter().filter(is_moved)).collect();
-    std::fs::write(ours, format!("0\n{}\n{}\n", all.len(), all.join("\n"))).expect("a file can be written");
 }

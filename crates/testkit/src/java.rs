@@ -1,6 +1,7 @@
 //! Compiles and runs the Java programs below `tests/`, and Apache Kafka.
 
 use std::fs::{self, File};
+use std::os::unix::fs::symlink;
 use std::path::PathBuf;
 use std::process::Command;
 
@@ -8,6 +9,9 @@ use crate::{Need, repository, target};
 
 /// A prefix for a command line. It kills the command when the thread that started it ends.
 pub const ENDS_WITH_PARENT: [&str; 3] = ["setpriv", "--pdeathsig", "KILL"];
+
+/// The release of Apache Kafka that Raftsman is compared with.
+pub const NEWEST_KAFKA: &str = "4.4.0";
 
 /// Packages of the JDK that Spark and Flink use by reflection.
 const OPEN_PACKAGES: [&str; 8] = [
@@ -21,13 +25,15 @@ const OPEN_PACKAGES: [&str; 8] = [
     "sun.util.calendar",
 ];
 
-/// A command that runs a class of a folder below `tests`. Fetches what it needs and compiles it.
+/// A command that runs a class of a folder below `tests`, which is compiled first. It has the
+/// dependencies of the folder's `pom.xml`, or else those of Kafka Streams.
 ///
 /// # Errors
 /// A dependency cannot be fetched, or the class does not compile.
 pub fn java(folder: &str, class: &str, memory: &str) -> Result<Command, String> {
     let _turn = take_turn()?;
-    let jars = jars(folder)?;
+    let has_pom = sources(folder).join("pom.xml").exists();
+    let jars = jars(if has_pom { folder } else { "ecosystem/streams" }, None)?;
     let classes = target().join("java/classes").join(folder);
     fs::create_dir_all(&classes).map_err(text)?;
     let mut compile = Command::new("javac");
@@ -55,9 +61,24 @@ pub fn java(folder: &str, class: &str, memory: &str) -> Result<Command, String> 
 /// # Errors
 /// Kafka cannot be installed.
 pub fn apache_kafka() -> Result<PathBuf, String> {
+    apache_kafka_release(NEWEST_KAFKA)
+}
+
+/// The same for any release that Maven has, from 3.3 on.
+///
+/// # Errors
+/// Kafka cannot be installed.
+pub fn apache_kafka_release(release: &str) -> Result<PathBuf, String> {
     let _turn = take_turn()?;
-    jars("ecosystem/kafka")?;
-    Ok(sources("ecosystem/kafka-node.sh"))
+    let program = jars("ecosystem/kafka", Some(release))?.join("kafka-node.sh");
+    let script = sources("ecosystem/kafka-node.sh");
+    if fs::read_link(&program).is_ok_and(|linked| linked != script) {
+        fs::remove_file(&program).map_err(text)?;
+    }
+    if !program.exists() {
+        symlink(script, &program).map_err(text)?;
+    }
+    Ok(program)
 }
 
 /// Installs a JDK, and keeps other processes from fetching and compiling until the file is dropped.
@@ -73,14 +94,12 @@ fn sources(path: &str) -> PathBuf {
     repository().join("tests").join(path)
 }
 
-/// The folder with the dependencies that a folder's `pom.xml` names, or those of Kafka Streams if
-/// it has none.
-fn jars(folder: &str) -> Result<PathBuf, String> {
+/// The folder with the dependencies that a folder's `pom.xml` names. `release` is the value of its
+/// property `kafka.release`, if it has that.
+fn jars(folder: &str, release: Option<&str>) -> Result<PathBuf, String> {
     let pom = sources(folder).join("pom.xml");
-    if !pom.exists() {
-        return jars("ecosystem/streams");
-    }
-    let jars = target().join("java/jars").join(folder);
+    let folder = release.map_or_else(|| folder.to_owned(), |release| format!("{folder}-{release}"));
+    let jars = target().join("java/jars").join(&folder);
     let fetched = jars.join("pom.xml");
     let wanted = fs::read(&pom).map_err(text)?;
     if fs::read(&fetched).is_ok_and(|of| of == wanted) {
@@ -94,6 +113,7 @@ fn jars(folder: &str) -> Result<PathBuf, String> {
     maven.args(["--quiet", "--batch-mode", "-f"]).arg(&pom);
     maven.arg("org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies");
     maven.arg("-DincludeScope=runtime").arg(format!("-DoutputDirectory={}", jars.display()));
+    maven.args(release.map(|release| format!("-Dkafka.release={release}")));
     execute(&mut maven)?;
     fs::write(fetched, wanted).map_err(text)?;
     Ok(jars)

@@ -35,7 +35,7 @@ pub use access::{Access, Identity, Password};
 pub use binary::{cargo, raftsman_binary};
 pub use certificates::Certificates;
 pub use crash::{crash_below, crash_in, report_crash};
-pub use java::{ENDS_WITH_PARENT, apache_kafka, execute, java};
+pub use java::{ENDS_WITH_PARENT, NEWEST_KAFKA, apache_kafka, apache_kafka_release, execute, java};
 pub use load::{Load, LoadOptions, LoadReport, key_of};
 pub use log_reader::{read_committed_log, read_log};
 pub use need::{Need, installed_clients, python, require, skip};

@@ -17,6 +17,8 @@ pub struct ProcessNode {
     pub client_address: SocketAddr,
     directory: PathBuf,
     settings: Vec<(String, String)>,
+    /// Whether the settings are passed in a file instead of as `--override`.
+    uses_file: bool,
     launcher: Vec<String>,
     program: Option<PathBuf>,
     disk: Option<FaultyDisk>,
@@ -40,6 +42,7 @@ impl ProcessNode {
             client_address,
             directory,
             settings,
+            uses_file: false,
             launcher: Vec::new(),
             program: None,
             disk: None,
@@ -55,15 +58,22 @@ impl ProcessNode {
     /// # Panics
     /// The process is already running or cannot be started.
     pub fn start(&mut self) {
+        self.start_command(&["server"]);
+    }
+
+    /// Starts another command that takes the node's settings, such as `takeover --back`.
+    pub fn start_command(&mut self, arguments: &[&str]) {
         assert!(self.child.is_none(), "node {} runs already", self.id);
         std::fs::create_dir_all(&self.directory).expect("the node's directory can be made");
         let output = self.output_file();
         let program = self.program.clone().unwrap_or_else(raftsman_binary);
-        let mut words = self.launcher.iter().map(OsString::from).chain([program.into(), "server".into()]);
+        let mut words = self.launcher.iter().map(OsString::from).chain([program.into()]);
         let mut command = Command::new(words.next().expect("there is the program at least"));
-        command.args(words);
-        for (key, value) in &self.settings {
-            command.arg("--override").arg(format!("{key}={value}"));
+        command.args(words).args(arguments);
+        if self.uses_file {
+            command.arg(self.settings_file());
+        } else {
+            command.args(self.settings.iter().flat_map(|(key, value)| ["--override".into(), format!("{key}={value}")]));
         }
         command.env("RUST_LOG", std::env::var("RAFTSMAN_TEST_LOG").unwrap_or_else(|_| "info,openraft=off".into()));
         command.envs(self.environment.iter().cloned());
@@ -73,6 +83,19 @@ impl ProcessNode {
         if let Some(filter) = filter {
             filter.supervise();
         }
+    }
+
+    /// Writes the settings to the [`settings_file`](Self::settings_file), from which the next starts
+    /// take them. Later changes of the settings have no effect until this is called again.
+    pub fn write_settings_file(&mut self) {
+        let lines: String = self.settings.iter().map(|(key, value)| format!("{key}={value}\n")).collect();
+        std::fs::create_dir_all(&self.directory).expect("the node's directory can be made");
+        std::fs::write(self.settings_file(), lines).expect("the node's file can be written");
+        self.uses_file = true;
+    }
+
+    pub fn settings_file(&self) -> PathBuf {
+        self.directory.join("server.properties")
     }
 
     /// Sets an environment variable for the next starts.
@@ -212,7 +235,7 @@ impl ProcessNode {
     }
 
     /// Makes the next starts use a disk that can be made to fail, and returns that disk.
-    pub(crate) fn use_faulty_disk(&mut self) -> FaultyDisk {
+    pub fn use_faulty_disk(&mut self) -> FaultyDisk {
         self.allow_to_end();
         self.disk.insert(FaultyDisk::default()).clone()
     }

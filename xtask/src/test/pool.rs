@@ -115,7 +115,7 @@ impl Pool {
 /// longest, then the other system tests.
 fn guess_ms(test: &Test) -> u64 {
     match &test.name {
-        name if ["docker", "upgrade", "conformance/", "kafka_directory", "corpus"]
+        name if ["docker", "upgrade", "conformance/", "kafka_directory", "takeover::cases", "corpus"]
             .iter()
             .any(|part| name.contains(part)) =>
         {
