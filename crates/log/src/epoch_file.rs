@@ -10,6 +10,8 @@ use crate::epoch_cache::{EpochCache, EpochEntry};
 use crate::error::{IoContext, LogError, StorageError};
 use crate::fs::{FileSystem, OpenMode, read_full_at};
 
+pub(crate) const EPOCH_FILE_NAME: &str = "leader-epoch-checkpoint";
+
 /// Kafka's `leader-epoch-checkpoint`. Flushes write it without the log's lock, so versions are
 /// numbered: an older version never replaces a newer one.
 #[derive(Debug)]
@@ -26,13 +28,13 @@ struct FileVersions {
 
 impl EpochFile {
     pub(crate) fn new(directory: &Path) -> EpochFile {
-        EpochFile { path: directory.join("leader-epoch-checkpoint"), versions: Mutex::default() }
+        EpochFile { path: directory.join(EPOCH_FILE_NAME), versions: Mutex::default() }
     }
 
-    /// Reads the file. `None` if it is missing or invalid; the epochs are then rebuilt from the
-    /// batches.
+    /// Reads the file. `None` if it is missing, invalid, or empty as Kafka creates it; the epochs are
+    /// then rebuilt from the batches.
     pub(crate) fn read(&self, fs: &dyn FileSystem) -> Result<Option<EpochCache>, StorageError> {
-        let Some(bytes) = read_small(fs, &self.path)? else { return Ok(None) };
+        let Some(bytes) = read_small(fs, &self.path)?.filter(|bytes| !bytes.is_empty()) else { return Ok(None) };
         let malformed = |reason: &str| LogError::MalformedFile { path: self.path.clone(), reason: reason.to_owned() };
         // The file is not always synced. After a power cut the last number may have lost digits and
         // still be a number.

@@ -61,6 +61,12 @@ impl StorageError {
     }
 }
 
+impl From<StorageError> for io::Error {
+    fn from(error: StorageError) -> io::Error {
+        io::Error::new(error.source.kind(), error)
+    }
+}
+
 pub(crate) fn is_out_of_files(error: &io::Error) -> bool {
     let missing = [Errno::MFILE, Errno::NFILE].map(Errno::raw_os_error);
     error.raw_os_error().is_some_and(|code| missing.contains(&code))
@@ -104,22 +110,9 @@ pub enum LogError {
         recovery_point: Offset,
         reason: String,
     },
-    /// Messages in a format from before Kafka 0.11, which is not supported. Nothing was truncated.
-    #[error(
-        "{} has messages of format {magic} at position {position} (offset {offset}), as Kafka wrote them before 0.11, which are \
-         not served here; the files were left as they are: put the directory back under Kafka 3.x, and either copy the topic into \
-         a new one there (a consumer and a producer, or MirrorMaker, write the present format) or wait until retention has \
-         deleted the old segments",
-        path.display()
-    )]
-    LegacyFormat {
-        path: PathBuf,
-        /// Byte position of the first such message.
-        position: u64,
-        offset: Offset,
-        /// The message format, 0 or 1.
-        magic: i8,
-    },
+    /// A segment has messages from before Kafka 0.11 and was left as it is.
+    #[error("{} has messages from before Kafka 0.11 that cannot be converted: {reason}", path.display())]
+    LegacyFormat { path: PathBuf, reason: String },
     /// A checkpoint or metadata file cannot be parsed.
     #[error("{} is not readable: {reason}{}", path.display(), remedy(path))]
     MalformedFile { path: PathBuf, reason: String },

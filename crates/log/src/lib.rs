@@ -49,8 +49,8 @@ pub use fs::OpenFiles;
 pub use index::AbortedTransaction;
 pub use journal::{Journal, JournalCommit};
 pub use log::{
-    AppendInfo, DeletedSegments, GroupTicket, JournalTicket, Log, LogOpening, PreviousShutdown, ReadData, Recovery,
-    SegmentTime, TimestampLookup,
+    AppendInfo, DeletedSegments, GroupTicket, JournalTicket, Log, LogOpening, OpeningWork, PreviousShutdown, ReadData,
+    Recovery, SegmentTime, TimestampLookup,
 };
 pub use metrics::DirectoryMetrics;
 pub use producer::{ActiveProducer, TransactionMarker};

@@ -2,9 +2,7 @@ use std::ops::ControlFlow;
 use std::path::Path;
 
 use bytes::Bytes;
-use raftsman_records::{
-    BATCH_HEADER_BYTES, BATCH_PREFIX_BYTES, BatchError, BatchHeader, RecordBatch, is_legacy_message,
-};
+use raftsman_records::{BATCH_HEADER_BYTES, BATCH_PREFIX_BYTES, BatchError, BatchHeader, RecordBatch, StoredMessage};
 use raftsman_types::{LeaderEpoch, Offset};
 
 use crate::epoch_cache::EpochCache;
@@ -73,15 +71,34 @@ impl<'a> BatchScanner<'a> {
         self.bytes(header.size_in_bytes())
     }
 
-    /// Whether a whole message of format 0 or 1 with a valid CRC is at the position.
-    pub(crate) fn is_at_legacy_message(&mut self) -> Result<bool, StorageError> {
-        let remaining = (self.end - self.position) as usize;
-        let prefix = self.bytes(BATCH_PREFIX_BYTES.min(remaining))?;
-        let Some(length) = prefix.get(8..).and_then(|length| <[u8; 4]>::try_from(length).ok()) else {
-            return Ok(false);
-        };
-        let size = BATCH_PREFIX_BYTES + i32::from_be_bytes(length).max(0) as usize;
-        Ok(size <= remaining && is_legacy_message(&self.bytes(size)?))
+    /// The message of format 0 or 1 at the position, if it is whole and has a valid CRC. Neither a
+    /// crash nor damage produces one. Does not move.
+    pub(crate) fn legacy_message(&mut self) -> Result<Option<StoredMessage>, StorageError> {
+        let Scanned::Bad(BatchError::LegacyMagic(_)) = self.header()? else { return Ok(None) };
+        let prefix = self.bytes(BATCH_PREFIX_BYTES)?;
+        let length = prefix.last_chunk().map_or(0, |length| i32::from_be_bytes(*length));
+        let size = BATCH_PREFIX_BYTES + length.max(0) as usize;
+        if size as u64 > self.end - self.position {
+            return Ok(None);
+        }
+        Ok(StoredMessage::parse(&self.bytes(size)?).ok().filter(|message| message.crc_is_valid))
+    }
+
+    /// Moves to the batch that ends at `last_offset`, given by an index entry for the position, and
+    /// returns its header. If Kafka appends several batches at once, the entry has the position of
+    /// the first one and the offset of the last one. `None` if the entry is wrong.
+    pub(crate) fn seek_indexed(&mut self, last_offset: Offset) -> Result<Option<BatchHeader>, StorageError> {
+        while let Scanned::Batch(header) = self.header()? {
+            if header.last_offset() >= last_offset {
+                return Ok((header.last_offset() == last_offset).then_some(header));
+            }
+            self.skip(&header);
+        }
+        Ok(None)
+    }
+
+    pub(crate) fn advance(&mut self, bytes: usize) {
+        self.position += bytes as u64;
     }
 
     /// Moves to the next batch.

@@ -1,5 +1,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
+use std::path::Path;
 use std::sync::PoisonError;
 
 use raftsman_types::{Offset, TopicPartition};
@@ -88,7 +89,7 @@ impl LogDirectory {
         let names: BTreeSet<String> = partitions.iter().map(|at| format!("{} {}", at.topic, at.partition)).collect();
         for name in [RECOVERY_POINTS, HIGH_WATERMARKS, LOG_START_OFFSETS, COMPACTED_OFFSETS] {
             let path = self.path.join(name);
-            let Some(bytes) = read_small(&*self.fs, &path)? else { continue };
+            let Some(bytes) = self.read_checkpoint(&path)? else { continue };
             let mut lines = checkpoint_lines(&path, &bytes)?;
             let count = lines.len();
             lines.retain(|line| line.rsplit_once(' ').is_none_or(|(name, _)| !names.contains(name)));
@@ -99,9 +100,14 @@ impl LogDirectory {
         Ok(())
     }
 
+    /// An empty file counts as missing: Kafka creates the files long before it first writes them.
+    fn read_checkpoint(&self, path: &Path) -> Result<Option<Vec<u8>>, DirectoryError> {
+        Ok(read_small(&*self.fs, path)?.filter(|bytes| !bytes.is_empty()))
+    }
+
     fn read_offsets(&self, name: &str) -> Result<BTreeMap<TopicPartition, Offset>, DirectoryError> {
         let path = self.path.join(name);
-        let Some(bytes) = read_small(&*self.fs, &path)? else { return Ok(BTreeMap::new()) };
+        let Some(bytes) = self.read_checkpoint(&path)? else { return Ok(BTreeMap::new()) };
         let entries = parse_checkpoint(&path, &bytes, |words| match words {
             [topic, partition, offset] => {
                 let partition = TopicPartition { topic: (*topic).into(), partition: partition.parse().ok()? };

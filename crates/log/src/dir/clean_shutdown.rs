@@ -24,6 +24,11 @@ impl LogDirectory {
         Ok(Some(CleanShutdown { broker_epoch: parse(&String::from_utf8_lossy(&bytes)) }))
     }
 
+    pub(super) fn has_clean_shutdown(&self) -> Result<bool, DirectoryError> {
+        let path = self.path.join(NAME);
+        Ok(self.fs.exists(&path).context("check", &path)?)
+    }
+
     /// Marks the directory clean. Call it only after every log was closed without an error and the
     /// recovery points were written.
     pub fn mark_clean_shutdown(&self, mark: CleanShutdown) -> Result<(), DirectoryError> {

@@ -3,15 +3,18 @@
 
 mod checkpoints;
 mod clean_shutdown;
+mod for_kafka;
 mod meta_properties;
 mod partitions;
 mod replaying;
+mod survey;
 mod syncing;
 
 pub use clean_shutdown::CleanShutdown;
 pub use meta_properties::{Handover, MetaProperties};
 pub use partitions::PartitionDirectory;
 pub use replaying::Replayed;
+pub use survey::{SurveyedReplica, is_in_use, legacy_bytes, survey, visit_records};
 
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
@@ -23,6 +26,8 @@ use crate::error::{IoContext, LogError, StorageError};
 use crate::fs::{FileLock, FileSystem, OpenMode, Volume};
 use crate::journal::Journal;
 use crate::metrics::DirectoryMetrics;
+
+const LOCK_NAME: &str = ".lock";
 
 #[derive(Debug, thiserror::Error)]
 pub enum DirectoryError {
@@ -85,7 +90,7 @@ impl LogDirectory {
             let above = parent(&path);
             fs.sync_directory(above).context("sync", above)?;
         }
-        let lock_path = path.join(".lock");
+        let lock_path = path.join(LOCK_NAME);
         let lock = match fs.lock(&lock_path) {
             Ok(lock) => lock,
             Err(error) if error.kind() == ErrorKind::WouldBlock => return Err(DirectoryError::InUse { path }),

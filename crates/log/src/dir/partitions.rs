@@ -10,7 +10,7 @@ use crate::fs::DirectoryEntry;
 use crate::log::read_topic_id;
 
 const DELETE_SUFFIX: &str = "-delete";
-const STRAY_SUFFIX: &str = "-stray";
+pub(super) const STRAY_SUFFIX: &str = "-stray";
 const FUTURE_SUFFIX: &str = "-future";
 /// The longest name that common file systems allow.
 const MAX_NAME_BYTES: usize = 255;
@@ -171,7 +171,7 @@ impl LogDirectory {
 }
 
 /// The partition that a directory belongs to. `None` for the metadata log of the controllers.
-fn partition_of(entry: &DirectoryEntry) -> Option<TopicPartition> {
+pub(super) fn partition_of(entry: &DirectoryEntry) -> Option<TopicPartition> {
     let partition = parse_name(&entry.name)?;
     (entry.is_directory && &*partition.topic != "__cluster_metadata").then_some(partition)
 }

@@ -75,6 +75,10 @@ impl FileSystem for BoundedFs {
         self.inner.modified(path)
     }
 
+    fn set_modified(&self, path: &Path, time: WallTime) -> io::Result<()> {
+        self.with_room(|| self.inner.set_modified(path, time))
+    }
+
     fn space(&self, path: &Path) -> io::Result<VolumeSpace> {
         self.inner.space(path)
     }

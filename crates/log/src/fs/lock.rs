@@ -4,6 +4,8 @@
 
 use std::fs::{File, OpenOptions};
 use std::io;
+use std::os::fd::AsRawFd;
+use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
 use rustix::fs::FlockOperation;
@@ -21,18 +23,37 @@ impl RealLock {
         rustix::fs::flock(&file, FlockOperation::NonBlockingLockExclusive)?;
         #[cfg(target_os = "linux")]
         lock_records(&file)?;
+        // Kafka removes the file when it stops, and a lock on a removed file excludes nobody.
+        if file.metadata()?.nlink() == 0 {
+            return Err(io::ErrorKind::WouldBlock.into());
+        }
         Ok(RealLock(file))
     }
+}
+
+fn whole_file() -> libc::flock {
+    let (l_type, l_whence) = (libc::F_WRLCK as libc::c_short, libc::SEEK_SET as libc::c_short);
+    libc::flock { l_type, l_whence, l_start: 0, l_len: 0, l_pid: 0 }
+}
+
+/// Whether there is a record lock on a file. Takes none, and does not create the file.
+pub(crate) fn is_locked(path: &Path) -> io::Result<bool> {
+    let file = match File::open(path) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(false),
+        opened => opened?,
+    };
+    let mut lock = whole_file();
+    #[expect(unsafe_code, reason = "there is no safe binding of this command in the features of rustix that are used")]
+    // SAFETY: the call only writes to `lock`, and the descriptor is open as long as `file`.
+    let result = unsafe { libc::fcntl(file.as_raw_fd(), libc::F_GETLK, &raw mut lock) };
+    if result == 0 { Ok(lock.l_type != libc::F_UNLCK as libc::c_short) } else { Err(io::Error::last_os_error()) }
 }
 
 /// Takes a record lock that belongs to the open file. The classic kind belongs to the process, which
 /// loses it when it closes any descriptor of the file, as a refused second attempt does.
 #[cfg(target_os = "linux")]
 fn lock_records(file: &File) -> io::Result<()> {
-    use std::os::fd::AsRawFd;
-
-    let (l_type, l_whence) = (libc::F_WRLCK as libc::c_short, libc::SEEK_SET as libc::c_short);
-    let whole_file = libc::flock { l_type, l_whence, l_start: 0, l_len: 0, l_pid: 0 };
+    let whole_file = whole_file();
     #[expect(unsafe_code, reason = "rustix has no binding of this command")]
     // SAFETY: the call only reads `whole_file`, and the descriptor is open as long as `file`.
     let result = unsafe { libc::fcntl(file.as_raw_fd(), libc::F_OFD_SETLK, &raw const whole_file) };

@@ -11,6 +11,7 @@ mod real;
 mod volume;
 
 pub use bounded::BoundedFs;
+pub(crate) use lock::is_locked;
 pub use memory::{Fault, FaultPlan, FaultTarget, MemoryFs, Survival};
 pub use open_files::OpenFiles;
 pub(crate) use open_files::SegmentFile;
@@ -112,6 +113,8 @@ pub trait FileSystem: Send + Sync + fmt::Debug {
 
     /// When a file was last written.
     fn modified(&self, path: &Path) -> io::Result<WallTime>;
+
+    fn set_modified(&self, path: &Path, time: WallTime) -> io::Result<()>;
 
     /// The capacity of the volume that a directory is on.
     fn space(&self, path: &Path) -> io::Result<VolumeSpace>;

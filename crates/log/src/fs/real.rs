@@ -7,7 +7,7 @@ use std::os::fd::AsRawFd;
 use std::os::unix::fs::FileExt;
 use std::path::Path;
 use std::sync::Arc;
-use std::time::UNIX_EPOCH;
+use std::time::{Duration, UNIX_EPOCH};
 
 use bytes::Bytes;
 use raftsman_types::WallTime;
@@ -134,6 +134,10 @@ impl FileSystem for RealFs {
         let modified = fs::metadata(path)?.modified()?;
         let since_1970 = modified.duration_since(UNIX_EPOCH).map_err(io::Error::other)?;
         Ok(WallTime(since_1970.as_millis() as i64))
+    }
+
+    fn set_modified(&self, path: &Path, time: WallTime) -> io::Result<()> {
+        fs::File::open(path)?.set_modified(UNIX_EPOCH + Duration::from_millis(time.0.max(0) as u64))
     }
 
     fn space(&self, path: &Path) -> io::Result<VolumeSpace> {

@@ -70,8 +70,8 @@ fn rebuild(
     }
     match stored {
         Some(stored) if !in_order || (contradictions < 2 && !file_is_wrong) => Ok(stored),
-        // A log without batches has no epochs either.
-        None if epochs.entries().is_empty() => Ok(epochs),
+        // A log without batches has no epochs either, and a conversion removes the file.
+        None if epochs.entries().is_empty() || loaded.recovery.converted_segments > 0 => Ok(epochs),
         _ => {
             tracing::warn!(log = %storage.directory.display(), "rebuilt the leader epochs from the batches");
             Ok(epochs)

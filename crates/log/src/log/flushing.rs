@@ -176,6 +176,17 @@ impl Log {
         Ok(())
     }
 
+    /// Like [`Log::begin_close`], but also completes the indexes of the newest segment. Kafka logs an
+    /// error if they are missing, and takes the last time entry for the largest timestamp.
+    pub(crate) fn begin_close_for_kafka(&mut self) -> Result<(), LogError> {
+        let storage = self.storage.clone();
+        self.active().seal(&storage, false)?;
+        let paths = self.active().index_paths(&storage);
+        self.unsynced_side_files.extend(paths);
+        self.names_changed += 1;
+        self.begin_close()
+    }
+
     fn write_out_for_close(&mut self) -> Result<(), StorageError> {
         let storage = self.storage.clone();
         if self.active().has_unwritten_indexes() {

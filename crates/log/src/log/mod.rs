@@ -2,6 +2,7 @@
 
 mod append;
 mod compacting;
+mod conversion;
 mod deferring;
 mod epoch_comparison;
 mod epoch_recovery;
@@ -20,11 +21,11 @@ mod timestamps;
 mod transactions;
 mod truncation;
 
-pub(crate) use partition_files::read_topic_id;
+pub(crate) use partition_files::{base_offset_of, read_topic_id};
 
 pub use append::AppendInfo;
 pub use journalling::{GroupTicket, JournalTicket};
-pub use open::{LogOpening, PreviousShutdown};
+pub use open::{LogOpening, OpeningWork, PreviousShutdown};
 pub use reading::ReadData;
 pub use recovery::Recovery;
 pub use retention::DeletedSegments;

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use raftsman_types::{Offset, TopicId, WallTime};
 
+use super::conversion::{Converter, SEGMENT_BYTES_MAX};
 use super::epoch_recovery::restore_epochs;
 use super::partition_files::{
     CAP_NAME, Caps, base_offset_of, cap_path, read_caps, read_topic_id, snapshot_path, snapshots_among, topic_id_path,
@@ -36,7 +37,7 @@ pub enum PreviousShutdown {
 
 /// The parameters for opening a log, for callers that want to follow the progress.
 /// [`Log::open_unsynced`] and [`Log::open_synced`] describe the effect of `shutdown`.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub struct LogOpening {
     pub fs: Arc<dyn FileSystem>,
     pub directory: PathBuf,
@@ -51,14 +52,32 @@ pub struct LogOpening {
     pub now: WallTime,
 }
 
+/// The bytes that were worked on since the last report.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum OpeningWork {
+    /// The CRCs of their batches were checked.
+    Checked(u64),
+    /// Their messages from before Kafka 0.11 were converted.
+    Converted(u64),
+}
+
 impl LogOpening {
-    /// Opens the log. Calls `checked` repeatedly with the number of bytes whose CRCs were checked
-    /// since the last call.
+    /// Opens the log, and calls `report` repeatedly if that is much work.
     ///
     /// # Errors
     /// As for [`Log::open_unsynced`].
-    pub fn open(self, checked: &dyn Fn(u64)) -> Result<(Log, Recovery), LogError> {
-        Log::open_left(self, checked)
+    pub fn open(self, report: &dyn Fn(OpeningWork)) -> Result<(Log, Recovery), LogError> {
+        let checked = |bytes| report(OpeningWork::Checked(bytes));
+        match Log::open_left(self.clone(), 0, &checked) {
+            Err(LogError::LegacyFormat { .. }) => {
+                let storage = LogStorage::new(Arc::clone(&self.fs), self.directory.as_path());
+                let converted = |bytes| report(OpeningWork::Converted(bytes));
+                let converter =
+                    Converter { storage: &storage, segment_bytes_max: SEGMENT_BYTES_MAX, converted: &converted };
+                Log::open_left(self, converter.convert_all()?, &checked)
+            }
+            opened => opened,
+        }
     }
 }
 
@@ -94,8 +113,8 @@ impl Log {
     ///
     /// # Errors
     /// `DamagedBelowRecoveryPoint` if flushed data is damaged or missing, `LegacyFormat` for
-    /// messages from before v2, `TopicIdMismatch` if the directory belongs to another topic, or
-    /// storage. Nothing is truncated in these cases.
+    /// messages from before v2 that cannot be converted, `TopicIdMismatch` if the directory belongs
+    /// to another topic, or storage. Nothing is truncated in these cases.
     pub fn open_unsynced(
         fs: Arc<dyn FileSystem>,
         directory: PathBuf,
@@ -128,7 +147,7 @@ impl Log {
         LogOpening { fs, directory, topic_id, config, shutdown, recovery_point, high_watermark: 0, now }.open(&|_| ())
     }
 
-    fn open_left(opening: LogOpening, checked: &dyn Fn(u64)) -> Result<(Log, Recovery), LogError> {
+    fn open_left(opening: LogOpening, converted: usize, checked: &dyn Fn(u64)) -> Result<(Log, Recovery), LogError> {
         let LogOpening { fs, directory, topic_id, config, shutdown, recovery_point, high_watermark, now } = opening;
         let storage = LogStorage::new(fs, directory);
         let clean_shutdown = shutdown == PreviousShutdown::Clean;
@@ -168,6 +187,7 @@ impl Log {
             checked,
         };
         let mut loaded = loader.load(&files)?;
+        loaded.recovery.converted_segments = converted;
         let has_none = loaded.segments.is_empty();
         if has_none {
             // A crash interrupted a reset of the log. The checkpoint files still describe the old

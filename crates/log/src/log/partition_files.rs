@@ -106,7 +106,7 @@ impl fmt::Display for Caps {
     }
 }
 
-pub(super) fn base_offset_of(name: &str, suffix: &str) -> Option<Offset> {
+pub(crate) fn base_offset_of(name: &str, suffix: &str) -> Option<Offset> {
     let digits = name.strip_suffix(suffix)?;
     let all_digits = digits.len() == 20 && digits.bytes().all(|b| b.is_ascii_digit());
     if all_digits { digits.parse().ok() } else { None }

@@ -1,7 +1,7 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use raftsman_records::{BATCH_HEADER_BYTES, BatchError};
+use raftsman_records::BATCH_HEADER_BYTES;
 use raftsman_types::{LeaderEpoch, Offset, WallTime};
 
 use super::epoch_comparison::{EpochComparison, agrees_at};
@@ -28,6 +28,8 @@ pub struct Recovery {
     pub removed_segments: usize,
     /// Indexes rebuilt from the batches.
     pub rebuilt_indexes: usize,
+    /// Segments whose messages from before Kafka 0.11 were converted.
+    pub converted_segments: usize,
 }
 
 /// Loads the segments of a log: trusts those that were flushed and scans the others.
@@ -104,6 +106,9 @@ impl SegmentLoader<'_> {
                 cut = Some(());
                 break;
             }
+            if let Some(previous) = loaded.segments.last_mut() {
+                previous.is_before_gap = base_offset > loaded.log_end_offset;
+            }
             let next_base = rest.last().map(|(base, _)| *base);
             let whole = self.load_segment(&mut loaded, base_offset, length, next_base)?;
             if !whole {
@@ -139,20 +144,17 @@ impl SegmentLoader<'_> {
     /// `base_offset`. Our compaction leaves no gaps between segments. Kafka's does, and its
     /// snapshots have no seal.
     fn gap_is_from_compaction(&self, loaded: &LoadedSegments, base_offset: Offset) -> Result<bool, StorageError> {
-        let snapshot = read_snapshot(self.storage, base_offset)?;
-        if snapshot.as_ref().is_some_and(|snapshot| snapshot.seal.is_some()) {
-            return Ok(false);
+        if let Some(snapshot) = read_snapshot(self.storage, base_offset)? {
+            return Ok(snapshot.seal.is_none());
         }
         // A snapshot without content was lost in the same power cut as the end of the segment.
-        if base_offset > self.recovery_point && snapshot.is_none() && has_snapshot(self.storage, base_offset)? {
+        if base_offset > self.recovery_point && has_snapshot(self.storage, base_offset)? {
             return Ok(false);
         }
         match loaded.segments.last() {
             // Kafka's cleaner keeps segments that have become empty. In one of our logs an empty
             // segment has lost its records.
-            Some(last) if last.size == 0 => {
-                Ok(self.clean_shutdown || snapshot.is_some() && base_offset <= self.recovery_point)
-            }
+            Some(last) if last.size == 0 => Ok(self.clean_shutdown),
             Some(last) => last.shows_compaction(self.storage),
             None => Ok(false),
         }
@@ -246,7 +248,7 @@ impl SegmentLoader<'_> {
         // Extra bytes after the last batch do no harm if the next segment continues the offsets.
         let whole = problem.is_none() || next_base == Some(next_offset);
         if let Some(problem) = problem {
-            refuse_legacy_format(self.storage, &segment.path(self.storage), position, &problem, next_offset)?;
+            refuse_legacy_format(self.storage, &segment.path(self.storage), position)?;
             if next_offset < self.recovery_point && !whole {
                 segment.size = position;
                 loaded.segments.push(segment);
@@ -382,20 +384,14 @@ impl SegmentLoader<'_> {
     }
 }
 
-/// Returns an error for a whole message from before v2 with a valid CRC. It is neither damage nor a
-/// torn tail, which would be cut off.
-pub(super) fn refuse_legacy_format(
-    storage: &LogStorage,
-    path: &Path,
-    position: u64,
-    problem: &BatchError,
-    offset: Offset,
-) -> Result<(), LogError> {
-    let BatchError::LegacyMagic(magic) = *problem else { return Ok(()) };
+/// Returns an error for a message from before v2, which has to be converted first. It is neither
+/// damage nor a torn tail, which would be cut off.
+fn refuse_legacy_format(storage: &LogStorage, path: &Path, position: u64) -> Result<(), LogError> {
     let file = storage.fs.open(path, OpenMode::Read).context("open", path)?;
     let end = file.length().context("read", path)?;
-    if BatchScanner::new(&*file, path, position, end, BATCH_HEADER_BYTES).is_at_legacy_message()? {
-        return Err(LogError::LegacyFormat { path: path.to_path_buf(), position, offset, magic });
+    if BatchScanner::new(&*file, path, position.min(end), end, BATCH_HEADER_BYTES).legacy_message()?.is_some() {
+        let reason = format!("one is left at position {position}; restore this replica from another one");
+        return Err(LogError::LegacyFormat { path: path.to_path_buf(), reason });
     }
     Ok(())
 }

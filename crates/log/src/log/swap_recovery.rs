@@ -8,7 +8,6 @@ use std::path::PathBuf;
 use raftsman_types::Offset;
 
 use super::partition_files::{base_offset_of, read_snapshot};
-use super::recovery::refuse_legacy_format;
 use crate::atomic_file::remove_if_there;
 use crate::compaction::CleanedFiles;
 use crate::error::{IoContext, LogError, StorageError};
@@ -26,8 +25,7 @@ fn is_unfinished(entry: &DirectoryEntry) -> bool {
 /// this before reading any other file. Returns the new listing.
 ///
 /// # Errors
-/// `DamagedBelowRecoveryPoint` for an incomplete segment whose originals are gone, `LegacyFormat`,
-/// or storage.
+/// `DamagedBelowRecoveryPoint` for an incomplete segment whose originals are gone, or storage.
 pub(super) fn finish_swaps(
     storage: &LogStorage,
     entries: Vec<DirectoryEntry>,
@@ -59,6 +57,11 @@ pub(super) fn finish_swaps(
                 tracing::warn!(log = %storage.directory.display(), base_offset, %problem.reason, "removing an incomplete compacted segment");
                 continue;
             }
+            Err(_)
+                if is_emptied_by_kafka(storage, &entries, base_offset, next_base(base_offset.saturating_add(1)))? =>
+            {
+                base_offset
+            }
             Err(InvalidSegment { position, offset, reason }) => {
                 let path = swap_path(storage, base_offset);
                 return Err(LogError::DamagedBelowRecoveryPoint { path, position, offset, recovery_point, reason });
@@ -73,6 +76,18 @@ pub(super) fn finish_swaps(
     remove_unfinished_swaps(storage)?;
     storage.sync_directory()?;
     Ok(storage.fs.list(&storage.directory).context("list", &storage.directory)?)
+}
+
+/// Whether a compacted segment is empty because Kafka's cleaner has kept none of its batches.
+fn is_emptied_by_kafka(
+    storage: &LogStorage,
+    entries: &[DirectoryEntry],
+    base_offset: Offset,
+    next_base: Option<Offset>,
+) -> Result<bool, StorageError> {
+    let is_empty = entries.iter().any(|e| e.length == 0 && base_offset_of(&e.name, ".log.swap") == Some(base_offset));
+    let Some(next_base) = next_base.filter(|_| is_empty) else { return Ok(false) };
+    Ok(read_snapshot(storage, next_base)?.is_some_and(|snapshot| snapshot.seal.is_none()))
 }
 
 fn swap_path(storage: &LogStorage, base_offset: Offset) -> PathBuf {
@@ -93,13 +108,16 @@ fn end_of_swap(storage: &LogStorage, base_offset: Offset) -> Result<Result<Offse
     let length = file.length().context("read", &path)?;
     let mut scanner = BatchScanner::new(&*file, &path, 0, length, BLOCK_BYTES);
     let mut end = base_offset;
-    let walked = walk(&mut scanner, KnownBounds::from(base_offset), CheckDepth::Crc, |_, header| {
-        end = header.next_offset();
-        Ok(ControlFlow::Continue(()))
-    })?;
-    if let Some(problem) = &walked.problem {
-        refuse_legacy_format(storage, &path, walked.position, problem, end)?;
-    }
+    let walked = loop {
+        let walked = walk(&mut scanner, KnownBounds::from(end), CheckDepth::Crc, |_, header| {
+            end = header.next_offset();
+            Ok(ControlFlow::Continue(()))
+        })?;
+        // Messages from before v2 are converted after the swap.
+        let Some(message) = scanner.legacy_message()? else { break walked };
+        end = message.offset.saturating_add(1);
+        scanner.advance(message.size_in_bytes);
+    };
     Ok(match walked.problem {
         // Even a segment without records has the header of its last batch.
         None if end == base_offset => {

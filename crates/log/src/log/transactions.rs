@@ -323,20 +323,24 @@ impl Log {
             segment.transactions.write_pending(&self.storage, base_offset)?;
             self.unsynced_side_files.push(TransactionIndex::path(&self.storage, base_offset));
         }
-        let seal = segment.transactions.seal(&self.storage, base_offset)?;
-        write_snapshot(&self.storage, end, &self.producers, seal)?;
-        self.unsynced_side_files.push(snapshot_path(&self.storage, end));
+        // After a snapshot with a seal, the gap would count as a lost segment.
+        if !segment.is_before_gap {
+            let seal = segment.transactions.seal(&self.storage, base_offset)?;
+            write_snapshot(&self.storage, end, &self.producers, seal)?;
+            self.unsynced_side_files.push(snapshot_path(&self.storage, end));
+        }
         self.names_changed += 1;
         Ok(())
     }
 
     /// Updates the snapshot at the end of a segment with the current length and CRC of the
-    /// segment's index of aborted transactions.
+    /// segment's index of aborted transactions. Kafka's snapshots stay without a seal, because they
+    /// may follow a gap.
     pub(super) fn reseal_transactions(&mut self, segment_base: Offset, end: Offset) -> Result<(), StorageError> {
         let Ok(i) = self.segments.binary_search_by_key(&segment_base, |segment| segment.base_offset) else {
             return Ok(());
         };
-        let Some(snapshot) = read_snapshot(&self.storage, end)? else { return Ok(()) };
+        let Some(snapshot) = read_snapshot(&self.storage, end)?.filter(|old| old.seal.is_some()) else { return Ok(()) };
         let seal = self.segments[i].transactions.seal(&self.storage, segment_base)?;
         write_snapshot(&self.storage, end, &snapshot.producers, seal)?;
         self.unsynced_side_files.push(snapshot_path(&self.storage, end));

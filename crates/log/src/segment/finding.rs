@@ -64,6 +64,11 @@ impl Segment {
         offset: Offset,
     ) -> Result<(), FindError> {
         let Some((indexed, last_offset)) = self.ceiling(storage, offset)? else { return Ok(()) };
+        let path = self.path(storage);
+        let mut at_entry = BatchScanner::new(file, &path, indexed, self.size, LOOKUP_BLOCK_BYTES);
+        let is_earlier = indexed <= found.position;
+        let indexed =
+            if is_earlier && at_entry.seek_indexed(last_offset)?.is_some() { at_entry.position() } else { indexed };
         let header = &found.header;
         let fits = match indexed.cmp(&found.position) {
             Ordering::Less => false,
@@ -73,7 +78,6 @@ impl Segment {
         if fits {
             return Ok(());
         }
-        let path = self.path(storage);
         let mut scanner = BatchScanner::new(file, &path, found.position, self.size, WALK_BLOCK_BYTES);
         let known = KnownBounds::from(header.base_offset);
         let walked = walk(&mut scanner, known, CheckDepth::Headers, |_, _| Ok(ControlFlow::Continue(())))?;
@@ -194,6 +198,12 @@ impl Segment {
         let from = floor.map_or(0, |(position, _)| position);
         let damaged = |position, source| Err(FindError::Damaged { path: path.to_owned(), position, source });
         let mut scanner = BatchScanner::new(file, path, from, self.size, LOOKUP_BLOCK_BYTES);
+        if let Some((_, last_offset)) = floor
+            && scanner.seek_indexed(last_offset)?.is_none()
+        {
+            // The loop reports what is wrong.
+            scanner = BatchScanner::new(file, path, from, self.size, LOOKUP_BLOCK_BYTES);
+        }
         let (mut expected, mut last) = (self.base_offset, None);
         loop {
             let position = scanner.position();

@@ -37,40 +37,36 @@ impl Segment {
         let (Some(offset_index), Some(time_index)) = indexes else {
             return segment.rebuild(storage, known, CheckDepth::Headers, index_interval_bytes, |_| ());
         };
-        if size == 0 || (offset_index.last().is_some() && time_index.last().is_none()) {
+        if size == 0 {
             return segment.rebuild(storage, known, CheckDepth::Headers, index_interval_bytes, |_| ());
         }
         let path = segment.path(storage);
         let file = segment.reader(storage)?;
-        let mut position = 0;
-        let mut known_from_here = known;
-        if let (Some(last), Some(time)) = (offset_index.last(), time_index.last()) {
-            position = u64::from(last.position);
-            let expected = base_offset + i64::from(last.relative_offset);
-            let fits = position < size
-                && matches!(
-                    BatchScanner::new(&*file, &path, position, size, LOOKUP_BLOCK_BYTES).header()?,
-                    // The newest time entry has the largest timestamp up to this batch.
-                    Scanned::Batch(header)
-                        if header.last_offset() == expected
-                            && (header.record_count == 0 || header.max_timestamp <= time.timestamp)
-                );
-            if !fits {
-                tracing::warn!(segment = %path.display(), "rebuilding an index that does not fit its segment");
-                return segment.rebuild(storage, known, CheckDepth::Headers, index_interval_bytes, |_| ());
-            }
-            known_from_here.first_offset = None;
-            segment.max_timestamp = time.timestamp;
-            segment.offset_of_max_timestamp = base_offset + i64::from(time.relative_offset);
-        }
         let mut at_start = BatchScanner::new(&*file, &path, 0, size, LOOKUP_BLOCK_BYTES);
         match at_start.header()? {
             Scanned::Batch(first) => segment.first_timestamp = first.max_timestamp,
             // Kafka may have switched to v2 within a segment, after these messages.
-            Scanned::Bad(problem @ BatchError::LegacyMagic(_)) if at_start.is_at_legacy_message()? => {
+            Scanned::Bad(problem) if at_start.legacy_message()?.is_some() => {
                 return Ok((segment, WalkEnd { position: 0, problem: Some(problem) }, base_offset));
             }
             Scanned::Bad(_) | Scanned::End => {}
+        }
+        let mut position = 0;
+        let mut known_from_here = known;
+        if let Some(time) = offset_index.last().and(time_index.last()) {
+            segment.max_timestamp = time.timestamp;
+            segment.offset_of_max_timestamp = base_offset + i64::from(time.relative_offset);
+        }
+        if let Some(last) = offset_index.last() {
+            let mut scanner =
+                BatchScanner::new(&*file, &path, size.min(last.position.into()), size, LOOKUP_BLOCK_BYTES);
+            let indexed = scanner.seek_indexed(base_offset + i64::from(last.relative_offset))?;
+            position = scanner.position();
+            if !indexed.is_some_and(|header| segment.is_covered_by(time_index.last(), &header)) {
+                tracing::warn!(segment = %path.display(), "rebuilding an index that does not fit its segment");
+                return segment.rebuild(storage, known, CheckDepth::Headers, index_interval_bytes, |_| ());
+            }
+            known_from_here.first_offset = None;
         }
         segment.offset_index = offset_index;
         segment.time_index = time_index;
@@ -93,6 +89,15 @@ impl Segment {
         self.transactions = TransactionIndex::default();
         self.needs_transaction_index = true;
         Ok(())
+    }
+
+    /// Whether the newest time entry can be the largest timestamp up to the last indexed batch.
+    fn is_covered_by(&self, newest: Option<&TimeEntry>, indexed: &BatchHeader) -> bool {
+        match newest {
+            Some(time) => indexed.record_count == 0 || indexed.max_timestamp <= time.timestamp,
+            // Messages of format 0 have no timestamps.
+            None => [self.first_timestamp, indexed.max_timestamp] == [NO_TIMESTAMP; 2],
+        }
     }
 
     fn newest_time_entry_fits(&self, storage: &LogStorage, file: &dyn File) -> Result<bool, StorageError> {

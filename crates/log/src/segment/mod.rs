@@ -52,6 +52,8 @@ pub(crate) struct Segment {
     pub(crate) needs_transaction_index: bool,
     /// Whether recovery has just read all batches and found none with a producer id.
     pub(crate) is_without_producers: bool,
+    /// Whether the next segment begins after a gap that Kafka's compaction has left.
+    pub(crate) is_before_gap: bool,
     bytes_since_index_entry: u64,
     /// The largest timestamp, or -1 if there is none.
     pub(crate) max_timestamp: i64,
@@ -80,6 +82,7 @@ impl Segment {
             transactions: TransactionIndex::default(),
             needs_transaction_index: false,
             is_without_producers: false,
+            is_before_gap: false,
             bytes_since_index_entry: 0,
             max_timestamp: NO_TIMESTAMP,
             offset_of_max_timestamp: base_offset,

@@ -1,12 +1,18 @@
-use bytes::{Buf, Bytes};
-use raftsman_types::Offset;
+use bytes::{Buf, Bytes, BytesMut};
+use raftsman_types::{LeaderEpoch, Offset, ProducerEpoch, ProducerId};
 
 use super::message::LegacyMessage;
-use crate::compression::{Compression, decompress_legacy};
+use crate::builder::{put_record, seal_batch};
+use crate::compression::{Compression, compress, decompress_legacy};
 use crate::error::BatchError;
+use crate::header::{BatchHeader, LEGACY_LOG_APPEND_TIME_BIT, MAGIC_V2, NO_SEQUENCE};
+
+/// The most that a stored wrapper may decompress to. It is higher than the limit for producers,
+/// because Kafka has accepted the wrapper without any.
+const STORED_BYTES_MAX: usize = 256 << 20;
 
 /// An entry of a log from before Kafka 0.11, as stored: a record, or a wrapper with compressed
-/// ones. For tools that inspect files, which may be damaged; a broker never stores such entries.
+/// ones. It may be damaged.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StoredMessage {
     /// For a wrapper, this is the offset of its last record.
@@ -97,13 +103,46 @@ impl StoredMessage {
         }
         Ok(records)
     }
+
+    /// The entry as one v2 batch with the same offsets, timestamps and codec.
+    ///
+    /// # Errors
+    /// As for [`StoredMessage::records`], or the offsets in a wrapper do not rise.
+    pub fn to_batch(&self, leader_epoch: LeaderEpoch) -> Result<Bytes, BatchError> {
+        let records = self.records(STORED_BYTES_MAX)?;
+        let codec = self.codec.map_err(BatchError::UnknownCodec)?;
+        let first = records.first().unwrap_or(self);
+        let append_time = if self.is_log_append_time { LEGACY_LOG_APPEND_TIME_BIT } else { 0 };
+        let mut header = BatchHeader {
+            base_offset: first.offset,
+            batch_length: 0,
+            partition_leader_epoch: leader_epoch,
+            magic: MAGIC_V2,
+            crc: 0,
+            attributes: i16::from(codec.id() | append_time),
+            last_offset_delta: -1,
+            base_timestamp: first.timestamp,
+            max_timestamp: first.timestamp,
+            producer_id: ProducerId::NONE,
+            producer_epoch: ProducerEpoch::NONE,
+            base_sequence: NO_SEQUENCE,
+            record_count: records.len() as i32,
+        };
+        let mut body = BytesMut::new();
+        for record in &records {
+            let delta = record.offset.checked_sub(first.offset).and_then(|delta| i32::try_from(delta).ok());
+            let disorder = BatchError::Inconsistent { base_offset: first.offset, what: "its offsets do not rise" };
+            header.last_offset_delta = delta.filter(|delta| *delta > header.last_offset_delta).ok_or(disorder)?;
+            header.max_timestamp = header.max_timestamp.max(record.timestamp);
+            let deltas = (record.timestamp.wrapping_sub(first.timestamp), header.last_offset_delta);
+            put_record(&mut body, deltas, record.key.as_deref(), record.value.as_deref(), std::iter::empty());
+        }
+        Ok(seal_batch(header, &compress(codec, None, &body)))
+    }
 }
 
 #[cfg(test)]
 mod tests {
-    use bytes::BytesMut;
-    use raftsman_types::LeaderEpoch;
-
     use super::super::message::put_message;
     use super::super::{DownConverter, LegacyFormat};
     use super::*;
@@ -136,6 +175,36 @@ mod tests {
                 assert_eq!(records[2].value.as_deref(), Some(&b"c"[..]));
             }
         }
+    }
+
+    /// A wrapper that ends at offset 45, with inner messages at these offsets.
+    fn wrapper(magic: i8, attributes: u8, inner_offsets: [i64; 2]) -> StoredMessage {
+        let (mut inner, mut bytes) = (BytesMut::new(), BytesMut::new());
+        for (offset, timestamp) in inner_offsets.into_iter().zip([200, 100]) {
+            put_message(&mut inner, magic, offset, 0, timestamp, Some(b"key"), None);
+        }
+        let packed = crate::compression::compress_legacy(Compression::Lz4, magic, &inner);
+        put_message(&mut bytes, magic, 45, Compression::Lz4.id() | attributes, 900, None, Some(&packed));
+        StoredMessage::parse(&bytes.freeze()).unwrap()
+    }
+
+    #[test]
+    fn a_compacted_wrapper_becomes_a_batch_with_its_offsets_and_times() {
+        for (message, times) in [
+            (wrapper(0, 0, [41, 45]), [-1, -1]),
+            (wrapper(1, 0, [1, 5]), [200, 100]),
+            (wrapper(1, LEGACY_LOG_APPEND_TIME_BIT, [1, 5]), [900, 900]),
+        ] {
+            let batch = RecordBatch::parse(message.to_batch(LeaderEpoch(0)).unwrap()).unwrap();
+            batch.check_crc().unwrap();
+            let records: Vec<_> =
+                batch.records().map(Result::unwrap).map(|r| (r.offset, r.timestamp, r.value)).collect();
+            assert_eq!(records, [(41, times[0], None), (45, times[1], None)]);
+            let header = batch.header();
+            assert_eq!((header.last_offset(), header.max_timestamp), (45, times[0]));
+            assert_eq!((header.compression(), header.is_log_append_time()), (Ok(Compression::Lz4), times[0] == 900));
+        }
+        assert!(wrapper(0, 0, [45, 45]).to_batch(LeaderEpoch(0)).is_err());
     }
 
     #[test]

@@ -11,12 +11,12 @@ use raftsman_types::{TopicIdPartition, TopicPartition};
 use crate::partition::directory::Directory;
 use crate::requests::absence::Absence;
 
-/// A replica whose log is damaged below the flushed offset or has an unsupported format.
+/// A replica whose log is damaged below the flushed offset or cannot be converted.
 pub(crate) struct DamagedReplica {
     pub directory: Arc<Directory>,
     pub path: PathBuf,
-    /// Whether its files are fine, but of an unsupported format. They are kept when the replica is
-    /// copied again.
+    /// Whether its files are fine, but have old messages that cannot be converted. They are kept
+    /// when the replica is copied again.
     pub is_intact: bool,
 }
 

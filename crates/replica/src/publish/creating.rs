@@ -31,7 +31,8 @@ impl ReplicaManager {
         let name = TopicPartition { topic: Arc::clone(&topic.name), partition: at.partition };
         let left = self.inner.moves.copy_of(at).filter(|copy| !copy.directory().is_offline());
         let in_use = left.as_ref().map(|copy| Arc::clone(copy.directory()));
-        let Some(directory) = in_use.or_else(|| self.choose_directory(state, &name)) else {
+        let Some(directory) = in_use.or_else(|| self.holding(&name)).or_else(|| self.choose_directory(state, &name))
+        else {
             tracing::error!(topic = %topic.name, partition = at.partition, "cannot create the replica: no log directory is online");
             return None;
         };
@@ -88,7 +89,7 @@ impl ReplicaManager {
         }
     }
 
-    /// Removes a damaged replica, or renames one of an unsupported format, so that it can be copied
+    /// Removes a damaged replica, or renames one that cannot be converted, so that it can be copied
     /// again. Only done when the metadata no longer depends on it: another broker leads, and this
     /// one is in neither the ISR nor the ELR. Returns whether the replica's path is free.
     fn discard_damaged(&self, at: TopicIdPartition, state: &PartitionImage) -> bool {
@@ -136,6 +137,15 @@ impl ReplicaManager {
         let Some(stray) = in_the_way.map(|(stray, _)| *stray) else { return true };
         damaged.remove(&stray);
         directory.set_strays_aside(&self.inner.core, &[path.to_owned()])
+    }
+
+    /// The log directory in which a replica was found without a topic id. It may have records.
+    fn holding(&self, name: &TopicPartition) -> Option<Arc<Directory>> {
+        let holds = |directory: &&Arc<Directory>| {
+            let path = directory.files.partition_path(&name.topic, name.partition);
+            !directory.is_offline() && directory.files.file_system().exists(&path).unwrap_or(false)
+        };
+        self.inner.absent.incomplete.get(name).and_then(|_| self.inner.directories.iter().find(holds)).cloned()
     }
 
     /// Returns the directory that an administrator has chosen or the metadata names, otherwise the

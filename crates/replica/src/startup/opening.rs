@@ -146,8 +146,7 @@ impl Opening<'_> {
             high_watermark: self.checkpoints.high_watermarks.get(&found.name).copied().unwrap_or(0),
             now: self.core.wall_time(),
         };
-        let (log, recovery) =
-            opening.open(&|bytes| self.log_progress(self.progress.checked(bytes, self.core.now())))?;
+        let (log, recovery) = opening.open(&|work| self.log_progress(self.progress.worked(work, self.core.now())))?;
         if recovery.truncated_bytes > 0 {
             tracing::warn!(
                 partition = %found.name,

@@ -5,6 +5,7 @@ use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::time::Duration;
 
 use parking_lot::Mutex;
+use raftsman_log::OpeningWork;
 use raftsman_types::MonotonicTime;
 
 use crate::log_interval::LogInterval;
@@ -18,6 +19,7 @@ pub(crate) struct OpeningProgress {
     replicas: usize,
     opened: AtomicUsize,
     checked_bytes: AtomicU64,
+    converted_bytes: AtomicU64,
     log_interval: Mutex<LogInterval>,
 }
 
@@ -27,12 +29,14 @@ pub(crate) struct ProgressReport {
     pub opened: usize,
     pub replicas: usize,
     pub checked_bytes: u64,
+    pub converted_bytes: u64,
 }
 
 impl OpeningProgress {
     pub fn begin(replicas: usize, now: MonotonicTime) -> OpeningProgress {
         let log_interval = Mutex::new(LogInterval::begin(now, PROGRESS_LOG_INTERVAL));
-        OpeningProgress { replicas, opened: AtomicUsize::new(0), checked_bytes: AtomicU64::new(0), log_interval }
+        let (opened, checked_bytes, converted_bytes) = Default::default();
+        OpeningProgress { replicas, opened, checked_bytes, converted_bytes, log_interval }
     }
 
     /// Counts a replica that is open, or known to be damaged.
@@ -41,14 +45,20 @@ impl OpeningProgress {
         self.report_if_due(now)
     }
 
-    /// Counts bytes of batches that were checked.
-    pub fn checked(&self, bytes: u64, now: MonotonicTime) -> Option<ProgressReport> {
-        self.checked_bytes.fetch_add(bytes, Ordering::Relaxed);
+    pub fn worked(&self, work: OpeningWork, now: MonotonicTime) -> Option<ProgressReport> {
+        match work {
+            OpeningWork::Checked(bytes) => self.checked_bytes.fetch_add(bytes, Ordering::Relaxed),
+            OpeningWork::Converted(bytes) => self.converted_bytes.fetch_add(bytes, Ordering::Relaxed),
+        };
         self.report_if_due(now)
     }
 
     pub fn checked_bytes(&self) -> u64 {
         self.checked_bytes.load(Ordering::Relaxed)
+    }
+
+    pub fn converted_bytes(&self) -> u64 {
+        self.converted_bytes.load(Ordering::Relaxed)
     }
 
     fn report_if_due(&self, now: MonotonicTime) -> Option<ProgressReport> {
@@ -58,19 +68,26 @@ impl OpeningProgress {
             opened: self.opened.load(Ordering::Relaxed),
             replicas: self.replicas,
             checked_bytes: self.checked_bytes(),
+            converted_bytes: self.converted_bytes(),
         })
     }
 }
 
 impl ProgressReport {
     pub fn log(self, directory: &Path) {
-        let ProgressReport { opened, replicas, checked_bytes } = self;
-        tracing::info!(directory = %directory.display(), checked_bytes, "{opened} of {replicas} replicas are open");
+        let ProgressReport { opened, replicas, checked_bytes, converted_bytes } = self;
+        let converted = match converted_bytes {
+            0 => String::new(),
+            bytes => format!("; {bytes} bytes of messages from before Kafka 0.11 are converted"),
+        };
+        tracing::info!(directory = %directory.display(), checked_bytes, "{opened} of {replicas} replicas are open{converted}");
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use raftsman_log::OpeningWork::{Checked, Converted};
+
     use super::*;
 
     fn at(millis: u64) -> MonotonicTime {
@@ -80,15 +97,15 @@ mod tests {
     #[test]
     fn only_directories_that_open_slowly_log_their_progress() {
         let quick = OpeningProgress::begin(2, at(0));
-        assert_eq!([quick.checked(70, at(10)), quick.opened(at(20)), quick.opened(at(4_999))], [None; 3]);
+        assert_eq!([quick.worked(Checked(70), at(10)), quick.opened(at(20)), quick.opened(at(4_999))], [None; 3]);
 
         let slow = OpeningProgress::begin(3, at(0));
         assert_eq!(slow.opened(at(100)), None);
         // A single large log may take long, so progress is logged within it, too.
-        let report = ProgressReport { opened: 1, replicas: 3, checked_bytes: 50 };
-        assert_eq!([slow.checked(20, at(4_000)), slow.checked(30, at(5_000))], [None, Some(report)]);
+        let report = ProgressReport { opened: 1, replicas: 3, checked_bytes: 30, converted_bytes: 20 };
+        assert_eq!([slow.worked(Converted(20), at(4_000)), slow.worked(Checked(30), at(5_000))], [None, Some(report)]);
         assert_eq!(slow.opened(at(5_001)), None);
-        let report = ProgressReport { opened: 3, replicas: 3, checked_bytes: 50 };
+        let report = ProgressReport { opened: 3, replicas: 3, checked_bytes: 30, converted_bytes: 20 };
         assert_eq!(slow.opened(at(10_000)), Some(report));
     }
 }

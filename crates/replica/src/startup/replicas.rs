@@ -215,6 +215,7 @@ impl OpenedDirectory {
             clean = checkpoints.clean,
             replayed_bytes = replayed.bytes,
             checked_bytes = progress.checked_bytes(),
+            converted_bytes = Some(progress.converted_bytes()).filter(|bytes| *bytes > 0),
             "opened the log directory in {:?}",
             core.now().since(began)
         );

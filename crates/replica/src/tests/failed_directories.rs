@@ -364,3 +364,19 @@ fn a_relative_path_is_described_as_an_absolute_one() {
     let paths: Vec<PathBuf> = manager.describe_directories().into_iter().map(|directory| directory.path).collect();
     assert_eq!(paths, [rig.path("a"), std::env::current_dir().unwrap().join("data")]);
 }
+
+#[test]
+fn a_replica_without_a_topic_id_is_taken_up_in_the_directory_where_it_is() {
+    let mut rig = Rig::new(&[(0, DirectoryId::ZERO)]);
+    let node = rig.start(&["a", "b"]);
+    assert_eq!(node.append(0), Ok(0));
+    assert!(node.0.shutdown());
+    drop(node);
+    // A new replica would be created in the first directory.
+    std::fs::rename(rig.path("a/orders-0"), rig.path("b/orders-0")).unwrap();
+    std::fs::remove_file(rig.path("b/orders-0/partition.metadata")).unwrap();
+    let node = rig.start(&["a", "b"]);
+    assert_eq!(node.append(0), Ok(1));
+    assert!(!has(&rig.path("a"), 0));
+    assert!(node.0.shutdown());
+}

@@ -119,16 +119,46 @@ fn a_damaged_replica_that_the_isr_contains_is_not_changed() {
     assert_eq!(std::fs::read(&segment).unwrap(), bytes, "the only copy is not thrown away");
 }
 
-/// A replica in the format of Kafka before 0.11, without a checkpoint that it was flushed.
+/// Messages as Kafka stored them before 0.11.
+fn old_messages(values: &[&str]) -> Vec<u8> {
+    let mut converter = DownConverter::new(LegacyFormat::V1, 0, 1 << 20);
+    converter.push(&RecordBatch::parse(batch(values)).unwrap(), 1 << 20).unwrap();
+    converter.into_bytes().to_vec()
+}
+
+/// Broker 2 has a message that was never committed, and broker 3 lacks one.
 #[test]
-fn a_replica_of_an_old_format_is_reported_and_never_deleted() {
+fn replicas_with_old_messages_are_converted_and_then_agree() {
+    let mut cluster = Cluster::configured(3, 1, |_| {});
+    let segment = |cluster: &Cluster, id| cluster.path(id).join("orders-0/00000000000000000000.log");
+    for (id, values) in [(1, &["a", "b"][..]), (2, &["a", "b", "uncommitted"]), (3, &["a"])] {
+        cluster.kill(id);
+        std::fs::write(segment(&cluster, id), old_messages(values)).unwrap();
+    }
+    cluster.controller.fence(&[2, 3]);
+    cluster.boot(1);
+    cluster.controller.elect(1, &[1]);
+    cluster.produce(1, Acks::All, &["c"]).unwrap();
+    cluster.produce(1, Acks::All, &["d"]).unwrap();
+    cluster.boot(2);
+    cluster.boot(3);
+    await_condition("all are in sync", || cluster.controller.partition().isr.len() == 3);
+    for id in [2, 3] {
+        cluster.controller.elect(id, &[1, 2, 3]);
+        await_condition("it has committed all", || cluster.state(id).high_watermark == 4);
+        assert_eq!(cluster.values(id), ["a", "b", "c", "d"]);
+    }
+}
+
+#[test]
+fn a_replica_whose_old_messages_cannot_be_converted_is_never_deleted() {
     let mut cluster = Cluster::configured(2, 1, |_| {});
     cluster.produce(1, Acks::All, &["a", "b"]).unwrap();
     cluster.kill(2);
     let segment = cluster.path(2).join("orders-0/00000000000000000000.log");
-    let mut converter = DownConverter::new(LegacyFormat::V1, 0, 1 << 20);
-    converter.push(&RecordBatch::parse(batch(&["old", "older"])).unwrap(), 1 << 20).unwrap();
-    let old = converter.into_bytes();
+    // A message of format 0 with a valid CRC, the unknown codec 7, and neither key nor value.
+    let old =
+        [&0_u64.to_be_bytes()[..], &14_u32.to_be_bytes(), &0xc38d_05ca_u32.to_be_bytes(), &[0, 7], &[0xff; 8]].concat();
     std::fs::write(&segment, &old).unwrap();
     cluster.boot(2);
     assert_eq!(cluster.manager(2).damaged(), [AT]);

@@ -262,6 +262,14 @@ impl FileSystem for MemoryFs {
         Ok(state.file_mut(id)?.modified)
     }
 
+    fn set_modified(&self, path: &Path, time: WallTime) -> io::Result<()> {
+        let mut state = self.state();
+        state.change(FaultTarget::Write)?;
+        let id = state.find(path)?;
+        state.file_mut(id)?.modified = time;
+        Ok(())
+    }
+
     fn space(&self, _path: &Path) -> io::Result<VolumeSpace> {
         let state = self.state();
         Ok(VolumeSpace { total: state.capacity.unwrap_or(u64::MAX), free: state.free() })

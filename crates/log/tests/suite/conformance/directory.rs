@@ -66,7 +66,7 @@ fn checkpoints_are_kafkas_and_survive() {
 fn invalid_checkpoints_are_reported() {
     let fs = MemoryFs::new();
     let dir = directory(&fs);
-    for broken in ["", "1\n0\n", "0\nx\n", "0\n2\na 0 5\n", "0\n1\na 0\n", "0\n1\na b 5\n", "\u{0}\u{0}\u{0}"] {
+    for broken in ["\n", "1\n0\n", "0\nx\n", "0\n2\na 0 5\n", "0\n1\na 0\n", "0\n1\na b 5\n", "\u{0}\u{0}\u{0}"] {
         put(&fs, "/data/replication-offset-checkpoint", broken.as_bytes());
         let error = dir.read_high_watermarks().expect_err(broken);
         assert!(matches!(error, DirectoryError::Log(LogError::MalformedFile { .. })), "{broken:?}: {error}");

@@ -4,7 +4,7 @@ use std::cell::RefCell;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use raftsman_log::{LogConfig, LogOpening, PreviousShutdown};
+use raftsman_log::{LogConfig, LogOpening, OpeningWork, PreviousShutdown};
 use raftsman_records::{BatchBuilder, Compression};
 use raftsman_types::LeaderEpoch;
 
@@ -35,7 +35,11 @@ fn progress_is_reported_while_a_log_is_opened() {
             high_watermark: 0,
             now: NOW,
         };
-        let (log, recovery) = opening.open(&|bytes| reported.borrow_mut().push(bytes)).unwrap();
+        let report = |work| match work {
+            OpeningWork::Checked(bytes) => reported.borrow_mut().push(bytes),
+            OpeningWork::Converted(_) => panic!("there are no old messages"),
+        };
+        let (log, recovery) = opening.open(&report).unwrap();
         assert_eq!((log.log_end_offset(), recovery.scanned_bytes), (5, expected), "{shutdown:?}");
         assert_eq!(reported.borrow().iter().sum::<u64>(), expected, "{shutdown:?}");
         let pieces = reported.borrow().iter().filter(|bytes| **bytes > 0).count();

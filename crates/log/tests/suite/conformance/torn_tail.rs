@@ -1,12 +1,8 @@
 //! Recovery of a log whose last bytes did not reach the disk.
 
-use bytes::Bytes;
 use raftsman_log::{LogConfig, LogError};
-use raftsman_records::{BatchBuilder, Compression, DownConverter, LegacyFormat, RecordBatch};
-use raftsman_types::LeaderEpoch;
 
-use super::compaction::flush_and_checkpoint;
-use super::rig::{NOW, Rig, batch, small_segments, stored_batch};
+use super::rig::{NOW, Rig, batch, small_segments};
 
 const FIRST: &str = "00000000000000000000.log";
 
@@ -86,92 +82,6 @@ fn damage_below_the_recovery_point_is_reported_and_nothing_is_truncated() {
     // After the recovery point, the same damage is a torn tail.
     let (log, recovery) = rig.try_open(false, 2).expect("opened");
     assert_eq!((log.log_end_offset(), recovery.truncated_bytes), (2, ends[3] - ends[1]));
-}
-
-/// Kafka stored such messages before 0.11. A crash cannot leave them, so they are not cut off,
-/// whether flushed or not.
-#[test]
-fn messages_before_v2_are_reported_and_nothing_is_truncated() {
-    let old = |format, base_offset| {
-        let mut converter = DownConverter::new(format, base_offset, 1 << 20);
-        converter.push(&RecordBatch::parse(stored_batch(2, base_offset, 0)).expect("a batch"), 1 << 20).expect("old");
-        converter.into_bytes()
-    };
-    for (format, magic) in [(LegacyFormat::V0, 0), (LegacyFormat::V1, 1)] {
-        let mut rig = Rig::new(small_segments());
-        rig.append_batches(12, 2);
-        rig.log.close(NOW).expect("closed");
-        let end = rig.log.log_end_offset();
-        rig.log.recovery_point_checkpointed(end).expect("noted");
-        let names = rig.file_names(".log");
-        let second: i64 = names[1][..20].parse().expect("an offset");
-        let v2 = rig.content(&names[1]);
-        for (name, base_offset) in [(&names[0], 0), (&names[1], second)] {
-            let before = rig.content(name);
-            rig.replace(name, &[&old(format, base_offset)[..], &old(format, base_offset + 2)].concat());
-            let contents = || names.iter().map(|name| rig.content(name)).collect::<Vec<_>>();
-            let left = contents();
-            for (clean, recovery_point) in [(false, 0), (false, end), (true, end), (true, 0)] {
-                let error = rig.try_open(clean, recovery_point).expect_err("not read here");
-                let LogError::LegacyFormat { position, offset, magic: found, .. } = error else { panic!("{error}") };
-                assert_eq!((position, offset, found), (0, base_offset, magic));
-                assert_eq!(contents(), left, "every file stays as it is");
-            }
-            rig.replace(name, &before);
-        }
-        // Kafka was about to replace segments with a compacted one, and the originals may be gone.
-        let swap = format!("{}.swap", names[0]);
-        rig.replace(&swap, &old(format, 0));
-        let error = rig.try_open(false, 0).expect_err("not read here");
-        assert!(matches!(error, LogError::LegacyFormat { .. }), "{error}");
-        assert_eq!(rig.content(&swap), old(format, 0));
-        rig.replace(&swap, b"");
-        // Such a message after v2 batches in one segment. An incomplete one, as a crash may leave
-        // it, is still cut off.
-        let message = old(format, second + v2.len() as i64);
-        let mut broken = message.to_vec();
-        broken[20] ^= 1;
-        for (tail, is_told) in [(&message[..], true), (&broken, false), (&message[..30], false)] {
-            rig.replace(&names[1], &[&v2, tail].concat());
-            match rig.try_open(false, second) {
-                Err(LogError::LegacyFormat { position, .. }) => {
-                    assert_eq!((position, is_told), (v2.len() as u64, true))
-                }
-                opened => assert!(!is_told && opened.is_ok(), "{:?}", opened.err()),
-            }
-        }
-    }
-}
-
-/// Kafka switched to v2 within the first remaining segment, and opening the log reads nothing of
-/// the old part otherwise.
-#[test]
-fn messages_before_v2_are_reported_even_before_indexed_batches() {
-    for (format, magic, header_bytes) in [(LegacyFormat::V0, 0, 26), (LegacyFormat::V1, 1, 34)] {
-        let mut rig = Rig::new(small_segments());
-        rig.append_batches(12, 2);
-        flush_and_checkpoint(&mut rig.log);
-        rig.log.close(NOW).expect("closed");
-        let end = rig.log.log_end_offset();
-        let name = &rig.file_names(".log")[0];
-        let mut content = rig.content(name);
-        let first_bytes = RecordBatch::parse(Bytes::from(content.clone())).expect("a batch").bytes().len();
-        let mut builder = BatchBuilder::new(Compression::None);
-        builder.append(NOW.0, None, Some(&vec![7; first_bytes - header_bytes]), &[]);
-        let mut converter = DownConverter::new(format, 0, 1 << 20);
-        let one = RecordBatch::parse(builder.build(0, LeaderEpoch(0))).expect("a batch");
-        converter.push(&one, 1 << 20).expect("old");
-        let message = converter.into_bytes();
-        assert_eq!(message.len(), first_bytes);
-        content[..first_bytes].copy_from_slice(&message);
-        rig.replace(name, &content);
-        for (clean, recovery_point) in [(true, end), (false, end)] {
-            let error = rig.try_open(clean, recovery_point).expect_err("not read here");
-            let LogError::LegacyFormat { position, offset, magic: found, .. } = error else { panic!("{error}") };
-            assert_eq!((position, offset, found), (0, 0, magic), "clean: {clean}");
-            assert_eq!(rig.content(name), content, "the file stays as it is");
-        }
-    }
 }
 
 #[test]

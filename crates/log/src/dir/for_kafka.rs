@@ -1,0 +1,146 @@
+//! Puts a log directory into a state that Kafka 3.3 and later can start on.
+//!
+//! Kafka knows neither our journal nor `recovery-point-cap`, and trusts files that we check. So
+//! every log is recovered here, and the checkpoint files get the results. Each step can be repeated
+//! after a kill.
+
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use raftsman_types::{TopicId, TopicPartition, WallTime};
+
+use super::partitions::STRAY_SUFFIX;
+use super::{DirectoryError, LogDirectory, PartitionDirectory};
+use crate::error::{IoContext, LogError};
+use crate::{FlushTicket, Log, LogConfig, LogOpening, PreviousShutdown};
+
+/// Where stray replicas are kept. Kafka does not start if a log directory has a folder whose name
+/// it cannot parse, and loads all others, except for those of its metadata topic.
+const STRAYS: &str = "__cluster_metadata-1.strays-future";
+/// How many logs are synced together. Each has a file open meanwhile.
+const TOGETHER: usize = 64;
+/// No log is written or served here, so no decision depends on the time.
+const NOW: WallTime = WallTime(0);
+
+impl LogDirectory {
+    /// Prepares the directory for Kafka. No log may be open. The marker of a clean shutdown, the
+    /// identity in `meta.properties` and the metadata log stay as they are.
+    ///
+    /// # Errors
+    /// Storage, a damaged journal or a malformed checkpoint file. The call can be repeated.
+    pub fn prepare_for_kafka(&self) -> Result<(), DirectoryError> {
+        self.replay_journal(&self.partitions()?)?;
+        self.clear_replicas_without_id()?;
+        // Kafka cannot parse the shortened names of deleted replicas of topics with long names.
+        for retired in self.retired_partitions()? {
+            self.remove_retired(&retired, usize::MAX)?;
+        }
+        self.hide_strays()?;
+        self.recover_logs()
+    }
+
+    /// Kafka 3.3 does not start with a replica that has no topic id. Such a replica has never been
+    /// flushed, or its file is damaged.
+    fn clear_replicas_without_id(&self) -> Result<(), DirectoryError> {
+        let mut unused: Vec<PathBuf> = Vec::new();
+        let mut strays = Vec::new();
+        for replica in self.replicas_and_copies()?.into_iter().filter(|replica| replica.topic_id.is_none()) {
+            if self.has_records(&replica.path)? { strays.push(replica.path) } else { unused.push(replica.path) }
+        }
+        self.retire_partitions(&unused)?;
+        self.set_strays_aside(&strays)?;
+        Ok(())
+    }
+
+    fn replicas_and_copies(&self) -> Result<Vec<PartitionDirectory>, DirectoryError> {
+        Ok([self.future_partitions()?, self.partitions()?].concat())
+    }
+
+    /// Kafka before 3.6 cannot parse the name of a stray replica, and later releases fail on a
+    /// damaged one.
+    fn hide_strays(&self) -> Result<(), DirectoryError> {
+        let hidden = self.path.join(STRAYS);
+        let entries = self.fs.list(&self.path).context("list", &self.path)?;
+        for stray in entries.iter().filter(|entry| entry.is_directory && entry.name.ends_with(STRAY_SUFFIX)) {
+            self.fs.create_directories(&hidden).context("create", &hidden)?;
+            self.sync_names()?;
+            // A numbered folder for each, because an earlier stray may have had the same name.
+            let number = self.fs.list(&hidden).context("list", &hidden)?.len();
+            let (from, above) = (self.path.join(&stray.name), hidden.join(number.to_string()));
+            self.fs.create_directories(&above).context("create", &above)?;
+            self.fs.sync_directory(&hidden).context("sync", &hidden)?;
+            self.fs.rename(&from, &above.join(&stray.name)).context("rename", &from)?;
+            self.fs.sync_directory(&above).context("sync", &above)?;
+            tracing::warn!(replica = %from.display(), to = %above.display(), "moved a stray replica to where Kafka ignores it");
+        }
+        self.sync_names()
+    }
+
+    fn recover_logs(&self) -> Result<(), DirectoryError> {
+        let shutdown = match self.has_clean_shutdown()? {
+            true => PreviousShutdown::Clean,
+            false if self.sync_volume() => PreviousShutdown::UncleanSynced,
+            false => PreviousShutdown::Unclean,
+        };
+        // The topics' own limits are unknown here, and no producer may be forgotten.
+        let config = Arc::new(LogConfig { max_producer_ids: i32::MAX as usize, ..LogConfig::default() });
+        let (mut recovery_points, mut log_starts) = (self.read_recovery_points()?, self.read_log_start_offsets()?);
+        let (mut high_watermarks, mut compacted) = (self.read_high_watermarks()?, self.read_compacted_offsets()?);
+        let mut logs = Vec::new();
+        for group in self.replicas_and_copies()?.chunks(TOGETHER) {
+            let first = logs.len();
+            for replica in group {
+                let name = TopicPartition { topic: replica.topic.as_str().into(), partition: replica.partition };
+                let opening = LogOpening {
+                    fs: Arc::clone(&self.fs),
+                    directory: replica.path.clone(),
+                    topic_id: TopicId::ZERO,
+                    config: Arc::clone(&config),
+                    shutdown,
+                    recovery_point: recovery_points.get(&name).copied().unwrap_or(0),
+                    high_watermark: high_watermarks.get(&name).copied().unwrap_or(0),
+                    now: NOW,
+                };
+                let mut log = match opening.open(&|_| ()) {
+                    Ok((log, _)) => log,
+                    Err(LogError::Storage(error)) => return Err(error.into()),
+                    Err(error) => {
+                        tracing::warn!(partition = %name, "Kafka gets this replica unchecked: {error}");
+                        continue;
+                    }
+                };
+                log.restore_compacted_upto(compacted.get(&name).copied().unwrap_or(0));
+                log.restore_log_start_offset(log_starts.get(&name).copied().unwrap_or(0), NOW)?;
+                log.begin_close_for_kafka()?;
+                recovery_points.insert(name.clone(), log.log_end_offset());
+                log_starts.insert(name.clone(), log.log_start_offset());
+                high_watermarks.insert(name.clone(), log.known_high_watermark());
+                compacted.entry(name).and_modify(|offset| *offset = log.compacted_upto());
+                logs.push(log);
+            }
+            self.flush_together(&mut logs[first..])?;
+        }
+        self.write_log_start_offsets(&log_starts)?;
+        self.write_compacted_offsets(&compacted)?;
+        self.write_high_watermarks(&high_watermarks)?;
+        self.write_recovery_points(&recovery_points)?;
+        for group in logs.chunks_mut(TOGETHER) {
+            group.iter_mut().try_for_each(|log| log.recovery_point_checkpointed(log.recovery_point()))?;
+            self.flush_together(group)?;
+        }
+        Ok(())
+    }
+
+    fn flush_together(&self, logs: &mut [Log]) -> Result<(), LogError> {
+        let tickets: Vec<Option<FlushTicket>> = logs.iter_mut().map(Log::begin_flush).collect();
+        if let Err(error) = self.sync_tickets(&tickets.iter().flatten().collect::<Vec<_>>()) {
+            // Each ticket keeps its error, which is returned below.
+            tracing::debug!("a sync failed: {error}");
+        }
+        for (log, ticket) in logs.iter_mut().zip(tickets) {
+            ticket.map(|ticket| log.complete_flush(ticket)).transpose()?;
+            log.release_files();
+        }
+        Ok(())
+    }
+}
