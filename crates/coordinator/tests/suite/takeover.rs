@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use raftsman_coordinator::groups::{CoordinatorConfig, Record as GroupRecord};
+use raftsman_coordinator::groups::{CoordinatorConfig, Groups, Record as GroupRecord};
 use raftsman_coordinator::runtime::{Machine, Record};
 use raftsman_coordinator::transactions::{Status, Transactions, TransactionsConfig};
-use raftsman_metadata::features::TRANSACTION_VERSION;
+use raftsman_metadata::features::{RAFTSMAN_METADATA_VERSION, TRANSACTION_VERSION};
 use raftsman_metadata::{KafkaOrigin, MetadataImage};
 
 use crate::harness::script::Line;
@@ -71,6 +71,30 @@ fn transactions_have_no_tags_where_kafka_could_not_read_them() {
         let open = <Transactions as Machine>::Record::decode(key, value).unwrap().unwrap().value.unwrap();
         assert_eq!((open.status, open.producer.epoch.0), (Status::Ongoing, 2));
         assert_eq!(open.partitions, BTreeSet::from([("a".into(), 1)]));
+    }
+}
+
+#[test]
+fn streams_members_get_kafkas_state_numbers_only_where_no_earlier_release_can_read_them() {
+    let mut upgraded = MetadataImage::default();
+    upgraded.features.insert(RAFTSMAN_METADATA_VERSION.into(), 1);
+    // Stable, unreleased, unrevoked, and stable again.
+    let (earlier, kafkas) = ([0, 2, 1, 0], [1, 3, 2, 1]);
+    for (image, expected) in [(MetadataImage::default(), earlier), (upgraded, kafkas), (taken_from(KAFKA_4_2), kafkas)]
+    {
+        let mut bench = Bench::new(Groups::config(None));
+        bench.change_topics(image);
+        let lines = [
+            "topic i partitions=2",
+            "thread g member=a reads=i instance=x",
+            "thread g member=b reads=i",
+            "thread g member=a epoch=2 instance=x",
+            "thread g member=a epoch=-2 instance=x",
+        ];
+        let records = written(&mut bench, &lines).into_iter().map(|record| record.encode().unwrap());
+        // In a current assignment, the state follows the version and two epochs.
+        let states = records.filter(|(key, _)| key[1] == 22).map(|(_, value)| value.unwrap()[10]);
+        assert_eq!(states.collect::<Vec<_>>(), expected);
     }
 }
 

@@ -1,6 +1,8 @@
 use std::borrow::Cow;
 use std::sync::Arc;
 
+use raftsman_metadata::MetadataImage;
+use raftsman_metadata::features::RAFTSMAN_METADATA_VERSION;
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::streams_group_records::{
     LastAssignmentConfig, StreamsGroupMetadataValue, StreamsGroupTargetAssignmentMetadataValue,
@@ -27,13 +29,22 @@ pub(in crate::groups) struct Draft<'a> {
     pub id: Str,
     pub group: Cow<'a, StreamsGroup>,
     pub records: Vec<Record>,
+    /// Without it, each member keeps the numbering of its last record.
+    writes_kafkas_numbers: bool,
 }
 
 impl<'a> Draft<'a> {
     /// Starts a draft of a group, which may not exist yet.
     pub fn of(id: &Str, group: Option<&'a StreamsGroup>) -> Draft<'a> {
         let group = group.map_or_else(|| Cow::Owned(StreamsGroup::default()), Cow::Borrowed);
-        Draft { id: id.detached(), group, records: Vec::new() }
+        Draft { id: id.detached(), group, records: Vec::new(), writes_kafkas_numbers: false }
+    }
+
+    /// Stores members' states with Kafka's numbers if no broker of an earlier release can be in this
+    /// cluster. Such a broker would misread them, and could give an active task to two members.
+    pub(super) fn in_cluster(self, image: &MetadataImage) -> Draft<'a> {
+        let writes_kafkas_numbers = image.origin.is_some() || image.feature_level(RAFTSMAN_METADATA_VERSION) >= 1;
+        Draft { writes_kafkas_numbers, ..self }
     }
 
     pub(super) fn write(&mut self, change: Change) {
@@ -145,7 +156,8 @@ impl<'a> Draft<'a> {
         }
     }
 
-    pub(super) fn set_current(&mut self, member_id: &Str, current: Current) {
+    pub(super) fn set_current(&mut self, member_id: &Str, mut current: Current) {
+        current.has_kafkas_number |= self.writes_kafkas_numbers;
         self.write(Change::Current(member_id.clone(), Some(Arc::new(current))));
     }
 }

@@ -63,7 +63,7 @@ fn continuations(task: &Task) -> impl Iterator<Item = Task> {
 
 fn with(member: &Current, epoch: i32, state: MemberState, assigned: Held, revoking: Held) -> Current {
     let previous_epoch = if epoch == member.epoch { member.previous_epoch } else { member.epoch };
-    Current { epoch, previous_epoch, state, assigned, revoking }
+    Current { epoch, previous_epoch, state, assigned, revoking, has_kafkas_number: member.has_kafkas_number }
 }
 
 /// Whether the member still has any of these tasks. If it does not say what it has, it may have all.
@@ -140,6 +140,7 @@ mod tests {
                 state: *state,
                 assigned: held(&[(Active, 0), (Active, 1)]),
                 revoking: held(revoking),
+                has_kafkas_number: true,
             };
             let (target, taken): (Tasks, Tasks) = (target.iter().map(task).collect(), taken.iter().map(task).collect());
             let owned: Option<Tasks> = owned.map(|owned| owned.iter().map(task).collect());

@@ -74,7 +74,7 @@ impl Groups {
         if stored.is_none() {
             self.check_name_is_free(turn.state, request)?;
         }
-        let mut draft = Draft::of(group_id, stored);
+        let mut draft = Draft::of(group_id, stored).in_cluster(&image);
         let member_id = request.member_id.detached();
         let before = draft.group.member(&member_id).cloned();
         let delay = turn.config.streams.initial_rebalance_delay(&image, group_id);
@@ -150,7 +150,7 @@ impl Groups {
     ) -> Result<StreamsGroupHeartbeatResponse, Refusal> {
         let group_id = &request.group_id;
         let group = streams_group(turn.state, group_id).ok_or_else(|| not_found(group_id))?;
-        let mut draft = Draft::of(group_id, Some(group));
+        let mut draft = Draft::of(group_id, Some(group)).in_cluster(&self.image);
         let response = leave(&mut draft, request)?;
         if request.shutdown_application {
             self.streams.entry(draft.id.clone()).or_default().shutdown_asked_by(Some(&request.member_id));

@@ -111,16 +111,16 @@ fn retired_kinds_are_none_and_later_ones_are_errors_like_damage() {
 }
 
 #[test]
-fn states_of_streams_members_have_kafkas_numbers() {
+fn states_of_streams_members_are_read_in_both_numberings() {
     use raftsman_protocol::messages::streams_group_records::{
         AssignedTaskIds, StreamsGroupCurrentMemberAssignmentValue as Value,
     };
 
     use crate::groups::state::consumer::MemberState::{Stable, Unknown, Unreleased, Unrevoked};
 
-    let kafkas = [(1, false, Stable, 1), (2, true, Unrevoked, 2), (3, false, Unreleased, 3), (127, true, Unknown, 127)];
-    let of_earlier_releases = [(0, false, Stable, 1), (1, true, Unrevoked, 2), (2, false, Unreleased, 3)];
-    for (state, is_revoking, expected, written) in kafkas.into_iter().chain(of_earlier_releases) {
+    let kafkas = [(1, false, Stable), (2, true, Unrevoked), (3, false, Unreleased), (127, true, Unknown)];
+    let of_earlier_releases = [(0, false, Stable), (1, true, Unrevoked), (2, false, Unreleased)];
+    for (state, is_revoking, expected) in kafkas.into_iter().chain(of_earlier_releases) {
         let task = AssignedTaskIds { subtopology_id: "0".into(), partitions: vec![1], assignment_epochs: None };
         let active_tasks_pending_revocation = Vec::from_iter(is_revoking.then_some(task));
         let value = versioned(&Value { state, active_tasks_pending_revocation, ..Value::default() }, 0).unwrap();
@@ -130,6 +130,6 @@ fn states_of_streams_members_have_kafkas_numbers() {
         };
         assert_eq!(current.state, expected);
         let value: Value = read_versioned(record.encode().unwrap().1.unwrap(), "test").unwrap();
-        assert_eq!(value.state, written);
+        assert_eq!(value.state, state);
     }
 }

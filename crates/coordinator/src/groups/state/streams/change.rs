@@ -169,21 +169,24 @@ fn current(bytes: Bytes) -> Result<Current, RecordError> {
         &value.standby_tasks_pending_revocation,
         &value.warmup_tasks_pending_revocation,
     );
+    let state = member_state(value.state, &revoking);
     Ok(Current {
         epoch: value.member_epoch,
         previous_epoch: value.previous_member_epoch,
-        state: member_state(value.state, &revoking),
+        state,
         assigned: held(&value.active_tasks, &value.standby_tasks, &value.warmup_tasks),
         revoking,
+        has_kafkas_number: value.state != state_number(state, false),
     })
 }
 
-/// Kafka's numbers for members of streams groups, which differ from those for consumer groups.
-fn state_number(state: MemberState) -> i8 {
+/// Kafka counts the states of members of streams groups from 1, and those of consumer groups from 0.
+fn state_number(state: MemberState, is_kafkas: bool) -> i8 {
+    let first = i8::from(is_kafkas);
     match state {
-        MemberState::Stable => 1,
-        MemberState::Unrevoked => 2,
-        MemberState::Unreleased => 3,
+        MemberState::Stable => first,
+        MemberState::Unrevoked => first + 1,
+        MemberState::Unreleased => first + 2,
         MemberState::Unknown => 127,
     }
 }
@@ -217,7 +220,7 @@ fn current_value(current: &Current) -> StreamsGroupCurrentMemberAssignmentValue 
     StreamsGroupCurrentMemberAssignmentValue {
         member_epoch: current.epoch,
         previous_member_epoch: current.previous_epoch,
-        state: state_number(current.state),
+        state: state_number(current.state, current.has_kafkas_number),
         active_tasks: held_value(assigned, Role::Active),
         standby_tasks: held_value(assigned, Role::Standby),
         warmup_tasks: held_value(assigned, Role::Warmup),

@@ -83,6 +83,9 @@ pub struct Current {
     pub assigned: Held,
     /// Tasks that the member has to give up before it gets others.
     pub revoking: Held,
+    /// Whether the record has Kafka's number for the state. Earlier releases of Raftsman write and
+    /// expect one less.
+    pub has_kafkas_number: bool,
 }
 
 impl StreamsGroup {
