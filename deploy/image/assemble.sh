@@ -8,6 +8,7 @@ set -eu
 umask 022
 here=$(dirname "$0")
 image=$3
+prepare=usr/local/lib/raftsman/raftsman
 mkdir "$image"
 
 # program SOURCE PATH
@@ -23,19 +24,23 @@ script() {
 # link TARGET PATH
 link() { mkdir -p "$(dirname "$image/$2")" && ln -s "$1" "$image/$2"; }
 # start PATH COMMAND: a script for one command. It does not start another shell, which would drop some variables.
-start() { script "$1" '#!/bin/sh' "set -- $2 \"\$@\"" '. /usr/local/bin/raftsman'; }
+# Another image may have copied /usr/local/bin alone.
+start() {
+    script "$1" '#!/bin/sh' "set -- $2 \"\$@\"" "[ -e /$prepare ] || exec /usr/local/bin/raftsman \"\$@\"" ". /$prepare"
+}
 
-program "$1" usr/local/lib/raftsman/raftsman
-program "$here/raftsman.sh" usr/local/bin/raftsman
+program "$1" usr/local/bin/raftsman
+program "$here/raftsman.sh" $prepare
 install -m 644 "$here/variables.sh" "$here/directories.sh" "$image/usr/local/lib/raftsman"
 for file in "$here"/../../bin/kafka-*.sh "$here"/../../bin/zookeeper-*.sh; do
     tool=$(basename "$file" .sh)
     # Confluent's image has the tools without the ending.
     for name in "$tool.sh" "$tool"; do
         for folder in usr/local/bin opt/kafka/bin opt/bitnami/kafka/bin; do
-            case $tool in
-                kafka-server-start | kafka-storage | kafka-run-class) start "$folder/$name" "$tool" ;;
-                *) link /usr/local/lib/raftsman/raftsman "$folder/$name" ;;
+            case $folder:$tool in
+                *:kafka-server-start | *:kafka-storage | *:kafka-run-class) start "$folder/$name" "$tool" ;;
+                usr/*) link raftsman "$folder/$name" ;;
+                *) link /usr/local/bin/raftsman "$folder/$name" ;;
             esac
         done
     done

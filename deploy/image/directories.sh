@@ -4,6 +4,8 @@
 OWN=/var/lib/raftsman
 # The defaults of Bitnami's image, of Confluent's, and of Apache's with and without variables.
 KAFKAS='/bitnami/kafka/data /var/lib/kafka/data /tmp/kafka-logs /tmp/kraft-combined-logs'
+# A file in the directories of a node that began under the rules of these scripts.
+MARK=.image-rules
 
 # last_value KEY: reads properties from the input.
 last_value() {
@@ -39,19 +41,49 @@ is_kafkas() {
     return 1
 }
 comes_from_kafka() { any is_kafkas "$directories"; }
+has_joined() { grep -qs '^raftsman\.joined=true' "$1/meta.properties"; }
+is_marked() { [ -e "$1/$MARK" ]; }
+
+# Whether the program finds data by itself that it wrote without these scripts. Such a node has run on its variables alone, so
+# leftovers of another image must not change its settings or its directories.
+is_from_earlier_image() {
+    directories=$(setting log.dirs LOG_DIRS)
+    directories=${directories:-$(setting log.dir LOG_DIR)}
+    directories=${directories:-raftsman-data/single,/tmp/kafka-logs},$(setting metadata.log.dir METADATA_LOG_DIR)
+    any has_joined "$directories" && ! any is_marked "$directories" && ! comes_from_kafka
+}
+
+# A directory that cannot be written does not end the start, because the node can do without one.
+mark_directories() {
+    local IFS=, directory
+    for directory in $directories; do
+        (mkdir -p "$directory" && : >>"$directory/$MARK") || is_marked "$directory" || warn "cannot create $directory/$MARK"
+    done
+}
+
+warn_of_unused_data() {
+    local place
+    for place in $KAFKAS; do
+        case ,$directories, in *,$place,*) continue ;; esac
+        has_data "$place" || continue
+        warn "$place is not used, because this node has data of its own in ${directories%,}. To take Kafka's data over instead," \
+            "move the node's own out of the volume"
+    done
+}
 
 # Sets KAFKA_LOG_DIRS unless the user has, and $directories to all directories of the node. Ends the start if the node would begin
 # empty beside Kafka's data.
 choose_directories() {
     local place
+    if [ "${KAFKA_LOG_DIRS-}" = "${IMAGE_LOG_DIRS:-$OWN}" ]; then KAFKA_LOG_DIRS=$OWN; fi
     if [ "${KAFKA_LOG_DIRS:-$OWN}" = $OWN ] && [ -z "${KAFKA_CFG_LOG_DIRS-}$(echo "$overrides" | last_value log.dirs)" ]; then
         unset KAFKA_LOG_DIRS
         choose_log_dirs
     fi
     directories=$(setting log.dirs LOG_DIRS),$(setting metadata.log.dir METADATA_LOG_DIR)
     directories=${directories%,}
-    any has_data "$directories" && return
-    for place in $KAFKAS; do
+    if any has_data "$directories"; then comes_from_kafka || warn_of_unused_data; return; fi
+    for place in $KAFKAS $(echo "${KAFKA_LOGS_DIRS-}" | tr , ' '); do
         if has_data "$place"; then
             fail "$place has a node's data, but this node would start empty in $directories: set log.dirs" \
                 "(KAFKA_LOG_DIRS) to $place, or do not mount it"
@@ -64,13 +96,9 @@ choose_log_dirs() {
     for place in /var/lib/kafka/data /bitnami/kafka; do
         if exists $place; then new=$place/raftsman; fi
     done
-    named=$(setting log.dirs LOG_DIRS)
+    named=${KAFKA_LOGS_DIRS:-$(setting log.dirs LOG_DIRS)}
     named=${named:-$(setting log.dir LOG_DIR)}
     if [ $new != $OWN ] && has_data $new; then
-        for place in $KAFKAS; do
-            has_data "$place" && warn "$place is not used, because this node has data of its own in $new. To take Kafka's data" \
-                "over instead, move $new out of the volume"
-        done
         export KAFKA_LOG_DIRS=$new
         return
     fi

@@ -2,6 +2,14 @@
 # Runs a program of the image if there is one of that name, like `sh` or `kafka-topics`, else a command of Raftsman.
 # shellcheck source=/dev/null
 . /usr/local/lib/raftsman/variables.sh
-keep_variables_with_dashes
+# raftsman.sh decides whether they count.
+export_variables_with_dashes DASHED_ /proc/$$/environ
+# The bare program uses a volume that is mounted where other images of Kafka keep their data.
+for folder in /bitnami/kafka /var/lib/kafka/data; do
+    if [ -d $folder ] && [ "$KAFKA_LOG_DIRS" = /var/lib/raftsman ]; then
+        export KAFKA_LOG_DIRS=$folder/raftsman IMAGE_LOG_DIRS=$folder/raftsman
+    fi
+done
+export PATH="/usr/local/lib/raftsman:$PATH"
 if command -v "$1" >/dev/null 2>&1; then exec "$@"; fi
-exec /usr/local/bin/raftsman "$@"
+exec raftsman "$@"

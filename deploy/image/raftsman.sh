@@ -1,9 +1,9 @@
 #!/bin/sh
-# The image's `raftsman`. A command that works on a node's directories gets the settings, the directories and the user that Kafka
-# had in the image of Apache, Confluent or Bitnami. docs/image.md has the rules.
+# The `raftsman` of the entrypoint and the start scripts. A command that works on a node's directories gets the settings, the
+# directories and the user that Kafka had in the image of Apache, Confluent or Bitnami. docs/image.md has the rules.
 # shellcheck shell=dash source=/dev/null
 set -e
-program=/usr/local/lib/raftsman/raftsman
+program=/usr/local/bin/raftsman
 command=${1-}
 case $command in
     --log-level) command=${3-} ;;
@@ -29,12 +29,18 @@ done
 
 . /usr/local/lib/raftsman/variables.sh
 . /usr/local/lib/raftsman/directories.sh
+if is_from_earlier_image; then
+    warn_of_unused_data
+    # Kafka's tools were links to the program, so no shell dropped these variables.
+    case $0 in */bin/*) export_variables_with_dashes '' /proc/$$/environ ;; esac
+    exec $program "$@"
+fi
 keep_variables_with_dashes
 read_bitnamis_files
 mounted=''
 if [ -z "$file" ]; then find_mounted_file; fi
-translate_variables
 choose_directories
+translate_variables
 
 if comes_from_kafka; then
     refuse_two_values
@@ -52,4 +58,5 @@ elif comes_from_kafka && [ "${owner%:*}" != 0 ]; then
     nsenter -S "${owner%:*}" -G "${owner#*:}" true || fail "cannot become the owner of Kafka's data: $(user_line)"
     exec nsenter -S "${owner%:*}" -G "${owner#*:}" -- $program "$@"
 fi
+case $command in server | kafka-server-start | kafka-run-class) comes_from_kafka || mark_directories ;; esac
 exec $program "$@"

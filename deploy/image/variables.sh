@@ -17,19 +17,25 @@ default() { if [ -n "$2" ] && [ -z "$(variable "$1")" ]; then unset "KAFKA_CFG_$
 # content NAME PATH: sets $content to the file that the variable NAME asks for.
 content() { content=$(cat "$2") || fail "cannot read $2, which $1 asks for"; }
 
-# This shell drops variables like KAFKA_LISTENER_NAME_A_SCRAM-SHA-256_SASL_JAAS_CONFIG, so they are read again and renamed. The
-# first process still has them if another shell ran before this one.
+# export_variables_with_dashes PREFIX ENVIRONMENT: this shell drops variables like KAFKA_LISTENER_NAME_A-B_SSL_CLIENT_AUTH, so they
+# are read again and renamed.
+export_variables_with_dashes() {
+    local entry
+    (: <"$2") 2>/dev/null || return 0
+    # shellcheck disable=SC3045 # busybox has -d
+    while IFS= read -r -d '' entry; do
+        case ${entry%%=*} in
+            KAFKA_*[.-]*) export "$1$(echo "${entry%%=*}" | sed 's/-/___/g; s/\./_/g')=${entry#*=}" ;;
+        esac
+    done <"$2"
+}
+
+# If another shell ran before this one, the first process still has them, or the entrypoint has put them aside.
 keep_variables_with_dashes() {
-    local environment entry
-    for environment in /proc/1/environ /proc/$$/environ; do
-        (: <"$environment") 2>/dev/null || continue
-        # shellcheck disable=SC3045 # busybox has -d
-        while IFS= read -r -d '' entry; do
-            case ${entry%%=*} in
-                KAFKA_*[.-]*) export "$(echo "${entry%%=*}" | sed 's/-/___/g; s/\./_/g')=${entry#*=}" ;;
-            esac
-        done <"$environment"
-    done
+    local name
+    export_variables_with_dashes '' /proc/1/environ
+    for name in $(names '^DASHED_KAFKA_'); do export "${name#DASHED_}=$(value_of "$name")" && unset "$name"; done
+    export_variables_with_dashes '' /proc/$$/environ
 }
 
 # bitnami_file NAME: prints the path of a mounted file, or fails.
@@ -64,7 +70,7 @@ find_mounted_file() {
     if mounted=$(bitnami_file server.properties); then
         # As in Bitnami's image. Variables that had no effect there must not open a listener here.
         warn "$mounted has the settings, so KAFKA_ variables are ignored; --override KEY=VALUE is not"
-        for name in $(names '^KAFKA_' | grep -v -e '^KAFKA_OPTS$' -e '^KAFKA_LOG4J_'); do unset "$name"; done
+        for name in $(names '^KAFKA_' | grep -v -e '^KAFKA_OPTS$' -e '^KAFKA_LOG4J_' -e '_HEALTH_LISTENER$'); do unset "$name"; done
     elif [ -e /mnt/shared/config/server.properties ]; then
         mounted=/mnt/shared/config/server.properties
     elif [ -e /etc/kafka/docker/server.properties ]; then
@@ -76,8 +82,11 @@ find_mounted_file() {
 
 translate_variables() {
     local name value
-    [ -z "${KAFKA_EXTRA_FLAGS-}" ] || fail "KAFKA_EXTRA_FLAGS is not read: give its settings as KAFKA_CFG_ variables"
-    if [ -n "${KAFKA_LOGS_DIRS-}" ]; then export KAFKA_CFG_LOG_DIRS="$KAFKA_LOGS_DIRS"; fi
+    if [ -n "${KAFKA_EXTRA_FLAGS-}" ]; then
+        warn "KAFKA_EXTRA_FLAGS is not read: give its settings as KAFKA_CFG_ variables"
+        # They may have closed Kafka's node.
+        if comes_from_kafka; then exit 1; fi
+    fi
     for name in NODE_ID CONTROLLER_QUORUM_VOTERS CONTROLLER_QUORUM_BOOTSTRAP_SERVERS; do
         value=$(value_of "KAFKA_${name}_COMMAND")
         [ -n "$value" ] || continue
@@ -115,11 +124,17 @@ secret() {
     name=$(value_of "KAFKA_SSL_$1")
     unset "KAFKA_SSL_$1"
     [ -n "$name" ] || return 0
+    content=/etc/kafka/secrets/$name
+    if [ ! -e "$content" ]; then
+        # The node ends the start if a listener needs the file. A store keeps its path, or the system's authorities would be trusted.
+        warn "there is no $content, which KAFKA_SSL_$1 asks for"
+        case $1 in *_FILENAME) default "SSL_$2" "$content" ;; esac
+        return
+    fi
     case ${KAFKA_ADVERTISED_LISTENERS-}:$1:${KAFKA_SSL_CLIENT_AUTH-} in
         *SSL://*:KEY* | *SSL://*:TRUST*:requ*) unset "KAFKA_SSL_$2" ;;
     esac
     [ -z "$(variable "SSL_$2")" ] || return 0
-    content=/etc/kafka/secrets/$name
     case $1 in *_CREDENTIALS) content "KAFKA_SSL_$1" "$content" ;; esac
     default "SSL_$2" "$content"
 }
@@ -182,11 +197,24 @@ bitnami_stores() {
 # option NAME VALUE: an option of a login module.
 option() { printf ' %s="%s"' "$1" "$(printf '%s\n' "$2" | sed 's/["\\]/\\&/g')"; }
 
+# Whether logins are set in a place that the variables of bitnami_logins would override.
+has_other_logins() {
+    bitnami_file kafka_jaas.conf >/dev/null && return 1
+    [ -n "$(variable SASL_JAAS_CONFIG)" ] && return
+    # shellcheck disable=SC2154 # raftsman.sh sets $overrides
+    { echo "$overrides" && echo "${KAFKA_OPTS-} ${JAVA_TOOL_OPTIONS-}" && cat "${file:-/dev/null}"; } |
+        grep -qE '^[^#!]*(sasl\.jaas|java\.security\.auth\.login)\.config'
+}
+
 # bitnami_logins LISTENER PREFIX: the users of a listener with SASL. No password has a default.
 bitnami_logins() {
     local listener="$1" prefix="$2" user='' password='' missing=KAFKA_CLIENT_PASSWORDS users='' own='' name
     local passwords="${KAFKA_BROKER_PASSWORD:-${KAFKA_CLIENT_PASSWORDS-}}" modules=org.apache.kafka.common.security
     [ -n "$passwords${KAFKA_INTER_BROKER_PASSWORD-}${KAFKA_CONTROLLER_PASSWORD-}$(bitnami_file kafka_jaas.conf)" ] || return 0
+    if ! comes_from_kafka && has_other_logins; then
+        warn "listener $listener gets no users from Bitnami's variables, because a JAAS file or sasl.jaas.config is given"
+        return
+    fi
     default SASL_ENABLED_MECHANISMS PLAIN,SCRAM-SHA-256,SCRAM-SHA-512
     if words "$(variable CONTROLLER_LISTENER_NAMES)" | grep -qxF "$listener"; then
         default "${prefix}_SASL_ENABLED_MECHANISMS" "$(variable SASL_MECHANISM_CONTROLLER_PROTOCOL)"

@@ -14,7 +14,7 @@ mkdir -p "$root"/{proc,dev}
 touch "$root/dev/null"
 mount -t proc proc "$root/proc"
 mount --bind /dev/null "$root/dev/null"
-mount --bind "$program" "$root/usr/local/lib/raftsman/raftsman"
+mount --bind "$program" "$root/usr/local/bin/raftsman"
 for library in $(ldd "$program" 2>/dev/null | grep -o '/[^ ]*'); do install -D "$library" "$root$library"; done
 ip link set lo up
 hostname node

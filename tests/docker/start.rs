@@ -15,6 +15,7 @@ use crate::compat::clients::succeed;
 const REPORTER: &str = "#!/bin/sh\necho \"user=$(id -u):$(id -g)\"\necho \"words=$*\"\nenv\n";
 const ROOT: &str = "0:0";
 const SERVER: [&str; 2] = ["/entrypoint.sh", "server"];
+const JOINED: &str = "version=1\nraftsman.joined=true\n";
 
 struct Container {
     folder: TempDir,
@@ -111,10 +112,13 @@ fn a_node_does_not_start_empty_beside_kafkas_data() {
     assert_refused(container.run(ROOT, &[], &["/entrypoint.sh", "server", "--override", "log.dirs=/other"]), empty);
     let both = ["KAFKA_LISTENERS=SSL://:9092", "KAFKA_CFG_LISTENERS=PLAINTEXT://:9092"];
     assert_refused(container.run(ROOT, &both, &SERVER), "KAFKA_CFG_LISTENERS and KAFKA_LISTENERS differ");
-    container.write("/var/lib/raftsman/meta.properties", "version=1\n");
+    assert_refused(container.run(ROOT, &["KAFKA_EXTRA_FLAGS=-x"], &SERVER), "KAFKA_EXTRA_FLAGS is not read");
+    container.write("/var/lib/raftsman/meta.properties", JOINED);
     assert_refused(container.run(ROOT, &[], &SERVER), "/var/lib/kafka/data and /var/lib/raftsman each have");
 
     let container = Container::new().with_kafka_in("/b", 1000, 1000);
+    assert_started(container.run(ROOT, &["KAFKA_LOGS_DIRS=/b"], &SERVER), &["KAFKA_LOG_DIRS=/b"]);
+    assert_refused(container.run(ROOT, &["KAFKA_LOGS_DIRS=/b", "KAFKA_LOG_DIRS=/c"], &SERVER), "start empty in /c");
     container.write("/mnt/shared/config/server.properties", "#log.dirs=/no\r\nlog.dirs = /a, \\\r\n  /b\r\n");
     let expected = ["words=server /mnt/shared/config/server.properties", "user=1000:1000", "KAFKA_LOG_DIRS=/a,/b"];
     assert_started(container.run(ROOT, &[], &SERVER), &expected);
@@ -132,7 +136,7 @@ fn a_node_without_kafkas_data_keeps_to_its_own_place() {
     assert_started(container.run(ROOT, &[], &SERVER), &own);
     assert_refused(container.run("1001:0", &[], &SERVER), "user: \"0:0\"");
 
-    container.write("/bitnami/kafka/raftsman/meta.properties", "version=1\n");
+    container.write("/bitnami/kafka/raftsman/meta.properties", JOINED);
     let container = container.with_kafka_in("/bitnami/kafka/data", 1001, 0);
     let printed = assert_started(container.run(ROOT, &[], &SERVER), &own);
     assert!(printed.contains("/bitnami/kafka/data is not used"), "{printed}");
@@ -149,7 +153,7 @@ fn secrets_of_confluents_image_and_variables_with_dashes_become_settings() {
         "KAFKA_SSL_KEYSTORE_CREDENTIALS=password",
         "KAFKA_LISTENER_NAME_A-B_SSL_CLIENT_AUTH=required",
     ];
-    assert_refused(container.run(ROOT, &variables, &SERVER), "which KAFKA_SSL_KEYSTORE_CREDENTIALS asks for");
+    container.write("/etc/kafka/secrets/node.jks", "");
     container.write("/etc/kafka/secrets/password", "open sesame\n");
     let expected = [
         "KAFKA_SSL_KEYSTORE_LOCATION=/etc/kafka/secrets/node.jks",
@@ -171,8 +175,76 @@ fn bitnamis_mounted_files_come_before_its_variables() {
         "words=server /opt/bitnami/kafka/config/server.properties",
         "KAFKA_OPTS= -Djava.security.auth.login.config=/opt/bitnami/kafka/config/kafka_jaas.conf",
     ];
-    let printed = assert_started(container.run(ROOT, &["KAFKA_CFG_LISTENERS=PLAINTEXT://:9092"], &SERVER), &expected);
+    let variables = ["KAFKA_CFG_LISTENERS=PLAINTEXT://:9092", "KAFKA_HEALTH_LISTENER=:8080"];
+    assert_started(container.run(ROOT, &variables, &SERVER), &[variables[1]]);
+    // The node keeps the rules that it began with.
+    container.write("/bitnami/kafka/raftsman/meta.properties", JOINED);
+    let printed = assert_started(container.run(ROOT, &variables, &SERVER), &expected);
     assert!(!printed.contains("PLAINTEXT"), "{printed}");
+}
+
+#[test]
+#[ignore = "needs root"]
+fn a_node_of_an_earlier_image_starts_on_its_variables_alone() {
+    let variables = [
+        "KAFKA_LISTENERS=SASL_PLAINTEXT://:9092",
+        "KAFKA_LOGS_DIRS=/tmp",
+        "KAFKA_EXTRA_FLAGS=-x",
+        "KAFKA_SSL_KEY_CREDENTIALS=missing",
+        "KAFKA_CLIENT_PASSWORDS=leftover",
+        "KAFKA_NODE_ID_COMMAND=false",
+    ];
+    let with_dash = [&variables[..], &["KAFKA_A-B=c"]].concat();
+    for (file, data, command, more) in [
+        ("/bitnami/kafka/config/server.properties", "/bitnami/kafka/raftsman", &SERVER[..], None),
+        ("/mnt/shared/config/server.properties", "/var/lib/raftsman", &SERVER, None),
+        ("/bitnami/kafka/config/server.properties", "/var/lib/raftsman", &["/etc/kafka/docker/run"], None),
+        ("/bitnami/kafka/config/kafka_jaas.conf", "/var/lib/raftsman", &["kafka-server-start"], Some("KAFKA_A___B=c")),
+    ] {
+        let container = Container::new();
+        container.write(file, "listeners=PLAINTEXT://:9092\n");
+        container.write(&format!("{data}/meta.properties"), JOINED);
+        let log_dirs = format!("KAFKA_LOG_DIRS={data}");
+        let expected: Vec<&str> = variables.into_iter().chain([log_dirs.as_str()]).chain(more).collect();
+        let printed = assert_started(container.run(ROOT, &with_dash, command), &expected);
+        assert_eq!(printed.lines().filter(|line| line.starts_with("KAFKA_")).count(), expected.len(), "{printed}");
+        assert!(!printed.contains("server.properties") && !container.path(data).join(".image-rules").exists());
+    }
+}
+
+#[test]
+#[ignore = "needs root"]
+fn leftover_variables_do_not_stop_a_new_node_or_replace_its_settings() {
+    let container = Container::new();
+    container.write("/my.properties", "listener.name.sasl_ssl.plain.sasl.jaas.config=mine\n");
+    let leftovers = [
+        "KAFKA_LISTENERS=SASL_SSL://:9092",
+        "KAFKA_LOG_DIRS=/mine",
+        "KAFKA_LOGS_DIRS=/tmp",
+        "KAFKA_EXTRA_FLAGS=-x",
+        "KAFKA_SSL_KEY_CREDENTIALS=missing",
+        "KAFKA_CLIENT_PASSWORDS=leftover",
+    ];
+    for words in [
+        &["/entrypoint.sh", "server", "/my.properties"][..],
+        &["KAFKA_SASL_JAAS_CONFIG=mine", "/entrypoint.sh", "server"],
+        &["KAFKA_OPTS=-Djava.security.auth.login.config=/jaas.conf", "/entrypoint.sh", "server"],
+    ] {
+        let printed = assert_started(container.run(ROOT, &leftovers, words), &["KAFKA_LOG_DIRS=/mine"]);
+        assert!(!printed.contains("leftover") && !printed.contains("=/tmp"), "{printed}");
+    }
+}
+
+#[test]
+#[ignore = "needs root"]
+fn the_program_works_without_the_scripts() {
+    let container = Container::new();
+    assert_eq!(fs::read_to_string(container.path("/usr/local/bin/raftsman")).unwrap(), REPORTER);
+    fs::create_dir_all(container.path("/bitnami/kafka")).unwrap();
+    let bare = ["/entrypoint.sh", "/usr/local/bin/raftsman", "server"];
+    assert_started(container.run(ROOT, &[], &bare), &["KAFKA_LOG_DIRS=/bitnami/kafka/raftsman"]);
+    fs::remove_dir_all(container.path("/usr/local/lib")).unwrap();
+    assert_started(container.run(ROOT, &[], &["kafka-server-start.sh", "f"]), &["words=kafka-server-start f"]);
 }
 
 /// Starts a node, and prints which clients it serves. All processes end with the first one.
