@@ -29,6 +29,7 @@ mod setup;
 mod stalls;
 mod startup;
 mod steady;
+mod takeover;
 mod transactions;
 mod versus;
 
@@ -120,6 +121,8 @@ enum Alone {
         #[arg(default_value_t = 1_000, value_parser = value_parser!(u32).range(1..))]
         records_a_second: u32,
     },
+    /// Time from the start on the directories of a stopped Apache Kafka to the first acknowledgement
+    Takeover(takeover::Options),
     /// Time to plan the balancing of a large cluster
     Plans {
         #[arg(default_value_t = 200)]
@@ -168,6 +171,7 @@ fn run_alone(benchmark: Alone) -> Result {
         Alone::Security { parts } => security::run(&parts),
         Alone::Replicas { replicas, threads, directory } => replicas::run(replicas, threads, &directory),
         Alone::Rolling { partitions, records_a_second } => rolling::run(partitions, records_a_second),
+        Alone::Takeover(options) => takeover::run(&options),
         Alone::Plans { brokers, partitions } => plans::run(brokers, partitions),
         Alone::GroupMembers { bootstrap, topic, partitions, members } => {
             consumers::members::run(bootstrap, topic, partitions, members)

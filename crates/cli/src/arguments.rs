@@ -20,6 +20,8 @@ pub struct Arguments {
 pub enum Command {
     /// Start one node.
     Server(crate::server::ServerArguments),
+    /// Check a node of Apache Kafka before Raftsman takes it over, or give a cluster back to Kafka.
+    Takeover(crate::takeover::TakeoverArguments),
     /// Start a cluster of several nodes on this machine.
     Cluster(crate::cluster::Arguments),
     /// Kill nodes of a cluster under load and show that nothing is lost.
@@ -111,6 +113,7 @@ impl Command {
         matches!(
             self,
             Command::Server(_)
+                | Command::Takeover(_)
                 | Command::KafkaServerStart(_)
                 | Command::Cluster(_)
                 | Command::Demo(_)

@@ -42,6 +42,7 @@ mod share_groups;
 mod storage;
 mod streams_groups;
 mod streams_reset;
+mod takeover;
 mod topics;
 mod transactions;
 mod verifiable;
@@ -85,6 +86,7 @@ fn run(Arguments { log_level, command }: Arguments) -> Result<ExitCode, Failure>
         Command::Cluster(command) => Ok(cluster::run(command)),
         Command::Demo(command) => Ok(demo::run(command)),
         Command::Secure(command) => secure::run(&command),
+        Command::Takeover(command) => takeover::run(&command, log_level),
         Command::Health(command) => health::run(&command),
         Command::Balance(command) => balance::run(&command),
         Command::KafkaTopics(command) => topics::run(&command),

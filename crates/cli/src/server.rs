@@ -2,6 +2,8 @@
 
 use std::path::PathBuf;
 use std::process::ExitCode;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use clap::Args;
 use raftsman_server::config::process_environment;
@@ -46,8 +48,9 @@ fn serve(arguments: &ServerArguments) -> Result<ExitCode, Failure> {
         .enable_all()
         .build()
         .map_err(Failure::system("cannot start a runtime"))?;
+    let starting = EndAtSignals::begin()?;
     let node = Server::start(config, None)?;
-    let end = runtime.block_on(wait_for_end(&node))?;
+    let end = runtime.block_on(wait_for_end(&node, starting))?;
     match end {
         End::Signal(name) => {
             tracing::info!("{name}: stopping; a second signal stops at once");
@@ -66,10 +69,32 @@ enum End {
     Failure(String),
 }
 
-async fn wait_for_end(node: &ServerHandle) -> Result<End, Failure> {
+/// Until it is dropped, SIGTERM and SIGINT end the process at once. A takeover may wait for hours, and
+/// the first process of a container would ignore them.
+pub(crate) struct EndAtSignals(Arc<AtomicBool>);
+
+impl EndAtSignals {
+    pub fn begin() -> Result<EndAtSignals, Failure> {
+        let is_armed = Arc::new(AtomicBool::new(true));
+        for signal in [signal_hook::consts::SIGTERM, signal_hook::consts::SIGINT] {
+            signal_hook::flag::register_conditional_shutdown(signal, 128 + signal, is_armed.clone())
+                .map_err(Failure::system("cannot wait for signals"))?;
+        }
+        Ok(EndAtSignals(is_armed))
+    }
+}
+
+impl Drop for EndAtSignals {
+    fn drop(&mut self) {
+        self.0.store(false, Ordering::SeqCst);
+    }
+}
+
+async fn wait_for_end(node: &ServerHandle, starting: EndAtSignals) -> Result<End, Failure> {
     let no_signals = || Failure::system("cannot wait for signals");
     let mut terminated = signal(SignalKind::terminate()).map_err(no_signals())?;
     let mut interrupted = signal(SignalKind::interrupt()).map_err(no_signals())?;
+    drop(starting);
     let announced = async {
         announce(node).await;
         std::future::pending().await

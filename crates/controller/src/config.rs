@@ -46,6 +46,16 @@ pub struct ControllerConfig {
     pub joins_as_voter: bool,
 }
 
+impl ControllerConfig {
+    /// The host and port under which the other controllers reach this one.
+    pub fn own_address(&self) -> (String, u16) {
+        match self.voters.iter().find(|voter| voter.node_id == self.node_id) {
+            Some(own) => (own.host.clone(), own.port),
+            None => (self.advertised_host.clone(), self.advertised_port),
+        }
+    }
+}
+
 /// The threads that serve Kafka's clients on the controllers' listener, so that no vote waits for a
 /// client.
 #[derive(Clone)]

@@ -15,8 +15,8 @@ use crate::config::{ControllerConfig, KafkaClients};
 use crate::health::ControllerHealth;
 use crate::heartbeat::HEARTBEAT_INTERVAL;
 use crate::metrics::ControllerMetrics;
-use crate::raft::{MetadataFeed, OpenError, Quorum, QuorumState, RaftService, Storage};
-use crate::service::{ControllerService, Driver, Input, LoadSurvey, know_members, survey_while_leading};
+use crate::raft::{MetadataFeed, OpenError, Quorum, QuorumState, RaftService, StoppedController, Storage};
+use crate::service::{ControllerService, Driver, Input, LoadSurvey, RunningNotice, know_members, survey_while_leading};
 
 /// The most requests that may wait for the driver. The same number may wait for the actor.
 const INPUT_LIMIT: usize = 1024;
@@ -76,6 +76,15 @@ impl std::fmt::Debug for Clients {
 }
 
 impl Controller {
+    /// Opens the metadata directory, or creates it, and starts nothing.
+    ///
+    /// # Errors
+    /// The directory cannot be used.
+    pub fn open(config: &ControllerConfig) -> Result<StoppedController, StartError> {
+        let cluster_id = config.cluster_id.as_deref();
+        Ok(StoppedController(Storage::open(&config.metadata_dir, config.node_id, config.directory_id, cluster_id)?))
+    }
+
     /// Opens the metadata directory and starts the controller on two threads: one for Raft and all
     /// connections to other nodes, one for decisions. Returns before the controller belongs to a
     /// cluster: see [`ControllerHandle::watch_health`]. Without `clients` the listener only speaks
@@ -91,8 +100,7 @@ impl Controller {
         clients: Option<KafkaClients>,
     ) -> Result<ControllerHandle, StartError> {
         check(&config)?;
-        let storage =
-            Storage::open(&config.metadata_dir, config.node_id, config.directory_id, config.cluster_id.as_deref())?;
+        let StoppedController(storage) = Controller::open(&config)?;
         let (health, health_receiver) = watch::channel(ControllerHealth::starting(config.node_id));
         let (inputs, input_receiver) = mpsc::channel(INPUT_LIMIT);
         let (active, active_receiver) = watch::channel(false);
@@ -218,6 +226,7 @@ impl RaftThread {
         let survey = survey_while_leading(quorum.clone(), states.clone(), self.inputs.clone());
         let controller = ControllerService::server(quorum.clone(), states.clone(), self.inputs, self.feeders);
         let routes = tonic::service::Routes::new(RaftService::server(quorum.clone())).add_service(controller);
+        let routes = routes.add_service(RunningNotice::server(&quorum));
         let mut tasks = tokio::task::JoinSet::new();
         tasks.spawn(quorum.clone().stop_at_unsupported_level());
         tasks.spawn(survey);

@@ -21,4 +21,4 @@ pub use config::{ControllerConfig, KafkaClients, ListenerLimits, RaftTimings, Vo
 pub use controller::{Controller, ControllerHandle, StartError};
 pub use health::ControllerHealth;
 pub use metrics::{ClusterMeasures, ControllerMeasures, ControllerMetrics};
-pub use raft::RaftMeasures;
+pub use raft::{LastState, METADATA_FOLDERS, QuorumNode, RaftMeasures, StoppedController};

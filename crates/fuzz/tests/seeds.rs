@@ -73,6 +73,7 @@ tests![
     group_blob,
     grpc_message,
     metadata_store,
+    kafka_metadata,
     jks_store,
     mapping_rules,
     properties,

@@ -211,9 +211,14 @@ impl Directories {
             let (path, _) = self.formatted.iter().find(|(_, properties)| properties.has_joined)?;
             Some(format!("{}/meta.properties says that it joined one", path.display()))
         };
+        let claimed = || {
+            let (path, _) = self.formatted.iter().find(|(_, properties)| properties.handover.is_some())?;
+            Some(format!("{}/meta.properties says that it was taken over from Kafka", path.display()))
+        };
         // A failed directory may have replicas, so it counts as evidence.
         let hidden = || Some(format!("{} cannot be read, which may hold replicas", self.failed.first()?.display()));
-        self.any_replica.as_ref().map(|path| format!("{} is there", path.display())).or_else(joined).or_else(hidden)
+        let replica = self.any_replica.as_ref().map(|path| format!("{} is there", path.display()));
+        replica.or_else(joined).or_else(claimed).or_else(hidden)
     }
 
     /// The id of the cluster that the directories belong to, if one of them has it.

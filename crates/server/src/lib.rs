@@ -15,7 +15,6 @@ mod directories_tests;
 mod health_endpoint;
 mod in_force;
 mod kafka_clients;
-mod kafka_directory;
 pub mod logging;
 mod network;
 mod node_security;
@@ -26,6 +25,7 @@ mod server;
 mod share_groups;
 mod streams_groups;
 mod supervisor;
+pub mod takeover;
 mod users;
 mod wiring;
 

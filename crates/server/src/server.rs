@@ -1,5 +1,4 @@
 use std::net::SocketAddr;
-use std::path::PathBuf;
 use std::sync::Arc;
 use std::thread::JoinHandle;
 
@@ -15,8 +14,9 @@ use crate::network::raise_open_files;
 use crate::node_security::NodeSecurity;
 use crate::self_check::AdvertisedAddress;
 use crate::supervisor::Supervisor;
+use crate::takeover::{Arrival, TakeoverError};
 use crate::wiring::{broker_config, controller_config};
-use crate::{console, kafka_clients, kafka_directory};
+use crate::{console, kafka_clients};
 
 /// Why a node cannot start. Each message says what to do.
 #[derive(Debug, thiserror::Error)]
@@ -25,12 +25,8 @@ pub enum StartError {
     Config(#[from] ConfigError),
     #[error(transparent)]
     Directories(#[from] DirectoriesError),
-    #[error(
-        "data directory {} has the data of an Apache Kafka, whose metadata Raftsman cannot read; nothing in it was \
-         changed: give this node empty directories in log.dirs, and see docs/moving-from-kafka.md for the records",
-        .0.display()
-    )]
-    KafkaDirectory(PathBuf),
+    #[error(transparent)]
+    Takeover(#[from] TakeoverError),
     #[error(transparent)]
     Bind(#[from] BindError),
     #[error(transparent)]
@@ -59,12 +55,15 @@ impl Server {
     /// starts its controller and broker. The node then forms or joins its cluster by itself, see
     /// [`ServerHandle::wait_ready`].
     ///
-    /// Blocks while logs are recovered. Must not be called in an asynchronous runtime.
+    /// Blocks while logs are recovered, and on Kafka's directories until all nodes have agreed on the
+    /// takeover. Must not be called in an asynchronous runtime.
     ///
     /// # Errors
     /// After an error nothing is left running.
     pub fn start(mut config: ServerConfig, bound: Option<Vec<BoundListener>>) -> Result<ServerHandle, StartError> {
         raise_open_files();
+        // Before the ports, so that a Kafka that still runs is named as the cause.
+        let arrival = Arrival::find(&config)?;
         let mut sockets = match bound {
             Some(bound) => bound,
             None => bind_all(&config)?,
@@ -74,9 +73,10 @@ impl Server {
             .map(|socket| Ok((socket.name.to_string(), socket.listener.local_addr()?)))
             .collect::<Result<Vec<_>, std::io::Error>>()?;
         fill_in_controller_port(&mut config, &addresses);
-        let is_kafkas = |path: &&PathBuf| kafka_directory::is_kafkas(path);
-        if let Some(path) = config.log_dirs.iter().chain([&config.metadata_log_dir]).find(is_kafkas) {
-            return Err(StartError::KafkaDirectory(path.clone()));
+        if let Some(arrival) = arrival {
+            let is_controllers = |name: &str| config.listeners.controller.as_ref().is_some_and(|it| it.name == name);
+            let socket = sockets.iter().find(|socket| is_controllers(&socket.name));
+            arrival.complete(&mut config, socket.map(|socket| socket.listener.try_clone()).transpose()?)?;
         }
         let security = NodeSecurity::load(&config)?;
         let mut directories = prepare_directories(&config)?;

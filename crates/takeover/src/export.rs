@@ -59,6 +59,8 @@ pub fn export(image: &MetadataImage, options: ExportOptions<'_>) -> Result<Expor
     let mut findings = Findings::default();
     let metadata_version = metadata_version(image, options.may_upgrade, &mut findings);
     let has_directories = metadata_version >= level::DIRECTORIES;
+    let has_elr = image.feature_level(features::ELIGIBLE_LEADER_REPLICAS_VERSION) > 0;
+    let partition_version = if has_elr { 2 } else { has_directories.into() };
     let mut records = feature_records(image, metadata_version);
     for broker in image.brokers.values() {
         records.push((broker_record(broker, has_directories), if has_directories { 3 } else { 0 }));
@@ -66,7 +68,7 @@ pub fn export(image: &MetadataImage, options: ExportOptions<'_>) -> Result<Expor
     for topic in image.topics.values() {
         records.push((KafkaRecord::Topic(TopicRecord { name: text(&topic.name), topic_id: topic.id.0 }), 0));
         for (index, partition) in &topic.partitions {
-            records.push((partition_record(topic.id, *index, partition, has_directories), has_directories.into()));
+            records.push((partition_record(topic.id, *index, partition, partition_version), partition_version));
         }
     }
     let producer_ids = ProducerIdsRecord { broker_id: -1, broker_epoch: -1, next_producer_id: image.next_producer_id };
@@ -137,23 +139,29 @@ fn broker_record(broker: &BrokerRegistration, has_directories: bool) -> KafkaRec
     })
 }
 
-/// Kafka elects from the ISR when a broker is back, so that is never empty. Eligible replicas have all
-/// committed records, too.
-fn partition_record(topic_id: TopicId, index: i32, partition: &PartitionImage, has_directories: bool) -> KafkaRecord {
+/// Version 1 has directories, and version 2 eligible leader replicas. With those the partition is as
+/// Kafka leaves one whose brokers are all down: it needs the last leader if none of them has stopped
+/// cleanly. Without them Kafka elects from the ISR, so that has the replicas with all committed records.
+fn partition_record(topic_id: TopicId, index: i32, partition: &PartitionImage, version: i16) -> KafkaRecord {
     let ids = |list: &[BrokerId]| list.iter().map(|id| id.0).collect::<Vec<_>>();
     let choices = [&partition.isr[..], &partition.elr, partition.last_known_leader.as_slice()];
+    let isr = choices.into_iter().find(|choice| !choice.is_empty()).map(ids).unwrap_or_default();
+    let eligible = ids(&[&partition.isr[..], &partition.elr].concat());
+    let last_leader = partition.leader.or(partition.last_known_leader).or(partition.elr.first().copied());
+    let has_elr = version >= 2;
     KafkaRecord::Partition(PartitionRecord {
         partition_id: index,
         topic_id: topic_id.0,
         replicas: ids(&partition.replicas),
-        // If no replica is known to have the records, Kafka's operator has to elect one.
-        isr: choices.into_iter().find(|choice| !choice.is_empty()).map(ids).unwrap_or_default(),
+        isr: if has_elr { Vec::new() } else { isr },
+        eligible_leader_replicas: has_elr.then_some(eligible),
+        last_known_elr: has_elr.then(|| ids(last_leader.as_slice())),
         removing_replicas: ids(&partition.removing_replicas),
         adding_replicas: ids(&partition.adding_replicas),
         leader: -1,
         leader_epoch: partition.leader_epoch.0.saturating_add(1),
         partition_epoch: partition.partition_epoch.0.saturating_add(1),
-        directories: partition.directories.iter().filter(|_| has_directories).map(|id| id.0).collect(),
+        directories: partition.directories.iter().filter(|_| version >= 1).map(|id| id.0).collect(),
         ..PartitionRecord::default()
     })
 }

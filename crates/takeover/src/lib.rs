@@ -16,4 +16,4 @@ mod node_check;
 pub use export::{Export, ExportOptions, export, export_position};
 pub use findings::Findings;
 pub use import::{ImportOptions, import};
-pub use node_check::{NodeFacts, check_node, different_defaults};
+pub use node_check::{NodeFacts, check_node, different_defaults, missing_directories, no_authorizer};

@@ -1,5 +1,7 @@
 //! Compares the settings and directories that a node has now with those that it had under Kafka.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use raftsman_metadata::{ConfigResourceType, StaticSettings};
 use raftsman_protocol::Str;
 use raftsman_settings::{BrokerConfigScope, DynamicBrokerConfig, node};
@@ -7,7 +9,7 @@ use raftsman_types::{BrokerId, DirectoryId};
 
 use crate::Findings;
 use crate::findings::listed;
-use crate::import::is_protective;
+use crate::import::{RETIRED_IN_KAFKA_4, is_protective};
 use crate::kraft::{KafkaMetadata, level};
 
 /// Kafka's names of the security protocols, by code. Bit 0 is TLS and bit 1 SASL.
@@ -27,30 +29,34 @@ const DIFFERENT_DEFAULTS: [(&str, &str, &str); 7] = [
 #[derive(Debug, Clone)]
 pub struct NodeFacts<'a> {
     pub node_id: BrokerId,
-    pub is_broker: bool,
     pub has_authorizer: bool,
-    /// The broker's listeners, each with the code of its security protocol.
+    /// The listeners that the broker advertises, each with the code of its security protocol. Empty
+    /// without that role.
     pub listeners: Vec<(&'a str, i16)>,
-    /// The ids in `log.dirs`.
-    pub directories: Vec<DirectoryId>,
+    pub controller_listener: Option<(&'a str, i16)>,
     pub file: &'a StaticSettings,
 }
 
-/// Finds what would leave the node more open than Kafka was, or without some of its replicas.
+/// Finds what would leave the node more open than Kafka was, or would let it promise less.
 pub fn check_node(kafka: &KafkaMetadata, node: &NodeFacts<'_>) -> Findings {
     let mut obstacles = Vec::new();
     if !kafka.acls.is_empty() && !node.has_authorizer {
         obstacles.push(no_authorizer(node.node_id));
     }
-    if node.is_broker {
-        obstacles.extend(weaker_listeners(kafka, node));
+    let of_broker = kafka.brokers.get(&node.node_id).into_iter().flat_map(|broker| &broker.end_points);
+    obstacles.extend(weaker(&node.listeners, of_broker.map(|it| (&it.name, it.security_protocol)).collect()));
+    let of_controller = kafka.controllers.get(&node.node_id).into_iter().flat_map(|it| &it.end_points);
+    let before = of_controller.map(|it| (&it.name, it.security_protocol)).collect();
+    obstacles.extend(weaker(node.controller_listener.as_slice(), before));
+    if !node.listeners.is_empty() {
         obstacles.extend(only_dynamic(kafka, node));
-        obstacles.extend(missing_directories(kafka, node));
+        obstacles.extend(own_min_insync_replicas(kafka, node));
     }
-    Findings { obstacles, losses: Vec::new() }
+    Findings { obstacles, losses: revived_settings(kafka, node.file) }
 }
 
-pub(crate) fn no_authorizer(node: BrokerId) -> String {
+/// The refusal of a node without an authorizer in a cluster with ACLs.
+pub fn no_authorizer(node: BrokerId) -> String {
     format!(
         "the cluster has ACLs, but node {node} has no authorizer, so it would be open: set \
          authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer, and authorizer.log.only=true if \
@@ -58,13 +64,12 @@ pub(crate) fn no_authorizer(node: BrokerId) -> String {
     )
 }
 
-fn weaker_listeners(kafka: &KafkaMetadata, node: &NodeFacts<'_>) -> Vec<String> {
+fn weaker(listeners: &[(&str, i16)], registered: Vec<(&Str, i16)>) -> Vec<String> {
     let name = |code: i16| usize::try_from(code).ok().and_then(|code| PROTOCOLS.get(code)).unwrap_or(&"unknown");
-    let registered = kafka.brokers.get(&node.node_id).map_or(&[][..], |broker| &broker.end_points);
-    let was_closed = registered.iter().all(|endpoint| endpoint.security_protocol != 0) && !registered.is_empty();
-    let weaker = node.listeners.iter().filter_map(|&(listener, now)| {
-        let before = registered.iter().find(|endpoint| endpoint.name.eq_ignore_ascii_case(listener));
-        let before = match before.map(|endpoint| endpoint.security_protocol) {
+    let was_closed = registered.iter().all(|(_, protocol)| *protocol != 0) && !registered.is_empty();
+    let weaker = listeners.iter().filter_map(|&(listener, now)| {
+        let before = registered.iter().find(|(name, _)| name.eq_ignore_ascii_case(listener));
+        let before = match before.map(|(_, protocol)| *protocol) {
             Some(before) if before & !now != 0 => format!("it was {}", name(before)),
             None if was_closed && now == 0 => "all listeners had TLS or SASL".to_owned(),
             _ => return None,
@@ -86,7 +91,7 @@ fn only_dynamic(kafka: &KafkaMetadata, node: &NodeFacts<'_>) -> Option<String> {
     };
     let layers = layer(String::new(), BrokerConfigScope::Cluster)
         .chain(layer(node.node_id.to_string(), BrokerConfigScope::Broker));
-    let in_force: std::collections::BTreeMap<_, _> = layers.collect();
+    let in_force: BTreeMap<_, _> = layers.collect();
     let lost = in_force.into_iter().filter(|(key, (value, scope))| {
         // The file's value has been resolved.
         let is_same = |given: &String| given.trim() == value.trim() || value.contains("${");
@@ -104,14 +109,66 @@ fn only_dynamic(kafka: &KafkaMetadata, node: &NodeFacts<'_>) -> Option<String> {
     })
 }
 
-fn missing_directories(kafka: &KafkaMetadata, node: &NodeFacts<'_>) -> Option<String> {
-    let registered = &kafka.brokers.get(&node.node_id)?.log_dirs;
-    let missing: Vec<_> = registered.iter().filter(|id| !node.directories.contains(&DirectoryId(**id))).collect();
+/// Here all brokers have the same value: the cluster's, or else that of the files.
+fn own_min_insync_replicas(kafka: &KafkaMetadata, node: &NodeFacts<'_>) -> Option<String> {
+    let setting = node::MIN_INSYNC_REPLICAS;
+    let dynamic = |name: String| setting.set_in(kafka.configs.get(&(ConfigResourceType::Broker.code(), name.into()))?);
+    let own = dynamic(node.node_id.to_string())?;
+    (own > dynamic(String::new()).or_else(|| setting.value_in(node.file))?).then(|| {
+        format!(
+            "broker {} has {setting}={own} for itself, which is not possible here: set it for all brokers, with \
+             kafka-configs --entity-type brokers --entity-default",
+            node.node_id
+        )
+    })
+}
+
+/// Settings that this Kafka ignores, and Raftsman does not.
+fn revived_settings(kafka: &KafkaMetadata, file: &StaticSettings) -> Vec<String> {
+    let unclean = node::UNCLEAN_LEADER_ELECTION_ENABLE;
+    let is_unclean = kafka
+        .configs
+        .values()
+        .map(|settings| unclean.set_in(settings))
+        .chain([unclean.set_in(file)])
+        .any(|on| on == Some(true));
+    let is_ignored = [
+        (unclean.name(), is_unclean && kafka.metadata_version() < level::UNCLEAN_ELECTIONS),
+        (
+            RETIRED_IN_KAFKA_4,
+            file.keys().any(|key| key.ends_with(RETIRED_IN_KAFKA_4)) && kafka.metadata_version() >= level::KAFKA_4,
+        ),
+    ];
+    let revived = is_ignored.into_iter().filter(|(_, is_ignored)| *is_ignored);
+    revived
+        .map(|(key, _)| format!("that Kafka ignores {key}: here it takes effect, so remove it unless you mean it"))
+        .collect()
+}
+
+/// Names what a broker had under Kafka and does not have now: it would lead with empty replicas.
+/// `directories` are the ids in `log.dirs`, and `replicas` the topics and partitions there.
+pub fn missing_directories(
+    kafka: &KafkaMetadata,
+    broker: BrokerId,
+    directories: &[DirectoryId],
+    replicas: &BTreeSet<(&str, i32)>,
+) -> Option<String> {
+    let registered = &kafka.brokers.get(&broker)?.log_dirs;
+    let mut missing = listed(
+        registered.iter().filter(|id| !directories.contains(&DirectoryId(**id))).map(|id| format!("directory.id={id}")),
+    );
+    // Before Kafka 3.7 directories have no ids.
+    if registered.is_empty() {
+        let partitions =
+            kafka.topics.values().flat_map(|topic| topic.partitions.values().map(move |it| (topic.name.as_str(), it)));
+        let in_sync =
+            partitions.filter(|(_, it)| it.isr.contains(&broker.0)).map(|(topic, it)| (topic, it.partition_id));
+        missing = listed(in_sync.filter(|at| !replicas.contains(at)).map(|(topic, index)| format!("{topic}-{index}")));
+    }
     (!missing.is_empty()).then(|| {
         format!(
-            "under Kafka this broker had a directory with directory.id={}, which is not in log.dirs: mount it or add it; if \
-             it is lost, start and stop Kafka once without it",
-            listed(missing)
+            "under Kafka this broker had a directory with {missing}, which is not in log.dirs: mount it or add it; if it is \
+             lost, start and stop Kafka once without it"
         )
     })
 }

@@ -7,7 +7,7 @@ use rand::Rng;
 
 use super::pipeline::{Origin, Parked};
 use super::{Actor, Audit, Effect, InFlight, Phase, ProposalId};
-use crate::decide::{self, Outcome, Reply, Request, RequestError, Situation};
+use crate::decide::{self, BrokerReference, Outcome, Reply, Request, RequestError, Situation};
 
 impl<R: Rng> Actor<R> {
     /// Decides requests and proposes entries as far as possible.
@@ -46,6 +46,12 @@ impl<R: Rng> Actor<R> {
             Some(request) => {
                 let outcome = self.checked_outcome(now, request, effects);
                 self.plan_rebalance(now, request, &outcome);
+                if let (Request::RegisterBroker(request), Reply::RegisterBroker(Ok(it))) = (request, &outcome.reply) {
+                    self.sessions.await_heartbeat(
+                        now,
+                        BrokerReference { broker: request.broker, broker_epoch: it.broker_epoch },
+                    );
+                }
                 let incident = self.incidents.describe(&origin, request, self.pipeline.image(), &outcome);
                 (outcome, incident)
             }

@@ -96,6 +96,13 @@ impl Sessions {
         }
     }
 
+    /// A broker has registered. It does not count as gone while its first heartbeat may still come.
+    pub fn await_heartbeat(&mut self, now: MonotonicTime, reference: BrokerReference) {
+        if self.by_broker.get(&reference.broker).is_none_or(|session| session.has_expired && session.stream.is_none()) {
+            self.by_broker.insert(reference.broker, Session::new(reference, None, now));
+        }
+    }
+
     /// Whether a broker has reported that this log directory went offline.
     pub fn is_offline(&self, broker: BrokerId, directory: DirectoryId) -> bool {
         self.by_broker.get(&broker).is_some_and(|session| session.offline_directories.contains(&directory))

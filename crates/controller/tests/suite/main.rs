@@ -10,5 +10,6 @@ mod quorum;
 mod quotas;
 mod refusals;
 mod support;
+mod takeover;
 mod transcripts;
 mod users;

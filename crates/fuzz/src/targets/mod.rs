@@ -11,6 +11,7 @@ mod jaas;
 mod jks_store;
 mod journal_file;
 mod jwt;
+mod kafka_metadata;
 mod log_files;
 mod mapping_rules;
 mod message;
@@ -56,6 +57,7 @@ targets![
     group_blob,
     grpc_message,
     metadata_store,
+    kafka_metadata,
     jks_store,
     mapping_rules,
     properties,

@@ -86,6 +86,11 @@ pub struct Running {
     /// Missing unless its cluster was taken over from Kafka.
     #[prost(message, optional, tag = "2")]
     pub origin: ::core::option::Option<super::super::metadata::v1::KafkaOrigin>,
+    /// A majority of controllers has gone on from the first snapshot.
+    #[prost(bool, tag = "3")]
+    pub is_confirmed: bool,
+    #[prost(bool, tag = "4")]
+    pub has_acls: bool,
 }
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
 #[repr(i32)]

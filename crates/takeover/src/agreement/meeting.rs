@@ -14,6 +14,9 @@ use crate::node_check::no_authorizer;
 /// lock is gone, and the old side may run there again.
 const READY_FOR: Duration = Duration::from_secs(2);
 
+/// How long the way back is held up for a node that need not be there, after its last report.
+const GUEST_FOR: Duration = Duration::from_secs(10);
+
 /// A voter's answer to a report.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Decision {
@@ -40,6 +43,8 @@ pub struct Meeting {
     kafka: Option<KafkaMetadata>,
     own: Report,
     others: BTreeMap<BrokerId, (Report, MonotonicTime)>,
+    /// Nodes that are not waited for, but have come and are not done.
+    guests: BTreeMap<BrokerId, (Stage, MonotonicTime)>,
 }
 
 impl Meeting {
@@ -58,7 +63,16 @@ impl Meeting {
         brokers.extend(image.brokers.values().filter(|it| it.state != BrokerState::Fenced).map(|it| it.id));
         let in_service = kafka.iter().flat_map(|kafka| &kafka.brokers).filter(|(_, broker)| !broker.fenced);
         brokers.extend(in_service.map(|(id, _)| *id));
-        Meeting { node_id: own.node_id, voters, brokers, obstacle, kafka, own, others: BTreeMap::new() }
+        Meeting {
+            node_id: own.node_id,
+            voters,
+            brokers,
+            obstacle,
+            kafka,
+            own,
+            others: BTreeMap::new(),
+            guests: BTreeMap::new(),
+        }
     }
 
     /// Takes a node's report, which may be this controller's own, and says what that node does next.
@@ -75,10 +89,16 @@ impl Meeting {
             return Decision::Defer(format!("controller {}, which goes the other way", self.node_id));
         }
         if node_id == self.node_id {
-            self.own = report;
+            // It may also come over the network, and late.
+            if stage >= self.own.stage {
+                self.own = report;
+            }
         } else if self.required().any(|required| required == node_id) {
             self.others.insert(node_id, (report, now));
+        } else if node_id.0 >= 0 {
+            self.guests.insert(node_id, (stage, now));
         }
+        self.guests.retain(|_, (stage, heard)| *stage < Stage::Done && now.since(*heard) <= GUEST_FOR);
         self.others.retain(|_, (report, heard)| report.stage > Stage::Ready || now.since(*heard) <= READY_FOR);
         self.hindrance().unwrap_or_else(|| self.next_step(node_id, stage))
     }
@@ -92,12 +112,13 @@ impl Meeting {
         self.reports().filter(|report| self.voters.contains(&report.node_id))
     }
 
-    /// Whether a voter is Kafka's with another export, or with what Kafka has made of one. Then this
+    /// Whether a voter is Kafka's with another export, or a majority with something else. Then this
     /// controller was left out of the way back, and its metadata is outdated.
     pub fn is_superseded(&self, export: Position) -> bool {
-        let mut returned =
-            self.voter_reports().filter(|report| report.stage == Stage::Done && !report.has_raftsman_log);
-        returned.any(|report| report.position.epoch >= export.epoch && report.position != export)
+        let is_kafkas = |report: &&Report| report.stage == Stage::Done && !report.has_raftsman_log;
+        let others: Vec<Position> =
+            self.voter_reports().filter(is_kafkas).map(|it| it.position).filter(|it| *it != export).collect();
+        others.len() * 2 > self.voters.len() || others.iter().any(|other| other.epoch >= export.epoch)
     }
 
     /// The nodes that are waited for.
@@ -144,30 +165,18 @@ impl Meeting {
 
     /// Brokers set aside replicas that the metadata does not know, so it must not be older than they are.
     fn objection(&self, report: &Report) -> Option<String> {
-        let (kafka, node, id) = (self.kafka.as_ref()?, report.node_id, self.node_id);
-        const REMEDY: &str = "put the controllers' newest metadata back";
+        let (kafka, node) = (self.kafka.as_ref()?, report.node_id);
         if !kafka.acls.is_empty() && !report.has_authorizer {
             return Some(no_authorizer(node));
         }
         if report.position > kafka.position {
             return Some(format!(
-                "the metadata of node {node} ends at {}, but that of all voters at {} or before: {REMEDY}",
+                "the metadata of node {node} ends at {}, but that of all voters at {} or before: put the controllers' \
+                 newest metadata back, or let Kafka run and stop once more",
                 report.position, kafka.position
             ));
         }
-        let newer = report.newer_replicas.iter().find(|replica| !kafka.has_reached(replica.at, replica.epoch))?;
-        let (topic_id, partition) = (newer.at.topic_id, newer.at.partition);
-        Some(match kafka.topics.get(&topic_id) {
-            Some(topic) => format!(
-                "{}-{partition} on node {node} has leader epoch {}, which the metadata of controller {id} has not reached: \
-                 {REMEDY}",
-                topic.name, newer.epoch
-            ),
-            None => format!(
-                "node {node} has a folder with topic id {topic_id} in its partition.metadata, which the metadata of \
-                 controller {id} does not know: {REMEDY}, or move the folder away if its topic was deleted"
-            ),
-        })
+        report.replicas_ahead_of(kafka)
     }
 
     fn next_step(&self, node_id: BrokerId, stage: Stage) -> Decision {
@@ -181,7 +190,7 @@ impl Meeting {
             (Direction::FromKafka, _) if is_own => Decision::Commit,
             (Direction::FromKafka, _) => Decision::Wait(format!("controller {} to form the cluster", self.node_id)),
             // The others need this controller's metadata until they have stored it.
-            (Direction::ToKafka, _) => match listed(unfinished) {
+            (Direction::ToKafka, _) => match listed(unfinished.chain(self.guests.keys().copied())) {
                 unfinished if is_own && !unfinished.is_empty() => {
                     Decision::Wait(format!("node {unfinished} to store Kafka's metadata"))
                 }

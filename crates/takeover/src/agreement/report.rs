@@ -2,7 +2,8 @@ use std::collections::BTreeSet;
 
 use raftsman_types::{BrokerId, DirectoryId, LeaderEpoch, TopicIdPartition};
 
-use crate::kraft::Position;
+use crate::findings::listed;
+use crate::kraft::{KafkaMetadata, Position};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Direction {
@@ -57,6 +58,25 @@ pub struct Report {
 }
 
 impl Report {
+    /// The obstacle, if this metadata has not reached some of the node's replicas.
+    pub fn replicas_ahead_of(&self, kafka: &KafkaMetadata) -> Option<String> {
+        let ahead = self.newer_replicas.iter().filter(|replica| !kafka.has_reached(replica.at, replica.epoch));
+        let named = ahead.map(|ReplicaEpoch { at, epoch }| match kafka.topics.get(&at.topic_id) {
+            Some(topic) => format!("{}-{} in leader epoch {epoch}", topic.name, at.partition),
+            None => format!(
+                "partition {} of an unknown topic (topic_id: {} in partition.metadata)",
+                at.partition, at.topic_id
+            ),
+        });
+        Some(listed(named)).filter(|named| !named.is_empty()).map(|named| {
+            format!(
+                "node {} has replicas that are newer than Kafka's metadata: {named}; put the controllers' newest metadata \
+                 back, or move folders of deleted topics away",
+                self.node_id
+            )
+        })
+    }
+
     /// The report of a node that has no metadata.
     pub fn new(node_id: BrokerId, cluster_id: &str, direction: Direction) -> Report {
         Report {

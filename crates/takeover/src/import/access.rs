@@ -12,12 +12,17 @@ use raftsman_sasl::{TokenKey, token_digest};
 use raftsman_types::{ScramCredential, ScramMechanism, WallTime};
 
 use super::Import;
-use crate::kraft::KafkaMetadata;
+use crate::kraft::{KafkaMetadata, level};
 
 impl Import {
     pub(super) fn add_access(&mut self, kafka: &KafkaMetadata, token_key: Option<&TokenKey>) {
         for record in kafka.acls.values() {
             match acl(record) {
+                Some(acl) if acl.host.contains('/') && kafka.metadata_version() < level::NETWORKS_IN_ACLS => {
+                    self.refuse(format!(
+                        "an ACL matches nobody under this Kafka, but would match a network here: remove {acl}"
+                    ));
+                }
                 Some(acl) => self.add(MetadataRecord::CreateAcl { id: record.id, acl: Arc::new(acl) }),
                 // Even without an ALLOW a resource may be open: `allow.everyone.if.no.acl.found`.
                 None => self.refuse(format!(

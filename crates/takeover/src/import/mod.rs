@@ -4,6 +4,7 @@ mod access;
 mod partition;
 mod settings;
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use raftsman_metadata::{
@@ -13,7 +14,7 @@ use raftsman_protocol::messages::cluster_metadata_records::RegisterBrokerRecord;
 use raftsman_sasl::TokenKey;
 use raftsman_types::{BrokerEpoch, BrokerId, IncarnationId};
 
-pub(crate) use settings::is_protective;
+pub(crate) use settings::{RETIRED_IN_KAFKA_4, is_protective};
 
 use crate::Findings;
 use crate::kraft::{KafkaMetadata, level};
@@ -26,6 +27,8 @@ const MIGRATING: [i8; 2] = [1, 2];
 pub struct ImportOptions<'a> {
     pub cluster_id: &'a str,
     pub token_key: Option<&'a TokenKey>,
+    /// Nodes that are given up. Partitions wait for them only if no other replica was in sync.
+    pub without: &'a BTreeSet<BrokerId>,
 }
 
 /// The image must not be used if the findings have an obstacle.
@@ -49,7 +52,7 @@ pub fn import(kafka: &KafkaMetadata, options: ImportOptions<'_>) -> (MetadataIma
     for (topic_id, topic) in &kafka.topics {
         import.add(MetadataRecord::CreateTopic { name: topic.name.as_str().into(), topic_id: *topic_id });
         for (index, record) in &topic.partitions {
-            let state = Arc::new(partition::convert(record));
+            let state = Arc::new(partition::convert(record, options.without));
             import.add(MetadataRecord::CreatePartition { topic_id: *topic_id, partition: *index, state });
         }
     }
@@ -93,7 +96,7 @@ impl Import {
                 "metadata.version={newer} is from a Kafka after 4.4: take a newer Raftsman, or copy with MirrorMaker 2"
             )),
         }
-        let has_zk_broker = kafka.brokers.values().any(|broker| broker.is_migrating_zk_broker);
+        let has_zk_broker = kafka.brokers.values().any(|broker| broker.is_migrating_zk_broker && !broker.fenced);
         if MIGRATING.contains(&kafka.zk_migration_state) || has_zk_broker {
             self.refuse("the migration from ZooKeeper is not finished: finalize it under Kafka".to_owned());
         }

@@ -1,3 +1,5 @@
+use std::collections::BTreeSet;
+
 use raftsman_metadata::{Durability, PartitionImage, RecoveryState};
 use raftsman_protocol::messages::cluster_metadata_records::PartitionRecord;
 use raftsman_types::{BrokerId, DirectoryId, LeaderEpoch, PartitionEpoch, Uuid};
@@ -9,7 +11,7 @@ const LOST: u128 = 2;
 
 /// All brokers are down, so there is no leader, and whoever was in sync is eligible. Brokers leave
 /// that list when they register and may have lost records.
-pub(super) fn convert(record: &PartitionRecord) -> PartitionImage {
+pub(super) fn convert(record: &PartitionRecord, without: &BTreeSet<BrokerId>) -> PartitionImage {
     let ids = |list: &[i32]| list.iter().copied().map(BrokerId).collect::<Vec<_>>();
     let mut directories = record.directories.clone();
     if directories.len() != record.replicas.len() {
@@ -19,6 +21,10 @@ pub(super) fn convert(record: &PartitionRecord) -> PartitionImage {
     let whole: Vec<i32> = placed.filter(|(_, id)| u128::from_be_bytes(id.0) != LOST).map(|(id, _)| id).collect();
     let eligible = record.eligible_leader_replicas.as_deref().unwrap_or_default();
     let has_everything = |id: &i32| record.isr.contains(id) || eligible.contains(id);
+    let mut elr: Vec<BrokerId> = whole.iter().copied().filter(has_everything).map(BrokerId).collect();
+    let has_another = elr.iter().any(|id| !without.contains(id));
+    let is_waited_for = |id: &BrokerId| !(has_another && without.contains(id));
+    elr.retain(is_waited_for);
     let last_known = record.last_known_elr.iter().flatten();
     let last_leader = [&record.leader].into_iter().chain(&record.isr).chain(last_known).chain(eligible);
     PartitionImage {
@@ -27,8 +33,8 @@ pub(super) fn convert(record: &PartitionRecord) -> PartitionImage {
         adding_replicas: ids(&record.adding_replicas),
         removing_replicas: ids(&record.removing_replicas),
         isr: Vec::new(),
-        elr: whole.iter().copied().filter(has_everything).map(BrokerId).collect(),
-        last_known_leader: last_leader.copied().find(|id| record.replicas.contains(id)).map(BrokerId),
+        elr,
+        last_known_leader: last_leader.filter(|id| whole.contains(id)).map(|id| BrokerId(*id)).find(is_waited_for),
         leader: None,
         leader_epoch: LeaderEpoch(record.leader_epoch.saturating_add(1)),
         partition_epoch: PartitionEpoch(record.partition_epoch.saturating_add(1)),

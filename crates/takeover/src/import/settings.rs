@@ -5,15 +5,18 @@ use std::collections::BTreeMap;
 use raftsman_metadata::{ConfigResource, ConfigResourceType, MetadataRecord};
 use raftsman_settings::{
     BrokerConfigScope, ConfigKey, DynamicBrokerConfig, GroupSettings, InvalidConfig, MetricsSubscription, TopicConfig,
-    node, topic,
+    topic,
 };
 
 use super::Import;
 use crate::findings::listed;
-use crate::kraft::KafkaMetadata;
+use crate::kraft::{KafkaMetadata, level};
 
 /// Kafka 3 allows smaller values. Nothing is lost with the defaults.
 const SIZES: [&str; 2] = [topic::SEGMENT_BYTES.name(), topic::SEGMENT_INDEX_BYTES.name()];
+
+/// The end of a setting's name, for topics and for brokers. It would take effect again here.
+pub(crate) const RETIRED_IN_KAFKA_4: &str = "message.timestamp.difference.max.ms";
 
 /// What becomes of a setting, if it does not simply work.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -24,10 +27,10 @@ enum Fate {
     Refused,
 }
 
-/// Whether a broker's setting decides who may connect, or what an acknowledgement means.
+/// Whether a broker's setting decides who may connect.
 pub(crate) fn is_protective(key: &str) -> bool {
     let words = ["ssl", "sasl", "listeners", "security", "principal"];
-    key.split('.').any(|word| words.contains(&word)) || key == node::MIN_INSYNC_REPLICAS.name()
+    key.split('.').any(|word| words.contains(&word))
 }
 
 impl Import {
@@ -40,7 +43,11 @@ impl Import {
             };
             let resource = ConfigResource { resource_type, name: name.as_str().into() };
             for (key, value) in settings {
-                let fate = fate(&resource, key, value);
+                let is_retired = key.ends_with(RETIRED_IN_KAFKA_4) && kafka.metadata_version() >= level::KAFKA_4;
+                let fate = match is_retired {
+                    true => Some((Fate::LeftOut, "Kafka 4 ignores it".to_owned())),
+                    false => fate(&resource, key, value),
+                };
                 if fate.as_ref().is_none_or(|(fate, _)| *fate == Fate::WithoutEffect) {
                     let (key, value) = (key.as_str().into(), Some(value.as_str().into()));
                     self.add(MetadataRecord::SetConfig { resource: resource.clone(), key, value });

@@ -40,6 +40,8 @@ pub struct KafkaMetadata {
     pub zk_migration_state: i8,
     pub features: BTreeMap<Str, i16>,
     pub brokers: BTreeMap<BrokerId, RegisterBrokerRecord>,
+    /// Since Kafka 3.7.
+    pub controllers: BTreeMap<BrokerId, RegisterControllerRecord>,
     pub topics: BTreeMap<TopicId, KafkaTopic>,
     /// Topics that were deleted after the snapshot. Their folders may still exist.
     pub removed_topics: BTreeSet<TopicId>,
@@ -71,6 +73,9 @@ impl KafkaMetadata {
         match record {
             KafkaRecord::RegisterBroker(record) => drop(self.brokers.insert(BrokerId(record.broker_id), record)),
             KafkaRecord::UnregisterBroker(record) => drop(self.brokers.remove(&BrokerId(record.broker_id))),
+            KafkaRecord::RegisterController(record) => {
+                set(&mut self.controllers, BrokerId(record.controller_id), Some(record))
+            }
             KafkaRecord::FenceBroker(record) => self.broker(record.id)?.fenced = true,
             KafkaRecord::UnfenceBroker(record) => self.broker(record.id)?.fenced = false,
             KafkaRecord::BrokerChange(change) => self.change_broker(change)?,
@@ -106,8 +111,7 @@ impl KafkaMetadata {
             KafkaRecord::BeginTransaction(_)
             | KafkaRecord::EndTransaction(_)
             | KafkaRecord::AbortTransaction(_)
-            | KafkaRecord::NoOp(_)
-            | KafkaRecord::RegisterController(_) => {}
+            | KafkaRecord::NoOp(_) => {}
         }
         Ok(())
     }

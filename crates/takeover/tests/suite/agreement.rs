@@ -85,8 +85,8 @@ fn a_node_that_is_ahead_of_all_voters_or_open_stops_everything() {
     };
     for (odd, words) in [
         (replica(ORDERS, 5), None),
-        (replica(ORDERS, 6), Some("orders-0 on node 2 has leader epoch 6")),
-        (replica(Uuid([8; 16]), 0), Some("does not know")),
+        (replica(ORDERS, 6), Some("orders-0 in leader epoch 6")),
+        (replica(Uuid([8; 16]), 0), Some("an unknown topic")),
         (
             Report { position: Position { epoch: 5, end_offset: 1 }, ..report(2, Stage::Ready) },
             Some("the metadata of node 2 ends at"),
@@ -113,12 +113,18 @@ fn on_the_way_back_the_voter_with_raftsmans_log_decides_and_finishes_last() {
     assert_eq!(hear(&mut meeting, [2, 3, 5, 6].map(|node| back(node, Stage::Claimed))), Decision::Commit);
     hear(&mut meeting, [2, 5, 6].map(|node| back(node, Stage::Done)));
     assert_eq!(meeting.hear(NOW, own.clone()), Decision::Wait("node 3 to store Kafka's metadata".into()));
-    assert_eq!(hear(&mut meeting, [back(3, Stage::Done), own]), Decision::Commit);
+    assert_eq!(hear(&mut meeting, [back(3, Stage::Done), own.clone()]), Decision::Commit);
     assert!(matches!(meeting.hear(NOW, report(2, Stage::Ready)), Decision::Defer(_)), "it goes the other way");
 
+    meeting.hear(NOW, back(9, Stage::Claimed));
+    assert_eq!(meeting.hear(NOW, own.clone()), Decision::Wait("node 9 to store Kafka's metadata".into()));
+    assert_eq!(meeting.hear(LATER, own), Decision::Commit, "a node that need not be there may go away");
+
     let export = Position { epoch: 100_004, end_offset: 500 };
-    meeting.hear(NOW, Report { position: export, ..back(5, Stage::Done) });
+    assert!(meeting.is_superseded(export), "a majority is Kafka's with its old files");
+    meeting.hear(LATER, Report { position: export, ..back(5, Stage::Done) });
     assert!(!meeting.is_superseded(export));
-    meeting.hear(NOW, Report { position: Position { epoch: 100_005, end_offset: 501 }, ..back(5, Stage::Done) });
-    assert!(meeting.is_superseded(export));
+    meeting.hear(LATER, Report { position: export, ..back(6, Stage::Done) });
+    meeting.hear(LATER, Report { position: Position { epoch: 100_005, end_offset: 501 }, ..back(5, Stage::Done) });
+    assert!(meeting.is_superseded(export), "Kafka has run since");
 }

@@ -1,7 +1,7 @@
 use raftsman_metadata::{ConfigResource, MetadataImage, MetadataRecord, PartitionImage, StaticSettings};
 use raftsman_protocol::messages::cluster_metadata_records::*;
 use raftsman_takeover::kraft::{KafkaMetadata, KafkaRecord, LogReader};
-use raftsman_takeover::{Export, ExportOptions, NodeFacts, check_node, export};
+use raftsman_takeover::{Export, ExportOptions, NodeFacts, check_node, export, missing_directories};
 use raftsman_types::{BrokerId, DirectoryId, TopicId, Uuid, WallTime};
 
 use crate::support::*;
@@ -58,6 +58,16 @@ fn eligible_replicas_stay_so_unless_cleared_or_lost() {
 }
 
 #[test]
+fn a_node_that_is_given_up_is_waited_for_only_if_no_other_was_in_sync() {
+    for (isr, eligible) in [(vec![4, 2], 2), (vec![4], 4)] {
+        let led_by_4 =
+            PartitionChangeRecord { replicas: Some(vec![4, 1, 2]), isr: Some(isr), leader: 4, ..Default::default() };
+        let partition = orders([change(led_by_4)]);
+        assert_eq!((partition.elr, partition.last_known_leader), (ids([eligible]), Some(BrokerId(eligible))));
+    }
+}
+
+#[test]
 fn a_deleted_topic_takes_its_settings_along() {
     let removal = KafkaRecord::RemoveTopic(RemoveTopicRecord { topic_id: ORDERS });
     let (image, _) =
@@ -67,6 +77,7 @@ fn a_deleted_topic_takes_its_settings_along() {
 
 #[test]
 fn obstacles_name_their_remedies() {
+    let KafkaRecord::Acl(denied) = acl(3) else { panic!("it is an ACL") };
     let migrating = KafkaRecord::ZkMigrationState(ZkMigrationStateRecord { zk_migration_state: 1 });
     for (record, words) in [
         (feature("metadata.version", 34), "after 4.4"),
@@ -74,6 +85,7 @@ fn obstacles_name_their_remedies() {
         (feature("transaction.version", 3), "transaction.version=3 is not supported"),
         (migrating, "finalize it"),
         (acl(99), "remove it with kafka-acls"),
+        (KafkaRecord::Acl(AccessControlEntryRecord { host: "10.0.0.0/8".into(), ..denied }), "would match a network"),
         (config(2, "orders", "remote.storage.enable", "true"), "tiered storage is on for topic orders"),
         (config(2, "orders", "cleanup.policy", "archive"), "cleanup.policy of topic orders cannot come along"),
         (config(4, "1", "listener.name.a.principal.builder.class", "org.Mine"), "of broker 1 cannot come along"),
@@ -108,10 +120,9 @@ fn a_node_may_not_be_more_open_than_it_was() {
     let file = StaticSettings::from([("listener.name.a.ssl.client.auth".to_owned(), "required".to_owned())]);
     let same = NodeFacts {
         node_id: BrokerId(1),
-        is_broker: true,
         has_authorizer: false,
         listeners: vec![("CLIENTS", 2), ("NEW", 1)],
-        directories: Vec::new(),
+        controller_listener: Some(("CONTROLLER", 0)),
         file: &file,
     };
     let in_the_file = config(4, "1", "listener.name.a.ssl.client.auth", "required");
@@ -121,15 +132,39 @@ fn a_node_may_not_be_more_open_than_it_was() {
     {
         assert_one(&check_node(&kafka([]), &NodeFacts { listeners: vec![listener], ..same.clone() }).obstacles, words);
     }
-    let second_disk = BrokerRegistrationChangeRecord { broker_id: 1, log_dirs: vec![ORDERS], ..Default::default() };
+    let endpoint = ControllerEndpoint { name: "CONTROLLER".into(), security_protocol: 1, ..Default::default() };
+    let with_tls = RegisterControllerRecord { controller_id: 1, end_points: vec![endpoint], ..Default::default() };
     for (record, words) in [
         (acl(3), "has no authorizer"),
         (config(4, "1", "listener.name.b.ssl.client.auth", "required"), "write the same into server.properties"),
-        (config(4, "1", "min.insync.replicas", "2"), "write the same into server.properties"),
-        (KafkaRecord::BrokerChange(second_disk), "is not in log.dirs"),
+        (config(4, "1", "min.insync.replicas", "2"), "set it for all brokers"),
+        (KafkaRecord::RegisterController(with_tls), "listener CONTROLLER would be PLAINTEXT"),
     ] {
         assert_one(&check_node(&kafka([record]), &same).obstacles, words);
     }
+    let unclean = config(2, "orders", "unclean.leader.election.enable", "true");
+    assert_one(&check_node(&kafka([feature("metadata.version", 20), unclean]), &same).losses, "here it takes effect");
+}
+
+#[test]
+fn a_directory_is_missed_by_its_id_or_by_its_replicas() {
+    let missing = |kafka, ids: &[DirectoryId], replicas: &[_]| {
+        missing_directories(kafka, BrokerId(1), ids, &replicas.iter().copied().collect())
+    };
+    let with_id = BrokerRegistrationChangeRecord { broker_id: 1, log_dirs: vec![ORDERS], ..Default::default() };
+    let (old, new) = (kafka([]), kafka([KafkaRecord::BrokerChange(with_id)]));
+    assert_eq!((missing(&old, &[], &[("orders", 0)]), missing(&new, &[DirectoryId(ORDERS)], &[])), (None, None));
+    assert_one(missing(&old, &[], &[]).as_slice(), "orders-0, which is not in log.dirs");
+    assert_one(missing(&new, &[], &[]).as_slice(), "directory.id=");
+}
+
+#[test]
+fn kafka_4_gets_the_last_leader_back() {
+    let (image, _) =
+        imported(&kafka([feature("metadata.version", 25), feature("eligible.leader.replicas.version", 1)]));
+    let partition = exported(&image, false).1.topics[&TopicId(ORDERS)].partitions[&0].clone();
+    let members = (partition.isr, partition.eligible_leader_replicas, partition.last_known_elr);
+    assert_eq!(members, (Vec::new(), Some(vec![1, 2, 3]), Some(vec![1])));
 }
 
 #[test]

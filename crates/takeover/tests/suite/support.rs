@@ -6,7 +6,7 @@ use raftsman_records::{BatchBuilder, Compression};
 use raftsman_sasl::TokenKey;
 use raftsman_takeover::kraft::{KafkaMetadata, KafkaRecord, Position};
 use raftsman_takeover::{Findings, ImportOptions, import};
-use raftsman_types::{LeaderEpoch, Uuid};
+use raftsman_types::{BrokerId, LeaderEpoch, Uuid};
 
 pub const ORDERS: Uuid = Uuid([7; 16]);
 
@@ -72,7 +72,10 @@ pub fn kafka(further: impl IntoIterator<Item = KafkaRecord>) -> KafkaMetadata {
 }
 
 pub fn imported(kafka: &KafkaMetadata) -> (MetadataImage, Findings) {
-    import(kafka, ImportOptions { cluster_id: "c", token_key: Some(&TokenKey::new("secret")) })
+    import(
+        kafka,
+        ImportOptions { cluster_id: "c", token_key: Some(&TokenKey::new("secret")), without: &[BrokerId(4)].into() },
+    )
 }
 
 /// One batch for each value.

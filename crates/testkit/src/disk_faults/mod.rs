@@ -28,12 +28,19 @@ struct DiskState {
     faults: Mutex<Vec<DiskFault>>,
     /// How many calls were delayed or failed.
     hits: AtomicU64,
+    /// How many more calls proceed in spite of a fault.
+    spared: AtomicU64,
 }
 
 impl FaultyDisk {
     /// Adds a fault. It also applies to calls that are already waiting.
     pub fn add_fault(&self, fault: DiskFault) {
         self.shared.faults.lock().push(fault);
+    }
+
+    /// Lets this many calls proceed that a fault would affect, so that it begins at a chosen step.
+    pub fn spare(&self, calls: u64) {
+        self.shared.spared.store(calls, Ordering::Relaxed);
     }
 
     /// Removes all faults. Calls that are waiting proceed.

@@ -35,6 +35,7 @@ pub(in crate::decide) fn allocate(
     check_sender(situation.image, sender)?;
     let first_producer_id = match situation.image.next_producer_id {
         0 => rng.random_range(FIRST_IDS),
+        next if next < FIRST_IDS.start && situation.image.origin.is_some() => rng.random_range(FIRST_IDS),
         next => next.saturating_add(rng.random_range(SKIPPED_IDS)),
     };
     let Some(next_producer_id) = first_producer_id.checked_add(i64::from(BLOCK)) else {

@@ -223,10 +223,11 @@ fn withdraw_replicas(
         damaged: request.damaged.iter().copied().collect(),
         missing: request.missing.iter().copied().collect(),
     };
+    let is_from_kafka = situation.image.origin.zip(present).is_some_and(|(origin, it)| origin.is_source_of(it));
     for (topic, partition) in partitions_where(situation.image, |p| p.has_replica(id)) {
         let Some(before) = topic.partition(partition) else { continue };
         let at = TopicIdPartition { topic_id: topic.id, partition };
-        let replica_state = replica_state(request, &losses, at, present, before);
+        let replica_state = replica_state(request, &losses, at, present, before, is_from_kafka);
         let mut wanted = Target { isr: without(&before.isr, id), ..Target::default() };
         match replica_state {
             ReplicaState::Kept => {}
@@ -262,6 +263,7 @@ fn replica_state(
     at: TopicIdPartition,
     present: Option<&BrokerRegistration>,
     partition: &PartitionImage,
+    is_from_kafka: bool,
 ) -> ReplicaState {
     let known = directory_of(partition, request.broker).unwrap_or(DirectoryId::ZERO);
     let is_there = |directory: &DirectoryId| request.directories.contains(directory);
@@ -285,6 +287,8 @@ fn replica_state(
     let same_boot = !request.boot_id.is_empty() && request.boot_id == present.boot_id;
     match partition.durability {
         _ if is_clean => ReplicaState::Kept,
+        // Kafka acknowledges records before they are on the disk.
+        _ if is_from_kafka => ReplicaState::Unsure,
         Durability::Flushed => ReplicaState::Kept,
         Durability::Written if same_boot => ReplicaState::Kept,
         Durability::Written => ReplicaState::Unsure,

@@ -3,11 +3,11 @@
 use std::sync::Arc;
 
 use raftsman_metadata::{
-    Durability, MetadataImage, PartitionChange, PartitionImage, RecoveryState, TopicImage, features,
+    BrokerState, Durability, MetadataImage, PartitionChange, PartitionImage, RecoveryState, TopicImage, features,
 };
 use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId};
 
-use crate::decide::context::{Draft, Situation};
+use crate::decide::context::{Draft, Liveness, Situation};
 
 /// The wanted leader and members of a partition. Whether they are possible is checked later.
 #[derive(Debug, Clone, Default)]
@@ -97,7 +97,9 @@ impl Election<'_> {
             return;
         }
         let unclean_default = self.situation.settings.unclean_leader_election;
-        let unclean = wanted.unclean || self.draft.image().unclean_leader_election(&topic.name, unclean_default);
+        let is_allowed = self.draft.image().unclean_leader_election(&topic.name, unclean_default);
+        let is_awaited = before.leader.is_none() && after.elr.iter().chain(&last_known).any(|id| self.is_arriving(*id));
+        let unclean = wanted.unclean || (is_allowed && !is_awaited);
         let can_serve = |id: BrokerId| (self.acceptable)(id) && self.reaches(before, id);
         let last_resort = last_known.filter(|id| can_serve(*id) && after.elr.is_empty());
         let anyone = || before.replicas.iter().copied().find(|id| unclean && can_serve(*id));
@@ -109,6 +111,15 @@ impl Election<'_> {
         }
         after.leader = None;
         after.last_known_leader = last_known;
+    }
+
+    /// Whether a broker of a cluster that was taken over from Kafka has yet to register, or has just
+    /// done so. All partitions begin without a leader there, and the first broker would win them all.
+    fn is_arriving(&self, id: BrokerId) -> bool {
+        let image = self.draft.image();
+        let Some((origin, broker)) = image.origin.zip(image.broker(id)) else { return false };
+        let is_starting = broker.state == BrokerState::Fenced && (self.situation.liveness)(id) != Liveness::Gone;
+        origin.is_source_of(broker) || is_starting
     }
 
     /// The best candidate to take over. The candidates come in the order of the assignment. One

@@ -26,10 +26,7 @@ impl AddressBook {
     pub fn new(config: &ControllerConfig) -> AddressBook {
         let voters: BTreeMap<BrokerId, (String, u16)> =
             config.voters.iter().map(|Voter { node_id, host, port }| (*node_id, (host.clone(), *port))).collect();
-        let (host, port) = voters
-            .get(&config.node_id)
-            .cloned()
-            .unwrap_or_else(|| (config.advertised_host.clone(), config.advertised_port));
+        let (host, port) = config.own_address();
         let own = QuorumNode { node_id: config.node_id, directory_id: config.directory_id, host, port };
         AddressBook {
             voters,

@@ -13,6 +13,7 @@ mod power_cut_tests;
 mod shortage;
 pub(super) mod snapshot_file;
 mod state_machine;
+pub(super) mod stopped;
 mod store_upgrade;
 #[cfg(test)]
 mod tests;
@@ -32,6 +33,11 @@ use shortage::shortage;
 use snapshot_file::SnapshotDirectory;
 use state_machine::StateMachine;
 use store_upgrade::open_store;
+
+/// The folders that a controller has in its metadata directory. Without the first it has no metadata.
+pub const METADATA_FOLDERS: [&str; 2] = [STORE, SNAPSHOTS];
+const STORE: &str = "store";
+const SNAPSHOTS: &str = "snapshots";
 
 /// Why a controller's metadata directory cannot be used, and what to do about it.
 #[derive(Debug, thiserror::Error)]
@@ -103,7 +109,7 @@ impl Storage {
         std::fs::create_dir_all(path).map_err(unusable)?;
         // sled creates its files with the usual mode, so the directory has to be closed first.
         restrict_to_owner(path);
-        let store: Arc<dyn MetaStore> = Arc::new(open_store(&path.join("store")).map_err(unusable)?);
+        let store: Arc<dyn MetaStore> = Arc::new(open_store(&path.join(STORE)).map_err(unusable)?);
         let commit = Arc::new(GroupCommit::start(store.clone()).map_err(unusable)?);
         let identity =
             Identity::open(store.clone(), commit.clone(), node_id, directory_id, cluster_id).map_err(|reason| {
@@ -113,7 +119,7 @@ impl Storage {
                 }
             })?;
         let feed = Arc::new(MetadataFeed::default());
-        let snapshots = SnapshotDirectory::open(path.join("snapshots")).map_err(unusable)?;
+        let snapshots = SnapshotDirectory::open(path.join(SNAPSHOTS)).map_err(unusable)?;
         let progress = snapshots.progress().clone();
         let state_machine = StateMachine::open(snapshots, feed.clone()).map_err(unusable)?;
         let log = LogStore::new(store, commit).with_snapshots(progress);

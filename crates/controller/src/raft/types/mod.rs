@@ -47,7 +47,7 @@ pub(crate) enum Applied {
 
 /// A member of the quorum, with or without a vote.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(crate) struct QuorumNode {
+pub struct QuorumNode {
     pub node_id: BrokerId,
     /// The directory of its metadata log.
     pub directory_id: DirectoryId,

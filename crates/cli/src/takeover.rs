@@ -1,0 +1,53 @@
+//! `raftsman takeover`: checks a node of Kafka, or gives a node back to Kafka. The takeover itself is
+//! part of `raftsman server`.
+
+use std::path::PathBuf;
+use std::process::ExitCode;
+
+use clap::{ArgGroup, Args};
+use raftsman_server::config::process_environment;
+use raftsman_server::{ServerConfig, logging, takeover};
+
+use crate::failure::Failure;
+use crate::kafka::key_value;
+use crate::output::say;
+
+/// `raftsman takeover`.
+#[derive(Debug, Args)]
+#[command(
+    group = ArgGroup::new("action").required(true),
+    after_help = "To take a cluster over, stop Kafka and run `raftsman server server.properties` on all its nodes."
+)]
+pub struct TakeoverArguments {
+    /// Say what comes along from Kafka and what stands in the way. Only reads; Kafka may be running.
+    #[arg(long, group = "action")]
+    pub check: bool,
+    /// Give the stopped cluster back to Kafka. Run it on all nodes; they wait for each other.
+    #[arg(long, group = "action")]
+    pub back: bool,
+    /// With --back: the cluster may need a newer Kafka than it came from.
+    #[arg(long, conflicts_with = "check")]
+    pub newer_kafka: bool,
+    /// The node's server.properties; without one, only the environment counts.
+    pub properties: Option<PathBuf>,
+    /// A setting over the file and the environment; may be repeated.
+    #[arg(long = "override", value_name = "KEY=VALUE", value_parser = key_value)]
+    pub overrides: Vec<(String, String)>,
+}
+
+pub fn run(arguments: &TakeoverArguments, log_level: Option<&str>) -> Result<ExitCode, Failure> {
+    logging::start(log_level, if arguments.check { "error" } else { "info" });
+    let loaded = ServerConfig::load(arguments.properties.as_deref(), &arguments.overrides, process_environment());
+    if arguments.check {
+        let report = takeover::check(loaded);
+        say!("{report}");
+        return Ok(if report.has_obstacles() { ExitCode::FAILURE } else { ExitCode::SUCCESS });
+    }
+    let (config, _) = loaded?;
+    let _ends_at_signals = crate::server::EndAtSignals::begin()?;
+    let release =
+        takeover::give_back(&config, arguments.newer_kafka).map_err(|error| Failure::Said(error.to_string()))?;
+    let kafka = release.map_or_else(|| "Kafka".to_owned(), |release| format!("Kafka {release} or later"));
+    say!("Node {} is Kafka's. When this has ended on all nodes, start {kafka} with the same settings.", config.node_id);
+    Ok(ExitCode::SUCCESS)
+}

@@ -1,0 +1,286 @@
+//! The part of a node's start that takes it over from Kafka. No log is opened before it has ended.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use raftsman_controller::{Controller, QuorumNode, StoppedController};
+use raftsman_log::dir::Handover;
+use raftsman_metadata::{ConfigResource, KafkaOrigin, MetadataImage, MetadataRecord};
+use raftsman_net::listener::ListeningSocket;
+use raftsman_rpc::takeover::Running;
+use raftsman_settings::node as setting;
+use raftsman_takeover::agreement::{Direction, FirstMember, Meeting, Report, Stage};
+use raftsman_takeover::kraft::{KafkaMetadata, SegmentEnd, level};
+use raftsman_takeover::{export_position, no_authorizer};
+use raftsman_types::{BrokerEpoch, BrokerId};
+
+use super::attendance::{Attendance, Instruction};
+use super::chair::Chair;
+use super::directories::{NodeDirectories, Owner};
+use super::{TakeoverError, kafka_log, node};
+use crate::config::ServerConfig;
+use crate::node_security::NodeSecurity;
+
+/// How long a node that cannot take part looks for a cluster that has formed without it.
+const SEARCH: Duration = Duration::from_secs(2);
+
+/// The locked directories of a node that is Kafka's, or has not joined since it was.
+pub(crate) struct Arrival {
+    directories: NodeDirectories,
+    cluster_id: String,
+    stage: Stage,
+    /// A controller's store, once the directories are claimed.
+    store: Option<StoppedController>,
+}
+
+impl Arrival {
+    /// `None` if the directories are Raftsman's.
+    ///
+    /// # Errors
+    /// They are neither that nor fit for a takeover.
+    pub fn find(config: &ServerConfig) -> Result<Option<Arrival>, TakeoverError> {
+        if NodeDirectories::read(config).owner()? == Owner::Raftsman {
+            if config.settings.is_given(setting::TAKEOVER_WITHOUT) {
+                tracing::warn!(
+                    "takeover.without is no longer needed: remove it, or takeover --back leaves those nodes out"
+                );
+            }
+            return Ok(None);
+        }
+        let directories = NodeDirectories::lock(config)?;
+        let owner = directories.owner()?;
+        let stage = match owner {
+            Owner::Raftsman => return Ok(None),
+            Owner::Leaving => {
+                return Err(TakeoverError::of(
+                    "this node is on its way back to Kafka: finish that with raftsman takeover --back on all nodes; \
+                     afterwards either Kafka or Raftsman starts",
+                ));
+            }
+            Owner::Kafka if directories.has_raftsman_log() => {
+                return Err(TakeoverError(format!(
+                    "{} has the metadata of both Kafka and Raftsman: if Kafka ran last, move its folders store and \
+                     snapshots away; otherwise its files",
+                    directories.metadata_folder().display()
+                )));
+            }
+            Owner::Kafka => Stage::Ready,
+            Owner::Arriving => Stage::Claimed,
+        };
+        Ok(Some(Arrival { cluster_id: directories.cluster_id(owner)?, directories, stage, store: None }))
+    }
+
+    /// Returns when the cluster is Raftsman's and this node can start as usual, however long that
+    /// takes. `socket` is the controller's listener.
+    ///
+    /// # Errors
+    /// Something stands in the way, here or on another node.
+    pub fn complete(mut self, config: &mut ServerConfig, socket: Option<ListeningSocket>) -> Result<(), TakeoverError> {
+        let security = node::security(config)?;
+        let is_whole = self.stage == Stage::Ready && self.directories.was_stopped_cleanly();
+        let end = if is_whole { SegmentEnd::Whole } else { SegmentEnd::MayBeTorn };
+        let kafka = match kafka_log::read(&self.directories.metadata_folder(), end) {
+            Ok(kafka) => kafka,
+            Err(unreadable) => {
+                let why = format!("{unreadable}. Let Kafka run and stop once more, or restore the file");
+                return self.join_late(config, &security, &KafkaMetadata::default(), &why);
+            }
+        };
+        name_kafkas_voters(config, &kafka);
+        let mut report = node::report(config, &self.cluster_id, Direction::FromKafka)?;
+        if self.stage == Stage::Claimed {
+            (report.stage, report.member) = (Stage::Claimed, self.claim(config, &security, &kafka)?);
+            if self.is_member()? {
+                return Ok(());
+            }
+        }
+        if let Some(obstacle) = node::findings(config, &kafka).refusal() {
+            return Err(TakeoverError(format!("{obstacle}. See raftsman takeover --check")));
+        }
+        report.position = kafka.position;
+        let replicas = node::replicas(&self.directories)?;
+        if let Some(missing) = node::missing_directories(config, &self.directories, &replicas, &kafka) {
+            return self.join_late(config, &security, &kafka, &missing);
+        }
+        report.newer_replicas = node::newer_replicas(&replicas, &kafka);
+        tracing::info!(
+            "takeover: the directories are those of Kafka {} or later, cluster {}; its metadata ends at {} here",
+            level::release(kafka.metadata_version()),
+            self.cluster_id,
+            kafka.position
+        );
+        self.attend(config, &security, &kafka, report, socket)
+    }
+
+    fn attend(
+        mut self,
+        config: &ServerConfig,
+        security: &NodeSecurity,
+        kafka: &KafkaMetadata,
+        report: Report,
+        socket: Option<ListeningSocket>,
+    ) -> Result<(), TakeoverError> {
+        let (image, findings) = node::import(config, &report, kafka);
+        let meeting =
+            Meeting::new(report.clone(), node::voters(config, kafka), &image, Some(kafka.clone()), findings.refusal());
+        let chair = Chair::new(meeting, image.clone(), None);
+        let controller = socket.map(|socket| (chair.clone(), socket));
+        let mut attendance =
+            Attendance::begin(config, security, report, node::other_voters(config, kafka), controller)?;
+        loop {
+            match attendance.next(None)? {
+                Some(Instruction::Claim) => {
+                    let member = self.claim(config, security, kafka)?;
+                    attendance.change_report(|report| (report.stage, report.member) = (Stage::Claimed, member));
+                }
+                Some(Instruction::Join(address, running)) => {
+                    return self.join(config, security, kafka, &address, &running);
+                }
+                Some(Instruction::Finish) => {
+                    let (image, voters) = first_state(image, &chair.meeting())?;
+                    let store = self
+                        .store
+                        .as_mut()
+                        .ok_or_else(|| TakeoverError::of("a broker was told to form the cluster"))?;
+                    attendance
+                        .runtime()
+                        .block_on(store.form(&image, voters))
+                        .map_err(TakeoverError::at(&self.directories.metadata_folder()))?;
+                    findings.losses.iter().for_each(|loss| tracing::warn!("takeover: {loss}"));
+                    let partitions: usize = image.topics.values().map(|topic| topic.partitions.len()).sum();
+                    tracing::info!(topics = image.topics.len(), partitions, "takeover: Kafka's metadata is converted");
+                    return Ok(());
+                }
+                Some(Instruction::Store(_)) | None => {}
+            }
+        }
+    }
+
+    /// The point of no return for this node. Returns what a controller is as a member.
+    fn claim(
+        &mut self,
+        config: &ServerConfig,
+        security: &NodeSecurity,
+        kafka: &KafkaMetadata,
+    ) -> Result<Option<FirstMember>, TakeoverError> {
+        self.directories.mark(&self.cluster_id, Some(Handover::FromKafka))?;
+        if std::mem::replace(&mut self.stage, Stage::Claimed) == Stage::Ready {
+            tracing::info!(
+                "takeover: all nodes have agreed; Kafka does not start here before raftsman takeover --back"
+            );
+        }
+        if let Some(broker) = kafka.brokers.get(&BrokerId(config.node_id)) {
+            self.directories.complete_clean_shutdown(BrokerEpoch(broker.broker_epoch))?;
+        }
+        if !config.roles.controller {
+            return Ok(None);
+        }
+        let controller = node::controller(config, security, &self.directories, &self.cluster_id)?;
+        let store = match self.store.take() {
+            Some(store) => store,
+            None => Controller::open(&controller).map_err(TakeoverError::of)?,
+        };
+        let ((host, port), raft_id) = (controller.own_address(), self.store.insert(store).raft_id());
+        Ok(Some(FirstMember { raft_id, directory_id: controller.directory_id, host, port }))
+    }
+
+    fn is_member(&self) -> Result<bool, TakeoverError> {
+        let is_member = self.store.as_ref().map_or(Ok(false), StoppedController::is_member);
+        is_member.map_err(TakeoverError::at(&self.directories.metadata_folder()))
+    }
+
+    /// Checks that a running controller has what became of this Kafka's metadata.
+    fn join(
+        mut self,
+        config: &ServerConfig,
+        security: &NodeSecurity,
+        kafka: &KafkaMetadata,
+        address: &str,
+        running: &Running,
+    ) -> Result<(), TakeoverError> {
+        let origin = running.origin.as_ref().map(KafkaOrigin::try_from).transpose().map_err(TakeoverError::of)?;
+        if running.cluster_id != self.cluster_id || origin.is_none() {
+            return Err(TakeoverError(format!(
+                "the controller at {address} runs cluster {}, which was not taken over from this Kafka (cluster {}): \
+                 stop it, and start it on Kafka's directories",
+                running.cluster_id, self.cluster_id
+            )));
+        }
+        if kafka.position.epoch >= export_position(&MetadataImage { origin, ..MetadataImage::default() }).epoch {
+            return Err(TakeoverError(format!(
+                "the controller at {address} has the metadata from before this cluster went back to Kafka: stop it, and \
+                 run raftsman takeover --back on all nodes"
+            )));
+        }
+        if running.has_acls && config.authorizer.is_none() {
+            return Err(TakeoverError(no_authorizer(BrokerId(config.node_id))));
+        }
+        tracing::info!("takeover: the controller at {address} has Kafka's metadata");
+        self.claim(config, security, kafka)?;
+        if config.roles.controller { Ok(()) } else { self.directories.mark_joined() }
+    }
+
+    /// A node that cannot take part may still join a cluster that has given it up. Its report has no id,
+    /// so that it never counts.
+    fn join_late(
+        mut self,
+        config: &ServerConfig,
+        security: &NodeSecurity,
+        kafka: &KafkaMetadata,
+        why: &str,
+    ) -> Result<(), TakeoverError> {
+        if self.stage == Stage::Claimed {
+            self.claim(config, security, kafka)?;
+            if self.is_member()? {
+                return Ok(());
+            }
+        }
+        let report =
+            Report { position: kafka.position, ..Report::new(BrokerId::NONE, &self.cluster_id, Direction::FromKafka) };
+        let mut attendance = Attendance::begin(config, security, report, node::other_voters(config, kafka), None)?;
+        match attendance.next(Some(SEARCH)) {
+            Ok(Some(Instruction::Join(address, running))) => self.join(config, security, kafka, &address, &running),
+            _ => Err(TakeoverError(format!(
+                "{why}. If other controllers are a majority, they can go ahead with takeover.without={}, and this node joins \
+                 them afterwards",
+                config.node_id
+            ))),
+        }
+    }
+}
+
+/// With a dynamic quorum the file may name only some controllers, or only this one. A controller
+/// without a log has to find the one that has formed the cluster.
+fn name_kafkas_voters(config: &mut ServerConfig, kafka: &KafkaMetadata) {
+    let others = node::other_voters(config, kafka);
+    if !config.settings.is_given(setting::CONTROLLER_QUORUM_VOTERS) && !others.is_empty() {
+        config.bootstrap_servers = config.controller_endpoints();
+        config.voters.clear();
+        let new: Vec<_> = others.into_iter().filter(|other| !config.bootstrap_servers.contains(other)).collect();
+        config.bootstrap_servers.extend(new);
+    }
+}
+
+/// The first image and the voters. Kafka may have had `min.insync.replicas` only in files, but here all
+/// nodes have to agree on it.
+fn first_state(
+    mut image: MetadataImage,
+    meeting: &Meeting,
+) -> Result<(MetadataImage, BTreeMap<u64, QuorumNode>), TakeoverError> {
+    let (resource, key) = (ConfigResource::cluster(), setting::MIN_INSYNC_REPLICAS.name());
+    let of_files = meeting.reports().filter_map(|report| report.min_insync_replicas).max();
+    if let Some(value) = of_files.filter(|_| image.config(&resource, key).is_none()) {
+        image.replay_record(&MetadataRecord::SetConfig {
+            resource,
+            key: key.into(),
+            value: Some(value.to_string().into()),
+        });
+    }
+    let voters = meeting.voter_reports().map(|Report { node_id, member, .. }| {
+        let no_controller =
+            || TakeoverError(format!("node {node_id} is a voter, but process.roles has no controller there"));
+        let FirstMember { raft_id, directory_id, host, port } = member.clone().ok_or_else(no_controller)?;
+        Ok((raft_id, QuorumNode { node_id: *node_id, directory_id, host, port }))
+    });
+    Ok((image, voters.collect::<Result<_, TakeoverError>>()?))
+}

@@ -1,0 +1,213 @@
+//! Repeats a node's report to all controllers, and returns what they tell it to do.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use raftsman_controller::KafkaClients;
+use raftsman_net::listener::ListeningSocket;
+use raftsman_net::{Security, connector, endpoint, join_host_port, root_cause};
+use raftsman_rpc::takeover::takeover_client::TakeoverClient;
+use raftsman_rpc::takeover::verdict::Verdict;
+use raftsman_rpc::takeover::{KafkaSnapshot, Running};
+use raftsman_takeover::agreement::{Direction, Report, Stage};
+use raftsman_takeover::kraft::Position;
+use tokio::runtime::Runtime;
+use tokio::sync::{mpsc, watch};
+use tokio::time::{Instant, sleep, timeout, timeout_at};
+
+use super::chair::Chair;
+use super::wait_log::{Delay, WaitLog};
+use super::{TakeoverError, wire};
+use crate::config::ServerConfig;
+use crate::node_security::NodeSecurity;
+
+const INTERVAL: Duration = Duration::from_millis(100);
+/// Kafka may still listen at the address, and logs each attempt.
+const INTERVAL_AFTER_ERROR: Duration = Duration::from_millis(400);
+const SILENCE_LIMIT: Duration = Duration::from_secs(3);
+/// How long a controller that ends goes on answering, so that all nodes hear its last verdict.
+const LINGER: Duration = Duration::from_secs(1);
+
+/// A verdict that a node has to act on.
+pub(super) enum Instruction {
+    Claim,
+    Store(KafkaSnapshot),
+    Finish,
+    /// The controller at this address runs in a cluster.
+    Join(String, Running),
+}
+
+struct Answer {
+    address: String,
+    /// The stage of the report that it answers.
+    stage: Stage,
+    verdict: Result<Verdict, String>,
+}
+
+/// Dropping it closes its connections and its handle of the listener.
+pub(super) struct Attendance {
+    runtime: Runtime,
+    report: watch::Sender<Report>,
+    answers: mpsc::Receiver<Answer>,
+    wait_log: WaitLog,
+    clients: Option<KafkaClients>,
+}
+
+impl Attendance {
+    /// Reports to the controllers of the settings and to `further` ones. A controller also has a chair,
+    /// and its listener.
+    pub fn begin(
+        config: &ServerConfig,
+        security: &NodeSecurity,
+        report: Report,
+        further: Vec<(String, u16)>,
+        controller: Option<(Arc<Chair>, ListeningSocket)>,
+    ) -> Result<Attendance, TakeoverError> {
+        let mut runtime = tokio::runtime::Builder::new_multi_thread();
+        let runtime =
+            runtime.worker_threads(1).thread_name("takeover").enable_all().build().map_err(TakeoverError::of)?;
+        let (report, (sender, answers)) = (watch::Sender::new(report), mpsc::channel(1));
+        let entered = runtime.enter();
+        let own =
+            config.voters.iter().find(|voter| voter.node_id == config.node_id).map(|it| (it.host.clone(), it.port));
+        let others = config.controller_endpoints().into_iter().chain(further).filter(|it| Some(it) != own.as_ref());
+        for address in others.map(|(host, port)| join_host_port(&host, port)).collect::<BTreeSet<_>>() {
+            let ask = remote(&address, &security.to_controllers)?;
+            tokio::spawn(repeat(address, report.subscribe(), sender.clone(), ask));
+        }
+        let mut clients = None;
+        if let Some((chair, socket)) = controller {
+            clients = Some(chair.clone().serve(config, security, socket)?);
+            let ask = move |report| std::future::ready(Ok(chair.hear(report)));
+            tokio::spawn(repeat(String::new(), report.subscribe(), sender, ask));
+        }
+        drop(entered);
+        Ok(Attendance { runtime, report, answers, wait_log: WaitLog::new(), clients })
+    }
+
+    pub fn runtime(&self) -> &Runtime {
+        &self.runtime
+    }
+
+    pub fn change_report(&self, change: impl FnOnce(&mut Report)) {
+        self.report.send_modify(change);
+    }
+
+    /// Waits for the next instruction. `None` if there was none within the patience.
+    ///
+    /// # Errors
+    /// A controller says that something stands in the way.
+    pub fn next(&mut self, patience: Option<Duration>) -> Result<Option<Instruction>, TakeoverError> {
+        let deadline = patience.map(|patience| Instant::now() + patience);
+        loop {
+            let answers = &mut self.answers;
+            let answer = self.runtime.block_on(async {
+                match deadline {
+                    Some(deadline) => timeout_at(deadline, answers.recv()).await.ok(),
+                    None => Some(answers.recv().await),
+                }
+            });
+            let Some(answer) = answer else { return Ok(None) };
+            let no_controller = || TakeoverError::of("no controller is named: set controller.quorum.voters");
+            let Answer { address, stage, verdict } = answer.ok_or_else(no_controller)?;
+            let report = self.report.borrow();
+            let delay = match verdict {
+                Ok(Verdict::Running(running))
+                    if report.direction == Direction::ToKafka || running.cluster_id.is_empty() =>
+                {
+                    Delay::Absent(why_running(report.direction).to_owned())
+                }
+                Ok(Verdict::Running(running)) if is_outdated(&running, &report) => {
+                    Delay::Absent("that controller has older metadata than this node, and no majority".to_owned())
+                }
+                Ok(Verdict::Running(running)) => return Ok(Some(Instruction::Join(address, running))),
+                _ if stage != report.stage => continue,
+                Ok(Verdict::Claim(_)) => return Ok(Some(Instruction::Claim)),
+                Ok(Verdict::Store(snapshot)) => return Ok(Some(Instruction::Store(snapshot))),
+                Ok(Verdict::Finish(_)) => return Ok(Some(Instruction::Finish)),
+                Ok(Verdict::Stop(obstacle)) => {
+                    drop(report);
+                    self.linger();
+                    return Err(TakeoverError(format!("{obstacle}. {}", state_of(stage))));
+                }
+                Ok(Verdict::Wait(whom)) => Delay::ByDecider(whom),
+                Ok(Verdict::Defer(whom)) => Delay::ByOther(whom),
+                Err(why) => Delay::Absent(why),
+            };
+            self.wait_log.note(address, delay, &report);
+        }
+    }
+
+    pub fn linger(&self) {
+        if self.clients.is_some() {
+            self.runtime.block_on(async { sleep(LINGER).await });
+        }
+    }
+}
+
+impl Drop for Attendance {
+    fn drop(&mut self) {
+        if let Some(clients) = &self.clients {
+            clients.threads.stop();
+        }
+    }
+}
+
+/// Whether a controller has only the first snapshot of an earlier attempt, after which Kafka ran again.
+fn is_outdated(running: &Running, report: &Report) -> bool {
+    let first =
+        running.origin.map(|it| Position { epoch: it.quorum_epoch.into(), end_offset: it.first_version as i64 });
+    !running.is_confirmed && first.is_some_and(|first| report.position > first)
+}
+
+fn why_running(direction: Direction) -> &'static str {
+    match direction {
+        Direction::FromKafka => "that controller runs without any metadata, so check its log.dirs",
+        Direction::ToKafka => "Raftsman still runs there",
+    }
+}
+
+fn state_of(stage: Stage) -> &'static str {
+    match stage {
+        Stage::Ready => "Nothing was changed on this node",
+        Stage::Claimed | Stage::Done => "To return to Kafka, run raftsman takeover --back on all nodes",
+    }
+}
+
+/// Asks the controller at an address. Connects when it is first used.
+fn remote(
+    address: &str,
+    security: &Security,
+) -> Result<impl Fn(Report) -> futures::future::BoxFuture<'static, Result<Verdict, String>> + use<>, TakeoverError> {
+    let endpoint = endpoint(address).map_err(|error| TakeoverError(format!("{address} is no address: {error}")))?;
+    let channel = endpoint.connect_with_connector_lazy(connector(SILENCE_LIMIT, security.clone()));
+    let client = TakeoverClient::new(channel).max_decoding_message_size(wire::VERDICT_BYTES_MAX);
+    Ok(move |report: Report| -> futures::future::BoxFuture<'static, _> {
+        let mut client = client.clone();
+        Box::pin(async move {
+            let answer = client.report(wire::to_message(&report)).await.map_err(|status| {
+                std::error::Error::source(&status).map_or_else(|| status.message().to_owned(), root_cause)
+            })?;
+            answer.into_inner().verdict.ok_or_else(|| "it runs another version of Raftsman".to_owned())
+        })
+    })
+}
+
+async fn repeat<F: Future<Output = Result<Verdict, String>>>(
+    address: String,
+    mut reports: watch::Receiver<Report>,
+    answers: mpsc::Sender<Answer>,
+    ask: impl Fn(Report) -> F,
+) {
+    loop {
+        let report = reports.borrow_and_update().clone();
+        let (stage, verdict) = (report.stage, ask(report).await);
+        let pause = if verdict.is_ok() { INTERVAL } else { INTERVAL_AFTER_ERROR };
+        if answers.send(Answer { address: address.clone(), stage, verdict }).await.is_err() {
+            return;
+        }
+        // A changed report is sent at once.
+        let _ = timeout(pause, reports.changed()).await;
+    }
+}

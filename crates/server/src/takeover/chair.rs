@@ -1,0 +1,99 @@
+//! A controller's answers to the reports of all nodes, its own included.
+
+use std::sync::Arc;
+use std::time::Instant;
+
+use parking_lot::{Mutex, MutexGuard};
+use raftsman_controller::KafkaClients;
+use raftsman_metadata::MetadataImage;
+use raftsman_net::ControllerLimiter;
+use raftsman_net::listener::{Acceptor, ListeningSocket, serve_controller};
+use raftsman_rpc::Authorized;
+use raftsman_rpc::takeover::takeover_server::{Takeover, TakeoverServer};
+use raftsman_rpc::takeover::verdict::Verdict;
+use raftsman_rpc::takeover::{self as pb, KafkaSnapshot, Step};
+use raftsman_takeover::Export;
+use raftsman_takeover::agreement::{Decision, Meeting, Report, Stage};
+use raftsman_types::MonotonicTime;
+use tonic::{Request, Response, Status};
+
+use super::{TakeoverError, wire};
+use crate::config::ServerConfig;
+use crate::kafka_clients;
+use crate::network::{Machine, controller_listener};
+use crate::node_security::NodeSecurity;
+
+pub(super) struct Chair {
+    meeting: Mutex<Meeting>,
+    began: Instant,
+    /// Has the ACLs and users that callers are checked against.
+    image: Arc<MetadataImage>,
+    /// What the nodes store on the way back.
+    export: Option<Export>,
+}
+
+impl Chair {
+    pub fn new(meeting: Meeting, image: MetadataImage, export: Option<Export>) -> Arc<Chair> {
+        Arc::new(Chair { meeting: Mutex::new(meeting), began: Instant::now(), image: Arc::new(image), export })
+    }
+
+    pub fn meeting(&self) -> MutexGuard<'_, Meeting> {
+        self.meeting.lock()
+    }
+
+    pub fn hear(&self, report: Report) -> Verdict {
+        let (mut meeting, is_done) = (self.meeting(), report.stage == Stage::Done);
+        match meeting.hear(MonotonicTime::from_start(self.began.elapsed()), report) {
+            Decision::Defer(text) => Verdict::Defer(text),
+            Decision::Wait(text) => Verdict::Wait(text),
+            Decision::Stop(text) => Verdict::Stop(text),
+            Decision::Claim => Verdict::Claim(Step {}),
+            Decision::Commit => match self.export.as_ref().filter(|it| !is_done && !meeting.is_superseded(it.position))
+            {
+                Some(Export { position, snapshot, .. }) => {
+                    Verdict::Store(KafkaSnapshot { file_name: position.snapshot_name(), content: snapshot.clone() })
+                }
+                None => Verdict::Finish(Step {}),
+            },
+        }
+    }
+
+    /// Serves the controllers' listener, with its TLS, logins and ACLs, on the current runtime. The
+    /// caller stops the returned threads.
+    pub fn serve(
+        self: Arc<Chair>,
+        config: &ServerConfig,
+        security: &NodeSecurity,
+        socket: ListeningSocket,
+    ) -> Result<KafkaClients, TakeoverError> {
+        let name = config.listeners.controller.as_ref().map_or("", |listener| listener.name.as_str());
+        let address = socket.local_addr().map_err(TakeoverError::of)?;
+        let acceptor = Acceptor::new(name.into(), socket).map_err(TakeoverError::of)?;
+        let image = self.image.clone();
+        let clients = kafka_clients::start(config, security, image.cluster_id.as_deref(), name, address);
+        let clients = clients.map_err(TakeoverError::of)?;
+        (clients.publish)(MetadataImage::clone(&image));
+        let server =
+            TakeoverServer::from_arc(self).max_decoding_message_size(raftsman_rpc::MAX_CONTROLLER_REQUEST_BYTES);
+        let routes =
+            tonic::service::Routes::new(Authorized::new(server, security.authorizer.clone(), move || image.clone()));
+        let limits = controller_listener(Machine::detect(), config.roles.broker);
+        let limiter = Arc::new(ControllerLimiter::new(limits.max_connections, limits.handshake_timeout));
+        let serving =
+            serve_controller(acceptor, limiter, routes, Some((clients.threads.clone(), clients.security.clone())));
+        tokio::spawn(async move {
+            if let Err(error) = serving.await {
+                tracing::error!("takeover: the controller's listener has ended: {error}");
+            }
+        });
+        Ok(clients)
+    }
+}
+
+#[tonic::async_trait]
+impl Takeover for Chair {
+    async fn report(&self, request: Request<pb::NodeReport>) -> Result<Response<pb::Verdict>, Status> {
+        let report = wire::from_message(request.into_inner()).map_err(|e| Status::invalid_argument(e.to_string()))?;
+        Ok(Response::new(pb::Verdict { verdict: Some(self.hear(report)) }))
+    }
+}

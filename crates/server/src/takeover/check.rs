@@ -1,0 +1,216 @@
+//! `raftsman takeover --check`: says what a takeover would do to this node. It only reads, and takes
+//! no lock, so Kafka may be running.
+
+use std::fmt;
+use std::os::unix::fs::MetadataExt;
+
+use raftsman_broker::coordinator::is_readable;
+use raftsman_log::dir::{SurveyedReplica, is_in_use, legacy_bytes, visit_records};
+use raftsman_metadata::{MetadataImage, features};
+use raftsman_takeover::agreement::{Decision, Direction, Meeting, Report};
+use raftsman_takeover::kraft::{KafkaMetadata, SegmentEnd, level};
+use raftsman_takeover::{Findings, different_defaults};
+use raftsman_types::MonotonicTime;
+use rustix::fs::{Access, access};
+
+use super::directories::{NodeDirectories, Owner};
+use super::{TakeoverError, kafka_log, node};
+use crate::config::{ServerConfig, Warning};
+
+const COORDINATORS_TOPICS: [&str; 3] = ["__consumer_offsets", "__transaction_state", "__share_group_state"];
+/// A running Kafka appends, and deletes old files, while they are read.
+const READ_ATTEMPTS: usize = 3;
+
+/// The text for the operator.
+#[derive(Debug, Default)]
+pub struct CheckReport {
+    summary: Vec<String>,
+    comes_along: Vec<String>,
+    defaults: Vec<String>,
+    findings: Findings,
+}
+
+/// `loaded` is the result of reading the node's settings. What the node would refuse there stands in
+/// the way, too.
+pub fn check(loaded: Result<(ServerConfig, Vec<Warning>), impl fmt::Display>) -> CheckReport {
+    let mut report = CheckReport::default();
+    let checked = loaded.map_err(TakeoverError::of).and_then(|(config, warnings)| {
+        report.findings.losses.extend(warnings.iter().map(Warning::to_string));
+        report.check_node(&config)
+    });
+    report.findings.obstacles.extend(checked.err().map(|error| error.0));
+    report
+}
+
+impl CheckReport {
+    pub fn has_obstacles(&self) -> bool {
+        !self.findings.obstacles.is_empty()
+    }
+
+    fn check_node(&mut self, config: &ServerConfig) -> Result<(), TakeoverError> {
+        self.findings.obstacles.extend(node::security(config).err().map(|error| error.0));
+        let directories = NodeDirectories::read(config);
+        let cluster_id = directories.cluster_id(expect_kafka(&directories)?)?;
+        let is_running = self.check_access(&directories)?;
+        let is_whole = !is_running && directories.was_stopped_cleanly();
+        let end = if is_whole { SegmentEnd::Whole } else { SegmentEnd::MayBeTorn };
+        // First the replicas, because a running Kafka changes them after its metadata.
+        let replicas = node::replicas(&directories)?;
+        let read = || kafka_log::read(&directories.metadata_folder(), end);
+        let kafka = (1..READ_ATTEMPTS).fold(read(), |kafka, _| kafka.or_else(|_| read()))?;
+        let state = match (is_running, is_whole) {
+            (true, _) => "It is running: stop it on all nodes before you start Raftsman.",
+            (_, false) if config.roles.broker => {
+                "It was not stopped cleanly, so the start will check its newest records."
+            }
+            _ => "It is stopped.",
+        };
+        let release = level::release(kafka.metadata_version());
+        self.summary
+            .push(format!("Node {} of cluster {cluster_id} is Kafka {release} or later. {state}", config.node_id));
+        let report = node::report(config, &cluster_id, Direction::FromKafka)?;
+        let (image, findings) = node::import(config, &report, &kafka);
+        self.findings.extend(findings);
+        self.findings.extend(node::findings(config, &kafka));
+        self.findings.obstacles.extend(node::missing_directories(config, &directories, &replicas, &kafka));
+        let newer = Report { newer_replicas: node::newer_replicas(&replicas, &kafka), ..report.clone() };
+        self.findings.obstacles.extend(newer.replicas_ahead_of(&kafka));
+        self.describe(&image, &kafka, &replicas)?;
+        // `node::findings` has checked the authorizer.
+        let report = Report { position: kafka.position, has_authorizer: true, ..report };
+        self.check_agreement(config, &image, &kafka, report);
+        let defaults = different_defaults(&kafka, &config.settings.given()).into_iter();
+        self.defaults
+            .extend(defaults.map(|(key, ours, kafkas)| format!("{key} is {ours}; as in Kafka: {key}={kafkas}")));
+        Ok(())
+    }
+
+    /// Returns whether a process has locked the directories.
+    fn check_access(&mut self, directories: &NodeDirectories) -> Result<bool, TakeoverError> {
+        let mut is_running = false;
+        for path in directories.paths() {
+            is_running |= is_in_use(path).map_err(TakeoverError::of)?;
+            let (owner, path_text) = (std::fs::metadata(path).map_err(TakeoverError::at(path))?.uid(), path.display());
+            if access(path, Access::WRITE_OK).is_err() {
+                self.findings
+                    .obstacles
+                    .push(format!("this user cannot write {path_text}: run Raftsman as user {owner}"));
+            } else if owner != rustix::process::geteuid().as_raw() {
+                self.summary.push(format!(
+                    "{path_text} belongs to user {owner}. Run Raftsman as Kafka's user or as root, for the way back."
+                ));
+            }
+        }
+        Ok(is_running)
+    }
+
+    fn describe(
+        &mut self,
+        image: &MetadataImage,
+        kafka: &KafkaMetadata,
+        replicas: &[SurveyedReplica],
+    ) -> Result<(), TakeoverError> {
+        let partitions: usize = image.topics.values().map(|topic| topic.partitions.len()).sum();
+        let features: Vec<String> = kafka.features.iter().map(|(name, level)| format!("{name}={level}")).collect();
+        let settings: usize = image.configs.values().map(|settings| settings.len()).sum();
+        self.comes_along.extend([
+            format!(
+                "topics: {}, partitions: {partitions}, being reassigned: {}",
+                image.topics.len(),
+                image.moving.len()
+            ),
+            format!("dynamic settings: {settings}, quotas: {}", image.quotas.len()),
+            format!(
+                "SCRAM passwords: {}, ACLs: {}, tokens: {}",
+                image.scram_users.len(),
+                image.acls.len(),
+                image.tokens.len()
+            ),
+            format!("features: {}", features.join(", ")),
+            format!("replicas on this node: {}, with their producers and open transactions", replicas.len()),
+        ]);
+        let (mut old_bytes, mut records) = (0, 0);
+        for replica in replicas {
+            old_bytes += legacy_bytes(&replica.path).map_err(TakeoverError::of)?;
+            if COORDINATORS_TOPICS.contains(&replica.topic.as_str()) {
+                records += self.count_readable(replica, image)?;
+            }
+        }
+        self.comes_along.push(format!("records of groups, offsets and transactions on this node: {records}"));
+        if old_bytes > 0 {
+            self.comes_along
+                .push(format!("bytes in formats from before Kafka 0.11, which the start converts: {old_bytes}"));
+        }
+        Ok(())
+    }
+
+    fn count_readable(&mut self, replica: &SurveyedReplica, image: &MetadataImage) -> Result<u64, TakeoverError> {
+        let lacks_consumer_groups = replica.topic == COORDINATORS_TOPICS[0] && !features::serves_consumer_groups(image);
+        let check = |key: &[u8], value: Option<&[u8]>| match key {
+            [0, 3..=8, ..] if lacks_consumer_groups && value.is_some() => {
+                Err("they are from the preview of consumer groups, which need group.version=1 here".to_owned())
+            }
+            _ => is_readable(&replica.topic, key, value),
+        };
+        let (mut readable, mut unreadable, mut first) = (0, 0, None);
+        let visited = visit_records(&replica.path, |key, value| match key.map(|key| check(key, value)) {
+            Some(Err(why)) => {
+                unreadable += 1;
+                first.get_or_insert(why);
+            }
+            _ => readable += 1,
+        });
+        visited.map_err(TakeoverError::of)?;
+        let path = replica.path.display();
+        self.findings.losses.extend(first.map(|why| format!("{unreadable} records of {path} would be skipped: {why}")));
+        Ok(readable)
+    }
+
+    /// Asks a meeting that only this node attends.
+    fn check_agreement(&mut self, config: &ServerConfig, image: &MetadataImage, kafka: &KafkaMetadata, report: Report) {
+        let mut meeting = Meeting::new(report.clone(), node::voters(config, kafka), image, Some(kafka.clone()), None);
+        let nodes: Vec<String> = meeting.required().map(|id| id.to_string()).collect();
+        if nodes.len() > 1 {
+            self.summary.push(format!("The takeover waits for nodes {}: check each of them.", nodes.join(", ")));
+        }
+        if let Decision::Stop(obstacle) = meeting.hear(MonotonicTime::from_millis(0), report) {
+            self.findings.obstacles.push(obstacle);
+        }
+    }
+}
+
+fn expect_kafka(directories: &NodeDirectories) -> Result<Owner, TakeoverError> {
+    let folder = directories.metadata_folder();
+    Err(TakeoverError(match directories.owner()? {
+        Owner::Kafka => return Ok(Owner::Kafka),
+        Owner::Raftsman if kafka_log::exists(&folder) || directories.has_raftsman_log() => {
+            "this node is Raftsman's already".into()
+        }
+        Owner::Raftsman => {
+            format!("{} has no metadata log of Kafka: check log.dirs and metadata.log.dir", folder.display())
+        }
+        Owner::Arriving => "the takeover has begun: start Raftsman on all nodes".into(),
+        Owner::Leaving => "the way back has begun: finish it with raftsman takeover --back on all nodes".into(),
+    }))
+}
+
+impl fmt::Display for CheckReport {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.summary.iter().try_for_each(|line| writeln!(f, "{line}"))?;
+        let sections = [
+            ("Comes along", &self.comes_along),
+            ("Does not come along, or has no effect", &self.findings.losses),
+            ("Defaults that differ", &self.defaults),
+            ("Stands in the way", &self.findings.obstacles),
+        ];
+        for (title, lines) in sections.into_iter().filter(|(_, lines)| !lines.is_empty()) {
+            writeln!(f, "\n{title}:")?;
+            lines.iter().try_for_each(|line| writeln!(f, "  - {line}"))?;
+        }
+        f.write_str(if self.has_obstacles() {
+            "\nNot ready for a takeover."
+        } else {
+            "\nNothing stands in the way on this node."
+        })
+    }
+}

@@ -1,0 +1,169 @@
+//! `raftsman takeover --back`: gives a stopped node back to Kafka, together with all others.
+
+use std::sync::Arc;
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
+
+use raftsman_controller::{Controller, LastState};
+use raftsman_log::dir::Handover;
+use raftsman_rpc::takeover::KafkaSnapshot;
+use raftsman_settings::node as setting;
+use raftsman_takeover::agreement::{Direction, Meeting, Report, Stage};
+use raftsman_takeover::kraft::{KafkaMetadata, Position, SegmentEnd, Voter, level};
+use raftsman_takeover::{ExportOptions, export};
+use raftsman_types::WallTime;
+
+use super::attendance::{Attendance, Instruction};
+use super::chair::Chair;
+use super::directories::{NodeDirectories, Owner};
+use super::{TakeoverError, kafka_log, node};
+use crate::bind::bind;
+use crate::config::ServerConfig;
+use crate::node_security::NodeSecurity;
+
+/// How long a node that is Kafka's again goes on telling the controllers so, if none confirms it.
+const CONFIRMATION: Duration = Duration::from_secs(30);
+
+/// Returns when the directories are Kafka's, with the oldest release that starts on them. With
+/// `may_upgrade` that may be a later one than the cluster came from.
+///
+/// # Errors
+/// Something stands in the way, here or on another node.
+pub fn give_back(config: &ServerConfig, may_upgrade: bool) -> Result<Option<&'static str>, TakeoverError> {
+    let unlocked = NodeDirectories::read(config);
+    unlocked.cluster_id(unlocked.owner()?)?;
+    let mut directories = NodeDirectories::lock(config)?;
+    let (owner, folder) = (directories.owner()?, directories.metadata_folder());
+    let cluster_id = directories.cluster_id(owner)?;
+    let security = NodeSecurity::load(config).map_err(TakeoverError::of)?;
+    // Kafka's files only help to find the voters, unless no controller has anything else.
+    let kafka = kafka_log::read(&folder, SegmentEnd::MayBeTorn).unwrap_or_default();
+    let mut stage = match owner {
+        Owner::Kafka => Stage::Done,
+        Owner::Leaving => Stage::Claimed,
+        Owner::Raftsman | Owner::Arriving => Stage::Ready,
+    };
+    let last = if stage == Stage::Done { None } else { last_state(config, &security, &directories, &cluster_id)? };
+    let mut report =
+        Report { stage, position: kafka.position, ..node::report(config, &cluster_id, Direction::ToKafka)? };
+    let mut further = node::other_voters(config, &kafka);
+    if let Some(LastState { term, index, voters, .. }) = &last {
+        (report.has_raftsman_log, report.position) =
+            (true, Position { epoch: *term as i64, end_offset: *index as i64 });
+        further =
+            voters.iter().filter(|it| it.node_id != report.node_id).map(|it| (it.host.clone(), it.port)).collect();
+    }
+    let controller = match &config.listeners.controller {
+        Some(listener) => Some((
+            chair(config, &report, last, (&kafka, owner), may_upgrade)?,
+            bind(listener).map_err(TakeoverError::of)?,
+        )),
+        None => None,
+    };
+    let own_chair = controller.as_ref().map(|(chair, _)| chair.clone());
+    let is_needed =
+        || own_chair.as_ref().is_some_and(|chair| chair.meeting().reports().any(|it| it.stage < Stage::Done));
+    let mut attendance = Attendance::begin(config, &security, report, further, controller)?;
+    loop {
+        let mut stored = None;
+        stage = match attendance.next((stage == Stage::Done).then_some(CONFIRMATION))? {
+            Some(Instruction::Claim) => claim(&mut directories, &cluster_id)?,
+            Some(Instruction::Store(KafkaSnapshot { file_name, content })) => {
+                let no_snapshot = || TakeoverError(format!("a controller sent {file_name:?}, which is no snapshot"));
+                let position = *stored.insert(Position::of_snapshot(&file_name).ok_or_else(no_snapshot)?);
+                leave(&mut directories, &cluster_id, Some((position, &content)))?
+            }
+            Some(Instruction::Finish) if stage != Stage::Done => leave(&mut directories, &cluster_id, None)?,
+            None if is_needed() => continue,
+            Some(Instruction::Finish | Instruction::Join(..)) | None => break,
+        };
+        attendance.change_report(|report| {
+            report.stage = stage;
+            // A position in Raftsman's log stays, so that the same voter goes on deciding.
+            report.position = stored.filter(|_| !report.has_raftsman_log).unwrap_or(report.position);
+        });
+    }
+    attendance.linger();
+    directories.return_to_owners()?;
+    let returned = kafka_log::read(&folder, SegmentEnd::MayBeTorn).ok().filter(|kafka| kafka.metadata_version() > 0);
+    Ok(returned.map(|kafka| level::release(kafka.metadata_version())))
+}
+
+/// `None` if this node has no metadata of Raftsman.
+fn last_state(
+    config: &ServerConfig,
+    security: &NodeSecurity,
+    directories: &NodeDirectories,
+    cluster_id: &str,
+) -> Result<Option<LastState>, TakeoverError> {
+    if !config.roles.controller || !directories.has_raftsman_log() {
+        return Ok(None);
+    }
+    let store =
+        Controller::open(&node::controller(config, security, directories, cluster_id)?).map_err(TakeoverError::of)?;
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(TakeoverError::of)?;
+    let last = runtime.block_on(store.last_state()).map_err(TakeoverError::at(&directories.metadata_folder()))?;
+    Ok(last.filter(|last| last.image.cluster_id.is_some()))
+}
+
+/// If no voter has metadata of Raftsman, a takeover was interrupted before it formed the cluster, and
+/// Kafka's own files are still the newest.
+fn chair(
+    config: &ServerConfig,
+    report: &Report,
+    last: Option<LastState>,
+    (kafka, owner): (&KafkaMetadata, Owner),
+    may_upgrade: bool,
+) -> Result<Arc<Chair>, TakeoverError> {
+    let Some(LastState { image, voters, .. }) = last else {
+        let (image, _) = node::import(config, report, kafka);
+        let is_lost = owner == Owner::Raftsman;
+        let obstacle =
+            is_lost.then(|| "no voter has the cluster's metadata: put a controller's metadata log back".to_owned());
+        let meeting = Meeting::new(report.clone(), node::voters(config, kafka), &image, None, obstacle);
+        return Ok(Chair::new(meeting, image, None));
+    };
+    let is_dynamic = image.origin.is_some_and(|origin| origin.kraft_version > 0)
+        || !config.settings.is_given(setting::CONTROLLER_QUORUM_VOTERS);
+    let in_log = voters.iter().filter(|_| is_dynamic).map(|voter| Voter {
+        node_id: voter.node_id,
+        directory_id: voter.directory_id,
+        endpoints: vec![(config.listeners.of_controllers.clone(), voter.host.clone(), voter.port)],
+    });
+    let now = WallTime(SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_millis() as i64));
+    let exported = export(&image, ExportOptions { voters: &in_log.collect::<Vec<_>>(), may_upgrade, now });
+    let exported =
+        exported.map_err(|error| TakeoverError(format!("the metadata does not fit Kafka's records: {error}")))?;
+    exported.findings.losses.iter().for_each(|loss| tracing::warn!("takeover: {loss}"));
+    let voters = voters.iter().map(|voter| voter.node_id).collect();
+    Ok(Chair::new(
+        Meeting::new(report.clone(), voters, &image, None, exported.findings.refusal()),
+        image,
+        Some(exported),
+    ))
+}
+
+/// The logs are completed first, because afterwards Raftsman cannot be started to do that.
+fn claim(directories: &mut NodeDirectories, cluster_id: &str) -> Result<Stage, TakeoverError> {
+    directories.locked_log_dirs().try_for_each(|directory| directory.prepare_for_kafka()).map_err(TakeoverError::of)?;
+    directories.mark(cluster_id, Some(Handover::ToKafka))?;
+    tracing::info!("takeover: all nodes have agreed; Raftsman does not start here before this command has ended");
+    Ok(Stage::Claimed)
+}
+
+/// Each step can be repeated after a kill, and the mark goes last.
+fn leave(
+    directories: &mut NodeDirectories,
+    cluster_id: &str,
+    snapshot: Option<(Position, &[u8])>,
+) -> Result<Stage, TakeoverError> {
+    let folder = directories.metadata_folder();
+    // A kill may have come between the marks of two directories.
+    directories.mark(cluster_id, Some(Handover::ToKafka))?;
+    if let Some((position, content)) = snapshot {
+        kafka_log::replace(&folder, position, content).map_err(TakeoverError::at(&folder))?;
+    }
+    kafka_log::discard_raftsman_log(&folder).map_err(TakeoverError::at(&folder))?;
+    directories.mark(cluster_id, None)?;
+    tracing::info!("takeover: the directories are Kafka's");
+    Ok(Stage::Done)
+}

@@ -1,0 +1,304 @@
+//! Finds out whose a node's directories are, locks them, and marks them for one side.
+//!
+//! The mark is in `meta.properties`. That of `metadata.log.dir` is written first and removed last,
+//! because Kafka does not start without this directory.
+
+use std::os::unix::fs::{MetadataExt, lchown};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::{fs, io};
+
+use raftsman_controller::METADATA_FOLDERS;
+use raftsman_log::dir::{CleanShutdown, DirectoryError, Handover, LogDirectory, MetaProperties};
+use raftsman_log::fs::RealFs;
+use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId, Uuid};
+
+use super::{TakeoverError, kafka_log};
+use crate::config::ServerConfig;
+use crate::wiring::METADATA_DIRECTORY;
+
+const CLEAN_SHUTDOWN: &str = ".kafka_cleanshutdown";
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Owner {
+    /// Also of directories that are new, or only formatted.
+    Raftsman,
+    Kafka,
+    /// Claimed from Kafka by a node that has not joined its cluster yet.
+    Arriving,
+    /// On their way back to Kafka.
+    Leaving,
+}
+
+/// A node's directories, `metadata.log.dir` first.
+#[derive(Debug)]
+pub(super) struct NodeDirectories {
+    node_id: BrokerId,
+    entries: Vec<Entry>,
+    locks: Vec<LogDirectory>,
+}
+
+#[derive(Debug)]
+struct Entry {
+    path: PathBuf,
+    has_replicas: bool,
+    /// The error if `meta.properties` cannot be read.
+    properties: Result<Option<MetaProperties>, String>,
+}
+
+impl Entry {
+    fn known(&self) -> Option<&MetaProperties> {
+        self.properties.as_ref().ok()?.as_ref()
+    }
+
+    fn handover(&self) -> Option<Handover> {
+        self.known()?.handover
+    }
+
+    fn has_joined(&self) -> bool {
+        self.known().is_some_and(|properties| properties.has_joined)
+    }
+
+    fn has_kafkas_log(&self) -> bool {
+        !self.is_raftsmans() && kafka_log::exists(&self.path.join(METADATA_DIRECTORY))
+    }
+
+    fn is_raftsmans(&self) -> bool {
+        self.handover().is_some() || self.has_joined()
+    }
+
+    fn properties_contain(&self, text: &str) -> bool {
+        fs::read_to_string(self.path.join("meta.properties")).is_ok_and(|all| all.replace(' ', "").contains(text))
+    }
+
+    /// Whether a broker has stored records here that is not Raftsman. That has joined a cluster by then,
+    /// or has a journal.
+    fn has_foreign_records(&self) -> bool {
+        let entries = |folder: &Path| fs::read_dir(folder).into_iter().flatten().flatten();
+        let has_records = |file: fs::DirEntry| {
+            file.path().extension().is_some_and(|end| end == "log") && file.metadata().is_ok_and(|it| it.len() > 0)
+        };
+        let is_foreign =
+            |properties: &MetaProperties| properties.cluster_id.is_some() || properties.directory_id.is_none();
+        self.known().is_some_and(is_foreign)
+            && !self.properties_contain("+journal")
+            && entries(&self.path).any(|folder| entries(&folder.path()).any(has_records))
+    }
+}
+
+impl NodeDirectories {
+    /// Changes nothing.
+    pub fn read(config: &ServerConfig) -> NodeDirectories {
+        let log_dirs = if config.roles.broker { &config.log_dirs[..] } else { &[] };
+        let others = log_dirs.iter().filter(|path| **path != config.metadata_log_dir);
+        let entries = [&config.metadata_log_dir].into_iter().chain(others).map(|path| Entry {
+            path: path.clone(),
+            has_replicas: log_dirs.contains(path),
+            properties: MetaProperties::read(&RealFs::new(), path).map_err(|error| error.to_string()),
+        });
+        NodeDirectories { node_id: BrokerId(config.node_id), entries: entries.collect(), locks: Vec::new() }
+    }
+
+    /// Locks the directories, and reads them again. Only a missing `metadata.log.dir` is created.
+    ///
+    /// # Errors
+    /// Another process uses one, or this user cannot write there.
+    pub fn lock(config: &ServerConfig) -> Result<NodeDirectories, TakeoverError> {
+        let before = NodeDirectories::read(config);
+        let existing = before.entries.iter().filter(|it| it.path.exists() || it.path == config.metadata_log_dir);
+        let locks = existing.map(|Entry { path, .. }| match LogDirectory::open(Arc::new(RealFs::new()), path) {
+            Ok(locked) => Ok(locked),
+            Err(DirectoryError::InUse { .. }) => Err(TakeoverError(format!(
+                "data directory {} is locked, so Kafka or Raftsman still runs on it: stop that on all nodes; nothing was changed",
+                path.display()
+            ))),
+            Err(error) => Err(TakeoverError(format!("{error}; run this as the user who owns {}", path.display()))),
+        });
+        let locks = locks.collect::<Result<_, _>>()?;
+        Ok(NodeDirectories { locks, ..NodeDirectories::read(config) })
+    }
+
+    /// # Errors
+    /// The directories are Kafka's, but not in a form that can be taken over.
+    pub fn owner(&self) -> Result<Owner, TakeoverError> {
+        let (first, entries) = (&self.entries[0], || self.entries.iter());
+        if entries().any(|entry| entry.handover() == Some(Handover::ToKafka)) {
+            return Ok(Owner::Leaving);
+        }
+        let has_raftsman = entries().any(Entry::is_raftsmans) || self.has_raftsman_log();
+        // Kafka's files stay after a takeover, so they say nothing if `meta.properties` has failed.
+        if first.has_kafkas_log() && (first.known().is_some() || !has_raftsman) {
+            return Ok(Owner::Kafka);
+        }
+        if first.handover().is_some() && !entries().any(Entry::has_joined) {
+            return Ok(Owner::Arriving);
+        }
+        if has_raftsman { Ok(Owner::Raftsman) } else { self.refuse_foreign().map(|()| Owner::Raftsman) }
+    }
+
+    /// Keeps a node from opening the logs of a Kafka whose metadata log it does not find.
+    fn refuse_foreign(&self) -> Result<(), TakeoverError> {
+        let expected = self.entries[0].path.display();
+        if let Some(Entry { path, .. }) = self.entries.iter().find(|entry| entry.has_kafkas_log()) {
+            let path = path.display();
+            return Err(TakeoverError(format!(
+                "Kafka's metadata log is in {path}, but this node looks for it in {expected}: set metadata.log.dir={path}"
+            )));
+        }
+        let Some(entry) = self.entries.iter().find(|entry| entry.has_foreign_records()) else { return Ok(()) };
+        let path = entry.path.display();
+        // A broker that has migrated keeps version 0, but has a metadata log.
+        Err(TakeoverError(match entry.properties_contain("version=0") {
+            true => format!(
+                "data directory {path} belongs to a Kafka with ZooKeeper, which has the metadata; nothing was changed. Migrate \
+                 that cluster to KRaft with Kafka 3.9 and take it over then, or give this node empty directories and copy with \
+                 MirrorMaker 2 (docs/moving-from-kafka.md). If it has migrated, set Kafka's metadata.log.dir"
+            ),
+            false => format!(
+                "data directory {path} has Kafka's records, but {expected} has no metadata log; nothing was changed: set \
+                 Kafka's metadata.log.dir, and mount it"
+            ),
+        }))
+    }
+
+    /// The id of the cluster. Like Kafka, this wants every directory to be formatted for this node.
+    ///
+    /// # Errors
+    /// One is not, or cannot be read.
+    pub fn cluster_id(&self, owner: Owner) -> Result<String, TakeoverError> {
+        let mut found: Option<(&Path, &str)> = None;
+        for entry in &self.entries {
+            let path = entry.path.display();
+            let refuse = |why: String| Err(TakeoverError(format!("data directory {path} {why}")));
+            let properties = match entry.properties.as_ref().map_err(TakeoverError::of)? {
+                Some(properties) => properties,
+                // A broker of Raftsman has no use for a `metadata.log.dir` of its own.
+                None if !entry.has_replicas && matches!(owner, Owner::Raftsman | Owner::Leaving) => continue,
+                None => return refuse("has no meta.properties: mount its disk, or take it out of the settings".into()),
+            };
+            if properties.node_id != self.node_id {
+                return refuse(format!(
+                    "belongs to node {}, not {}: correct node.id",
+                    properties.node_id, self.node_id
+                ));
+            }
+            if owner == Owner::Kafka && (properties.has_joined || properties.handover.is_some()) {
+                return refuse("is Raftsman's, but the metadata log is Kafka's: give the node Kafka's log.dirs".into());
+            }
+            match (found, properties.cluster_id.as_deref()) {
+                (Some((other, one)), Some(id)) if one != id => {
+                    return refuse(format!("belongs to cluster {id}, but {} to cluster {one}", other.display()));
+                }
+                (None, Some(id)) => found = Some((&entry.path, id)),
+                _ => {}
+            }
+        }
+        let nothing =
+            || TakeoverError(format!("{} belongs to no cluster: check log.dirs", self.entries[0].path.display()));
+        found.map(|(_, id)| id.to_owned()).ok_or_else(nothing)
+    }
+
+    pub fn paths(&self) -> impl Iterator<Item = &Path> {
+        self.entries.iter().map(|entry| entry.path.as_path())
+    }
+
+    pub fn log_dirs(&self) -> impl Iterator<Item = &Path> {
+        self.entries.iter().filter(|entry| entry.has_replicas).map(|entry| entry.path.as_path())
+    }
+
+    pub fn log_dir_ids(&self) -> Vec<DirectoryId> {
+        self.entries.iter().filter(|entry| entry.has_replicas).filter_map(|entry| entry.known()?.directory_id).collect()
+    }
+
+    pub fn metadata_directory_id(&self) -> DirectoryId {
+        self.entries[0].known().and_then(|properties| properties.directory_id).unwrap_or(DirectoryId::ZERO)
+    }
+
+    pub fn metadata_folder(&self) -> PathBuf {
+        self.entries[0].path.join(METADATA_DIRECTORY)
+    }
+
+    pub fn has_raftsman_log(&self) -> bool {
+        self.metadata_folder().join(METADATA_FOLDERS[0]).exists()
+    }
+
+    /// Whether this is a broker that has closed its logs.
+    pub fn was_stopped_cleanly(&self) -> bool {
+        self.log_dirs().next().is_some() && self.log_dirs().all(|path| path.join(CLEAN_SHUTDOWN).exists())
+    }
+
+    /// Gives every directory this mark, and an id if it has none. `None` returns them to Kafka.
+    ///
+    /// # Errors
+    /// A file cannot be written.
+    pub fn mark(&mut self, cluster_id: &str, handover: Option<Handover>) -> Result<(), TakeoverError> {
+        let mut entries: Vec<&mut Entry> = self.entries.iter_mut().collect();
+        if handover.is_none() {
+            entries.reverse();
+        }
+        for entry in entries {
+            let directory_id = entry.known().and_then(|properties| properties.directory_id);
+            let marked = MetaProperties {
+                cluster_id: Some(cluster_id.to_owned()),
+                node_id: self.node_id,
+                directory_id: directory_id.or_else(|| Some(DirectoryId(Uuid::from_random(rand::random())))),
+                has_joined: handover.is_some() && entry.has_joined(),
+                handover,
+            };
+            if entry.known() != Some(&marked) {
+                marked.write(&RealFs::new(), &entry.path).map_err(TakeoverError::of)?;
+                entry.properties = Ok(Some(marked));
+            }
+        }
+        Ok(())
+    }
+
+    /// Ends the takeover of a broker whose `metadata.log.dir` has no replicas. Nothing else writes there,
+    /// and the broker would count as arriving again once its other disks are replaced.
+    pub fn mark_joined(&self) -> Result<(), TakeoverError> {
+        let first = &self.entries[0];
+        let Some(properties) = first.known().filter(|_| !first.has_replicas) else { return Ok(()) };
+        MetaProperties { has_joined: true, ..properties.clone() }
+            .write(&RealFs::new(), &first.path)
+            .map_err(TakeoverError::of)
+    }
+
+    /// Before 3.7 Kafka leaves the marker of a clean stop empty. With the broker's epoch in it, the
+    /// controller knows that the replicas are whole.
+    pub fn complete_clean_shutdown(&self, broker_epoch: BrokerEpoch) -> Result<(), TakeoverError> {
+        let is_empty = |path: &Path| fs::metadata(path.join(CLEAN_SHUTDOWN)).is_ok_and(|file| file.len() == 0);
+        let mut old = self.locked_log_dirs().filter(|directory| is_empty(directory.path()));
+        old.try_for_each(|directory| directory.mark_clean_shutdown(CleanShutdown { broker_epoch }))
+            .map_err(TakeoverError::of)
+    }
+
+    /// Gives what root has created to the owner of each directory, who runs Kafka.
+    pub fn return_to_owners(&self) -> Result<(), TakeoverError> {
+        for path in self.paths().filter(|_| rustix::process::geteuid().is_root()) {
+            let owner = fs::metadata(path).map_err(TakeoverError::at(path))?;
+            if owner.uid() != 0 {
+                give_content(path, (owner.uid(), owner.gid())).map_err(TakeoverError::at(path))?;
+            }
+        }
+        Ok(())
+    }
+
+    pub fn locked_log_dirs(&self) -> impl Iterator<Item = &LogDirectory> {
+        self.locks.iter().filter(|locked| self.log_dirs().any(|path| path == locked.path()))
+    }
+}
+
+/// Follows no link, and leaves files with several names alone: the owner may have made those.
+fn give_content(folder: &Path, (user, group): (u32, u32)) -> io::Result<()> {
+    for entry in fs::read_dir(folder)? {
+        let entry = entry?;
+        let found = entry.metadata()?;
+        if found.is_dir() {
+            give_content(&entry.path(), (user, group))?;
+        }
+        if found.uid() == 0 && (found.is_dir() || found.nlink() == 1) {
+            lchown(entry.path(), Some(user), Some(group))?;
+        }
+    }
+    Ok(())
+}

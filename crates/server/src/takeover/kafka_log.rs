@@ -1,0 +1,121 @@
+//! Kafka's files in `__cluster_metadata-0`. Raftsman's own are in folders there.
+
+use std::fs::{self, File};
+use std::io::{self, BufReader, ErrorKind, Write};
+use std::os::unix::fs::OpenOptionsExt;
+use std::path::{Path, PathBuf};
+
+use raftsman_controller::METADATA_FOLDERS;
+use raftsman_takeover::kraft::{KafkaMetadata, LogReader, Position, ReadError, SegmentEnd};
+
+use super::TakeoverError;
+
+const BUFFER_BYTES: usize = 256 << 10;
+/// The name of Raftsman's store while it is being deleted.
+const DISCARDED: &str = "store.discarded";
+
+/// The snapshots and segments of a folder, each in ascending order.
+#[derive(Default)]
+struct Files {
+    snapshots: Vec<(Position, PathBuf)>,
+    segments: Vec<(i64, PathBuf)>,
+}
+
+impl Files {
+    fn list(folder: &Path) -> io::Result<Files> {
+        let mut files = Files::default();
+        for entry in fs::read_dir(folder)? {
+            let path = entry?.path();
+            let name = path.file_name().and_then(|name| name.to_str()).unwrap_or_default();
+            if let Some(position) = Position::of_snapshot(name) {
+                files.snapshots.push((position, path));
+            } else if let Some(base_offset) = name.strip_suffix(".log").and_then(|offset| offset.parse().ok()) {
+                files.segments.push((base_offset, path));
+            }
+        }
+        files.snapshots.sort();
+        files.segments.sort();
+        Ok(files)
+    }
+}
+
+/// Whether the folder has a log. `kafka-storage format` writes at most a snapshot at offset 0.
+pub(super) fn exists(folder: &Path) -> bool {
+    let has_log = |files: Files| !files.segments.is_empty() || files.snapshots.iter().any(|(it, _)| it.end_offset > 0);
+    Files::list(folder).is_ok_and(has_log)
+}
+
+/// `end` is how the last segment may end.
+///
+/// # Errors
+/// The file that cannot be read, and why.
+pub(super) fn read(folder: &Path, end: SegmentEnd) -> Result<KafkaMetadata, TakeoverError> {
+    let Files { mut snapshots, segments } = Files::list(folder).map_err(TakeoverError::at(folder))?;
+    let mut reader = LogReader::default();
+    let mut start = 0;
+    if let Some((position, path)) = snapshots.pop() {
+        read_file(&path, |file| reader.read_snapshot(position, file))?;
+        start = position.end_offset;
+    }
+    let first = segments.iter().rposition(|(base_offset, _)| *base_offset <= start).unwrap_or(0);
+    for (index, (_, path)) in segments.iter().enumerate().skip(first) {
+        let end = if index + 1 == segments.len() { end } else { SegmentEnd::Whole };
+        let torn = read_file(path, |file| reader.read_segment(file, end))?;
+        if torn > 0 {
+            tracing::warn!("takeover: the last {torn} bytes of {} are no whole batch, and are ignored", path.display());
+        }
+    }
+    let metadata = reader.finish();
+    match segments.last() {
+        Some((base_offset, path)) if *base_offset > metadata.position.end_offset => Err(TakeoverError(format!(
+            "Kafka's metadata file {} begins at offset {base_offset}, but those before it end at {}: one is missing or cut off",
+            path.display(),
+            metadata.position.end_offset
+        ))),
+        _ => Ok(metadata),
+    }
+}
+
+fn read_file<T>(path: &Path, read: impl FnOnce(BufReader<File>) -> Result<T, ReadError>) -> Result<T, TakeoverError> {
+    let file = File::open(path).map_err(|error| error.to_string());
+    let read =
+        file.and_then(|file| read(BufReader::with_capacity(BUFFER_BYTES, file)).map_err(|error| error.to_string()));
+    read.map_err(|cause| TakeoverError(format!("Kafka's metadata file {} cannot be read: {cause}", path.display())))
+}
+
+/// Makes a snapshot Kafka's only file in the folder. It is written before the others are deleted, and
+/// supersedes them from then on.
+pub(super) fn replace(folder: &Path, position: Position, snapshot: &[u8]) -> io::Result<()> {
+    fs::create_dir_all(folder)?;
+    let (target, temporary) = (folder.join(position.snapshot_name()), folder.join("returned.tmp"));
+    let mut file = File::options().write(true).create(true).truncate(true).mode(0o600).open(&temporary)?;
+    file.write_all(snapshot)?;
+    file.sync_all()?;
+    fs::rename(&temporary, &target)?;
+    sync(folder)?;
+    for entry in fs::read_dir(folder)? {
+        let path = entry?.path();
+        if path != target && !path.is_dir() {
+            fs::remove_file(path)?;
+        }
+    }
+    sync(folder)?;
+    folder.parent().map_or(Ok(()), sync)
+}
+
+/// Deletes Raftsman's metadata. The store is renamed first, so that no part of it is ever read.
+pub(super) fn discard_raftsman_log(folder: &Path) -> io::Result<()> {
+    let unless_missing =
+        |done: io::Result<()>| done.or_else(|e| if e.kind() == ErrorKind::NotFound { Ok(()) } else { Err(e) });
+    let [store, snapshots] = METADATA_FOLDERS.map(|name| folder.join(name));
+    unless_missing(fs::remove_dir_all(folder.join(DISCARDED)))?;
+    unless_missing(fs::rename(store, folder.join(DISCARDED)))?;
+    unless_missing(sync(folder))?;
+    unless_missing(fs::remove_dir_all(snapshots))?;
+    unless_missing(fs::remove_dir_all(folder.join(DISCARDED)))?;
+    unless_missing(sync(folder))
+}
+
+fn sync(folder: &Path) -> io::Result<()> {
+    File::open(folder)?.sync_all()
+}

@@ -1,0 +1,68 @@
+//! Tells the operator whom a node waits for.
+
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
+use raftsman_takeover::agreement::{Direction, Report, Stage};
+
+/// The shortest time between two lines, and before the first one.
+const PAUSE: Duration = Duration::from_secs(1);
+/// After this time the same line is logged again.
+const REPEAT: Duration = Duration::from_secs(60);
+
+/// What the last answer from a controller's address means for a node that has to wait. A voter that
+/// decides knows most, so that comes first.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Delay {
+    ByDecider(String),
+    ByOther(String),
+    /// Why no usable answer came.
+    Absent(String),
+}
+
+#[derive(Debug)]
+pub(super) struct WaitLog {
+    delays: BTreeMap<String, Delay>,
+    logged: (String, Instant),
+}
+
+impl WaitLog {
+    pub fn new() -> WaitLog {
+        WaitLog { delays: BTreeMap::new(), logged: (String::new(), Instant::now()) }
+    }
+
+    pub fn note(&mut self, address: String, delay: Delay, report: &Report) {
+        self.delays.insert(address, delay);
+        let (line, waited) = (self.line(report), self.logged.1.elapsed());
+        if waited >= if line == self.logged.0 { REPEAT } else { PAUSE } {
+            tracing::warn!("{line}");
+            self.logged = (line, Instant::now());
+        }
+    }
+
+    fn line(&self, report: &Report) -> String {
+        let named = self.delays.values().filter(|delay| **delay != Delay::ByOther(String::new())).min();
+        let whom = match named {
+            Some(Delay::ByDecider(whom) | Delay::ByOther(whom)) => whom,
+            Some(Delay::Absent(_)) => "the controllers",
+            None => "the voter with the longest log, which this node's settings may not name",
+        };
+        let absent = self.delays.iter().filter_map(|(address, delay)| match delay {
+            Delay::Absent(why) => Some(format!("; {address}: {why}")),
+            _ => None,
+        });
+        let advice = match (report.direction, report.stage) {
+            (Direction::FromKafka, Stage::Ready) => {
+                "Stop Kafka and start Raftsman on all nodes. Nothing has changed here, so Kafka can be started again instead"
+            }
+            (Direction::FromKafka, _) => "Start Raftsman on all nodes",
+            (Direction::ToKafka, Stage::Done) => "This node is Kafka's already, and only tells the others so",
+            (Direction::ToKafka, _) => "Stop Raftsman and run this command on all nodes",
+        };
+        format!(
+            "takeover: waiting for {whom}{}. {advice}. To give up a node that is gone, set takeover.without=ID on all \
+             controllers",
+            absent.collect::<String>()
+        )
+    }
+}

@@ -1,0 +1,84 @@
+//! Converts reports to and from their gRPC messages.
+
+use raftsman_rpc::{ConvertError, id_bytes, id_from_bytes, raft, takeover as pb};
+use raftsman_takeover::agreement::{Direction, FirstMember, ReplicaEpoch, Report, Stage};
+use raftsman_takeover::kraft::Position;
+use raftsman_types::{BrokerId, DirectoryId, LeaderEpoch, TopicId, TopicIdPartition};
+
+/// The size limit of the answer to a report, which may have the whole metadata.
+pub(super) const VERDICT_BYTES_MAX: usize = 1 << 30;
+
+pub(super) fn to_message(report: &Report) -> pb::NodeReport {
+    let member = report.member.as_ref().map(|member| raft::MemberNode {
+        raft_id: member.raft_id,
+        node: Some(raft::Node {
+            node_id: report.node_id.0,
+            directory_id: id_bytes(member.directory_id.0),
+            host: member.host.clone(),
+            port: member.port.into(),
+        }),
+    });
+    let newer_replicas = report.newer_replicas.iter().map(|ReplicaEpoch { at, epoch }| pb::ReplicaEpoch {
+        topic_id: id_bytes(at.topic_id.0),
+        partition: at.partition,
+        leader_epoch: epoch.0,
+    });
+    let stage = match report.stage {
+        Stage::Ready => pb::Stage::Ready,
+        Stage::Claimed => pb::Stage::Claimed,
+        Stage::Done => pb::Stage::Done,
+    };
+    pb::NodeReport {
+        node_id: report.node_id.0,
+        cluster_id: report.cluster_id.clone(),
+        is_back: report.direction == Direction::ToKafka,
+        stage: stage.into(),
+        has_raftsman_log: report.has_raftsman_log,
+        epoch: report.position.epoch,
+        end_offset: report.position.end_offset,
+        without: report.without.iter().map(|id| id.0).collect(),
+        member,
+        has_authorizer: report.has_authorizer,
+        min_insync_replicas: report.min_insync_replicas,
+        newer_replicas: newer_replicas.collect(),
+    }
+}
+
+pub(super) fn from_message(message: pb::NodeReport) -> Result<Report, ConvertError> {
+    let newer_replicas = message.newer_replicas.iter().map(|replica| {
+        let topic_id = TopicId(id_from_bytes("topic_id", &replica.topic_id)?);
+        Ok(ReplicaEpoch {
+            at: TopicIdPartition { topic_id, partition: replica.partition },
+            epoch: LeaderEpoch(replica.leader_epoch),
+        })
+    });
+    let stage = match pb::Stage::try_from(message.stage) {
+        Ok(pb::Stage::Ready) => Stage::Ready,
+        Ok(pb::Stage::Claimed) => Stage::Claimed,
+        Ok(pb::Stage::Done) => Stage::Done,
+        Err(_) => return Err(ConvertError::OutOfRange { field: "stage", value: message.stage.into() }),
+    };
+    Ok(Report {
+        node_id: BrokerId(message.node_id),
+        cluster_id: message.cluster_id,
+        direction: if message.is_back { Direction::ToKafka } else { Direction::FromKafka },
+        stage,
+        has_raftsman_log: message.has_raftsman_log,
+        position: Position { epoch: message.epoch, end_offset: message.end_offset },
+        without: message.without.into_iter().map(BrokerId).collect(),
+        member: message.member.map(member).transpose()?,
+        has_authorizer: message.has_authorizer,
+        min_insync_replicas: message.min_insync_replicas,
+        newer_replicas: newer_replicas.collect::<Result<_, ConvertError>>()?,
+    })
+}
+
+fn member(message: raft::MemberNode) -> Result<FirstMember, ConvertError> {
+    let node = message.node.ok_or(ConvertError::Missing("node"))?;
+    Ok(FirstMember {
+        raft_id: message.raft_id,
+        directory_id: DirectoryId(id_from_bytes("directory_id", &node.directory_id)?),
+        port: node.port.try_into().map_err(|_| ConvertError::OutOfRange { field: "port", value: node.port.into() })?,
+        host: node.host,
+    })
+}

@@ -1,0 +1,101 @@
+//! What ends a takeover before it has changed anything, and what `--check` says about it.
+
+use std::fs;
+
+use raftsman_testkit::{ClusterOptions, PATIENCE, ProcessCluster, ProcessNode};
+
+use super::{files, give_back, kafkas_cluster, metadata_folder};
+
+/// The exit code and the report.
+fn check(node: &mut ProcessNode) -> (Option<i32>, String) {
+    let before = node.output().len();
+    node.start_command(&["takeover", "--check"]);
+    (node.wait_for_exit(PATIENCE).code(), node.output()[before..].to_owned())
+}
+
+/// Both commands name the cause, and change nothing.
+#[track_caller]
+fn assert_refused(node: &mut ProcessNode, words: &[&str]) {
+    let before = files(node.directory().join("data").as_path());
+    let (code, report) = check(node);
+    assert_eq!(code, Some(1), "{report}");
+    for said in [report, node.start_in_vain()] {
+        assert!(words.iter().all(|word| said.contains(word)), "{words:?}: {said}");
+    }
+    assert!(files(node.directory().join("data").as_path()) == before);
+}
+
+#[test]
+fn damaged_metadata_and_wrong_directories_are_named() {
+    let mut cluster = kafkas_cluster(1);
+    let node = cluster.node(1);
+    let (code, report) = check(node);
+    assert_eq!(code, Some(0), "{report}");
+    for words in ["topics: 1, partitions: 2", "log.durability is flushed", "Nothing stands in the way"] {
+        assert!(report.contains(words), "{report}");
+    }
+
+    let (snapshot, whole) = files(&metadata_folder(node)).pop_first().unwrap();
+    let name = snapshot.to_str().unwrap();
+    fs::write(&snapshot, &whole[..whole.len() - 9]).unwrap();
+    assert_refused(node, &[name, "cut off"]);
+    fs::write(&snapshot, [&whole[..200], b"x", &whole[201..]].concat()).unwrap();
+    assert_refused(node, &[name, "damaged"]);
+    fs::write(&snapshot, whole).unwrap();
+
+    let epochs = node.data().join("orders-0/leader-epoch-checkpoint");
+    let whole = fs::read(&epochs).unwrap();
+    fs::write(&epochs, "0\n1\n77 0\n").unwrap();
+    assert_refused(node, &["orders-0 in leader epoch 77"]);
+    fs::write(&epochs, whole).unwrap();
+
+    let (data, other) = (node.data().display().to_string(), node.directory().join("other").display().to_string());
+    node.set("log.dirs", &format!("{other},{data}"));
+    assert_refused(node, &[&format!("set metadata.log.dir={data}")]);
+    node.set("log.dirs", &format!("{data},{other}"));
+    assert_refused(node, &[&other, "has no meta.properties"]);
+    node.set("log.dirs", &data);
+
+    let lock = fs::File::create(node.data().join(".lock")).unwrap();
+    lock.lock().unwrap();
+    assert!(node.start_in_vain().contains("Kafka or Raftsman still runs on it"));
+    drop(lock);
+
+    let (folder, elsewhere) = (metadata_folder(node), node.directory().join("elsewhere"));
+    fs::rename(&folder, &elsewhere).unwrap();
+    assert_refused(node, &["has Kafka's records", "metadata.log.dir"]);
+    let properties = fs::read_to_string(node.data().join("meta.properties")).unwrap();
+    let of_zookeeper = properties.replace("version=1", "version=0").replace("node.id", "broker.id");
+    fs::write(node.data().join("meta.properties"), of_zookeeper).unwrap();
+    assert_refused(node, &["ZooKeeper", "KRaft", "MirrorMaker 2"]);
+
+    // Kafka's migration to KRaft leaves that file as it is.
+    fs::rename(&elsewhere, &folder).unwrap();
+    cluster.start_nodes();
+    cluster.tools().wait_until_in_sync(super::TOPIC, 1);
+}
+
+#[test]
+fn a_closed_cluster_does_not_come_up_open() {
+    let authorizer = ("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer");
+    let mut cluster = ProcessCluster::start(&ClusterOptions::new(1, &[authorizer, ("super.users", "User:ANONYMOUS")]));
+    cluster.allow("alice", &["--operation", "Read", "--topic", "orders"]);
+    give_back(&mut cluster.nodes);
+    let node = cluster.node(1);
+    node.unset(authorizer.0);
+    node.unset("super.users");
+    assert_refused(node, &["has ACLs", "authorizer.class.name"]);
+}
+
+#[test]
+fn controllers_with_empty_directories_are_not_joined() {
+    let mut cluster = kafkas_cluster(3);
+    let before = files(&cluster.node(3).data());
+    for node in &mut cluster.nodes[..2] {
+        node.wipe();
+        node.start();
+    }
+    let said = cluster.node(3).start_in_vain();
+    assert!(said.contains("which was not taken over from this Kafka"), "{said}");
+    assert!(files(&cluster.node(3).data()) == before);
+}
