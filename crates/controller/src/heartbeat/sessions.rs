@@ -98,6 +98,7 @@ impl Sessions {
 
     /// A broker has registered. It does not count as gone while its first heartbeat may still come.
     pub fn await_heartbeat(&mut self, now: MonotonicTime, reference: BrokerReference) {
+        self.discount_pause(now);
         if self.by_broker.get(&reference.broker).is_none_or(|session| session.has_expired && session.stream.is_none()) {
             self.by_broker.insert(reference.broker, Session::new(reference, None, now));
         }
