@@ -41,6 +41,10 @@ impl<'a> BatchScanner<'a> {
         BatchScanner { file, path, end, block_bytes, position, block: Bytes::new(), block_start: position }
     }
 
+    pub(crate) fn read_in_blocks_of(&mut self, bytes: usize) {
+        self.block_bytes = bytes;
+    }
+
     pub(crate) fn position(&self) -> u64 {
         self.position
     }

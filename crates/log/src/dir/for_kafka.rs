@@ -4,14 +4,17 @@
 //! every log is recovered here, and the checkpoint files get the results. Each step can be repeated
 //! after a kill.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use raftsman_types::{TopicId, TopicPartition, WallTime};
 
 use super::partitions::STRAY_SUFFIX;
 use super::{DirectoryError, LogDirectory, PartitionDirectory};
+use crate::atomic_file::{read_small, write_renamed};
 use crate::error::{IoContext, LogError};
+use crate::log::base_offset_of;
+use crate::producer::without_trailer;
 use crate::{FlushTicket, Log, LogConfig, LogOpening, PreviousShutdown};
 
 /// Where stray replicas are kept. Kafka does not start if a log directory has a folder whose name
@@ -36,7 +39,21 @@ impl LogDirectory {
             self.remove_retired(&retired, usize::MAX)?;
         }
         self.hide_strays()?;
-        self.recover_logs()
+        self.recover_logs()?;
+        self.replicas_and_copies()?.iter().try_for_each(|replica| self.unseal_snapshots(&replica.path))
+    }
+
+    /// Kafka's cleaner leaves gaps between segments and keeps the snapshots there. At a later
+    /// takeover, a gap before a snapshot of ours would count as a lost segment.
+    fn unseal_snapshots(&self, replica: &Path) -> Result<(), DirectoryError> {
+        let entries = self.fs.list(replica).context("list", replica)?;
+        for entry in entries.iter().filter(|entry| base_offset_of(&entry.name, ".snapshot").is_some()) {
+            let path = replica.join(&entry.name);
+            if let Some(kafkas) = read_small(&*self.fs, &path)?.and_then(|ours| without_trailer(&ours)) {
+                write_renamed(&*self.fs, &path, &kafkas, true)?;
+            }
+        }
+        Ok(self.fs.sync_directory(replica).context("sync", replica)?)
     }
 
     /// Kafka 3.3 does not start with a replica that has no topic id. Such a replica has never been

@@ -14,7 +14,7 @@ pub use clean_shutdown::CleanShutdown;
 pub use meta_properties::{Handover, MetaProperties};
 pub use partitions::PartitionDirectory;
 pub use replaying::Replayed;
-pub use survey::{SurveyedReplica, is_in_use, legacy_bytes, survey, visit_records};
+pub use survey::{ConversionForecast, SurveyedReplica, is_in_use, survey, visit_records};
 
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};

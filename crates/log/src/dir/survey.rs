@@ -13,7 +13,7 @@ use crate::atomic_file::read_small;
 use crate::epoch_file::EPOCH_FILE_NAME;
 use crate::error::{IoContext, LogError, StorageError};
 use crate::fs::{FileSystem, OpenMode, RealFs, is_locked};
-use crate::log::{base_offset_of, read_topic_id};
+use crate::log::{CONVERSION_RESERVE_BYTES, base_offset_of, read_topic_id};
 use crate::raw::leader_epochs;
 use crate::scanner::{BatchScanner, Scanned};
 
@@ -56,16 +56,50 @@ pub fn survey(directory: &Path) -> io::Result<Vec<SurveyedReplica>> {
     Ok(replicas)
 }
 
-/// The size of a replica's segments that begin with a message from before Kafka 0.11.
-pub fn legacy_bytes(replica: &Path) -> io::Result<u64> {
-    let mut bytes = 0;
-    visit_segments(replica, 0, |scanner, _, length| {
-        if scanner.legacy_message()?.is_some() {
-            bytes += length;
-        }
-        Ok(())
-    })?;
-    Ok(bytes)
+/// What the conversion of messages from before Kafka 0.11 would do to some replicas.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct ConversionForecast {
+    /// The size of the segments that begin with such a message.
+    pub bytes: u64,
+    /// One sentence for each segment that cannot be converted.
+    pub problems: Vec<String>,
+    growth: u64,
+    largest_segment: u64,
+}
+
+impl ConversionForecast {
+    /// Converts a replica's old messages in memory. Of other segments it reads only the first header.
+    pub fn add(&mut self, replica: &Path) -> io::Result<()> {
+        // Only the last segment may end in a torn message.
+        let mut bad_end = None;
+        visit_segments(replica, 0, |scanner, path, length| {
+            self.problems.extend(bad_end.take());
+            if scanner.legacy_message()?.is_none() {
+                return Ok(());
+            }
+            scanner.read_in_blocks_of(BLOCK_BYTES);
+            while let Some(message) = scanner.legacy_message()? {
+                match message.to_batch(LeaderEpoch(0)) {
+                    Ok(batch) => self.growth += batch.len().saturating_sub(message.size_in_bytes) as u64,
+                    Err(error) => {
+                        self.problems.push(format!("{}, position {}: {error}", path.display(), scanner.position()));
+                        return Ok(());
+                    }
+                }
+                scanner.advance(message.size_in_bytes);
+            }
+            if let Scanned::Bad(error) = scanner.header()? {
+                bad_end = Some(format!("{} is damaged at position {}: {error}", path.display(), scanner.position()));
+            }
+            (self.bytes, self.largest_segment) = (self.bytes + length, self.largest_segment.max(length));
+            Ok(())
+        })
+    }
+
+    /// The free space that it takes. A segment is on the disk twice while it is converted.
+    pub fn needed_bytes(&self) -> u64 {
+        if self.bytes == 0 { 0 } else { self.growth + self.largest_segment + CONVERSION_RESERVE_BYTES }
+    }
 }
 
 /// Calls `visit` with key and value of every record of a replica, including aborted ones and

@@ -10,6 +10,7 @@
 //! A converted segment replaces the original by one rename. Bytes that are neither a message nor a
 //! batch are copied unchanged, so that recovery decides whether they are a torn tail or damage.
 
+use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -30,6 +31,8 @@ const BLOCK_BYTES: usize = 256 * 1024;
 /// The highest position that an index entry can have. Small messages grow to more than twice their
 /// size, so a segment may have to be split.
 pub(super) const SEGMENT_BYTES_MAX: u64 = i32::MAX as u64;
+/// A conversion leaves this much of the disk free, for the replicas that are opened meanwhile.
+pub(crate) const CONVERSION_RESERVE_BYTES: u64 = 64 << 20;
 
 pub(super) struct Converter<'a> {
     pub(super) storage: &'a LogStorage,
@@ -152,7 +155,9 @@ impl Original {
         if !error.is_out_of_space() {
             return error;
         }
-        let reason = format!("the disk is full; free {} bytes and restart the broker", 3 * self.length);
+        let reason = "the disk is full, and old segments grow to up to three times their size; make room and restart \
+                      the broker"
+            .to_owned();
         LogError::LegacyFormat { path: self.path.clone(), reason }
     }
 }
@@ -204,6 +209,10 @@ impl<'a> ConvertedFiles<'a> {
 
     fn write_buffer(&mut self) -> Result<(), StorageError> {
         let path = temporary_path(self.storage, self.base_offset);
+        let space = self.storage.fs.space(&self.storage.directory).context("measure the space for", &path)?;
+        if space.free < CONVERSION_RESERVE_BYTES.min(space.total / 20) + self.buffer.len() as u64 {
+            return Err(StorageError::new("write", &path, ErrorKind::StorageFull.into()));
+        }
         self.file.write_all_at(&self.buffer, self.written).context("write", &path)?;
         self.written = self.size();
         self.buffer.clear();

@@ -21,6 +21,7 @@ mod timestamps;
 mod transactions;
 mod truncation;
 
+pub(crate) use conversion::CONVERSION_RESERVE_BYTES;
 pub(crate) use partition_files::{base_offset_of, read_topic_id};
 
 pub use append::AppendInfo;

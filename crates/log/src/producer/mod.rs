@@ -11,6 +11,6 @@ mod unreplicated;
 pub use active::ActiveProducer;
 pub(crate) use entry::NOT_SEEN;
 pub use marker::TransactionMarker;
-pub(crate) use snapshot::{ProducerSnapshot, TransactionSeal, decode_snapshot, encode_snapshot};
+pub(crate) use snapshot::{ProducerSnapshot, TransactionSeal, decode_snapshot, encode_snapshot, without_trailer};
 pub use snapshot::{SnapshotEntry, snapshot_entries};
 pub(crate) use state::{CompletedTransaction, LastBatches, ProducerState, SequenceCheck};

@@ -84,6 +84,15 @@ pub(crate) fn encode_snapshot(state: &ProducerState, offset: Offset, seal: Trans
     bytes
 }
 
+/// The snapshot as Kafka would have written it. `None` if it has no trailer or is invalid.
+pub(crate) fn without_trailer(bytes: &[u8]) -> Option<Vec<u8>> {
+    let (_, trailer) = parts(bytes).ok().filter(|(_, trailer)| !trailer.is_empty())?;
+    let mut bytes = bytes[..bytes.len() - trailer.len()].to_vec();
+    let crc = crc32c(&bytes[6..]);
+    bytes[2..6].copy_from_slice(&crc.to_be_bytes());
+    Some(bytes)
+}
+
 /// An entry of a producer snapshot as stored: a producer and one of its batches.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct SnapshotEntry {

@@ -114,9 +114,8 @@ impl Segment {
     ) -> Result<bool, StorageError> {
         let offset = self.base_offset + i64::from(entry.relative_offset);
         match self.find(storage, file, offset) {
-            Ok(Some(found)) => {
-                Ok(found.header.last_offset() == offset && found.header.max_timestamp == entry.timestamp)
-            }
+            // Kafka before 3.7 names the first record with the timestamp, not the batch's last one.
+            Ok(Some(found)) => Ok(found.header.base_offset <= offset && found.header.max_timestamp == entry.timestamp),
             Ok(None) | Err(FindError::Damaged { .. }) => Ok(false),
             Err(FindError::Storage(error)) => Err(error),
         }

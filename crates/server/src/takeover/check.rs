@@ -3,9 +3,11 @@
 
 use std::fmt;
 use std::os::unix::fs::MetadataExt;
+use std::path::Path;
 
 use raftsman_broker::coordinator::is_readable;
-use raftsman_log::dir::{SurveyedReplica, is_in_use, legacy_bytes, visit_records};
+use raftsman_log::dir::{ConversionForecast, SurveyedReplica, is_in_use, visit_records};
+use raftsman_log::fs::{FileSystem, RealFs};
 use raftsman_metadata::{MetadataImage, features};
 use raftsman_takeover::agreement::{Decision, Direction, Meeting, Report};
 use raftsman_takeover::kraft::{KafkaMetadata, SegmentEnd, level};
@@ -76,6 +78,7 @@ impl CheckReport {
         let newer = Report { newer_replicas: node::newer_replicas(&replicas, &kafka), ..report.clone() };
         self.findings.obstacles.extend(newer.replicas_ahead_of(&kafka));
         self.describe(&image, &kafka, &replicas)?;
+        directories.log_dirs().try_for_each(|directory| self.check_old_messages(directory, &replicas))?;
         // `node::findings` has checked the authorizer.
         let report = Report { position: kafka.position, has_authorizer: true, ..report };
         self.check_agreement(config, &image, &kafka, report);
@@ -129,18 +132,36 @@ impl CheckReport {
             format!("features: {}", features.join(", ")),
             format!("replicas on this node: {}, with their producers and open transactions", replicas.len()),
         ]);
-        let (mut old_bytes, mut records) = (0, 0);
+        let mut records = 0;
         for replica in replicas {
-            old_bytes += legacy_bytes(&replica.path).map_err(TakeoverError::of)?;
             if COORDINATORS_TOPICS.contains(&replica.topic.as_str()) {
                 records += self.count_readable(replica, image)?;
             }
         }
         self.comes_along.push(format!("records of groups, offsets and transactions on this node: {records}"));
-        if old_bytes > 0 {
-            self.comes_along
-                .push(format!("bytes in formats from before Kafka 0.11, which the start converts: {old_bytes}"));
+        Ok(())
+    }
+
+    fn check_old_messages(&mut self, directory: &Path, replicas: &[SurveyedReplica]) -> Result<(), TakeoverError> {
+        let mut forecast = ConversionForecast::default();
+        for replica in replicas.iter().filter(|replica| replica.path.parent() == Some(directory)) {
+            forecast.add(&replica.path).map_err(TakeoverError::of)?;
         }
+        let (old, needed, path) = (forecast.bytes, forecast.needed_bytes(), directory.display());
+        let old_messages = "messages from before Kafka 0.11";
+        if old > 0 {
+            self.comes_along.push(format!("bytes of {old_messages} in {path}, which the start converts: {old}"));
+        }
+        let free = RealFs::new().space(directory).map_err(TakeoverError::at(directory))?.free;
+        let obstacles = &mut self.findings.obstacles;
+        if free < needed {
+            obstacles.push(format!(
+                "converting the {old_messages} takes {needed} bytes in {path}, and {free} are free: make room"
+            ));
+        }
+        obstacles.extend(forecast.problems.iter().map(|problem| {
+            format!("{old_messages} cannot be converted ({problem}): remove them with kafka-delete-records under Kafka")
+        }));
         Ok(())
     }
 

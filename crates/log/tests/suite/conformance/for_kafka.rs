@@ -5,10 +5,10 @@ use std::io::ErrorKind;
 use std::path::Path;
 use std::sync::Arc;
 
-use raftsman_log::GroupTicket;
 use raftsman_log::dir::{CleanShutdown, Handover, LogDirectory, MetaProperties};
 use raftsman_log::fs::{Fault, FaultPlan, FaultTarget, FileSystem, MemoryFs, OpenMode};
 use raftsman_log::raw::time_index_entries;
+use raftsman_log::{GroupTicket, LogConfig};
 use raftsman_types::{BrokerEpoch, BrokerId, Offset, TopicIdPartition, TopicPartition};
 
 use super::rig::{NOW, Rig, TOPIC_ID, batch, small_segments};
@@ -135,4 +135,17 @@ fn a_clean_shutdown_stays_marked_and_a_small_log_gets_its_indexes() {
     assert!(rig.content("00000000000000000000.index").is_empty());
     assert_eq!(time_index_entries(&rig.content("00000000000000000000.timeindex"), 0), [(NOW.0 + 1, 1)]);
     assert_eq!(files.take_clean_shutdown().unwrap(), Some(mark));
+}
+
+#[test]
+fn what_kafkas_cleaner_removes_afterwards_is_no_damage() {
+    let mut rig = Rig::new(LogConfig { segment_bytes: 100, ..LogConfig::default() });
+    rig.append_batches(3, 1);
+    rig.log.close(NOW).unwrap();
+    directory(&rig.fs).prepare_for_kafka().unwrap();
+    for suffix in ["log", "index", "timeindex"] {
+        rig.replace(&format!("00000000000000000001.{suffix}"), b"");
+    }
+    rig.open_again(true, 3);
+    assert_eq!((rig.all().len(), rig.log.log_end_offset()), (2, 3));
 }

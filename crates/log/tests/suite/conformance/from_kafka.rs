@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use raftsman_log::dir::{LogDirectory, SurveyedReplica, is_in_use, legacy_bytes, survey, visit_records};
+use raftsman_log::dir::{ConversionForecast, LogDirectory, SurveyedReplica, is_in_use, survey, visit_records};
 use raftsman_log::fs::{FileSystem, RealFs};
 use raftsman_log::{LogConfig, Recovery};
 use raftsman_records::{BatchBuilder, Compression, LegacyFormat, crc32c};
@@ -166,6 +166,41 @@ fn the_records_of_all_formats_are_visited_up_to_a_torn_tail() {
     let text = |bytes: Option<&[u8]>| String::from_utf8_lossy(bytes.unwrap_or(b"none")).into_owned();
     visit_records(place.path(), |key, value| visited.push(format!("{}={}", text(key), text(value)))).unwrap();
     assert_eq!(visited, ["key=0", "key=1", "none=stored 2/0"]);
-    assert_eq!(legacy_bytes(place.path()).unwrap(), messages.len() as u64);
-    assert_eq!(legacy_bytes(&place.path().join("vanished-0")).unwrap(), 0);
+}
+
+#[test]
+fn a_forecast_has_the_room_that_old_messages_need_and_those_that_are_damaged() {
+    let place = tempfile::tempdir().unwrap();
+    let forecast = |folder: &Path| {
+        let mut forecast = ConversionForecast::default();
+        forecast.add(folder).unwrap();
+        forecast
+    };
+    assert_eq!(forecast(&place.path().join("vanished-0")).needed_bytes(), 0);
+    let mut messages = old(LegacyFormat::V1, Compression::None, 0..2);
+    *messages.last_mut().unwrap() ^= 1;
+    std::fs::write(place.path().join(name(0, "log")), &messages).unwrap();
+    let torn = forecast(place.path());
+    assert_eq!((torn.bytes, torn.problems.len()), (messages.len() as u64, 0));
+    assert!(torn.needed_bytes() > (64 << 20) + torn.bytes);
+    std::fs::write(place.path().join(name(2, "log")), stored_batch(1, 2, 0)).unwrap();
+    let damaged = forecast(place.path());
+    assert!(matches!(&damaged.problems[..], [it] if it.contains("0.log is damaged at position")), "{damaged:?}");
+}
+
+#[test]
+fn a_time_entry_may_name_a_record_within_its_batch() {
+    let mut rig = kafkas_rig(LogConfig::default());
+    put_segment(&rig, 0, []);
+    let batch = |offset| {
+        let mut builder = BatchBuilder::new(Compression::None);
+        builder.append(NOW.0, None, None, &[]).append(NOW.0, None, None, &[]).build(offset, LeaderEpoch(0))
+    };
+    rig.replace(&name(0, "log"), &[batch(0), batch(2)].concat());
+    rig.replace(&name(0, "index"), &[3, batch(0).len() as u32].map(u32::to_be_bytes).concat());
+    let entry = [&NOW.0.to_be_bytes()[..], &[0; 4]].concat();
+    rig.replace(&name(0, "timeindex"), &entry);
+    put_segment(&rig, 4, []);
+    rig.open_again(true, 4);
+    assert_eq!(rig.content(&name(0, "timeindex")), entry, "it was rebuilt");
 }
