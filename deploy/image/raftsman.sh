@@ -45,7 +45,8 @@ translate_variables
 if comes_from_kafka; then
     refuse_two_values
     # With a file, even an empty one, a listener without a host is advertised under the container's name, as Kafka did.
-    if [ -z "$file" ]; then mounted=/dev/null; fi
+    # Without variables, Apache's image advertised localhost, which is what the program does without a file.
+    if [ -z "$file" ] && [ -n "$(variable PROCESS_ROLES)" ]; then mounted=/dev/null; fi
 fi
 if [ -n "$mounted" ] && [ "$command" != kafka-storage ]; then set -- "$@" "$mounted"; fi
 

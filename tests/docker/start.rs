@@ -95,9 +95,9 @@ fn each_way_to_start_finds_kafkas_volume_and_runs_as_its_owner() {
         (&["/opt/kafka/bin/kafka-server-start.sh", "/my.properties"], "words=kafka-server-start /my.properties"),
     ] {
         let expected = [words, "user=1001:0", "KAFKA_LOG_DIRS=/bitnami/kafka/data"];
-        assert_started(container.run(ROOT, &[], command), &expected);
+        assert_started(container.run(ROOT, &["KAFKA_CFG_PROCESS_ROLES=broker"], command), &expected);
     }
-    assert_started(container.run("1001:0", &[], &SERVER), &["user=1001:0"]);
+    assert_started(container.run("1001:0", &[], &SERVER), &["user=1001:0", "words=server"]);
     assert_refused(container.run("1000:1000", &[], &SERVER), "user: \"1001:0\"");
     assert_started(container.run("1000:1000", &[], &["/entrypoint.sh", "takeover", "--check"]), &["user=1000:1000"]);
 }

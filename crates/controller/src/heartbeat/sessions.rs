@@ -16,6 +16,9 @@ const PROBE_GIVEN_UP: Duration = Duration::from_millis(5 * PROBE_TIMEOUT.as_mill
 /// How long a broker that leads nothing any more waits for a broker that lags.
 const SHUTDOWN_LAG_TIMEOUT: Duration = Duration::from_secs(20);
 
+/// How long it may take to commit and answer the registration of a broker with very many replicas.
+const REGISTRATION_GRACE: Duration = Duration::from_secs(10);
+
 /// The sessions of all brokers, on the active controller. Each step gets the committed image.
 #[derive(Debug)]
 pub struct Sessions {
@@ -100,7 +103,7 @@ impl Sessions {
     pub fn await_heartbeat(&mut self, now: MonotonicTime, reference: BrokerReference) {
         self.discount_pause(now);
         if self.by_broker.get(&reference.broker).is_none_or(|session| session.has_expired && session.stream.is_none()) {
-            self.by_broker.insert(reference.broker, Session::new(reference, None, now));
+            self.by_broker.insert(reference.broker, Session::new(reference, None, now + REGISTRATION_GRACE));
         }
     }
 

@@ -204,7 +204,8 @@ async fn repeat<F: Future<Output = Result<Verdict, String>>>(
         let report = reports.borrow_and_update().clone();
         let (stage, verdict) = (report.stage, ask(report).await);
         let pause = if verdict.is_ok() { INTERVAL } else { INTERVAL_AFTER_ERROR };
-        if answers.send(Answer { address: address.clone(), stage, verdict }).await.is_err() {
+        // A node that is busy goes on reporting. Verdicts repeat, so it misses nothing.
+        if let Ok(Err(_)) = timeout(INTERVAL, answers.send(Answer { address: address.clone(), stage, verdict })).await {
             return;
         }
         // A changed report is sent at once.

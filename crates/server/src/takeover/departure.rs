@@ -122,8 +122,12 @@ fn chair(
         let meeting = Meeting::new(report.clone(), node::voters(config, kafka), &image, None, obstacle);
         return Ok(Chair::new(meeting, image, None));
     };
-    let is_dynamic = image.origin.is_some_and(|origin| origin.kraft_version > 0)
-        || !config.settings.is_given(setting::CONTROLLER_QUORUM_VOTERS);
+    let has_static_voters = config.settings.is_given(setting::CONTROLLER_QUORUM_VOTERS);
+    // Kafka's image has its voters in a file that we never see.
+    let is_dynamic = image.origin.map_or(!has_static_voters, |origin| {
+        let has_switched = !has_static_voters && config.settings.is_given(setting::CONTROLLER_QUORUM_BOOTSTRAP_SERVERS);
+        origin.kraft_version > 0 || (has_switched && origin.metadata_version >= level::DYNAMIC_QUORUM)
+    });
     let in_log = voters.iter().filter(|_| is_dynamic).map(|voter| Voter {
         node_id: voter.node_id,
         directory_id: voter.directory_id,

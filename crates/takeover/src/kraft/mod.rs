@@ -29,6 +29,8 @@ pub mod level {
     pub const DIRECTORIES: i16 = 17;
     /// 3.9-IV0.
     pub const UNCLEAN_ELECTIONS: i16 = 21;
+    /// 3.9-IV0.
+    pub const DYNAMIC_QUORUM: i16 = 21;
     /// 4.0-IV0.
     pub const KAFKA_4: i16 = 22;
     /// 4.0-IV1.
