@@ -28,10 +28,10 @@ impl Container {
         if !Path::new("/bin/busybox").exists() {
             skip("the image needs the package busybox-static");
         }
-        let folder = tempfile::tempdir().unwrap();
+        let folder = tempfile::tempdir().expect("a temporary folder");
         let program = folder.path().join("reporter");
-        fs::write(&program, REPORTER).unwrap();
-        fs::set_permissions(&program, fs::Permissions::from_mode(0o755)).unwrap();
+        fs::write(&program, REPORTER).expect("the program is written");
+        fs::set_permissions(&program, fs::Permissions::from_mode(0o755)).expect("the program can be run");
         let mut assemble = Command::new("sh");
         assemble.arg(repository().join("deploy/image/assemble.sh"));
         assemble.arg(&program).arg("/bin/busybox").arg(folder.path().join("root"));
@@ -44,15 +44,15 @@ impl Container {
     }
 
     fn write(&self, path: &str, text: &str) {
-        fs::create_dir_all(self.path(path).parent().unwrap()).unwrap();
-        fs::write(self.path(path), text).unwrap();
+        fs::create_dir_all(self.path(path).parent().expect("a file has a folder")).expect("the folder is made");
+        fs::write(self.path(path), text).expect("the file is written");
     }
 
     fn with_kafka_in(self, directory: &str, user: u32, group: u32) -> Container {
         self.write(&format!("{directory}/meta.properties"), "version=1\n");
         self.write(&format!("{directory}/__cluster_metadata-0/00000000000000000000.log"), "");
         for name in ["", "meta.properties"] {
-            chown(self.path(directory).join(name), Some(user), Some(group)).unwrap();
+            chown(self.path(directory).join(name), Some(user), Some(group)).expect("root changes owners");
         }
         self
     }
@@ -61,7 +61,7 @@ impl Container {
     fn run(&self, user: &str, variables: &[&str], command: &[&str]) -> Result<String, String> {
         let mut run = Command::new("bash");
         run.arg(repository().join("tests/docker/run-without-docker.sh")).arg(self.path("")).arg(&self.program);
-        let output = run.arg(user).args(variables).args(command).output().unwrap();
+        let output = run.arg(user).args(variables).args(command).output().expect("bash runs");
         let printed = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
         if output.status.success() { Ok(printed) } else { Err(printed) }
     }
@@ -69,7 +69,7 @@ impl Container {
 
 #[track_caller]
 fn assert_started(result: Result<String, String>, lines: &[&str]) -> String {
-    let printed = result.unwrap();
+    let printed = result.expect("the container starts");
     for line in lines {
         assert!(printed.lines().any(|printed| printed == *line), "no {line} in {printed}");
     }
@@ -78,7 +78,7 @@ fn assert_started(result: Result<String, String>, lines: &[&str]) -> String {
 
 #[track_caller]
 fn assert_refused(result: Result<String, String>, text: &str) {
-    let printed = result.unwrap_err();
+    let printed = result.expect_err("the container is refused");
     assert!(printed.contains(text), "no {text} in {printed}");
 }
 

@@ -33,7 +33,7 @@ impl Run {
         flush: u64,
         is_through: impl Fn(&mut ProcessNode) -> bool,
     ) -> bool {
-        let disk: FaultyDisk = self.cluster.disk(victim).unwrap().clone();
+        let disk: FaultyDisk = self.cluster.disk(victim).expect("the node has a faulty disk").clone();
         let hits = disk.hits();
         self.cluster.nodes.iter_mut().for_each(ProcessNode::kill);
         disk.spare(flush);

@@ -44,15 +44,18 @@ fn metadata_folder(node: &ProcessNode) -> PathBuf {
 
 /// Whether Kafka refuses to start on the node's directory.
 fn is_marked(node: &ProcessNode) -> bool {
-    !fs::read_to_string(node.data().join("meta.properties")).unwrap().contains("version=1\n")
+    let identity = fs::read_to_string(node.data().join("meta.properties")).expect("the directory is formatted");
+    !identity.contains("version=1\n")
 }
 
 /// The content of all files that Kafka reads.
 fn files(folder: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
-    let paths = fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());
+    let paths = fs::read_dir(folder).expect("a folder").map(|entry| entry.expect("an entry").path());
     let kafkas = paths.filter(|path| !path.ends_with(".lock") && path.extension().is_none_or(|end| end != "tmp"));
     kafkas
-        .flat_map(|path| if path.is_dir() { files(&path) } else { [(path.clone(), fs::read(&path).unwrap())].into() })
+        .flat_map(
+            |path| if path.is_dir() { files(&path) } else { [(path.clone(), fs::read(&path).expect("a file"))].into() },
+        )
         .collect()
 }
 

@@ -32,7 +32,7 @@ fn written<M: Scripted>(bench: &mut BenchOf<M>, lines: &[&str]) -> Vec<M::Record
 }
 
 fn value_version(record: &impl Record) -> u8 {
-    record.encode().unwrap().1.unwrap()[1]
+    record.encode().expect("a valid record").1.expect("no tombstone")[1]
 }
 
 #[test]
