@@ -32,6 +32,8 @@ pub enum Command {
     Health(crate::health::HealthArguments),
     /// Spread replicas evenly over the brokers, or empty a broker that is to leave.
     Balance(crate::balance::BalanceArguments),
+    /// Check and compare files with schemas in Avro, Protobuf or JSON Schema.
+    Schemas(crate::schemas::SchemasArguments),
     /// Create, list, describe, change and delete topics, as kafka-topics.sh does.
     KafkaTopics(crate::topics::TopicsArguments),
     /// List, describe and delete consumer groups and move their offsets, as

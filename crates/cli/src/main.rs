@@ -35,6 +35,7 @@ mod metadata_quorum;
 mod output;
 mod performance;
 mod reassign_partitions;
+mod schemas;
 mod secure;
 mod server;
 mod server_process;
@@ -89,6 +90,7 @@ fn run(Arguments { log_level, command }: Arguments) -> Result<ExitCode, Failure>
         Command::Takeover(command) => takeover::run(&command, log_level),
         Command::Health(command) => health::run(&command),
         Command::Balance(command) => balance::run(&command),
+        Command::Schemas(command) => Ok(schemas::run(&command)),
         Command::KafkaTopics(command) => topics::run(&command),
         Command::KafkaConsumerGroups(command) => consumer_groups::run(&command),
         Command::KafkaShareGroups(command) => share_groups::run(&command),

@@ -74,6 +74,7 @@ tests![
     grpc_message,
     metadata_store,
     kafka_metadata,
+    schema,
     jks_store,
     mapping_rules,
     properties,

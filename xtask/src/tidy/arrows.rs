@@ -13,6 +13,7 @@ const ARROWS: &[(&str, &[&str])] = &[
     ("replication", &["types"]),
     ("coordinator", &["types", "settings", "records", "protocol", "metadata"]),
     ("takeover", &["types", "settings", "records", "protocol", "metadata", "sasl"]),
+    ("schemas", &[]),
     ("log", &["types", "records"]),
     ("tls", &["types", "settings"]),
     ("sasl", &["types"]),
@@ -47,7 +48,7 @@ const ARROWS: &[(&str, &[&str])] = &[
         "cli",
         &[
             "types", "settings", "records", "protocol", "tls", "sasl", "net", "client", "rpc", "log", "metadata",
-            "balancer", "server",
+            "balancer", "schemas", "server",
         ],
     ),
 ];
@@ -66,6 +67,7 @@ const PURE_CRATES: &[&str] = &[
     "coordinator",
     "sasl",
     "takeover",
+    "schemas",
 ];
 
 /// Finds forbidden dependencies in the crates' manifests.

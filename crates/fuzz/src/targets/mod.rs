@@ -22,6 +22,7 @@ mod properties;
 mod record_batch;
 mod request_frame;
 mod response_frame;
+mod schema;
 mod scram;
 mod segment_recovery;
 
@@ -58,6 +59,7 @@ targets![
     grpc_message,
     metadata_store,
     kafka_metadata,
+    schema,
     jks_store,
     mapping_rules,
     properties,

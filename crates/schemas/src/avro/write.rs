@@ -1,0 +1,226 @@
+//! Writes Avro's binary encoding from JSON. A union's value is `{"tag": value}`, or the bare value
+//! if only one branch takes it.
+
+use super::fault::{Fault, list, quote, summary};
+use super::model::{Kind, Model, Record, TypeId, Union};
+use super::{MAX_OUTPUT_BYTES, text};
+use crate::format::MAX_PAYLOAD_DEPTH;
+use crate::ordered::Json;
+
+/// Defaults within defaults, and bare values of unions of similar records, make the work
+/// exponential. It may take this many steps, and [`STEPS_PER_BYTE`] more for each byte of JSON.
+const STEPS: usize = 500_000;
+const STEPS_PER_BYTE: usize = 16;
+
+/// How much of a string or a number counts as a step.
+const BYTES_PER_STEP: usize = 16;
+
+pub(super) fn encode(model: &Model, value: &Json, json_bytes: usize) -> Result<Vec<u8>, Fault> {
+    // Serializers write a schema that is just `bytes` without a length.
+    if let (Kind::Bytes, Json::String(text)) = (&model[model.root].kind, value) {
+        return latin1(text);
+    }
+    let mut writer = Writer { model, output: Vec::new(), steps_left: STEPS + json_bytes * STEPS_PER_BYTE };
+    writer.value(model.root, value, Context { depth: 0, is_default: false })?;
+    Ok(writer.output)
+}
+
+#[derive(Clone, Copy)]
+struct Context {
+    depth: usize,
+    /// In a default, unions have no tags and mean their first branch that fits, and unknown fields
+    /// are ignored.
+    is_default: bool,
+}
+
+struct Writer<'a> {
+    model: &'a Model,
+    output: Vec<u8>,
+    steps_left: usize,
+}
+
+impl Writer<'_> {
+    fn spend(&mut self, steps: usize) -> Result<(), Fault> {
+        if self.output.len() > MAX_OUTPUT_BYTES {
+            return Err(Fault::limit(format!("the payload has more than {MAX_OUTPUT_BYTES} bytes")));
+        }
+        self.steps_left = self.steps_left.checked_sub(steps).ok_or_else(|| {
+            Fault::limit("encoding takes too many steps; tag the values of unions, and rely on fewer defaults")
+        })?;
+        Ok(())
+    }
+
+    fn value(&mut self, id: TypeId, value: &Json, context: Context) -> Result<(), Fault> {
+        if context.depth > MAX_PAYLOAD_DEPTH {
+            return Err(Fault::too_deep());
+        }
+        let length = if let Json::String(text) | Json::Number(text) = value { text.len() } else { 0 };
+        self.spend(1 + length / BYTES_PER_STEP)?;
+        let expected = &self.model[id];
+        let misfit = || Fault::new(format!("expected {}, found {}", expected.describe(), summary(value)));
+        let inner = Context { depth: context.depth + 1, ..context };
+        match (&expected.kind, value) {
+            (Kind::Null, Json::Null) => {}
+            (Kind::Boolean, Json::Bool(value)) => self.output.push(u8::from(*value)),
+            (Kind::Int, Json::Number(digits)) => self.long(digits.parse::<i32>().map_err(|_| misfit())?.into()),
+            (Kind::Long, Json::Number(digits)) => self.long(digits.parse().map_err(|_| misfit())?),
+            (Kind::Float, _) => {
+                let number = float(value, f32::is_finite).ok_or_else(misfit)?;
+                self.output.extend(number.to_le_bytes());
+            }
+            (Kind::Double, _) => {
+                let number = float(value, f64::is_finite).ok_or_else(misfit)?;
+                self.output.extend(number.to_le_bytes());
+            }
+            (Kind::String, Json::String(text)) => self.bytes(text.as_bytes()),
+            (Kind::Bytes, Json::String(text)) => self.bytes(&latin1(text)?),
+            (Kind::Fixed(size), Json::String(text)) => match latin1(text)? {
+                bytes if bytes.len() == *size => self.output.extend(bytes),
+                bytes => return Err(Fault::new(format!("expected {size} bytes, found {}", bytes.len()))),
+            },
+            (Kind::Enum(choice), Json::String(symbol)) => self.count(*choice.positions.get(symbol).ok_or_else(misfit)?),
+            (Kind::Array(item), Json::Array(items)) => self.block(items, |this, index, value| {
+                this.value(*item, value, inner).map_err(|fault| fault.in_item(index))
+            })?,
+            (Kind::Map(item), Json::Object(members)) => self.block(members, |this, _, (key, value)| {
+                this.spend(key.len() / BYTES_PER_STEP)?;
+                this.bytes(key.as_bytes());
+                this.value(*item, value, inner).map_err(|fault| fault.in_item(quote(key)))
+            })?,
+            (Kind::Record(record), Json::Object(members)) => self.record(record, members, inner)?,
+            (Kind::Union(union), Json::Null) => self.bare(union, value, context)?,
+            (Kind::Union(union), _) => self.union(union, value, inner)?,
+            _ => return Err(misfit()),
+        }
+        Ok(())
+    }
+
+    fn long(&mut self, number: i64) {
+        let mut zigzag = ((number << 1) ^ (number >> 63)).cast_unsigned();
+        while zigzag >= 0x80 {
+            self.output.push(zigzag as u8 | 0x80);
+            zigzag >>= 7;
+        }
+        self.output.push(zigzag as u8);
+    }
+
+    fn count(&mut self, count: usize) {
+        self.long(count as i64);
+    }
+
+    fn bytes(&mut self, bytes: &[u8]) {
+        self.count(bytes.len());
+        self.output.extend_from_slice(bytes);
+    }
+
+    fn block<T>(
+        &mut self,
+        items: &[T],
+        write: impl Fn(&mut Self, usize, &T) -> Result<(), Fault>,
+    ) -> Result<(), Fault> {
+        if !items.is_empty() {
+            self.count(items.len());
+        }
+        items.iter().enumerate().try_for_each(|(index, item)| write(self, index, item))?;
+        self.count(0);
+        Ok(())
+    }
+
+    fn record(&mut self, record: &Record, members: &[(String, Json)], context: Context) -> Result<(), Fault> {
+        self.spend(record.fields.len() + members.len())?;
+        let mut given = vec![None; record.fields.len()];
+        for (key, value) in members {
+            match record.positions.get(key) {
+                Some(&position) => given[position] = Some(value),
+                None if context.is_default => {}
+                None => return Err(Fault::new(format!("there is no field {}", quote(key)))),
+            }
+        }
+        for (field, value) in record.fields.iter().zip(given) {
+            match (value, &field.default) {
+                (Some(value), _) => self.value(field.type_id, value, context),
+                (None, Some(default)) => self.value(field.type_id, default, Context { is_default: true, ..context }),
+                (None, None) => Err(Fault::new("the field is missing and has no default")),
+            }
+            .map_err(|fault| fault.in_field(&field.name))?;
+        }
+        Ok(())
+    }
+
+    fn union(&mut self, union: &Union, value: &Json, context: Context) -> Result<(), Fault> {
+        if !context.is_default
+            && let Json::Object(members) = value
+            && let [(tag, tagged)] = members.as_slice()
+            && let Some(&position) = union.positions.get(tag)
+        {
+            let Some(fault) = self.try_branch(union, position, tagged, context)? else { return Ok(()) };
+            // It may be a bare record or map whose only key happens to be a tag.
+            return self.bare(union, value, context).map_err(|other| if other.is_limit() { other } else { fault });
+        }
+        self.bare(union, value, context)
+    }
+
+    /// Writes a branch, or writes nothing and returns why the value does not fit it.
+    fn try_branch(
+        &mut self,
+        union: &Union,
+        position: usize,
+        value: &Json,
+        context: Context,
+    ) -> Result<Option<Fault>, Fault> {
+        let start = self.output.len();
+        self.count(position);
+        match self.value(union.branches[position], value, context) {
+            Err(fault) if !fault.is_limit() => {
+                self.output.truncate(start);
+                Ok(Some(fault))
+            }
+            result => result.map(|()| None),
+        }
+    }
+
+    fn bare(&mut self, union: &Union, value: &Json, context: Context) -> Result<(), Fault> {
+        self.spend(union.branches.len())?;
+        let model = self.model;
+        let mut chosen = None;
+        let mut faults = Vec::new();
+        for (position, &id) in union.branches.iter().enumerate() {
+            if matches!(model[id].kind, Kind::Null) != matches!(value, Json::Null) {
+                continue;
+            }
+            match (self.try_branch(union, position, value, context)?, chosen) {
+                (Some(fault), _) => faults.push(fault),
+                (None, _) if context.is_default => return Ok(()),
+                (None, None) => chosen = Some(model[id].tag()),
+                (None, Some(first)) => {
+                    let (found, second) = (summary(value), model[id].tag());
+                    return Err(Fault::new(format!(
+                        "{found} fits both {first} and {second}; name the branch, as in {{\"{first}\": …}}"
+                    )));
+                }
+            }
+        }
+        match (chosen, faults.pop()) {
+            (Some(_), _) => Ok(()),
+            (None, Some(only)) if faults.is_empty() => Err(only),
+            (None, _) => {
+                let tags = list(union.branches.iter().map(|&id| model[id].tag()));
+                Err(Fault::new(format!("{} fits no branch of the union [{tags}]", summary(value))))
+            }
+        }
+    }
+}
+
+/// A number that is too large for the type is refused, not rounded to infinity.
+fn float<T: std::str::FromStr + Copy>(value: &Json, is_finite: fn(T) -> bool) -> Option<T> {
+    match value {
+        Json::Number(digits) => digits.parse().ok().filter(|&number| is_finite(number)),
+        Json::String(name) if text::is_non_finite(name) => name.parse().ok(),
+        _ => None,
+    }
+}
+
+fn latin1(text: &str) -> Result<Vec<u8>, Fault> {
+    let bytes: Result<_, _> = text.chars().map(u8::try_from).collect();
+    bytes.map_err(|_| Fault::new("bytes are written with one character each, from \\u0000 to \\u00FF"))
+}

@@ -1,0 +1,124 @@
+//! JSON Schema, in drafts 4, 6, 7, 2019-09 and 2020-12.
+//!
+//! `parse` turns a schema of any draft into the graph of `model`. `validate` checks values against
+//! that graph, and `compare` checks whether one graph accepts all that another does. Both count
+//! their steps, because a few references can describe an exponential amount of work.
+
+mod compare;
+mod decimal;
+mod model;
+mod parse;
+mod pattern;
+mod validate;
+
+use std::collections::BTreeSet;
+
+use crate::format::{Dialect, Import, Incompatibility, InvalidPayload, InvalidSchema, MAX_PAYLOAD_DEPTH};
+use crate::ordered::Json;
+use model::{Graph, Id, ROOT};
+
+pub struct JsonSchema {
+    document: Json,
+    graph: Graph,
+}
+
+impl Dialect for JsonSchema {
+    fn parse(text: &str, imports: &[Import<'_>]) -> Result<Self, InvalidSchema> {
+        let (document, graph) = parse::parse(text, imports).map_err(InvalidSchema)?;
+        Ok(Self { document, graph })
+    }
+
+    fn canonical_text(&self) -> String {
+        self.document.to_string()
+    }
+
+    fn normalized_text(&self) -> String {
+        self.document.sorted().to_string()
+    }
+
+    fn record_name(&self, _: &[u8]) -> Option<String> {
+        self.document.get("title")?.as_str().map(str::to_owned)
+    }
+
+    fn problems_reading(&self, writer: &Self) -> Vec<Incompatibility> {
+        compare::problems(&self.graph, &writer.graph)
+    }
+
+    fn validate(&self, payload: &[u8]) -> Result<(), InvalidPayload> {
+        validate::validate(&self.graph, &read(payload)?, payload.len())
+    }
+
+    /// Also shows JSON that breaks the schema, as most serializers write it without a check.
+    fn decode(&self, payload: &[u8]) -> Result<String, InvalidPayload> {
+        let mut value = read(payload)?;
+        arrange(&self.graph, vec![ROOT], &mut value);
+        Ok(value.to_string())
+    }
+
+    fn encode(&self, json: &str) -> Result<Vec<u8>, InvalidPayload> {
+        let value = read(json.as_bytes())?;
+        validate::validate(&self.graph, &value, json.len())?;
+        Ok(value.to_string().into_bytes())
+    }
+}
+
+fn read(payload: &[u8]) -> Result<Json, InvalidPayload> {
+    let text = str::from_utf8(payload).map_err(|error| InvalidPayload(format!("the value is not UTF-8: {error}")))?;
+    Json::parse(text, MAX_PAYLOAD_DEPTH)
+        .map_err(|error| InvalidPayload(format!("the value cannot be read as JSON: {error}")))
+}
+
+/// Puts the properties that the schemas declare first, in their order. The others keep theirs.
+fn arrange(graph: &Graph, mut schemas: Vec<Id>, value: &mut Json) {
+    /// How many schemas have a say in the order of one object.
+    const MAX_SCHEMAS: usize = 16;
+
+    if schemas.is_empty() || !matches!(value, Json::Array(_) | Json::Object(_)) {
+        return;
+    }
+    let mut nodes = Vec::new();
+    let mut seen = BTreeSet::new();
+    schemas.reverse();
+    while let Some(id) = schemas.pop().filter(|_| nodes.len() < MAX_SCHEMAS) {
+        if seen.insert(id) {
+            let node = &graph[id];
+            let start = schemas.len();
+            schemas.extend(node.conjuncts().chain(node.any_of.iter().chain(&node.one_of).copied()).take(MAX_SCHEMAS));
+            schemas[start..].reverse();
+            nodes.push(node);
+        }
+    }
+    match value {
+        Json::Object(members) => {
+            members.sort_by_cached_key(|(name, _)| {
+                let mut declared = nodes.iter().enumerate();
+                let place = declared.find_map(|(index, node)| Some((index, node.properties.get(name)?.position)));
+                place.unwrap_or((MAX_SCHEMAS, 0))
+            });
+            for (name, member) in members {
+                let inner = nodes.iter().filter_map(|node| node.declared(name).or(node.additional_properties));
+                arrange(graph, inner.collect(), member);
+            }
+        }
+        Json::Array(items) => {
+            for (index, item) in items.iter_mut().enumerate() {
+                arrange(graph, nodes.iter().filter_map(|node| node.item(index)).collect(), item);
+            }
+        }
+        _ => {}
+    }
+}
+
+/// Shortens a name or value for a message.
+fn clip(text: &str) -> String {
+    match text.char_indices().nth(100) {
+        Some((end, _)) => format!("{}…", &text[..end]),
+        None => text.to_owned(),
+    }
+}
+
+/// Joins two parts of a path such as `lines[0].price`. Either may be empty.
+fn join_path(outer: &str, inner: &str) -> String {
+    let dot = if outer.is_empty() || inner.is_empty() || inner.starts_with('[') { "" } else { "." };
+    format!("{outer}{dot}{inner}")
+}

@@ -1,0 +1,197 @@
+//! `$id`, anchors and references. A URI is only a name: it leads to a part of the schema or of an
+//! import, or nowhere.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::{Draft, Parser};
+use crate::json::clip;
+use crate::json::model::Id;
+use crate::ordered::Json;
+
+const MAX_URI_BYTES: usize = 2048;
+
+/// A document, or a subschema with an `$id`.
+pub(super) struct Resource<'a> {
+    pub draft: Draft,
+    root: &'a Json,
+    uri: String,
+    /// The resource that is the whole document.
+    document: usize,
+    anchors: BTreeMap<&'a str, Id>,
+    /// `$recursiveAnchor` has the name "".
+    dynamic_anchors: BTreeSet<&'a str>,
+}
+
+pub(super) struct Reference<'a> {
+    pub from: Id,
+    pub resource: usize,
+    pub text: &'a str,
+    pub dynamic: bool,
+}
+
+impl<'a> Parser<'a> {
+    /// A name counts as it is written, and relative to the schema's `$id`.
+    pub(super) fn name_next_resource(&mut self, name: &str) -> Result<(), String> {
+        let name = name.trim_end_matches('#');
+        for uri in [join("", name)?, join(&self.resources[0].uri, name)?] {
+            self.count_copy(uri.len())?;
+            self.imports.insert(uri, self.resources.len());
+        }
+        Ok(())
+    }
+
+    pub(super) fn read_document(&mut self, name: &str, root: &'a Json) -> Result<Id, String> {
+        self.location = vec![format!("{}#", clip(name))];
+        let draft = Draft::declared_in(root).unwrap_or(Draft::Unnamed);
+        let uri = join(&join("", name)?, split(id_of(root, draft)).0)?;
+        let resource = self.add_resource(root, uri, draft, self.resources.len())?;
+        let id = self.read_schema(root, resource)?;
+        self.location.clear();
+        Ok(id)
+    }
+
+    fn add_resource(&mut self, root: &'a Json, uri: String, draft: Draft, document: usize) -> Result<usize, String> {
+        self.count_copy(uri.len())?;
+        let index = self.resources.len();
+        self.ids.entry(uri.clone()).or_default().entry(document).or_insert(index);
+        let (anchors, dynamic_anchors) = Default::default();
+        self.resources.push(Resource { draft, root, uri, document, anchors, dynamic_anchors });
+        Ok(index)
+    }
+
+    /// Registers the names of a subschema, and returns the resource that it belongs to.
+    pub(super) fn identify(&mut self, schema: &'a Json, id: Id, mut resource: usize) -> Result<usize, String> {
+        let outer = &self.resources[resource];
+        let ignored = outer.draft <= Draft::V7 && schema.get("$ref").is_some();
+        let (uri, fragment) = split(if ignored { "" } else { id_of(schema, outer.draft) });
+        if !uri.is_empty() && !std::ptr::eq(schema, outer.root) {
+            let draft = Draft::declared_in(schema).unwrap_or(outer.draft);
+            resource = self.add_resource(schema, join(&outer.uri, uri)?, draft, outer.document)?;
+        }
+        let own = &mut self.resources[resource];
+        let recursive = std::ptr::eq(schema, own.root) && schema.get("$recursiveAnchor") == Some(&Json::Bool(true));
+        let dynamic = schema.get("$dynamicAnchor").and_then(Json::as_str).or(recursive.then_some(""));
+        let plain = schema.get("$anchor").and_then(Json::as_str);
+        for name in [Some(fragment).filter(|name| !name.is_empty()), plain, dynamic].into_iter().flatten() {
+            own.anchors.entry(name).or_insert(id);
+        }
+        if let Some(name) = dynamic.filter(|name| own.dynamic_anchors.insert(name)) {
+            *self.dynamic_anchors.entry(name).or_default() += 1;
+        }
+        Ok(resource)
+    }
+
+    pub(super) fn resolve(&mut self, reference: &Reference<'a>) -> Result<(), String> {
+        let (uri, fragment) = split(reference.text);
+        let text = clip(reference.text);
+        let mut resource = self.find_resource(reference.resource, uri)?.ok_or_else(|| {
+            format!("the schema refers to {text}, which is not among its references; no URL or file is ever fetched")
+        })?;
+        let fragment = percent_decode(fragment);
+        let has_dynamic = |resource: usize| self.resources[resource].dynamic_anchors.contains(fragment.as_str());
+        if reference.dynamic && has_dynamic(resource) {
+            // The outermost anchor wins, and all evaluation starts in the first resource.
+            if has_dynamic(0) {
+                resource = 0;
+            } else if self.dynamic_anchors.get(fragment.as_str()).is_some_and(|count| *count > 1) {
+                return Err(format!(
+                    "the dynamic reference {text} has several possible targets; put its anchor into the top schema"
+                ));
+            }
+        }
+        let missing = || format!("the schema refers to {text}, which does not exist");
+        let target = if fragment.is_empty() || fragment.starts_with('/') {
+            let schema = self.follow(self.resources[resource].root, &fragment).ok_or_else(missing)?;
+            self.read_at(&text, schema, resource)?
+        } else {
+            *self.resources[resource].anchors.get(fragment.as_str()).ok_or_else(missing)?
+        };
+        self.graph[reference.from].refs.push(target);
+        self.reference_texts.insert(reference.from, reference.text);
+        Ok(())
+    }
+
+    fn find_resource(&self, from: usize, uri: &str) -> Result<Option<usize>, String> {
+        if uri.is_empty() {
+            return Ok(Some(from));
+        }
+        let from = &self.resources[from];
+        let (absolute, as_written) = (join(&from.uri, uri)?, join("", uri)?);
+        let by_id = self.ids.get(&absolute);
+        let found = by_id
+            .and_then(|documents| documents.get(&from.document))
+            .or_else(|| self.imports.get(&absolute))
+            .or_else(|| self.imports.get(&as_written))
+            .or_else(|| by_id?.values().next());
+        Ok(found.copied())
+    }
+
+    fn follow(&mut self, root: &'a Json, pointer: &str) -> Option<&'a Json> {
+        pointer.split('/').skip(1).try_fold(root, |value, token| match value {
+            Json::Object(members) => {
+                let index = || members.iter().map(|(key, member)| (key.as_str(), member)).collect();
+                let keys = self.keys.entry(value).or_insert_with(index);
+                keys.get(token.replace("~1", "/").replace("~0", "~").as_str()).copied()
+            }
+            Json::Array(items) => items.get(token.parse::<usize>().ok()?),
+            _ => None,
+        })
+    }
+}
+
+fn id_of(schema: &Json, draft: Draft) -> &str {
+    schema.get(if draft == Draft::V4 { "id" } else { "$id" }).and_then(Json::as_str).unwrap_or_default()
+}
+
+/// The parts before and after `#`.
+fn split(uri: &str) -> (&str, &str) {
+    uri.split_once('#').unwrap_or((uri, ""))
+}
+
+/// The scheme with the host, and the path. The first is empty in a relative URI.
+fn split_origin(uri: &str) -> (&str, &str) {
+    let Some(colon) = uri.find([':', '/']).filter(|at| uri[*at..].starts_with(':')) else { return ("", uri) };
+    match uri[colon..].strip_prefix("://") {
+        Some(rest) => uri.split_at(rest.find('/').map_or(uri.len(), |host| colon + 3 + host)),
+        None => uri.split_at(colon + 1),
+    }
+}
+
+/// Resolves a URI as in RFC 3986, section 5.2, but `base` may be relative too.
+fn join(base: &str, uri: &str) -> Result<String, String> {
+    if base.len() + uri.len() > MAX_URI_BYTES {
+        return Err(format!("the name {} is longer than {MAX_URI_BYTES} bytes", clip(&format!("{base}{uri}"))));
+    }
+    let (origin, base_path) = split_origin(base);
+    let whole = match base_path.rfind('/') {
+        _ if uri.is_empty() => return Ok(base.to_owned()),
+        _ if !split_origin(uri).0.is_empty() => uri.to_owned(),
+        _ if uri.starts_with("//") => format!("{}{uri}", origin.split("//").next().unwrap_or_default()),
+        _ if uri.starts_with('/') => format!("{origin}{uri}"),
+        Some(slash) => format!("{origin}{}{uri}", &base_path[..=slash]),
+        None if origin.contains("//") => format!("{origin}/{uri}"),
+        None => format!("{origin}{uri}"),
+    };
+    let (origin, path) = split_origin(&whole);
+    let mut segments = Vec::new();
+    for segment in path.split('/') {
+        match (segment, segments.last()) {
+            (".", _) | ("..", Some(&"")) => {}
+            ("..", Some(last)) if *last != ".." => drop(segments.pop()),
+            _ => segments.push(segment),
+        }
+    }
+    Ok(format!("{origin}{}", segments.join("/")))
+}
+
+fn percent_decode(text: &str) -> String {
+    let mut pieces = text.split('%');
+    let mut bytes = Vec::from(pieces.next().unwrap_or_default());
+    for piece in pieces {
+        match piece.get(..2).and_then(|hex| u8::from_str_radix(hex, 16).ok()) {
+            Some(byte) => bytes.extend([byte].into_iter().chain(piece.bytes().skip(2))),
+            None => bytes.extend([b'%'].into_iter().chain(piece.bytes())),
+        }
+    }
+    String::from_utf8_lossy(&bytes).into_owned()
+}

@@ -1,0 +1,17 @@
+//! Schemas in Avro, Protobuf and JSON Schema, and the registry that keeps them. Nothing here does I/O.
+//!
+//! Read `format` first: it says what each of the three formats can do. `registry` builds on it.
+
+pub mod avro;
+mod format;
+pub mod json;
+mod ordered;
+pub mod protobuf;
+pub mod registry;
+mod schema;
+
+pub use format::{
+    Dialect, Import, Incompatibility, InvalidPayload, InvalidSchema, MAX_PAYLOAD_DEPTH, MAX_SCHEMA_BYTES,
+    MAX_SCHEMA_DEPTH,
+};
+pub use schema::{Format, Schema};

@@ -1,0 +1,107 @@
+//! Protobuf: proto2 and proto3, as text or as a `FileDescriptorProto` in base64.
+//!
+//! `source` reads one file; `scan` and `check` refuse what would overwhelm the libraries. `link`
+//! joins the file with its imports, and `print` writes it again. `types` is the model on which
+//! `compatibility` and the codec (`validate`, `decode`, `encode`) work. The codec is our own
+//! because that of `prost-reflect` orders maps at random and follows `Any` to any depth.
+
+mod builtin;
+mod check;
+mod compatibility;
+mod decode;
+mod encode;
+mod link;
+mod names;
+mod options;
+mod print;
+mod scan;
+mod source;
+mod types;
+mod validate;
+mod wire;
+
+use base64::Engine;
+use base64::prelude::BASE64_STANDARD;
+use prost::Message as _;
+
+use self::link::Linked;
+use self::print::Style;
+use self::types::Types;
+use crate::format::{Dialect, Import, Incompatibility, InvalidPayload, InvalidSchema};
+
+pub struct ProtobufSchema {
+    linked: Box<Linked>,
+    types: Types,
+    descriptor: Vec<u8>,
+}
+
+impl ProtobufSchema {
+    /// The `FileDescriptorProto` in base64, which a registry answers to `format=serialized`.
+    pub fn serialized(&self) -> String {
+        BASE64_STANDARD.encode(&self.descriptor)
+    }
+
+    /// Like [`Dialect::encode`], for any message of the file. The name may leave out the package.
+    pub fn encode_message(&self, name: &str, json: &str) -> Result<Vec<u8>, InvalidPayload> {
+        let indexes = self.types.indexes_of(name);
+        let indexes = indexes.ok_or_else(|| InvalidPayload(format!("the schema has no message {}", brief(name))))?;
+        encode::payload(&self.types, &indexes, json)
+    }
+
+    fn link(text: &str, imports: &[Import<'_>]) -> Result<Self, String> {
+        let (linked, types) = link::link(text, imports)?;
+        let options = |path: &[i32]| linked.options.get(path).map(|options| options.encoded.clone());
+        let descriptor = source::with_options(&linked.file.encode_to_vec(), options)?;
+        Ok(Self { linked: Box::new(linked), types, descriptor })
+    }
+}
+
+impl Dialect for ProtobufSchema {
+    fn parse(text: &str, imports: &[Import<'_>]) -> Result<Self, InvalidSchema> {
+        let schema = Self::link(text, imports).map_err(InvalidSchema)?;
+        if !source::is_base64(text) {
+            return Ok(schema);
+        }
+        // A registry stores the text, and a descriptor can say things that are not allowed there.
+        Self::link(&schema.canonical_text(), imports)
+            .map_err(|why| InvalidSchema(format!("the descriptor is not valid when printed as text: {why}")))
+    }
+
+    fn canonical_text(&self) -> String {
+        print::file(&self.linked, Style::Canonical)
+    }
+
+    fn normalized_text(&self) -> String {
+        print::file(&self.linked, Style::Normalized)
+    }
+
+    fn record_name(&self, payload: &[u8]) -> Option<String> {
+        validate::split_payload(&self.types, payload).ok().map(|(message, _)| message.full_name.clone())
+    }
+
+    fn problems_reading(&self, writer: &Self) -> Vec<Incompatibility> {
+        compatibility::problems(&self.types, &writer.types)
+    }
+
+    fn validate(&self, payload: &[u8]) -> Result<(), InvalidPayload> {
+        let (message, body) = validate::split_payload(&self.types, payload)?;
+        validate::message(&self.types, message, body, 1).map_err(|fault| fault.in_payload(message))
+    }
+
+    fn decode(&self, payload: &[u8]) -> Result<String, InvalidPayload> {
+        let (message, body) = validate::split_payload(&self.types, payload)?;
+        decode::json(&self.types, message, body).map_err(|fault| fault.in_payload(message))
+    }
+
+    fn encode(&self, json: &str) -> Result<Vec<u8>, InvalidPayload> {
+        encode::payload(&self.types, &[0], json)
+    }
+}
+
+/// Shortens a caller's text for an error message.
+fn brief(text: &str) -> String {
+    match text.char_indices().nth(300) {
+        Some((end, _)) => format!("{}…", &text[..end]),
+        None => text.to_owned(),
+    }
+}

@@ -1,0 +1,94 @@
+//! Confluent's REST API, from a request's method, path, query and body to a status and a body.
+//!
+//! A driver calls [`Request::parse`]. It gives a request that [writes](Request::writes) to
+//! [`decide`] on the leader, one at a time, and any other to [`answer`] on any broker.
+
+mod body;
+mod change;
+mod read;
+mod register;
+mod request;
+mod response;
+mod route;
+mod url;
+
+pub use request::{Request, Right};
+pub use response::Response;
+
+use self::request::Operation;
+use self::response::{Refusal, Reply};
+use super::{Record, Registry, Subject};
+
+/// The media type of every response.
+pub const CONTENT_TYPE: &str = "application/vnd.schemaregistry.v1+json";
+
+/// A client that sends this header with `true` is given [`Request::with_extended_fields`].
+pub const EXTENDED_FIELDS_HEADER: &str = "confluent-accept-unknown-properties";
+
+/// Twice the largest schema, which has to be escaped in JSON.
+pub const MAX_BODY_BYTES: usize = 2 * crate::MAX_SCHEMA_BYTES;
+
+/// Says whether the caller has a right on a subject, or with `None` on the registry as a whole.
+/// A subject without [`Right::Read`] is hidden: no answer names it or serves its schemas.
+pub type Allowed<'a> = &'a dyn Fn(Right, Option<&str>) -> bool;
+
+/// The records go into `_schemas` as one batch. The response is sent when they are committed.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Decision {
+    pub records: Vec<Record>,
+    pub response: Response,
+}
+
+/// Answers a request that only reads.
+pub fn answer(registry: &Registry, request: &Request, allowed: Allowed<'_>) -> Response {
+    if request.writes() {
+        return Response::error(500, 50001, "A request that writes must be decided by the leader");
+    }
+    decide(registry, request, allowed).response
+}
+
+/// `registry` must have replayed all of `_schemas`. A request that only reads gives no records.
+pub fn decide(registry: &Registry, request: &Request, allowed: Allowed<'_>) -> Decision {
+    let mut records = Vec::new();
+    let reply = Call::authorize(registry, request, allowed).and_then(|call| match &request.operation {
+        Operation::Read(read) => call.read(read),
+        Operation::Change(change) => call.change(change, &mut records),
+    });
+    match reply {
+        Ok(response) => Decision { records, response },
+        Err(refusal) => Decision { records: Vec::new(), response: refusal.into() },
+    }
+}
+
+/// A request whose caller has the right to make it.
+struct Call<'a> {
+    registry: &'a Registry,
+    allowed: Allowed<'a>,
+    /// The request's subject or context, with an alias replaced.
+    subject: Subject,
+    extended: bool,
+}
+
+impl<'a> Call<'a> {
+    /// An alias gives no rights: the caller needs them on both names.
+    fn authorize(registry: &'a Registry, request: &Request, allowed: Allowed<'a>) -> Result<Self, Refusal> {
+        let mut subject = request.subject.clone();
+        if let Some((right, name)) = request.right() {
+            if matches!(right, Right::Read | Right::Write | Right::Delete) {
+                subject = registry.follow_alias(&subject);
+            }
+            if !allowed(right, name) || (subject != request.subject && !allowed(right, Some(subject.as_str()))) {
+                return Err(Refusal::Denied(right, request.subject.clone()));
+            }
+        }
+        Ok(Self { registry, allowed, subject, extended: request.extended })
+    }
+
+    fn may_see(&self, subject: &Subject) -> bool {
+        (self.allowed)(Right::Read, Some(subject.as_str()))
+    }
+}
+
+fn ok(body: impl Into<serde_json::Value>) -> Reply {
+    Ok(Response { status: 200, body: body.into().to_string() })
+}

@@ -1,0 +1,299 @@
+//! The requests that bring a schema: registering, looking up, and testing compatibility.
+
+use std::cell::OnceCell;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use serde_json::{Value, json};
+
+use super::body::{Submission, check_name};
+use super::request::{Filter, View};
+use super::response::{Refusal, Reply};
+use super::{Call, ok};
+use crate::registry::content::{Fingerprint, md5_of};
+use crate::registry::contract::Contract;
+use crate::registry::parsing::parse;
+use crate::registry::record::Key;
+use crate::registry::settings::Mode;
+use crate::registry::{Content, Guid, Object, Record, Reference, Version, object};
+use crate::{Format, MAX_SCHEMA_BYTES, Schema};
+
+/// How many of a subject's newest versions, and how much of their text, are searched for another
+/// spelling of a schema. Each has to be parsed once.
+const MAX_RESPELLED_VERSIONS: usize = 100;
+const MAX_RESPELLED_BYTES: usize = 2 * MAX_SCHEMA_BYTES;
+
+const MAX_MESSAGES: usize = 20;
+
+/// A submitted schema that is valid.
+struct Candidate {
+    schema: Schema,
+    normalize: bool,
+    normalized: OnceCell<Guid>,
+    /// With the metadata and rules as they were sent.
+    sent: Arc<Content>,
+    /// With those that it inherits from the latest version and from the settings.
+    complete: Arc<Content>,
+}
+
+impl<'a> Call<'a> {
+    pub(super) fn register(&self, submission: &Submission, records: &mut Vec<Record>) -> Reply {
+        let Self { registry, subject, .. } = self;
+        let importing = registry.mode(subject) == Mode::Import && submission.id.is_some();
+        let as_asked = |version: &Version| {
+            !version.deleted
+                && submission.id.is_none_or(|id| id == version.id)
+                && submission.number.is_none_or(|number| number == version.number)
+        };
+        let candidate = match self.candidate(submission, importing) {
+            Ok(candidate) => candidate,
+            Err(refusal) => return self.registered(self.verbatim(submission, &as_asked).ok_or(refusal)?),
+        };
+        if let Some(existing) = self.existing(&candidate, &as_asked) {
+            return self.registered(existing);
+        }
+        self.require_writable()?;
+        check_name(subject)?;
+        let version = match submission.id {
+            Some(id) if importing => self.imported(id, submission.number, candidate.sent)?,
+            Some(_) => return Err(self.not_permitted("is not in IMPORT mode, so the registry chooses the id")),
+            None => self.next_version(submission.number, candidate)?,
+        };
+        let context = subject.context();
+        if !subject.in_default_context() && !registry.contexts.contains(&context) {
+            let value = object([("tenant", "default".into()), ("context", subject.context_name().into())]);
+            records.push(Key::Context(context).with(value));
+        }
+        records.push(version.to_record());
+        self.registered(&version)
+    }
+
+    fn registered(&self, version: &Version) -> Reply {
+        if self.extended { self.show_version(version, View::default()) } else { ok(json!({"id": version.id})) }
+    }
+
+    fn next_version(&self, asked: Option<i32>, candidate: Candidate) -> Result<Version, Refusal> {
+        let Self { registry, subject, .. } = self;
+        if registry.mode(subject) == Mode::Import {
+            return Err(self.not_permitted("is in IMPORT mode, so a schema must come with its id"));
+        }
+        let number = self.next_number()?;
+        if let Some(asked) = asked.filter(|&asked| asked != number) {
+            return Err(Refusal::InvalidSchema(format!("it is to be version {asked}, but the next one is {number}")));
+        }
+        for reference in &candidate.complete.references {
+            if self.target(reference)?.deleted {
+                return Err(Refusal::InvalidSchema(format!("the reference \"{}\" is soft-deleted", reference.name)));
+            }
+        }
+        candidate.complete.contract.check().map_err(Refusal::InvalidSchema)?;
+        let messages = self.violations(&candidate, self.comparable(&candidate))?;
+        if !messages.is_empty() {
+            let level = registry.level(subject).name();
+            return Err(Refusal::Incompatible(subject.clone(), format!("{level} forbids {}", messages.join("; "))));
+        }
+        let content = candidate.complete;
+        let twin = registry.with_hash(content.digest, Some(&subject.context())).find(|it| it.content == content);
+        let (id, content) = match twin {
+            Some(twin) => (Some(twin.id), twin.content.clone()),
+            None => (registry.highest_id(subject).checked_add(1), content),
+        };
+        let id = id.ok_or_else(|| self.not_permitted("lies in a context that has used up its ids"))?;
+        Ok(Version { subject: subject.clone(), number, id, deleted: false, content, unknown: Object::new() })
+    }
+
+    /// An import never changes what an id or a version stands for.
+    fn imported(&self, id: i32, number: Option<i32>, mut content: Arc<Content>) -> Result<Version, Refusal> {
+        let Self { registry, subject, .. } = self;
+        if let Some(holder) = registry.with_id(id, Some(&subject.context())).next() {
+            if holder.content != content {
+                return Err(Refusal::NotPermitted(format!("The id {id} belongs to another schema")));
+            }
+            content = holder.content.clone();
+        }
+        let number = number.map_or_else(|| self.next_number(), Ok)?;
+        if registry.version(subject, number).is_some_and(|present| present.id != id) {
+            return Err(self.not_permitted(&format!("has another schema as version {number}: delete it permanently")));
+        }
+        Ok(Version { subject: subject.clone(), number, id, deleted: false, content, unknown: Object::new() })
+    }
+
+    fn next_number(&self) -> Result<i32, Refusal> {
+        let highest = self.registry.versions(&self.subject).next_back().map_or(0, |version| version.number);
+        highest.checked_add(1).ok_or_else(|| self.not_permitted("has used up its version numbers"))
+    }
+
+    pub(super) fn look_up(&self, submission: &Submission, filter: Filter) -> Result<&'a Version, Refusal> {
+        self.require_subject(filter)?;
+        let passes = |version: &Version| filter.passes(version.deleted);
+        let candidate = match self.candidate(submission, false) {
+            Ok(candidate) => candidate,
+            Err(refusal) => return self.verbatim(submission, &passes).ok_or(refusal),
+        };
+        (self.existing(&candidate, &|version| passes(version) && !version.deleted))
+            .or_else(|| self.existing(&candidate, &|version| passes(version) && version.deleted))
+            .ok_or(Refusal::NoSchema)
+    }
+
+    /// Without a `number` the level says which versions count, as for a registration.
+    pub(super) fn test_compatibility(
+        &self,
+        submission: &Submission,
+        number: Option<i32>,
+    ) -> Result<Vec<String>, Refusal> {
+        let version = number.and_then(|number| self.registry.version(&self.subject, number)).filter(|it| !it.deleted);
+        if let (Some(number @ 1..), None) = (number, version) {
+            return Err(Refusal::NoVersion(number));
+        }
+        let candidate = self.candidate(submission, false)?;
+        match number {
+            Some(_) => self.violations(&candidate, version.into_iter()),
+            None => self.violations(&candidate, self.comparable(&candidate)),
+        }
+    }
+
+    fn candidate(&self, submission: &Submission, importing: bool) -> Result<Candidate, Refusal> {
+        let Self { registry, subject, .. } = self;
+        let latest = registry.latest(subject).map(|version| &*version.content);
+        let (format, text, references) = if submission.text.is_empty() {
+            let latest = latest.filter(|_| self.may_see(subject)).ok_or(Refusal::EmptySchema)?;
+            (latest.format().ok_or(Refusal::EmptySchema)?, &latest.text, &latest.references)
+        } else {
+            (submission.format, &submission.text, &submission.references)
+        };
+        let hidden = || Refusal::InvalidSchema("it depends on a schema that you may not read".into());
+        let pin = |reference: &Reference| match self.target(reference) {
+            Ok(target) => Ok(Reference { version: target.number, ..reference.clone() }),
+            Err(_) if submission.text.is_empty() => Err(hidden()),
+            Err(refusal) => Err(refusal),
+        };
+        let mut references = references.iter().map(pin).collect::<Result<Vec<_>, _>>()?;
+        let normalize =
+            submission.normalize || (!importing && registry.setting(subject, "normalize") == Some(&json!(true)));
+        if normalize {
+            references.sort();
+            references.dedup();
+        }
+        let imports = registry.imports(subject, &references)?;
+        if !imports.iter().all(|(_, import)| self.may_see(&import.subject)) {
+            return Err(hidden());
+        }
+        let schema = parse(format, text, &imports)?;
+        let text = match (normalize, importing && !is_base64(text)) {
+            (true, _) => schema.normalized_text(),
+            // The GUID depends on every byte.
+            (false, true) => text.clone(),
+            (false, false) => schema.canonical_text(),
+        };
+        if text.len() + imports.iter().map(|(_, import)| import.content.text.len()).sum::<usize>() > MAX_SCHEMA_BYTES {
+            return Err(Refusal::InvalidSchema(format!("as it would be stored, it has over {MAX_SCHEMA_BYTES} bytes")));
+        }
+        let content =
+            |contract| Arc::new(Content::new(format.name().into(), text.clone(), references.clone(), contract));
+        let sent = content(submission.contract.clone());
+        let inherited = sent.contract.or(latest.map_or(&Contract::default(), |latest| &latest.contract));
+        let contract = if importing { sent.contract.clone() } else { registry.complete_contract(subject, inherited) };
+        let complete = if contract == sent.contract { sent.clone() } else { content(contract) };
+        Ok(Candidate { schema, normalize, normalized: OnceCell::new(), sent, complete })
+    }
+
+    /// A hidden subject gets the same refusal as a missing one.
+    fn target(&self, reference: &Reference) -> Result<&'a Version, Refusal> {
+        let Reference { name, subject, version } = reference;
+        let target = self.registry.version(&self.subject.resolve(subject), *version);
+        target.filter(|target| self.may_see(&target.subject)).ok_or_else(|| {
+            Refusal::InvalidSchema(format!(
+                "the reference \"{name}\" names version {version} of subject '{subject}', which was not found"
+            ))
+        })
+    }
+
+    /// The newest version of the subject that is the same as the candidate.
+    fn existing(&self, candidate: &Candidate, counts: &dyn Fn(&Version) -> bool) -> Option<&'a Version> {
+        let Self { registry, subject, .. } = self;
+        self.exactly(&candidate.complete, counts).or_else(|| self.exactly(&candidate.sent, counts)).or_else(|| {
+            let mut bytes = 0;
+            (registry.versions(subject).rev().filter(|version| counts(version)).take(MAX_RESPELLED_VERSIONS))
+                .take_while(|version| {
+                    bytes += version.content.text.len();
+                    bytes <= MAX_RESPELLED_BYTES
+                })
+                .find(|version| self.is_respelling(candidate, version))
+        })
+    }
+
+    fn exactly(&self, content: &Content, counts: &dyn Fn(&Version) -> bool) -> Option<&'a Version> {
+        let alike = self.registry.with_hash(content.digest, Some(&self.subject));
+        alike.filter(|version| counts(version) && *version.content == *content).last()
+    }
+
+    /// Finds a schema that another registry accepted and that this one cannot parse.
+    fn verbatim(&self, submission: &Submission, counts: &dyn Fn(&Version) -> bool) -> Option<&'a Version> {
+        let Submission { format, text, references, contract, .. } = submission.clone();
+        let visible = references.iter().all(|reference| self.target(reference).is_ok());
+        self.exactly(&Content::new(format.name().into(), text, references, contract), counts).filter(|_| visible)
+    }
+
+    /// Registries print a schema in different ways, and Karapace sorts the keys of JSON. A client
+    /// must still find its schema after `_schemas` has moved here.
+    fn is_respelling(&self, candidate: &Candidate, version: &Version) -> bool {
+        let (stored, sent) = (&version.content, &candidate.sent);
+        let sorted = |content: &Content| content.references.iter().cloned().collect::<BTreeSet<_>>();
+        if stored.schema_type != sent.schema_type
+            || (stored.contract != sent.contract && stored.contract != candidate.complete.contract)
+            || sorted(stored) != sorted(sent)
+        {
+            return false;
+        }
+        let fingerprint = stored.fingerprint.get_or_init(|| {
+            let schema = self.registry.parse(version).ok()?;
+            let normalized = schema.normalized_text();
+            let has_sorted_keys = schema.format() == Format::Json && stored.text == normalized;
+            let respelled = has_sorted_keys || stored.text != schema.canonical_text();
+            Some(Fingerprint { normalized: md5_of(&normalized), respelled })
+        });
+        fingerprint.is_some_and(|Fingerprint { normalized, respelled }| {
+            (respelled || candidate.normalize)
+                && normalized == *candidate.normalized.get_or_init(|| md5_of(&candidate.schema.normalized_text()))
+        })
+    }
+
+    /// The live versions, newest first. `compatibilityGroup` names a property of the metadata, and
+    /// limits them to those that have the candidate's value in it.
+    fn comparable(&self, candidate: &Candidate) -> impl Iterator<Item = &'a Version> {
+        let group = self.registry.setting(&self.subject, "compatibilityGroup").and_then(Value::as_str);
+        let own = group.and_then(|group| Some((group, candidate.complete.contract.property(group)?)));
+        (self.registry.live_versions(&self.subject).rev())
+            .filter(move |it| own.is_none_or(|(group, value)| it.content.contract.property(group) == Some(value)))
+    }
+
+    /// The messages for the first of `earlier` that the candidate breaks.
+    fn violations(
+        &self,
+        candidate: &Candidate,
+        earlier: impl Iterator<Item = &'a Version>,
+    ) -> Result<Vec<String>, Refusal> {
+        let level = self.registry.level(&self.subject);
+        for version in earlier.take(level.reach()) {
+            let old = self.registry.parse(version).map_err(|reason| {
+                Refusal::InvalidSchema(format!(
+                    "it cannot be compared with version {}, which does not parse ({reason}). Delete that version, or \
+                     set the subject's level to NONE",
+                    version.number
+                ))
+            })?;
+            let violations = level.check(&candidate.schema, &[(version.number, &old)]);
+            if !violations.is_empty() {
+                let more =
+                    (violations.len() > MAX_MESSAGES).then(|| format!("and {} more", violations.len() - MAX_MESSAGES));
+                return Ok(violations.iter().take(MAX_MESSAGES).map(ToString::to_string).chain(more).collect());
+            }
+        }
+        Ok(Vec::new())
+    }
+}
+
+/// Protobuf can arrive as a descriptor in base64, but is always stored as text.
+fn is_base64(text: &str) -> bool {
+    text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"+/=\r\n".contains(&byte))
+}

@@ -1,0 +1,214 @@
+//! Requests, and what a driver has to know of each.
+
+use super::body::Submission;
+use crate::registry::settings::Mode;
+use crate::registry::{Guid, Object, Subject};
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Right {
+    Read,
+    Write,
+    Delete,
+    ReadSettings,
+    ChangeSettings,
+}
+
+#[derive(Debug, Clone)]
+pub struct Request {
+    /// The subject or context that it is about. For an id it only says where to look.
+    pub(super) subject: Subject,
+    pub(super) operation: Operation,
+    pub(super) extended: bool,
+}
+
+#[derive(Debug, Clone)]
+pub(super) enum Operation {
+    Read(Read),
+    Change(Change),
+}
+
+/// A version `number` of -1 is the latest.
+#[derive(Debug, Clone)]
+pub(super) enum Read {
+    /// A body that does not depend on the state.
+    Constant(serde_json::Value),
+    Contexts {
+        prefix: String,
+        page: Page,
+    },
+    Subjects {
+        all_contexts: bool,
+        filter: Filter,
+        page: Page,
+    },
+    Schemas {
+        all_contexts: bool,
+        latest_only: bool,
+        filter: Filter,
+        page: Page,
+    },
+    ById {
+        id: i32,
+        view: View,
+        with_max_id: bool,
+        with_subjects: bool,
+    },
+    SubjectsOfId {
+        id: i32,
+        filter: Filter,
+        page: Page,
+    },
+    VersionsOfId {
+        id: i32,
+        filter: Filter,
+        page: Page,
+    },
+    ByGuid {
+        guid: Guid,
+        view: View,
+    },
+    IdsOfGuid {
+        guid: Guid,
+    },
+    Versions {
+        filter: Filter,
+        page: Page,
+    },
+    Version {
+        number: i32,
+        filter: Filter,
+        view: View,
+    },
+    ReferencedBy {
+        number: i32,
+        page: Page,
+    },
+    LatestWith {
+        properties: Vec<(String, String)>,
+        filter: Filter,
+        view: View,
+    },
+    Lookup {
+        submission: Box<Submission>,
+        filter: Filter,
+        view: View,
+    },
+    Compatibility {
+        submission: Box<Submission>,
+        number: Option<i32>,
+        verbose: bool,
+    },
+    Config {
+        inherited: bool,
+    },
+    Mode {
+        inherited: bool,
+    },
+}
+
+#[derive(Debug, Clone)]
+pub(super) enum Change {
+    Register(Box<Submission>),
+    DeleteSubject {
+        permanent: bool,
+    },
+    DeleteVersion {
+        number: i32,
+        permanent: bool,
+    },
+    DeleteContext,
+    /// The fields as the record names them. Null removes one.
+    SetConfig(Object),
+    DeleteConfig,
+    SetMode {
+        mode: Mode,
+        force: bool,
+    },
+    DeleteMode,
+}
+
+/// Whether soft-deleted subjects and versions count.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Filter {
+    Live,
+    All,
+    Deleted,
+}
+
+impl Filter {
+    pub fn passes(self, deleted: bool) -> bool {
+        self == Self::All || deleted == (self == Self::Deleted)
+    }
+}
+
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Page {
+    pub offset: usize,
+    pub limit: usize,
+}
+
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct View {
+    /// The schema's text alone, with no JSON around it.
+    pub text_only: bool,
+    /// Protobuf as a `FileDescriptorProto` in base64.
+    pub serialized: bool,
+}
+
+impl Request {
+    /// Adds the fields that older clients fail on: `guid`, the `schemaType` of Avro, and all but
+    /// the id in the answer to a registration.
+    pub fn with_extended_fields(self, extended: bool) -> Self {
+        Self { extended, ..self }
+    }
+
+    /// Whether it is for [`decide`](super::decide) on the leader.
+    pub fn writes(&self) -> bool {
+        matches!(self.operation, Operation::Change(_))
+    }
+
+    /// Whether the state must first catch up with the leader. Other requests can be answered from
+    /// any state, unless [the response](super::Response::needs_fresh_state) says otherwise.
+    pub fn needs_fresh_state(&self) -> bool {
+        match &self.operation {
+            Operation::Read(Read::Constant(_) | Read::ByGuid { .. }) => false,
+            Operation::Read(Read::ById { with_max_id, with_subjects, .. }) => *with_max_id || *with_subjects,
+            Operation::Read(Read::Version { number, .. }) => *number == -1,
+            Operation::Read(Read::Lookup { submission, .. }) => !submission.references.is_empty(),
+            _ => true,
+        }
+    }
+
+    /// The right that it needs, on a subject or with `None` on the registry as a whole. `answer`
+    /// and `decide` check it. Lists and lookups by id need none, and leave out hidden subjects.
+    pub fn right(&self) -> Option<(Right, Option<&str>)> {
+        let right = match &self.operation {
+            Operation::Read(read) => match read {
+                Read::Constant(_)
+                | Read::Contexts { .. }
+                | Read::Subjects { .. }
+                | Read::Schemas { .. }
+                | Read::ById { .. }
+                | Read::SubjectsOfId { .. }
+                | Read::VersionsOfId { .. }
+                | Read::ByGuid { .. }
+                | Read::IdsOfGuid { .. } => return None,
+                Read::Versions { .. }
+                | Read::Version { .. }
+                | Read::ReferencedBy { .. }
+                | Read::LatestWith { .. }
+                | Read::Lookup { .. }
+                | Read::Compatibility { .. } => Right::Read,
+                Read::Config { .. } | Read::Mode { .. } => Right::ReadSettings,
+            },
+            Operation::Change(change) => match change {
+                Change::Register(_) => Right::Write,
+                Change::DeleteSubject { .. } | Change::DeleteVersion { .. } | Change::DeleteContext => Right::Delete,
+                Change::SetConfig(_) | Change::DeleteConfig | Change::SetMode { .. } | Change::DeleteMode => {
+                    Right::ChangeSettings
+                }
+            },
+        };
+        Some((right, (!self.subject.is_context()).then(|| self.subject.as_str())))
+    }
+}

@@ -1,0 +1,70 @@
+//! The path and the query of a request.
+
+use super::request::{Filter, Page, View};
+use super::response::Refusal;
+
+/// Splits before it decodes, because a subject may contain an encoded `/`.
+pub(super) fn segments(path: &str) -> Result<Vec<String>, Refusal> {
+    path.split('/').filter(|segment| !segment.is_empty()).map(decode).collect()
+}
+
+fn decode(text: &str) -> Result<String, Refusal> {
+    let invalid = || Refusal::BadRequest("The URL has a % that does not encode UTF-8".into());
+    let mut parts = text.split('%');
+    let mut bytes = parts.next().unwrap_or_default().as_bytes().to_vec();
+    for part in parts {
+        let (hex, rest) = part.split_at_checked(2).filter(|(hex, _)| !hex.starts_with('+')).ok_or_else(invalid)?;
+        bytes.push(u8::from_str_radix(hex, 16).map_err(|_| invalid())?);
+        bytes.extend(rest.as_bytes());
+    }
+    String::from_utf8(bytes).map_err(|_| invalid())
+}
+
+/// Parameters that a path does not know are ignored.
+pub(super) struct Query(Vec<(String, String)>);
+
+impl Query {
+    pub fn parse(query: &str) -> Result<Self, Refusal> {
+        let pair = |pair: &str| {
+            let (name, value) = pair.split_once('=').unwrap_or((pair, ""));
+            Ok((decode(name)?, decode(value)?))
+        };
+        query.replace('+', " ").split('&').map(pair).collect::<Result<_, _>>().map(Self)
+    }
+
+    pub fn all<'a>(&'a self, name: &'a str) -> impl Iterator<Item = &'a str> {
+        self.0.iter().filter(move |(found, _)| found == name).map(|(_, value)| value.as_str())
+    }
+
+    pub fn get<'a>(&'a self, name: &'a str) -> Option<&'a str> {
+        self.all(name).next()
+    }
+
+    /// Python's client writes `True`.
+    pub fn flag(&self, name: &str) -> bool {
+        self.get(name).is_some_and(|value| value.eq_ignore_ascii_case("true"))
+    }
+
+    /// Python's client writes `deleted_only`.
+    pub fn filter(&self) -> Filter {
+        match (self.flag("deletedOnly") || self.flag("deleted_only"), self.flag("deleted")) {
+            (true, _) => Filter::Deleted,
+            (false, true) => Filter::All,
+            (false, false) => Filter::Live,
+        }
+    }
+
+    /// A negative number means the same as none.
+    pub fn page(&self) -> Result<Page, Refusal> {
+        let number = |name: &str| match self.get(name).map(str::parse::<i64>) {
+            None => Ok(None),
+            Some(Ok(number)) => Ok(usize::try_from(number).ok()),
+            Some(Err(_)) => Err(Refusal::BadRequest(format!("The parameter {name} must be a whole number"))),
+        };
+        Ok(Page { offset: number("offset")?.unwrap_or(0), limit: number("limit")?.unwrap_or(usize::MAX) })
+    }
+
+    pub fn view(&self, text_only: bool) -> View {
+        View { text_only, serialized: self.get("format").is_some_and(|it| it.eq_ignore_ascii_case("serialized")) }
+    }
+}

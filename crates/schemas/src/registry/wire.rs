@@ -1,0 +1,164 @@
+//! How a record names the schema of its key or value, and under which subject that schema belongs.
+
+use std::borrow::Cow;
+use std::fmt;
+use std::sync::Arc;
+
+use super::{Guid, Registry, Subject, Version};
+use crate::{InvalidSchema, Schema};
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Part {
+    Key,
+    Value,
+}
+
+impl Part {
+    /// The header that can name this part's schema. If a record has several, the last one counts.
+    pub fn header(self) -> &'static str {
+        match self {
+            Self::Key => "__key_schema_id",
+            Self::Value => "__value_schema_id",
+        }
+    }
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum SchemaId {
+    /// Counts per context.
+    Id(i32),
+    Guid(Guid),
+}
+
+impl fmt::Display for SchemaId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Id(id) => id.fmt(f),
+            Self::Guid(guid) => guid.fmt(f),
+        }
+    }
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+pub enum Unframed {
+    #[error("it does not begin with byte 0 and a schema's id of 4 bytes, and no header names its schema")]
+    NoPrefix,
+    #[error("the header that names its schema holds neither byte 1 and a GUID, nor byte 0 and an id")]
+    BadHeader,
+}
+
+/// A key or value that names its schema.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Framed<'a> {
+    pub id: SchemaId,
+    /// Protobuf's message indexes follow the id, also where that is in a header.
+    rest_of_header: &'a [u8],
+    data: &'a [u8],
+}
+
+impl<'a> Framed<'a> {
+    /// `header` is the value of [`Part::header`], and wins over a prefix. Allocates nothing.
+    pub fn find(data: &'a [u8], header: Option<&'a [u8]>) -> Result<Self, Unframed> {
+        let id = |bytes: &'a [u8]| {
+            let (id, rest) = bytes.strip_prefix(&[0])?.split_first_chunk()?;
+            Some((SchemaId::Id(i32::from_be_bytes(*id)), rest))
+        };
+        let guid = |bytes: &'a [u8]| {
+            let (guid, rest) = bytes.strip_prefix(&[1])?.split_first_chunk()?;
+            Some((SchemaId::Guid(Guid(*guid)), rest))
+        };
+        match header {
+            None => id(data).map(|(id, data)| Self { id, rest_of_header: &[], data }).ok_or(Unframed::NoPrefix),
+            Some(header) => (guid(header).or_else(|| id(header)))
+                .map(|(id, rest_of_header)| Self { id, rest_of_header, data })
+                .ok_or(Unframed::BadHeader),
+        }
+    }
+
+    /// What the methods of [`Schema`] take.
+    pub fn payload(&self) -> Cow<'a, [u8]> {
+        if self.rest_of_header.is_empty() { self.data.into() } else { [self.rest_of_header, self.data].concat().into() }
+    }
+}
+
+/// Makes a key or value of what [`Schema::encode`] returns.
+pub fn frame(id: i32, payload: &[u8]) -> Vec<u8> {
+    [&[0][..], &id.to_be_bytes(), payload].concat()
+}
+
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum Strategy {
+    /// `orders-value`
+    #[default]
+    TopicName,
+    /// `shop.Order`
+    RecordName,
+    /// `orders-shop.Order`
+    TopicRecordName,
+}
+
+impl Strategy {
+    /// Takes the name of Confluent's class, with or without its package.
+    pub fn from_name(name: &str) -> Option<Self> {
+        let name = name.trim();
+        match name.strip_prefix("io.confluent.kafka.serializers.subject.").unwrap_or(name) {
+            "TopicNameStrategy" => Some(Self::TopicName),
+            "RecordNameStrategy" => Some(Self::RecordName),
+            "TopicRecordNameStrategy" => Some(Self::TopicRecordName),
+            _ => None,
+        }
+    }
+
+    /// `record_name` is called only by the strategies that need it. `None`: it returned none.
+    pub fn subject(self, topic: &str, part: Part, record_name: impl FnOnce() -> Option<String>) -> Option<Subject> {
+        Some(Subject::new(&match (self, part) {
+            (Self::TopicName, Part::Key) => format!("{topic}-key"),
+            (Self::TopicName, Part::Value) => format!("{topic}-value"),
+            (Self::RecordName, _) => record_name()?,
+            (Self::TopicRecordName, _) => format!("{topic}-{}", record_name()?),
+        }))
+    }
+}
+
+impl Registry {
+    /// `scope` is a subject, a context, or `None` for all contexts.
+    fn uses<'a>(&'a self, id: SchemaId, scope: Option<&Subject>) -> impl Iterator<Item = &'a Version> + use<'a> {
+        let (by_id, by_guid) = match id {
+            SchemaId::Id(id) => (Some(self.with_id(id, scope)), None),
+            SchemaId::Guid(guid) => (None, Some(self.with_hash(guid, scope).filter(move |it| it.content.guid == guid))),
+        };
+        by_id.into_iter().flatten().chain(by_guid.into_iter().flatten())
+    }
+
+    /// Whether the subject, or the one that it is an alias of, has a version with this schema.
+    /// Soft-deleted versions count, because consumers can still read them. It costs two searches
+    /// in a tree and takes no lock.
+    pub fn is_registered(&self, id: SchemaId, subject: &Subject) -> bool {
+        !subject.is_context() && self.uses(id, Some(&self.follow_alias(subject))).next().is_some()
+    }
+
+    /// Finds the schema that a record names, among the subjects that pass `may_see`.
+    ///
+    /// `near` is the subject that the record's topic suggests, or the default. An id is looked up
+    /// under that subject, then under its name in other contexts unless it names one, then in its
+    /// whole context.
+    pub fn find(&self, id: SchemaId, near: &Subject, may_see: impl Fn(&Subject) -> bool) -> Option<&Version> {
+        let visible = |version: &&Version| may_see(&version.subject);
+        if matches!(id, SchemaId::Guid(_)) {
+            return self.uses(id, None).find(visible);
+        }
+        let near = self.follow_alias(near);
+        let under_name_elsewhere = || {
+            let searches = near.in_default_context() && !near.is_context();
+            searches.then(|| self.uses(id, None).filter(|it| it.subject.name() == near.name()).find(visible))?
+        };
+        (self.uses(id, Some(&near)).find(visible))
+            .or_else(under_name_elsewhere)
+            .or_else(|| self.uses(id, Some(&near.context())).find(visible))
+    }
+
+    /// [`find`](Self::find) among all subjects, then [`parse`](Self::parse). `None`: not found.
+    pub fn parsed(&self, id: SchemaId, near: &Subject) -> Option<Result<Arc<Schema>, InvalidSchema>> {
+        self.find(id, near, |_| true).map(|version| self.parse(version))
+    }
+}

@@ -1,0 +1,88 @@
+use raftsman_schemas::Dialect;
+
+use super::{complaint, expand, schema};
+
+#[test]
+fn a_complaint_names_the_field() {
+    let nullable = "{'oneOf':[{'type':'null'},{'type':'object','properties':{'n':{'minimum':0}}}]}";
+    let varying = "{V2020,'anyOf':[{'properties':{'a':{'type':'null'}}},{}],'unevaluatedProperties':false}";
+    // A schema, a valid payload, an invalid one, and the complaint.
+    for (text, valid, invalid, expected) in [
+        ("{'type':'integer'}", "1.0", "1.5", "the value must be integer, not number"),
+        ("{'items':{'required':['id']}}", "[{'id':1}]", "[{'id':1},{}]", "the field [1].id is required and missing"),
+        ("{'additionalProperties':false}", "{}", "{'x':1}", "the field x is not allowed"),
+        (nullable, "null", "{'n':-1}", "the field n breaks minimum 0 with -1"),
+        ("{'maxLength':2}", "'äö'", "'abc'", "the value breaks maxLength 2 with 3"),
+        ("{'multipleOf':0.01}", "19.99", "19.991", "the value is not a multiple of 0.01"),
+        ("{'maximum':9007199254740992}", "9007199254740992", "9007199254740993", "breaks maximum"),
+        ("{V4,'maximum':5,'exclusiveMaximum':true}", "4.9", "5", "breaks exclusiveMaximum 5"),
+        ("{'enum':[10,'a']}", "1e1", "'b'", "none of the values"),
+        ("{'uniqueItems':true}", "[1,'1']", "[{'a':1},{'a':1.0}]", "the field [1] repeats an item"),
+        ("{'oneOf':[{'minimum':1},{'maximum':5}]}", "0", "3", "several branches"),
+        ("{'propertyNames':{'maxLength':1}}", "{'a':1}", "{'ab':1}", "the field ab has a name that"),
+        ("{V6,'contains':{'const':1}}", "[2,1]", "[2]", "too few items"),
+        (varying, "{'a':null}", "{'a':1}", "the field a is not allowed"),
+        ("{'format':'date'}", "'no date'", "{'a':1} x", "cannot be read as JSON"),
+        ("{}", "0", "", "cannot be read as JSON"),
+    ] {
+        let parsed = schema(text);
+        assert_eq!(complaint(&parsed, valid), "", "{text}");
+        let found = complaint(&parsed, invalid);
+        assert!(found.contains(expected), "{text}: {found}");
+    }
+    assert!(schema("{}").validate(b"\"\xff\"").unwrap_err().0.contains("not UTF-8"));
+}
+
+#[test]
+fn keywords_beside_a_reference_count_from_2019_on() {
+    let keywords = "'$ref':'#/$defs/a','maximum':1,'$defs':{'a':{}}";
+    assert_eq!(complaint(&schema(&format!("{{V6,{keywords}}}")), "2"), "");
+    assert_ne!(complaint(&schema(&format!("{{V2019,{keywords}}}")), "2"), "");
+}
+
+#[test]
+fn patterns_mean_what_they_mean_in_javascript() {
+    let quote = |text: &str| serde_json::Value::from(text).to_string();
+    for (pattern, matching, other) in [
+        (r"^\d{2,3}$", "123", "١٢"),
+        (r"^[\w-.]+$", "a-b.c", "ä"),
+        (r"^[[&&a-c-]+\/$", "[&b-/", "d/"),
+        (r"^a{,2}}$", "a{,2}}", "aa"),
+        (r"\bid\b", "äid", "aid"),
+        (r"^(?<year>\x41|\u00e4|\ud83d\ude00)+?$", "Aä😀", "B"),
+        (r"^\p{Lu}[^\s]\S.$", "Äbcd", "Äb d"),
+        (r"^[\p{Alnum}_]\P{XDigit}$", "1g", "1f"),
+        (r"^[^]\cJ|[]", "\n\n", "ab"),
+    ] {
+        let parsed = schema(&format!("{{'pattern':{}}}", quote(pattern)));
+        assert_eq!(complaint(&parsed, &quote(matching)), "", "{pattern}");
+        assert!(complaint(&parsed, &quote(other)).contains("does not match the pattern"), "{pattern}");
+    }
+    for pattern in ["^(?!a)", r"(a)\1", "(?i)a"] {
+        let parsed = schema(&format!("{{'not':{{'type':'string','pattern':{}}}}}", quote(pattern)));
+        assert_eq!(complaint(&parsed, "1"), "");
+        assert!(complaint(&parsed, "'b'").contains("cannot be checked"), "{pattern}");
+    }
+}
+
+#[test]
+fn decoding_gives_one_line_in_the_order_of_the_schema() {
+    let parsed = schema(
+        "{'properties':{'z':{'type':'number'},'list':{'items':{'$ref':'#/definitions/item'}}},
+          'definitions':{'item':{'allOf':[{'properties':{'y':{}}},{'properties':{'x':{}}}]}}}",
+    );
+    let decode = |payload: &str| parsed.decode(expand(payload).as_bytes());
+    assert_eq!(
+        decode("{'q':'\\u00e4', 'b':0,\n 'list':[{'x':1,'y':2}], 'z':12345678901234567890.10}").unwrap(),
+        expand("{'z':12345678901234567890.10,'list':[{'y':2,'x':1}],'q':'ä','b':0}")
+    );
+    assert_eq!(decode("{'z':null}").unwrap(), expand("{'z':null}"));
+    assert!(decode("{'z'").is_err());
+}
+
+#[test]
+fn encoding_checks_the_value() {
+    let parsed = schema("{'properties':{'a':{'type':'integer'}}}");
+    assert_eq!(parsed.encode("{ \"a\": 1 }").unwrap(), b"{\"a\":1}");
+    assert_eq!(parsed.encode("{\"a\":null}").unwrap_err().0, "the field a must be integer, not null");
+}

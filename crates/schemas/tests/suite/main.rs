@@ -1,0 +1,4 @@
+mod avro;
+mod json;
+mod protobuf;
+mod registry;
