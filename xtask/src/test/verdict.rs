@@ -46,10 +46,12 @@ pub fn judge(exit_code: Option<i32>, output: &str) -> Verdict {
     }
 }
 
-/// Whether a panic's message is that of the testkit's waits, or of an expired
-/// `tokio::time::timeout`.
+/// Whether a panic's message is that of the testkit's waits, of an expired `tokio::time::timeout`,
+/// or of a broker that has waited in vain for the active controller.
 fn is_timeout(message: &str) -> bool {
-    (message.starts_with("waited ") && message.contains(" in vain for ")) || message.ends_with(": Elapsed(())")
+    (message.starts_with("waited ") && message.contains(" in vain for "))
+        || message.ends_with(": Elapsed(())")
+        || message.contains(": the active controller did not answer")
 }
 
 #[cfg(test)]
@@ -64,7 +66,7 @@ mod tests {
 
     #[test]
     fn a_test_that_timed_out_may_be_repeated() {
-        for wait in [WAIT, "records come in time: Elapsed(())"] {
+        for wait in [WAIT, "records come in time: Elapsed(())", "kafka-acls: the active controller did not answer"] {
             assert_eq!(judge(Some(101), &panic(wait)), Verdict::TimedOut(wait.to_owned()));
         }
     }
