@@ -13,16 +13,20 @@ mkdir "$image"
 
 # program SOURCE PATH
 program() { install -D -m 755 "$1" "$image/$2"; }
+# place PATH: sets $path, and makes its folder.
+place() {
+    path=$image/$1
+    [ -d "${path%/*}" ] || mkdir -p "${path%/*}"
+}
 # script PATH LINE...
 script() {
-    path=$image/$1
+    place "$1"
     shift
-    mkdir -p "$(dirname "$path")"
     printf '%s\n' "$@" >"$path"
     chmod 755 "$path"
 }
 # link TARGET PATH
-link() { mkdir -p "$(dirname "$image/$2")" && ln -s "$1" "$image/$2"; }
+link() { place "$2" && ln -s "$1" "$path"; }
 # start PATH COMMAND: a script for one command. It does not start another shell, which would drop some variables.
 # Another image may have copied /usr/local/bin alone.
 start() {
@@ -33,7 +37,8 @@ program "$1" usr/local/bin/raftsman
 program "$here/raftsman.sh" $prepare
 install -m 644 "$here/variables.sh" "$here/directories.sh" "$image/usr/local/lib/raftsman"
 for file in "$here"/../../bin/kafka-*.sh "$here"/../../bin/zookeeper-*.sh; do
-    tool=$(basename "$file" .sh)
+    tool=${file##*/}
+    tool=${tool%.sh}
     # Confluent's image has the tools without the ending.
     for name in "$tool.sh" "$tool"; do
         for folder in usr/local/bin opt/kafka/bin opt/bitnami/kafka/bin; do
