@@ -96,6 +96,10 @@ fn two_of_three_controllers_without_data_form_no_cluster_until_one_is_restored()
             active => break active,
         }
     };
+    let formations = |cluster: &ProcessCluster| -> Vec<_> {
+        cluster.nodes.iter().flat_map(|node| node.lines_with(&["formed a cluster"])).collect()
+    };
+    let formed_before = formations(&cluster);
     // Without the other follower, node 3 cannot be elected.
     cluster.node(3 - active).kill();
     cluster.node(active).kill();
@@ -114,9 +118,7 @@ fn two_of_three_controllers_without_data_form_no_cluster_until_one_is_restored()
         cluster.nodes[index].wait_for_line(&["waits to join cluster", "node 3 at", "backup"]);
     }
     cluster.nodes[2].wait_for_line(&["no active controller", "node 1 at", "has lost its metadata log", "node 2 at"]);
-    for node in &cluster.nodes {
-        assert_eq!(node.lines_with(&["formed a cluster", "voters=2"]).len(), 0, "{}", node.output());
-    }
+    assert_eq!(formations(&cluster), formed_before);
     // Restore the data of one controller.
     cluster.nodes[0].kill();
     let (at, backup) = &backups[0];
