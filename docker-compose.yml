@@ -2,6 +2,9 @@
 # the same network use node1:19092, node2:19092 and node3:19092.
 # The first `docker compose up` builds the image; `docker compose up --build` builds it again after a change.
 # http://127.0.0.1:7092 shows the cluster; CONSOLE_PORT=8000 docker compose up takes another port.
+# The schema registry is at http://127.0.0.1:8081 (REGISTRY_PORT), 8181 (REGISTRY_PORT_2) and 8281 (REGISTRY_PORT_3), and
+# for containers at port 8081 of every node.
+# With a registry of your own at 8081: REGISTRY_LISTENER=none REGISTRY_PORT=8381 docker compose up.
 # With `docker compose --profile metrics up` Prometheus and Grafana run, too: http://127.0.0.1:3000 has a dashboard, and
 # http://127.0.0.1:9090/alerts the alerts.
 
@@ -29,6 +32,7 @@ x-settings: &settings
   KAFKA_MIN_INSYNC_REPLICAS: "2"
   KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR: "3"
   KAFKA_HEALTH_LISTENER: ":8080"
+  KAFKA_SCHEMA_REGISTRY_LISTENER: ${REGISTRY_LISTENER:-0.0.0.0:8081}
 
 services:
   node1:
@@ -40,7 +44,7 @@ services:
       args:
         BUILDER: ${RAFTSMAN_BUILDER:-rust:1.95-slim-bookworm}
     hostname: node1
-    ports: ["127.0.0.1:9092:9092", "127.0.0.1:${CONSOLE_PORT:-7092}:7092"]
+    ports: ["127.0.0.1:9092:9092", "127.0.0.1:${CONSOLE_PORT:-7092}:7092", "127.0.0.1:${REGISTRY_PORT:-8081}:8081"]
     volumes: ["node1:/var/lib/raftsman"]
     environment:
       <<: *settings
@@ -51,7 +55,7 @@ services:
   node2:
     <<: *node
     hostname: node2
-    ports: ["127.0.0.1:9093:9093"]
+    ports: ["127.0.0.1:9093:9093", "127.0.0.1:${REGISTRY_PORT_2:-8181}:8081"]
     volumes: ["node2:/var/lib/raftsman"]
     environment:
       <<: *settings
@@ -61,7 +65,7 @@ services:
   node3:
     <<: *node
     hostname: node3
-    ports: ["127.0.0.1:9094:9094"]
+    ports: ["127.0.0.1:9094:9094", "127.0.0.1:${REGISTRY_PORT_3:-8281}:8081"]
     volumes: ["node3:/var/lib/raftsman"]
     environment:
       <<: *settings

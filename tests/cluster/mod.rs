@@ -17,6 +17,7 @@ mod log_dirs;
 pub mod metrics;
 mod mistakes;
 mod operations;
+pub mod registry;
 mod schemas;
 mod takeover;
 mod tools;

@@ -1,9 +1,42 @@
 //! `raftsman schemas`, as a pipeline calls it.
 
 use std::fs;
+use std::io::{BufRead, BufReader, Read, Write};
+use std::net::TcpListener;
+use std::path::Path;
 use std::process::Command;
+use std::sync::mpsc::{Receiver, channel};
 
 use raftsman_testkit::raftsman_binary;
+
+#[track_caller]
+fn run(folder: &Path, words: &str, code: i32, expected: &str) {
+    let mut command = Command::new(raftsman_binary());
+    let output = command.arg("schemas").args(words.split(' ')).current_dir(folder).output().expect("it starts");
+    let printed = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+    assert!(output.status.code() == Some(code) && printed.contains(expected), "{words}: {printed}");
+}
+
+/// A server that gives these answers in turn and then ends. Returns its URL, and the method and
+/// path of each request. Every answer names a path on the same server to go on to.
+pub fn serve(answers: &[(u16, &'static str)]) -> (String, Receiver<String>) {
+    let listener = TcpListener::bind("127.0.0.1:0").expect("a port is free");
+    let url = format!("http://{}/api/", listener.local_addr().expect("it is bound"));
+    let (answers, (sender, requests)) = (answers.to_vec(), channel());
+    std::thread::spawn(move || -> std::io::Result<()> {
+        for (status, body) in answers {
+            let (mut stream, mut head) = (BufReader::new(listener.accept()?.0), String::new());
+            while stream.read_line(&mut head)? > 2 {}
+            let length = head.lines().find_map(|line| line.strip_prefix("content-length: ")?.parse().ok());
+            stream.read_exact(&mut vec![0; length.unwrap_or(0)])?;
+            sender.send(head.split(" HTTP/").take(1).collect()).map_err(std::io::Error::other)?;
+            let head = format!("HTTP/1.1 {status} X\r\nlocation: /moved\r\ncontent-length: {}", body.len());
+            write!(stream.get_mut(), "{head}\r\n\r\n{body}")?;
+        }
+        Ok(())
+    });
+    (url, requests)
+}
 
 fn order(fields: &str) -> String {
     format!(r#"{{"type":"record","name":"Order","fields":[{{"name":"id","type":"int"}}{fields}]}}"#)
@@ -41,10 +74,40 @@ fn files_are_checked_and_compared_with_exit_codes() {
         ("compare 1.avsc id.proto", 1, "SCHEMA_TYPE_CHANGED"),
         ("compare 1.avsc avro.json", 2, "avro.json is not valid"),
         ("compare 1.avsc", 2, "2 values required"),
+        ("check 1.avsc --command-property a=b", 2, "`check --subject SUBJECT` asks a registry"),
+        ("check 1.avsc --subject s", 2, "name the registry"),
+        ("register 1.avsc --subject s --reference 2.avsc", 2, "--registered NAME=SUBJECT"),
+        ("list --format avro", 2, "this reads none"),
     ] {
-        let mut command = Command::new(raftsman_binary());
-        let output = command.arg("schemas").args(words.split(' ')).current_dir(folder.path()).output().unwrap();
-        let printed = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
-        assert!(output.status.code() == Some(code) && printed.contains(expected), "{words}: {printed}");
+        run(folder.path(), words, code, expected);
+    }
+}
+
+#[test]
+fn other_registries_and_other_servers_get_clear_answers() {
+    const LOOP: &str = r#"{"id":1,"version":1,"schemaType":"JSON","schema":"{}",
+                           "references":[{"name":"a","subject":"a b","version":1}]}"#;
+    const NO_SCHEMA: &str = r#"{"error_code":40403}"#;
+    const BUSY: (u16, &str) = (503, r#"{"message":"loading"}"#);
+    let folder = tempfile::tempdir().unwrap();
+    fs::write(folder.path().join("a.json"), "{}").unwrap();
+    let check = "check a.json --subject s";
+    let looping = "register a.json --subject :.c:s --normalize --registered a=b@1";
+    for (words, answers, code, expected, last_request) in [
+        ("list", &[BUSY, (200, r#"["a"]"#)][..], 0, "a\n", "GET /api/subjects"),
+        ("list --command-property max.retries=1", &[BUSY, BUSY], 2, "503: loading", "GET /api/subjects"),
+        ("list", &[(307, "")], 2, "redirects are not followed", "GET /api/subjects"),
+        ("list", &[(200, "<html>")], 2, "does not answer with JSON", "GET /api/subjects"),
+        ("list a/b?", &[(404, "")], 2, "answers 404", "GET /api/subjects/a%2Fb%3F/versions"),
+        ("show s --id 1", &[(404, NO_SCHEMA), (200, LOOP)], 0, "a=a b@1", "GET /api/schemas/ids/1?"),
+        ("show :.c:s --id 1", &[(404, NO_SCHEMA)], 1, "40403", "subject=%3A.c%3As"),
+        (check, &[(200, "{}")], 2, "lacks is_compatible", "/subjects/s/versions?"),
+        (check, &[(404, ""), (200, r#"{"is_compatible":false}"#)], 1, "latest only", "/versions/latest?"),
+        (looping, &[(200, LOOP), (200, r#"{"id":9}"#)], 0, "with id 9", "/%3A.c%3As/versions?normalize=true"),
+    ] {
+        let (url, requests) = serve(answers);
+        run(folder.path(), &format!("{words} --registry {url}"), code, expected);
+        let requests = Vec::from_iter(requests.try_iter());
+        assert!(requests.len() == answers.len() && requests[answers.len() - 1].contains(last_request), "{requests:?}");
     }
 }

@@ -1,6 +1,7 @@
 use raftsman_testkit::{Need, require};
 
-use crate::compat::clients::python;
+use crate::cluster::registry::rig::RegistryCluster;
+use crate::compat::clients::{python, succeed};
 use crate::compat::lost_node::{RECORDS, bring_back, produce_through_a_kill, read_all, start_cluster};
 
 #[test]
@@ -24,4 +25,17 @@ fn confluent_kafka_loses_a_node_and_no_record() {
     bring_back(&mut cluster, "orders");
     let verdict = history.judge(&read_all(reader("when-it-is-back")));
     assert!(verdict.is_clean(), "{verdict}");
+}
+
+#[test]
+#[ignore = "needs Python"]
+fn confluents_serializers_write_and_read_all_three_formats() {
+    require(&[Need::Python]);
+    let registry = RegistryCluster::start(2, &[("group.initial.rebalance.delay.ms", "0")]);
+    let mut script = python("confluent_schemas.py");
+    script.args([registry.cluster.bootstrap_servers(), registry.url(1), registry.url(2)]);
+    let printed = succeed(script);
+    let (refusal, subjects) = printed.trim().rsplit_once('\n').unwrap();
+    assert!(refusal.starts_with("409 ") && refusal.contains("count"), "{refusal}");
+    assert_eq!(subjects, "avro-value guid-value item.proto json-value protobuf-value");
 }

@@ -7,12 +7,13 @@ use raftsman_testkit::{ClusterOptions, Need, ProcessCluster, require};
 use serde_json::json;
 
 use crate::compat::browser::Browser;
+use crate::compat::console_reading as reading;
 
 /// Limit for the page to show a lost node. A notification takes a fraction of a second on an idle
 /// machine, and the page's own polling is slower than this limit.
 const SOON: Duration = Duration::from_secs(15);
 /// Markup that would run if it became a part of the page.
-const HOSTILE: &str = "<img src=x onerror=\"document.title='owned'\"><script>document.title='owned'</script>";
+pub const HOSTILE: &str = "<img src=x onerror=\"document.title='owned'\"><script>document.title='owned'</script>";
 
 /// An integer that JavaScript cannot represent, so a page that parsed it would show another number.
 const LARGE: u64 = 9_007_199_254_740_993;
@@ -23,6 +24,7 @@ fn start_cluster() -> (ProcessCluster, String) {
     let console = cluster.node(1).free_address();
     for node in &mut cluster.nodes {
         node.set("console.listener", if node.id == 1 { console.to_string() } else { "none".to_owned() }.as_str());
+        node.set("console.write.enable", "true");
         node.start();
     }
     cluster.wait_until_listening();
@@ -87,9 +89,11 @@ fn a_browser_finds_records_and_sees_a_node_die() {
     browser.evaluate("document.querySelector('.rows button').click()");
     browser.wait_for("\"order\": \"A-0042\"");
     browser.wait_for(&format!("\"cents\": {LARGE}"));
-    let markup =
-        "document.querySelectorAll('main img, main script').length + (document.title.includes('owned') ? 1 : 0)";
-    assert_eq!(browser.evaluate(markup), json!(0), "what somebody wrote into a topic stays text");
+    reading::assert_is_text(&mut browser);
+
+    reading::reads_records_without_schemas(&cluster, &runtime, &mut browser);
+    reading::tells_what_became_of_transactions(&cluster, &runtime, &mut browser);
+    reading::reads_and_writes_with_schemas(&cluster, &runtime, &mut browser);
 
     browser.click("Cluster");
     browser.wait_for("All is well");

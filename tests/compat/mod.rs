@@ -8,6 +8,7 @@ mod browser;
 pub mod clients;
 mod confluent;
 mod console;
+mod console_reading;
 mod consumer_groups;
 mod delete_records;
 mod dump_records;

@@ -66,7 +66,7 @@ impl Checkout {
             .env("RAFTSMAN_IMAGE", PROJECT)
             .env("RAFTSMAN_BUILDER", &self.builder);
         // A node of another test may have the console's usual port.
-        shell.env("CONSOLE_PORT", "0");
+        shell.envs(["CONSOLE_PORT", "REGISTRY_PORT", "REGISTRY_PORT_2", "REGISTRY_PORT_3"].map(|port| (port, "0")));
         shell
     }
 

@@ -3,6 +3,7 @@
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpStream};
 
+use raftsman_client::NewTopic;
 use raftsman_testkit::{ClusterOptions, PATIENCE, Password, ProcessCluster, Protection, wait_until, wait_until_some};
 use serde_json::json;
 
@@ -25,6 +26,37 @@ fn log_in(console: SocketAddr, user: &str) -> String {
     let (_, answer) = ask(console, "/api/login", NO_HEADER, &login);
     let cookie = answer.lines().find_map(|line| line.strip_prefix("set-cookie: ")?.split(';').next());
     format!("Cookie: {}", cookie.unwrap_or_else(|| panic!("no cookie in {answer}")))
+}
+
+/// Alice may read and write the topic `orders`, and nothing of `payroll`.
+fn a_subject_has_the_rights_of_its_topic(cluster: &ProcessCluster, console: SocketAddr, alice: &str, admin: &str) {
+    let configs = [("cleanup.policy".to_owned(), "compact".to_owned())].into();
+    cluster.tools().create(&NewTopic {
+        name: "_schemas".to_owned(),
+        partitions: Some(1),
+        configs,
+        ..NewTopic::default()
+    });
+    let key = json!({ "keytype": "SCHEMA", "subject": "payroll-value", "version": 1, "magic": 1 }).to_string();
+    let value = json!({ "subject": "payroll-value", "version": 1, "id": 1, "schema": "\"int\"" }).to_string();
+    let schema = json!({ "topic": "_schemas", "key": { "text": key }, "value": { "text": value } }).to_string();
+    wait_until("the schema to be written", PATIENCE, || ask(console, "/api/record", admin, &schema).0 == 200);
+    let value = json!({ "json": { "subject": "payroll-value", "text": "987654" } });
+    let record = json!({ "topic": "orders", "partition": 0, "value": value }).to_string();
+    for (user, may_read) in [(admin, true), (alice, false)] {
+        let (status, answer) = ask(console, "/api/record", user, &record);
+        assert_eq!(status, if may_read { 200 } else { 403 }, "{answer}");
+        for (path, secret) in [
+            ("/api/schemas", "payroll"),
+            ("/api/schema?subject=payroll-value", "AVRO"),
+            ("/api/record?topic=orders&partition=0&offset=1", "\"987654\""),
+            ("/api/record-part?topic=orders&partition=0&offset=1&part=value&decoded=1", "987654"),
+            ("/api/records?topic=orders&text=987654", "\"offset\":1"),
+        ] {
+            let (_, answer) = ask(console, path, user, "");
+            assert_eq!(answer.contains(secret), may_read, "{path}: {answer}");
+        }
+    }
 }
 
 #[test]
@@ -59,6 +91,7 @@ fn the_console_has_the_rights_of_its_user() {
         }
     }
     cluster.node(1).wait_for_line(&["User:alice", "Write", "payroll"]);
+    a_subject_has_the_rights_of_its_topic(&cluster, console, &alice, &admin);
 
     let change = ["--alter", "--entity-type", "users", "--entity-name", Protection::USER, "--add-config"];
     let change = [&change[..], &["SCRAM-SHA-512=[password=another]"]].concat();

@@ -31,6 +31,7 @@ mod startup;
 mod steady;
 mod takeover;
 mod transactions;
+mod validation;
 mod versus;
 
 use std::path::PathBuf;
@@ -45,7 +46,7 @@ use crate::report::Result;
 /// The name, purpose and function of a benchmark without arguments.
 type Standard = (&'static str, &'static str, fn() -> Result);
 
-const STANDARD: [Standard; 7] = [
+const STANDARD: [Standard; 8] = [
     ("startup", "time from the start of a node to its first acknowledged record", startup::run),
     ("failover", "time from the kill of a leader to the next acknowledgement", failover::run),
     ("stalls", "gaps between acknowledgements under steady load without faults", stalls::run),
@@ -53,6 +54,7 @@ const STANDARD: [Standard; 7] = [
     ("scaling", "adding an instance to a Kafka Streams application, next to Apache Kafka", scaling::run),
     ("balance", "latency while a broker joins and another leaves, next to Apache Kafka", balance::run),
     ("metrics", "cost of /metrics on a node with 10,000 partitions", metrics::run),
+    ("validation", "what checking schemas adds to the CPU time of a Produce", validation::run),
 ];
 
 #[derive(Parser)]

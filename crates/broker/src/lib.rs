@@ -14,6 +14,7 @@ pub mod lag;
 pub mod metrics;
 pub mod peers;
 pub mod quotas;
+pub mod schemas;
 pub mod share;
 pub mod telemetry;
 

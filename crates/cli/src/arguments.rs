@@ -32,7 +32,7 @@ pub enum Command {
     Health(crate::health::HealthArguments),
     /// Spread replicas evenly over the brokers, or empty a broker that is to leave.
     Balance(crate::balance::BalanceArguments),
-    /// Check and compare files with schemas in Avro, Protobuf or JSON Schema.
+    /// Check, compare, register, list and show schemas in Avro, Protobuf or JSON Schema.
     Schemas(crate::schemas::SchemasArguments),
     /// Create, list, describe, change and delete topics, as kafka-topics.sh does.
     KafkaTopics(crate::topics::TopicsArguments),

@@ -86,6 +86,23 @@ const REWRITTEN: &[(&str, &str, &str)] = &[
     ("kafka-cluster", "-C", "--bootstrap-controller"),
 ];
 
+/// Confluent's tools, such as `kafka-avro-console-consumer`, are Kafka's with another class. Returns
+/// Kafka's tool, the flag that names the class, and the class.
+fn with_schemas(name: &str) -> Option<(&'static str, &'static str, String)> {
+    let (format, tool) = name.strip_prefix("kafka-")?.split_once("-console-")?;
+    let format = match format {
+        "avro" => "Avro",
+        "protobuf" => "Protobuf",
+        "json-schema" => "JsonSchema",
+        _ => return None,
+    };
+    match tool {
+        "consumer" => Some(("kafka-console-consumer", "--formatter", format!("{format}MessageFormatter"))),
+        "producer" => Some(("kafka-console-producer", "--line-reader", format!("{format}MessageReader"))),
+        _ => None,
+    }
+}
+
 /// The words of the command line, as the flags are defined: the name of a tool that the program is
 /// called by becomes its subcommand, and Kafka's `-topic` becomes `--topic`.
 pub fn words(called: impl Iterator<Item = OsString>) -> Vec<OsString> {
@@ -98,6 +115,10 @@ pub fn words(called: impl Iterator<Item = OsString>) -> Vec<OsString> {
         words[0] = root.get_name().into();
     } else if let Some(name) = words.get(1).map(|word| tool_name(word)).filter(|name| is_tool(&root, name)) {
         words[1] = name.into();
+    }
+    let class = words.get(1).and_then(|word| with_schemas(word.to_str()?));
+    if let Some((tool, ..)) = class {
+        words[1] = tool.into();
     }
     let Some(tool) = words.get(1).and_then(|word| root.find_subcommand(word)) else { return words };
     let (mut known, mut visible) = (vec!["help", "version"], Vec::new());
@@ -127,6 +148,11 @@ pub fn words(called: impl Iterator<Item = OsString>) -> Vec<OsString> {
         {
             *word = format!("--{name}{value}").into();
         }
+    }
+    if let Some((_, flag, class)) = class
+        && !words.iter().any(|word| word.to_string_lossy().split('=').next() == Some(flag))
+    {
+        words.insert(2, format!("{flag}={class}").into());
     }
     words
 }
@@ -213,6 +239,7 @@ fn tool_name(path: &OsStr) -> String {
 
 fn is_tool(root: &Command, name: &str) -> bool {
     root.find_subcommand(name).is_some()
+        || with_schemas(name).is_some()
         || name.starts_with("zookeeper-server-")
         || MISSING.iter().any(|(missing, _)| *missing == name)
 }
@@ -238,6 +265,12 @@ mod tests {
             ("raftsman kafka-topics --topic a --part 3", "raftsman kafka-topics --topic a --part 3"),
             ("raftsman kafka-configs --entity-default", "raftsman kafka-configs --entity-name="),
             ("raftsman server server.properties", "raftsman server server.properties"),
+            ("/bin/kafka-avro-console-consumer", "raftsman kafka-console-consumer --formatter=AvroMessageFormatter"),
+            ("kafka-protobuf-console-consumer -formatter X", "raftsman kafka-console-consumer --formatter X"),
+            (
+                "raftsman kafka-json-schema-console-producer -topic t",
+                "raftsman kafka-console-producer --line-reader=JsonSchemaMessageReader --topic t",
+            ),
             ("raftsman", "raftsman"),
         ] {
             assert_eq!(read(line), expected, "{line}");

@@ -35,6 +35,7 @@ mod metadata_quorum;
 mod output;
 mod performance;
 mod reassign_partitions;
+mod schema_registry;
 mod schemas;
 mod secure;
 mod server;

@@ -1,4 +1,4 @@
-//! Runs the two HTTP listeners of a node.
+//! Runs the HTTP listeners of a node.
 
 use std::io;
 use std::net::SocketAddr;
@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::thread::JoinHandle;
 use std::time::Duration;
 
+use axum::Router;
 use raftsman_broker::api::BrokerState;
 use raftsman_net::listener::{Acceptor, HttpLimits, ListeningSocket, serve_http};
 use raftsman_net::panics::contain;
@@ -13,6 +14,7 @@ use tokio::sync::oneshot;
 
 use crate::console::{ConsoleOptions, LOGGER, Parts};
 use crate::health::NodeHandles;
+use crate::registry::RegistryEndpoint;
 use crate::router;
 
 const HEALTH_LIMITS: HttpLimits = HttpLimits {
@@ -30,6 +32,15 @@ const CONSOLE_LIMITS: HttpLimits = HttpLimits {
     connection_timeout: Duration::from_secs(3600),
 };
 
+/// Every producer and consumer with schemas has a connection. An idle one is closed after the
+/// timeout of a request.
+const REGISTRY_LIMITS: HttpLimits = HttpLimits {
+    connections: 1024,
+    request_bytes: 64 << 10,
+    request_timeout: Duration::from_secs(30),
+    connection_timeout: Duration::from_secs(7 * 86_400),
+};
+
 /// Serves health and metrics on the caller's runtime, until that ends.
 ///
 /// # Errors
@@ -40,33 +51,46 @@ pub fn serve_health(socket: ListeningSocket, node: NodeHandles) -> io::Result<()
     Ok(())
 }
 
-/// The running console of a node. It ends when this is dropped. It has its own thread, because
-/// searches would delay the node's supervision.
-pub struct Console {
+/// A running console or schema registry. It ends when this is dropped. Each has its own thread,
+/// because its work would delay the node's supervision.
+pub struct HttpThread {
     pub address: SocketAddr,
     stop: Option<oneshot::Sender<()>>,
     thread: Option<JoinHandle<()>>,
 }
 
-impl Console {
+impl HttpThread {
     /// # Errors
     /// The system refuses a thread or an event queue.
-    pub fn start(socket: ListeningSocket, broker: &BrokerState, options: ConsoleOptions) -> io::Result<Console> {
-        let address = socket.local_addr()?;
+    pub fn console(socket: ListeningSocket, broker: &BrokerState, options: ConsoleOptions) -> io::Result<HttpThread> {
         let parts = Arc::new(Parts::new(broker, options));
+        let router = router::console(parts.clone());
+        HttpThread::start("console", socket, router, CONSOLE_LIMITS, async move { parts.follow_changes().await })
+    }
+
+    /// # Errors
+    /// The system refuses a thread or an event queue.
+    pub fn registry(socket: ListeningSocket, broker: &BrokerState, needs_login: bool) -> io::Result<HttpThread> {
+        let router = router::registry(RegistryEndpoint::new(broker, needs_login));
+        HttpThread::start("registry", socket, router, REGISTRY_LIMITS, async {})
+    }
+
+    fn start(
+        name: &'static str,
+        socket: ListeningSocket,
+        router: Router,
+        limits: HttpLimits,
+        beside: impl Future<Output = ()> + Send + 'static,
+    ) -> io::Result<HttpThread> {
+        let address = socket.local_addr()?;
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().max_blocking_threads(2).build()?;
         let acceptor = {
             let _entered = runtime.enter();
-            Acceptor::new("console".into(), socket)?
+            Acceptor::new(name.into(), socket)?
         };
         let (stop, stopped) = oneshot::channel();
         let run = move || {
-            let serving = async {
-                tokio::join!(
-                    serve_http(acceptor, router::console(parts.clone()), CONSOLE_LIMITS),
-                    parts.follow_changes()
-                )
-            };
+            let serving = async { tokio::join!(serve_http(acceptor, router, limits), beside) };
             let until_stopped = async {
                 tokio::select! {
                     _ = serving => (),
@@ -75,24 +99,25 @@ impl Console {
             };
             // All tasks of this runtime run in this call, and change the cluster only as a client
             // does.
-            if let Err(panicked) = contain("a task of the console", || runtime.block_on(until_stopped)) {
-                tracing::error!(target: LOGGER, "this node has no console any more: {panicked}");
+            if let Err(panicked) = contain("a task of an HTTP listener", || runtime.block_on(until_stopped)) {
+                tracing::error!(target: LOGGER, "this node has no {name} any more: {panicked}");
             }
             // A name that is being looked up must not hold up the stop.
             runtime.shutdown_background();
         };
-        let thread = std::thread::Builder::new().name("console".to_owned()).spawn(run)?;
-        Ok(Console { address, stop: Some(stop), thread: Some(thread) })
+        // Work on a schema alone can take a stack of 2 MiB.
+        let thread = std::thread::Builder::new().name(name.to_owned()).stack_size(8 << 20).spawn(run)?;
+        Ok(HttpThread { address, stop: Some(stop), thread: Some(thread) })
     }
 }
 
-impl Drop for Console {
+impl Drop for HttpThread {
     fn drop(&mut self) {
         drop(self.stop.take());
         if let Some(thread) = self.thread.take()
             && thread.join().is_err()
         {
-            tracing::error!(target: LOGGER, "the console has panicked");
+            tracing::error!(target: LOGGER, "the thread of an HTTP listener has panicked");
         }
     }
 }

@@ -5,7 +5,7 @@
 //!   [`Dispatcher`] and send the answers in order.
 //! - Out: [`connect`] returns a connection that has passed the target's [`Security`]. Kafka's
 //!   requests are sent through an [`Exchange`] or a [`PipelinedExchange`]; gRPC uses an
-//!   [`endpoint`].
+//!   [`endpoint`], and HTTP an [`HttpClient`].
 //!
 //! Both ways a connection is a [`Stream`].
 //!
@@ -38,6 +38,7 @@ pub use close::Close;
 pub use config::{BROKERS_ROOM, LimitsOfListener, MAX_CONNECTIONS, NetworkConfig};
 pub use connection::BROKER_CLIENT_PREFIX;
 pub use connection::grpc::GrpcService;
+pub use dial::{HttpClient, HttpError, HttpLimits};
 pub use dial::{Login, Security, connect, connector, endpoint, join_host_port, resolve};
 pub use dial::{Patience, Provider, TokenSource};
 pub use dispatcher::{Answer, ConnectionDispatcher, Dispatched, Dispatcher, Peer, Reply};

@@ -28,6 +28,40 @@ pub struct RecordHeader {
     pub value: Option<Bytes>,
 }
 
+/// A record of a batch that is being validated. Making one allocates and counts nothing.
+#[derive(Debug, Clone, Copy)]
+pub struct RecordView<'a> {
+    pub key: Option<&'a [u8]>,
+    pub value: Option<&'a [u8]>,
+    /// As encoded, and known to be well-formed. Empty if there are none.
+    headers: &'a [u8],
+}
+
+/// Is called with each record of a batch, in order.
+pub type Inspect<'a> = &'a mut dyn FnMut(&RecordView<'_>);
+
+impl<'a> RecordView<'a> {
+    pub(crate) fn without_headers(key: Option<&'a [u8]>, value: Option<&'a [u8]>) -> RecordView<'a> {
+        RecordView { key, value, headers: &[] }
+    }
+
+    /// The value of the last header with this key. `None` if there is none, or its value is null.
+    #[inline]
+    pub fn header(&self, key: &str) -> Option<&'a [u8]> {
+        if self.headers.is_empty() { None } else { last_header(self.headers, key) }
+    }
+}
+
+fn last_header<'a>(headers: &'a [u8], wanted: &str) -> Option<&'a [u8]> {
+    let mut found = None;
+    let read = read_headers(&mut VarintReader::new(headers, 0), |key, value| {
+        if headers[key] == *wanted.as_bytes() {
+            found = value;
+        }
+    });
+    read.ok().and(found).map(|value| &headers[value])
+}
+
 /// Iterates over the records of a batch; returned by `RecordBatch::records`.
 #[derive(Debug)]
 pub struct RecordIter {
@@ -74,9 +108,22 @@ impl RecordIter {
         self
     }
 
-    /// The next record without its content; `None` after the last one.
-    pub(crate) fn next_outline(&mut self) -> Result<Option<RecordOutline>, BatchError> {
-        self.read_next(read_outline)
+    /// The next record without its content, which only `inspect` gets; `None` after the last one.
+    pub(crate) fn next_outline(
+        &mut self,
+        inspect: &mut Option<Inspect<'_>>,
+    ) -> Result<Option<RecordOutline>, BatchError> {
+        self.read_next(|header, body, start| {
+            let fields = read_fields(header, body, start, |_, _| {})?;
+            if let Some(inspect) = inspect {
+                let (key, value) = (fields.key.map(|key| &body[key]), fields.value.map(|value| &body[value]));
+                // A single byte is the count 0.
+                let headers =
+                    if fields.end - fields.headers_at > 1 { &body[fields.headers_at..fields.end] } else { &[] };
+                inspect(&RecordView { key, value, headers });
+            }
+            Ok((fields.outline, fields.end))
+        })
     }
 
     fn open(&self, bytes: &Bytes, max_decompressed_bytes: usize) -> Result<Bytes, BatchError> {
@@ -88,7 +135,7 @@ impl RecordIter {
 
     fn read_next<T>(
         &mut self,
-        read: impl Fn(&BatchHeader, &Bytes, usize) -> Result<(T, usize), &'static str>,
+        read: impl FnOnce(&BatchHeader, &Bytes, usize) -> Result<(T, usize), &'static str>,
     ) -> Result<Option<T>, BatchError> {
         if let RecordBytes::Compressed { bytes, max_decompressed_bytes } = &self.body {
             let opened = self.open(bytes, *max_decompressed_bytes)?;
@@ -145,6 +192,7 @@ struct RecordFields {
     outline: RecordOutline,
     key: Option<Range<usize>>,
     value: Option<Range<usize>>,
+    headers_at: usize,
     end: usize,
 }
 
@@ -163,11 +211,6 @@ fn read_record(header: &BatchHeader, body: &Bytes, start: usize) -> Result<(Reco
     let key = fields.key.map(|key| body.slice(key));
     let value = fields.value.map(|value| body.slice(value));
     Ok((Record { offset, timestamp, key, value, headers }, fields.end))
-}
-
-/// Like `read_record`, but checks the content without returning it.
-fn read_outline(header: &BatchHeader, body: &Bytes, start: usize) -> Result<(RecordOutline, usize), &'static str> {
-    read_fields(header, body, start, |_, _| {}).map(|fields| (fields.outline, fields.end))
 }
 
 fn read_fields(
@@ -191,6 +234,7 @@ fn read_fields(
     }
     let key = read_range(&mut reader).ok_or("bad key")?;
     let value = read_range(&mut reader).ok_or("bad value")?;
+    let headers_at = reader.position();
     read_headers(&mut reader, on_header)?;
     if reader.position() != end {
         return Err("length does not fit the fields");
@@ -201,7 +245,7 @@ fn read_fields(
     };
     let offset = header.base_offset.saturating_add(i64::from(offset_delta));
     let outline = RecordOutline { offset, timestamp, has_key: key.is_some() };
-    Ok(RecordFields { outline, key, value, end })
+    Ok(RecordFields { outline, key, value, headers_at, end })
 }
 
 fn read_headers(

@@ -8,7 +8,7 @@ use crate::error::{BatchError, InvalidRecords};
 use crate::header::BatchHeader;
 use crate::legacy::up_convert;
 use crate::limits::{ANY_RECORD_BYTES, TimestampType, ValidationLimits};
-use crate::record::RecordIter;
+use crate::record::{Inspect, RecordIter};
 use crate::record_checks::{RecordChecks, RecordSummary};
 use crate::rewrite::with_header;
 
@@ -27,9 +27,21 @@ const TRUSTED_WITHIN_MS: i64 = 3_600_000;
 /// # Errors
 /// The first rule that is broken; [`InvalidRecords::error_code`] is the response to the client.
 pub fn validate(bytes: &Bytes, limits: &ValidationLimits) -> Result<RecordBatch, InvalidRecords> {
+    validate_and_inspect(bytes, limits, None)
+}
+
+/// Like [`validate`]. If the batch is returned, `inspect` has seen each of its records once.
+///
+/// # Errors
+/// As for [`validate`]. With `inspect`, a batch that is too large to decompress is always refused.
+pub fn validate_and_inspect(
+    bytes: &Bytes,
+    limits: &ValidationLimits,
+    inspect: Option<Inspect<'_>>,
+) -> Result<RecordBatch, InvalidRecords> {
     let batch = match RecordBatch::parse(bytes.clone()) {
         Ok(batch) => batch,
-        Err(BatchError::LegacyMagic(_)) if limits.accept_legacy => return up_convert(bytes, limits),
+        Err(BatchError::LegacyMagic(_)) if limits.accept_legacy => return up_convert(bytes, limits, inspect),
         Err(BatchError::LegacyMagic(magic)) => return Err(InvalidRecords::LegacyMagic { magic }),
         Err(BatchError::Truncated { .. }) => return Err(InvalidRecords::NoBatch),
         Err(error) => return Err(error.into()),
@@ -51,19 +63,23 @@ pub fn validate(bytes: &Bytes, limits: &ValidationLimits) -> Result<RecordBatch,
     batch.check_crc()?;
     check_header(header)?;
     let (target, level) = limits.target_compression.resolve(source);
+    let is_inspected = inspect.is_some();
     if target != source {
+        if is_inspected {
+            check_records(&batch, limits, inspect)?;
+        }
         return recompress(&batch, target, level, limits);
     }
     let mut true_header = *header;
     true_header.clear_delete_horizon();
-    match check_records(&batch, limits) {
+    match check_records(&batch, limits, inspect) {
         Ok(summary) if !summary.are_numbered => return recompress(&batch, source, None, limits),
         Ok(summary) if limits.timestamp_type == TimestampType::CreateTime => {
             true_header.max_timestamp = summary.max_timestamp;
         }
         Ok(_) => {}
         Err(InvalidRecords::Batch(BatchError::Compression(CompressionError::TooLarge { .. })))
-            if is_plausible(header, limits) => {}
+            if !is_inspected && is_plausible(header, limits) => {}
         Err(error) => return Err(error),
     }
     if true_header == *header { Ok(batch) } else { Ok(with_header(&batch, true_header)?) }
@@ -151,10 +167,14 @@ fn is_plausible(header: &BatchHeader, limits: &ValidationLimits) -> bool {
     !has_lower_bound && first <= last && is_likely(first) && is_likely(last)
 }
 
-fn check_records(batch: &RecordBatch, limits: &ValidationLimits) -> Result<RecordSummary, InvalidRecords> {
+fn check_records(
+    batch: &RecordBatch,
+    limits: &ValidationLimits,
+    mut inspect: Option<Inspect<'_>>,
+) -> Result<RecordSummary, InvalidRecords> {
     let mut checks = RecordChecks::new(limits);
     let mut records = records_of(batch, limits);
-    while let Some(record) = records.next_outline()? {
+    while let Some(record) = records.next_outline(&mut inspect)? {
         checks.record(record.offset, record.timestamp, record.has_key);
     }
     checks.finish()

@@ -56,7 +56,7 @@ pub use manager::data_waiter::{DataWaiter, DataWaker};
 pub use manager::leadership::ProofOfLeadership;
 pub use manager::moving::MoveReplicaError;
 pub use metrics::{AssignedPartitions, LedPartition, ReplicaMeasures, ReplicaMetrics, TopicTraffic};
-pub use partition::ReplicaDescription;
+pub use partition::{Appender, ReplicaDescription, ValidBatch};
 pub use raftsman_log::TransactionMarker;
 pub use requests::append::{Acks, AppendError, AppendOrigin, Appended};
 pub use requests::deletion::{DeleteRecordsError, RecordsDeleted};

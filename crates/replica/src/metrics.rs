@@ -77,9 +77,14 @@ impl TopicTraffic {
                 self.bytes_in.add(bytes as u64);
                 self.records_in.add(u64::try_from(appended.last_offset - appended.base_offset + 1).unwrap_or(0));
             }
-            // The client only has to look for the leader.
-            Err(AppendError::NotLeaderOrFollower | AppendError::UnknownTopicOrPartition) => {}
-            Err(_) => self.failed_writes.add(1),
+            Err(error) => self.append_failed(error),
+        }
+    }
+
+    pub(crate) fn append_failed(&self, error: &AppendError) {
+        // After these the client only has to look for the leader.
+        if !matches!(error, AppendError::NotLeaderOrFollower | AppendError::UnknownTopicOrPartition) {
+            self.failed_writes.add(1);
         }
     }
 

@@ -4,11 +4,13 @@ use bytes::Bytes;
 use raftsman_log::LogConfig;
 use raftsman_metadata::MetadataImage;
 use raftsman_net::panics::contain;
-use raftsman_records::{Compression, InvalidRecords, TargetCompression, ValidationLimits, validate};
-use raftsman_settings::{ThrottledReplicas, TimestampType, TopicConfig, node};
+use raftsman_records::{
+    Compression, Inspect, InvalidRecords, TargetCompression, ValidationLimits, validate_and_inspect,
+};
+use raftsman_settings::{SchemaValidation, ThrottledReplicas, TimestampType, TopicConfig, node};
 use raftsman_types::{ErrorCode, WallTime};
 
-use crate::{AppendError, AppendOrigin, FetchSettings, ReplicaConfig};
+use crate::{AppendError, FetchSettings, ReplicaConfig};
 
 /// A topic's settings, in the form that its replicas here need.
 #[derive(Debug, Clone, PartialEq)]
@@ -22,6 +24,7 @@ pub(crate) struct TopicSettings {
     pub throttled_leaders: Arc<ThrottledReplicas>,
     /// Replicas that are throttled by their own broker while they are not in sync.
     pub throttled_followers: Arc<ThrottledReplicas>,
+    pub schema_validation: Option<SchemaValidation>,
     target_compression: TargetCompression,
     max_decompressed_record_bytes: usize,
     timestamp_before_max_ms: i64,
@@ -43,6 +46,7 @@ impl TopicSettings {
             timestamp_after_max_ms: settings.message_timestamp_after_max_ms,
             fetch_settings: FetchSettings { down_conversion: settings.message_downconversion_enable },
             deletes_records: settings.cleanup_policy.delete || !settings.cleanup_policy.compact,
+            schema_validation: image.schema_validation(topic),
             target_compression: target_compression(&settings),
             throttled_leaders: Arc::new(settings.leader_throttled_replicas.clone()),
             throttled_followers: Arc::new(settings.follower_throttled_replicas.clone()),
@@ -54,7 +58,13 @@ impl TopicSettings {
     }
 
     /// Validates a client's records and returns their batch, converted if the topic asks for that.
-    pub fn validate(&self, records: Bytes, origin: AppendOrigin, now: WallTime) -> Result<Bytes, AppendError> {
+    pub fn validate(
+        &self,
+        records: &Bytes,
+        accept_legacy: bool,
+        now: WallTime,
+        inspect: Option<Inspect<'_>>,
+    ) -> Result<Bytes, AppendError> {
         let limits = ValidationLimits {
             max_message_bytes: self.log.max_message_bytes,
             max_decompressed_record_bytes: self.max_decompressed_record_bytes,
@@ -62,11 +72,11 @@ impl TopicSettings {
             timestamp_before_max_ms: self.timestamp_before_max_ms,
             timestamp_after_max_ms: self.timestamp_after_max_ms,
             require_keys: self.log.compact,
-            accept_legacy: origin == AppendOrigin::LegacyClient,
+            accept_legacy,
             target_compression: self.target_compression,
             ..ValidationLimits::at(now)
         };
-        match contain("checking a producer's records", || validate(&records, &limits)) {
+        match contain("checking a producer's records", || validate_and_inspect(records, &limits, inspect)) {
             Ok(Ok(batch)) => Ok(batch.into_bytes()),
             Err(panicked) => {
                 let (code, message) = (ErrorCode::UnknownServerError, panicked.to_string());
@@ -218,6 +228,7 @@ mod tests {
             deletes_records: true,
             throttled_leaders: Arc::new(ThrottledReplicas::All),
             throttled_followers: Arc::new(ThrottledReplicas::parse("1:2")),
+            schema_validation: None,
             target_compression: TargetCompression::Codec { codec: Compression::Zstd, level: Some(5) },
             max_decompressed_record_bytes: 107,
             timestamp_before_max_ms: 110,

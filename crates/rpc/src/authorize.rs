@@ -39,6 +39,8 @@ pub const METHODS: &[(&str, Operation)] = &[
     ("/raftsman.raft.v1.Raft/Join", ClusterAction),
     ("/raftsman.replica.v1.Replication/Replicate", ClusterAction),
     ("/raftsman.replica.v1.Replication/Unread", ClusterAction),
+    ("/raftsman.schemas.v1.Schemas/Read", ClusterAction),
+    ("/raftsman.schemas.v1.Schemas/Change", ClusterAction),
     ("/raftsman.takeover.v1.Takeover/Report", ClusterAction),
 ];
 
@@ -145,6 +147,7 @@ mod tests {
             include_str!("../../../proto/controller.proto"),
             include_str!("../../../proto/raft.proto"),
             include_str!("../../../proto/replica.proto"),
+            include_str!("../../../proto/schemas.proto"),
             include_str!("../../../proto/takeover.proto"),
         ];
         let (mut package, mut service, mut paths) = ("", "", Vec::new());

@@ -21,6 +21,12 @@ pub mod replica {
     }
 }
 
+pub mod schemas {
+    pub mod v1 {
+        include!("generated/schemas.rs");
+    }
+}
+
 pub mod takeover {
     pub mod v1 {
         include!("generated/takeover.rs");

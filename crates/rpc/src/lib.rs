@@ -20,6 +20,7 @@ pub use generated::controller::v1 as controller;
 pub use generated::metadata::v1 as metadata;
 pub use generated::raft::v1 as raft;
 pub use generated::replica::v1 as replica;
+pub use generated::schemas::v1 as schemas;
 pub use generated::takeover::v1 as takeover;
 
 /// The gRPC metadata key under which a controller that is not active names the active one

@@ -3,7 +3,7 @@
 use std::net::{Ipv4Addr, SocketAddr};
 
 use raftsman_broker::BrokerHandle;
-use raftsman_http::{Console, ConsoleOptions};
+use raftsman_http::{ConsoleOptions, HttpThread};
 use raftsman_net::listener::ListeningSocket;
 
 use crate::config::{ConsoleConfig, ServerConfig, join_host_port};
@@ -11,7 +11,7 @@ use crate::node_security::NodeSecurity;
 
 /// Starts the console, if the node has one. A failure is only logged, because the node works
 /// without it.
-pub(crate) fn start(config: &ServerConfig, security: &NodeSecurity, broker: &BrokerHandle) -> Option<Console> {
+pub(crate) fn start(config: &ServerConfig, security: &NodeSecurity, broker: &BrokerHandle) -> Option<HttpThread> {
     let started = try_start(config.console.as_ref()?, security, broker);
     started.inspect_err(|error| tracing::error!("this node has no console: {error}")).ok()?
 }
@@ -20,7 +20,7 @@ fn try_start(
     console: &ConsoleConfig,
     security: &NodeSecurity,
     broker: &BrokerHandle,
-) -> Result<Option<Console>, String> {
+) -> Result<Option<HttpThread>, String> {
     let socket = match ListeningSocket::bind(&console.host, console.port) {
         Ok(socket) => socket.with_tls(security.console.clone()),
         // Several nodes on one machine have the same default. One console shows the whole cluster.
@@ -50,5 +50,5 @@ fn try_start(
         needs_login: console.needs_login,
         host_names: console.host_names.iter().chain([&console.host]).cloned().collect(),
     };
-    Console::start(socket, state, options).map(Some).map_err(|error| error.to_string())
+    HttpThread::console(socket, state, options).map(Some).map_err(|error| error.to_string())
 }

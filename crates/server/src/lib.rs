@@ -19,6 +19,7 @@ pub mod logging;
 mod network;
 mod node_security;
 mod panics;
+mod registry;
 mod running_settings;
 mod self_check;
 mod server;

@@ -4,7 +4,7 @@ use std::time::SystemTime;
 
 use raftsman_broker::BrokerHandle;
 use raftsman_controller::ControllerHandle;
-use raftsman_http::{Console, Measured, NodeHandles, Status};
+use raftsman_http::{HttpThread, Measured, NodeHandles, Status};
 use tokio::sync::{oneshot, watch};
 
 use crate::config::{ServerConfig, Settings};
@@ -18,7 +18,8 @@ use crate::{health_endpoint, running_settings};
 pub(crate) struct Supervisor {
     pub controller: Option<ControllerHandle>,
     pub broker: Option<BrokerHandle>,
-    pub console: Option<Console>,
+    pub console: Option<HttpThread>,
+    pub registry: Option<HttpThread>,
     pub directories: Directories,
     /// The configuration that the node was started with.
     pub config: ServerConfig,
@@ -80,9 +81,9 @@ impl Supervisor {
     }
 
     async fn stop(self, controlled: bool) {
-        let Supervisor { controller, broker, console, .. } = self;
-        // It reads through the broker.
-        drop(console);
+        let Supervisor { controller, broker, console, registry, .. } = self;
+        // They read through the broker.
+        drop((console, registry));
         // The broker stops first, because this controller may be the one that moves its
         // leaderships.
         if let Some(broker) = broker

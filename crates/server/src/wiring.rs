@@ -83,6 +83,7 @@ pub(crate) fn broker_config(
         durability: settings.get(node::LOG_DURABILITY).unwrap_or_default(),
         controlled_shutdown: settings.flag(node::CONTROLLED_SHUTDOWN_ENABLE),
         delete_topic: settings.flag(node::DELETE_TOPIC_ENABLE),
+        serves_schemas: config.registry.is_some(),
         token_key: token_key(settings),
         raw: settings.given(),
         loggers: logging::loggers(),

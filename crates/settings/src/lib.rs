@@ -18,6 +18,7 @@ pub mod listener;
 mod metrics_subscription;
 mod protection;
 mod row;
+mod schema_validation;
 pub mod syntax;
 mod table;
 mod topic_config;
@@ -30,8 +31,10 @@ pub use protection::MissingProtection;
 pub use row::{
     ConfigKey, ConfigKind, ConfigUpdate, InvalidConfig, OfGroup, OfNode, OfSubscription, OfTopic, Setting, Synonym,
 };
+pub use schema_validation::SchemaValidation;
 pub use table::{ConfigGroup, client_metrics, group, node, topic};
 pub use topic_config::TopicConfig;
 pub use value::{
-    CleanupPolicy, CordonedLogDirs, Durability, Holds, List, ShareBegin, ThrottledReplicas, TimestampType, Value,
+    CleanupPolicy, CordonedLogDirs, Durability, Holds, List, ShareBegin, SubjectNameStrategy, ThrottledReplicas,
+    TimestampType, Value,
 };

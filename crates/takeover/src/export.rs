@@ -7,7 +7,7 @@ use raftsman_metadata::{
 };
 use raftsman_protocol::messages::cluster_metadata_records::*;
 use raftsman_protocol::{EncodeError, Str};
-use raftsman_settings::{node, topic};
+use raftsman_settings::{SchemaValidation, node, topic};
 use raftsman_types::{BrokerId, LeaderEpoch, TopicId, WallTime};
 
 use crate::Findings;
@@ -208,9 +208,11 @@ fn config_records(image: &MetadataImage, metadata_version: i16, findings: &mut F
     records
 }
 
-/// Whether a dynamic setting is Raftsman's own.
+/// Whether Apache Kafka lacks a dynamic setting. It refuses to alter a topic that has such a one.
 fn is_own(key: &str) -> bool {
-    [topic::DURABILITY.name(), node::LOG_DURABILITY.name()].contains(&key) || key.starts_with("balancer.")
+    [topic::DURABILITY.name(), node::LOG_DURABILITY.name()].contains(&key)
+        || key.starts_with("balancer.")
+        || SchemaValidation::has_setting(key)
 }
 
 fn access_records(image: &MetadataImage) -> impl Iterator<Item = KafkaRecord> {

@@ -12,6 +12,7 @@ use crate::config::BrokerConfig;
 use crate::coordinator::{Asker, CoordinatorService, MarkerWriter, ShareStateService, TransactionService};
 use crate::metrics::RequestMetrics;
 use crate::quotas::{CallerQuotas, ClientQuotas};
+use crate::schemas::SchemaService;
 use crate::share::{ShareConnection, ShareService};
 use crate::telemetry::ClientMetrics;
 use raftsman_replica::ReplicaManager;
@@ -66,6 +67,7 @@ pub struct BrokerState {
     pub share_states: ShareStateService,
     /// The share groups' state of the partitions that this broker leads.
     pub share: ShareService,
+    pub schemas: SchemaService,
     pub quotas: Arc<ClientQuotas>,
     pub requests: RequestMetrics,
 }

@@ -27,7 +27,7 @@ mod tests;
 mod transactions;
 mod waiting_room;
 
-pub(crate) use admin::streams_topics::creator as topic_creator;
+pub(crate) use admin::streams_topics::{creator as topic_creator, own_creator as own_topic_creator};
 pub use answered::Answered;
 pub use authorize::{Operation, Resource};
 pub use console_user::console_client_id;

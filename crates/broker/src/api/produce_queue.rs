@@ -4,6 +4,9 @@ use parking_lot::Mutex;
 use raftsman_protocol::Str;
 use raftsman_replica::RefusedBatches;
 use raftsman_types::ProducerId;
+use tokio::time::Instant;
+
+use crate::schemas::validation::KnownSchemas;
 
 /// What a connection remembers of its produce requests.
 #[derive(Default)]
@@ -14,10 +17,14 @@ pub struct ProduceHistory {
     pub queue: ProduceQueue,
     /// The last transactional id of which a coordinator has confirmed the producer id.
     pub confirmed_producer: Mutex<Option<(Str, ProducerId)>>,
+    pub known_schemas: Mutex<KnownSchemas>,
+    /// When a request last gave up waiting for the schema registry, and what it was told.
+    pub registry_failure: Mutex<Option<(Instant, String)>>,
 }
 
-/// Produce requests append as soon as they begin, which is in order. A request that has to ask a transaction's coordinator
-/// first, or that yields, holds up those behind it: their sequence numbers would leave a gap.
+/// Produce requests append as soon as they begin, which is in order. A request that has to ask a
+/// transaction's coordinator first, waits for a check of its schemas, or yields, holds up those
+/// behind it: their sequence numbers would leave a gap.
 #[derive(Default)]
 pub struct ProduceQueue {
     length: AtomicUsize,
@@ -43,7 +50,8 @@ impl ProduceQueue {
     pub async fn turn(&self) -> AppendTurn<'_> {
         self.length.fetch_add(1, Ordering::AcqRel);
         let place = QueueSlot(&self.length);
-        AppendTurn { _turn: self.turn.lock().await, _place: place }
+        // A task whose budget is used up would yield before it has its place in the lock's queue.
+        AppendTurn { _turn: tokio::task::unconstrained(self.turn.lock()).await, _place: place }
     }
 }
 

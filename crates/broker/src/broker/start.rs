@@ -10,13 +10,14 @@ use raftsman_net::{Mechanism, NetworkThreads};
 use raftsman_types::{BrokerEpoch, IncarnationId, Uuid};
 use tokio::runtime::{Handle, Runtime};
 use tokio::sync::watch;
+use tonic::service::Routes;
 use tower::util::BoxCloneSyncService;
 
 use super::handle::BrokerHandle;
 use super::parts::Parts;
 use super::{BoundListener, StartError};
 use crate::api::registry::Registry;
-use crate::api::{BrokerState, FetchSessions, topic_creator};
+use crate::api::{BrokerState, FetchSessions, own_topic_creator, topic_creator};
 use crate::cluster::{
     ControllerClient, MetadataCache, MetadataCredentials, MetadataSubscriber, MetadataWatch, ProducerIds, Publisher,
     Registration, Session, SessionObserver, Standing, Status, kernel_boot_id,
@@ -26,6 +27,7 @@ use crate::coordinator::{CoordinatorService, ShareStateService, TransactionServi
 use crate::metrics::RequestMetrics;
 use crate::peers::Peers;
 use crate::quotas::ClientQuotas;
+use crate::schemas::SchemaService;
 use crate::share::{DeadLetterTopics, ShareService};
 use crate::telemetry::ClientMetrics;
 use raftsman_replica::{HeartbeatAnswer, MissingReplicas, ReplicaConfig, ReplicaManager};
@@ -94,8 +96,9 @@ pub(super) fn start(
     let (groups, ids) = (coordinator.clone(), producer_ids.source());
     let transactions = TransactionService::new(&config, replicas.clone(), peers.clone(), groups, ids, tokio.clone());
     let dead_letters = DeadLetterTopics::new(&config, peers, create_topics);
-    let share = ShareService::new(&config.share, replicas.clone(), share_states.clone(), dead_letters, tokio);
+    let share = ShareService::new(&config.share, replicas.clone(), share_states.clone(), dead_letters, tokio.clone());
     let state = Arc::new(BrokerState {
+        schemas: SchemaService::new(&config, &metadata, &replicas, &controller, own_topic_creator(&controller), tokio),
         share_states,
         share,
         client_metrics: ClientMetrics::default(),
@@ -196,11 +199,12 @@ fn acceptors(
     listeners: Vec<BoundListener>,
     threads: &Arc<NetworkThreads>,
 ) -> Result<(Bound, Vec<impl Future<Output = ()> + Send + use<>>), StartError> {
-    let replication = BoxCloneSyncService::new(state.replicas.service().server(state.config.authorizer.clone()));
+    let replication = state.replicas.service().server(state.config.authorizer.clone());
+    let services = BoxCloneSyncService::new(Routes::new(replication).add_service(state.schemas.server()).prepare());
     let (mut addresses, mut acceptors) = (Bound::new(), Vec::new());
     for bound in listeners {
         addresses.push((bound.name.clone(), bound.listener.local_addr()?));
-        let grpc = (bound.name == state.config.inter_broker_listener).then(|| replication.clone());
+        let grpc = (bound.name == state.config.inter_broker_listener).then(|| services.clone());
         let listener = state.config.listener(&bound.name).ok_or_else(|| StartError::Listener(bound.name.clone()))?;
         let mut security = listener.security.clone();
         if let Some(sasl) = &security.sasl {

@@ -106,6 +106,8 @@ pub struct BrokerConfig {
     pub controlled_shutdown: bool,
     /// `delete.topic.enable`.
     pub delete_topic: bool,
+    /// Whether `schema.registry.listener` (ours) is set.
+    pub serves_schemas: bool,
     /// `delegation.token.secret.key`.
     pub token_key: Option<TokenKey>,
     /// Every key of the file as it was given, for DescribeConfigs and for keys that other modules read themselves.
@@ -169,6 +171,7 @@ impl BrokerConfig {
             durability: Durability::Flushed,
             controlled_shutdown: true,
             delete_topic: true,
+            serves_schemas: false,
             token_key: None,
             raw: BTreeMap::new(),
             in_force: BTreeMap::new(),

@@ -9,7 +9,7 @@ use raftsman_settings::node;
 
 use super::layout::NodeLayout;
 use crate::kafka::ClientProperties;
-use crate::secure::{self, JAVA_CLIENT};
+use crate::secure::{self, JAVA_CLIENT, NODE_KEYSTORE};
 
 /// The distance from a node's port for controllers to its port for brokers.
 const TO_BROKER_PORTS: u16 = 20;
@@ -50,7 +50,13 @@ pub fn add_listeners(layouts: &mut [NodeLayout]) {
 pub fn prepare(directory: &Path, layouts: &mut [NodeLayout], port: u16) -> Result<Security, String> {
     let folder = folder(directory);
     let properties = secure::prepare_local(&folder, port)?;
-    layouts.iter_mut().for_each(|layout| layout.properties = Some(properties.clone()));
+    // The file of an earlier version gives the schema registry no key.
+    let key = node::SSL_KEYSTORE_LOCATION.of_listener("registry").to_string();
+    let keystore = properties.with_file_name(NODE_KEYSTORE).display().to_string();
+    for layout in layouts {
+        layout.properties = Some(properties.clone());
+        layout.settings.insert(0, (key.clone(), keystore.clone()));
+    }
     let options = ClientProperties::read(Some(&folder.join(JAVA_CLIENT)), &[]).and_then(|file| file.client_options(""));
     options.map(|options| options.security).map_err(|error| error.to_string())
 }

@@ -16,6 +16,8 @@ pub struct NodeSummary {
     pub address: String,
     /// Its process.
     pub process_id: Option<u32>,
+    /// Where clients reach its schema registry, if it has one.
+    pub registry: Option<String>,
 }
 
 /// What to type next. `program` is how the user calls this program, and `secure` the folder with
@@ -45,6 +47,7 @@ pub fn text(
     if let Some(address) = console {
         let _ = writeln!(text, "\nLook at it in a browser: {}", browser(address, secure));
     }
+    text.push_str(&registry(nodes, secure.is_some()));
     let bootstrap = nodes.iter().map(|node| node.address.as_str()).collect::<Vec<_>>().join(",");
     let (login, others) = match secure {
         Some(folder) => {
@@ -78,6 +81,17 @@ pub fn text(
     text
 }
 
+fn registry(nodes: &[NodeSummary], is_secure: bool) -> String {
+    let scheme = if is_secure { "https" } else { "http" };
+    let url =
+        |address: &str| if address.contains("://") { address.to_owned() } else { format!("{scheme}://{address}") };
+    let urls: Vec<_> = nodes.iter().filter_map(|node| node.registry.as_deref().map(url)).collect();
+    match urls.is_empty() {
+        true => "There is no schema registry: it is turned off, or a port for it is taken.\n".to_owned(),
+        false => format!("For serializers: schema.registry.url={}\n", urls.join(",")),
+    }
+}
+
 fn browser(address: &str, secure: Option<&Path>) -> String {
     let Some(folder) = secure else { return format!("http://{address}") };
     format!(
@@ -106,6 +120,7 @@ mod tests {
                 id,
                 address: format!("127.0.0.1:{}", 9091 + id),
                 process_id: Some(4_710 + id.cast_unsigned()),
+                registry: (id > 1).then(|| format!("127.0.0.1:8{}81", id - 1)),
             })
             .collect()
     }
@@ -127,6 +142,7 @@ mod tests {
             "Look at it in a browser: http://127.0.0.1:7092",
             "raftsman kafka-topics --bootstrap-server 127.0.0.1:9092,127.0.0.1:9093,127.0.0.1:9094 --create",
             "raftsman kafka-console-consumer --bootstrap-server 127.0.0.1:9092,",
+            "schema.registry.url=http://127.0.0.1:8181,http://127.0.0.1:8281",
             "kill -9 4713",
             "started again after 3 s",
         ] {

@@ -1,7 +1,7 @@
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
-use raftsman_settings::node;
+use raftsman_settings::{Setting, node};
 
 /// The addresses and the folder of one node of a local cluster.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -12,6 +12,8 @@ pub struct NodeLocation {
     pub controller: SocketAddr,
     /// Where browsers reach its console, if it has one.
     pub console: Option<SocketAddr>,
+    /// Where clients reach its schema registry, if it has one.
+    pub registry: Option<SocketAddr>,
     /// The folder of its data and its log.
     pub directory: PathBuf,
 }
@@ -38,8 +40,17 @@ impl NodeLayout {
 
     /// The address of its console, if it has one.
     pub fn console(&self) -> Option<&str> {
-        let set = self.settings.iter().rfind(|(key, _)| key == node::CONSOLE_LISTENER.name());
-        // An address has a port, the words that turn the console off have none.
+        self.address_in(node::CONSOLE_LISTENER)
+    }
+
+    /// The address of its schema registry, if it has one.
+    pub fn registry(&self) -> Option<&str> {
+        self.address_in(node::SCHEMA_REGISTRY_LISTENER)
+    }
+
+    fn address_in(&self, setting: Setting<String>) -> Option<&str> {
+        let set = self.settings.iter().rfind(|(key, _)| key == setting.name());
+        // An address has a port, the words that turn a listener off have none.
         set.map(|(_, address)| address.as_str()).filter(|address| address.contains(':'))
     }
 
@@ -59,6 +70,7 @@ pub fn lay_out(places: Vec<NodeLocation>, overrides: &[(String, String)]) -> Vec
     let voters = voters.join(",");
     let is_replicated = places.len() >= 3;
     let (replicas, in_sync) = if is_replicated { ("3", "2") } else { ("1", "1") };
+    let or_none = |address: Option<SocketAddr>| address.map_or_else(|| "none".to_owned(), |it| it.to_string());
     let layout = |(place, id): (NodeLocation, i32)| {
         let settings = [
             (node::NODE_ID.name(), id.to_string()),
@@ -68,10 +80,8 @@ pub fn lay_out(places: Vec<NodeLocation>, overrides: &[(String, String)]) -> Vec
             (node::DEFAULT_REPLICATION_FACTOR.name(), replicas.to_owned()),
             (node::MIN_INSYNC_REPLICAS.name(), in_sync.to_owned()),
             (node::OFFSETS_TOPIC_REPLICATION_FACTOR.name(), replicas.to_owned()),
-            (
-                node::CONSOLE_LISTENER.name(),
-                place.console.map_or_else(|| "none".to_owned(), |console| console.to_string()),
-            ),
+            (node::CONSOLE_LISTENER.name(), or_none(place.console)),
+            (node::SCHEMA_REGISTRY_LISTENER.name(), or_none(place.registry)),
             // A first consumer should not wait for others that will not come.
             (node::GROUP_INITIAL_REBALANCE_DELAY_MS.name(), "0".to_owned()),
         ];
@@ -99,6 +109,7 @@ mod tests {
                 clients: address(9092 + i),
                 controller: address(10_092 + i),
                 console: (i == 0).then(|| address(7092)),
+                registry: None,
                 directory: PathBuf::from(format!("d/node-{}", i + 1)),
             })
             .collect()

@@ -41,6 +41,10 @@ const TO_CONTROLLER_PORTS: u16 = 1_000;
 /// The distance from a node's console port to its port for clients. With the default ports, the
 /// first node's console has the same port as that of a single node.
 const FROM_CONSOLE_PORTS: u16 = 2_000;
+/// With the default ports, the nodes' schema registries are at 8081, 8181 and 8281. Kafka Connect
+/// and others are usually at the ports right after 8081.
+const FROM_REGISTRY_PORT: u16 = 1_011;
+const BETWEEN_REGISTRY_PORTS: u16 = 100;
 /// Lower ports need privileges.
 const FIRST_FREE_PORT: u16 = 1_024;
 
@@ -139,6 +143,7 @@ async fn run_nodes(
             id: node.id(),
             address: node.layout().place.clients.to_string(),
             process_id: node.process_id(),
+            registry: node.layout().registry().map(str::to_owned),
         })
         .collect();
     let console = nodes.iter().find_map(|node| node.layout().console());
@@ -187,19 +192,26 @@ pub fn check_alive(nodes: &mut [Node]) -> Result<(), String> {
 
 fn places(arguments: &Arguments) -> Vec<NodeLocation> {
     let address = |port| SocketAddr::from((Ipv4Addr::LOCALHOST, port));
+    let registry_port = |i: u16| {
+        let first = arguments.base_port.checked_sub(FROM_REGISTRY_PORT)?;
+        Some(first.checked_add(BETWEEN_REGISTRY_PORTS * i)?).filter(|port| *port < arguments.base_port)
+    };
+    // All nodes or none: what listens at such a port may be a registry that writes `_schemas`.
+    let has_registry = (0..arguments.nodes).all(|i| spare_port(registry_port(i)).is_some());
     (0..arguments.nodes)
         .map(|i| NodeLocation {
             clients: address(arguments.base_port + i),
             controller: address(arguments.base_port + TO_CONTROLLER_PORTS + i),
-            console: console_port(arguments.base_port + i).map(address),
+            console: spare_port((arguments.base_port + i).checked_sub(FROM_CONSOLE_PORTS)).map(address),
+            registry: registry_port(i).filter(|_| has_registry).map(address),
             directory: arguments.dir.join(format!("node-{}", i + 1)),
         })
         .collect()
 }
 
-/// The port for a node's console, unless something else listens there: the cluster can do without it.
-fn console_port(clients: u16) -> Option<u16> {
-    let port = clients.checked_sub(FROM_CONSOLE_PORTS).filter(|port| *port >= FIRST_FREE_PORT)?;
+/// The port of a listener that the cluster can do without, unless something else listens there.
+fn spare_port(port: Option<u16>) -> Option<u16> {
+    let port = port.filter(|port| *port >= FIRST_FREE_PORT)?;
     ListeningSocket::bind_address((Ipv4Addr::LOCALHOST, port).into()).is_ok().then_some(port)
 }
 

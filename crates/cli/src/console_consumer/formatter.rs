@@ -1,16 +1,18 @@
-//! Kafka's message formatters.
+//! Kafka's and Confluent's message formatters.
 
 use std::ops::RangeInclusive;
 
 use bytes::Bytes;
 use raftsman_client::ConsumerRecord;
+use raftsman_schemas::registry::wire::Part;
 
+use super::decoder::Decoder;
 use super::deserializer::Deserializer;
 use crate::dump_log::{CONSUMER_OFFSETS, CoordinatorRecords, SHARE_GROUP_STATE, TRANSACTION_STATE};
 use crate::failure::Failure;
 use crate::kafka::{Properties, class_name};
+use crate::schema_registry::format_of_class;
 
-#[derive(Debug)]
 pub enum Formatter {
     Columns(Box<Columns>),
     /// JSON for the records of an internal topic that have these types.
@@ -22,12 +24,15 @@ impl Formatter {
     /// The formatter of this class, by default `DefaultMessageFormatter`.
     ///
     /// # Errors
-    /// The class, or that of a deserializer, is not one of Kafka's.
+    /// The class, or that of a deserializer, is not built in.
     pub fn new(class: Option<&str>, properties: &Properties) -> Result<Formatter, Failure> {
         let of = |topic, types| Formatter::Coordinator(CoordinatorRecords(topic), types);
         Ok(match class.map(class_name) {
             None | Some("DefaultMessageFormatter" | "LoggingMessageFormatter") => {
-                Formatter::Columns(Box::new(Columns::new(properties)?))
+                Formatter::Columns(Box::new(Columns::new(properties, false)?))
+            }
+            Some(class) if format_of_class(class, "MessageFormatter").is_some() => {
+                Formatter::Columns(Box::new(Columns::new(properties, true)?))
             }
             Some("NoOpMessageFormatter") => Formatter::NoOp,
             Some("OffsetsMessageFormatter") => of(CONSUMER_OFFSETS, 0..=1),
@@ -40,11 +45,23 @@ impl Formatter {
                     "--formatter {} is not possible: classes of Java cannot be loaded. There are Kafka's \
                      DefaultMessageFormatter, LoggingMessageFormatter, NoOpMessageFormatter, OffsetsMessageFormatter, \
                      GroupMetadataMessageFormatter, TransactionLogMessageFormatter, ShareGroupMessageFormatter and \
-                     ShareGroupStateMessageFormatter",
+                     ShareGroupStateMessageFormatter, and Confluent's AvroMessageFormatter, ProtobufMessageFormatter \
+                     and JsonSchemaMessageFormatter",
                     class.unwrap_or_default()
                 )));
             }
         })
+    }
+
+    /// Fetches the schemas that [`format`](Formatter::format) needs for a record.
+    ///
+    /// # Errors
+    /// The registry gives no answer. Skipping the record would lose one that is intact.
+    pub async fn prepare(&mut self, record: &ConsumerRecord) -> Result<(), Failure> {
+        let Formatter::Columns(columns) = self else { return Ok(()) };
+        let printed = [columns.key.then_some(Part::Key), columns.value.then_some(Part::Value)];
+        let Some(decoder) = &mut columns.decoder else { return Ok(()) };
+        decoder.fetch(record, printed.into_iter().flatten()).await
     }
 
     /// What is printed for a record, with its line end. Share groups count its `deliveries`.
@@ -64,8 +81,7 @@ impl Formatter {
     }
 }
 
-/// Kafka's `DefaultMessageFormatter`.
-#[derive(Debug)]
+/// Kafka's `DefaultMessageFormatter`, and with a decoder Confluent's formatters.
 pub struct Columns {
     timestamp: bool,
     partition: bool,
@@ -82,12 +98,18 @@ pub struct Columns {
     key_deserializer: Deserializer,
     value_deserializer: Deserializer,
     headers_deserializer: Deserializer,
+    decoder: Option<Decoder>,
 }
 
 impl Columns {
-    fn new(properties: &Properties) -> Result<Columns, Failure> {
+    fn new(properties: &Properties, has_schemas: bool) -> Result<Columns, Failure> {
         let text =
             |key: &str, default: &str| properties.raw(key).unwrap_or(default).replace("\\t", "\t").replace("\\n", "\n");
+        let decoder = has_schemas.then(|| Decoder::new(properties, text("schema.id.separator", "\t"))).transpose()?;
+        let deserializer = |part, key| match &decoder {
+            Some(decoder) if decoder.decodes(part) => Ok(Deserializer::Raw),
+            _ => Deserializer::of(properties, key),
+        };
         Ok(Columns {
             timestamp: properties.switch("print.timestamp", false),
             partition: properties.switch("print.partition", false),
@@ -101,9 +123,10 @@ impl Columns {
             line_separator: text("line.separator", "\n"),
             headers_separator: text("headers.separator", ","),
             null_literal: text("null.literal", "null"),
-            key_deserializer: Deserializer::of(properties, "key.deserializer")?,
-            value_deserializer: Deserializer::of(properties, "value.deserializer")?,
+            key_deserializer: deserializer(Part::Key, "key.deserializer")?,
+            value_deserializer: deserializer(Part::Value, "value.deserializer")?,
             headers_deserializer: Deserializer::of(properties, "headers.deserializer")?,
+            decoder,
         })
     }
 
@@ -131,16 +154,24 @@ impl Columns {
             cells.push(self.headers_of(record)?);
         }
         if self.key {
-            cells.push(self.show(self.key_deserializer, record.key.as_ref())?);
+            cells.push(self.part_of(record, Part::Key)?);
         }
         if self.value {
-            cells.push(self.show(self.value_deserializer, record.value.as_ref())?);
+            cells.push(self.part_of(record, Part::Value)?);
         }
         let mut line = cells.join(self.key_separator.as_bytes());
         if !cells.is_empty() {
             line.extend(self.line_separator.bytes());
         }
         Ok(line)
+    }
+
+    fn part_of(&self, record: &ConsumerRecord, part: Part) -> Result<Vec<u8>, String> {
+        match (&self.decoder, part) {
+            (Some(decoder), _) if decoder.decodes(part) => decoder.show(record, part, &self.null_literal),
+            (_, Part::Key) => self.show(self.key_deserializer, record.key.as_ref()),
+            (_, Part::Value) => self.show(self.value_deserializer, record.value.as_ref()),
+        }
     }
 
     fn headers_of(&self, record: &ConsumerRecord) -> Result<Vec<u8>, String> {
@@ -224,8 +255,10 @@ mod tests {
     #[test]
     fn classes_of_others_are_refused_by_name() {
         let refused =
-            |class, properties: &[_]| Formatter::new(class, &Properties::of(properties)).unwrap_err().to_string();
+            |class, properties: &[_]| Formatter::new(class, &Properties::of(properties)).err().unwrap().to_string();
         assert!(refused(Some("my.Formatter"), &[]).contains("my.Formatter"));
+        assert!(refused(Some("my.AvroMessageFormatter"), &[]).contains("my.AvroMessageFormatter"));
+        assert!(refused(Some("AvroMessageFormatter"), &[]).contains("schema.registry.url"));
         assert!(refused(None, &[("headers.deserializer", "my.Avro")]).contains("headers.deserializer=my.Avro"));
     }
 

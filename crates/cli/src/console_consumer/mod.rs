@@ -1,6 +1,7 @@
 //! `raftsman kafka-console-consumer`: records to standard output, with Kafka's flags and format.
 
 mod arguments;
+mod decoder;
 mod deserializer;
 mod formatter;
 mod shared_arguments;
@@ -27,6 +28,8 @@ use source::Source;
 
 /// How long one wait for records lasts, so that the end of a timeout is seen in time.
 const POLL: Duration = Duration::from_millis(200);
+/// How much output is collected at most. JSON can be far larger than the records that it shows.
+const OUTPUT_BYTES: usize = 1 << 20;
 
 /// Runs the command until enough was read, nothing comes for the timeout, or it is interrupted.
 pub fn run(arguments: &ConsumerArguments) -> Result<ExitCode, Failure> {
@@ -92,7 +95,14 @@ impl Printer<'_> {
             };
             records.truncate(usize::try_from(most - self.count).unwrap_or(usize::MAX));
             if !records.is_empty() {
-                self.print(&records)?;
+                let mut rest = records.as_slice();
+                while !rest.is_empty() {
+                    rest = tokio::select! {
+                        biased;
+                        printed = self.print(rest) => &rest[printed?..],
+                        _ = &mut interrupted => return Ok(()),
+                    };
+                }
                 last_record = Instant::now();
                 continue;
             }
@@ -109,10 +119,15 @@ impl Printer<'_> {
         Ok(())
     }
 
-    /// Prints records up to the first that cannot be formatted.
-    fn print(&mut self, records: &[ConsumerRecord]) -> Result<(), Failure> {
+    /// Prints records up to the first that cannot be formatted, or until the output is large, and
+    /// returns their number.
+    async fn print(&mut self, records: &[ConsumerRecord]) -> Result<usize, Failure> {
         let (mut bytes, mut done, mut outcome) = (Vec::new(), 0, Ok(()));
         for record in records {
+            outcome = self.formatter.prepare(record).await;
+            if outcome.is_err() {
+                break;
+            }
             match self.formatter.format(record, None) {
                 Ok(line) => bytes.extend(line),
                 Err(failure) if self.arguments.skip_message_on_error => complain!("WARN {failure}; skipping it"),
@@ -122,12 +137,15 @@ impl Printer<'_> {
                 }
             }
             done += 1;
+            if bytes.len() >= OUTPUT_BYTES {
+                break;
+            }
         }
         write_out(&bytes)?;
         for record in &records[..done] {
             self.source.processed(record);
             self.count += 1;
         }
-        outcome
+        outcome.map(|()| done)
     }
 }

@@ -45,7 +45,8 @@ impl PropertyArguments {
 pub struct OutputArguments {
     /// A property of the output: print.timestamp, print.partition, print.offset, print.delivery, print.epoch,
     /// print.headers, print.key, print.value (true or false), key.separator, line.separator,
-    /// headers.separator, null.literal, key.deserializer, value.deserializer, headers.deserializer; may be repeated.
+    /// headers.separator, null.literal, key.deserializer, value.deserializer, headers.deserializer; for
+    /// records with schemas also schema.registry.url, print.schema.ids and others; may be repeated.
     #[arg(long, value_name = "KEY=VALUE", value_parser = raw_key_value)]
     pub formatter_property: Vec<(String, String)>,
     /// The older name of --formatter-property.
@@ -54,7 +55,8 @@ pub struct OutputArguments {
     /// A file with properties of the output.
     #[arg(long, value_name = "FILE")]
     pub formatter_config: Option<PathBuf>,
-    /// One of Kafka's formatters, such as OffsetsMessageFormatter for __consumer_offsets.
+    /// One of Kafka's formatters, such as OffsetsMessageFormatter for __consumer_offsets; or
+    /// AvroMessageFormatter, ProtobufMessageFormatter or JsonSchemaMessageFormatter for records with schemas.
     #[arg(long, value_name = "CLASS")]
     pub formatter: Option<String>,
     /// One of Kafka's deserializers for keys, such as LongDeserializer.
@@ -69,7 +71,7 @@ impl OutputArguments {
     /// The formatter that the flags ask for.
     ///
     /// # Errors
-    /// The file cannot be read, or a class is not one of Kafka's.
+    /// The file cannot be read, or a class is not built in.
     pub fn formatter(&self) -> Result<Formatter, Failure> {
         let properties = self.properties()?;
         let formatter = Formatter::new(self.formatter.as_deref(), &properties)?;

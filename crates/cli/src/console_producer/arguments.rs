@@ -1,11 +1,13 @@
 use std::path::PathBuf;
 
 use clap::Args;
+use raftsman_schemas::Format;
 
 use crate::failure::Failure;
 use crate::kafka::{
     ClientProperties, ConnectionArguments, Properties, class_name, key_value, raw_key_value, read_values, servers,
 };
+use crate::schema_registry::format_of_class;
 
 /// The flags of kafka-console-producer.sh, Kafka's deprecated spellings among them.
 #[derive(Debug, Clone, Args)]
@@ -53,7 +55,8 @@ pub struct ProducerArguments {
     #[arg(long, value_name = "KEY=VALUE", value_parser = key_value, hide = true)]
     pub producer_property: Vec<(String, String)>,
     /// A property of the line reader: parse.key, key.separator, parse.headers, headers.delimiter,
-    /// headers.separator, headers.key.separator, null.marker, ignore.error; may be repeated.
+    /// headers.separator, headers.key.separator, null.marker, ignore.error; for records with schemas
+    /// also schema.registry.url, value.schema, value.schema.file, value.schema.id and others; may be repeated.
     #[arg(long, value_name = "KEY=VALUE", value_parser = raw_key_value)]
     pub reader_property: Vec<(String, String)>,
     /// The older name of --reader-property.
@@ -62,8 +65,9 @@ pub struct ProducerArguments {
     /// A file with properties of the line reader.
     #[arg(long, value_name = "FILE")]
     pub reader_config: Option<PathBuf>,
-    /// Only Kafka's LineMessageReader.
-    #[arg(long, hide = true)]
+    /// AvroMessageReader, ProtobufMessageReader or JsonSchemaMessageReader, to write lines of JSON as
+    /// records with schemas.
+    #[arg(long, value_name = "CLASS")]
     pub line_reader: Option<String>,
     /// How often a batch is sent again; by default until the delivery timeout.
     #[arg(long, value_name = "COUNT")]
@@ -120,15 +124,27 @@ impl ProducerArguments {
         Ok(properties)
     }
 
+    /// The format of the line reader's schemas. `None` for Kafka's reader, which has none.
+    ///
+    /// # Errors
+    /// The class is not built in.
+    pub fn schema_format(&self) -> Result<Option<Format>, Failure> {
+        let class = self.line_reader.as_deref().filter(|class| class_name(class) != "LineMessageReader");
+        let unknown = |class| {
+            Failure::Usage(format!(
+                "--line-reader {class} is not possible: classes of Java cannot be loaded. There are Kafka's \
+                 LineMessageReader, and Confluent's AvroMessageReader, ProtobufMessageReader and \
+                 JsonSchemaMessageReader"
+            ))
+        };
+        class.map(|class| format_of_class(class, "MessageReader").ok_or_else(|| unknown(class))).transpose()
+    }
+
     /// The line reader's properties: the file, then the flags over it.
     ///
     /// # Errors
-    /// The file cannot be read, or another reader is asked for.
+    /// The file cannot be read.
     pub fn reader_properties(&self) -> Result<Properties, Failure> {
-        if let Some(class) = self.line_reader.as_deref().filter(|class| class_name(class) != "LineMessageReader") {
-            let why = "classes of Java cannot be loaded; there is only Kafka's LineMessageReader";
-            return Err(Failure::Usage(format!("--line-reader {class} is not possible: {why}")));
-        }
         // As in Kafka's tool, the flag overrides the file, and a single property overrides the
         // flag.
         let topic = [("topic".to_owned(), self.topic.to_string())];
@@ -183,6 +199,6 @@ mod tests {
         assert_eq!(options(&["--message-send-max-retries", "0"]).unwrap().retries, 0);
         let blank = parse(&["--property", "key.separator= "]).reader_properties().unwrap();
         assert_eq!(blank.raw("key.separator"), Some(" "));
-        assert!(parse(&["--line-reader", "my.Avro"]).reader_properties().unwrap_err().to_string().contains("my.Avro"));
+        assert!(parse(&["--line-reader", "my.Avro"]).schema_format().unwrap_err().to_string().contains("my.Avro"));
     }
 }

@@ -53,6 +53,15 @@ impl LineReader {
         })
     }
 
+    pub fn has_keys(&self) -> bool {
+        self.parse_key
+    }
+
+    /// The number of the line that was parsed last.
+    pub fn line_number(&self) -> u64 {
+        self.line_number
+    }
+
     /// The record of one line, with or without its line end. `None` for a blank line where keys or
     /// headers are expected.
     ///

@@ -1,6 +1,7 @@
 //! `raftsman kafka-console-producer`: lines from standard input, with Kafka's flags.
 
 mod arguments;
+mod encoder;
 mod input;
 mod line_reader;
 
@@ -15,6 +16,7 @@ pub use arguments::ProducerArguments;
 use crate::failure::Failure;
 use crate::kafka::{block_on, report_unreachable};
 use crate::output::complain;
+use encoder::Encoder;
 use line_reader::LineReader;
 
 /// The maximum number of records in flight.
@@ -26,15 +28,20 @@ pub fn run(arguments: &ProducerArguments) -> Result<ExitCode, Failure> {
     let reader_properties = arguments.reader_properties()?;
     let reader = LineReader::new(&reader_properties)?;
     let topic: Arc<str> = reader_properties.get("topic").unwrap_or(&arguments.topic).into();
+    let encoder = |format| Encoder::new(format, &topic, reader.has_keys(), &reader_properties);
+    let mut encoder = arguments.schema_format()?.map(encoder).transpose()?;
     reader_properties.warn_of_unused("the line reader");
     let (client_options, options) = properties.producer_options("console-producer")?;
     properties.refuse_transactions()?;
     properties.warn_of_unused("the producer");
     block_on(async {
         let client = Client::connect(arguments.bootstrap_server()?, client_options).await?;
+        if let Some(encoder) = &mut encoder {
+            encoder.prepare().await?;
+        }
         report_unreachable(&client);
         let producer = Producer::new(client, options);
-        let sent = send_lines(&producer, topic, arguments.sync, reader).await;
+        let sent = send_lines(&producer, topic, arguments.sync, reader, encoder).await;
         producer.close().await;
         sent
     })
@@ -45,6 +52,7 @@ async fn send_lines(
     topic: Arc<str>,
     is_sync: bool,
     mut reader: LineReader,
+    mut encoder: Option<Encoder>,
 ) -> Result<ExitCode, Failure> {
     let mut lines = input::read_standard_input();
     let mut unsettled: std::collections::VecDeque<Delivery> = std::collections::VecDeque::new();
@@ -52,6 +60,12 @@ async fn send_lines(
     while let Some(line) = lines.recv().await {
         let line = line.map_err(Failure::system("cannot read standard input"))?;
         let Some(parsed) = reader.parse(&line)? else { continue };
+        let parsed = match &mut encoder {
+            Some(encoder) => encoder.encode(parsed).await,
+            None => Ok(Some(parsed)),
+        };
+        let in_line = |why| Failure::Said(format!("line {}: {why}", reader.line_number()));
+        let Some(parsed) = parsed.map_err(in_line)? else { continue };
         let record = ProducerRecord { topic: topic.clone(), ..parsed };
         let delivery = producer.send(record).await?;
         if is_sync {

@@ -23,7 +23,7 @@ const POLL: Duration = Duration::from_millis(200);
 pub fn run(arguments: &ShareConsumerArguments) -> Result<ExitCode, Failure> {
     let servers = arguments.connection.bootstrap_server()?;
     let properties = arguments.properties.read(&arguments.connection)?;
-    let formatter = arguments.output.formatter()?;
+    let mut formatter = arguments.output.formatter()?;
     let options = share_options(arguments, &properties)?;
     let group = options.group_id.clone();
     let mut client_options = properties.client_options("console-share-consumer")?;
@@ -36,7 +36,7 @@ pub fn run(arguments: &ShareConsumerArguments) -> Result<ExitCode, Failure> {
         client.topic(&arguments.topic).await?;
         let mut consumer = ShareConsumer::new(client.clone(), vec![arguments.topic.as_str().into()], options);
         let mut count = 0;
-        let read = print_records(&client, &mut consumer, arguments, (&formatter, &group), &mut count).await;
+        let read = print_records(&client, &mut consumer, arguments, (&mut formatter, &group), &mut count).await;
         warn(&consumer.close().await);
         complain!("Processed a total of {count} messages");
         if arguments.enable_systest_events {
@@ -66,7 +66,7 @@ async fn print_records(
     client: &Client,
     consumer: &mut ShareConsumer,
     arguments: &ShareConsumerArguments,
-    (formatter, group): (&Formatter, &str),
+    (formatter, group): (&mut Formatter, &str),
     count: &mut u64,
 ) -> Result<(), Failure> {
     let most = arguments.max_messages.unwrap_or(u64::MAX);
@@ -80,6 +80,11 @@ async fn print_records(
         warn(&consumer.settled());
         // Records that are not printed are released when this member leaves.
         for record in records.iter().take(usize::try_from(most - *count).unwrap_or(usize::MAX)) {
+            tokio::select! {
+                biased;
+                prepared = formatter.prepare(&record.record) => prepared?,
+                _ = &mut interrupted => return Ok(()),
+            }
             let acknowledgement = match formatter.format(&record.record, Some(record.deliveries)) {
                 Ok(line) => write_out(&line).map(|()| arguments.acknowledgement())?,
                 Err(failure) if arguments.reject_message_on_error => {

@@ -50,6 +50,7 @@ impl Scratch {
                     clients: clients.local_addr()?,
                     controller: controller.local_addr()?,
                     console: None,
+                    registry: None,
                     directory: self.folder.join(format!("node-{node}")),
                 })
             })

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::time::Duration;
 
-use raftsman_server::config::read_text;
+use raftsman_server::config::{read_text, resolve_placeholders};
 use raftsman_settings::syntax::{properties, similar};
 
 use crate::failure::Failure;
@@ -70,6 +70,19 @@ impl Properties {
 
     pub fn get(&self, key: &str) -> Option<&str> {
         self.raw(key).map(str::trim)
+    }
+
+    /// A value with its placeholders replaced. Those in other values are left alone.
+    ///
+    /// # Errors
+    /// A placeholder has no value.
+    pub fn resolved(&self, key: &str) -> Result<Option<String>, Failure> {
+        let Some(value) = self.get(key) else { return Ok(None) };
+        let mut values = self.values.clone();
+        values.retain(|key, _| key.starts_with("config.providers"));
+        values.insert(key.to_owned(), value.to_owned());
+        resolve_placeholders(&mut values).map_err(Failure::Usage)?;
+        Ok(values.remove(key))
     }
 
     /// A value as `parse` reads it, without quotation marks around it.

@@ -79,6 +79,7 @@ ssl.truststore.location={authority}
 listener.name.nodes.ssl.client.auth=required
 listener.name.controller.ssl.client.auth=required
 listener.name.console.ssl.keystore.location={keystore}
+listener.name.registry.ssl.keystore.location={keystore}
 
 # Clients log in with a name and a password.
 sasl.enabled.mechanisms={mechanism}

@@ -293,7 +293,7 @@ impl PartitionSender {
                 }
                 self.look_again(seen, code).await
             }
-            _ if code.is_retriable() => self.look_again(seen, code).await,
+            _ if code.is_retriable() => self.look_again_after(seen, error()).await,
             _ => Attempt::Failed(error()),
         }
     }
@@ -305,7 +305,10 @@ impl PartitionSender {
 
     async fn look_again(&self, seen: u64, code: ErrorCode) -> Attempt {
         let what = || format!("records for {}-{}", self.topic, self.partition);
-        let error = ClientError::server(code.code(), None, what);
+        self.look_again_after(seen, ClientError::server(code.code(), None, what)).await
+    }
+
+    async fn look_again_after(&self, seen: u64, error: ClientError) -> Attempt {
         // After a failed refresh the sender pauses too; the next attempt refreshes again.
         match self.client.refresh(seen, &[&self.topic]).await {
             Ok(_) => Attempt::Again { error, at_once: false },

@@ -66,17 +66,21 @@ impl Guard {
     }
 
     fn is_ours(&self, name: &str, image: &MetadataImage) -> bool {
-        let is_local = name == "localhost" || name.ends_with(".localhost") || name.parse::<IpAddr>().is_ok();
         let is_advertised = || {
             let mut listeners = image.brokers.values().flat_map(|broker| &broker.listeners);
             listeners.any(|listener| listener.host.eq_ignore_ascii_case(name))
         };
-        is_local || self.names.contains(name) || is_advertised()
+        is_local(name) || self.names.contains(name) || is_advertised()
     }
 }
 
+/// Whether no other site can have this name.
+pub(crate) fn is_local(name: &str) -> bool {
+    name == "localhost" || name.ends_with(".localhost") || name.parse::<IpAddr>().is_ok()
+}
+
 /// The name or address in a `Host` header, without port and brackets.
-fn host_name(host: &str) -> String {
+pub(crate) fn host_name(host: &str) -> String {
     let name = match host.strip_prefix('[') {
         Some(rest) => rest.split(']').next().unwrap_or_default(),
         None => host.split(':').next().unwrap_or_default(),

@@ -13,7 +13,7 @@ mod disks;
 mod feed;
 mod group;
 pub(crate) mod groups;
-mod guard;
+pub(crate) mod guard;
 pub(crate) mod login;
 pub(crate) mod page;
 pub(crate) mod produce;
@@ -21,6 +21,7 @@ pub(crate) mod query;
 pub(crate) mod records;
 #[cfg(test)]
 pub(crate) mod sample;
+pub(crate) mod schemas;
 pub(crate) mod topics;
 mod visitor;
 
@@ -45,6 +46,8 @@ use feed::Feed;
 use guard::Guard;
 use login::Logins;
 use visitor::Clients;
+
+use crate::passwords::Passwords;
 
 /// The name under which log filters and JSON logs know the console.
 pub(crate) const LOGGER: &str = "raftsman_server::console";
@@ -74,6 +77,7 @@ pub(crate) struct Parts {
     pub(crate) logins: Option<Logins>,
     replicas: ReplicaManager,
     standing: Arc<Standing>,
+    schemas: Box<dyn schemas::Source>,
     clients: Clients,
     may_write: bool,
     guard: Guard,
@@ -92,14 +96,14 @@ impl Parts {
             ..ClientOptions::default()
         };
         let own_name = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
-        let with_users = broker.config.listeners.iter().filter_map(|listener| listener.security.sasl.clone());
         Parts {
-            logins: options.needs_login.then(|| Logins::new(broker.config.node_id, with_users.collect())),
+            logins: options.needs_login.then(|| Logins::new(broker.config.node_id, Passwords::new(broker))),
             node_id: broker.config.node_id,
             metadata: broker.metadata.clone(),
             authorizer: broker.config.authorizer.clone(),
             replicas: broker.replicas.clone(),
             standing: broker.standing.clone(),
+            schemas: Box::new(broker.schemas.clone()),
             clients: Clients::new(options.bootstrap, client_options),
             may_write: options.may_write,
             guard: Guard::new(options.host_names.iter().map(String::as_str).chain([own_name.trim()])),

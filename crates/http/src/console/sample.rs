@@ -19,6 +19,7 @@ use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId, IncarnationId, LeaderEp
 use tokio::runtime::Handle;
 
 use super::{Clients, Feed, Logins, Parts, Shared};
+use crate::passwords::Passwords;
 
 /// The console of broker 1, with an authorizer. The user alice has the password `secret`.
 pub(crate) fn closed_console(image: MetadataImage, broker: SocketAddr, log_dir: &Path) -> Shared {
@@ -36,9 +37,10 @@ pub(crate) fn closed_console(image: MetadataImage, broker: SocketAddr, log_dir: 
         node_id,
         metadata: MetadataCache::new(Arc::new(image)),
         authorizer: Authorizer::standard(AuthorizerSettings::default()),
-        logins: Some(Logins::new(node_id, vec![Arc::new(SaslServer::plain(&[("alice", "secret")]))])),
+        logins: Some(Logins::new(node_id, Passwords::of(SaslServer::plain(&[("alice", "secret")])))),
         replicas: ReplicaManager::open(ReplicaConfig::new(node_id), vec![directory], link, Handle::current()).unwrap(),
         standing,
+        schemas: Box::new(super::schemas::sample::Sample::default()),
         clients: Clients::new(broker.to_string(), options),
         may_write: true,
         guard: Default::default(),

@@ -5,6 +5,8 @@ mod metrics_access;
 #[cfg(test)]
 mod tests;
 
+use std::sync::Arc;
+
 use axum::extract::{Request, State};
 use axum::middleware::{Next, from_fn_with_state};
 use axum::response::Response;
@@ -17,8 +19,11 @@ use raftsman_types::{Caller, Principal};
 use crate::console::answer::Failure;
 use crate::console::login::{self, HasSession};
 use crate::console::query::Query;
-use crate::console::{Shared, brokers, cluster, groups, page, produce, protect, records, topics, unknown_request};
+use crate::console::{
+    Shared, brokers, cluster, groups, page, produce, protect, records, schemas, topics, unknown_request,
+};
 use crate::health::{self, NodeHandles};
+use crate::registry::{self, RegistryEndpoint};
 
 /// What is checked before a handler of the console runs. Where the console has a login, everything
 /// but `Nothing` needs a user.
@@ -65,6 +70,9 @@ fn data_routes() -> Table {
         ("/records", get(records::records), Needs::Topic(Read, "topic")),
         ("/record", get(records::record), Needs::Topic(Read, "topic")),
         ("/record", post(produce::produce), Needs::User),
+        ("/record-part", get(records::part), Needs::Topic(Read, "topic")),
+        ("/schemas", get(schemas::subjects), Needs::User),
+        ("/schema", get(schemas::subject), Needs::User),
         ("/groups", get(groups::groups), Needs::User),
         ("/group", get(groups::group), Needs::Group(Describe, "name")),
     ]
@@ -73,6 +81,11 @@ fn data_routes() -> Table {
 pub(crate) fn health(node: NodeHandles) -> Router {
     let routes = health_routes(&node).into_iter();
     routes.fold(Router::new(), |router, (path, handler)| router.route(path, handler)).with_state(node)
+}
+
+/// The registry has its own table of paths and rights.
+pub(crate) fn registry(endpoint: RegistryEndpoint) -> Router {
+    Router::new().fallback(registry::serve).with_state(Arc::new(endpoint))
 }
 
 pub(crate) fn console(console: Shared) -> Router {

@@ -35,6 +35,9 @@ const WALK: &[(&str, &str, u16)] = &[
     ("/records?topic=NAME", "", 403),
     ("/record?topic=NAME&partition=0&offset=0", "", 403),
     ("/record", r#"{"topic":"NAME"}"#, 403),
+    ("/record-part?topic=NAME&partition=0&offset=0&part=value", "", 403),
+    ("/schemas?find=NAME", "", 200),
+    ("/schema?subject=hidden-NAME", "", 403),
     // The list comes from brokers, and those of this test do not answer.
     ("/groups?topic=NAME", "", 502),
     ("/group?name=NAME", "", 403),

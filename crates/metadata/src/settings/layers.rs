@@ -1,9 +1,10 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use raftsman_settings::{ConfigKey, InvalidConfig, Synonym, TopicConfig, topic};
+use raftsman_settings::{ConfigKey, InvalidConfig, SchemaValidation, Synonym, TopicConfig, topic};
 use raftsman_types::BrokerId;
 
+use crate::features::RAFTSMAN_METADATA_VERSION;
 use crate::{ConfigResource, ConfigResourceType, MetadataImage, Settings};
 
 /// The settings that a node was started with, by Kafka's key.
@@ -157,8 +158,17 @@ impl MetadataImage {
     /// inherits, as Kafka's `LogConfig.validateValues` does. `file` has the controller's settings.
     ///
     /// # Errors
-    /// Two settings contradict each other.
+    /// Two settings contradict each other, or a broker might ignore one that protects the topic.
     pub fn check_topic_settings(&self, settings: &Settings, file: &StaticSettings) -> Result<(), InvalidConfig> {
+        SchemaValidation::check_together(settings)?;
+        // Brokers that lack this level store the settings and check nothing. Once it is finalized,
+        // none of them can register.
+        if SchemaValidation::of(settings).is_some() && self.feature_level(RAFTSMAN_METADATA_VERSION) < 1 {
+            return Err(InvalidConfig::Conflict(format!(
+                "Brokers of earlier releases do not validate schemas. Upgrade all nodes, then run: kafka-features \
+                 --bootstrap-server HOST:PORT upgrade --feature {RAFTSMAN_METADATA_VERSION}=1"
+            )));
+        }
         TopicConfig::check_together(|key| match settings.get(key.name) {
             Some(value) => value.clone(),
             None => in_force(&self.inherited_layers(key, None, file)),

@@ -1,6 +1,6 @@
 use std::sync::Arc;
 
-use raftsman_settings::{Durability, OfGroup, OfTopic, Setting, Value, node, topic};
+use raftsman_settings::{Durability, OfGroup, OfTopic, SchemaValidation, Setting, Value, node, topic};
 use raftsman_types::{BrokerId, TopicIdPartition};
 
 use crate::{BrokerRegistration, ConfigResource, MetadataImage, PartitionImage, TopicImage};
@@ -10,6 +10,10 @@ use crate::{BrokerRegistration, ConfigResource, MetadataImage, PartitionImage, T
 impl MetadataImage {
     pub fn topic_setting<T: Value>(&self, topic: &str, setting: Setting<T, OfTopic>) -> Option<T> {
         setting.set_in(self.configs.get(&ConfigResource::topic(topic))?)
+    }
+
+    pub fn schema_validation(&self, topic: &str) -> Option<SchemaValidation> {
+        SchemaValidation::of(self.configs.get(&ConfigResource::topic(topic))?)
     }
 
     pub fn group_setting<T: Value>(&self, group: &str, setting: Setting<T, OfGroup>) -> Option<T> {

@@ -186,3 +186,23 @@ fn groups_inherit_what_brokers_change_while_they_run() {
     assert_eq!(values(1), ["3000", "2000", "1500", "1000"]);
     assert_eq!(values(2), ["2000", "1500", "1000"]);
 }
+
+#[test]
+fn validation_of_schemas_needs_the_level_that_keeps_earlier_releases_out() {
+    let mut image = MetadataImage::default();
+    let checked = |image: &MetadataImage, name: &str, value: &str| {
+        let settings = Settings::from([(name.into(), value.into())]);
+        image.check_topic_settings(&settings, &StaticSettings::new()).map_err(|error| error.to_string())
+    };
+    let switch = "confluent.value.schema.validation";
+    assert_eq!(checked(&image, switch, "false"), Ok(()));
+    assert!(checked(&image, switch, "true").unwrap_err().ends_with("--feature raftsman.metadata.version=1"));
+    image.features.insert("raftsman.metadata.version".into(), 1);
+    assert_eq!(checked(&image, switch, "true"), Ok(()));
+    assert!(checked(&image, "schema.validation.payload", "true").is_err());
+
+    let listed = |image: &MetadataImage| image.listed_topic_keys("t").filter(|key| key.name.contains("schema")).count();
+    assert_eq!(listed(&image), 0, "Kafka lists none");
+    set(&mut image, ConfigResource::topic("t"), switch, "true");
+    assert_eq!(listed(&image), 1);
+}

@@ -1,6 +1,7 @@
 //! Opens connections to other nodes.
 
 mod dialer;
+mod http;
 mod login;
 mod provider;
 mod tokens;
@@ -18,6 +19,7 @@ use tonic::transport::{Endpoint, Uri};
 use tower::{Service, service_fn};
 
 use self::dialer::DIALER;
+pub use self::http::{HttpClient, HttpError, HttpLimits};
 pub use self::login::Login;
 pub(crate) use self::provider::ProviderError;
 pub use self::provider::{Patience, Provider};

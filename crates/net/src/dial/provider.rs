@@ -1,22 +1,15 @@
 //! Asks an OAuth provider for its keys or for a token, over HTTP/1.1. A file can stand in for it.
 
 use std::path::PathBuf;
-use std::sync::Arc;
 use std::time::{Duration, Instant};
 use std::{fmt, io};
 
 use bytes::Bytes;
-use http_body_util::{BodyExt, Full, Limited};
-use hyper::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE, HOST, USER_AGENT};
-use hyper::{Method, Request, StatusCode, Uri};
-use hyper_util::rt::TokioIo;
+use hyper::StatusCode;
 use raftsman_sasl::TokenRequest;
-use raftsman_tls::{ClientTls, Side, TlsSettings, explain_io};
-use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::time::{sleep, timeout};
-use tokio_rustls::TlsConnector;
+use tokio::time::sleep;
 
-use super::dialer::DIALER;
+use super::http::{HttpClient, HttpLimits, NO_URL};
 
 const ANSWER_BYTES_MAX: usize = 1 << 20;
 
@@ -30,7 +23,7 @@ pub struct Provider {
 #[derive(Clone)]
 enum Location {
     File(PathBuf),
-    Web { uri: Uri, tls: Option<Arc<ClientTls>> },
+    Web(HttpClient),
 }
 
 /// How long a provider is waited for.
@@ -68,20 +61,13 @@ impl Provider {
         if let Some(path) = url.strip_prefix("file://").or_else(|| url.strip_prefix("file:")) {
             return Ok(Provider { location: Location::File(path.replace("%20", " ").into()), patience });
         }
-        const EXPECTED: &str = "expected a URL that begins with https://, http:// or file:";
-        let uri: Uri = url.parse().map_err(|_| EXPECTED)?;
-        if uri.authority().ok_or(EXPECTED)?.as_str().contains('@') {
-            return Err("the URL must not contain a name and a password".to_owned());
+        let Patience { connect_timeout, read_timeout, .. } = patience;
+        let limits = HttpLimits { connect_timeout, read_timeout, answer_bytes: ANSWER_BYTES_MAX };
+        match HttpClient::new(url, "OAuth provider", ssl, limits) {
+            Ok(client) => Ok(Provider { location: Location::Web(client), patience }),
+            Err(why) if why == NO_URL => Err("expected a URL that begins with https://, http:// or file:".to_owned()),
+            Err(why) => Err(why),
         }
-        let tls = match uri.scheme_str() {
-            Some("http") => None,
-            Some("https") => {
-                let tls = TlsSettings::read(ssl).and_then(|settings| ClientTls::new("OAuth provider", settings));
-                Some(Arc::new(tls.map_err(|error| error.to_string())?))
-            }
-            _ => return Err(EXPECTED.to_owned()),
-        };
-        Ok(Provider { location: Location::Web { uri, tls }, patience })
     }
 
     pub fn is_file(&self) -> bool {
@@ -98,8 +84,8 @@ impl Provider {
 
     /// One attempt: POST with a request, else GET. Returns the answer's body.
     pub(crate) async fn ask(&self, request: Option<&TokenRequest>) -> Result<Bytes, ProviderError> {
-        let (uri, tls) = match &self.location {
-            Location::Web { uri, tls } => (uri, tls.as_deref()),
+        let client = match &self.location {
+            Location::Web(client) => client,
             Location::File(path) => {
                 let path = path.clone();
                 let read = tokio::task::spawn_blocking(move || std::fs::read(path)).await;
@@ -107,9 +93,14 @@ impl Provider {
                 return read.map(Bytes::from).map_err(|error| self.unusable(error));
             }
         };
-        let (status, body) = self.fetch(uri, tls, request).await.map_err(|error| {
-            explain_io(&error, Side::Client).map_or_else(|| self.unavailable(&error), |why| self.unusable(why))
-        })?;
+        let mut headers = vec![("accept", "application/json")];
+        if let Some(request) = request {
+            headers.push(("authorization", request.authorization.as_str()));
+            headers.push(("content-type", "application/x-www-form-urlencoded"));
+        }
+        let answer = client.send("", &headers, request.map(|request| request.form.clone().into())).await;
+        let (status, body) =
+            answer.map_err(|error| ProviderError { is_final: error.is_final, ..self.unusable(&error) })?;
         if status.is_success() {
             return Ok(body);
         }
@@ -118,27 +109,6 @@ impl Provider {
         let is_passing =
             status.is_server_error() || [StatusCode::REQUEST_TIMEOUT, StatusCode::TOO_MANY_REQUESTS].contains(&status);
         Err(if is_passing { self.unavailable(why) } else { self.unusable(why) })
-    }
-
-    async fn fetch(
-        &self,
-        uri: &Uri,
-        tls: Option<&ClientTls>,
-        request: Option<&TokenRequest>,
-    ) -> io::Result<(StatusCode, Bytes)> {
-        let Patience { connect_timeout, read_timeout, .. } = self.patience;
-        let late = |what: &str, limit: Duration| io::Error::other(format!("no {what} within {} ms", limit.as_millis()));
-        let host = uri.host().unwrap_or_default().trim_matches(['[', ']']);
-        let port = uri.port_u16().unwrap_or(if tls.is_some() { 443 } else { 80 });
-        let connected = timeout(connect_timeout, DIALER.connect(host, port)).await;
-        let stream = connected.map_err(|_| late("connection", connect_timeout))??;
-        let request = http_request(uri, request).map_err(io::Error::other)?;
-        let answered = timeout(read_timeout, async {
-            let Some(tls) = tls else { return send(stream, request).await };
-            let name = tls.server_name(host).map_err(io::Error::other)?;
-            send(TlsConnector::from(tls.config()).connect(name, stream).await?, request).await
-        });
-        answered.await.map_err(|_| late("answer", read_timeout))?
     }
 
     /// Blocks until `attempt` has succeeded, has failed for good, or the patience has ended. It may
@@ -169,46 +139,11 @@ impl Provider {
     }
 }
 
-fn http_request(uri: &Uri, request: Option<&TokenRequest>) -> hyper::http::Result<Request<Full<Bytes>>> {
-    let builder = Request::builder()
-        .uri(uri.query().map_or_else(|| uri.path().to_owned(), |query| format!("{}?{query}", uri.path())))
-        .header(HOST, uri.authority().map_or("", |authority| authority.as_str()))
-        .header(USER_AGENT, "raftsman")
-        .header(ACCEPT, "application/json");
-    let Some(request) = request else { return builder.body(Full::default()) };
-    builder
-        .method(Method::POST)
-        .header(AUTHORIZATION, &request.authorization)
-        .header(CONTENT_TYPE, "application/x-www-form-urlencoded")
-        .body(request.form.clone().into())
-}
-
-async fn send(
-    stream: impl AsyncRead + AsyncWrite + Unpin,
-    request: Request<Full<Bytes>>,
-) -> io::Result<(StatusCode, Bytes)> {
-    let (mut sender, connection) =
-        hyper::client::conn::http1::handshake(TokioIo::new(stream)).await.map_err(io::Error::other)?;
-    let answer = async move {
-        let (head, body) = sender.send_request(request).await.map_err(io::Error::other)?.into_parts();
-        let body = Limited::new(body, ANSWER_BYTES_MAX).collect().await.map_err(io::Error::other)?;
-        Ok((head.status, body.to_bytes()))
-    };
-    let mut answer = std::pin::pin!(answer);
-    // A connection that has ended may have delivered the answer. If not, the answer is its error.
-    tokio::select! {
-        answer = &mut answer => return answer,
-        _ = connection => {}
-    }
-    answer.await
-}
-
-/// The URL without its query, which may hold a key.
 impl fmt::Display for Provider {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.location {
             Location::File(path) => write!(f, "file:{}", path.display()),
-            Location::Web { uri, .. } => f.write_str(uri.to_string().split('?').next().unwrap_or_default()),
+            Location::Web(client) => write!(f, "{client}"),
         }
     }
 }

@@ -114,10 +114,16 @@ impl SaslServer {
         self.mechanisms().any(|mechanism| mechanism != Mechanism::OauthBearer)
     }
 
-    /// Whether any of these listeners takes a password that was typed into the console. Writes one
-    /// line to the audit log.
-    pub async fn check_password(servers: &[Arc<SaslServer>], name: &str, password: &str, from: Option<IpAddr>) -> bool {
-        let attempt = |mechanism| Attempt { listener: "console", address: from, mechanism };
+    /// Whether any of these listeners takes a password that was sent to an HTTP listener. Writes
+    /// one line to the audit log.
+    pub async fn check_password(
+        servers: &[Arc<SaslServer>],
+        name: &str,
+        password: &str,
+        listener: &str,
+        from: Option<IpAddr>,
+    ) -> bool {
+        let attempt = |mechanism| Attempt { listener, address: from, mechanism };
         for server in servers {
             if let Some(mechanism) = server.clone().mechanism_with(name.to_owned(), password.to_owned()).await {
                 let identity = Identity { name: name.into(), is_by_token: false, expires: None };

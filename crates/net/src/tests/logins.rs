@@ -170,7 +170,9 @@ fn a_typed_password_is_checked_with_each_mechanism() {
     let listener = Listener::with_scram(None);
     listener.server.use_credentials(Arc::new(Metadata));
     let servers = [Arc::new(SaslServer::plain(&[("cy", "first")])), listener.server.clone()];
-    let check = |name, password| listener.runtime.block_on(SaslServer::check_password(&servers, name, password, None));
+    let check = |name, password| {
+        listener.runtime.block_on(SaslServer::check_password(&servers, name, password, "console", None))
+    };
     assert!(check("ann", "pw") && check("bob", "plain") && check("cy", "first"));
     assert!(!check("ann", "plain") && !check("eve", ""));
 }

@@ -301,7 +301,7 @@ async fn an_http_route_knows_the_certificate_of_its_caller() {
     let (bob, servers) = (keys.client(Some(&keys.issue("bob")), None), [users().unwrap()]);
     let work = HTTP_HANDSHAKES.occupy();
     let mut asking = Box::pin(ask(bob));
-    let mut checking = Box::pin(SaslServer::check_password(&servers, "alice", "secret", None));
+    let mut checking = Box::pin(SaslServer::check_password(&servers, "alice", "secret", "console", None));
     tokio::select! {
         _ = &mut asking => panic!("the handshake has run elsewhere"),
         _ = &mut checking => panic!("the password was checked elsewhere"),

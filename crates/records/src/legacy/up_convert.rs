@@ -6,6 +6,7 @@ use crate::batch::{DEFAULT_MAX_DECOMPRESSED_BYTES, RecordBatch};
 use crate::builder::BatchBuilder;
 use crate::error::InvalidRecords;
 use crate::limits::ValidationLimits;
+use crate::record::{Inspect, RecordView};
 use crate::record_checks::RecordChecks;
 
 /// Converts a produced message set to one v2 batch, with Kafka's rules: all messages have the same
@@ -14,7 +15,11 @@ use crate::record_checks::RecordChecks;
 ///
 /// # Errors
 /// The rule that is broken.
-pub(crate) fn up_convert(bytes: &Bytes, limits: &ValidationLimits) -> Result<RecordBatch, InvalidRecords> {
+pub(crate) fn up_convert(
+    bytes: &Bytes,
+    limits: &ValidationLimits,
+    mut inspect: Option<Inspect<'_>>,
+) -> Result<RecordBatch, InvalidRecords> {
     let set = MessageSet::open(bytes, DEFAULT_MAX_DECOMPRESSED_BYTES)?;
     limits.check_size(set.largest_entry_bytes)?;
     let (compression, level) = limits.target_compression.resolve(set.compression);
@@ -26,6 +31,9 @@ pub(crate) fn up_convert(bytes: &Bytes, limits: &ValidationLimits) -> Result<Rec
             return Err(InvalidRecords::LogAppendTime);
         }
         checks.record(message.offset, message.timestamp, message.key.is_some());
+        if let Some(inspect) = &mut inspect {
+            inspect(&RecordView::without_headers(message.key.as_deref(), message.value.as_deref()));
+        }
         builder.append(message.timestamp, message.key.as_deref(), message.value.as_deref(), &[]);
     }
     checks.finish()?;

@@ -1,7 +1,7 @@
 use bytes::{Bytes, BytesMut};
 use raftsman_records::{
     BatchBuilder, BatchError, Compression, InvalidRecords, RecordBatch, RecordError, RecordFault, TargetCompression,
-    TimestampType, ValidationLimits, end_transaction_marker, validate,
+    TimestampType, ValidationLimits, end_transaction_marker, validate, validate_and_inspect,
 };
 use raftsman_types::{ErrorCode, LeaderEpoch, ProducerEpoch, ProducerId, WallTime};
 
@@ -300,6 +300,28 @@ fn a_batch_too_large_to_decompress_is_judged_by_its_header() {
     let large = builder.build(0, LeaderEpoch(-1));
     assert!(validate(&large, &limits()).is_ok());
     assert_eq!(code_of(&large, &ValidationLimits { require_keys: true, ..limits() }), ErrorCode::MessageTooLarge);
+    let inspected = validate_and_inspect(&large, &limits(), Some(&mut |_| {}));
+    assert_eq!(inspected.unwrap_err().error_code(), ErrorCode::MessageTooLarge);
+}
+
+#[test]
+fn each_record_is_inspected_once_also_when_the_codec_changes() {
+    let lz4 = TargetCompression::Codec { codec: Compression::Lz4, level: None };
+    for (codec, target_compression) in
+        ALL_CODECS.into_iter().flat_map(|it| [(it, TargetCompression::Producer), (it, lz4)])
+    {
+        let mut builder = BatchBuilder::new(codec);
+        builder.append(NOW.0, Some(b"k"), None, &[("h", Some(b"first")), ("h", Some(b"last")), ("other", Some(b"x"))]);
+        builder.append(NOW.0, None, Some(b"v"), &[("h", Some(b"first")), ("h", None)]);
+        builder.append(NOW.0, None, Some(b""), &[]);
+        let (batch, limits) =
+            (builder.build(0, LeaderEpoch::NONE), ValidationLimits { target_compression, ..limits() });
+        let mut seen = Vec::new();
+        let text = |bytes: Option<&[u8]>| String::from_utf8_lossy(bytes.unwrap_or(b"null")).into_owned();
+        validate_and_inspect(&batch, &limits, Some(&mut |it| seen.push([it.key, it.value, it.header("h")].map(text))))
+            .unwrap();
+        assert_eq!(seen, [["k", "null", "last"], ["null", "v", "null"], ["null", "", "null"]], "{codec:?}");
+    }
 }
 
 /// Compaction would take the first timestamp for the time from which it may remove tombstones.

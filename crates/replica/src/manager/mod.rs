@@ -28,8 +28,8 @@ use crate::partition::directory::Directory;
 use crate::partition::fetch_stream::FetchStream;
 use crate::requests::absence::Absence;
 use crate::{
-    Acks, AppendError, AppendOrigin, Appended, CleanerConfig, DeleteRecordsError, FetchError, FetchRead, FetchSettings,
-    Fetched, PartitionState, RecordsDeleted, ReplicaRole,
+    Acks, AppendError, AppendOrigin, Appended, Appender, CleanerConfig, DeleteRecordsError, FetchError, FetchRead,
+    FetchSettings, Fetched, PartitionState, RecordsDeleted, ReplicaRole,
 };
 
 /// How long DeleteRecords waits for this broker's own disk, whatever timeout the client sets. The
@@ -186,7 +186,8 @@ impl ReplicaManager {
     }
 
     /// Appends records on this thread and returns once the log has them. For acks=all, wait for
-    /// [`committed`](ReplicaManager::committed) afterwards.
+    /// [`committed`](ReplicaManager::committed) afterwards. It checks no schemas, so Produce uses an
+    /// [`appender`](ReplicaManager::appender) instead.
     ///
     /// # Errors
     /// [`AppendError`]. Nothing was written, except after `Storage`, when that is unknown.
@@ -197,10 +198,13 @@ impl ReplicaManager {
         acks: Acks,
         origin: AppendOrigin,
     ) -> Result<Appended, AppendError> {
-        let (partition, bytes) = (self.replica(at)?, records.len());
-        let appended = partition.append(records, acks, origin);
-        partition.traffic.appended(bytes, &appended);
-        appended
+        self.appender(at)?.append_records(records, acks, origin)
+    }
+
+    /// # Errors
+    /// This broker has no usable replica of the partition.
+    pub fn appender(&self, at: TopicIdPartition) -> Result<Appender, AppendError> {
+        Ok(Appender::new(self.replica(at)?))
     }
 
     /// Completes when the record at `last_offset`, appended in `leader_epoch`, is committed, or

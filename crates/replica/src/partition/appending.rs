@@ -17,19 +17,17 @@ use crate::{Acks, AppendError, AppendOrigin, Appended};
 type Leadership = (LeaderEpoch, Certainty);
 
 impl Partition {
-    /// Appends a batch of a client or a coordinator.
-    pub fn append(self: &Arc<Self>, records: Bytes, acks: Acks, origin: AppendOrigin) -> Result<Appended, AppendError> {
-        if !self.directory().has_space(records.len(), !matches!(origin, AppendOrigin::Coordinator(_))) {
+    /// Appends a coordinator's batch, or a client's that has been validated.
+    pub(super) fn append(
+        self: &Arc<Self>,
+        records: Bytes,
+        acks: Acks,
+        origin: AppendOrigin,
+    ) -> Result<Appended, AppendError> {
+        if matches!(origin, AppendOrigin::Coordinator(_)) && !self.directory().has_space(records.len(), false) {
             return Err(self.directory().disk_full_error());
         }
         let now = self.core.wall_time();
-        let records = match origin {
-            AppendOrigin::Coordinator(_) => records,
-            _ => {
-                let settings = Arc::clone(&self.settings.read());
-                settings.validate(records, origin, now)?
-            }
-        };
         let state = self.state.lock();
         let leadership = self.writable_epoch(&state, acks)?;
         check_origin(&state.log, leadership.0, origin, &records)?;
@@ -150,7 +148,7 @@ impl Partition {
 
     /// The epoch in which records may be appended now, and how certain it is that no later epoch
     /// has begun.
-    fn writable_epoch(&self, state: &ReplicaState, acks: Acks) -> Result<Leadership, AppendError> {
+    pub(super) fn writable_epoch(&self, state: &ReplicaState, acks: Acks) -> Result<Leadership, AppendError> {
         let Some((leader, certainty)) = self.serving(state) else { return Err(state.absence().into()) };
         if acks == Acks::All {
             let not_enough = |too_few: raftsman_replication::NotEnoughReplicas| AppendError::NotEnoughReplicas {

@@ -5,6 +5,7 @@
 //! queues, then the partition's settings. Never lock two partitions at the same time, except for a
 //! replica and then its copy in another log directory.
 
+mod appender;
 mod appending;
 mod availability;
 mod cleaning;
@@ -39,6 +40,7 @@ use raftsman_replication::{CompactionGuard, SubscriptionKey};
 use raftsman_replication::{Durability, Follower, IsrProposal, Leader, LeadershipView, LogPosition};
 use raftsman_types::{LeaderEpoch, Offset, TopicIdPartition, WallTime};
 
+pub use self::appender::{Appender, ValidBatch};
 use self::availability::Availability;
 pub(crate) use self::cleaning::CompactionRun;
 use self::comparing::KnownBatches;

@@ -22,8 +22,6 @@ pub enum AppendOrigin {
     /// sent again: see [`RefusedBatches`](crate::RefusedBatches). It is appended only if the log
     /// has the batch before it.
     ClientAfterRefusal,
-    /// A produce request of version 0 to 2, whose records may have format 0 or 1.
-    LegacyClient,
     /// A client whose batch is part of a transaction.
     Transaction(TransactionalBatch),
     /// A coordinator on this broker, whose state is based on the log as it was when this epoch

@@ -38,7 +38,8 @@ pub struct Reference {
 }
 
 impl Reference {
-    pub(super) fn list_from_json(list: Option<&Value>) -> Option<Vec<Self>> {
+    /// Reads the `references` of a request or an answer. `None` if they are malformed.
+    pub fn list_from_json(list: Option<&Value>) -> Option<Vec<Self>> {
         let one = |item: &Value| {
             let (name, subject) = (item["name"].as_str()?.to_owned(), item["subject"].as_str()?.to_owned());
             Some(Self { name, subject, version: int(&item["version"])? })
@@ -101,6 +102,12 @@ impl Content {
 
     pub fn references(&self) -> &[Reference] {
         &self.references
+    }
+
+    /// Whether a serializer would run rules before it writes, such as the encryption of fields.
+    pub fn has_rules(&self) -> bool {
+        let lists = ["domainRules", "encodingRules"].map(|kind| self.contract.rule_set[kind].as_array());
+        lists.into_iter().flatten().flatten().any(|rule| rule["disabled"] != true)
     }
 
     pub fn guid(&self) -> Guid {

@@ -22,7 +22,7 @@ pub use api::{
 pub use content::{Content, Guid, Reference, Version};
 pub use level::{Level, Violation};
 pub use record::{Record, Skipped, TOPIC, UnfitTopic, check_topic};
-pub use state::Registry;
+pub use state::{Registry, Revision};
 pub use subject::Subject;
 
 type Object = serde_json::Map<String, serde_json::Value>;

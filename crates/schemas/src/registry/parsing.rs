@@ -85,6 +85,15 @@ impl Registry {
         self.cache.get(contents, || parse(format, &content.text, &imports).map(Arc::new))
     }
 
+    /// [`parse`](Self::parse), if all that the version refers to, directly or not, passes `may_see`.
+    pub fn parse_visible(&self, version: &Version, may_see: impl Fn(&Subject) -> bool) -> Parsed {
+        let imports = self.imports(&version.subject, &version.content.references)?;
+        if !imports.iter().all(|(_, import)| may_see(&import.subject)) {
+            return Err(InvalidSchema("it refers to a schema that you may not read".to_owned()));
+        }
+        self.parse(version)
+    }
+
     /// An error names no subject, because the caller may not be allowed to know of it.
     pub(super) fn imports<'a>(
         &'a self,

@@ -1,6 +1,6 @@
 //! The state that the records of `_schemas` add up to.
 
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 
 use imbl::{OrdMap, OrdSet};
 
@@ -28,6 +28,20 @@ pub struct Registry {
     sequence: Sequence,
     next_offset: i64,
     pub(super) cache: Arc<ParseCache>,
+}
+
+/// Recognizes a state of a [`Registry`] and its clones, without keeping it in memory.
+#[derive(Default)]
+pub struct Revision {
+    /// A registry that is loaded again has another cache.
+    cache: Weak<ParseCache>,
+    next_offset: i64,
+}
+
+impl PartialEq for Revision {
+    fn eq(&self, other: &Self) -> bool {
+        self.cache.ptr_eq(&other.cache) && self.next_offset == other.next_offset
+    }
 }
 
 #[derive(Clone, Copy, Default)]
@@ -82,11 +96,12 @@ struct Sequence {
 }
 
 impl Sequence {
-    fn admits(&mut self, offset: i64, seq: Option<i64>) -> bool {
+    /// A record that `may_be_repeated` by a mirror has no offset of its own in the original.
+    fn admits(&mut self, offset: i64, seq: Option<i64>, may_be_repeated: bool) -> bool {
         let lost = seq.is_some_and(|seq| seq != offset && Some(seq) <= self.taken);
         if let Some(seq) = seq.filter(|_| !lost) {
             *self = Self { taken: Some(seq), offsets_kept: seq == offset };
-        } else if self.offsets_kept {
+        } else if self.offsets_kept && !(lost && may_be_repeated) {
             self.taken = Some(offset);
         }
         !lost
@@ -106,6 +121,10 @@ impl Registry {
         self.next_offset
     }
 
+    pub fn revision(&self) -> Revision {
+        Revision { cache: Arc::downgrade(&self.cache), next_offset: self.next_offset }
+    }
+
     /// Counts soft-deleted subjects too.
     pub fn subject_count(&self) -> usize {
         self.subjects.len()
@@ -118,15 +137,16 @@ impl Registry {
 
     fn apply(&mut self, offset: i64, spelling: &[u8], bytes: Option<&[u8]>) -> Result<(), Skipped> {
         let (key, seq) = Key::parse(spelling)?;
+        let mut is_new_key = false;
         if bytes.is_none() {
             self.foreign_keys.remove(&(key.clone(), spelling.to_vec()));
         } else if matches!(key, Key::Schema(..) | Key::Config(_) | Key::Mode(_) | Key::Context(_))
             && key.to_bytes() != spelling
         {
-            self.foreign_keys.insert((key.clone(), spelling.to_vec()));
+            is_new_key = self.foreign_keys.insert((key.clone(), spelling.to_vec())).is_none();
         }
         // A tombstone repeats the key of the record that it removes, with that record's `seq`.
-        if !self.sequence.admits(offset, bytes.and(seq)) {
+        if !self.sequence.admits(offset, bytes.and(seq), !is_new_key) {
             return Err(Skipped::LostRace);
         }
         let field = |value: &Object, name: &str| value.get(name).and_then(int).ok_or(Skipped::UnreadableValue);
@@ -138,7 +158,11 @@ impl Registry {
             (Key::Schema(subject, number), None) => self.remove(&subject, number),
             (Key::Config(scope), value) => set(&mut self.configs, scope, value),
             (Key::Mode(scope), value) => set(&mut self.modes, scope, value),
-            (Key::DeleteSubject(subject), Some(value)) => self.soft_delete(&subject, field(&value, "version")?),
+            (Key::DeleteSubject(subject), Some(value)) => {
+                // Redpanda names no version.
+                let up_to = if value.contains_key("version") { field(&value, "version")? } else { i32::MAX };
+                self.soft_delete(&subject, up_to);
+            }
             (Key::ClearSubject(scope), Some(_)) => self.clear(&scope),
             (Key::Context(context), Some(_)) => drop(self.contexts.insert(context)),
             (Key::Context(context), None) => drop(self.contexts.remove(&context)),
@@ -210,7 +234,7 @@ impl Registry {
     }
 
     /// The subjects that are not below `start`, soft-deleted ones too.
-    pub(super) fn subjects_from<'a>(&'a self, start: &Subject) -> impl Iterator<Item = &'a Subject> + use<'a> {
+    pub fn subjects_from<'a>(&'a self, start: &Subject) -> impl Iterator<Item = &'a Subject> + use<'a> {
         self.subjects.range(start.clone()..).map(|(subject, _)| subject)
     }
 

@@ -68,7 +68,7 @@ impl Subject {
     }
 
     /// The subject that `text` means in this one's context, unless it names a context itself.
-    pub(super) fn resolve(&self, text: &str) -> Self {
+    pub fn resolve(&self, text: &str) -> Self {
         if text.starts_with(":.") { Self::new(text) } else { Self::new(&format!("{}{text}", self.qualifier())) }
     }
 }

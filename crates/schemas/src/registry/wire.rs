@@ -75,6 +75,11 @@ impl<'a> Framed<'a> {
         }
     }
 
+    /// The bytes of the [`payload`](Self::payload), without a copy.
+    pub fn bytes(&self) -> impl Iterator<Item = u8> {
+        self.rest_of_header.iter().chain(self.data).copied()
+    }
+
     /// What the methods of [`Schema`] take.
     pub fn payload(&self) -> Cow<'a, [u8]> {
         if self.rest_of_header.is_empty() { self.data.into() } else { [self.rest_of_header, self.data].concat().into() }

@@ -1,13 +1,10 @@
-use std::collections::BTreeMap;
-use std::net::IpAddr;
-
 use raftsman_broker::config::SecurityProtocol;
 use raftsman_metadata::AuthorizerSettings;
-use raftsman_net::ClientAuth;
 use raftsman_settings::{Setting, node};
 
+use super::http_listener::{address_of, is_closed, is_loopback};
 use super::input::{ConfigError, Settings, Warning};
-use super::listeners::{CONSOLE, Endpoint, ListenerMap, is_https, join_host_port, parse_host_port, tls_settings};
+use super::listeners::{CONSOLE, Endpoint, ListenerMap, is_https, join_host_port};
 
 const KEY: Setting<String> = node::CONSOLE_LISTENER;
 
@@ -35,30 +32,9 @@ impl ConsoleConfig {
         warnings: &mut Vec<Warning>,
     ) -> Result<Option<ConsoleConfig>, ConfigError> {
         let is_given = settings.is_given(KEY);
-        let text = settings.text(KEY).unwrap_or_default();
-        if ["none", "off", "false"].iter().any(|word| text.eq_ignore_ascii_case(word)) {
-            return Ok(None);
-        }
-        // People copy the address from their browser.
-        let address =
-            text.strip_prefix("http://").or(text.strip_prefix("https://")).unwrap_or(text).trim_end_matches('/');
-        let allowed = "host:port, as in 127.0.0.1:7092, or none";
-        let (host, port) = parse_host_port(address).ok_or_else(|| settings.refuse(KEY, allowed))?;
-        if listeners.broker.is_empty() {
-            let ignored = format!("{KEY} is ignored: only nodes with the broker role have the console");
-            warnings.extend(is_given.then_some(Warning::Assumed(ignored)));
-            return Ok(None);
-        }
-        if text.starts_with("https://") && !is_https(settings, listeners, CONSOLE) {
-            let key = node::SSL_KEYSTORE_LOCATION.of_listener(CONSOLE);
-            return Err(ConfigError::Contradiction(format!(
-                "{KEY} begins with https://, which needs a key: set {key}"
-            )));
-        }
-        let mut is_closed = false;
-        for listener in &listeners.broker {
-            is_closed |= identifies_clients(settings, listeners, &listener.name)?;
-        }
+        let address = address_of(settings, listeners, (KEY, CONSOLE), "127.0.0.1:7092", warnings)?;
+        let Some((host, port)) = address else { return Ok(None) };
+        let is_closed = is_closed(settings, listeners)?;
         // Earlier releases had such clusters, and a console without a login for them.
         let has_plain_alone =
             authorizer.is_none() && listeners.broker.iter().all(|it| is_open_or_plain(settings, listeners, it));
@@ -95,16 +71,6 @@ fn topics_of_anonymous(authorizer: Option<&AuthorizerSettings>) -> &'static str 
     }
 }
 
-fn identifies_clients(settings: &Settings, listeners: &ListenerMap, name: &str) -> Result<bool, ConfigError> {
-    Ok(match listeners.protocols.of(name) {
-        Some(SecurityProtocol::Plaintext) => false,
-        Some(SecurityProtocol::Ssl) => {
-            tls_settings(settings, listeners, name, &BTreeMap::new())?.client_auth() == ClientAuth::Required
-        }
-        _ => true,
-    })
-}
-
 fn is_open_or_plain(settings: &Settings, listeners: &ListenerMap, listener: &Endpoint) -> bool {
     let mechanisms = node::SASL_ENABLED_MECHANISMS.of_login(&listener.name, "PLAIN", |key| settings.is_given(key));
     match listeners.protocols.of(&listener.name) {
@@ -114,10 +80,6 @@ fn is_open_or_plain(settings: &Settings, listeners: &ListenerMap, listener: &End
         }
         _ => false,
     }
-}
-
-fn is_loopback(host: &str) -> bool {
-    host.eq_ignore_ascii_case("localhost") || host.parse::<IpAddr>().is_ok_and(|address| address.is_loopback())
 }
 
 #[cfg(test)]

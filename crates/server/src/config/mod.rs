@@ -5,10 +5,12 @@
 
 mod authorizer;
 mod console;
+mod http_listener;
 mod input;
 mod listeners;
 mod own_cluster;
 mod quorum;
+mod registry;
 mod server_config;
 #[cfg(test)]
 mod tests;
@@ -16,7 +18,8 @@ mod tests;
 pub(crate) use authorizer::with_own_users;
 pub use console::ConsoleConfig;
 pub use input::{ConfigError, Settings, Source, Warning, process_environment, read_text, resolve_placeholders};
-pub(crate) use listeners::{CONSOLE, HEALTH, is_https, tls_settings};
+pub(crate) use listeners::{CONSOLE, HEALTH, REGISTRY, is_https, tls_settings};
 pub use listeners::{Endpoint, ListenerMap, VoterAddress, client_login, join_host_port, parse_host_port};
 pub(crate) use listeners::{NodeTraffic, login, sasl_server};
+pub use registry::RegistryConfig;
 pub use server_config::{DEFAULT_DATA_DIRECTORY, Roles, ServerConfig};

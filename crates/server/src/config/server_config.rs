@@ -10,6 +10,7 @@ use super::console::ConsoleConfig;
 use super::input::{ConfigError, Settings, Warning};
 use super::listeners::{self, Endpoint, ListenerMap, RolesWanted, VoterAddress, parse_host_port};
 use super::quorum::Quorum;
+use super::registry::RegistryConfig;
 use super::{authorizer, own_cluster};
 
 /// The data directory of a node that is started without a file, relative to the working directory.
@@ -46,6 +47,8 @@ pub struct ServerConfig {
     pub metrics_token: Option<BearerToken>,
     /// `None` if the node has no console.
     pub console: Option<ConsoleConfig>,
+    /// `None` if the node serves no schema registry.
+    pub registry: Option<RegistryConfig>,
     /// 1 if `offsets.topic.replication.factor` is not set and this node is the only controller.
     pub offsets_topic_replication_factor: i16,
     /// 1 if `transaction.state.log.replication.factor` is not set and this node is the only
@@ -109,6 +112,7 @@ impl ServerConfig {
         warnings.extend(own_cluster::check(&settings, alone, &log_dirs)?);
         listeners::check_effect(&settings, &listeners, warnings)?;
         warnings.extend(listeners::warnings(&settings, &listeners));
+        let registry = RegistryConfig::derive(&settings, &listeners, warnings)?;
         let console = ConsoleConfig::derive(&settings, &listeners, authorizer.as_ref(), warnings)?;
         Ok(ServerConfig {
             roles,
@@ -122,6 +126,7 @@ impl ServerConfig {
             health_listener: health_listener(&settings)?,
             metrics_token: metrics_token(&settings)?,
             console,
+            registry,
             offsets_topic_replication_factor,
             transactions_topic_replication_factor,
             transactions_topic_min_insync_replicas,

@@ -2,8 +2,17 @@
 //! setting falls back to, in order of precedence. The last of them has the default.
 
 use super::*;
+use crate::value::SubjectNameStrategy;
 
 const HOUR_MS: i64 = 3_600_000;
+const STRATEGY: ConfigKind = one_of(&[
+    "TopicNameStrategy",
+    "RecordNameStrategy",
+    "TopicRecordNameStrategy",
+    "io.confluent.kafka.serializers.subject.TopicNameStrategy",
+    "io.confluent.kafka.serializers.subject.RecordNameStrategy",
+    "io.confluent.kafka.serializers.subject.TopicRecordNameStrategy",
+]);
 
 settings! {
     OfTopic:
@@ -22,6 +31,17 @@ settings! {
     COMPRESSION_ZSTD_LEVEL: i32 = "compression.zstd.level", int_to(-131_072, 22), "3", Running, Live,
         &[same(node::COMPRESSION_ZSTD_LEVEL)];
         "Level of zstd, where compression.type is zstd."
+    CONFLUENT_KEY_SCHEMA_VALIDATION: bool = "confluent.key.schema.validation", BOOLEAN, "false", Running, Live WhereSet;
+        "Refuses records whose key names no schema that is registered under the right subject. Null keys pass."
+    CONFLUENT_KEY_SUBJECT_NAME_STRATEGY: SubjectNameStrategy = "confluent.key.subject.name.strategy", STRATEGY,
+        "io.confluent.kafka.serializers.subject.TopicNameStrategy", Running, Live WhereSet;
+        "The subject for the schemas of keys: TOPIC-key, the record's full name, or TOPIC-NAME."
+    CONFLUENT_VALUE_SCHEMA_VALIDATION: bool = "confluent.value.schema.validation",
+        BOOLEAN, "false", Running, Live WhereSet;
+        "Refuses records whose value names no schema that is registered under the right subject. Null values pass."
+    CONFLUENT_VALUE_SUBJECT_NAME_STRATEGY: SubjectNameStrategy = "confluent.value.subject.name.strategy", STRATEGY,
+        "io.confluent.kafka.serializers.subject.TopicNameStrategy", Running, Live WhereSet;
+        "The subject for the schemas of values: TOPIC-value, the record's full name, or TOPIC-NAME."
     DELETE_RETENTION_MS: i64 = "delete.retention.ms", long(0), "86400000", Running, Live,
         &[same(node::LOG_CLEANER_DELETE_RETENTION_MS)];
         "How long a compacted topic keeps the markers of deleted keys, so that consumers see them."
@@ -93,6 +113,18 @@ settings! {
         "In-sync replicas that a partition needs for writes with acks=all, at most as many as it has replicas."
     PREALLOCATE: bool = "preallocate", BOOLEAN, "false", Running, Live, &[same(node::LOG_PREALLOCATE)];
         "Reserves the room of a new segment on the disk at once."
+    REDPANDA_KEY_SCHEMA_ID_VALIDATION: bool = "redpanda.key.schema.id.validation",
+        BOOLEAN, none, Running, Live WhereSet;
+        "Another name of confluent.key.schema.validation."
+    REDPANDA_KEY_SUBJECT_NAME_STRATEGY: SubjectNameStrategy = "redpanda.key.subject.name.strategy",
+        STRATEGY, none, Running, Live WhereSet;
+        "Another name of confluent.key.subject.name.strategy."
+    REDPANDA_VALUE_SCHEMA_ID_VALIDATION: bool = "redpanda.value.schema.id.validation",
+        BOOLEAN, none, Running, Live WhereSet;
+        "Another name of confluent.value.schema.validation."
+    REDPANDA_VALUE_SUBJECT_NAME_STRATEGY: SubjectNameStrategy = "redpanda.value.subject.name.strategy",
+        STRATEGY, none, Running, Live WhereSet;
+        "Another name of confluent.value.subject.name.strategy."
     REMOTE_COPY_LAG_BYTES: i64 = "remote.copy.lag.bytes", long(-1), "-1", Running, Idle;
         "Bytes that stay on brokers before they are copied to remote storage."
     REMOTE_COPY_LAG_MS: i64 = "remote.copy.lag.ms", long(-1), "0", Running, Idle;
@@ -108,6 +140,8 @@ settings! {
     RETENTION_MS: i64 = "retention.ms", long(-1), "604800000", Running, Live,
         &[same(node::LOG_RETENTION_MS), scaled(node::LOG_RETENTION_MINUTES, 60_000), scaled(node::LOG_RETENTION_HOURS, HOUR_MS)];
         "Age from which on segments are deleted; -1 for never."
+    SCHEMA_VALIDATION_PAYLOAD: bool = "schema.validation.payload", BOOLEAN, "false", Running, Live WhereSet;
+        "Also decodes the keys and values whose schemas are validated, and refuses those that do not fit."
     SEGMENT_BYTES: i32 = "segment.bytes", int(1_048_576), "1073741824", Running, Live, &[same(node::LOG_SEGMENT_BYTES)];
         "Size of a segment of the log."
     SEGMENT_INDEX_BYTES: i32 = "segment.index.bytes", int(4), "10485760", Running, Live,

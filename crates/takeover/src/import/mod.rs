@@ -57,6 +57,7 @@ pub fn import(kafka: &KafkaMetadata, options: ImportOptions<'_>) -> (MetadataIma
         }
     }
     import.add_settings(kafka);
+    import.check_schema_validation();
     import.add_access(kafka, options.token_key);
     import.add(MetadataRecord::AllocateProducerIds {
         broker: BrokerId::NONE,

@@ -18,6 +18,9 @@ const SIZES: [&str; 2] = [topic::SEGMENT_BYTES.name(), topic::SEGMENT_INDEX_BYTE
 /// The end of a setting's name, for topics and for brokers. It would take effect again here.
 pub(crate) const RETIRED_IN_KAFKA_4: &str = "message.timestamp.difference.max.ms";
 
+/// The topic of the schema registry.
+const SCHEMAS_TOPIC: &str = "_schemas";
+
 /// What becomes of a setting, if it does not simply work.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Fate {
@@ -70,6 +73,18 @@ impl Import {
                     self.refuse(format!("{key} of {resources} cannot come along ({why}): change it under Kafka"))
                 }
             }
+        }
+    }
+
+    /// Confluent's brokers may ask a registry that keeps its schemas elsewhere.
+    pub(super) fn check_schema_validation(&mut self) {
+        let image = &self.image;
+        let validating = listed(image.topic_ids.keys().filter(|topic| image.schema_validation(topic).is_some()));
+        if !validating.is_empty() && image.topic_by_name(SCHEMAS_TOPIC).is_none() {
+            self.refuse(format!(
+                "schema validation is on for {validating}, but the cluster has no topic {SCHEMAS_TOPIC}, so all records \
+                 would be refused: turn it off under Kafka, and on again when the schemas are here"
+            ));
         }
     }
 }

@@ -116,6 +116,22 @@ fn settings_that_do_not_work_are_named_and_never_spoil_the_others() {
 }
 
 #[test]
+fn validation_of_schemas_comes_along_with_its_registry_and_does_not_go_back() {
+    let validation = config(2, "orders", "confluent.value.schema.validation", "true");
+    assert_one(
+        &imported(&kafka([validation.clone()])).1.obstacles,
+        "on for orders, but the cluster has no topic _schemas",
+    );
+    let own_class = config(2, "orders", "confluent.value.subject.name.strategy", "org.Mine");
+    assert_one(&imported(&kafka([own_class])).1.obstacles, "strategy of topic orders cannot come along");
+    let (image, findings) = imported(&kafka([validation, topic("_schemas", Uuid([8; 16]))]));
+    assert!(findings == Default::default() && image.schema_validation("orders").is_some(), "{findings:?}");
+    let (export, kafka) = exported(&image, false);
+    assert_one(&export.findings.losses, "confluent.value.schema.validation is left out");
+    assert!(kafka.configs.is_empty());
+}
+
+#[test]
 fn a_node_may_not_be_more_open_than_it_was() {
     let file = StaticSettings::from([("listener.name.a.ssl.client.auth".to_owned(), "required".to_owned())]);
     let same = NodeFacts {

@@ -88,6 +88,7 @@ fn new_topic(config: &BrokerConfig, name: &str) -> CreatableTopic {
             ],
             ..defaults
         },
+        raftsman_schemas::registry::TOPIC => crate::schemas::new_topic(config),
         _ => defaults,
     }
 }

@@ -36,6 +36,7 @@ use raftsman_types::{ErrorCode, Uuid};
 use super::cordons::{self, NewValue};
 use super::forward::{Forwarded, Outcome};
 use super::released;
+use super::schemas_topic;
 use super::stores::{self, Changes};
 use crate::api::{Context, Node};
 
@@ -131,6 +132,7 @@ impl Forwarded for DeleteTopicsRequest {
         let code = if is_known { ErrorCode::TopicDeletionDisabled } else { ErrorCode::InvalidRequest };
         (!ctx.state.config().delete_topic)
             .then(|| Outcome::of(code, "Topic deletion is disabled (delete.topic.enable=false)."))
+            .or_else(|| schemas_topic::refused_deletion(ctx, &released::topics_to_delete(self, version), code))
     }
 
     fn released_form(&self, version: i16) -> Option<Operation> {
@@ -149,6 +151,10 @@ impl Forwarded for CreatePartitionsRequest {
             CreatePartitionsTopicResult { name: topic.name.clone(), error_code, error_message }
         });
         CreatePartitionsResponse { results: results.collect(), ..Default::default() }
+    }
+
+    fn forbidden(&self, ctx: &Context<impl Node>, _version: i16) -> Option<Outcome> {
+        schemas_topic::refused_partitions(ctx, self)
     }
 
     fn released_form(&self, _version: i16) -> Option<Operation> {
@@ -182,7 +188,9 @@ impl Forwarded for AlterConfigsRequest {
             values: resource.configs.iter().map(|c| (&*c.name, c.value.as_deref())).collect(),
             replaces_all: true,
         });
-        cordons::refused(ctx, values).or_else(|| stores::refused(ctx, all))
+        schemas_topic::refused_replacement(ctx, self)
+            .or_else(|| cordons::refused(ctx, values))
+            .or_else(|| stores::refused(ctx, all))
     }
 
     fn released_form(&self, _version: i16) -> Option<Operation> {
@@ -223,7 +231,9 @@ impl Forwarded for IncrementalAlterConfigsRequest {
                 .collect(),
             replaces_all: false,
         });
-        cordons::refused(ctx, values).or_else(|| stores::refused(ctx, all))
+        schemas_topic::refused_settings(ctx, self)
+            .or_else(|| cordons::refused(ctx, values))
+            .or_else(|| stores::refused(ctx, all))
     }
 
     fn released_form(&self, _version: i16) -> Option<Operation> {

@@ -11,6 +11,7 @@ pub(super) mod incremental_alter_configs;
 pub(super) mod list_config_resources;
 pub(super) mod list_partition_reassignments;
 mod released;
+mod schemas_topic;
 mod stores;
 pub(super) mod streams_topics;
 

@@ -1,4 +1,5 @@
-//! Creates the internal topics of Kafka Streams applications, for the member that needs them.
+//! Creates topics for parts of the broker that know no controller: the internal topics of Kafka
+//! Streams applications, for the member that needs them, and `_schemas`.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -6,12 +7,13 @@ use std::time::Duration;
 use futures::FutureExt;
 use raftsman_coordinator::groups::TopicsToCreate;
 use raftsman_metadata::Authorizer;
-use raftsman_protocol::messages::create_topics::CreateTopicsRequest;
-use raftsman_types::ErrorCode;
+use raftsman_protocol::messages::create_topics::{CreatableTopic, CreateTopicsRequest};
+use raftsman_types::{Caller, ErrorCode};
 
 use super::forward::{Outcome, ask_controller, needs_authorizer};
 use crate::cluster::{ControllerClient, MetadataCache};
 use crate::coordinator::TopicCreator;
+use crate::schemas::OwnTopicCreator;
 
 /// The version of the request: the newest without settings in the answer.
 const CREATE_TOPICS_VERSION: i16 = 4;
@@ -28,7 +30,7 @@ pub(crate) fn creator(
         async move {
             let group = asked.group_id.clone();
             let failure = match needs_authorizer {
-                Ok(needs_authorizer) => create(&controller, asked, needs_authorizer).await,
+                Ok(needs_authorizer) => create(&controller, &asked.creator, asked.topics, needs_authorizer).await,
                 Err(refusal) => Some(reason(refusal)),
             };
             if let Some(why) = &failure {
@@ -40,9 +42,22 @@ pub(crate) fn creator(
     })
 }
 
-async fn create(controller: &ControllerClient, asked: TopicsToCreate, needs_authorizer: bool) -> Option<String> {
-    let request = CreateTopicsRequest { topics: asked.topics, ..Default::default() };
-    let answer = ask_controller(controller, &asked.creator, needs_authorizer, &request, CREATE_TOPICS_VERSION, TIMEOUT);
+pub(crate) fn own_creator(controller: &ControllerClient) -> OwnTopicCreator {
+    let controller = controller.clone();
+    Arc::new(move |topic| {
+        let controller = controller.clone();
+        async move { create(&controller, &Caller::NODE, vec![topic], false).await }.boxed()
+    })
+}
+
+async fn create(
+    controller: &ControllerClient,
+    creator: &Caller,
+    topics: Vec<CreatableTopic>,
+    needs_authorizer: bool,
+) -> Option<String> {
+    let request = CreateTopicsRequest { topics, ..Default::default() };
+    let answer = ask_controller(controller, creator, needs_authorizer, &request, CREATE_TOPICS_VERSION, TIMEOUT);
     let response = match answer.await {
         Ok(Ok((response, _))) => response,
         Ok(Err(refusal)) => return Some(reason(refusal)),

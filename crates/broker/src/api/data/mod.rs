@@ -6,4 +6,5 @@ pub(super) mod list_offsets;
 pub(super) mod offset_for_leader_epoch;
 pub(super) mod produce;
 mod produce_refusal;
+mod produce_schemas;
 mod produce_transactions;

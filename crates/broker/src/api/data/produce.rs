@@ -1,23 +1,26 @@
 //! Produce (key 0): appends every partition's batch, then waits for what `acks` asks.
 
+use std::hash::Hash;
 use std::time::Duration;
 
-use bytes::Bytes;
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::produce::{
-    BatchIndexAndErrorMessage, LeaderIdAndEpoch, NodeEndpoint, PartitionProduceData, PartitionProduceResponse,
-    ProduceRequest, ProduceResponse, TopicProduceData, TopicProduceResponse,
+    BatchIndexAndErrorMessage, LeaderIdAndEpoch, NodeEndpoint, PartitionProduceResponse, ProduceRequest,
+    ProduceResponse, TopicProduceData, TopicProduceResponse,
 };
-use raftsman_records::{BatchHeader, Compression, RecordError};
+use raftsman_records::{BatchHeader, Compression};
 use raftsman_types::{ErrorCode, TopicId, TopicIdPartition, Uuid};
 use tokio::time::Instant;
 
 use crate::api::cluster::leader_hints::LeaderHints;
 use crate::api::metadata_lag::await_metadata;
 use crate::api::{Answered, Close, Context};
-use raftsman_replica::{Acks, AppendError, AppendOrigin, Appended, HeldWakes, RefusedBatches};
+use raftsman_replica::{
+    Acks, AppendError, AppendOrigin, Appended, Appender, HeldWakes, TransactionalBatch, ValidBatch,
+};
 
 use super::produce_refusal::{AppendRefusal, target};
+use super::produce_schemas::{Validated, Validation, validate_at_once};
 use super::produce_transactions::Transactions;
 use crate::api::produce_queue::AppendTurn;
 
@@ -38,6 +41,7 @@ const APPEND_BUDGET: Duration = Duration::from_millis(1);
 struct ProduceParameters {
     acks: Option<Acks>,
     version: i16,
+    arrived: Instant,
 }
 
 /// A topic of the request, named as the client does.
@@ -47,6 +51,13 @@ struct Topic {
     /// The topic's id, or the error for all its partitions.
     target: Result<TopicId, ErrorCode>,
     appends: Vec<Append>,
+}
+
+/// Where and how a partition's batch is appended if it is valid.
+struct Admitted {
+    appender: Appender,
+    acks: Acks,
+    transaction: Option<TransactionalBatch>,
 }
 
 /// The outcome for one partition of the request.
@@ -75,8 +86,8 @@ pub async fn handle(ctx: &Context, request: ProduceRequest, version: i16) -> Res
         -1 => Some(Acks::All),
         _ => None,
     };
-    let deadline = Instant::now() + Duration::from_millis(request.timeout_ms.max(0) as u64);
-    let terms = ProduceParameters { acks, version };
+    let terms = ProduceParameters { acks, version, arrived: Instant::now() };
+    let deadline = terms.arrived + Duration::from_millis(request.timeout_ms.max(0) as u64);
     let transactions = Transactions::of(ctx, &request, version);
     let mut topics = match ctx.produced.queue.is_empty() && !transactions.are_unsure() {
         true => append_all(ctx, request.topic_data, terms, &transactions, None).await,
@@ -133,6 +144,7 @@ async fn append_all<'a>(
     mut turn: Option<AppendTurn<'a>>,
 ) -> Vec<Topic> {
     let image = ctx.state.metadata.load();
+    let mut validation = Validation::of_request(terms.arrived);
     let (mut yield_at, mut held) = (None, HeldWakes::begin());
     let mut appended = Vec::with_capacity(topics.len());
     for data in topics {
@@ -147,68 +159,60 @@ async fn append_all<'a>(
             let now = Instant::now();
             if now >= *yield_at.get_or_insert(now + APPEND_BUDGET) {
                 drop(held);
-                // The connection's later requests must not overtake this one meanwhile.
-                if turn.is_none() {
-                    turn = Some(ctx.produced.queue.turn().await);
-                }
+                keep_turn(ctx, &mut turn).await;
                 tokio::task::yield_now().await;
                 (yield_at, held) = (Some(Instant::now() + APPEND_BUDGET), HeldWakes::begin());
             }
-            let mut refused = ctx.produced.refused_batches.lock();
-            let append = append_in_order(ctx, &mut refused, &topic, partition, terms, transactions);
-            topic.appends.push(append);
+            let at =
+                TopicIdPartition { topic_id: target.unwrap_or(TopicId(topic.topic_id)), partition: partition.index };
+            let records = partition.records.map(|records| records.into_contiguous()).unwrap_or_default();
+            let batch = BatchHeader::parse(&records).ok();
+            let ready = match admit(ctx, &topic, at, batch.as_ref(), terms, transactions) {
+                Ok(admitted) => {
+                    let (appender, accepts_legacy) = (&admitted.appender, terms.version < V2_ONLY_FROM);
+                    let valid = match validate_at_once(ctx, appender, at.topic_id, records, accepts_legacy) {
+                        Validated::Done(valid) => valid,
+                        Validated::NeedsFullCheck(unchecked) => {
+                            drop(held);
+                            keep_turn(ctx, &mut turn).await;
+                            let valid = Box::pin(validation.check_fully(ctx, unchecked, admitted.acks)).await;
+                            (yield_at, held) = (None, HeldWakes::begin());
+                            valid
+                        }
+                    };
+                    valid.map(|valid| (admitted, valid))
+                }
+                Err(refusal) => Err(refusal),
+            };
+            let outcome = append_in_order(ctx, &topic.partition(at.partition), batch.as_ref(), ready);
+            topic.appends.push(Append { at, batch, outcome });
         }
         appended.push(topic);
     }
     appended
 }
 
-/// Appends a partition's records. Batches in flight behind a refused one get the same error.
-fn append_in_order(
-    ctx: &Context,
-    refused: &mut RefusedBatches,
-    topic: &Topic,
-    data: PartitionProduceData,
-    terms: ProduceParameters,
-    transactions: &Transactions,
-) -> Append {
-    let at = TopicIdPartition { topic_id: topic.target.unwrap_or(TopicId(topic.topic_id)), partition: data.index };
-    let partition = topic.partition(data.index);
-    let records = data.records.map(|records| records.into_contiguous()).unwrap_or_default();
-    let batch = BatchHeader::parse(&records).ok();
-    let before = batch.as_ref().and_then(|batch| refused.refusal_before(&partition, batch));
-    let origin = match before {
-        Some(_) => AppendOrigin::ClientAfterRefusal,
-        None if terms.version < V2_ONLY_FROM => AppendOrigin::LegacyClient,
-        None => AppendOrigin::Client,
-    };
-    let outcome = match (transactions.refusal(), terms.acks, topic.target) {
-        (Some(refusal), ..) => Err(refusal),
-        (_, None, _) => Err(ErrorCode::InvalidRequiredAcks.into()),
-        (.., Err(code)) => Err(code.into()),
-        (_, Some(acks), Ok(_)) => append(ctx, at, records, batch.as_ref(), (acks, origin), terms, transactions),
-    };
-    let outcome = match (outcome, before) {
-        (Err(refusal), Some(code)) if refusal.code == ErrorCode::OutOfOrderSequenceNumber => {
-            Err(AppendRefusal::because(code, "an earlier batch of the producer was refused: retry that one first"))
-        }
-        (outcome, _) => outcome,
-    };
-    if let Some(batch) = &batch {
-        refused.answered(&partition, batch, outcome.as_ref().err().map(|refusal| refusal.code));
+/// Keeps the connection's later requests from overtaking this one while it waits.
+async fn keep_turn<'a>(ctx: &'a Context, turn: &mut Option<AppendTurn<'a>>) {
+    if turn.is_none() {
+        *turn = Some(ctx.produced.queue.turn().await);
     }
-    Append { at, batch, outcome }
 }
 
-fn append(
+/// Runs the checks that need no more of the records than their batch's header.
+fn admit(
     ctx: &Context,
+    topic: &Topic,
     at: TopicIdPartition,
-    records: Bytes,
     batch: Option<&BatchHeader>,
-    (acks, origin): (Acks, AppendOrigin),
     terms: ProduceParameters,
     transactions: &Transactions,
-) -> Result<Appended, AppendRefusal> {
+) -> Result<Admitted, AppendRefusal> {
+    if let Some(refusal) = transactions.refusal() {
+        return Err(refusal);
+    }
+    let acks = terms.acks.ok_or(ErrorCode::InvalidRequiredAcks)?;
+    topic.target?;
     let uses_zstd = batch.is_some_and(|batch| batch.compression() == Ok(Compression::Zstd));
     if terms.version < ZSTD_FROM && uses_zstd {
         return Err(ErrorCode::UnsupportedCompressionType.into());
@@ -216,11 +220,39 @@ fn append(
     if ctx.state.metadata.load().partition(at).is_none() {
         return Err(ErrorCode::UnknownTopicOrPartition.into());
     }
-    let origin = match batch.is_some_and(BatchHeader::is_transactional) {
-        true => AppendOrigin::Transaction(transactions.batch(at, origin == AppendOrigin::ClientAfterRefusal)?),
-        false => origin,
+    let transaction = batch.is_some_and(BatchHeader::is_transactional).then(|| transactions.batch(at)).transpose()?;
+    Ok(Admitted { appender: ctx.state.replicas.appender(at)?, acks, transaction })
+}
+
+/// Appends a partition's records. Batches in flight behind a refused one get the same error.
+fn append_in_order(
+    ctx: &Context,
+    partition: &impl Hash,
+    batch: Option<&BatchHeader>,
+    ready: Result<(Admitted, ValidBatch), AppendRefusal>,
+) -> Result<Appended, AppendRefusal> {
+    let mut refused = ctx.produced.refused_batches.lock();
+    let before = batch.and_then(|batch| refused.refusal_before(partition, batch));
+    let outcome = ready.and_then(|(Admitted { appender, acks, transaction }, valid)| {
+        let origin = match (transaction, before.is_some()) {
+            (Some(batch), follows_refusal) => {
+                AppendOrigin::Transaction(TransactionalBatch { follows_refusal, ..batch })
+            }
+            (None, true) => AppendOrigin::ClientAfterRefusal,
+            (None, false) => AppendOrigin::Client,
+        };
+        Ok(appender.append(valid, acks, origin)?)
+    });
+    let outcome = match (outcome, before) {
+        (Err(refusal), Some(code)) if refusal.code == ErrorCode::OutOfOrderSequenceNumber => {
+            Err(AppendRefusal::because(code, "an earlier batch of the producer was refused: retry that one first"))
+        }
+        (outcome, _) => outcome,
     };
-    Ok(ctx.state.replicas.append(at, records, acks, origin)?)
+    if let Some(batch) = batch {
+        refused.answered(partition, batch, outcome.as_ref().err().map(|refusal| refusal.code));
+    }
+    outcome
 }
 
 async fn await_commits(ctx: &Context, topic: &mut Topic, is_leader_stopping: bool, deadline: Instant) {
@@ -268,7 +300,7 @@ fn respond(append: Append, hints: &mut LeaderHints<'_>, version: i16) -> Partiti
             PartitionProduceResponse {
                 index,
                 error_code: code.code(),
-                record_errors: refusal.records.iter().map(record_error).collect(),
+                record_errors: refusal.records.into_iter().map(record_error).collect(),
                 error_message: refusal.message.map(Str::from),
                 base_offset: -1,
                 log_start_offset: -1,
@@ -282,9 +314,8 @@ fn respond(append: Append, hints: &mut LeaderHints<'_>, version: i16) -> Partiti
     }
 }
 
-fn record_error(error: &RecordError) -> BatchIndexAndErrorMessage {
-    let message = Some(Str::from(error.fault.to_string()));
-    BatchIndexAndErrorMessage { batch_index: error.index, batch_index_error_message: message }
+fn record_error((batch_index, message): (i32, String)) -> BatchIndexAndErrorMessage {
+    BatchIndexAndErrorMessage { batch_index, batch_index_error_message: Some(Str::from(message)) }
 }
 
 fn node_endpoints(hints: &LeaderHints<'_>) -> Vec<NodeEndpoint> {

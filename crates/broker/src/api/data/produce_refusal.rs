@@ -1,7 +1,8 @@
 //! Why the records for a partition of a produce request are refused, and the check of their topic.
 
+use std::sync::Once;
+
 use raftsman_metadata::MetadataImage;
-use raftsman_records::RecordError;
 use raftsman_replica::AppendError;
 use raftsman_types::{ErrorCode, TopicId, is_internal_topic};
 
@@ -16,14 +17,15 @@ const TOPIC_IDS_FROM: i16 = 13;
 pub(super) struct AppendRefusal {
     pub code: ErrorCode,
     pub message: Option<String>,
-    /// The individual records that are invalid, if any.
-    pub records: Vec<RecordError>,
+    /// The individual records that are invalid, if any: each one's index, and what is wrong.
+    pub records: Vec<(i32, String)>,
 }
 
 impl From<AppendError> for AppendRefusal {
     fn from(error: AppendError) -> AppendRefusal {
         let (code, message) = (error.error_code(), Some(error.to_string()));
         let records = if let AppendError::Invalid { records, .. } = error { records } else { Vec::new() };
+        let records = records.into_iter().map(|record| (record.index, record.fault.to_string())).collect();
         AppendRefusal { code, message, records }
     }
 }
@@ -58,5 +60,17 @@ pub(super) fn target(
         return Err(ErrorCode::TopicAuthorizationFailed);
     }
     let topic = found.ok_or(ErrorCode::UnknownTopicOrPartition)?;
+    if crate::schemas::is_protected(&topic.name, image, &ctx.state.config) {
+        static WARNING: Once = Once::new();
+        WARNING.call_once(|| {
+            tracing::warn!(
+                client = %ctx.peer.address,
+                "a client may not write to {}, because this broker serves a schema registry from it; to run another \
+                 registry, set schema.registry.listener=none",
+                topic.name
+            );
+        });
+        return Err(ErrorCode::InvalidTopicException);
+    }
     if is_internal_topic(&topic.name) { Err(ErrorCode::InvalidTopicException) } else { Ok(topic.id) }
 }

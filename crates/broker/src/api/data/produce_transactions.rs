@@ -127,10 +127,10 @@ impl Transactions {
     }
 
     /// What an append of a transactional batch has to know.
-    pub fn batch(&self, at: TopicIdPartition, follows_refusal: bool) -> Result<TransactionalBatch, AppendRefusal> {
+    pub fn batch(&self, at: TopicIdPartition) -> Result<TransactionalBatch, AppendRefusal> {
         match self.by_partition.get(&at) {
             Some(Ok(status)) => {
-                Ok(TransactionalBatch { status: *status, bumps_epoch: self.bumps_epoch, follows_refusal })
+                Ok(TransactionalBatch { status: *status, bumps_epoch: self.bumps_epoch, follows_refusal: false })
             }
             Some(Err(ErrorCode::NotEnoughReplicas)) => {
                 let message = "the transaction's coordinator cannot say yet whether the partition belongs to it: retry";

@@ -18,6 +18,7 @@ mod produce_transactions;
 mod quotas;
 mod read_committed;
 mod refusals;
+mod schema_validation;
 mod share_groups;
 mod sole;
 mod stopping;
@@ -115,13 +116,22 @@ impl TestBroker {
         let transactions = TransactionService::new(&config, replicas.clone(), peers, groups, ids, Handle::current());
         let share =
             ShareService::new(&config.share, replicas.clone(), share_states.clone(), dead_letters, Handle::current());
+        let (config, create_topic) = (Arc::new(config), super::own_topic_creator(&controller));
         let state = Arc::new(BrokerState {
+            schemas: crate::schemas::SchemaService::new(
+                &config,
+                &metadata,
+                &replicas,
+                &controller,
+                create_topic,
+                Handle::current(),
+            ),
             share_states,
             share,
             client_metrics: ClientMetrics::default(),
             fetch_sessions: FetchSessions::new(config.fetch_sessions_max),
             quotas: Arc::new(ClientQuotas::new(metadata.clone(), config.quota_window)),
-            config: Arc::new(config),
+            config,
             standing,
             metadata,
             producer_ids,

@@ -9,7 +9,7 @@ use raftsman_types::{ErrorCode, LeaderEpoch, WallTime};
 use super::sole::{SoleBroker, batch, now_ms};
 
 /// A message set as an old client writes it.
-fn old_set(format: LegacyFormat, compression: Compression, values: &[&str]) -> Bytes {
+pub(super) fn old_set(format: LegacyFormat, compression: Compression, values: &[&str]) -> Bytes {
     let stored = RecordBatch::parse(batch(compression, values)).unwrap();
     let mut converter = DownConverter::new(format, 0, 1 << 20);
     converter.push(&stored, 1 << 20).unwrap();

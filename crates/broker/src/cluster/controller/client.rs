@@ -85,7 +85,7 @@ impl ControllerClient {
         &self.inner.controllers
     }
 
-    pub(super) fn standing(&self) -> &Arc<Standing> {
+    pub(crate) fn standing(&self) -> &Arc<Standing> {
         &self.inner.standing
     }
 

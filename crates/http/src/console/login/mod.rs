@@ -1,10 +1,8 @@
 //! The login of a closed cluster's console: a client certificate, or the name and password of one
 //! of the cluster's users, for which the browser gets a cookie.
 
-mod attempts;
 mod sessions;
 
-use std::sync::Arc;
 use std::time::Instant;
 
 use axum::Extension;
@@ -15,30 +13,23 @@ use axum::http::{HeaderMap, StatusCode};
 use axum::response::{IntoResponse, Response};
 use parking_lot::Mutex;
 use raftsman_metadata::MetadataImage;
-use raftsman_net::SaslServer;
 use raftsman_net::listener::IsEncrypted;
-use raftsman_types::{BrokerId, Caller, Principal, ScramCredential, ScramMechanism};
+use raftsman_types::{BrokerId, Caller, Principal};
 use serde::Deserialize;
 use serde_json::json;
 
-use self::attempts::Attempts;
 use self::sessions::{LIFETIME, Sessions};
 use super::Shared;
 use super::answer::{Failure, Json};
+use crate::passwords::{Credential, Passwords, Rejection, credential_of};
 
 const BODY_BYTES: usize = 8 << 10;
 
-/// A user's SCRAM credentials. Passwords for PLAIN change only with a restart, which ends all
-/// sessions.
-type Credential = [Option<Arc<ScramCredential>>; 2];
-
 pub(crate) struct Logins {
-    /// The listeners whose users may log in.
-    listeners: Vec<Arc<SaslServer>>,
+    passwords: Passwords,
     /// Browsers share cookies among the ports of a host, so the name has the node's id.
     cookie_name: String,
     sessions: Mutex<Sessions<Credential>>,
-    attempts: Mutex<Attempts>,
 }
 
 /// Marks a request whose user is that of a session.
@@ -46,14 +37,8 @@ pub(crate) struct Logins {
 pub(crate) struct HasSession;
 
 impl Logins {
-    pub fn new(node_id: BrokerId, mut listeners: Vec<Arc<SaslServer>>) -> Logins {
-        listeners.retain(|listener| listener.takes_passwords());
-        Logins {
-            listeners,
-            cookie_name: format!("raftsman-session-{node_id}"),
-            sessions: Mutex::new(Sessions::new()),
-            attempts: Mutex::default(),
-        }
+    pub fn new(node_id: BrokerId, passwords: Passwords) -> Logins {
+        Logins { passwords, cookie_name: format!("raftsman-session-{node_id}"), sessions: Mutex::new(Sessions::new()) }
     }
 
     /// The user of the request's session.
@@ -64,7 +49,7 @@ impl Logins {
 
     /// The answer to a request without a user. The page shows its login form for it.
     pub fn demand(&self) -> Response {
-        let message = match self.listeners.is_empty() {
+        let message = match self.passwords.is_empty() {
             false => "log in with a user of this cluster",
             true => {
                 "this cluster has no users with passwords, so the console needs a client certificate: give it TLS with \
@@ -72,7 +57,7 @@ impl Logins {
                  import your certificate into the browser"
             }
         };
-        let body = json!({ "error": message, "takesPasswords": !self.listeners.is_empty() });
+        let body = json!({ "error": message, "takesPasswords": !self.passwords.is_empty() });
         (StatusCode::UNAUTHORIZED, Json(body)).into_response()
     }
 
@@ -87,10 +72,6 @@ impl Logins {
         let secure = if is_secure { "; Secure" } else { "" };
         format!("{}={token}; Max-Age={seconds}; HttpOnly; SameSite=Strict{secure}", self.cookie_name)
     }
-}
-
-fn credential_of(image: &MetadataImage, user: &str) -> Credential {
-    ScramMechanism::ALL.map(|mechanism| image.scram_users.get(&(user.into(), mechanism)).cloned())
 }
 
 #[derive(Deserialize)]
@@ -115,22 +96,16 @@ pub(crate) async fn log_in(
     let given = to_bytes(body, BODY_BYTES).await.ok().and_then(|body| serde_json::from_slice(&body).ok());
     let NameAndPassword { name, password } =
         given.ok_or_else(|| Failure::bad_request(r#"a login is {"name": "...", "password": "..."}"#))?;
-    let attempt = logins.attempts.lock().begin(caller.address, Instant::now());
-    let attempt = match attempt {
-        Ok(attempt) => attempt,
-        Err(wait) => {
-            let seconds = wait.as_secs() + 1;
-            let message = format!("too many wrong passwords from this address: try again in {seconds} s");
-            let failure = Failure::new(StatusCode::TOO_MANY_REQUESTS, message);
-            return Ok(([(RETRY_AFTER, seconds.to_string())], failure).into_response());
-        }
-    };
     // Read before the check, so that a password that is changed meanwhile ends the session.
     let credential = credential_of(&console.metadata.load(), &name);
-    if !SaslServer::check_password(&logins.listeners, &name, &password, caller.address).await {
-        return Err(Failure::new(StatusCode::UNAUTHORIZED, "the name or the password is wrong"));
+    match logins.passwords.check(&caller, &name, &password).await {
+        Ok(()) => {}
+        Err(wrong @ Rejection::Wrong) => return Err(Failure::new(StatusCode::UNAUTHORIZED, wrong.message())),
+        Err(too_many @ Rejection::TooMany { seconds }) => {
+            let failure = Failure::new(StatusCode::TOO_MANY_REQUESTS, too_many.message());
+            return Ok(([(RETRY_AFTER, seconds.to_string())], failure).into_response());
+        }
     }
-    logins.attempts.lock().forgive(&attempt);
     let token = logins.sessions.lock().begin(&name, credential, Instant::now());
     // A proxy in front of the console may have ended TLS.
     let is_secure = is_encrypted || headers.get(ORIGIN).is_some_and(|origin| origin.as_bytes().starts_with(b"https:"));

@@ -8,6 +8,7 @@ import { openJump } from './jump.js';
 import { follow, live, onChange } from './live.js';
 import { showLogin, showUser } from './login.js';
 import { sentence, trouble } from './pieces.js';
+import { schemas, subject } from './schemas.js';
 import { loginDemanded, pause } from './server.js';
 import { topics, topic } from './topics.js';
 
@@ -21,6 +22,8 @@ const ROUTES = [
   [/^\/topics\/([^/]+)(?:\/([a-z]+))?$/, topic, '#/topics'],
   [/^\/groups$/, groups, '#/groups'],
   [/^\/groups\/([^/]+)$/, group, '#/groups'],
+  [/^\/schemas$/, schemas, '#/schemas'],
+  [/^\/schemas\/([^/]+)$/, subject, '#/schemas'],
 ];
 
 let current = null;
@@ -174,7 +177,7 @@ function theme(next) {
 const KEYS = [
   ['/', 'Search or filter what is shown'],
   ['Ctrl K', 'Go to a topic or group'],
-  ['C   T   G', 'Cluster, topics, groups'],
+  ['C   T   G   S', 'Cluster, topics, groups, schemas'],
   ['↑  ↓', 'Move through a list'],
   ['Enter', 'Open'],
   ['Esc', 'Close'],
@@ -215,6 +218,7 @@ function onKey(event) {
     c: () => { location.hash = '#/'; },
     t: () => { location.hash = '#/topics'; },
     g: () => { location.hash = '#/groups'; },
+    s: () => { location.hash = '#/schemas'; },
     u: () => { times.toggle(); current.redraw(); },
     d: () => theme(true),
     ArrowDown: () => step(1),

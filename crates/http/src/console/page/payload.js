@@ -6,58 +6,74 @@ import { bytes as size } from './format.js';
 // JSON with more parts than this is shown without colours.
 const COLOURED = 20000;
 const HEX_ROWS = 1024;
+// Deeper levels of JSON are not indented further.
+const INDENTED = 100;
 
 export function bytesOf(payload) {
   if (payload.text !== undefined) return new TextEncoder().encode(payload.text);
   return Uint8Array.from(atob(payload.base64), character => character.charCodeAt(0));
 }
 
-// What serializers of schema registries write before the data: a zero and the number of the schema.
-function schemaOf(payload) {
-  const start = payload.text !== undefined ? payload.text.slice(0, 6) : payload.base64.slice(0, 8);
-  const head = payload.text !== undefined ? new TextEncoder().encode(start) : bytesOf({ base64: start });
-  if (head.length < 6 || head[0] !== 0) return null;
-  return ((head[1] << 24) | (head[2] << 16) | (head[3] << 8) | head[4]) >>> 0;
-}
+// How many bytes of a payload the node has left out.
+export const missing = ({ size, text, base64 }) => size
+  - (text === undefined ? Math.floor(base64.replace(/==?$/, '').length * 3 / 4) : bytesOf({ text }).length);
 
-// { json } if the text is JSON, { text } if it can be read, else neither; with the schema's number if there is one.
-export function readable(payload) {
-  const schema = schemaOf(payload);
-  let text = payload.text;
-  if (schema !== null) {
-    const rest = bytesOf(payload).subarray(5);
-    try { text = new TextDecoder('utf-8', { fatal: true }).decode(rest); } catch { text = undefined; }
-    if (text !== undefined && !isJson(text)) text = undefined;
+// { json } if there is JSON, { text } if the bytes can be read, else neither.
+function readable(payload) {
+  if (payload.decoded) return { json: payload.decoded.text };
+  if (payload.undecoded) {
+    // JSON needs no schema. It follows the schema's id, unless that is in a header.
+    const bytes = bytesOf(payload);
+    const json = new TextDecoder().decode(bytes.subarray(bytes[0] === 0 ? 5 : 0));
+    const looksLikeJson = missing(payload) > 0 ? /^[\s[]*\{\s*"/.test(json) : /^\s*[[{]/.test(json) && isJson(json);
+    return looksLikeJson ? { json } : {};
   }
-  if (text === undefined) return { schema };
+  const { text } = payload;
   // Control characters are a sign of another format.
-  if (/[\u0000-\u0008\u000e-\u001f]/.test(text.slice(0, 1000))) return { schema };
-  return { schema, text, json: isJson(text) ? text : undefined };
+  if (text === undefined || /[\u0000-\u0008\u000e-\u001f]/.test(text.slice(0, 1000))) return {};
+  return { text, json: isJson(text) ? text : undefined };
 }
 
-function isJson(text) {
+export function isJson(text) {
   if (!/^\s*[[{"\-\dtfn]/.test(text)) return false;
   try { JSON.parse(text); return true; } catch { return false; }
+}
+
+// Replaces JSON's escapes by the characters that they stand for. Those that would be invisible, or
+// change the JSON's meaning, stay.
+function unescaped(json) {
+  return json.replace(/\\u[dD][89abAB][\da-fA-F]{2}\\u[dD][c-fC-F][\da-fA-F]{2}|\\u[\da-fA-F]{4}|\\[\\/]/g, escape => {
+    const character = JSON.parse(`"${escape}"`);
+    return /[\p{C}\p{Z}"\\]/u.test(character) ? escape : character;
+  });
+}
+
+// The payload as text for one line, if it has any. JSON that the node has cut does not parse.
+function plain(payload) {
+  const { text, json } = readable(payload);
+  const isCutJson = text !== undefined && missing(payload) > 0 && /^\s*[[{"]/.test(text);
+  return json !== undefined || isCutJson ? unescaped((json ?? text).replace(/\\u[\da-fA-F]{0,3}$/, '')) : text;
 }
 
 // One line for a list.
 export function brief(payload) {
   if (!payload) return h('span.none', {}, 'null');
-  const { text, schema } = readable(payload);
-  if (payload.size === 0) return h('span.none', {}, 'empty');
+  const text = plain(payload);
+  if (text === '') return h('span.none', {}, 'empty');
   if (text !== undefined) return h('span', {}, text.replace(/\s+/g, ' ').slice(0, 400));
-  const what = schema === null ? size(payload.size) : `${size(payload.size)}, schema ${schema}`;
-  return h('span', {}, h('span.none', {}, what), ` ${hexOf(bytesOf(payload).subarray(0, 24))}`);
+  return h('span', {}, h('span.none', {}, size(payload.size)), ` ${hexOf(bytesOf(payload).subarray(0, 24))}`);
 }
+
+export const headerText = payload => plain(payload) ?? hexOf(bytesOf(payload));
 
 const hexOf = bytes => Array.from(bytes, byte => byte.toString(16).padStart(2, '0')).join(' ');
 
 // Indents JSON without reading its numbers: large ones would come out changed.
-export function indent(json) {
-  const parts = json.match(/"(?:[^"\\]|\\.)*"|-?\d[\d.eE+-]*|true|false|null|[{}[\],:]/g) ?? [];
+function indent(json) {
+  const parts = unescaped(json).match(/"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*|true|false|null|[{}[\],:]/g) ?? [];
   const lines = [];
   let depth = 0;
-  const line = () => lines.push(['', `\n${'  '.repeat(depth)}`]);
+  const line = () => lines.push(['', `\n${'  '.repeat(Math.min(depth, INDENTED))}`]);
   parts.forEach((part, i) => {
     const isEmpty = (part === '{' || part === '[') && '}]'.includes(parts[i + 1]);
     const closesEmpty = (part === '}' || part === ']') && '{['.includes(parts[i - 1]);
@@ -71,7 +87,9 @@ export function indent(json) {
   return lines;
 }
 
-function coloured(json) {
+export const indented = json => indent(json).map(([, text]) => text).join('');
+
+export function coloured(json) {
   const parts = indent(json);
   if (parts.length > COLOURED) return parts.map(([, text]) => text).join('');
   return parts.map(([kind, text]) => kind ? h(`span.${kind}`, {}, text) : text);
@@ -97,16 +115,19 @@ export function formsOf(payload) {
   return FORMS.filter(form => form === 'Hex' || (form === 'JSON' ? json !== undefined : text !== undefined));
 }
 
+// What a form is made of: the JSON of a schema, or the bytes.
+export const sourceOf = (payload, form) => form === 'JSON' && payload.decoded || payload;
+
 export function show(payload, form) {
   const { text, json } = readable(payload);
-  const content = form === 'JSON' ? coloured(json) : form === 'Text' ? text : hexDump(bytesOf(payload));
+  const asJson = () => missing(sourceOf(payload, form)) > 0 ? unescaped(json) : coloured(json);
+  const content = form === 'JSON' ? asJson() : form === 'Text' ? text : hexDump(bytesOf(payload));
   return h('pre', { class: `payload ${form.toLowerCase()}`, tabindex: 0, 'data-key': form }, content);
 }
 
-export function asText(payload, form) {
-  const { text, json } = readable(payload);
-  if (form === 'JSON') return indent(json).map(([, part]) => part).join('');
-  return form === 'Text' ? text : hexOf(bytesOf(payload));
+// `all` has all bytes of the form's source, if the payload is only their beginning.
+export function asText(payload, form, all) {
+  if (form === 'Hex') return hexOf(all ?? bytesOf(payload));
+  const whole = all && new TextDecoder().decode(all);
+  return form === 'JSON' ? indented(whole ?? readable(payload).json) : whole ?? payload.text;
 }
-
-export const schemaNumber = payload => payload ? readable(payload).schema : null;

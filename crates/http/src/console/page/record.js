@@ -1,15 +1,17 @@
 // A single record with everything in it.
 
-import { copy, h } from './dom.js';
+import { copy, h, toast } from './dom.js';
 import { bytes, plural, stamp, zone } from './format.js';
-import { asText, bytesOf, FORMS, formsOf, schemaNumber, show } from './payload.js';
+import { asText, FORMS, formsOf, headerText, missing, show, sourceOf } from './payload.js';
 import { sentence } from './pieces.js';
+import { formatOf, versionLink } from './schemas.js';
 import { ask } from './server.js';
 
 // Returns a function that draws the record named in the address, if one is.
 export function openRecord(page, topic) {
   const loaded = new Map();
   const chosen = {};
+  let previous;
   const load = async name => {
     const [partition, offset] = name.split(':');
     loaded.set(name, {});
@@ -23,6 +25,9 @@ export function openRecord(page, topic) {
   };
   return brief => {
     const name = page.parameters.record;
+    // Its transaction may have ended when it is opened again.
+    if (name !== previous && loaded.get(previous)?.record?.isHeldBack) loaded.delete(previous);
+    previous = name;
     if (!name) return null;
     if (!loaded.has(name)) load(name);
     const { record = brief, error } = loaded.get(name) ?? {};
@@ -31,43 +36,71 @@ export function openRecord(page, topic) {
     return h('aside.record', { 'aria-label': `Record ${offset} of partition ${partition}`, 'data-key': 'record' },
       h('header', {}, h('h2', {}, h('span.soft', {}, 'Partition '), partition, h('span.soft', {}, ', offset '), offset),
         h('button.quiet', { type: 'button', onclick: close, 'aria-label': 'Close the record' }, '✕')),
-      error ? h('p.stale', {}, sentence(error.message)) : record ? content(page, record, chosen) : h('p.loading', {}, 'Loading'));
+      error ? h('p.stale', {}, sentence(error.message)) : record ? content(page, topic, record, chosen)
+        : h('p.loading', {}, 'Loading'));
   };
 }
 
-function content(page, record, chosen) {
+function content(page, topic, record, chosen) {
   const size = (record.key?.size ?? 0) + (record.value?.size ?? 0);
+  const place = { topic, partition: record.partition, offset: record.offset };
+  const header = ([name, value], part) => [h('dt.mono', {}, name), h('dd.mono', {},
+    value ? headerText(value) : h('span.none', {}, 'null'),
+    value && missing(value) > 0 && [rest(value), saveButton({ ...place, part })])];
   return [
+    record.isAborted && h('p.stale', {}, 'Its transaction was aborted. Consumers with read_committed never get it.'),
+    record.isHeldBack && h('p.stale', {},
+      'An open transaction holds it back from consumers with read_committed. It may still be aborted.'),
     h('dl.small', {},
       h('dt', {}, record.isAppendTime ? 'Written' : 'Created'), h('dd', {}, stamp(record.time), h('span.soft', {}, ` ${zone()}`)),
       zone() !== 'UTC' && [h('dt', {}, ''), h('dd', {}, stamp(record.time, true), h('span.soft', {}, ' UTC'))],
       h('dt', {}, 'Size'), h('dd', {}, bytes(size), record.epoch >= 0 && h('span.soft', {}, `, leader epoch ${record.epoch}`))),
-    payload(page, 'Key', record.key, chosen, 'no key'),
-    payload(page, 'Value', record.value, chosen, 'This record is a tombstone: it deletes its key from a compacted topic.'),
+    payload(page, 'Key', record.key, { ...place, part: 'key' }, chosen, 'no key'),
+    payload(page, 'Value', record.value, { ...place, part: 'value' }, chosen,
+      'This record is a tombstone: it deletes its key from a compacted topic.'),
     record.headers.length > 0 && h('section', {}, h('h3', {}, 'Headers'),
-      h('dl.headers', {}, record.headers.map(([name, value]) => [h('dt.mono', {}, name), h('dd.mono', {}, value ? asText(value, formsOf(value).find(form => form !== 'JSON')) : h('span.none', {}, 'null'))]))),
+      h('dl.headers', {}, record.headers.map(header))),
   ];
 }
 
-function payload(page, title, value, chosen, missing) {
-  if (!value) return h('section', {}, h('h3', {}, title), h('p.none', {}, missing));
+function payload(page, title, value, place, chosen, none) {
+  if (!value) return h('section', {}, h('h3', {}, title), h('p.none', {}, none));
   const forms = formsOf(value);
   const form = forms.includes(chosen[title]) ? chosen[title] : forms[0];
-  const schema = schemaNumber(value);
-  const shown = value.text !== undefined ? new TextEncoder().encode(value.text).length : bytesOf(value).length;
+  const { schema, undecoded } = value;
+  const source = sourceOf(value, form);
   const tab = name => h('button', { type: 'button', 'aria-pressed': String(name === form), disabled: !forms.includes(name),
     onclick: () => { chosen[title] = name; page.redraw(); } }, name);
-  return h('section', {}, h('header', {}, h('h3', {}, title), schema !== null && h('span.tag.plain', {}, `schema ${schema}`),
-    value.size > 0 && h('span.choice', { role: 'group', 'aria-label': `Show the ${title.toLowerCase()} as` }, FORMS.map(tab)),
-    h('button.quiet', { type: 'button', onclick: () => copy(asText(value, form), `${title} copied`) }, 'Copy'),
-    title === 'Value' && h('button.quiet', { type: 'button', onclick: () => save(value) }, 'Save')),
-  value.size === 0 ? h('p.none', {}, 'empty') : show(value, form),
-  shown < value.size && h('p.soft', {}, `${bytes(value.size - shown)} more are not shown here. ${plural(value.size, 'byte')} in all.`));
+  const copyAll = reporting(async () => {
+    const decoded = source === value ? '' : 1;
+    const all = missing(source) > 0 ? await (await wholePart({ ...place, decoded })).arrayBuffer() : null;
+    await copy(asText(value, form, all && new Uint8Array(all)), `${title} copied`);
+  });
+  return h('section', {}, h('header', {}, h('h3', {}, title),
+    source.size > 0 && h('span.choice', { role: 'group', 'aria-label': `Show the ${title.toLowerCase()} as` },
+      FORMS.map(tab)),
+    h('button.quiet', { type: 'button', onclick: copyAll }, 'Copy'),
+    saveButton(place)),
+  source.size === 0 ? h('p.none', {}, 'empty') : show(value, form),
+  missing(source) > 0 && rest(source),
+  schema && h('p.soft', {}, `${formatOf(schema)}: `,
+    h('a', { href: versionLink(schema) }, `${schema.subject}, version ${schema.version}`), `, id ${schema.id}`),
+  undecoded && h('p.soft', {}, sentence(`not decoded: ${undecoded}`)));
 }
 
-function save(value) {
-  const address = URL.createObjectURL(new Blob([bytesOf(value)]));
-  const anchor = h('a', { href: address, download: 'record' });
-  anchor.click();
+const rest = part => h('p.soft', {},
+  `${bytes(missing(part))} more are not shown here. ${plural(part.size, 'byte')} in all.`);
+
+const wholePart = place => ask('record-part', place, { asBlob: true });
+
+const reporting = action => () => action().catch(error => toast(sentence(error.message)));
+
+const saveButton = place => h('button.quiet', { type: 'button', title: 'Save all its bytes', 'data-part': place.part,
+  onclick: reporting(() => save(place)) }, 'Save');
+
+async function save(place) {
+  const address = URL.createObjectURL(await wholePart(place));
+  const { topic, partition, offset, part } = place;
+  h('a', { href: address, download: `${topic}-${partition}-${offset}-${part}` }).click();
   setTimeout(() => URL.revokeObjectURL(address), 10000);
 }

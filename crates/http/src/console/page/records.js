@@ -58,6 +58,7 @@ class Search {
     this.bytes += part.bytes;
     this.isHeldBack = part.isHeldBack;
     this.failures = part.failures;
+    this.schemaFailure ??= part.schemaFailure;
     // What comes live stands on top, like everything new.
     if (this.isLive) this.records = [...part.records.reverse(), ...this.records].slice(0, KEPT_LIVE);
     else this.records.push(...part.records);
@@ -156,6 +157,9 @@ function status(search, again, choose) {
     h('p.status', { role: 'status', 'data-key': 'status' }, words && h('span', {}, words), stop, restart),
     search.failures?.length > 0 && h('p.stale', {}, `Partition ${search.failures.map(([partition]) => partition).join(', ')} cannot be read: ${search.failures[0][1]}`),
     search.failure && h('p.stale', {}, sentence(search.failure.message), ' ', h('button.quiet', { type: 'button', onclick: again }, 'Try again')),
+    search.schemaFailure && h('p.stale', {}, sentence(search.schemaFailure),
+      ' Records that need them are shown and searched as bytes. ',
+      h('button.quiet', { type: 'button', onclick: again }, 'Try again')),
     search.isHeldBack && start !== 'oldest' && h('p.stale', {}, 'An open transaction holds newer records back. ',
       h('button.quiet', { type: 'button', onclick: () => choose({ isolation: 'uncommitted' }) }, 'Show them too')),
   ];
@@ -176,7 +180,9 @@ function list(page, search, choose) {
       h('span.when', {}, time(record.time, { withDate })),
       h('span.place.num', {}, h('span.hidden', {}, 'partition '), record.partition, h('span.soft', {}, ':'), h('span.hidden', {}, ' offset '), record.offset),
       h('span.key.mono', {}, record.key ? brief(record.key) : h('span.none', {}, 'no key')),
-      h('span.value.mono', {}, record.value ? brief(record.value) : h('span.none', {}, 'tombstone'))));
+      h('span.value.mono', {},
+        record.isAborted && h('span.tag.bad', {}, 'aborted'), record.isHeldBack && h('span.tag.warn', {}, 'held back'),
+        record.value ? brief(record.value) : h('span.none', {}, 'tombstone'))));
   };
   return [
     h('div.columnheads', { class: withDate ? 'dated' : '', 'aria-hidden': 'true' }, h('span', {}, `Time, ${times.inUtc ? 'UTC' : zone()}`), h('span', {}, 'Partition:offset'), h('span', {}, 'Key'), h('span', {}, 'Value')),

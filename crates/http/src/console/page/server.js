@@ -11,7 +11,12 @@ export class Failure extends Error {
 let demandLogin;
 export const loginDemanded = new Promise(resolve => { demandLogin = resolve; });
 
-export async function ask(name, parameters = {}, { signal, body } = {}) {
+/**
+ * @param {string} name
+ * @param {object} [parameters]
+ * @param {{ signal?: AbortSignal, body?: object, asBlob?: boolean }} [options]
+ */
+export async function ask(name, parameters = {}, { signal, body, asBlob } = {}) {
   const given = Object.entries(parameters).filter(([, value]) => value !== undefined && value !== null && value !== '');
   const query = new URLSearchParams(given).toString();
   const headers = { 'X-Raftsman-Console': '1' };
@@ -23,6 +28,7 @@ export async function ask(name, parameters = {}, { signal, body } = {}) {
     if (error.name === 'AbortError') throw error;
     throw new Failure('This node does not answer', 0);
   }
+  if (asBlob && response.ok) return response.blob();
   const answer = await response.json().catch(error => {
     if (error.name === 'AbortError') throw error;
     return { error: `The answer is not what this page expects (HTTP ${response.status}): reload the page` };

@@ -1,6 +1,12 @@
 //! Which records a search finds.
 
+use std::cell::LazyCell;
+
 use raftsman_client::ConsumerRecord;
+use raftsman_schemas::registry::wire::Part;
+
+use super::needle::Needle;
+use crate::console::schemas::{Decoder, Reading};
 
 /// What a record must have. An empty filter finds all.
 #[derive(Debug, Clone, Default)]
@@ -11,18 +17,16 @@ pub(super) struct Filter {
 
 #[derive(Debug, Clone)]
 enum KeyFilter {
-    /// In quotes: the whole key.
-    Whole(Vec<u8>),
+    /// In quotes: exactly the whole key.
+    Whole(String),
     Part(Needle),
 }
 
 impl Filter {
-    /// `text` may be in the value, the key or a header. Upper and lower case of ASCII letters are
-    /// the same.
+    /// `text` may be in the value, the key or a header.
     pub fn new(key: Option<&str>, text: Option<&str>) -> Filter {
-        let quoted = |key: &str| key.strip_prefix('"').and_then(|key| key.strip_suffix('"')).map(str::to_owned);
-        let key = key.map(|key| match quoted(key) {
-            Some(whole) => KeyFilter::Whole(whole.into_bytes()),
+        let key = key.map(|key| match key.trim().strip_prefix('"').and_then(|key| key.strip_suffix('"')) {
+            Some(whole) => KeyFilter::Whole(whole.to_owned()),
             None => KeyFilter::Part(Needle::new(key)),
         });
         Filter { key, text: text.map(Needle::new) }
@@ -32,97 +36,56 @@ impl Filter {
         self.key.is_none() && self.text.is_none()
     }
 
-    pub fn matches(&self, record: &ConsumerRecord) -> bool {
-        let key = record.key.as_deref().unwrap_or_default();
+    /// A key or value that has a schema is searched as JSON, and decoded only if that is needed.
+    pub fn matches(&self, record: &ConsumerRecord, decoder: &Decoder<'_>) -> bool {
+        let json = |part| match decoder.read(record, part) {
+            Reading::Decoded(_, json) => Some(json),
+            Reading::Plain | Reading::Undecoded(_) => None,
+        };
+        let key_json = LazyCell::new(|| json(Part::Key));
+        let key = || key_json.as_ref().map(String::as_bytes).or(record.key.as_deref());
         let has_key = match &self.key {
             None => true,
-            Some(KeyFilter::Whole(whole)) => record.key.is_some() && key == whole.as_slice(),
-            Some(KeyFilter::Part(part)) => part.is_in(key),
-        };
-        let in_headers = |text: &Needle| {
-            record
-                .headers
-                .iter()
-                .any(|(name, value)| text.is_in(name.as_bytes()) || value.as_ref().is_some_and(|v| text.is_in(v)))
+            Some(KeyFilter::Whole(whole)) => {
+                let is_that_string = |json: &String| serde_json::from_str::<String>(json).is_ok_and(|it| it == *whole);
+                key() == Some(whole.as_bytes()) || key_json.as_ref().is_some_and(is_that_string)
+            }
+            Some(KeyFilter::Part(part)) => key().is_some_and(|key| part.is_in(key)),
         };
         let has_text = |text: &Needle| {
-            text.is_in(record.value.as_deref().unwrap_or_default()) || text.is_in(key) || in_headers(text)
+            let has = |bytes: Option<&[u8]>| bytes.is_some_and(|bytes| text.is_in(bytes));
+            has(json(Part::Value).as_ref().map(String::as_bytes).or(record.value.as_deref()))
+                || has(key())
+                || record.headers.iter().any(|(name, value)| text.is_in(name.as_bytes()) || has(value.as_deref()))
         };
         has_key && self.text.as_ref().is_none_or(has_text)
     }
 }
 
-/// A text to look for in bytes.
-#[derive(Debug, Clone)]
-struct Needle {
-    /// The text in lower case, and as JSON writes it if that is different.
-    spellings: Vec<Vec<u8>>,
-}
-
-impl Needle {
-    fn new(text: &str) -> Needle {
-        let plain = text.as_bytes().to_ascii_lowercase();
-        let mut escaped = String::new();
-        for character in text.chars() {
-            match character {
-                '"' | '\\' => escaped.extend(['\\', character]),
-                _ if character.is_ascii() => escaped.push(character.to_ascii_lowercase()),
-                _ => {
-                    let mut units = [0; 2];
-                    let units = character.encode_utf16(&mut units).iter();
-                    escaped.extend(units.map(|unit| format!("\\u{unit:04x}")));
-                }
-            }
-        }
-        let escaped = escaped.into_bytes();
-        let spellings = if escaped == plain { vec![plain] } else { vec![plain, escaped] };
-        Needle { spellings }
-    }
-
-    fn is_in(&self, bytes: &[u8]) -> bool {
-        self.spellings.iter().any(|spelling| contains(bytes, spelling))
-    }
-}
-
-/// Whether `bytes` contain `lower`, a text in lower case. Only its first byte is compared almost
-/// everywhere.
-fn contains(bytes: &[u8], lower: &[u8]) -> bool {
-    let Some((first, rest)) = lower.split_first() else { return true };
-    let Some(last_start) = bytes.len().checked_sub(lower.len()) else { return false };
-    let upper = first.to_ascii_uppercase();
-    let starts = bytes[..=last_start].iter().enumerate().filter(|(_, byte)| *byte == first || **byte == upper);
-    starts.map(|(at, _)| &bytes[at + 1..at + lower.len()]).any(|tail| tail.eq_ignore_ascii_case(rest))
-}
-
 #[cfg(test)]
 mod tests {
-    use super::*;
+    use raftsman_schemas::registry::wire::frame;
 
-    fn record(key: Option<&str>, value: &str) -> ConsumerRecord {
-        ConsumerRecord {
-            topic: "t".into(),
-            partition: 0,
-            offset: 0,
-            leader_epoch: 0,
-            timestamp_ms: 0,
-            is_log_append_time: false,
-            key: key.map(|key| key.to_owned().into()),
-            value: Some(value.to_owned().into()),
-            headers: vec![("trace".to_owned(), Some("ab-17".into()))],
-        }
+    use super::*;
+    use crate::console::schemas::sample::{Sample, record, registry};
+
+    fn finds_in(record: &ConsumerRecord, key: Option<&str>, text: Option<&str>) -> bool {
+        let sample = Sample { current: Some(registry(3)), ..Sample::default() };
+        Filter::new(key, text).matches(record, &sample.decoder())
     }
 
     fn finds(key: Option<&str>, text: Option<&str>) -> bool {
-        let value = r#"{"city":"K\u00f6ln","name":"Łódź \"x\"","n":42}"#;
-        Filter::new(key, text).matches(&record(Some("User-42"), value))
+        let mut record = record(Some(b"User-42"), r#"{"city":"K\u00f6ln","name":"Łódź \"x\"","n":42}"#.as_bytes());
+        record.headers.push(("trace".to_owned(), Some("ab-17".into())));
+        finds_in(&record, key, text)
     }
 
     #[test]
     fn text_is_found_in_value_key_and_headers_in_any_case() {
-        for text in ["CITY", "n\":42", "user-42", "trace", "AB-17", "Köln", "Łódź", "\"x\"", "}"] {
+        for text in ["CITY", "n\": 42", "user-42", "trace", "AB-17", "KÖLN", "łÓdź", "\"x\"", "}"] {
             assert!(finds(None, Some(text)), "{text}");
         }
-        for text in ["city ", "Koln", "43", "ab-177"] {
+        for text in ["ci ty", "Koln", "43", "ab-177"] {
             assert!(!finds(None, Some(text)), "{text}");
         }
         assert!(Filter::new(None, None).is_empty() && finds(None, None));
@@ -130,8 +93,16 @@ mod tests {
 
     #[test]
     fn a_key_is_found_by_a_part_or_as_a_whole() {
-        assert!(finds(Some("user"), None) && finds(Some("\"User-42\""), None));
+        assert!(finds(Some("user"), None) && finds(Some("\"User-42\" "), None));
         assert!(!finds(Some("\"User-4\""), None) && !finds(Some("city"), None) && !finds(Some("user"), Some("zzz")));
-        assert!(!Filter::new(Some("\"\""), None).matches(&record(None, "")), "no key is not an empty one");
+        assert!(!finds_in(&record(None, b""), Some("\"\""), None), "no key is not an empty one");
+    }
+
+    #[test]
+    fn a_record_with_schemas_is_searched_by_its_fields_and_not_by_its_bytes() {
+        // The count 60 is stored as the letter x.
+        let record = record(Some(&frame(3, b"\x06u-1")), &frame(2, "\x0aKölnx".as_bytes()));
+        assert!(finds_in(&record, Some("\"u-1\""), Some(r#""city": "köln", "count": 60"#)));
+        assert!(!finds_in(&record, Some("\"u-\""), None) && !finds_in(&record, None, Some("x")));
     }
 }

@@ -5,8 +5,11 @@
 //! on. So a page shows progress, and a search ends when no page asks for the next part.
 
 mod filter;
+mod needle;
+mod read;
 mod scan;
 mod search;
+mod single;
 mod view;
 
 use std::collections::BTreeMap;
@@ -14,7 +17,7 @@ use std::time::Duration;
 
 use axum::extract::State;
 use axum::http::StatusCode;
-use raftsman_client::{Client, OffsetAt, ReadRequest};
+use raftsman_client::{Client, OffsetAt};
 use raftsman_types::TopicPartition;
 use serde_json::{Value, json};
 use tokio::sync::{Semaphore, SemaphorePermit};
@@ -23,16 +26,19 @@ use tokio::time::{Instant, sleep, timeout};
 use super::Shared;
 use super::answer::{Answer, Failure, Json};
 use super::query::Query;
+use super::schemas::{Decoder, Schemas};
 use super::topics;
 use super::visitor::Visitor;
 use filter::Filter;
 use scan::{Direction, Scan, Search};
+pub(crate) use single::{part, record};
 
 /// Records in one answer, if the page does not ask for another number, and at most.
 const RECORDS: usize = 50;
 const RECORDS_MAX: usize = 500;
 /// How long one part of a search takes at most, apart from the requests that are under way.
 const PART: Duration = Duration::from_millis(1_200);
+const SLICE: Duration = Duration::from_millis(250);
 /// How long a page that follows a topic waits for the next record before it asks again.
 const TAIL: Duration = Duration::from_secs(15);
 /// Pause between two checks for new records.
@@ -132,16 +138,18 @@ pub(crate) async fn records(State(console): State<Shared>, visitor: Visitor, que
         filter: Filter::new(query.get("key"), query.get("text")),
         limit: query.number("limit")?.unwrap_or(RECORDS).clamp(1, RECORDS_MAX),
         read_committed: query.get("isolation") != Some("uncommitted"),
+        slice: SLICE,
     };
-    let client = &visitor.client;
+    let (client, schemas) = (&visitor.client, Schemas::of(&console, &visitor));
     if query.get("tail").is_some() {
         let _turn = Turns::take(&console.turns.tails).await?;
-        return tail(client, partitions, start, &search).await;
+        return tail(client, schemas, partitions, start, &search).await;
     }
     let _turn = Turns::take(&console.turns.searches).await?;
     let mut scans = scans(client, partitions, &start).await;
-    let found = search::run(&mut scans, &search, client, PART).await;
-    Ok(answer(found, &scans, search.direction))
+    let decoder = Decoder::new(schemas);
+    let found = search::run(&mut scans, &search, client, &decoder, PART).await;
+    Ok(answer(found, &scans, search.direction, &decoder))
 }
 
 /// # Errors
@@ -217,7 +225,7 @@ fn unreadable(at: TopicPartition, start: &Start, why: String) -> Scan {
     scan
 }
 
-fn answer(found: Vec<Value>, scans: &[Scan], direction: Direction) -> Json {
+fn answer(found: Vec<Value>, scans: &[Scan], direction: Direction, decoder: &Decoder<'_>) -> Json {
     let is_done = scans.iter().all(|scan| scan.found.is_empty() && scan.is_done(direction));
     let failures = scans.iter().filter_map(|scan| Some(json!([scan.at.partition, scan.failure.as_ref()?])));
     Json(json!({
@@ -228,46 +236,31 @@ fn answer(found: Vec<Value>, scans: &[Scan], direction: Direction) -> Json {
         "bytes": scans.iter().map(|scan| scan.tally.bytes).sum::<i64>(),
         "isHeldBack": scans.iter().any(|scan| scan.is_held_back),
         "failures": failures.collect::<Vec<_>>(),
+        "schemaFailure": decoder.failure(),
     }))
 }
 
 /// Waits for records that fit. Without any, the answer comes after a while and has only the cursor.
-async fn tail(client: &Client, partitions: Vec<TopicPartition>, mut start: Start, search: &Search) -> Answer {
+async fn tail(
+    client: &Client,
+    schemas: Schemas<'_>,
+    partitions: Vec<TopicPartition>,
+    mut start: Start,
+    search: &Search,
+) -> Answer {
     let deadline = Instant::now() + TAIL;
     loop {
         let mut scans = scans(client, partitions.clone(), &start).await;
-        let found = search::run(&mut scans, search, client, PART).await;
-        if !found.is_empty() || Instant::now() >= deadline || scans.iter().any(|scan| scan.failure.is_some()) {
-            return Ok(answer(found, &scans, search.direction));
+        let decoder = Decoder::new(schemas);
+        let found = search::run(&mut scans, search, client, &decoder, PART).await;
+        let has_failed = decoder.failure().is_some() || scans.iter().any(|scan| scan.failure.is_some());
+        if !found.is_empty() || Instant::now() >= deadline || has_failed {
+            return Ok(answer(found, &scans, search.direction, &decoder));
         }
         let positions = scans.iter().map(|scan| (scan.at.partition, scan.resume_at(Direction::Forward)));
         start = Start::Cursor(Direction::Forward, positions.collect());
         sleep(TAIL_PAUSE).await;
     }
-}
-
-/// A single record, as a whole.
-pub(crate) async fn record(State(console): State<Shared>, visitor: Visitor, query: Query) -> Answer {
-    let missing = |name: &str| Failure::bad_request(format!("the parameter {name} is missing"));
-    let partition = query.number("partition")?.ok_or_else(|| missing("partition"))?;
-    let offset: i64 = query.number("offset")?.ok_or_else(|| missing("offset"))?;
-    let at = partitions(&console, query.need("topic")?, Some(partition))?.remove(0);
-    let _turn = Turns::take(&console.turns.searches).await?;
-    // Of the batches, only the one with the record is read.
-    let request = ReadRequest { from: offset.max(0), max_bytes: 1, max_wait: Duration::ZERO, read_committed: false };
-    let read = visitor.client.read_records(&at, request).await;
-    let gone = || {
-        Failure::not_found(format!(
-            "there is no record at offset {offset} of {at}: it was deleted or compacted, or it is the marker of a transaction"
-        ))
-    };
-    let records = match read {
-        Ok(read) => read.records,
-        Err(error) if error.code() == Some(raftsman_types::ErrorCode::OffsetOutOfRange) => return Err(gone()),
-        Err(error) => return Err(error.into()),
-    };
-    let record = records.iter().find(|record| record.offset == offset).ok_or_else(gone)?;
-    Ok(Json(view::whole(record)))
 }
 
 #[cfg(test)]

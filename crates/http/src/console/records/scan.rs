@@ -1,15 +1,17 @@
 //! Searches one partition, a piece at a time.
 
 use std::collections::VecDeque;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use raftsman_client::{Client, ClientError, ConsumerRecord, ReadRecords, ReadRequest};
+use raftsman_client::{ClientError, ConsumerRecord, ReadRequest};
 use raftsman_types::TopicPartition;
 use serde_json::Value;
 
 use super::filter::Filter;
+use super::read::{self, Read, Status};
 use super::view::brief;
+use crate::console::schemas::Decoder;
 
 /// About how many bytes a piece has. Memory for a search depends on it, and how soon it can be
 /// stopped.
@@ -37,6 +39,9 @@ pub(super) struct Search {
     /// The search ends after this many records.
     pub limit: usize,
     pub read_committed: bool,
+    /// How long one piece is examined before its rest is left for later. A small record can take
+    /// long to decode, and the console has one thread.
+    pub slice: Duration,
 }
 
 /// A record that was found.
@@ -97,64 +102,90 @@ impl Scan {
     }
 
     /// Searches the next piece.
-    pub async fn advance(&mut self, search: &Search, read: &impl Read) {
+    pub async fn advance(&mut self, search: &Search, read: &impl Read, decoder: &Decoder<'_>) {
         let advanced = match search.direction {
-            Direction::Back => self.advance_back(search, read).await,
-            Direction::Forward => self.advance_forward(search, read).await,
+            Direction::Back => self.advance_back(search, read, decoder).await,
+            Direction::Forward => self.advance_forward(search, read, decoder).await,
         };
         self.failure = advanced.err().map(|error| error.to_string());
     }
 
-    async fn advance_back(&mut self, search: &Search, read: &impl Read) -> Result<(), ClientError> {
-        let mut low = (self.position - self.piece(search)).max(self.last);
-        let mut next = low;
-        while next < self.position {
-            let part = read.read(&self.at, self.request(next, self.position - next, search)).await?;
-            self.is_held_back |= part.end < self.position;
-            for record in part.records.iter().take_while(|record| record.offset < self.position) {
-                self.tally.add(record);
-                if search.filter.matches(record) {
-                    self.found.push_front(found(record));
-                }
-                // More than are wanted: the oldest are left for later.
-                if self.found.len() > search.limit
-                    && let Some(left) = self.found.pop_back()
-                {
-                    low = left.offset + 1;
-                }
+    async fn advance_back(
+        &mut self,
+        search: &Search,
+        read: &impl Read,
+        decoder: &Decoder<'_>,
+    ) -> Result<(), ClientError> {
+        let high = self.position;
+        let mut low = (high - self.piece(search)).max(self.last);
+        let (mut records, mut bytes, mut next) = (VecDeque::new(), 0, low);
+        while next < high {
+            let part = read::piece(read, &self.at, self.request(next, high - next, search)).await?;
+            self.is_held_back |= part.end < high;
+            for (record, status) in part.records.into_iter().take_while(|(record, _)| record.offset < high) {
+                bytes += size(&record);
+                records.push_front((record, status));
+            }
+            // The piece is larger than expected: its oldest records are left for later.
+            while bytes > 2 * PIECE_BYTES
+                && records.len() > 1
+                && let Some((left, _)) = records.pop_back()
+            {
+                bytes -= size(&left);
+                low = left.offset + 1;
             }
             if part.next <= next {
                 break;
             }
-            self.tally.offsets += part.next.min(self.position) - next;
             next = part.next;
         }
-        self.position = low;
+        self.position = self.examine(records.make_contiguous(), search, decoder).await.unwrap_or(low);
+        self.tally.offsets += next.min(high) - self.position;
         Ok(())
     }
 
-    async fn advance_forward(&mut self, search: &Search, read: &impl Read) -> Result<(), ClientError> {
+    async fn advance_forward(
+        &mut self,
+        search: &Search,
+        read: &impl Read,
+        decoder: &Decoder<'_>,
+    ) -> Result<(), ClientError> {
         let from = self.position;
-        let part = read.read(&self.at, self.request(from, self.piece(search), search)).await?;
-        for record in &part.records {
-            self.tally.add(record);
-            if search.filter.matches(record) {
-                self.found.push_back(found(record));
-            }
-            if self.found.len() >= search.limit {
-                self.position = record.offset + 1;
-                self.tally.offsets += self.position - from;
-                return Ok(());
-            }
-        }
-        self.tally.offsets += part.next - from;
-        self.position = part.next;
+        let mut part = read::piece(read, &self.at, self.request(from, self.piece(search), search)).await?;
+        // Later records may have schemas that are newer than the decoder's.
+        part.records.retain(|(record, _)| record.offset < self.last);
+        let stopped_at = self.examine(&part.records, search, decoder).await;
+        self.position = stopped_at.map_or(part.next.min(self.last), |offset| offset + 1);
+        self.tally.offsets += self.position - from;
         if part.next == from {
             // Nothing more can be read now.
             self.is_held_back = part.end < self.last;
             self.last = from;
         }
         Ok(())
+    }
+
+    /// Notes the records that match. If it stops early, it returns the last offset that it examined.
+    async fn examine(
+        &mut self,
+        records: &[(ConsumerRecord, Status)],
+        search: &Search,
+        decoder: &Decoder<'_>,
+    ) -> Option<i64> {
+        let started = Instant::now();
+        for (record, status) in records {
+            self.tally.records += 1;
+            self.tally.bytes += size(record);
+            decoder.prepare(record).await;
+            if search.filter.matches(record, decoder) {
+                let view = brief(record, *status, decoder);
+                self.found.push_back(Found { time: record.timestamp_ms, offset: record.offset, view });
+            }
+            if self.found.len() >= search.limit || started.elapsed() >= search.slice {
+                return Some(record.offset);
+            }
+        }
+        None
     }
 
     /// How many offsets the next piece has.
@@ -180,26 +211,8 @@ impl Scan {
     }
 }
 
-fn found(record: &ConsumerRecord) -> Found {
-    Found { time: record.timestamp_ms, offset: record.offset, view: brief(record) }
-}
-
-impl Tally {
-    fn add(&mut self, record: &ConsumerRecord) {
-        let length = |bytes: &Option<Bytes>| bytes.as_ref().map_or(0, |bytes| bytes.len() as i64);
-        self.records += 1;
-        let headers: i64 = record.headers.iter().map(|(name, value)| name.len() as i64 + length(value)).sum();
-        self.bytes += length(&record.key) + length(&record.value) + headers;
-    }
-}
-
-/// Where records come from: the cluster, or a test.
-pub(super) trait Read {
-    async fn read(&self, at: &TopicPartition, request: ReadRequest) -> Result<ReadRecords, ClientError>;
-}
-
-impl Read for Client {
-    async fn read(&self, at: &TopicPartition, request: ReadRequest) -> Result<ReadRecords, ClientError> {
-        self.read_records(at, request).await
-    }
+fn size(record: &ConsumerRecord) -> i64 {
+    let length = |bytes: &Option<Bytes>| bytes.as_ref().map_or(0, |bytes| bytes.len() as i64);
+    let headers: i64 = record.headers.iter().map(|(name, value)| name.len() as i64 + length(value)).sum();
+    length(&record.key) + length(&record.value) + headers
 }

@@ -5,14 +5,22 @@ use std::time::{Duration, Instant};
 use futures::future::join_all;
 use serde_json::Value;
 
-use super::scan::{Direction, Read, Scan, Search};
+use super::read::Read;
+use super::scan::{Direction, Scan, Search};
+use crate::console::schemas::Decoder;
 
 /// Partitions that are read at the same time.
 const AT_ONCE: usize = 8;
 
 /// Searches until enough records are found, everything has been searched, or the time is over. What
 /// is left can be searched later from [`Scan::resume_at`].
-pub(super) async fn run(scans: &mut [Scan], search: &Search, read: &impl Read, at_most: Duration) -> Vec<Value> {
+pub(super) async fn run(
+    scans: &mut [Scan],
+    search: &Search,
+    read: &impl Read,
+    decoder: &Decoder<'_>,
+    at_most: Duration,
+) -> Vec<Value> {
     let started = Instant::now();
     let direction = search.direction;
     let mut results = Vec::new();
@@ -22,7 +30,7 @@ pub(super) async fn run(scans: &mut [Scan], search: &Search, read: &impl Read, a
         let mut searching: Vec<&mut Scan> = scans.iter_mut().filter(is_searching).collect();
         if !searching.is_empty() && started.elapsed() < at_most {
             for some in searching.chunks_mut(AT_ONCE) {
-                join_all(some.iter_mut().map(|scan| scan.advance(search, read))).await;
+                join_all(some.iter_mut().map(|scan| scan.advance(search, read, decoder))).await;
                 if started.elapsed() >= at_most {
                     break;
                 }
@@ -57,6 +65,7 @@ mod tests {
 
     use super::super::filter::Filter;
     use super::*;
+    use crate::console::schemas::sample::{self, Sample};
 
     /// Partitions whose record at offset `o` has the time `o * 10 + partition` and the value `o`.
     /// Every third offset is empty, as after compaction.
@@ -90,7 +99,11 @@ mod tests {
     }
 
     fn search(direction: Direction, text: Option<&str>, limit: usize) -> Search {
-        Search { direction, filter: Filter::new(None, text), limit, read_committed: true }
+        Search { direction, filter: Filter::new(None, text), limit, read_committed: true, slice: LONG }
+    }
+
+    async fn run(scans: &mut [Scan], search: &Search, read: &impl Read, at_most: Duration) -> Vec<Value> {
+        super::run(scans, search, read, &Sample::default().decoder(), at_most).await
     }
 
     fn places(results: &[Value]) -> Vec<(i64, i64)> {
@@ -129,16 +142,52 @@ mod tests {
         for (direction, position, last) in [(Direction::Back, 50_000, 0), (Direction::Forward, 0, 50_000)] {
             let fake = Fake { end: 50_000, reads: Cell::default() };
             let mut scans = scans(position, last);
-            let results = run(&mut scans, &search(direction, Some(" 25000"), 50), &fake, LONG).await;
+            let results = run(&mut scans, &search(direction, Some("25000"), 50), &fake, LONG).await;
             assert_eq!(results.len(), 3, "{direction:?}");
             assert!(scans.iter().all(|scan| scan.is_done(direction)) && fake.reads.get() < 200, "{}", fake.reads.get());
         }
     }
 
     #[tokio::test]
+    async fn pieces_that_take_too_long_are_left_and_no_record_is_lost_or_repeated() {
+        for (direction, position, last) in [(Direction::Back, 60, 0), (Direction::Forward, 0, 60)] {
+            let (fake, quick) = (Fake { end: 60, reads: Cell::default() }, search(direction, Some("1"), 500));
+            let expected = run(&mut scans(position, last), &quick, &fake, LONG).await;
+            let (mut scans, slow) = (scans(position, last), Search { slice: Duration::ZERO, ..quick });
+            assert_eq!(run(&mut scans, &slow, &fake, LONG).await, expected);
+            assert_eq!((expected.len(), scans[0].tally.records), (3 * 10, 40));
+            assert!(fake.reads.get() > 3 * 40, "each record ends a piece");
+        }
+    }
+
+    /// Its newest 20 records are tiny, and the 20 before them have 1 MiB.
+    struct Uneven;
+
+    impl Read for Uneven {
+        async fn read(&self, _: &TopicPartition, request: ReadRequest) -> Result<ReadRecords, ClientError> {
+            let value = vec![b'x'; if request.from < 20 { 1 << 20 } else { 1 }];
+            let records = vec![ConsumerRecord { offset: request.from, ..sample::record(None, &value) }];
+            Ok(ReadRecords { records, next: request.from + 1, end: 40 })
+        }
+    }
+
+    #[tokio::test]
+    async fn a_piece_that_is_larger_than_expected_is_searched_in_several() {
+        let (mut scan, search) = (scans(40, 0).remove(0), search(Direction::Back, None, 500));
+        let mut found = Vec::new();
+        while !scan.is_done(Direction::Back) {
+            let before = scan.tally.bytes;
+            scan.advance(&search, &Uneven, &Sample::default().decoder()).await;
+            assert!(scan.tally.bytes - before <= 4 << 20);
+            found.extend(scan.found.drain(..).map(|found| found.offset));
+        }
+        assert_eq!(found, Vec::from_iter((0..40).rev()));
+    }
+
+    #[tokio::test]
     async fn a_search_whose_time_is_over_goes_on_where_it_stopped() {
         let fake = Fake { end: 50_000, reads: Cell::default() };
-        let search = search(Direction::Back, Some(" 49"), 5);
+        let search = search(Direction::Back, Some("49"), 5);
         let mut scans = scans(50_000, 0);
         assert!(run(&mut scans, &search, &fake, Duration::ZERO).await.is_empty());
         assert_eq!(scans[0].resume_at(Direction::Back), 50_000);

@@ -3,7 +3,11 @@
 use base64::prelude::{BASE64_STANDARD, Engine};
 use bytes::Bytes;
 use raftsman_client::ConsumerRecord;
+use raftsman_schemas::registry::wire::Part;
 use serde_json::{Value, json};
+
+use super::read::Status;
+use crate::console::schemas::{Decoder, Reading, summary};
 
 /// Bytes of a key, a value or a header in a list of records.
 const BRIEF: usize = 512;
@@ -13,27 +17,40 @@ const BRIEF_HEADERS: usize = 8;
 const WHOLE: usize = 4 << 20;
 
 /// A record for a list: the beginning of each of its parts.
-pub(super) fn brief(record: &ConsumerRecord) -> Value {
-    view(record, BRIEF, BRIEF_HEADERS)
+pub(super) fn brief(record: &ConsumerRecord, status: Status, decoder: &Decoder<'_>) -> Value {
+    view(record, status, decoder, BRIEF, BRIEF_HEADERS)
 }
 
 /// A record with everything in it, up to a generous limit.
-pub(super) fn whole(record: &ConsumerRecord) -> Value {
-    let mut view = view(record, WHOLE, usize::MAX);
+pub(super) fn whole(record: &ConsumerRecord, status: Status, decoder: &Decoder<'_>) -> Value {
+    let mut view = view(record, status, decoder, WHOLE, usize::MAX);
     view["epoch"] = record.leader_epoch.into();
     view
 }
 
-fn view(record: &ConsumerRecord, most: usize, headers: usize) -> Value {
+fn view(record: &ConsumerRecord, status: Status, decoder: &Decoder<'_>, most: usize, headers: usize) -> Value {
     let bytes = |bytes: &Option<Bytes>| bytes.as_ref().map(|bytes| part(bytes, most));
+    let with_schema = |mut view: Value, which| {
+        match decoder.read(record, which) {
+            Reading::Plain => {}
+            Reading::Undecoded(why) => view["undecoded"] = why.chars().take(most).collect::<String>().into(),
+            Reading::Decoded(usable, json) => {
+                view["decoded"] = part(json.as_bytes(), most);
+                view["schema"] = summary(&usable.version);
+            }
+        }
+        view
+    };
     let shown = record.headers.iter().take(headers);
     json!({
         "partition": record.partition,
         "offset": record.offset,
         "time": record.timestamp_ms,
         "isAppendTime": record.is_log_append_time,
-        "key": bytes(&record.key),
-        "value": bytes(&record.value),
+        "isAborted": status == Status::Aborted,
+        "isHeldBack": status == Status::HeldBack,
+        "key": bytes(&record.key).map(|view| with_schema(view, Part::Key)),
+        "value": bytes(&record.value).map(|view| with_schema(view, Part::Value)),
         "headers": shown.map(|(name, value)| json!([name, bytes(value)])).collect::<Vec<_>>(),
         "headerCount": record.headers.len(),
     })

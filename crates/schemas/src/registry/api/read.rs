@@ -176,6 +176,9 @@ impl<'a> Call<'a> {
     }
 
     fn show(&self, version: &Version, view: View, fields: Object) -> Reply {
+        if !version.content.references.iter().all(|it| self.may_see(&version.subject.resolve(&it.subject))) {
+            return Err(Refusal::HiddenReference);
+        }
         let serialized = self.serialized(version, view)?;
         if view.text_only {
             return Ok(Response { status: 200, body: serialized.unwrap_or_else(|| version.content.text.clone()) });

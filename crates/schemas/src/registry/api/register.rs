@@ -7,7 +7,7 @@ use std::sync::Arc;
 use serde_json::{Value, json};
 
 use super::body::{Submission, check_name};
-use super::request::{Filter, View};
+use super::request::{Filter, Right, View};
 use super::response::{Refusal, Reply};
 use super::{Call, ok};
 use crate::registry::content::{Fingerprint, md5_of};
@@ -22,6 +22,9 @@ use crate::{Format, MAX_SCHEMA_BYTES, Schema};
 /// spelling of a schema. Each has to be parsed once.
 const MAX_RESPELLED_VERSIONS: usize = 100;
 const MAX_RESPELLED_BYTES: usize = 2 * MAX_SCHEMA_BYTES;
+
+/// How much text one request may have compared. The new schema counts once for each version.
+const MAX_COMPARED_BYTES: usize = 16 * MAX_SCHEMA_BYTES;
 
 const MAX_MESSAGES: usize = 20;
 
@@ -55,6 +58,10 @@ impl<'a> Call<'a> {
         self.require_writable()?;
         check_name(subject)?;
         let version = match submission.id {
+            // The ids are shared by all subjects of a context, and a high one uses them up.
+            Some(_) if importing && !(self.allowed)(Right::ChangeSettings, None) => {
+                return Err(Refusal::Denied(Right::ChangeSettings, subject.context()));
+            }
             Some(id) if importing => self.imported(id, submission.number, candidate.sent)?,
             Some(_) => return Err(self.not_permitted("is not in IMPORT mode, so the registry chooses the id")),
             None => self.next_version(submission.number, candidate)?,
@@ -274,8 +281,16 @@ impl<'a> Call<'a> {
         earlier: impl Iterator<Item = &'a Version>,
     ) -> Result<Vec<String>, Refusal> {
         let level = self.registry.level(&self.subject);
+        let mut bytes = 0;
         for version in earlier.take(level.reach()) {
-            let old = self.registry.parse(version).map_err(|reason| {
+            bytes += version.content.text.len() + candidate.sent.text.len();
+            if bytes > MAX_COMPARED_BYTES {
+                return Err(Refusal::InvalidSchema(format!(
+                    "comparing it with all versions takes more than {MAX_COMPARED_BYTES} bytes of text. Delete old \
+                     versions, or choose a level that is not transitive"
+                )));
+            }
+            let old = self.registry.parse_visible(version, |subject| self.may_see(subject)).map_err(|reason| {
                 Refusal::InvalidSchema(format!(
                     "it cannot be compared with version {}, which does not parse ({reason}). Delete that version, or \
                      set the subject's level to NONE",

@@ -179,6 +179,21 @@ impl Request {
         }
     }
 
+    /// Whether it can take long, because it parses or compares schemas.
+    pub fn parses(&self) -> bool {
+        match &self.operation {
+            Operation::Read(
+                Read::ById { view, .. }
+                | Read::ByGuid { view, .. }
+                | Read::Version { view, .. }
+                | Read::LatestWith { view, .. },
+            ) => view.serialized,
+            Operation::Read(Read::Lookup { .. } | Read::Compatibility { .. })
+            | Operation::Change(Change::Register(_)) => true,
+            _ => false,
+        }
+    }
+
     /// The right that it needs, on a subject or with `None` on the registry as a whole. `answer`
     /// and `decide` check it. Lists and lookups by id need none, and leave out hidden subjects.
     pub fn right(&self) -> Option<(Right, Option<&str>)> {

@@ -43,6 +43,8 @@ pub(super) enum Refusal {
     BadBody(String),
     #[error("User is denied operation {0:?} on {what}", what = describe(.1))]
     Denied(Right, Subject),
+    #[error("User is denied operation Read on a subject that this schema refers to")]
+    HiddenReference,
     #[error("Subject '{0}' not found.")]
     NoSubject(Subject),
     #[error("Version {0} not found.")]
@@ -109,7 +111,7 @@ impl Refusal {
             Self::Incompatible(..) => 409,
             Self::BodyTooLarge => 413,
             Self::BadBody(_) => 422,
-            Self::Denied(..) => 40301,
+            Self::Denied(..) | Self::HiddenReference => 40301,
             Self::NoSubject(_) => 40401,
             Self::NoVersion(_) => 40402,
             Self::NoSchema | Self::NoSchemaWithId(_) => 40403,

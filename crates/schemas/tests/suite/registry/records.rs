@@ -111,6 +111,24 @@ fn a_record_of_redpanda_that_lost_its_race_is_skipped() {
 }
 
 #[test]
+fn a_record_that_a_mirror_repeats_costs_no_later_one() {
+    let mut rig = Rig::new();
+    for (seq, version, schema) in [(0, 1, "$A"), (0, 1, "$A"), (1, 2, "$B"), (2, 3, "$INT")] {
+        rig.write(&redpanda(seq, version), &format!(r#"{{"id":{version},"schema":{schema}}}"#));
+    }
+    rig.run("GET /subjects/s/versions => [1,2,3]");
+}
+
+#[test]
+fn redpanda_deletes_a_subject_without_naming_a_version() {
+    let mut rig = Rig::new();
+    rig.write(&redpanda(0, 1), r#"{"id":1,"schema":$A}"#);
+    let key = r#"{"keytype":"DELETE_SUBJECT","subject":"s","magic":0,"seq":1,"node":0}"#;
+    assert_eq!(rig.write(key, r#"{"subject":"s"}"#), None);
+    rig.run("GET /subjects => []\nGET /subjects?deleted=true => [\"s\"]");
+}
+
+#[test]
 fn a_tombstone_of_redpanda_has_an_old_seq_and_can_win_a_race() {
     let mut rig = Rig::new();
     assert_eq!(rig.write(&redpanda(0, 1), r#"{"id":1,"schema":$A}"#), None);

@@ -28,6 +28,17 @@ fn each_request_needs_its_right() {
 }
 
 #[test]
+fn rights_on_a_subject_do_not_let_anybody_choose_ids() {
+    let mut rig = Rig { allowed: |_, subject| subject.is_some(), ..Rig::new() };
+    rig.run(
+        r#"
+        PUT /mode/s {"mode":"IMPORT"}
+        POST /subjects/s/versions {"schema":$A,"id":2147483647} =! 40301 the registry
+        "#,
+    );
+}
+
+#[test]
 fn no_answer_names_a_hidden_subject() {
     let mut rig = Rig::after(
         r#"
@@ -50,7 +61,8 @@ fn no_answer_names_a_hidden_subject() {
         GET /schemas/ids/1/versions => [{"subject":"r","version":1}]
         GET /schemas/ids/2 =! 40403 Schema 2 not found
         GET /schemas/ids/2/subjects =! 40403
-        GET /schemas/ids/3 => {"schema":$OUTER}
+        GET /schemas/ids/3 =! 40301 a subject that this schema refers to
+        GET /schemas?subjectPrefix=outer => [{"subject":"outer","version":1,"id":3,"schema":$OUTER}]
         GET /schemas/guids/ef524ea1-b91e-7317-3d93-8ade36c1db32 =! 40403
         GET /schemas/guids/ef524ea1-b91e-7317-3d93-8ade36c1db32/ids =! 40403
         GET /subjects/r/versions/1/referencedby => []

@@ -12,6 +12,8 @@ use crate::config::input::{ConfigError, Settings, Warning};
 /// The names under which the HTTP listeners have settings of their own.
 pub const CONSOLE: &str = "CONSOLE";
 pub const HEALTH: &str = "HEALTH";
+pub const REGISTRY: &str = "REGISTRY";
+pub(super) const OF_HTTP: [&str; 3] = [CONSOLE, HEALTH, REGISTRY];
 
 const CLIENT_AUTH: Setting<String> = node::SSL_CLIENT_AUTH;
 /// The settings that give a listener its key.
@@ -49,7 +51,7 @@ pub fn is_https(settings: &Settings, listeners: &ListenerMap, name: &str) -> boo
 /// Whether a listener of this name has TLS, on this node or on another.
 pub(super) fn has_tls(settings: &Settings, listeners: &ListenerMap, name: &str) -> bool {
     listeners.protocols.of(name).is_some_and(SecurityProtocol::has_tls)
-        || ([CONSOLE, HEALTH].contains(&name) && is_https(settings, listeners, name))
+        || (OF_HTTP.contains(&name) && is_https(settings, listeners, name))
 }
 
 /// Ends the start if a setting promises TLS or client certificates and cannot give them. Other
@@ -65,7 +67,7 @@ pub(in crate::config) fn check_effect(
     };
     let turn_on = "map it to SSL or SASL_SSL in listener.security.protocol.map, or remove the setting";
     let is_required = |key: &str| settings.as_written(key).is_some_and(|value| value.eq_ignore_ascii_case("required"));
-    let with_tls = || listeners.protocols.names().chain([CONSOLE, HEALTH]).filter(|n| has_tls(settings, listeners, n));
+    let with_tls = || listeners.protocols.names().chain(OF_HTTP).filter(|n| has_tls(settings, listeners, n));
     for (key, _) in settings.keys() {
         if let Some((name, _)) = CLIENT_AUTH.listener_in(key).filter(|_| is_required(key))
             && !with_tls().any(|with_tls| listener::strip(key, with_tls) == Some(CLIENT_AUTH.name()))
@@ -91,7 +93,7 @@ pub(in crate::config) fn check_effect(
             )));
         }
     }
-    if !listeners.used().chain([CONSOLE, HEALTH]).any(|name| has_tls(settings, listeners, name)) {
+    if !listeners.used().chain(OF_HTTP).any(|name| has_tls(settings, listeners, name)) {
         let stores = KEYS.into_iter().chain([node::SSL_TRUSTSTORE_LOCATION, node::SSL_TRUSTSTORE_CERTIFICATES]);
         warnings.extend(stores.filter(|key| settings.is_given(*key)).map(|key| {
             Warning::Assumed(format!(

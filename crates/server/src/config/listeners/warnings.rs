@@ -5,7 +5,7 @@ use raftsman_net::TlsSettings;
 use raftsman_settings::{ConfigKey, listener, node};
 
 use super::map::ListenerMap;
-use super::tls::{CONSOLE, HEALTH, has_tls};
+use super::tls::{OF_HTTP, has_tls};
 use crate::config::input::{JAAS, Settings, Warning};
 
 pub fn warnings(settings: &Settings, listeners: &ListenerMap) -> Vec<Warning> {
@@ -17,7 +17,7 @@ pub fn warnings(settings: &Settings, listeners: &ListenerMap) -> Vec<Warning> {
                 && has_tls(settings, listeners, name)
         };
         if of_controller == Some(node::MAX_CONNECTIONS.name())
-            || listeners.protocols.names().chain([CONSOLE, HEALTH]).any(is_of_tls)
+            || listeners.protocols.names().chain(OF_HTTP).any(is_of_tls)
             || listener::strip(key, &listeners.of_controllers)
                 .is_some_and(|rest| listener::is_served(rest) && !listener::LIMITS.contains(&rest))
             || listeners

@@ -42,6 +42,11 @@ settings! {
         "Further names under which browsers may open the console, for example that of a proxy in front of it."
     CONSOLE_WRITE_ENABLE: bool = "console.write.enable", BOOLEAN, "false", AtStart, Live WhereSet;
         "Allows visitors of the console to write records to topics. With an authorizer they also need Write on the topic."
+    SCHEMA_REGISTRY_LISTENER: String = "schema.registry.listener", TEXT, none, AtStart, Live WhereSet;
+        "host:port of a schema registry with Confluent's REST API, which keeps its data in _schemas. There is none unless set."
+    SCHEMA_REGISTRY_LOGIN_ENABLE: bool = "schema.registry.login.enable", BOOLEAN, none, AtStart, Live WhereSet;
+        "Whether clients of the schema registry need a user's password or a client certificate. Unless set, they do if a \
+         listener has SASL or requires certificates."
     CONTROLLED_SHUTDOWN_ENABLE: bool = "controlled.shutdown.enable", BOOLEAN, "true", AtStart, Live;
         "Hands the broker's leaderships over before it stops."
     BACKGROUND_THREADS: i32 = "background.threads", int(1), "10", NotYet, Idle;

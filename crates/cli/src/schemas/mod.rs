@@ -1,24 +1,27 @@
-//! `raftsman schemas`: checks and compares files with schemas, by a registry's rules.
+//! `raftsman schemas`: checks and compares files with schemas by a registry's rules, and in
+//! `remote` works with a registry.
 
-use std::fs::File;
-use std::io::Read;
+mod remote;
+
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use clap::{Args, Subcommand};
-use raftsman_schemas::registry::Level;
-use raftsman_schemas::{Format, Import, Incompatibility, InvalidSchema, MAX_SCHEMA_BYTES, Schema};
-use raftsman_settings::syntax::encoding::decode;
+use raftsman_schemas::registry::{Level, Reference, Subject};
+use raftsman_schemas::{Format, Import, Incompatibility, InvalidSchema, Schema};
 
 use crate::failure::Failure;
+use crate::kafka::block_on;
 use crate::output::{complain, say};
+use crate::schema_registry::{LATEST, read_schema_file};
+use remote::{Destination, RegistryArguments};
 
 /// The exit code if there is no answer. It is also clap's, for wrong arguments.
 const NO_ANSWER: u8 = 2;
 
 /// `raftsman schemas`.
 #[derive(Debug, Args)]
-#[command(after_help = "The exit code is 0 for yes, 1 for no, and 2 if the files allow no answer.")]
+#[command(after_help = "The exit code is 0 for yes, 1 for no, and 2 if the files or the registry allow no answer.")]
 pub struct SchemasArguments {
     #[command(subcommand)]
     action: Action,
@@ -29,12 +32,21 @@ pub struct SchemasArguments {
     /// name each after those that it needs.
     #[arg(long = "reference", global = true, value_name = "[NAME=]FILE")]
     references: Vec<String>,
+    /// A schema in the registry that the files refer to; NAME is the subject if it is left out, and
+    /// VERSION the latest. May be repeated.
+    #[arg(long, global = true, value_name = "[NAME=]SUBJECT[@VERSION]", value_parser = remote::reference)]
+    registered: Vec<Reference>,
+    #[command(flatten)]
+    registry: RegistryArguments,
 }
 
 #[derive(Debug, Subcommand)]
 enum Action {
     /// Say whether each file is a valid schema.
     Check {
+        /// Also ask the registry whether each file may become the next version of this subject.
+        #[arg(long, value_parser = remote::subject)]
+        subject: Option<Subject>,
         #[arg(required = true, value_name = "FILE")]
         files: Vec<PathBuf>,
     },
@@ -48,6 +60,33 @@ enum Action {
         #[arg(required = true, num_args = 2.., value_name = "FILE")]
         files: Vec<PathBuf>,
     },
+    /// Add a file to a subject of the registry, and print its id.
+    Register {
+        /// Such as orders-value for the values of the topic orders.
+        #[arg(long, value_parser = remote::subject)]
+        subject: Subject,
+        /// Have the registry store the schema in its normal form.
+        #[arg(long)]
+        normalize: bool,
+        file: PathBuf,
+    },
+    /// Print the registry's subjects, or the versions of one.
+    List {
+        #[arg(value_parser = remote::subject)]
+        subject: Option<Subject>,
+    },
+    /// Print a schema of the registry.
+    Show {
+        /// With --id, it only says in which context the id counts.
+        #[arg(required_unless_present = "id", value_parser = remote::subject)]
+        subject: Option<Subject>,
+        /// A number, or latest, which is the default.
+        #[arg(value_name = "VERSION", conflicts_with = "id", value_parser = remote::version)]
+        number: Option<i32>,
+        /// The schema's id, as records have it.
+        #[arg(long)]
+        id: Option<i32>,
+    },
 }
 
 fn format(name: &str) -> Result<Format, &'static str> {
@@ -60,11 +99,7 @@ fn level(name: &str) -> Result<Level, String> {
 }
 
 pub fn run(arguments: &SchemasArguments) -> ExitCode {
-    let answer = Parser::new(arguments).and_then(|parser| match &arguments.action {
-        Action::Check { files } => check(&parser, files),
-        Action::Compare { level, files } => compare(&parser, *level, files),
-    });
-    match answer {
+    match refuse_idle_flags(arguments).and_then(|()| answer(arguments)) {
         Ok(true) => ExitCode::SUCCESS,
         Ok(false) => ExitCode::FAILURE,
         Err(failure) => {
@@ -72,6 +107,49 @@ pub fn run(arguments: &SchemasArguments) -> ExitCode {
             ExitCode::from(NO_ANSWER)
         }
     }
+}
+
+fn refuse_idle_flags(arguments: &SchemasArguments) -> Result<(), Failure> {
+    let SchemasArguments { action, format, references, registered, registry } = arguments;
+    let why = match action {
+        Action::Check { subject: None, .. } | Action::Compare { .. }
+            if registry.are_given() || !registered.is_empty() =>
+        {
+            "this reads only files; `check --subject SUBJECT` asks a registry"
+        }
+        Action::Check { subject: Some(_), .. } | Action::Register { .. } if !references.is_empty() => {
+            "a registry needs references to its own subjects: register the file of --reference, and name it with \
+             --registered NAME=SUBJECT"
+        }
+        Action::List { .. } | Action::Show { .. } if format.is_some() || references.len() + registered.len() > 0 => {
+            "--format, --reference and --registered describe files, and this reads none"
+        }
+        _ => return Ok(()),
+    };
+    Err(Failure::Usage(why.to_owned()))
+}
+
+fn answer(arguments: &SchemasArguments) -> Result<bool, Failure> {
+    let SchemasArguments { action, format, registered, registry, .. } = arguments;
+    block_on(async {
+        match action {
+            Action::Check { subject: None, files } => check(&Parser::new(arguments)?, files),
+            Action::Compare { level, files } => compare(&Parser::new(arguments)?, *level, files),
+            Action::Check { subject: Some(subject), files } => {
+                let client = registry.client()?;
+                Destination::new(&client, subject, registered, *format).await?.check(files).await
+            }
+            Action::Register { subject, normalize, file } => {
+                let client = registry.client()?;
+                Destination::new(&client, subject, registered, *format).await?.register(file, *normalize).await
+            }
+            Action::List { subject } => remote::list(&registry.client()?, subject.as_ref()).await,
+            Action::Show { subject, number, id } => {
+                let subject = subject.clone().unwrap_or_default();
+                remote::show(&registry.client()?, &subject, number.unwrap_or(LATEST), *id).await
+            }
+        }
+    })
 }
 
 fn check(parser: &Parser, files: &[PathBuf]) -> Result<bool, Failure> {
@@ -118,7 +196,7 @@ impl Parser {
         for reference in &arguments.references {
             let unnamed = (reference.trim_start_matches("./"), reference.as_str());
             let (name, path) = reference.rsplit_once('=').unwrap_or(unnamed);
-            let text = read(Path::new(path))?;
+            let text = read_schema_file(Path::new(path))?;
             if references.iter().any(|earlier| earlier.0 == name && earlier.1 != text) {
                 return Err(Failure::Usage(format!("two references are named {name}, but all files get the same")));
             }
@@ -129,15 +207,19 @@ impl Parser {
 
     /// The inner error says why the file is no valid schema.
     fn parse(&self, path: &Path) -> Result<Result<Schema, String>, Failure> {
-        let (text, shown) = (read(path)?, path.display());
+        self.parse_text(path, &read_schema_file(path)?)
+    }
+
+    fn parse_text(&self, path: &Path, text: &str) -> Result<Result<Schema, String>, Failure> {
+        let shown = path.display();
         let format = self.format.or_else(|| format_of(path)).ok_or_else(|| {
             Failure::Usage(format!("the ending of {shown} names no format: add --format avro, protobuf or json"))
         })?;
         // A file that is a reference too would declare its messages twice.
         let imports = self.references.iter().take_while(|other| format != Format::Protobuf || other.1 != text);
         let imports = Vec::from_iter(imports.map(|(name, text)| Import { name, text }));
-        Ok(Schema::parse(format, &text, &imports).map_err(|InvalidSchema(why)| {
-            let is_avro = self.format.is_none() && Schema::parse(Format::Avro, &text, &imports).is_ok();
+        Ok(Schema::parse(format, text, &imports).map_err(|InvalidSchema(why)| {
+            let is_avro = self.format.is_none() && Schema::parse(Format::Avro, text, &imports).is_ok();
             format!("{shown} is not valid: {why}{}", if is_avro { ". For Avro, add --format avro" } else { "" })
         }))
     }
@@ -150,18 +232,4 @@ fn format_of(path: &Path) -> Option<Format> {
         "json" => Some(Format::Json),
         _ => None,
     }
-}
-
-fn read(path: &Path) -> Result<String, Failure> {
-    let shown = path.display();
-    // UTF-16 takes twice the room.
-    let limit = 2 * MAX_SCHEMA_BYTES;
-    let mut bytes = Vec::new();
-    File::open(path)
-        .and_then(|file| file.take(limit as u64 + 1).read_to_end(&mut bytes))
-        .map_err(Failure::system(format!("cannot read {shown}")))?;
-    if bytes.len() > limit {
-        return Err(Failure::Usage(format!("{shown} is too large: a schema has at most {MAX_SCHEMA_BYTES} bytes")));
-    }
-    decode(&bytes).ok_or_else(|| Failure::Usage(format!("{shown} is not a text file; save it as UTF-8")))
 }

@@ -1,0 +1,98 @@
+//! The broker's CPU time for a Produce to a topic that validates schemas, and to one that does not.
+
+use futures::future::try_join_all;
+use raftsman_client::{Connection, NewTopic};
+use raftsman_protocol::messages::produce::ProduceRequest;
+use raftsman_records::{BatchBuilder, Compression, NO_TIMESTAMP};
+use raftsman_testkit::{ClusterOptions, Identity, ProcessCluster};
+
+use crate::connection::{block_on, connect, write};
+use crate::growth::requests::produce;
+use crate::meter::ThreadTimes;
+use crate::processes::start_cluster;
+use crate::report::{Result, figure, spread};
+
+const ROUNDS: usize = 15;
+/// With one request at a time, waking the broker would cost far more than the request.
+const IN_FLIGHT: usize = 50;
+/// The records of a batch, its codec, and the requests of a round.
+const LOADS: [(usize, Compression, usize); 3] =
+    [(1, Compression::None, 10_000), (150, Compression::None, 2_000), (150, Compression::Lz4, 2_000)];
+const IDS: (&str, &str) = ("confluent.value.schema.validation", "true");
+const TOPICS: [(&str, &[(&str, &str)]); 4] = [
+    ("plain", &[]),
+    ("ids", &[IDS]),
+    ("payloads", &[IDS, ("schema.validation.payload", "true")]),
+    ("_schemas", &[("cleanup.policy", "compact")]),
+];
+const SCHEMA: &str =
+    r#"{"type":"record","name":"Order","fields":[{"name":"id","type":"long"},{"name":"note","type":"string"}]}"#;
+
+pub fn run() -> Result {
+    let cluster = start_cluster(ClusterOptions::new(1, &[("durability", "written")]));
+    for (name, settings) in TOPICS {
+        let configs = settings.iter().map(|(key, value)| ((*key).to_owned(), (*value).to_owned())).collect();
+        cluster.tools().create(&NewTopic {
+            name: name.to_owned(),
+            partitions: Some(1),
+            configs,
+            ..NewTopic::default()
+        });
+        cluster.tools().wait_until_in_sync(name, 1);
+    }
+    block_on(async {
+        let connection = connect(cluster.nodes[0].client_address, &Identity::default()).await?;
+        write(&connection, &produce("_schemas", 1, registrations())).await?;
+        for (records, codec, requests) in LOADS {
+            let micros = async |topic| {
+                micros_per_request(&cluster, &connection, &produce(topic, 1, orders(records, codec)), requests).await
+            };
+            let mut rounds = Vec::new();
+            for _ in 0..=ROUNDS {
+                rounds.push([micros("plain").await?, micros("ids").await?, micros("payloads").await?]);
+            }
+            // The first round loads the registry.
+            rounds.remove(0);
+            let added = |at: usize| spread(rounds.iter().map(|it| (it[at] / it[0] - 1.0) * 100.0).collect(), "%");
+            let what = format!("CPU for a Produce of {records} × 100 bytes, codec {}", codec.name());
+            figure(&what, spread(rounds.iter().map(|round| round[0]).collect(), "µs"), "");
+            figure("  added by checking ids", added(1), "5 %");
+            figure("  added by decoding Avro", added(2), "");
+        }
+        Ok(())
+    })
+}
+
+fn registrations() -> BatchBuilder {
+    let mut batch = BatchBuilder::new(Compression::None);
+    for topic in ["ids", "payloads"] {
+        let version = format!(r#""subject":"{topic}-value","version":1"#);
+        let key = format!(r#"{{"keytype":"SCHEMA",{version},"magic":1}}"#);
+        let value = format!(r#"{{{version},"id":1,"schema":{SCHEMA:?},"deleted":false}}"#);
+        batch.append(NO_TIMESTAMP, Some(key.as_bytes()), Some(value.as_bytes()), &[]);
+    }
+    batch
+}
+
+fn orders(records: usize, codec: Compression) -> BatchBuilder {
+    let mut batch = BatchBuilder::new(codec);
+    for number in 0..records {
+        // Schema 1, the id 1, and the length 92 of the note.
+        let value = [&[0, 0, 0, 0, 1, 2, 184, 1], format!("{number:92}").as_bytes()].concat();
+        batch.append(NO_TIMESTAMP, None, Some(&value), &[]);
+    }
+    batch
+}
+
+async fn micros_per_request(
+    cluster: &ProcessCluster,
+    connection: &Connection,
+    request: &ProduceRequest,
+    requests: usize,
+) -> Result<f64> {
+    let before = ThreadTimes::of_nodes(cluster)?;
+    for _ in 0..requests / IN_FLIGHT {
+        try_join_all((0..IN_FLIGHT).map(|_| write(connection, request))).await?;
+    }
+    Ok(ThreadTimes::of_nodes(cluster)?.since(&before).as_secs_f64() * 1e6 / requests as f64)
+}

@@ -1,0 +1,144 @@
+//! Validates the batches of a produce request, and checks their schemas where the topic asks for it.
+//!
+//! A batch whose schemas the connection knows is checked on the network thread, in the pass that
+//! validates it. Any other is checked on a thread that may block, while its request keeps the
+//! connection's turn. A schema is refused as unregistered only by a state of the registry that is
+//! newer than the request.
+
+use std::sync::{Arc, LazyLock};
+
+use bytes::Bytes;
+use raftsman_replica::{Acks, AppendError, Appender, ValidBatch};
+use raftsman_schemas::registry::Registry;
+use raftsman_settings::SchemaValidation;
+use raftsman_types::{ErrorCode, TopicId};
+use tokio::sync::Semaphore;
+use tokio::time::Instant;
+
+use super::produce_refusal::AppendRefusal;
+use crate::api::Context;
+use crate::schemas::validation::{Fault, FullCheck, KnownSchemas, QuickCheck, TIME_MAX, Violation};
+
+/// Limits the full checks that run at once. They share their threads with reads from disks, and
+/// each may hold a decompressed batch. Those of ids alone (0) do not wait for those of payloads (1).
+static FULL_CHECKS: LazyLock<[Semaphore; 2]> =
+    LazyLock::new(|| [std::thread::available_parallelism().map_or(2, usize::from).clamp(2, 8); 2].map(Semaphore::new));
+
+#[derive(Clone)]
+pub(super) struct Unchecked {
+    appender: Appender,
+    topic_id: TopicId,
+    rules: SchemaValidation,
+    records: Bytes,
+    accepts_legacy: bool,
+}
+
+pub(super) enum Validated {
+    Done(Result<ValidBatch, AppendRefusal>),
+    NeedsFullCheck(Unchecked),
+}
+
+/// What the batches of one request share.
+pub(super) struct Validation {
+    arrived: Instant,
+    /// A state of the registry with all that was registered before the request arrived.
+    fresh: Option<Arc<Registry>>,
+}
+
+type Verdict = Result<(ValidBatch, KnownSchemas), Violation>;
+
+/// Does not wait, and parses no schema.
+pub(super) fn validate_at_once(
+    ctx: &Context,
+    appender: &Appender,
+    topic_id: TopicId,
+    records: Bytes,
+    accepts_legacy: bool,
+) -> Validated {
+    let Some(rules) = appender.schema_validation() else {
+        return Validated::Done(appender.validate(&records, accepts_legacy, None).map_err(Into::into));
+    };
+    if !rules.decodes_payloads {
+        let known = ctx.produced.known_schemas.lock();
+        let mut check = QuickCheck::new(&known, ctx.state.schemas.current().as_deref(), topic_id, rules);
+        let batch = appender.validate(&records, accepts_legacy, Some(&mut |record| check.inspect(record)));
+        if batch.is_err() || check.has_passed {
+            return Validated::Done(batch.map_err(Into::into));
+        }
+    }
+    Validated::NeedsFullCheck(Unchecked { appender: appender.clone(), topic_id, rules, records, accepts_legacy })
+}
+
+impl Unchecked {
+    async fn check(&self, registry: Arc<Registry>) -> Result<Verdict, AppendRefusal> {
+        let permit = FULL_CHECKS[usize::from(self.rules.decodes_payloads)].acquire().await;
+        let Unchecked { appender, topic_id, rules, records, accepts_legacy } = self.clone();
+        let checking = tokio::task::spawn_blocking(move || {
+            let _permit = permit;
+            let deadline = std::time::Instant::now() + TIME_MAX;
+            let mut check = FullCheck::new(&registry, (topic_id, appender.topic()), rules, deadline);
+            let batch = appender.validate(&records, accepts_legacy, Some(&mut |record| check.inspect(record)));
+            batch.map(|batch| check.finish().map(|found| (batch, found)))
+        });
+        // The task is cancelled only when the broker stops.
+        Ok(checking.await.unwrap_or(Err(AppendError::NotLeaderOrFollower))?)
+    }
+}
+
+impl Validation {
+    pub fn of_request(arrived: Instant) -> Validation {
+        Validation { arrived, fresh: None }
+    }
+
+    /// The caller has the connection's turn.
+    pub async fn check_fully(
+        &mut self,
+        ctx: &Context,
+        unchecked: Unchecked,
+        acks: Acks,
+    ) -> Result<ValidBatch, AppendRefusal> {
+        unchecked.appender.check_writable(acks)?;
+        let registry = self.fresh.clone().or_else(|| ctx.state.schemas.current()).unwrap_or_default();
+        let mut verdict = unchecked.check(registry).await?;
+        if self.fresh.is_none() && matches!(verdict, Err(Violation { fault: Fault::Unregistered { .. }, .. })) {
+            let registry = self.catch_up(ctx).await.inspect_err(|_| unchecked.appender.count_refusal())?;
+            verdict = unchecked.check(registry).await?;
+        }
+        let (batch, found) = verdict.inspect_err(|_| unchecked.appender.count_refusal())?;
+        ctx.produced.known_schemas.lock().learn(found);
+        Ok(batch)
+    }
+
+    async fn catch_up(&mut self, ctx: &Context) -> Result<Arc<Registry>, AppendRefusal> {
+        // Requests that have waited behind a failed attempt do not each wait for another.
+        let failure = ctx.produced.registry_failure.lock().clone().filter(|(at, _)| *at >= self.arrived);
+        let message = match failure {
+            Some((_, message)) => message,
+            None => match ctx.state.schemas.fresh_unless_failing().await {
+                Ok(registry) => return Ok(self.fresh.insert(registry).clone()),
+                Err(why) => {
+                    let message = format!("the records' schemas cannot be checked now, so retry: {why}");
+                    *ctx.produced.registry_failure.lock() = Some((Instant::now(), message.clone()));
+                    message
+                }
+            },
+        };
+        // Clients of all versions retry after this code, and know that nothing was written.
+        Err(AppendRefusal::because(ErrorCode::NotEnoughReplicas, &message))
+    }
+}
+
+impl From<Violation> for AppendRefusal {
+    fn from(violation: Violation) -> AppendRefusal {
+        let message = violation.to_string();
+        match violation.fault {
+            // The process may have stood still, so the client has to retry.
+            Fault::TooSlow => AppendRefusal::because(ErrorCode::NotEnoughReplicas, &message),
+            _ => AppendRefusal {
+                code: ErrorCode::InvalidRecord,
+                records: vec![(violation.index, message.clone())],
+                message: Some(message),
+            },
+        }
+    }
+}

@@ -1,0 +1,189 @@
+//! The task that keeps a broker's copy of the registry up with `_schemas`.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use raftsman_metadata::MetadataImage;
+use raftsman_records::{BatchError, split_batches};
+use raftsman_rpc::schemas::{Position, ReadReply};
+use raftsman_schemas::registry::{Registry, Skipped, TOPIC};
+use raftsman_types::TopicId;
+use tokio::sync::watch;
+use tokio::time::{Instant, timeout};
+
+use super::topic::{Location, locate};
+use super::{PATIENCE, RETRY, SchemaService, Unavailable};
+
+/// After this long without questions, the task waits at the leader for new records. A question
+/// cancels that wait, which should not happen for each of many.
+const QUIET: Duration = Duration::from_millis(20);
+/// A copy that was cut off for this long is loaded again, because compaction may have removed
+/// tombstones that it has not seen.
+const RELOAD_AFTER: Duration = Duration::from_secs(600);
+/// How long to wait for the controllers' word that there is no `_schemas`.
+const CONTROLLER_WAIT: Duration = Duration::from_secs(1);
+
+/// What the task tells those who need the registry.
+#[derive(Default)]
+pub(super) struct Progress {
+    /// A whole state, as of the last time that the task reached the end of the log.
+    pub registry: Option<Arc<Registry>>,
+    /// The questions up to this one were asked before that end was looked up, or before the topic
+    /// was found to be unfit.
+    pub answered: u64,
+    pub failure: Option<Unavailable>,
+}
+
+struct Follower {
+    service: SchemaService,
+    questions: watch::Receiver<u64>,
+    images: watch::Receiver<Arc<MetadataImage>>,
+    replayed: Replayed,
+    /// When the leader last answered.
+    read_at: Instant,
+    /// Whether the last step reached the end of the log.
+    is_complete: bool,
+}
+
+pub(super) async fn run(service: SchemaService) {
+    let (questions, images) = (service.0.questions.subscribe(), service.0.metadata.subscribe());
+    let (replayed, read_at) = (Replayed::default(), Instant::now());
+    let mut follower = Follower { service, questions, images, replayed, read_at, is_complete: false };
+    let (mut failing_since, mut is_logged) = (None, false);
+    loop {
+        let asked = *follower.questions.borrow_and_update();
+        let Err(failure) = follower.step(asked).await else {
+            failing_since = None;
+            if std::mem::take(&mut is_logged) {
+                tracing::info!("the schema registry is available again");
+            }
+            continue;
+        };
+        let is_unfit = matches!(failure, Unavailable::Unfit(_));
+        let lasts = failing_since.get_or_insert_with(Instant::now).elapsed() > PATIENCE;
+        if !is_logged && (is_unfit || (lasts && failure != Unavailable::NotJoined)) {
+            tracing::warn!("the schema registry is not available: {failure}");
+            is_logged = true;
+        }
+        follower.is_complete = false;
+        follower.service.0.progress.send_modify(|progress| {
+            if is_unfit {
+                (progress.registry, progress.answered) = (None, asked);
+            }
+            progress.failure = Some(failure);
+        });
+        let _ = timeout(RETRY, follower.images.changed()).await;
+    }
+}
+
+impl Follower {
+    /// Reads once from the leader, or waits until there is a reason to.
+    async fn step(&mut self, asked: u64) -> Result<(), Unavailable> {
+        let service = self.service.clone();
+        if !service.0.standing.is_admitted() {
+            return Err(Unavailable::NotJoined);
+        }
+        let locate = |image: &MetadataImage| locate(image, &service.0.config);
+        let location = locate(&self.images.borrow_and_update().clone())?;
+        let topic = location.map(|location| location.at.topic_id);
+        if self.replayed.topic != topic || self.read_at.elapsed() > RELOAD_AFTER {
+            self.replayed = Replayed { topic, ..Replayed::default() };
+            (self.read_at, self.is_complete) = (Instant::now(), false);
+        }
+        let is_idle = self.is_complete && service.0.progress.borrow().answered == asked;
+        let position = self.replayed.position;
+        let read = async {
+            match (location, is_idle) {
+                (Some(location), false) => service.read(location, position, false).await.map(Some),
+                (Some(location), true) => {
+                    tokio::time::sleep(QUIET).await;
+                    service.read(location, position, true).await.map(Some)
+                }
+                (None, false) => {
+                    await_current_metadata(&service).await;
+                    Ok(None)
+                }
+                (None, true) => std::future::pending().await,
+            }
+        };
+        let moved = async { drop(self.images.wait_for(|image| locate(image) != Ok(location)).await) };
+        let reply = tokio::select! {
+            biased;
+            () = moved => return Ok(()),
+            _ = self.questions.changed(), if is_idle => return Ok(()),
+            reply = read => reply.map_err(Unavailable::Unreadable)?,
+        };
+        self.read_at = Instant::now();
+        self.is_complete = match (reply, location) {
+            (Some(reply), Some(location)) => self.replay(reply, location).await?,
+            _ => locate(&service.0.metadata.load()) == Ok(None),
+        };
+        if self.is_complete {
+            let registry = Some(Arc::new(self.replayed.registry.clone()));
+            service.0.progress.send_replace(Progress { registry, answered: asked, failure: None });
+        }
+        Ok(())
+    }
+
+    /// Returns whether the copy is complete.
+    async fn replay(&mut self, reply: ReadReply, location: Location) -> Result<bool, Unavailable> {
+        if reply.has_diverged {
+            tracing::warn!(leader = %location.leader, "{TOPIC} has lost records that this broker had read: loading it again");
+            self.replayed = Replayed { topic: self.replayed.topic, ..Replayed::default() };
+        } else if !reply.batches.is_empty() {
+            let mut replayed = self.replayed.clone();
+            let replaying = tokio::task::spawn_blocking(move || replayed.replay(reply.batches).map(|()| replayed));
+            let replayed = replaying.await.map_err(|error| Unavailable::Unreadable(error.to_string()))?;
+            self.replayed = replayed.map_err(|error| Unavailable::Unreadable(error.to_string()))?;
+        }
+        Ok(reply.is_complete)
+    }
+}
+
+/// Another broker may have created `_schemas` a moment ago. If no controller answers, what this
+/// broker knows has to do.
+async fn await_current_metadata(service: &SchemaService) {
+    if let Ok(Ok(quorum)) = timeout(CONTROLLER_WAIT, service.0.controller.describe_quorum()).await {
+        service.0.metadata.wait_for_version(quorum.metadata_version, CONTROLLER_WAIT).await;
+    }
+}
+
+/// The records of a topic that were replayed so far.
+#[derive(Clone, Default)]
+struct Replayed {
+    topic: Option<TopicId>,
+    registry: Registry,
+    position: Option<Position>,
+}
+
+impl Replayed {
+    fn replay(&mut self, batches: Bytes) -> Result<(), BatchError> {
+        let mut skipped = Vec::new();
+        for batch in split_batches(batches, false) {
+            let batch = batch?;
+            let first = self.position.map_or(0, |position| position.next_offset);
+            for record in batch.records().filter(|_| !batch.is_control()) {
+                let record = record?;
+                if record.offset < first {
+                    continue;
+                }
+                let key = record.key.as_deref().unwrap_or_default();
+                match self.registry.replay(record.offset, key, record.value.as_deref()) {
+                    None | Some(Skipped::UnknownKind) => {}
+                    Some(why) => skipped.push((record.offset, why)),
+                }
+            }
+            let leader_epoch = batch.header().partition_leader_epoch.0;
+            self.position = Some(Position { next_offset: batch.last_offset() + 1, leader_epoch });
+        }
+        if let Some((offset, why)) = skipped.first() {
+            let records = skipped.len();
+            tracing::warn!(
+                records,
+                "the schema registry leaves out records of {TOPIC}, first at offset {offset}: {why}"
+            );
+        }
+        Ok(())
+    }
+}

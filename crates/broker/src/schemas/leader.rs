@@ -1,0 +1,154 @@
+//! What the leader of `_schemas` does for all brokers: it reads the log, and decides what is written.
+
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
+
+use bytes::Bytes;
+use raftsman_records::{BatchBuilder, Compression};
+use raftsman_replica::{
+    Acks, AppendError, AppendOrigin, DataWaiter, FetchError, FetchRead, Isolation, ReplicaManager, ReplicaRole,
+};
+use raftsman_rpc::schemas::{Position, ReadReply};
+use raftsman_schemas::registry::{Decision, Record, Response, TOPIC};
+use raftsman_types::{Caller, LeaderEpoch, TopicIdPartition};
+use tokio::time::{Instant, timeout, timeout_at};
+
+use super::topic::{self, Location};
+use super::{PATIENCE, RestRequest, SchemaService};
+
+/// How long a read waits for new records.
+pub(super) const READ_WAIT: Duration = Duration::from_secs(30);
+const READ_BYTES: usize = 1 << 20;
+/// The timestamps with which ListOffsets asks for the end and the start of a log.
+const LATEST: i64 = -1;
+const EARLIEST: i64 = -2;
+
+/// Why a change has no answer.
+#[derive(Debug)]
+pub(super) enum ChangeError {
+    NotWritten(String),
+    /// Its records may be committed, now or later.
+    Unknown(String),
+}
+
+/// Reads on after a position, or from the start.
+pub(super) async fn read(
+    replicas: &ReplicaManager,
+    at: TopicIdPartition,
+    after: Option<Position>,
+    waits: bool,
+) -> Result<ReadReply, FetchError> {
+    let mut waiter = DataWaiter::default();
+    waiter.watch(replicas, at, 0);
+    let reply = read_now(replicas, at, after).await?;
+    if waits && reply.is_complete && reply.batches.is_empty() && timeout(READ_WAIT, waiter.woken()).await.is_ok() {
+        return read_now(replicas, at, after).await;
+    }
+    Ok(reply)
+}
+
+async fn read_now(
+    replicas: &ReplicaManager,
+    at: TopicIdPartition,
+    after: Option<Position>,
+) -> Result<ReadReply, FetchError> {
+    if let Some(proof) = replicas.proof_of_leadership(at) {
+        proof.over().await;
+    }
+    // This fails on a new leader until it knows all that its predecessor has acknowledged.
+    let end = replicas.list_offset(at, LATEST, Isolation::ReadUncommitted, None)?.offset;
+    let fetch_offset = match after {
+        Some(after) => after.next_offset,
+        None => replicas.list_offset(at, EARLIEST, Isolation::ReadUncommitted, None)?.offset,
+    };
+    let read = FetchRead {
+        fetch_offset,
+        current_leader_epoch: None,
+        last_fetched_epoch: after.map(|after| LeaderEpoch(after.leader_epoch)).filter(|epoch| epoch.0 >= 0),
+        max_bytes: READ_BYTES,
+        at_least_one: true,
+        isolation: Isolation::ReadUncommitted,
+        allows_follower: false,
+    };
+    match replicas.fetched(at, read).await {
+        Ok(fetched) if fetched.diverging.is_none() => Ok(ReadReply {
+            is_complete: fetched.next_offset >= end || fetched.chunks.is_empty(),
+            batches: fetched.chunks.concat().into(),
+            has_diverged: false,
+        }),
+        Ok(_) | Err(FetchError::OffsetOutOfRange { .. }) => {
+            Ok(ReadReply { has_diverged: true, ..ReadReply::default() })
+        }
+        Err(error) => Err(error),
+    }
+}
+
+impl SchemaService {
+    /// Decides a request on the whole log, and answers when its records are committed. The future
+    /// may be dropped at any point, because the next change waits for what this one has appended.
+    pub(super) async fn change(&self, caller: &Caller, request: &RestRequest) -> Result<Response, ChangeError> {
+        let refused = |why: &dyn ToString| ChangeError::NotWritten(why.to_string());
+        let (replicas, deadline) = (&self.0.replicas, Instant::now() + PATIENCE);
+        let writing = timeout_at(deadline, self.0.writing.lock()).await;
+        let _writing = writing.map_err(|_| refused(&"too many changes are waiting"))?;
+        let location = topic::locate(&self.0.metadata.load(), &self.0.config).map_err(|error| refused(&error))?;
+        let Location { at, leader_epoch, .. } =
+            location.ok_or_else(|| refused(&AppendError::UnknownTopicOrPartition))?;
+        // The replica knows of its epoch before the follower does, which would read from the last leader.
+        let log = replicas
+            .partition_state(at)
+            .filter(|log| (log.role, log.leader_epoch) == (ReplicaRole::Leader, leader_epoch));
+        let log = log.ok_or_else(|| refused(&AppendError::NotLeaderOrFollower))?;
+        if log.high_watermark < log.log_end_offset {
+            let earlier = replicas.committed(at, log.leader_epoch, log.log_end_offset - 1, deadline).await;
+            earlier.map_err(|error| refused(&format!("an earlier change is not committed: {error}")))?;
+        }
+        let registry = self.fresh().await.map_err(|error| refused(&error))?;
+        let threads = &self.0.threads.leading;
+        let deciding =
+            async { self.decide_on(threads, registry, caller, self.parse(threads, request).await?.into()).await };
+        let decision = match deciding.await {
+            Ok(Decision { records, response }) if records.is_empty() => return Ok(response),
+            Ok(decision) => decision,
+            Err(refusal) => return Ok(refusal),
+        };
+        // The append fails in any other epoch, so no other broker has written since the decision.
+        let origin = AppendOrigin::Coordinator(log.leader_epoch);
+        let committed = match replicas.append(at, batch_of(&decision.records), Acks::All, origin) {
+            Ok(appended) => {
+                replicas.committed(at, log.leader_epoch, appended.last_offset, Instant::now() + PATIENCE).await
+            }
+            Err(AppendError::Invalid { message, .. }) => {
+                let message = format!("The topic {TOPIC} refuses the change; see its max.message.bytes: {message}");
+                return Ok(Response::error(500, 50001, &message));
+            }
+            Err(error @ AppendError::Storage) => Err(error),
+            Err(error) => return Err(refused(&error)),
+        };
+        if self.0.config.authorizer.audits(caller) {
+            audit(caller, request, committed.is_ok());
+        }
+        committed.map(|()| decision.response).map_err(|error| ChangeError::Unknown(error.to_string()))
+    }
+}
+
+fn batch_of(records: &[Record]) -> Bytes {
+    let now = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_millis() as i64);
+    let mut batch = BatchBuilder::new(Compression::None);
+    for record in records {
+        batch.append(now, Some(&record.key), record.value.as_deref(), &[]);
+    }
+    batch.build(0, LeaderEpoch::NONE)
+}
+
+fn audit(caller: &Caller, request: &RestRequest, is_certain: bool) {
+    let RestRequest { method, path, query, .. } = request;
+    tracing::info!(
+        target: "raftsman_audit::change",
+        principal = caller.principal.to_string().as_str(),
+        address = caller.host().as_str(),
+        listener = caller.listener.as_deref().unwrap_or_default(),
+        change = format!("schema registry: {method} {path}{}{query}", if query.is_empty() { "" } else { "?" }).as_str(),
+        "audit: {}",
+        if is_certain { "changed" } else { "may have changed" }
+    );
+}

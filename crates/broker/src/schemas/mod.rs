@@ -1,0 +1,180 @@
+//! Runs the schema registry, whose rules are in [`raftsman_schemas::registry`].
+//!
+//! Each broker that needs schemas follows `_schemas` and answers from its own copy. The leader of
+//! that topic decides what is written, one request at a time. Nothing runs before the first need.
+//!
+//! Reading order: `topic`, `follower`, `rest`, `leader`, `grpc`.
+
+mod follower;
+mod grpc;
+mod leader;
+mod rest;
+mod rights;
+mod topic;
+pub(crate) mod validation;
+
+use std::sync::{Arc, Once};
+use std::time::Duration;
+
+use futures::future::BoxFuture;
+use parking_lot::Mutex;
+use raftsman_net::panics::contain;
+use raftsman_protocol::messages::create_topics::CreatableTopic;
+use raftsman_replica::ReplicaManager;
+use raftsman_schemas::registry::{Registry, Response, Right, Subject, TOPIC, UnfitTopic};
+use raftsman_types::Caller;
+use tokio::runtime::Handle;
+use tokio::sync::{Semaphore, watch};
+
+pub use rest::RestRequest;
+pub(crate) use topic::{is_protected, new_topic};
+
+use crate::cluster::{ControllerClient, MetadataCache, Standing};
+use crate::config::BrokerConfig;
+
+/// How long a caller waits for a leader. It covers an election after a killed node.
+const PATIENCE: Duration = Duration::from_secs(10);
+/// The pause after a failure, unless the metadata changes earlier.
+const RETRY: Duration = Duration::from_millis(200);
+
+/// Creates a topic as this node. Returns the reason if that fails.
+pub(crate) type OwnTopicCreator = Arc<dyn Fn(CreatableTopic) -> BoxFuture<'static, Option<String>> + Send + Sync>;
+
+/// Why the registry's state cannot be known now.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum Unavailable {
+    #[error(transparent)]
+    Unfit(#[from] UnfitTopic),
+    #[error("this broker has not joined its cluster yet")]
+    NotJoined,
+    #[error("the topic {TOPIC} has no leader: start its brokers")]
+    NoLeader,
+    #[error("the topic {TOPIC} cannot be read: {0}")]
+    Unreadable(String),
+}
+
+/// A broker's part in the schema registry. Cheap to clone.
+#[derive(Clone)]
+pub struct SchemaService(Arc<Shared>);
+
+struct Shared {
+    config: Arc<BrokerConfig>,
+    standing: Arc<Standing>,
+    metadata: MetadataCache,
+    replicas: ReplicaManager,
+    controller: ControllerClient,
+    create_topic: OwnTopicCreator,
+    runtime: Handle,
+    following: Once,
+    /// Counts the calls of [`SchemaService::fresh`].
+    questions: watch::Sender<u64>,
+    progress: watch::Sender<follower::Progress>,
+    link: Mutex<Option<grpc::Link>>,
+    /// Held from the decision on a request until its records are committed.
+    writing: tokio::sync::Mutex<()>,
+    threads: Threads,
+}
+
+/// Limits the threads for each kind of slow work, so that none waits for another kind.
+struct Threads {
+    parsing: Arc<Semaphore>,
+    listing: Arc<Semaphore>,
+    leading: Arc<Semaphore>,
+}
+
+impl SchemaService {
+    pub(crate) fn new(
+        config: &Arc<BrokerConfig>,
+        metadata: &MetadataCache,
+        replicas: &ReplicaManager,
+        controller: &ControllerClient,
+        create_topic: OwnTopicCreator,
+        runtime: Handle,
+    ) -> SchemaService {
+        let threads = |count| Arc::new(Semaphore::new(count));
+        SchemaService(Arc::new(Shared {
+            config: config.clone(),
+            standing: controller.standing().clone(),
+            metadata: metadata.clone(),
+            replicas: replicas.clone(),
+            controller: controller.clone(),
+            create_topic,
+            runtime,
+            following: Once::new(),
+            questions: watch::Sender::default(),
+            progress: watch::Sender::default(),
+            link: Mutex::default(),
+            writing: tokio::sync::Mutex::default(),
+            threads: Threads { parsing: threads(2), listing: threads(2), leading: threads(1) },
+        }))
+    }
+
+    /// Follows `_schemas` from now on, until the broker stops.
+    pub fn follow(&self) {
+        self.0.following.call_once(|| drop(self.0.runtime.spawn(follower::run(self.clone()))));
+    }
+
+    /// This broker's copy, which may be behind. `None` until it is loaded.
+    pub fn current(&self) -> Option<Arc<Registry>> {
+        self.0.progress.borrow().registry.clone()
+    }
+
+    /// A state with all that was acknowledged before this call. It is empty if there is no
+    /// `_schemas`. Concurrent calls share one question to the leader.
+    ///
+    /// # Errors
+    /// No leader has answered for some seconds, or the topic cannot hold a registry.
+    pub async fn fresh(&self) -> Result<Arc<Registry>, Unavailable> {
+        self.fresh_within(PATIENCE).await
+    }
+
+    /// Like [`fresh`](Self::fresh), but waits for only one more attempt if the last one has failed.
+    pub(crate) async fn fresh_unless_failing(&self) -> Result<Arc<Registry>, Unavailable> {
+        let is_failing = self.0.progress.borrow().failure.is_some();
+        self.fresh_within(if is_failing { 2 * RETRY } else { PATIENCE }).await
+    }
+
+    async fn fresh_within(&self, patience: Duration) -> Result<Arc<Registry>, Unavailable> {
+        self.follow();
+        let mut question = 0;
+        self.0.questions.send_modify(|count| {
+            *count += 1;
+            question = *count;
+        });
+        let mut progress = self.0.progress.subscribe();
+        // After a timeout, too, the progress says how it ended.
+        drop(tokio::time::timeout(patience, progress.wait_for(|it| it.answered >= question)).await);
+        let progress = progress.borrow();
+        match (&progress.failure, &progress.registry) {
+            (_, Some(registry)) if progress.answered >= question => Ok(registry.clone()),
+            (Some(failure), _) => Err(failure.clone()),
+            (None, _) => Err(Unavailable::Unreadable("its leader is slow, or it is still being loaded".to_owned())),
+        }
+    }
+
+    /// A refusal is not logged.
+    pub fn may_read(&self, caller: &Caller, subject: &Subject) -> bool {
+        let (operation, topic) = rights::needed(Right::Read, subject.as_str());
+        let resource = raftsman_metadata::Resource::Topic(topic);
+        self.0.config.authorizer.permits(&self.0.metadata.load(), caller, operation, resource)
+    }
+
+    /// Runs work that may take long, and that changes nothing, on another thread.
+    ///
+    /// # Errors
+    /// It panicked, or the broker is stopping.
+    async fn compute<T: Send + 'static>(
+        &self,
+        threads: &Arc<Semaphore>,
+        work: impl FnOnce() -> T + Send + 'static,
+    ) -> Result<T, Response> {
+        let failed = |why: &str| Response::error(500, 500, why);
+        let stopping = || failed("The broker is stopping");
+        let turn = threads.clone().acquire_owned().await.map_err(|_| stopping())?;
+        let computing = self.0.runtime.spawn_blocking(move || {
+            let _turn = turn;
+            contain("a request of the schema registry", work)
+        });
+        computing.await.map_err(|_| stopping())?.map_err(|panicked| failed(&panicked.to_string()))
+    }
+}

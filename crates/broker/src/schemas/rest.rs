@@ -1,0 +1,137 @@
+//! Takes a request of the REST API to where it can be answered: this broker's copy as it is, that
+//! copy once it has caught up, or the leader.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use raftsman_schemas::registry::{Decision, Registry, Request, Response, TOPIC, decide};
+use raftsman_types::Caller;
+use tokio::sync::Semaphore;
+use tokio::time::{Instant, timeout, timeout_at};
+
+use super::leader::ChangeError;
+use super::rights::Rights;
+use super::topic::{locate, new_topic};
+use super::{PATIENCE, RETRY, SchemaService, Unavailable};
+
+/// A larger body is not parsed on the caller's thread.
+const SMALL_BODY_BYTES: usize = 16 << 10;
+/// How long the answer to a committed change waits for this broker's copy.
+const READ_BACK: Duration = Duration::from_secs(1);
+
+#[derive(Debug, Clone, Default)]
+pub struct RestRequest {
+    pub method: String,
+    /// As it stands in the URL, like the query.
+    pub path: String,
+    pub query: String,
+    pub body: Bytes,
+    /// Whether the client accepts fields that older ones fail on.
+    pub extended: bool,
+}
+
+impl From<Unavailable> for Response {
+    fn from(failure: Unavailable) -> Response {
+        let code = match failure {
+            Unavailable::Unfit(_) => 50001,
+            Unavailable::Unreadable(_) => 50002,
+            Unavailable::NotJoined | Unavailable::NoLeader => 50004,
+        };
+        Response::error(500, code, &format!("The schema registry is not available: {failure}"))
+    }
+}
+
+impl SchemaService {
+    /// Answers a request with the caller's rights. The future may be dropped at any point.
+    pub async fn serve(&self, caller: &Caller, rest: RestRequest) -> Response {
+        self.try_serve(caller, &rest).await.unwrap_or_else(|refusal| refusal)
+    }
+
+    async fn try_serve(&self, caller: &Caller, rest: &RestRequest) -> Result<Response, Response> {
+        let request = Arc::new(self.parse(&self.0.threads.parsing, rest).await?);
+        let threads = if request.parses() { &self.0.threads.parsing } else { &self.0.threads.listing };
+        if let Some(copy) = self.current().filter(|_| !request.needs_fresh_state()) {
+            let response = match request.parses() {
+                true => self.decide_on(threads, copy, caller, request.clone()).await?.response,
+                false => self.decide(&copy, caller, &request).response,
+            };
+            if !response.needs_fresh_state() {
+                return Ok(response);
+            }
+        }
+        // Most registrations repeat a known schema. They and refusals need no turn at the leader.
+        let decision = self.decide_on(threads, self.fresh().await?, caller, request).await?;
+        if decision.records.is_empty() {
+            return Ok(decision.response);
+        }
+        let response = self.write(caller, rest).await?;
+        // So that the client's next request finds a deletion in this copy, too.
+        if !matches!(timeout(READ_BACK, self.fresh()).await, Ok(Ok(_))) {
+            tracing::debug!("a change of the schema registry is not read back yet");
+        }
+        Ok(response)
+    }
+
+    /// Has the leader decide, and follows a change of leaders.
+    async fn write(&self, caller: &Caller, rest: &RestRequest) -> Result<Response, Response> {
+        let (deadline, mut images) = (Instant::now() + PATIENCE, self.0.metadata.subscribe());
+        let mut may_be_written = false;
+        loop {
+            let location = locate(&images.borrow_and_update().clone(), &self.0.config);
+            let failure = match location {
+                Ok(Some(location)) => match timeout_at(deadline, self.change_at(location.leader, caller, rest)).await {
+                    Ok(Ok(response)) => return Ok(response),
+                    Ok(Err(failure)) => failure,
+                    Err(_) => ChangeError::Unknown(format!("broker {} did not answer in time", location.leader)),
+                },
+                Ok(None) => ChangeError::NotWritten(match (self.0.create_topic)(new_topic(&self.0.config)).await {
+                    Some(why) => format!("it cannot be created with offsets.topic.replication.factor replicas: {why}"),
+                    None => "it is being created".to_owned(),
+                }),
+                Err(unfit @ Unavailable::Unfit(_)) => return Err(unfit.into()),
+                Err(failure) => ChangeError::NotWritten(failure.to_string()),
+            };
+            may_be_written |= matches!(failure, ChangeError::Unknown(_));
+            // Any other change has the same effect and answer if it is made twice.
+            if (may_be_written && rest.method == "DELETE") || Instant::now() >= deadline {
+                let (ChangeError::NotWritten(why) | ChangeError::Unknown(why)) = failure;
+                return Err(match may_be_written {
+                    true => Response::error(500, 50002, &format!("The change may or may not be in {TOPIC}: {why}")),
+                    false => Response::error(500, 50001, &format!("The change was not written to {TOPIC}: {why}")),
+                });
+            }
+            let _ = timeout(RETRY, images.changed()).await;
+        }
+    }
+
+    pub(super) async fn parse(&self, threads: &Arc<Semaphore>, rest: &RestRequest) -> Result<Request, Response> {
+        let cluster_id = self.0.standing.cluster_id().unwrap_or_default();
+        let parse = move |RestRequest { method, path, query, body, extended }: &RestRequest| {
+            Request::parse(method, path, query, body, &cluster_id).map(|it| it.with_extended_fields(*extended))
+        };
+        if rest.body.len() <= SMALL_BODY_BYTES {
+            return parse(rest);
+        }
+        let rest = rest.clone();
+        self.compute(threads, move || parse(&rest)).await?
+    }
+
+    /// [`decide`](Self::decide) on one of these threads.
+    pub(super) async fn decide_on(
+        &self,
+        threads: &Arc<Semaphore>,
+        registry: Arc<Registry>,
+        caller: &Caller,
+        request: Arc<Request>,
+    ) -> Result<Decision, Response> {
+        let (service, caller) = (self.clone(), caller.clone());
+        self.compute(threads, move || service.decide(&registry, &caller, &request)).await
+    }
+
+    fn decide(&self, registry: &Registry, caller: &Caller, request: &Request) -> Decision {
+        let (authorizer, image) = (&self.0.config.authorizer, &self.0.metadata.load());
+        let rights = Rights { authorizer, image, caller, asked: request.right() };
+        decide(registry, request, &|right, subject| rights.allow(right, subject))
+    }
+}

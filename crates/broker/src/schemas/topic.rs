@@ -1,0 +1,58 @@
+//! The topic `_schemas`: where it is, how it is created, and who may not touch it.
+
+use raftsman_metadata::MetadataImage;
+use raftsman_protocol::messages::create_topics::{CreatableTopic, CreatableTopicConfig};
+use raftsman_schemas::registry::{MAX_BODY_BYTES, TOPIC, check_topic};
+use raftsman_settings::topic;
+use raftsman_types::{BrokerId, LeaderEpoch, TopicIdPartition};
+
+use super::Unavailable;
+use crate::config::BrokerConfig;
+
+/// The partition of `_schemas`, and its leader.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct Location {
+    pub at: TopicIdPartition,
+    pub leader: BrokerId,
+    pub leader_epoch: LeaderEpoch,
+}
+
+/// `None` if there is no such topic.
+pub(super) fn locate(image: &MetadataImage, config: &BrokerConfig) -> Result<Option<Location>, Unavailable> {
+    let Some(topic) = image.topic_by_name(TOPIC) else { return Ok(None) };
+    // The replicas report a setting that is invalid.
+    let settings = image.topic_config(TOPIC, Some(config.node_id), &config.raw);
+    let policy = match settings.map(|settings| (settings.cleanup_policy.compact, settings.cleanup_policy.delete)) {
+        Ok((true, true)) => "compact,delete",
+        Ok((false, true)) => "delete",
+        _ => "compact",
+    };
+    check_topic(topic.partitions.len(), policy)?;
+    let partition = topic.partition(0).ok_or(Unavailable::NoLeader)?;
+    let (leader, leader_epoch) = (partition.leader.ok_or(Unavailable::NoLeader)?, partition.leader_epoch);
+    Ok(Some(Location { at: TopicIdPartition { topic_id: topic.id, partition: 0 }, leader, leader_epoch }))
+}
+
+/// Whether clients may neither write nor delete a topic, because this broker serves a registry
+/// from it.
+pub(crate) fn is_protected(name: &str, image: &MetadataImage, config: &BrokerConfig) -> bool {
+    config.serves_schemas && name == TOPIC && matches!(locate(image, config), Ok(Some(_)) | Err(Unavailable::NoLeader))
+}
+
+/// `_schemas` has as many replicas as `__consumer_offsets`.
+pub(crate) fn new_topic(config: &BrokerConfig) -> CreatableTopic {
+    let settings = [
+        (topic::CLEANUP_POLICY.name(), "compact".to_owned()),
+        (topic::UNCLEAN_LEADER_ELECTION_ENABLE.name(), "false".to_owned()),
+        (topic::MAX_MESSAGE_BYTES.name(), (2 * MAX_BODY_BYTES).to_string()),
+    ];
+    CreatableTopic {
+        name: TOPIC.into(),
+        num_partitions: 1,
+        replication_factor: config.groups.offsets_topic_replication_factor,
+        configs: settings
+            .map(|(key, value)| CreatableTopicConfig { name: key.into(), value: Some(value.into()) })
+            .into(),
+        ..Default::default()
+    }
+}

@@ -1,0 +1,262 @@
+//! Checks the records of a batch against the registry, for topics that ask for it. Nothing here
+//! waits; `api/data/produce_schemas.rs` decides which check runs where.
+//!
+//! A [`FullCheck`] searches the registry, parses schemas and decodes payloads, so it does not run
+//! on a network thread. Its connection remembers the schemas that passed as [`KnownSchemas`], and a
+//! [`QuickCheck`] compares later batches only with those.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use raftsman_records::RecordView;
+use raftsman_schemas::registry::wire::{Framed, Part, SchemaId, Strategy, Unframed};
+use raftsman_schemas::registry::{Registry, Revision, Subject};
+use raftsman_schemas::{Format, InvalidPayload, Schema};
+use raftsman_settings::{SchemaValidation, SubjectNameStrategy};
+use raftsman_types::TopicId;
+
+#[cfg(test)]
+mod tests;
+
+/// The most schemas that a connection remembers, counted per topic.
+const KNOWN_MAX: usize = 4096;
+const SELECTOR_BYTES_MAX: usize = 16;
+/// Parsed JSON takes up to 32 times its text in memory.
+const JSON_BYTES_MAX: usize = 4 << 20;
+/// How long the check of one batch may take.
+pub const TIME_MAX: Duration = Duration::from_secs(5);
+
+/// A schema in the keys (0) or values (1) of a topic.
+type Use = (TopicId, usize, SubjectNameStrategy, SchemaId);
+
+/// The schemas that one state of the registry has under the right subjects.
+#[derive(Default)]
+pub struct KnownSchemas {
+    revision: Revision,
+    /// Each with its selector: the first bytes of a payload, which choose a Protobuf message or a
+    /// branch of an Avro union. It is empty if the subject does not depend on that choice.
+    uses: BTreeSet<(Use, Vec<u8>)>,
+}
+
+impl KnownSchemas {
+    pub fn learn(&mut self, found: KnownSchemas) {
+        if self.revision == found.revision && self.uses.len() + found.uses.len() <= KNOWN_MAX {
+            self.uses.extend(found.uses);
+        } else {
+            *self = found;
+        }
+    }
+
+    /// `None` if the key or value is not known to have the right subject.
+    fn selector(&self, used: Use, framed: &Framed<'_>) -> Option<&[u8]> {
+        // No selector begins with another, so only the last one up to the payload can fit.
+        let beginning: Vec<u8> = framed.bytes().take(SELECTOR_BYTES_MAX).collect();
+        let (_, selector) = self.uses.range((used, Vec::new())..=(used, beginning)).next_back()?;
+        selects(selector, framed).then_some(selector.as_slice())
+    }
+}
+
+fn selects(selector: &[u8], framed: &Framed<'_>) -> bool {
+    framed.bytes().take(selector.len()).eq(selector.iter().copied())
+}
+
+/// A key or value that has to be checked.
+type Checked<'a> = (SubjectNameStrategy, &'a [u8]);
+
+fn parts<'a>(rules: SchemaValidation, record: &RecordView<'a>) -> [(Part, Option<Checked<'a>>); 2] {
+    [(Part::Key, rules.keys.zip(record.key)), (Part::Value, rules.values.zip(record.value))]
+}
+
+/// Finds out whether all records of a batch have known schemas. It decodes no payload.
+pub struct QuickCheck<'a> {
+    /// `None` if the registry has changed since.
+    known: Option<&'a KnownSchemas>,
+    topic: TopicId,
+    rules: SchemaValidation,
+    /// The schema of the last key and of the last value, with its selector.
+    last: [Option<(SchemaId, &'a [u8])>; 2],
+    pub has_passed: bool,
+}
+
+impl<'a> QuickCheck<'a> {
+    pub fn new(
+        known: &'a KnownSchemas,
+        registry: Option<&Registry>,
+        topic: TopicId,
+        rules: SchemaValidation,
+    ) -> QuickCheck<'a> {
+        let is_current = registry.is_some_and(|registry| registry.revision() == known.revision);
+        QuickCheck { known: is_current.then_some(known), topic, rules, last: [None; 2], has_passed: true }
+    }
+
+    pub fn inspect(&mut self, record: &RecordView<'_>) {
+        for (part, checked) in parts(self.rules, record) {
+            if let Some((strategy, data)) = checked {
+                self.has_passed = self.has_passed && self.knows(part, strategy, data, record.header(part.header()));
+            }
+        }
+    }
+
+    fn knows(&mut self, part: Part, strategy: SubjectNameStrategy, data: &[u8], header: Option<&[u8]>) -> bool {
+        let Ok(framed) = Framed::find(data, header) else { return false };
+        let last = &mut self.last[part as usize];
+        if !last.is_some_and(|(id, selector)| id == framed.id && selects(selector, &framed)) {
+            let used = (self.topic, part as usize, strategy, framed.id);
+            *last = self.known.and_then(|known| known.selector(used, &framed)).map(|selector| (framed.id, selector));
+        }
+        last.is_some()
+    }
+}
+
+/// The first record of a batch that does not pass.
+#[derive(Debug, thiserror::Error)]
+#[error("the {part} of the record at position {index} of its batch {fault}")]
+pub struct Violation {
+    pub index: i32,
+    part: &'static str,
+    pub fault: Fault,
+}
+
+/// No message names another subject, or quotes a schema that is not under the right one: the
+/// producer may have no right to read it.
+#[derive(Debug, thiserror::Error)]
+pub enum Fault {
+    #[error("names no schema: {0}. The topic validates schemas, so write with a serializer of the schema registry")]
+    Unframed(#[from] Unframed),
+    #[error(
+        "has the schema {id}, which is not registered under {subject}. Register it there, and give the serializer \
+         this cluster's registry and the topic's subject name strategy"
+    )]
+    Unregistered { id: SchemaId, subject: String },
+    #[error(
+        "has no record name in its schema {0}, and the topic's subject name strategy needs one. Write a named record \
+         or message, or give a JSON schema a title"
+    )]
+    Unnamed(SchemaId),
+    #[error("has the schema {0}, which cannot be parsed. Register a valid version and write with that")]
+    Unparsable(SchemaId),
+    #[error("does not fit its schema {0}: {1}. Correct the record, or write it with the schema that it has")]
+    Payload(SchemaId, InvalidPayload),
+    #[error(
+        "has {0} bytes of JSON, and at most {JSON_BYTES_MAX} are checked. Write smaller records, or turn \
+         schema.validation.payload off"
+    )]
+    JsonTooLarge(usize),
+    #[error("was not reached within the {TIME_MAX:?} that checking a batch may take. Retry, or write smaller batches")]
+    TooSlow,
+}
+
+/// Checks all that a topic's settings ask for.
+pub struct FullCheck<'a> {
+    registry: &'a Registry,
+    topic: (TopicId, &'a str),
+    rules: SchemaValidation,
+    deadline: Instant,
+    index: i32,
+    found: KnownSchemas,
+    /// The schema of the last key and of the last value that were decoded.
+    parsed: [Option<(SchemaId, Arc<Schema>)>; 2],
+    violation: Option<Violation>,
+}
+
+impl<'a> FullCheck<'a> {
+    pub fn new(
+        registry: &'a Registry,
+        topic: (TopicId, &'a str),
+        rules: SchemaValidation,
+        deadline: Instant,
+    ) -> FullCheck<'a> {
+        let found = KnownSchemas { revision: registry.revision(), uses: BTreeSet::new() };
+        FullCheck { registry, topic, rules, deadline, index: 0, found, parsed: [None, None], violation: None }
+    }
+
+    pub fn inspect(&mut self, record: &RecordView<'_>) {
+        for (part, checked) in parts(self.rules, record) {
+            if let (Some((strategy, data)), None) = (checked, &self.violation) {
+                let fault = self.check(part, strategy, data, record.header(part.header())).err();
+                let part = if part == Part::Key { "key" } else { "value" };
+                self.violation = fault.map(|fault| Violation { index: self.index, part, fault });
+            }
+        }
+        self.index += 1;
+    }
+
+    pub fn finish(self) -> Result<KnownSchemas, Violation> {
+        self.violation.map_or(Ok(self.found), Err)
+    }
+
+    fn check(
+        &mut self,
+        part: Part,
+        strategy: SubjectNameStrategy,
+        data: &[u8],
+        header: Option<&[u8]>,
+    ) -> Result<(), Fault> {
+        if Instant::now() >= self.deadline {
+            return Err(Fault::TooSlow);
+        }
+        let framed = Framed::find(data, header)?;
+        let used = (self.topic.0, part as usize, strategy, framed.id);
+        if self.found.selector(used, &framed).is_none()
+            && let Some(selector) = self.check_subject(part, strategy, &framed)?
+            && self.found.uses.len() < KNOWN_MAX
+        {
+            self.found.uses.insert((used, selector));
+        }
+        if !self.rules.decodes_payloads {
+            return Ok(());
+        }
+        let (schema, payload) = (self.schema(part, strategy, framed.id)?, framed.payload());
+        if schema.format() == Format::Json && payload.len() > JSON_BYTES_MAX {
+            return Err(Fault::JsonTooLarge(payload.len()));
+        }
+        schema.validate(&payload).map_err(|error| Fault::Payload(framed.id, error))
+    }
+
+    /// Returns the payload's selector, unless that is too long to remember.
+    fn check_subject(
+        &mut self,
+        part: Part,
+        strategy: SubjectNameStrategy,
+        framed: &Framed<'_>,
+    ) -> Result<Option<Vec<u8>>, Fault> {
+        let (mut name, mut selector) = (None, Some(Vec::new()));
+        if strategy != SubjectNameStrategy::TopicName {
+            let (schema, payload) = (self.schema(part, strategy, framed.id)?, framed.payload());
+            name = Some(schema.record_name(&payload).ok_or(Fault::Unnamed(framed.id))?);
+            let mut beginnings = (0..=payload.len().min(SELECTOR_BYTES_MAX)).map(|length| &payload[..length]);
+            selector = beginnings.find(|beginning| schema.record_name(beginning).is_some()).map(<[u8]>::to_vec);
+        }
+        match self.registry.is_registered(framed.id, &self.subject(part, strategy, name)) {
+            true => Ok(selector),
+            false => Err(self.unregistered(part, strategy, framed.id)),
+        }
+    }
+
+    fn schema(&mut self, part: Part, strategy: SubjectNameStrategy, id: SchemaId) -> Result<Arc<Schema>, Fault> {
+        if let Some((_, schema)) = self.parsed[part as usize].as_ref().filter(|(last, _)| *last == id) {
+            return Ok(schema.clone());
+        }
+        let parsed = self.registry.parsed(id, &self.subject(part, strategy, None));
+        let parsed = parsed.ok_or_else(|| self.unregistered(part, strategy, id))?;
+        let schema = parsed.map_err(|_| Fault::Unparsable(id))?;
+        self.parsed[part as usize] = Some((id, schema.clone()));
+        Ok(schema)
+    }
+
+    /// The default context if the strategy needs a record name and there is none.
+    fn subject(&self, part: Part, strategy: SubjectNameStrategy, record_name: Option<String>) -> Subject {
+        let strategy = match strategy {
+            SubjectNameStrategy::TopicName => Strategy::TopicName,
+            SubjectNameStrategy::RecordName => Strategy::RecordName,
+            SubjectNameStrategy::TopicRecordName => Strategy::TopicRecordName,
+        };
+        strategy.subject(self.topic.1, part, || record_name).unwrap_or_default()
+    }
+
+    fn unregistered(&self, part: Part, strategy: SubjectNameStrategy, id: SchemaId) -> Fault {
+        let subject = self.subject(part, strategy, Some("<full name of the record>".to_owned()));
+        Fault::Unregistered { id, subject: subject.to_string() }
+    }
+}

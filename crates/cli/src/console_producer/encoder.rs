@@ -1,0 +1,295 @@
+//! Makes keys and values from JSON by their schemas, as Confluent's readers do.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use raftsman_client::ProducerRecord;
+use raftsman_schemas::registry::wire::{Part, SchemaId, Strategy, frame};
+use raftsman_schemas::registry::{Reference, Subject};
+use raftsman_schemas::{Format, Schema};
+use serde_json::Value;
+
+use crate::failure::Failure;
+use crate::kafka::{Properties, class_name};
+use crate::schema_registry::{Definition, LATEST, RegistryClient, Stored, part_name, read_schema_file, topic_subject};
+
+/// Properties that would change the records. `PART` stands for `key` and `value`.
+const REFUSED: [&str; 6] = [
+    "PART.rule.set",
+    "PART.metadata",
+    "PART.schema.id.serializer",
+    "context.name.strategy",
+    "use.schema.id",
+    "use.latest.with.metadata",
+];
+
+/// Turns the text of a key into its bytes. `None` if it is not a number of that size.
+type Serializer = fn(&[u8]) -> Option<Vec<u8>>;
+
+pub struct Encoder {
+    client: RegistryClient,
+    key: Keys,
+    value: PartEncoder,
+}
+
+enum Keys {
+    Plain(Serializer),
+    WithSchema(Box<PartEncoder>),
+}
+
+impl Encoder {
+    /// Reads the files that the properties name. Nothing is asked of the registry.
+    pub fn new(format: Format, topic: &Arc<str>, has_keys: bool, properties: &Properties) -> Result<Encoder, Failure> {
+        let client = RegistryClient::new(properties)?;
+        let of = |part| PartEncoder::new(format, topic, part, properties);
+        let expected = "Kafka's StringSerializer, ShortSerializer, IntegerSerializer or LongSerializer";
+        let key = match has_keys.then(|| properties.parsed("key.serializer", expected, serializer)).transpose()? {
+            Some(None) => Keys::WithSchema(Box::new(of(Part::Key)?)),
+            named => Keys::Plain(named.flatten().unwrap_or(|text| Some(text.to_vec()))),
+        };
+        Ok(Encoder { client, key, value: of(Part::Value)? })
+    }
+
+    /// Fetches and parses the schemas that were named, so that a mistake shows before the first
+    /// line is typed. It must be called before [`encode`](Encoder::encode).
+    pub async fn prepare(&mut self) -> Result<(), Failure> {
+        if let Keys::WithSchema(key) = &mut self.key {
+            key.prepare(&self.client).await?;
+        }
+        self.value.prepare(&self.client).await
+    }
+
+    /// Replaces the texts of a record's key and value. Nulls stay. `None` for a blank line.
+    pub async fn encode(&mut self, mut record: ProducerRecord) -> Result<Option<ProducerRecord>, Failure> {
+        let is_blank = record.value.as_ref().is_some_and(|text| text.trim_ascii().is_empty());
+        if is_blank && record.headers.is_empty() && record.key.as_ref().is_none_or(|key| key.trim_ascii().is_empty()) {
+            return Ok(None);
+        }
+        if let Some(text) = &mut record.key {
+            let no_number = || Failure::Said("the key is not a number that key.serializer can write".to_owned());
+            *text = match &mut self.key {
+                Keys::Plain(serialize) => serialize(text).ok_or_else(no_number)?.into(),
+                Keys::WithSchema(key) => key.encode(&self.client, text).await?,
+            };
+        }
+        if let Some(text) = &mut record.value {
+            *text = self.value.encode(&self.client, text).await?;
+        }
+        Ok(Some(record))
+    }
+}
+
+fn serializer(class: &str) -> Option<Serializer> {
+    fn number<T: std::str::FromStr>(text: &[u8]) -> Option<T> {
+        str::from_utf8(text).ok()?.trim().parse().ok()
+    }
+    let serializer: Serializer = match class_name(class) {
+        "StringSerializer" => |text| Some(text.to_vec()),
+        "ShortSerializer" => |text| Some(number::<i16>(text)?.to_be_bytes().to_vec()),
+        "IntegerSerializer" => |text| Some(number::<i32>(text)?.to_be_bytes().to_vec()),
+        "LongSerializer" => |text| Some(number::<i64>(text)?.to_be_bytes().to_vec()),
+        _ => return None,
+    };
+    Some(serializer)
+}
+
+/// The schema that the properties name.
+enum Named {
+    Id(i32),
+    Text(Definition),
+}
+
+/// How the schema is found that records are written with.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Choice {
+    Register { normalize: bool },
+    LookUp { normalize: bool },
+    Latest,
+}
+
+struct PartEncoder {
+    topic: Arc<str>,
+    part: Part,
+    named: Option<Named>,
+    choice: Choice,
+    strategy: Strategy,
+    /// The message of a Protobuf schema. `None` is its first.
+    message: Option<String>,
+    /// The named schema, after [`prepare`](PartEncoder::prepare).
+    given: Option<(Definition, Schema)>,
+    /// Ids and schemas as the registry has them. The branches of an Avro union can have different
+    /// subjects.
+    writers: BTreeMap<Subject, (i32, Schema)>,
+}
+
+impl PartEncoder {
+    fn new(format: Format, topic: &Arc<str>, part: Part, properties: &Properties) -> Result<PartEncoder, Failure> {
+        let name = part_name(part);
+        let mut refused = REFUSED.iter().map(|key| key.replace("PART", name));
+        if let Some(key) = refused.find(|key| properties.get(key).is_some()) {
+            return Err(Failure::Usage(format!("{key} is not supported, and the records would differ without it")));
+        }
+        let named = named_schema(format, name, properties)?;
+        let registers = match properties.boolean("auto.register")? {
+            Some(registers) => registers,
+            None => properties.boolean("auto.register.schemas")?.unwrap_or(true),
+        };
+        let normalize = || properties.boolean("normalize.schemas").map(Option::unwrap_or_default);
+        // As in Confluent's serializers, registering wins over `use.latest.version`.
+        let choice = match (&named, registers) {
+            (Some(_), true) => Choice::Register { normalize: normalize()? },
+            _ if properties.boolean("use.latest.version")? == Some(true) => Choice::Latest,
+            (Some(_), false) => Choice::LookUp { normalize: normalize()? },
+            (None, _) => {
+                return Err(Failure::Usage(format!(
+                    "the {name} needs a schema: set {name}.schema, {name}.schema.file, {name}.schema.id or \
+                     use.latest.version=true{}",
+                    if part == Part::Key { ", or for plain text key.serializer=StringSerializer" } else { "" }
+                )));
+            }
+        };
+        let strategies = "TopicNameStrategy, RecordNameStrategy or TopicRecordNameStrategy";
+        let strategy = properties.parsed(&format!("{name}.subject.name.strategy"), strategies, Strategy::from_name)?;
+        let message = (format == Format::Protobuf).then(|| properties.get(&format!("{name}.schema.full.name")));
+        Ok(PartEncoder {
+            topic: topic.clone(),
+            part,
+            named,
+            choice,
+            strategy: strategy.unwrap_or_default(),
+            message: message.flatten().map(str::to_owned),
+            given: None,
+            writers: BTreeMap::new(),
+        })
+    }
+
+    async fn prepare(&mut self, client: &RegistryClient) -> Result<(), Failure> {
+        let near = topic_subject(&self.topic, self.part);
+        let given = async {
+            let stored = match &self.named {
+                None => return Ok(None),
+                Some(Named::Id(id)) => client.schema(SchemaId::Id(*id), &near).await?,
+                Some(Named::Text(text)) => Stored { definition: text.clone(), subject: near, has_rules: false },
+            };
+            let schema = writable(client, &stored).await?;
+            Ok::<_, Failure>(Some((stored.definition, schema)))
+        };
+        self.given = given.await.map_err(|why| Failure::Said(format!("{}.schema: {why}", part_name(self.part))))?;
+        Ok(())
+    }
+
+    async fn encode(&mut self, client: &RegistryClient, text: &[u8]) -> Result<Bytes, Failure> {
+        let name = part_name(self.part);
+        let json = str::from_utf8(text).map_err(|error| Failure::Said(format!("the {name} is not UTF-8: {error}")))?;
+        // A schema is registered only when a line fits it.
+        let record_name = match &self.given {
+            Some((_, schema)) if self.writers.is_empty() || self.strategy != Strategy::TopicName => {
+                schema.record_name(&self.payload(schema, json)?)
+            }
+            _ => None,
+        };
+        let subject = self.strategy.subject(&self.topic, self.part, || record_name).ok_or_else(|| {
+            Failure::Said(format!("{name}.subject.name.strategy needs a {name}.schema that has a name or a title"))
+        })?;
+        if !self.writers.contains_key(&subject) {
+            let writer = self.writer(client, &subject).await;
+            let writer = writer.map_err(|why| Failure::Said(format!("no schema to write {subject} with: {why}")))?;
+            self.writers.insert(subject.clone(), writer);
+        }
+        let (id, schema) = &self.writers[&subject];
+        Ok(frame(*id, &self.payload(schema, json)?).into())
+    }
+
+    /// A schema is read back after its registration, because the subject may have added rules.
+    async fn writer(&self, client: &RegistryClient, subject: &Subject) -> Result<(i32, Schema), Failure> {
+        let id = match (&self.given, self.choice) {
+            (Some((given, _)), Choice::Register { normalize }) => client.register(subject, given, normalize).await?,
+            (Some((given, _)), Choice::LookUp { normalize }) => client.look_up(subject, given, normalize).await?,
+            (None, _) | (_, Choice::Latest) => client.version(subject, LATEST).await?.1,
+        };
+        Ok((id, writable(client, &client.schema(SchemaId::Id(id), subject).await?).await?))
+    }
+
+    fn payload(&self, schema: &Schema, json: &str) -> Result<Vec<u8>, Failure> {
+        let payload = match (schema, &self.message) {
+            (Schema::Protobuf(schema), Some(message)) => schema.encode_message(message, json),
+            _ => schema.encode(json),
+        };
+        payload.map_err(|why| Failure::Said(format!("the {} does not fit its schema: {why}", part_name(self.part))))
+    }
+}
+
+/// The id wins over the text, and the text over the file.
+fn named_schema(format: Format, name: &str, properties: &Properties) -> Result<Option<Named>, Failure> {
+    if let Some(id) = properties.number(&format!("{name}.schema.id"))? {
+        return Ok(Some(Named::Id(id)));
+    }
+    let text = match properties.get(&format!("{name}.schema")) {
+        Some(text) => text.to_owned(),
+        None => match properties.get(&format!("{name}.schema.file")) {
+            Some(path) => read_schema_file(Path::new(path))?,
+            None => return Ok(None),
+        },
+    };
+    let expected = r#"a list like [{"name":"shop.Customer","subject":"customer","version":1}]"#;
+    let list = |json: &str| Reference::list_from_json(Some(&serde_json::from_str(json).ok()?));
+    let references = properties.parsed(&format!("{name}.refs"), expected, list)?.unwrap_or_default();
+    Ok(Some(Named::Text(Definition { format, text, references, metadata: Value::Null })))
+}
+
+/// Rules are not run here, so a field that they encrypt would be written in the clear.
+async fn writable(client: &RegistryClient, stored: &Stored) -> Result<Schema, Failure> {
+    if stored.has_rules {
+        let why = "the schema has rules, such as checks or the encryption of fields, which this tool cannot run";
+        return Err(Failure::Said(why.to_owned()));
+    }
+    Ok(stored.definition.parse(&client.imports(&stored.subject, &stored.definition.references).await?)?)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const SCHEMA: (&str, &str) = ("value.schema", "\"int\"");
+    const USE_LATEST: (&str, &str) = ("use.latest.version", "true");
+
+    /// The choice with the properties that have no effect, or the refusal.
+    fn read(has_keys: bool, values: &[(&str, &str)]) -> String {
+        let properties = Properties::of(&[&[("schema.registry.url", "http://a")][..], values].concat());
+        match Encoder::new(Format::Avro, &"t".into(), has_keys, &properties) {
+            Ok(encoder) => format!("{:?} {:?}", encoder.value.choice, properties.unused()),
+            Err(refusal) => refusal.to_string(),
+        }
+    }
+
+    #[test]
+    fn a_property_works_or_is_named() {
+        for (has_keys, values, expected) in [
+            (false, &[SCHEMA, ("normalize.schemas", "true")][..], "Register { normalize: true } []"),
+            (false, &[SCHEMA, USE_LATEST], "Register { normalize: false } [\"use.latest.version\"]"),
+            (false, &[SCHEMA, USE_LATEST, ("auto.register", "false")], "Latest []"),
+            (false, &[SCHEMA, ("auto.register.schemas", "false")], "LookUp { normalize: false } []"),
+            (false, &[USE_LATEST, ("key.schema", "\"int\"")], "Latest [\"key.schema"),
+            (false, &[SCHEMA, ("value.schema.id", "1")], "[\"value.schema"),
+            (false, &[], "the value needs a schema"),
+            (true, &[SCHEMA], "the key needs a schema"),
+            (true, &[SCHEMA, ("key.serializer", "my.Serializer")], "expected Kafka's StringSerializer"),
+            (false, &[SCHEMA, ("value.rule.set", "{}")], "value.rule.set is not supported"),
+            (false, &[SCHEMA, ("value.refs", "[1]")], "expected a list like"),
+            (false, &[SCHEMA, ("value.subject.name.strategy", "my.Strategy")], "expected TopicNameStrategy"),
+            (false, &[("value.schema.file", "no-such.avsc")], "cannot read no-such.avsc"),
+        ] {
+            let said = read(has_keys, values);
+            assert!(said.contains(expected), "{values:?}: {said}");
+        }
+    }
+
+    #[test]
+    fn numbers_as_keys() {
+        let short = serializer("org.apache.kafka.common.serialization.ShortSerializer").unwrap();
+        assert_eq!((short(b"258"), short(b"40000")), (Some(vec![1, 2]), None));
+        assert_eq!(serializer("LongSerializer").unwrap()(b"-1"), Some(vec![0xff; 8]));
+    }
+}

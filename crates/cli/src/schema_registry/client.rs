@@ -1,0 +1,232 @@
+//! The requests that the tools send to a registry.
+
+use std::collections::BTreeSet;
+
+use raftsman_schemas::registry::wire::SchemaId;
+use raftsman_schemas::registry::{Reference, Subject};
+use raftsman_schemas::{Format, Import, MAX_SCHEMA_BYTES, Schema};
+use serde_json::{Value, json};
+
+use super::servers::{RegistryError, Servers};
+use crate::failure::Failure;
+use crate::kafka::Properties;
+use crate::output::complain;
+
+/// Stands for a subject's latest version.
+pub const LATEST: i32 = -1;
+
+const MAX_IMPORTS: usize = 1000;
+/// What a reference counts beyond its names, so that lists of empty ones are limited too.
+const REFERENCE_BYTES: usize = 16;
+
+/// A schema as it is sent to a registry.
+#[derive(Debug, Clone)]
+pub struct Definition {
+    pub format: Format,
+    pub text: String,
+    pub references: Vec<Reference>,
+    /// Null if there is none.
+    pub metadata: Value,
+}
+
+impl Definition {
+    /// `imports` are those of [`RegistryClient::imports`].
+    pub fn parse(&self, imports: &[(String, String)]) -> Result<Schema, RegistryError> {
+        let imports = Vec::from_iter(imports.iter().map(|(name, text)| Import { name, text }));
+        Schema::parse(self.format, &self.text, &imports)
+            .map_err(|why| RegistryError::Unusable(format!("the schema is not valid: {why}")))
+    }
+
+    /// Leaves out the fields that have their defaults, because older registries do not know them.
+    fn to_json(&self) -> Value {
+        let mut body = json!({"schema": self.text});
+        if self.format != Format::Avro {
+            body["schemaType"] = self.format.name().into();
+        }
+        if !self.references.is_empty() {
+            let one = |it: &Reference| json!({"name": it.name, "subject": it.subject, "version": it.version});
+            body["references"] = self.references.iter().map(one).collect();
+        }
+        if !self.metadata.is_null() {
+            body["metadata"] = self.metadata.clone();
+        }
+        body
+    }
+}
+
+/// A schema that a registry has.
+#[derive(Debug, Clone)]
+pub struct Stored {
+    pub definition: Definition,
+    /// A subject that has it, or else the one that was asked about. References lie in its context.
+    pub subject: Subject,
+    /// Whether it has rules that serializers must run, such as the encryption of fields.
+    pub has_rules: bool,
+}
+
+impl Stored {
+    fn read(answer: &Value, asked: &Subject) -> Result<Stored, RegistryError> {
+        let type_name = answer["schemaType"].as_str().unwrap_or(Format::Avro.name());
+        let unknown = || RegistryError::Unusable(format!("the schema has the unknown type {type_name}"));
+        let definition = Definition {
+            format: Format::from_name(type_name).ok_or_else(unknown)?,
+            text: answer["schema"].as_str().ok_or_else(|| lacks("a schema"))?.to_owned(),
+            references: Reference::list_from_json(answer.get("references")).ok_or_else(|| lacks("valid references"))?,
+            metadata: answer["metadata"].clone(),
+        };
+        let subject = answer["subject"].as_str().or(answer["subjects"][0].as_str());
+        let mut rules = ["domainRules", "encodingRules"].iter().filter_map(|list| answer["ruleSet"][list].as_array());
+        let has_rules = rules.any(|rules| rules.iter().any(|rule| rule["disabled"] != true));
+        Ok(Stored { definition, subject: subject.map_or_else(|| asked.clone(), Subject::new), has_rules })
+    }
+}
+
+pub struct RegistryClient {
+    servers: Servers,
+}
+
+impl RegistryClient {
+    pub fn new(properties: &Properties) -> Result<RegistryClient, Failure> {
+        Ok(RegistryClient { servers: Servers::new(properties)? })
+    }
+
+    pub async fn subjects(&self) -> Result<Vec<String>, RegistryError> {
+        let answer = self.servers.ask("/subjects", None).await?;
+        serde_json::from_value(answer).map_err(|_| lacks("a list of subjects"))
+    }
+
+    pub async fn versions(&self, subject: &Subject) -> Result<Vec<i32>, RegistryError> {
+        let answer = self.servers.ask(&format!("/subjects/{}/versions", encoded(subject)), None).await?;
+        serde_json::from_value(answer).map_err(|_| lacks("a list of versions"))
+    }
+
+    /// A version with its number and its id. A number also finds a soft-deleted version.
+    pub async fn version(&self, subject: &Subject, number: i32) -> Result<(i32, i32, Stored), RegistryError> {
+        let version = if number == LATEST { "latest".to_owned() } else { format!("{number}?deleted=true") };
+        let answer = self.servers.ask(&format!("/subjects/{}/versions/{version}", encoded(subject)), None).await?;
+        Ok((whole(&answer, "version")?, whole(&answer, "id")?, Stored::read(&answer, subject)?))
+    }
+
+    /// Ids count per context, and `near` says in which to look first. It may be empty.
+    pub async fn schema(&self, id: SchemaId, near: &Subject) -> Result<Stored, RegistryError> {
+        let path = match id {
+            SchemaId::Id(id) => format!("/schemas/ids/{id}?includeSubjects=true"),
+            SchemaId::Guid(guid) => format!("/schemas/guids/{guid}"),
+        };
+        if matches!(id, SchemaId::Id(_)) && !near.as_str().is_empty() {
+            match self.servers.ask(&format!("{path}&subject={}", encoded(near)), None).await {
+                // Some registries look only in that subject. In a named context the id must not be
+                // taken for one of the default context.
+                Err(error) if error.is_missing() && !near.as_str().starts_with(":.") => {}
+                answer => return Stored::read(&answer?, near),
+            }
+        }
+        Stored::read(&self.servers.ask(&path, None).await?, near)
+    }
+
+    /// The names and texts of all that a schema of `subject` refers to, directly or not. Each stands
+    /// after those that it needs.
+    pub async fn imports(
+        &self,
+        subject: &Subject,
+        references: &[Reference],
+    ) -> Result<Vec<(String, String)>, RegistryError> {
+        enum Step {
+            Fetch(Subject, Reference),
+            Add(String, String),
+        }
+        let fetch = |subject: &Subject, reference: &Reference| Step::Fetch(subject.clone(), reference.clone());
+        let mut steps = Vec::from_iter(references.iter().rev().map(|reference| fetch(subject, reference)));
+        let (mut imports, mut names, mut bytes) = (Vec::new(), BTreeSet::new(), 0);
+        while let Some(step) = steps.pop() {
+            match step {
+                Step::Add(name, text) => imports.push((name, text)),
+                // A name is imported once, which also ends cycles.
+                Step::Fetch(_, reference) if names.contains(&reference.name) => {}
+                Step::Fetch(referrer, reference) => {
+                    let (_, Stored { definition, subject, .. }) = self.target(&referrer, &reference).await?;
+                    let size = |it: &Reference| it.name.len() + it.subject.len() + REFERENCE_BYTES;
+                    bytes += definition.text.len() + subject.as_str().len();
+                    bytes += definition.references.iter().map(size).sum::<usize>();
+                    if names.len() == MAX_IMPORTS || bytes > MAX_SCHEMA_BYTES {
+                        return Err(RegistryError::Unusable(format!(
+                            "the schema refers to more than {MAX_IMPORTS} others, or {MAX_SCHEMA_BYTES} bytes"
+                        )));
+                    }
+                    names.insert(reference.name.clone());
+                    steps.push(Step::Add(reference.name, definition.text));
+                    steps.extend(definition.references.iter().rev().map(|reference| fetch(&subject, reference)));
+                }
+            }
+        }
+        Ok(imports)
+    }
+
+    /// The version that a reference in a schema of `referrer` names, with its number.
+    pub async fn target(&self, referrer: &Subject, reference: &Reference) -> Result<(i32, Stored), RegistryError> {
+        match self.version(&referrer.resolve(&reference.subject), reference.version).await {
+            Err(error) if error.is_missing() => {
+                Err(RegistryError::Unusable(format!("the reference {} is missing: {error}", reference.name)))
+            }
+            found => found.map(|(number, _, stored)| (number, stored)),
+        }
+    }
+
+    /// Returns the id, also if the subject has the schema already.
+    pub async fn register(
+        &self,
+        subject: &Subject,
+        schema: &Definition,
+        normalize: bool,
+    ) -> Result<i32, RegistryError> {
+        self.submit(format!("/subjects/{}/versions", encoded(subject)), schema, normalize).await
+    }
+
+    /// The id of a schema that the subject has.
+    pub async fn look_up(&self, subject: &Subject, schema: &Definition, normalize: bool) -> Result<i32, RegistryError> {
+        self.submit(format!("/subjects/{}", encoded(subject)), schema, normalize).await
+    }
+
+    async fn submit(&self, path: String, schema: &Definition, normalize: bool) -> Result<i32, RegistryError> {
+        let path = path + if normalize { "?normalize=true" } else { "" };
+        whole(&self.servers.ask(&path, Some(&schema.to_json())).await?, "id")
+    }
+
+    /// Why the schema may not become the subject's next version. `None` if it may.
+    pub async fn objections(
+        &self,
+        subject: &Subject,
+        schema: &Definition,
+    ) -> Result<Option<Vec<String>>, RegistryError> {
+        let (path, body) = (format!("/compatibility/subjects/{}/versions", encoded(subject)), schema.to_json());
+        let mut answer = self.servers.ask(&format!("{path}?verbose=true"), Some(&body)).await;
+        if answer.as_ref().is_err_and(|error| matches!(error.code(), Some(404 | 405))) {
+            answer = self.servers.ask(&format!("{path}/latest?verbose=true"), Some(&body)).await;
+            if answer.is_ok() {
+                complain!("WARN this registry needs a version to check against, so it may look at the latest only");
+            }
+        }
+        let answer = match answer {
+            Err(error) if error.is_missing() => return Ok(None),
+            answer => answer?,
+        };
+        let is_compatible = answer["is_compatible"].as_bool().ok_or_else(|| lacks("is_compatible"))?;
+        let messages = answer["messages"].as_array().into_iter().flatten();
+        Ok((!is_compatible).then(|| messages.filter_map(Value::as_str).map(str::to_owned).collect()))
+    }
+}
+
+fn lacks(what: &str) -> RegistryError {
+    RegistryError::NoAnswer(format!("the registry's answer lacks {what}; is the URL that of a schema registry?"))
+}
+
+fn whole(answer: &Value, field: &str) -> Result<i32, RegistryError> {
+    answer[field].as_i64().and_then(|number| number.try_into().ok()).ok_or_else(|| lacks(&format!("the {field}")))
+}
+
+/// A subject as a part of a URL.
+fn encoded(subject: &Subject) -> String {
+    let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-._~".contains(&byte);
+    let one = |byte: u8| if is_plain(byte) { char::from(byte).to_string() } else { format!("%{byte:02X}") };
+    subject.as_str().bytes().map(one).collect()
+}

@@ -1,0 +1,290 @@
+//! The servers of one registry, as the properties of Confluent's clients describe them.
+
+use std::cell::Cell;
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use base64::Engine;
+use base64::prelude::BASE64_STANDARD;
+use bytes::Bytes;
+use raftsman_net::{HttpClient, HttpLimits, TlsSettings};
+use raftsman_schemas::registry::CONTENT_TYPE;
+use raftsman_settings::syntax::jaas;
+use serde_json::Value;
+
+use crate::failure::Failure;
+use crate::kafka::Properties;
+
+pub const URL: &str = "schema.registry.url";
+/// Every other property may be written with or without this.
+const PREFIX: &str = "schema.registry.";
+const USER_INFO: &str = "basic.auth.user.info";
+const SOURCE: &str = "basic.auth.credentials.source";
+
+const MAX_ANSWER_BYTES: usize = 32 << 20;
+const MAX_PAUSE: Duration = Duration::from_secs(20);
+
+#[derive(Debug, thiserror::Error)]
+pub enum RegistryError {
+    /// `code` is the answer's `error_code`, or its status if it has none.
+    #[error("{text}")]
+    Refused { code: u64, text: String },
+    /// The registry has the schema, but it cannot be used here.
+    #[error("{0}")]
+    Unusable(String),
+    #[error("{0}")]
+    NoAnswer(String),
+}
+
+impl RegistryError {
+    pub fn code(&self) -> Option<u64> {
+        match self {
+            RegistryError::Refused { code, .. } => Some(*code),
+            RegistryError::Unusable(_) | RegistryError::NoAnswer(_) => None,
+        }
+    }
+
+    /// Whether the registry says that it has no such subject, version or schema.
+    pub fn is_missing(&self) -> bool {
+        matches!(self.code(), Some(40401..=40403))
+    }
+}
+
+impl From<RegistryError> for Failure {
+    fn from(error: RegistryError) -> Failure {
+        Failure::Said(error.to_string())
+    }
+}
+
+pub struct Servers {
+    servers: Vec<Server>,
+    /// The server that answered last, and is asked first.
+    current: Cell<usize>,
+    retries: u32,
+    first_pause: Duration,
+}
+
+struct Server {
+    http: HttpClient,
+    authorization: Option<String>,
+}
+
+impl Servers {
+    /// Reads the stores for TLS, and connects to nothing.
+    pub fn new(properties: &Properties) -> Result<Servers, Failure> {
+        let name = |key: &str| prefixed_if_given(properties, key);
+        let missing = || Failure::Usage(format!("name the registry, as --property {URL}=http://localhost:8081 does"));
+        let urls = properties.resolved(URL)?.unwrap_or_default();
+        let urls = Vec::from_iter(urls.split(',').map(str::trim).filter(|url| !url.is_empty()));
+        let has_tls = urls.iter().any(|url| url.to_ascii_lowercase().starts_with("https:"));
+        let ssl = if has_tls { tls_properties(properties)? } else { BTreeMap::new() };
+        let login = login(properties)?;
+        let limits = HttpLimits {
+            connect_timeout: properties.millis(&name("http.connect.timeout.ms"))?.unwrap_or(Duration::from_secs(10)),
+            read_timeout: properties.millis(&name("http.read.timeout.ms"))?.unwrap_or(Duration::from_secs(30)),
+            answer_bytes: MAX_ANSWER_BYTES,
+        };
+        let server = |url: &str| -> Result<Server, String> {
+            let (url, own_login) = split_login(url)?;
+            if own_login.is_some() && login.is_some() {
+                return Err("there is a login in the URL and another in the properties; remove one".to_owned());
+            }
+            let login = own_login.or_else(|| login.clone().map(String::into_bytes));
+            Ok(Server {
+                http: HttpClient::new(&url, "schema registry", |key| ssl.get(key).cloned(), limits)?,
+                authorization: login.map(|login| format!("Basic {}", BASE64_STANDARD.encode(login))),
+            })
+        };
+        let servers = urls.into_iter().map(server).collect::<Result<Vec<_>, _>>();
+        let servers = servers.map_err(|why| Failure::Usage(format!("cannot use the registry: {why}")))?;
+        Ok(Servers {
+            servers: Some(servers).filter(|servers| !servers.is_empty()).ok_or_else(missing)?,
+            current: Cell::new(0),
+            retries: properties.number(&name("max.retries"))?.unwrap_or(3),
+            first_pause: properties.millis(&name("retries.wait.ms"))?.unwrap_or(Duration::from_millis(250)),
+        })
+    }
+
+    /// POST with a body, else GET. A server that is down or busy is left for the next one, so the
+    /// request must be one that can be repeated.
+    pub async fn ask(&self, path: &str, body: Option<&Value>) -> Result<Value, RegistryError> {
+        let body = body.map(|body| Bytes::from(body.to_string()));
+        let (mut retries, mut pause) = (self.retries, self.first_pause);
+        loop {
+            let (mut reasons, mut may_pass) = (Vec::new(), false);
+            for index in (0..self.servers.len()).cycle().skip(self.current.get()).take(self.servers.len()) {
+                let Server { http, authorization } = &self.servers[index];
+                let mut headers = vec![("accept", CONTENT_TYPE)];
+                headers.extend(body.is_some().then_some(("content-type", CONTENT_TYPE)));
+                headers.extend(authorization.as_deref().map(|value| ("authorization", value)));
+                match http.send(path, &headers, body.clone()).await {
+                    Ok((status, answer)) => {
+                        let answer = read_answer(status.as_u16(), &answer, &format!("the registry at {http}"));
+                        match answer {
+                            Err(busy) if matches!(status.as_u16(), 408 | 429 | 500..) => {
+                                may_pass = true;
+                                reasons.push(busy.to_string());
+                            }
+                            answer => {
+                                self.current.set(index);
+                                return answer;
+                            }
+                        }
+                    }
+                    Err(error) => {
+                        may_pass |= !error.is_final;
+                        reasons.push(format!("no answer from the registry at {http}: {error}"));
+                    }
+                }
+            }
+            if retries == 0 || !may_pass {
+                return Err(RegistryError::NoAnswer(reasons.join("; ")));
+            }
+            tokio::time::sleep(pause).await;
+            (retries, pause) = (retries - 1, pause.saturating_mul(2).min(MAX_PAUSE));
+        }
+    }
+}
+
+fn read_answer(status: u16, body: &[u8], server: &str) -> Result<Value, RegistryError> {
+    let json = serde_json::from_slice::<Value>(body);
+    if matches!(status, 200..300) {
+        return json.map_err(|error| RegistryError::NoAnswer(format!("{server} does not answer with JSON: {error}")));
+    }
+    let json = json.unwrap_or_default();
+    let code = json["error_code"].as_u64().unwrap_or(status.into());
+    let message = json["message"].as_str().map(|message| format!(": {}", message.trim_end_matches('.')));
+    let remedy = match status {
+        300..=399 => "; redirects are not followed, so give the URL that it points to",
+        401 => "; it needs a valid login, such as basic.auth.user.info=USER:PASSWORD",
+        _ => "",
+    };
+    let text = format!("{server} answers {code}{}{remedy}", message.unwrap_or_default());
+    Err(RegistryError::Refused { code, text })
+}
+
+fn prefixed_if_given(properties: &Properties, key: &str) -> String {
+    Some(format!("{PREFIX}{key}")).filter(|key| properties.raw(key).is_some()).unwrap_or_else(|| key.to_owned())
+}
+
+/// `schema.registry.ssl.*`, or `ssl.*` if there is none. The two are never mixed, because a check
+/// that is off for the brokers would be off for the registry too.
+fn tls_properties(properties: &Properties) -> Result<BTreeMap<&'static str, String>, Failure> {
+    let mut values = BTreeMap::new();
+    for prefix in [PREFIX, ""] {
+        for key in TlsSettings::KEYS {
+            values.extend(properties.resolved(&format!("{prefix}{key}"))?.map(|value| (*key, value)));
+        }
+        if !values.is_empty() {
+            break;
+        }
+    }
+    Ok(values)
+}
+
+/// `USER:PASSWORD` for all URLs. Errors quote neither.
+fn login(properties: &Properties) -> Result<Option<String>, Failure> {
+    let value = |key: &str| properties.resolved(&prefixed_if_given(properties, key));
+    let refuse = |why: &str| Failure::Usage(why.to_owned());
+    match value(SOURCE)?.unwrap_or_default().to_ascii_uppercase().as_str() {
+        "URL" => Ok(None),
+        source @ ("" | "USER_INFO") => match value(USER_INFO)?.filter(|login| !login.is_empty()) {
+            None if source.is_empty() => Ok(None),
+            Some(login) if login.contains(':') => Ok(Some(login)),
+            _ => Err(refuse(&format!("{USER_INFO} must be USER:PASSWORD"))),
+        },
+        "SASL_INHERIT" => {
+            let modules = jaas::parse(&value("sasl.jaas.config")?.unwrap_or_default());
+            let modules = modules.map_err(|why| refuse(&format!("sasl.jaas.config: {why}")))?;
+            let login = modules.iter().find_map(|module| {
+                Some(format!("{}:{}", module.options.get("username")?, module.options.get("password")?))
+            });
+            login.map(Some).ok_or_else(|| refuse("SASL_INHERIT needs a sasl.jaas.config with username and password"))
+        }
+        other => Err(refuse(&format!("{SOURCE}={other} is not allowed: expected URL, USER_INFO or SASL_INHERIT"))),
+    }
+}
+
+/// Takes `USER:PASSWORD@` out of a URL, and decodes it.
+fn split_login(url: &str) -> Result<(String, Option<Vec<u8>>), &'static str> {
+    const AMBIGUOUS: &str = "in a login, write / ? # and % as %2F %3F %23 and %25; the rest of the URL has no @ ? or #";
+    let parts = url.split_once("://").and_then(|(scheme, rest)| Some((scheme, rest.rsplit_once('@')?)));
+    if url.contains(['?', '#']) || parts.is_some_and(|(_, (login, _))| login.contains('/')) {
+        return Err(AMBIGUOUS);
+    }
+    let Some((scheme, (login, rest))) = parts else { return Ok((url.to_owned(), None)) };
+    let mut pieces = login.split('%');
+    let mut decoded = pieces.next().unwrap_or_default().as_bytes().to_vec();
+    for piece in pieces {
+        let (digits, text) = piece.split_at_checked(2).ok_or(AMBIGUOUS)?;
+        decoded.push(u8::from_str_radix(digits, 16).map_err(|_| AMBIGUOUS)?);
+        decoded.extend(text.bytes());
+    }
+    Ok((format!("{scheme}://{rest}"), Some(decoded)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Each server with its decoded login, or the refusal.
+    fn read(urls: &str, others: &[(&str, &str)]) -> String {
+        let shown = |Server { http, authorization }: &Server| {
+            let login = authorization.as_ref().map(|value| BASE64_STANDARD.decode(&value["Basic ".len()..]).unwrap());
+            format!("[{http} {}]", String::from_utf8(login.unwrap_or_default()).unwrap())
+        };
+        match Servers::new(&Properties::of(&[&[(URL, urls)][..], others].concat())) {
+            Ok(servers) => servers.servers.iter().map(shown).collect(),
+            Err(refusal) => refusal.to_string(),
+        }
+    }
+
+    #[test]
+    fn urls_and_logins() {
+        let jaas = ("sasl.jaas.config", "PlainLoginModule required username=\"ann\" password=\"secret\";");
+        let placeholder = [
+            ("config.providers", "env"),
+            ("config.providers.env.class", "EnvVarConfigProvider"),
+            (USER_INFO, "ann:${env:PATH}"),
+        ];
+        let resolved = format!("[http://a/ ann:{}]", std::env::var("PATH").unwrap());
+        for (urls, others, expected) in [
+            ("http://a:1, http://b/api/,", &[][..], "[http://a:1/ ][http://b/api/ ]"),
+            ("http://ann:p%2Fw@d@a,http://b", &[], "[http://a/ ann:p/w@d][http://b/ ]"),
+            ("http://a", &[(USER_INFO, "ann:secret")], "[http://a/ ann:secret]"),
+            ("http://a", &[("schema.registry.basic.auth.user.info", "a:b"), (SOURCE, "user_info")], "[http://a/ a:b]"),
+            ("http://a", &[(SOURCE, "SASL_INHERIT"), jaas], "[http://a/ ann:secret]"),
+            ("http://a", &[jaas], "[http://a/ ]"),
+            ("http://a", &placeholder, resolved.as_str()),
+        ] {
+            assert_eq!(read(urls, others), expected);
+        }
+    }
+
+    #[test]
+    fn refusals_quote_no_password() {
+        for (urls, others, expected) in [
+            (" ,", &[][..], "name the registry"),
+            ("localhost:8081", &[], "begins with https://"),
+            ("http://a:80811", &[], "port must be"),
+            ("http://ann:1/secret@a", &[], "%2F"),
+            ("http://ann:secret%@a", &[], "%25"),
+            ("http://ann:secret@a", &[(USER_INFO, "bob:secret")], "remove one"),
+            ("http://a", &[(USER_INFO, "secret")], "USER:PASSWORD"),
+            ("http://a", &[(SOURCE, "USER_INFO")], "USER:PASSWORD"),
+            ("http://a", &[(SOURCE, "my.Provider")], "expected URL, USER_INFO"),
+            ("https://a", &[("schema.registry.ssl.truststore.location", "no-such.jks")], "no-such.jks"),
+        ] {
+            let refusal = read(urls, others);
+            assert!(refusal.contains(expected) && !refusal.contains("secret"), "{urls}: {refusal}");
+        }
+    }
+
+    #[test]
+    fn the_brokers_tls_properties_are_not_mixed_with_the_registrys() {
+        let for_brokers = ("ssl.endpoint.identification.algorithm", "");
+        let keys = |values: &[_]| Vec::from_iter(tls_properties(&Properties::of(values)).unwrap().into_keys());
+        assert_eq!(keys(&[for_brokers]), [for_brokers.0]);
+        assert_eq!(keys(&[for_brokers, ("schema.registry.ssl.truststore.location", "a")]), ["ssl.truststore.location"]);
+    }
+}

@@ -1,0 +1,187 @@
+//! The actions of `raftsman schemas` that ask a registry. Each returns whether the answer is yes.
+
+use std::path::{Path, PathBuf};
+
+use clap::Args;
+use raftsman_schemas::Format;
+use raftsman_schemas::registry::wire::SchemaId;
+use raftsman_schemas::registry::{Reference, Subject};
+use serde_json::Value;
+
+use super::Parser;
+use crate::failure::Failure;
+use crate::kafka::{Properties, key_value, read_values};
+use crate::output::{complain, say};
+use crate::schema_registry::{Definition, LATEST, RegistryClient, RegistryError, URL, read_schema_file};
+
+/// The codes with which a registry refuses a schema as incompatible or invalid.
+const REFUSED_SCHEMA: [u64; 3] = [409, 40901, 42201];
+
+#[derive(Debug, Args)]
+pub struct RegistryArguments {
+    /// The registry, such as http://localhost:8081; several URLs of it with commas between.
+    #[arg(long, global = true, value_name = "URL")]
+    registry: Option<String>,
+    /// A file with properties of the registry's client: schema.registry.url, basic.auth.user.info,
+    /// schema.registry.ssl.truststore.location and others.
+    #[arg(long, global = true, value_name = "FILE")]
+    command_config: Option<PathBuf>,
+    /// A property of the registry's client, over the file; may be repeated.
+    #[arg(long, global = true, value_name = "KEY=VALUE", value_parser = key_value)]
+    command_property: Vec<(String, String)>,
+}
+
+impl RegistryArguments {
+    pub fn are_given(&self) -> bool {
+        self.registry.is_some() || self.command_config.is_some() || !self.command_property.is_empty()
+    }
+
+    pub fn client(&self) -> Result<RegistryClient, Failure> {
+        let mut properties = Properties::new(read_values(self.command_config.as_deref(), &self.command_property)?);
+        properties.set(URL, self.registry.as_ref());
+        if properties.get(URL).is_none_or(str::is_empty) {
+            return Err(Failure::Usage("name the registry, as --registry http://localhost:8081 does".to_owned()));
+        }
+        let client = RegistryClient::new(&properties)?;
+        properties.warn_of_unused("the registry's client");
+        Ok(client)
+    }
+}
+
+pub fn subject(name: &str) -> Result<Subject, &'static str> {
+    Some(Subject::new(name)).filter(|subject| !subject.as_str().is_empty()).ok_or("expected the name of a subject")
+}
+
+pub fn version(text: &str) -> Result<i32, &'static str> {
+    match text.parse() {
+        Ok(number @ 1..) => Ok(number),
+        _ if text.eq_ignore_ascii_case("latest") => Ok(LATEST),
+        _ => Err("expected a version from 1, or latest"),
+    }
+}
+
+/// Reads `[NAME=]SUBJECT[@VERSION]`.
+pub fn reference(text: &str) -> Result<Reference, &'static str> {
+    let (names, number) = text.rsplit_once('@').unwrap_or((text, "latest"));
+    let (name, target) = names.rsplit_once('=').unwrap_or((names, names));
+    subject(target)?;
+    Ok(Reference { name: name.to_owned(), subject: target.to_owned(), version: version(number)? })
+}
+
+/// A missing subject, version or id is a no.
+fn unless_missing<T>(answer: Result<T, RegistryError>) -> Result<Option<T>, Failure> {
+    match answer {
+        Err(error) if error.is_missing() => {
+            complain!("{error}");
+            Ok(None)
+        }
+        answer => Ok(Some(answer?)),
+    }
+}
+
+pub async fn list(client: &RegistryClient, subject: Option<&Subject>) -> Result<bool, Failure> {
+    match subject {
+        None => client.subjects().await?.iter().for_each(|subject| say!("{subject}")),
+        Some(subject) => {
+            let Some(versions) = unless_missing(client.versions(subject).await)? else { return Ok(false) };
+            versions.iter().for_each(|version| say!("{version}"));
+        }
+    }
+    Ok(true)
+}
+
+/// Only the schema's text goes to standard output, so that it can be saved as a file.
+pub async fn show(client: &RegistryClient, subject: &Subject, number: i32, id: Option<i32>) -> Result<bool, Failure> {
+    let found = match id {
+        Some(id) => client.schema(SchemaId::Id(id), subject).await.map(|stored| (format!("Id {id}"), stored)),
+        None => (client.version(subject, number).await)
+            .map(|(number, id, stored)| (format!("Version {number} of {subject}, id {id}"), stored)),
+    };
+    let Some((title, stored)) = unless_missing(found)? else { return Ok(false) };
+    complain!("{title}, {}", stored.definition.format.name());
+    for Reference { name, subject, version } in &stored.definition.references {
+        complain!("It refers to {name}={subject}@{version}");
+    }
+    say!("{}", stored.definition.text.trim_end());
+    Ok(true)
+}
+
+/// A subject to which files are offered, with the references that all of them get.
+pub struct Destination<'a> {
+    client: &'a RegistryClient,
+    subject: &'a Subject,
+    references: Vec<Reference>,
+    parser: Parser,
+}
+
+impl<'a> Destination<'a> {
+    pub async fn new(
+        client: &'a RegistryClient,
+        subject: &'a Subject,
+        references: &[Reference],
+        format: Option<Format>,
+    ) -> Result<Destination<'a>, Failure> {
+        let mut references = references.to_vec();
+        // Not every registry takes -1, and the latest version may change meanwhile.
+        for reference in references.iter_mut().filter(|reference| reference.version == LATEST) {
+            reference.version = client.target(subject, reference).await?.0;
+        }
+        let parser = Parser { format, references: client.imports(subject, &references).await? };
+        Ok(Destination { client, subject, references, parser })
+    }
+
+    /// `None` if the file is no valid schema, which is printed.
+    fn read(&self, path: &Path) -> Result<Option<Definition>, Failure> {
+        let text = read_schema_file(path)?;
+        let schema = self.parser.parse_text(path, &text)?.inspect_err(|why| say!("{why}")).ok();
+        let references = self.references.clone();
+        Ok(schema.map(|schema| Definition { format: schema.format(), text, references, metadata: Value::Null }))
+    }
+
+    pub async fn register(&self, path: &Path, normalize: bool) -> Result<bool, Failure> {
+        let Some(schema) = self.read(path)? else { return Ok(false) };
+        let Some(id) = unless_refused(path, self.client.register(self.subject, &schema, normalize).await)? else {
+            return Ok(false);
+        };
+        say!("{} is registered under {} with id {id}.", path.display(), self.subject);
+        Ok(true)
+    }
+
+    pub async fn check(&self, files: &[PathBuf]) -> Result<bool, Failure> {
+        let mut are_compatible = true;
+        for path in files {
+            are_compatible &= self.check_file(path).await?;
+        }
+        Ok(are_compatible)
+    }
+
+    async fn check_file(&self, path: &Path) -> Result<bool, Failure> {
+        let (Destination { client, subject, .. }, shown) = (self, path.display());
+        let Some(schema) = self.read(path)? else { return Ok(false) };
+        let Some(objections) = unless_refused(path, client.objections(subject, &schema).await)? else {
+            return Ok(false);
+        };
+        if let Some(objections) = objections {
+            say!("{shown} is not compatible with {subject}{}", if objections.is_empty() { "." } else { ":" });
+            objections.iter().for_each(|objection| say!("  {objection}"));
+            return Ok(false);
+        }
+        // Every schema passes for a misspelt subject, so the message must tell the two cases apart.
+        match client.versions(subject).await {
+            Err(error) if error.is_missing() => say!("{shown} is valid, and {subject} has no versions yet."),
+            versions => versions.map(|_| say!("{shown} is compatible with {subject}."))?,
+        }
+        Ok(true)
+    }
+}
+
+/// An incompatible or invalid schema is a no.
+fn unless_refused<T>(path: &Path, answer: Result<T, RegistryError>) -> Result<Option<T>, Failure> {
+    match answer {
+        Err(error) if error.code().is_some_and(|code| REFUSED_SCHEMA.contains(&code)) => {
+            say!("{} is refused: {error}", path.display());
+            Ok(None)
+        }
+        answer => Ok(Some(answer?)),
+    }
+}

@@ -1,0 +1,211 @@
+// The list of subjects, and one subject with its versions.
+
+import { diff } from './diff.js';
+import { copy, h } from './dom.js';
+import { number, plural } from './format.js';
+import { coloured, indented, isJson } from './payload.js';
+import { empty, link, loading, searchField, sentence, stale, trouble } from './pieces.js';
+import { ask } from './server.js';
+
+/**
+ * @typedef {{ subject: string, version: number, id: number, format: string | null, isDeleted: boolean }} Summary
+ * @typedef {{ name: string, subject: string, version: number }} Reference
+ * @typedef {Summary & { guid: string, text: string, references: Reference[] }} Details
+ * @typedef {{ reader: number, writer: number, problems?: [string, string][], unknown?: string }} Reading
+ * @typedef {object} Subject
+ * @property {{ version: number, isDeleted: boolean }[]} versions
+ * @property {number} versionCount
+ * @property {Details} shown
+ * @property {Details | null} other
+ * @property {Reading[] | null} readings
+ * @typedef {object} Page
+ * @property {Record<string, string>} parameters
+ * @property {AbortSignal} signal
+ * @property {Error | null} failure
+ * @property {(text: string) => void} title
+ * @property {() => void} redraw
+ * @property {(parameters: object, isStep?: boolean) => void} go
+ * @property {(ms: number, load: () => Promise<void>) => void} every
+ * @property {() => void} [onParameters]
+ */
+
+/** @type {Record<string, string>} */
+const FORMATS = { AVRO: 'Avro', PROTOBUF: 'Protobuf', JSON: 'JSON Schema' };
+// Unchanged lines that are shown before and after a change.
+const CONTEXT = 8;
+
+/** @param {Summary} summary */
+export const formatOf = ({ format }) => FORMATS[format ?? ''] ?? 'unknown format';
+
+/** @param {{ subject: string, version: number }} target */
+export const versionLink = ({ subject, version }) => `${link('schemas', subject)}?version=${version}`;
+
+/**
+ * Loads now, every few seconds, and whenever the page's parameters change. Returns the function
+ * that changes them. An answer to earlier parameters is dropped.
+ * @param {Page} page
+ * @param {string} route
+ * @param {object} fixed Parameters besides the page's.
+ * @param {(answer: any, error: Error | null) => void} take
+ * @returns {(changes: object, isStep?: boolean) => void}
+ */
+function follow(page, route, fixed, take) {
+  const load = async () => {
+    const asked = page.parameters;
+    const [answer, error] = await ask(route, { ...asked, ...fixed }, { signal: page.signal })
+      .then(answer => [answer, null], error => [null, error]);
+    if (asked === page.parameters && !page.signal.aborted) take(answer, error);
+    page.redraw();
+  };
+  page.every(10000, load);
+  page.onParameters = load;
+  return (changes, isStep) => {
+    page.go({ ...page.parameters, ...changes }, isStep);
+    load();
+  };
+}
+
+/** @param {Page} page */
+export function schemas(page) {
+  page.title('Schemas');
+  /** @type {{ subjects: Summary[], found: number } | null} */
+  let list = null;
+  /** @type {Error | null} */
+  let failure = null;
+  const choose = follow(page, 'schemas', {}, (answer, error) => { [list, failure] = [answer ?? list, error]; });
+  return () => {
+    if (!list) return failure ? trouble(failure) : loading();
+    const { find = '' } = page.parameters;
+    const { subjects, found } = list;
+    return [
+      h('header.headline.row', {}, h('h1', {}, 'Schemas'), h('p', {}, plural(found, 'subject'))),
+      h('div.toolbar', {}, searchField('Filter by name', find, (/** @type {string} */ find) => choose({ find }))),
+      stale({ failure }),
+      found > 0 ? subjectTable(subjects) : noSubjects(find),
+      found > subjects.length && h('p.soft', {}, `The first ${number(subjects.length)} are listed: filter by name.`),
+    ];
+  };
+}
+
+/** @param {string} find */
+const noSubjects = find => find
+  ? empty('No subject has such a name', 'A part of the name is enough, in upper or lower case.')
+  : empty('There are no schemas that you may read', 'Clients register them at ',
+    h('code', {}, 'schema.registry.listener'), '.');
+
+/** @param {{ isDeleted: boolean }} version */
+const deletedTag = ({ isDeleted }) => isDeleted && h('span.tag.plain', {}, 'deleted');
+
+/** @param {Summary[]} subjects */
+function subjectTable(subjects) {
+  const rows = subjects.map(row => h('tr', { 'data-key': row.subject, 'data-row': true },
+    h('th', { scope: 'row' }, h('a.mono.whole', { href: link('schemas', row.subject) }, row.subject), deletedTag(row)),
+    h('td', {}, formatOf(row)),
+    h('td.num', { 'data-label': 'version' }, row.version),
+    h('td.num', { 'data-label': 'id' }, row.id)));
+  const heads = [['th.grow', 'Subject'], ['th', 'Format'], ['th.num', 'Latest version'], ['th.num', 'Id']];
+  return h('table', {}, h('thead', {}, h('tr', {}, heads.map(([cell, title]) => h(cell, { scope: 'col' }, title)))),
+    h('tbody', {}, rows));
+}
+
+/**
+ * @param {Page} page
+ * @param {string} name
+ */
+export function subject(page, name) {
+  page.title(name);
+  /** @type {Subject | null} */
+  let state = null;
+  /** @type {Error | null} */
+  let failure = null;
+  /** @type {import('./diff.js').Run[]} */
+  let runs = [];
+  const choose = follow(page, 'schema', { subject: name }, (answer, error) => {
+    [state, failure] = [answer, error];
+    if (state?.other) runs = diff(linesOf(state.other), linesOf(state.shown));
+  });
+  return () => {
+    if (!state) return failure ? trouble(failure) : loading();
+    const { shown, other, readings, versionCount } = state;
+    return [
+      h('header.headline', {},
+        h('p.crumb', {}, h('a', { href: '#/schemas' }, 'Schemas')),
+        h('h1.mono', {}, name),
+        h('p', {}, `${formatOf(shown)} · ${plural(versionCount, 'version')}`)),
+      toolbar(state, choose),
+      facts(shown),
+      other ? h('section.schema', {},
+        h('h2', {}, `From version ${other.version} to ${shown.version}`), readings?.map(verdict), changes(runs))
+        : h('section.schema', {},
+          h('pre.payload.json', { tabindex: 0 }, isJsonText(shown) ? coloured(shown.text) : shown.text)),
+    ];
+  };
+}
+
+/**
+ * @param {Subject} state
+ * @param {(changes: object, isStep?: boolean) => void} choose
+ */
+function toolbar({ versions, shown, other }, choose) {
+  /** @type {(name: string, label: string, chosen: Details | null, first?: Element) => Element} */
+  const select = (name, label, chosen, first) => {
+    // Of very many versions only the newest are listed.
+    const all = !chosen || versions.some(it => it.version === chosen.version) ? versions : [...versions, chosen];
+    const options = all.map(({ version, isDeleted }) =>
+      h('option', { value: version }, `${label} ${version}${isDeleted ? ', deleted' : ''}`));
+    /** @param {{ target: HTMLSelectElement }} event */
+    const onchange = event => choose({ [name]: event.target.value }, true);
+    return h('select', { 'aria-label': label, 'data-key': name, value: chosen?.version, onchange }, first, options);
+  };
+  return h('div.toolbar', {},
+    select('version', 'Version', shown),
+    versions.length > 1 && select('compare', 'Compare with', other, h('option', { value: '' }, 'Compare with…')),
+    h('button.quiet', { type: 'button', onclick: () => copy(shown.text, 'Schema copied') }, 'Copy'));
+}
+
+/** @param {Details} shown */
+function facts(shown) {
+  const references = shown.references.map(target => h('div', {}, h('span.mono', {}, target.name), ': ',
+    h('a', { href: versionLink(target) }, `${target.subject}, version ${target.version}`)));
+  return h('dl.small', {},
+    h('dt', {}, 'Id'), h('dd', {}, shown.id, deletedTag(shown)),
+    h('dt', {}, 'GUID'), h('dd.mono', {}, shown.guid),
+    references.length > 0 && [h('dt', {}, 'Refers to'), h('dd', {}, references)]);
+}
+
+/** @param {Details} version */
+const isJsonText = ({ format, text }) => format !== 'PROTOBUF' && isJson(text);
+
+/**
+ * Two versions can differ in their references alone.
+ * @param {Details} version
+ * @returns {string[]}
+ */
+const linesOf = version => [
+  ...version.references.map(({ name, subject, version }) => `Refers to ${name}: ${subject}, version ${version}`),
+  ...(isJsonText(version) ? indented(version.text) : version.text.trimEnd()).split(/\r?\n/),
+];
+
+/** @param {Reading} reading */
+function verdict({ reader, writer, problems = [], unknown }) {
+  const data = `data of version ${writer}`;
+  if (unknown) return h('p.stale', {}, `Whether version ${reader} reads ${data} is not known. ${sentence(unknown)}`);
+  if (!problems.length) return h('p.state.good', {}, `Version ${reader} reads ${data}`);
+  return [
+    h('p.state.warn', {}, `Version ${reader} cannot read all ${data}`),
+    h('ul', {}, problems.map(([path, why]) => h('li', {}, path && [h('span.mono', {}, path), ': '], why))),
+  ];
+}
+
+/** @param {import('./diff.js').Run[]} runs */
+function changes(runs) {
+  if (runs.every(run => run.kind === 'same')) return h('p.soft', {}, 'The texts are the same.');
+  /** @type {(sign: string, lines: string[]) => string} */
+  const marked = (sign, lines) => lines.map(line => `${sign} ${line}\n`).join('');
+  return h('pre.payload.json', { tabindex: 0 }, runs.map(({ kind, lines }) => {
+    if (kind !== 'same') return kind === 'added' ? h('ins', {}, marked('+', lines)) : h('del', {}, marked('-', lines));
+    if (lines.length <= 3 * CONTEXT) return marked(' ', lines);
+    const skipped = h('span.none', {}, `  ${number(lines.length - 2 * CONTEXT)} unchanged lines\n`);
+    return [marked(' ', lines.slice(0, CONTEXT)), skipped, marked(' ', lines.slice(-CONTEXT))];
+  }));
+}

@@ -1,0 +1,77 @@
+//! One record, by its offset.
+
+use std::time::Duration;
+
+use axum::extract::State;
+use axum::http::StatusCode;
+use axum::http::header::{CACHE_CONTROL, CONTENT_TYPE};
+use axum::response::{IntoResponse, Response};
+use bytes::Bytes;
+use raftsman_client::{ConsumerRecord, ReadRequest};
+use raftsman_schemas::registry::wire::Part;
+use raftsman_types::ErrorCode;
+
+use super::read::{self, Status};
+use super::{Turns, partitions, view};
+use crate::console::Shared;
+use crate::console::answer::{Answer, Failure, Json};
+use crate::console::query::Query;
+use crate::console::schemas::{Decoder, Reading, Schemas};
+use crate::console::visitor::Visitor;
+use crate::unread;
+
+pub(crate) async fn record(State(console): State<Shared>, visitor: Visitor, query: Query) -> Answer {
+    let (record, status) = find(&console, &visitor, &query).await?;
+    let decoder = Decoder::new(Schemas::of(&console, &visitor));
+    decoder.prepare(&record).await;
+    Ok(Json(view::whole(&record, status, &decoder)))
+}
+
+/// All bytes of a `part`: `key`, `value`, or a header by its position. With `decoded`, all of the
+/// JSON that a schema makes of a key or value.
+pub(crate) async fn part(State(console): State<Shared>, visitor: Visitor, query: Query) -> Result<Response, Failure> {
+    let name = query.need("part")?;
+    let (record, _) = find(&console, &visitor, &query).await?;
+    let (bytes, part) = match name {
+        "key" => (record.key.clone(), Some(Part::Key)),
+        "value" => (record.value.clone(), Some(Part::Value)),
+        _ => (name.parse().ok().and_then(|index: usize| record.headers.get(index)?.1.clone()), None),
+    };
+    let mut bytes = bytes.ok_or_else(|| Failure::not_found(format!("the record has no part {name:?}")))?;
+    if query.get("decoded").is_some() {
+        let decoder = Decoder::new(Schemas::of(&console, &visitor));
+        decoder.prepare(&record).await;
+        let refusal = |why| Failure::new(StatusCode::UNPROCESSABLE_ENTITY, format!("it is not decoded: {why}"));
+        bytes = match part.map_or(Reading::Plain, |part| decoder.read(&record, part)) {
+            Reading::Decoded(_, json) => Bytes::from(json),
+            Reading::Undecoded(why) => return Err(refusal(why)),
+            Reading::Plain => return Err(refusal("it names no schema".to_owned())),
+        };
+    }
+    let bytes = unread::admit(bytes).ok_or_else(|| Failure::new(StatusCode::SERVICE_UNAVAILABLE, unread::NO_ROOM))?;
+    Ok(([(CONTENT_TYPE, "application/octet-stream"), (CACHE_CONTROL, "no-store")], bytes).into_response())
+}
+
+async fn find(console: &Shared, visitor: &Visitor, query: &Query) -> Result<(ConsumerRecord, Status), Failure> {
+    let missing = |name: &str| Failure::bad_request(format!("the parameter {name} is missing"));
+    let partition = query.number("partition")?.ok_or_else(|| missing("partition"))?;
+    let offset: i64 = query.number("offset")?.ok_or_else(|| missing("offset"))?;
+    let at = partitions(console, query.need("topic")?, Some(partition))?.remove(0);
+    let _turn = Turns::take(&console.turns.searches).await?;
+    // Of the batches, only the one with the record is read. Most records are committed.
+    for read_committed in [true, false] {
+        let request = ReadRequest { from: offset.max(0), max_bytes: 1, max_wait: Duration::ZERO, read_committed };
+        let records = match read::piece(&visitor.client, &at, request).await {
+            Ok(piece) => piece.records,
+            Err(error) if error.code() == Some(ErrorCode::OffsetOutOfRange) => break,
+            Err(error) => return Err(error.into()),
+        };
+        if let Some(found) = records.into_iter().find(|(record, _)| record.offset == offset) {
+            return Ok(found);
+        }
+    }
+    Err(Failure::not_found(format!(
+        "there is no record at offset {offset} of {at}: it was deleted or compacted, or it is the marker of a \
+         transaction"
+    )))
+}

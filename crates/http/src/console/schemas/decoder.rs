@@ -1,0 +1,196 @@
+//! Turns keys and values into JSON by the schemas that they name.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use raftsman_client::ConsumerRecord;
+use raftsman_schemas::Schema;
+use raftsman_schemas::registry::wire::{Framed, Part, SchemaId, Strategy, Unframed};
+use raftsman_schemas::registry::{Registry, Version};
+use tokio::sync::OnceCell;
+use tokio::time::timeout;
+
+use super::Schemas;
+
+/// Ids whose lookup is remembered. Binary data can seem to name any number of them.
+const REMEMBERED: usize = 256;
+/// How long records wait for their schemas before they are shown as bytes.
+const PATIENCE: Duration = Duration::from_secs(3);
+
+/// What a schema makes of a key or value.
+pub(in crate::console) enum Reading {
+    /// It names no schema.
+    Plain,
+    Decoded(Arc<Usable>, String),
+    /// It names a schema, or begins like data that does. This is why it was not decoded.
+    Undecoded(String),
+}
+
+pub(in crate::console) struct Usable {
+    pub version: Version,
+    schema: Arc<Schema>,
+}
+
+/// `None`: there is no such schema, or the caller may not know of it.
+type Lookup = Option<Result<Arc<Usable>, String>>;
+
+/// Decodes records of one topic for one caller, and asks the leader of `_schemas` at most once.
+/// So it is only good for records that were written before it was made.
+pub(in crate::console) struct Decoder<'a> {
+    schemas: Schemas<'a>,
+    current: Option<Arc<Registry>>,
+    fresh: OnceCell<Result<Arc<Registry>, String>>,
+    /// By whether it is for a key, and by id.
+    lookups: Mutex<BTreeMap<(bool, SchemaId), Lookup>>,
+}
+
+impl<'a> Decoder<'a> {
+    pub fn new(schemas: Schemas<'a>) -> Decoder<'a> {
+        Decoder { schemas, current: schemas.source.current(), fresh: OnceCell::new(), lookups: Mutex::default() }
+    }
+
+    /// Catches up with the leader if the record names an unknown schema. It comes before
+    /// [`read`](Self::read).
+    pub async fn prepare(&self, record: &ConsumerRecord) {
+        let is_unknown =
+            |part| matches!(framed(record, part), Ok(Some(it)) if self.look_up(record, part, it.id).is_none());
+        if !self.fresh.initialized() && (is_unknown(Part::Key) || is_unknown(Part::Value)) {
+            let catch_up = || async {
+                let fresh = timeout(PATIENCE, self.schemas.source.fresh()).await;
+                self.lookups.lock().clear();
+                fresh.unwrap_or_else(|_| Err("the leader of _schemas has not answered in time".to_owned()))
+            };
+            self.fresh.get_or_init(catch_up).await;
+        }
+    }
+
+    /// Why schemas may be missing.
+    pub fn failure(&self) -> Option<&str> {
+        self.fresh.get()?.as_ref().err().map(String::as_str)
+    }
+
+    pub fn read(&self, record: &ConsumerRecord, part: Part) -> Reading {
+        let framed = match framed(record, part) {
+            Ok(Some(framed)) => framed,
+            Ok(None) => return Reading::Plain,
+            Err(why) => return Reading::Undecoded(why.to_string()),
+        };
+        let id = framed.id;
+        let why = match self.look_up(record, part, id) {
+            Some(Ok(usable)) => match usable.schema.decode(&framed.payload()) {
+                Ok(json) => return Reading::Decoded(usable, json),
+                Err(why) => format!("it does not fit the schema with the id {id}: {why}"),
+            },
+            Some(Err(why)) => why,
+            None => {
+                let sign = if header(record, part).is_some() { "a header names" } else { "its first bytes could be" };
+                let lack = self.failure().unwrap_or("there is no such schema that you may read");
+                format!("{sign} the id {id}, but {lack}")
+            }
+        };
+        Reading::Undecoded(why)
+    }
+
+    fn look_up(&self, record: &ConsumerRecord, part: Part, id: SchemaId) -> Lookup {
+        let registry = self.fresh.get().and_then(|fresh| fresh.as_ref().ok()).or(self.current.as_ref())?;
+        let find = || {
+            let near = Strategy::TopicName.subject(&record.topic, part, || None)?;
+            let version = registry.find(id, &near, |subject| self.schemas.may_read(subject))?;
+            let usable = |schema| Arc::new(Usable { version: version.clone(), schema });
+            Some(self.schemas.parse(registry, version).map(usable))
+        };
+        let mut lookups = self.lookups.lock();
+        if lookups.len() > REMEMBERED {
+            lookups.clear();
+        }
+        lookups.entry((part == Part::Key, id)).or_insert_with(find).clone()
+    }
+}
+
+fn header(record: &ConsumerRecord, part: Part) -> Option<&[u8]> {
+    record.headers.iter().rfind(|(name, _)| name == part.header())?.1.as_deref()
+}
+
+/// Ids begin at 1. Many binary numbers begin with five zeros, and name no schema.
+fn framed(record: &ConsumerRecord, part: Part) -> Result<Option<Framed<'_>>, Unframed> {
+    let data = if part == Part::Key { &record.key } else { &record.value };
+    match data.as_deref().map(|data| Framed::find(data, header(record, part))) {
+        None | Some(Err(Unframed::NoPrefix) | Ok(Framed { id: SchemaId::Id(..=0), .. })) => Ok(None),
+        Some(framed) => framed.map(Some),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::atomic::Ordering;
+
+    use raftsman_schemas::registry::wire::frame;
+
+    use super::super::sample::{Sample, record, registry};
+    use super::*;
+
+    async fn read(decoder: &Decoder<'_>, value: &[u8], header: Option<&[u8]>) -> String {
+        let mut record = record(None, value);
+        record.headers.extend(header.map(|header| (Part::Value.header().to_owned(), Some(header.to_vec().into()))));
+        decoder.prepare(&record).await;
+        match decoder.read(&record, Part::Value) {
+            Reading::Plain => "plain".to_owned(),
+            Reading::Decoded(usable, json) => format!("{}: {json}", usable.version.subject),
+            Reading::Undecoded(why) => why,
+        }
+    }
+
+    #[tokio::test]
+    async fn each_format_is_decoded_by_an_id_or_a_guid() {
+        let sample = Sample::default();
+        for (id, payload, expected) in [
+            (1, "\x0aKöln".as_bytes(), r#"t-value: {"city":"Köln"}"#),
+            (4, b"\x02\x02\x08\x07", r#"proto: {"n":7}"#),
+            (5, br#"{"city": "K\u00f6ln"}"#, r#"json: {"city":"Köln"}"#),
+        ] {
+            assert_eq!(read(&sample.decoder(), &frame(id.into(), payload), None).await, expected);
+            assert_eq!(read(&sample.decoder(), payload, Some(&[&[1][..], &[id; 16]].concat())).await, expected);
+        }
+    }
+
+    #[tokio::test]
+    async fn binary_data_with_a_zero_in_front_is_not_taken_for_a_schema() {
+        let sample = Sample::default();
+        for value in [&[0; 16][..], &42i64.to_be_bytes(), &7i32.to_be_bytes(), b"\0\xff\0\0\0\0", b"\0", b""] {
+            assert_eq!(read(&sample.decoder(), value, None).await, "plain", "{value:?}");
+        }
+        assert_eq!(sample.questions.load(Ordering::Relaxed), 0);
+        let time = read(&sample.decoder(), &1_700_000_000_000i64.to_be_bytes(), None).await;
+        assert_eq!(time, "its first bytes could be the id 101327, but there is no such schema that you may read");
+    }
+
+    #[tokio::test]
+    async fn what_is_not_decoded_has_a_reason_that_names_no_hidden_schema() {
+        let sample = Sample::default();
+        let reason = async |id, payload| read(&sample.decoder(), &frame(id, payload), None).await;
+        assert!(reason(1, b"\x0aK").await.starts_with("it does not fit the schema with the id 1: "));
+        assert_eq!(reason(6, b"\x02").await, reason(9, b"\x02").await.replace('9', "6"));
+        let referring = reason(7, b"\x02\x02\0").await;
+        assert!(referring.contains("may not read") && !referring.contains("hidden"), "{referring}");
+        assert!(read(&sample.decoder(), b"x", Some(b"\x01short")).await.contains("header"));
+    }
+
+    #[tokio::test]
+    async fn the_leader_is_asked_once_and_only_for_an_unknown_id() {
+        for (fresh, second) in [(Ok(registry(2)), r#""count":1"#), (Err("no leader".to_owned()), "but no leader")] {
+            let sample = Sample { current: Some(registry(1)), fresh, ..Sample::default() };
+            let decoder = sample.decoder();
+            assert!(read(&decoder, &frame(1, b"\0"), None).await.starts_with("t-value"));
+            assert_eq!(sample.questions.load(Ordering::Relaxed), 0);
+            assert!(read(&decoder, &frame(2, b"\0\x02"), None).await.contains(second));
+            for id in 3..2_000 {
+                assert!(read(&decoder, &frame(id, b""), None).await.contains("could be the id"));
+            }
+            assert!(read(&decoder, &frame(1, b"\0"), None).await.starts_with("t-value"));
+            assert_eq!(sample.questions.load(Ordering::Relaxed), 1);
+            assert!(decoder.lookups.lock().len() <= REMEMBERED + 1);
+        }
+    }
+}

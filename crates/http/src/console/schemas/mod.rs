@@ -1,0 +1,250 @@
+//! Subjects and their versions, as far as the visitor may read them. `decoder` reads records with
+//! them.
+
+mod decoder;
+#[cfg(test)]
+pub(crate) mod sample;
+
+use std::sync::Arc;
+
+use axum::extract::State;
+use axum::http::StatusCode;
+use futures::future::BoxFuture;
+use raftsman_broker::schemas::SchemaService;
+use raftsman_schemas::registry::{Registry, Subject, Version, wire};
+use raftsman_schemas::{Format, Schema};
+use raftsman_types::Caller;
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+use super::Shared;
+use super::answer::{Answer, Failure, Json};
+use super::query::Query;
+use super::visitor::Visitor;
+pub(super) use decoder::{Decoder, Reading};
+
+/// Subjects in one answer, and versions of one subject.
+const LISTED: usize = 2_000;
+/// Reasons in one answer why a version cannot read another's data.
+const PROBLEMS: usize = 100;
+
+/// Where schemas come from: this broker's [`SchemaService`], or a test.
+pub(super) trait Source: Send + Sync {
+    fn current(&self) -> Option<Arc<Registry>>;
+    fn fresh(&self) -> BoxFuture<'_, Result<Arc<Registry>, String>>;
+    fn may_read(&self, caller: &Caller, subject: &Subject) -> bool;
+}
+
+impl Source for SchemaService {
+    fn current(&self) -> Option<Arc<Registry>> {
+        SchemaService::current(self)
+    }
+
+    fn fresh(&self) -> BoxFuture<'_, Result<Arc<Registry>, String>> {
+        Box::pin(async { SchemaService::fresh(self).await.map_err(|why| format!("the schemas cannot be read: {why}")) })
+    }
+
+    fn may_read(&self, caller: &Caller, subject: &Subject) -> bool {
+        SchemaService::may_read(self, caller, subject)
+    }
+}
+
+/// The schemas that one caller may read.
+#[derive(Clone, Copy)]
+pub(super) struct Schemas<'a> {
+    pub source: &'a dyn Source,
+    pub caller: &'a Caller,
+}
+
+/// A key or value in JSON, to be written with the latest schema of a subject.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct WithSchema {
+    subject: String,
+    /// Protobuf's message. Without one, the first of the schema.
+    message: Option<String>,
+    text: String,
+}
+
+impl<'a> Schemas<'a> {
+    pub fn of(console: &'a Shared, visitor: &'a Visitor) -> Schemas<'a> {
+        Schemas { source: &*console.schemas, caller: &visitor.caller }
+    }
+
+    fn may_read(self, subject: &Subject) -> bool {
+        self.source.may_read(self.caller, subject)
+    }
+
+    async fn fresh(self) -> Result<Arc<Registry>, Failure> {
+        self.source.fresh().await.map_err(|why| Failure::new(StatusCode::SERVICE_UNAVAILABLE, why))
+    }
+
+    /// The right comes first, so that a refused user does not learn whether the subject exists.
+    async fn fresh_for(self, subject: &Subject) -> Result<Arc<Registry>, Failure> {
+        if !self.may_read(subject) {
+            let message = format!("{} may not read the subject {:?}", self.caller.principal, subject.as_str());
+            return Err(Failure::new(StatusCode::FORBIDDEN, message));
+        }
+        self.fresh().await
+    }
+
+    fn parse(self, registry: &Registry, version: &Version) -> Result<Arc<Schema>, String> {
+        (registry.parse_visible(version, |subject| self.may_read(subject)))
+            .map_err(|why| format!("version {} of {} cannot be used: {why}", version.number, version.subject))
+    }
+
+    /// Returns the payload behind the schema's id, as serializers write it.
+    pub async fn encode(self, wanted: &WithSchema) -> Result<Vec<u8>, Failure> {
+        let subject = Subject::new(&wanted.subject);
+        let registry = self.fresh_for(&subject).await?;
+        let version = registry.latest(&subject).ok_or_else(|| no_subject(&subject))?;
+        if version.content.has_rules() {
+            let why = "has rules, such as checks or the encryption of fields, which the console cannot run";
+            return Err(Failure::bad_request(format!("{subject} {why}")));
+        }
+        let payload = match (&*self.parse(&registry, version).map_err(Failure::bad_request)?, &wanted.message) {
+            (schema, None) => schema.encode(&wanted.text),
+            (Schema::Protobuf(schema), Some(message)) => schema.encode_message(message, &wanted.text),
+            (_, Some(_)) => return Err(Failure::bad_request(format!("{subject} is not Protobuf: name no message"))),
+        };
+        let misfit = |why| format!("the JSON does not fit version {} of {subject}: {why}", version.number);
+        Ok(wire::frame(version.id, &payload.map_err(misfit).map_err(Failure::bad_request)?))
+    }
+
+    async fn list(self, find: &str) -> Answer {
+        let (registry, find) = (self.fresh().await?, find.trim().to_lowercase());
+        let fits = |subject: &&Subject| subject.as_str().to_lowercase().contains(&find) && self.may_read(subject);
+        let mut found = registry.subjects_from(&Subject::default()).filter(fits);
+        let newest = found.by_ref().take(LISTED).filter_map(|subject| newest(&registry, subject));
+        let shown: Vec<Value> = newest.map(summary).collect();
+        Ok(Json(json!({ "found": shown.len() + found.count(), "subjects": shown })))
+    }
+
+    async fn show(self, query: &Query) -> Answer {
+        let subject = Subject::new(query.need("subject")?);
+        let registry = self.fresh_for(&subject).await?;
+        let newest = newest(&registry, &subject).ok_or_else(|| no_subject(&subject))?;
+        let missing = |number| Failure::not_found(format!("the subject {subject} has no version {number}"));
+        let version = |number| registry.version(&subject, number).ok_or_else(|| missing(number));
+        let shown = query.number("version")?.map_or(Ok(newest), version)?;
+        let other = query.number("compare")?.map(version).transpose()?;
+        let readings = other.map(|it| [self.reading(&registry, shown, it), self.reading(&registry, it, shown)]);
+        let versions = registry.versions(&subject).rev().take(LISTED);
+        Ok(Json(json!({
+            "versions": versions.map(|it| json!({ "version": it.number, "isDeleted": it.deleted })).collect::<Value>(),
+            "versionCount": registry.versions(&subject).count(),
+            "shown": self.details(shown),
+            "other": other.map(|other| self.details(other)),
+            "readings": readings,
+        })))
+    }
+
+    /// References to subjects that the caller may not read are left out.
+    fn details(self, version: &Version) -> Value {
+        let references = version.content.references().iter().filter_map(|reference| {
+            let subject = Some(version.subject.resolve(&reference.subject)).filter(|it| self.may_read(it))?;
+            Some(json!({ "name": reference.name, "subject": subject.as_str(), "version": reference.version }))
+        });
+        let mut details = summary(version);
+        details["guid"] = version.content.guid().to_string().into();
+        details["text"] = version.content.text().into();
+        details["references"] = references.collect();
+        details
+    }
+
+    /// Whether one version can read the data of another.
+    fn reading(self, registry: &Registry, reader: &Version, writer: &Version) -> Value {
+        let mut reading = json!({ "reader": reader.number, "writer": writer.number });
+        match (self.parse(registry, reader), self.parse(registry, writer)) {
+            (Ok(reader), Ok(writer)) => {
+                let problems = reader.problems_reading(&writer).into_iter().take(PROBLEMS);
+                reading["problems"] = problems.map(|it| json!([it.path, it.explanation])).collect();
+            }
+            (Err(why), _) | (_, Err(why)) => reading["unknown"] = why.into(),
+        }
+        reading
+    }
+}
+
+/// The latest version, or the last one of a subject that is soft-deleted.
+fn newest<'a>(registry: &'a Registry, subject: &Subject) -> Option<&'a Version> {
+    registry.latest(subject).or_else(|| registry.versions(subject).next_back())
+}
+
+fn no_subject(subject: &Subject) -> Failure {
+    Failure::not_found(format!("there is no subject {:?}", subject.as_str()))
+}
+
+pub(super) fn summary(version: &Version) -> Value {
+    json!({
+        "subject": version.subject.as_str(),
+        "version": version.number,
+        "id": version.id,
+        "format": version.content.format().map(Format::name),
+        "isDeleted": version.deleted,
+    })
+}
+
+/// The subjects whose names contain `find`, each with its newest version.
+pub(crate) async fn subjects(State(console): State<Shared>, visitor: Visitor, query: Query) -> Answer {
+    Schemas::of(&console, &visitor).list(query.get("find").unwrap_or_default()).await
+}
+
+/// A subject with one `version`, and with another one to `compare` it with.
+pub(crate) async fn subject(State(console): State<Shared>, visitor: Visitor, query: Query) -> Answer {
+    Schemas::of(&console, &visitor).show(&query).await
+}
+
+#[cfg(test)]
+mod tests {
+    use super::sample::Sample;
+    use super::*;
+
+    #[tokio::test]
+    async fn subjects_that_the_caller_may_not_read_are_named_nowhere() {
+        let sample = Sample::default();
+        let show = async |query: &str| {
+            let answer = sample.schemas().show(&Query::of(&format!("/?{query}").parse().unwrap())).await;
+            answer.map_or_else(|failure| format!("{failure:?}"), |answer| answer.0.to_string())
+        };
+        let listed = sample.schemas().list("").await.unwrap().0;
+        assert!(listed["found"] == 5 && !listed.to_string().contains("hidden"), "{listed}");
+        assert_eq!(sample.schemas().list(" T-K").await.unwrap().0["subjects"][0]["subject"], "t-key");
+        assert_eq!(show("subject=hidden").await, show("subject=hidden-2").await.replace("-2", ""));
+        let referring = show("subject=referring&compare=1").await;
+        assert!(referring.contains("may not read") && !referring.contains("hidden"), "{referring}");
+        assert!(show("subject=t-value&version=9").await.contains("has no version 9"));
+    }
+
+    #[tokio::test]
+    async fn two_versions_are_compared_in_both_directions() {
+        let query = Query::of(&"/?subject=t-value&compare=1".parse().unwrap());
+        let answer = Sample::default().schemas().show(&query).await.unwrap().0;
+        assert_eq!([&answer["shown"]["version"], &answer["other"]["version"]], [2, 1]);
+        assert_eq!(answer["readings"][0]["problems"][0][0], "Order.count", "{answer}");
+        assert_eq!(answer["readings"][1], json!({ "reader": 1, "writer": 2, "problems": [] }));
+    }
+
+    #[tokio::test]
+    async fn json_is_encoded_with_the_latest_version_or_refused_with_the_reason() {
+        let sample = Sample::default();
+        let encode = async |subject: &str, message: Option<&str>, text: &str| {
+            let wanted = WithSchema { subject: subject.into(), message: message.map(Into::into), text: text.into() };
+            sample.schemas().encode(&wanted).await.map_err(|failure| format!("{failure:?}"))
+        };
+        assert_eq!(encode("t-value", None, r#"{"city":"a","count":1}"#).await.unwrap(), b"\0\0\0\0\x02\x02a\x02");
+        assert_eq!(encode("proto", Some("Second"), r#"{"n":1}"#).await.unwrap(), b"\0\0\0\0\x04\x02\x02\x08\x01");
+        assert_eq!(encode("json", None, "{ }").await.unwrap(), b"\0\0\0\0\x05{}");
+        for (subject, message, text, reason) in [
+            ("t-value", None, r#"{"city":"a"}"#, "count"),
+            ("t-value", Some("Order"), "{}", "not Protobuf"),
+            ("json", None, "[]", "does not fit version 1 of json"),
+            ("hidden", None, "{}", "may not read"),
+            ("referring", None, "{}", "may not read"),
+            ("missing", None, "{}", "no subject"),
+        ] {
+            let refusal = encode(subject, message, text).await.unwrap_err();
+            assert!(refusal.contains(reason), "{refusal}");
+        }
+    }
+}

@@ -1,0 +1,127 @@
+//! Basic logins. Clients send their password with every request, and checking one is slow.
+
+use std::collections::HashMap;
+use std::net::IpAddr;
+use std::sync::Arc;
+
+use axum::http::HeaderMap;
+use axum::http::header::AUTHORIZATION;
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use parking_lot::Mutex;
+use raftsman_broker::cluster::MetadataCache;
+use raftsman_types::Caller;
+use subtle::ConstantTimeEq;
+
+use crate::passwords::{Credential, Passwords, Rejection, credential_of};
+
+/// When this many logins are remembered, all are forgotten.
+const KNOWN_MAX: usize = 4096;
+/// A longer name and password are checked each time.
+const LOGIN_BYTES_MAX: usize = 1024;
+
+type Client = (Option<IpAddr>, Arc<str>);
+
+pub(super) struct BasicLogins {
+    pub passwords: Passwords,
+    metadata: MetadataCache,
+    known: Mutex<Known>,
+    /// An application's threads all begin at once. One of them is checked, and the others wait.
+    checking: tokio::sync::Mutex<()>,
+}
+
+/// The name and the password of a request, if it has them.
+pub(super) fn name_and_password(headers: &HeaderMap) -> Option<(String, String)> {
+    let (scheme, encoded) = headers.get(AUTHORIZATION)?.to_str().ok()?.trim().split_once(' ')?;
+    let bytes = STANDARD.decode(encoded.trim()).ok().filter(|_| scheme.eq_ignore_ascii_case("Basic"))?;
+    // Some libraries send Latin-1.
+    let text =
+        String::from_utf8(bytes).unwrap_or_else(|error| error.into_bytes().into_iter().map(char::from).collect());
+    text.split_once(':').map(|(name, password)| (name.to_owned(), password.to_owned()))
+}
+
+impl BasicLogins {
+    pub fn new(passwords: Passwords, metadata: MetadataCache) -> BasicLogins {
+        BasicLogins { passwords, metadata, known: Mutex::default(), checking: tokio::sync::Mutex::default() }
+    }
+
+    pub async fn check(&self, caller: &Caller, name: &str, password: &str) -> Result<(), Rejection> {
+        let client = (caller.address, Arc::from(name));
+        // Read before the check, so that a password that is changed meanwhile is checked again.
+        let login = Login { password: password.to_owned(), credential: credential_of(&self.metadata.load(), name) };
+        if let Some(outcome) = self.known.lock().recall(&client, &login) {
+            return outcome;
+        }
+        let _turn = self.checking.lock().await;
+        if let Some(outcome) = self.known.lock().recall(&client, &login) {
+            return outcome;
+        }
+        let outcome = self.passwords.check(caller, name, password).await;
+        self.known.lock().remember(client, login, outcome);
+        outcome
+    }
+}
+
+struct Login {
+    password: String,
+    credential: Credential,
+}
+
+/// Each client's last right and last wrong password. An application that repeats an outdated one
+/// does not use up the attempts of its address.
+#[derive(Default)]
+struct Known(HashMap<Client, [Option<Login>; 2]>);
+
+impl Known {
+    fn recall(&mut self, client: &Client, login: &Login) -> Option<Result<(), Rejection>> {
+        let [right, wrong] = self.0.get_mut(client)?;
+        let is_same = |known: &Login| {
+            bool::from(known.password.as_bytes().ct_eq(login.password.as_bytes()))
+                && known.credential == login.credential
+        };
+        if wrong.as_ref().is_some_and(is_same) {
+            return Some(Err(Rejection::Wrong));
+        }
+        // A new guess makes the right password forgotten. Otherwise guesses would escape their limit.
+        *right = right.take().filter(is_same);
+        right.as_ref().map(|_| Ok(()))
+    }
+
+    fn remember(&mut self, client: Client, login: Login, outcome: Result<(), Rejection>) {
+        if matches!(outcome, Err(Rejection::TooMany { .. })) || client.1.len() + login.password.len() > LOGIN_BYTES_MAX
+        {
+            return;
+        }
+        if self.0.len() >= KNOWN_MAX {
+            self.0.clear();
+        }
+        self.0.entry(client).or_default()[usize::from(outcome.is_err())] = Some(login);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_new_guess_makes_the_right_password_forgotten() {
+        let (mut known, client) = (Known::default(), (None, Arc::from("alice")));
+        let login = |password: &str| Login { password: password.to_owned(), credential: Credential::default() };
+        known.remember(client.clone(), login("old"), Err(Rejection::Wrong));
+        known.remember(client.clone(), login("right"), Ok(()));
+        let outcomes = ["old", "right", "guess", "right"].map(|password| known.recall(&client, &login(password)));
+        assert_eq!(outcomes, [Some(Err(Rejection::Wrong)), Some(Ok(())), None, None]);
+    }
+
+    #[test]
+    fn a_password_may_have_colons_and_either_encoding() {
+        let read = |scheme: &str, bytes: &[u8]| {
+            let value = format!("{scheme} {}", STANDARD.encode(bytes)).parse().unwrap();
+            name_and_password(&[(AUTHORIZATION, value)].into_iter().collect())
+        };
+        let expected = Some(("jörg".to_owned(), "a:b".to_owned()));
+        assert_eq!(read("Basic", "jörg:a:b".as_bytes()), expected);
+        assert_eq!(read("basic ", b"j\xf6rg:a:b"), expected);
+        assert_eq!((read("Bearer", b"a:b"), read("Basic", b"no colon")), (None, None));
+    }
+}

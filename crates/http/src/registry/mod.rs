@@ -1,0 +1,146 @@
+//! The schema registry's side of HTTP: logins, media types and limits. Its paths, and the rights
+//! that they need, are in `raftsman_schemas::registry`.
+
+mod login;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::Extension;
+use axum::body::{Body, HttpBody, to_bytes};
+use axum::extract::{Request, State};
+use axum::http::StatusCode;
+use axum::http::header::{self, HeaderMap, HeaderValue};
+use axum::response::IntoResponse;
+use bytes::Bytes;
+use raftsman_broker::api::BrokerState;
+use raftsman_broker::schemas::{RestRequest, SchemaService};
+use raftsman_schemas::registry::{CONTENT_TYPE, EXTENDED_FIELDS_HEADER, MAX_BODY_BYTES, Response};
+use raftsman_types::{Caller, Principal};
+use tokio::sync::{Semaphore, SemaphorePermit};
+use tokio::time::timeout;
+
+use self::login::{BasicLogins, name_and_password};
+use crate::console::guard::{host_name, is_local};
+use crate::passwords::{Passwords, Rejection};
+use crate::unread;
+
+/// Requests with a larger body take turns, which limits their memory.
+const SMALL_BODY_BYTES: u64 = 64 << 10;
+const LARGE_BODIES_MAX: usize = 8;
+const BODY_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// The state of the handler.
+pub(crate) struct RegistryEndpoint {
+    service: SchemaService,
+    /// `None` if clients need no login.
+    logins: Option<BasicLogins>,
+    large_bodies: Semaphore,
+}
+
+impl RegistryEndpoint {
+    pub fn new(broker: &BrokerState, needs_login: bool) -> RegistryEndpoint {
+        broker.schemas.follow();
+        RegistryEndpoint {
+            service: broker.schemas.clone(),
+            logins: needs_login.then(|| BasicLogins::new(Passwords::new(broker), broker.metadata.clone())),
+            large_bodies: Semaphore::new(LARGE_BODIES_MAX),
+        }
+    }
+
+    async fn answer(&self, caller: Caller, request: Request) -> Result<Response, Response> {
+        let (head, body) = request.into_parts();
+        check_origin(&head.headers, self.logins.is_some())?;
+        let caller = self.log_in(caller, &head.headers).await?;
+        let late = |_| Response::error(408, 408, "The request's body did not arrive in time");
+        let (body, _turn) = timeout(BODY_TIMEOUT, self.read(body)).await.map_err(late)??;
+        if !body.is_empty() {
+            check_media_type(&head.headers)?;
+        }
+        let request = RestRequest {
+            method: head.method.as_str().replace("HEAD", "GET"),
+            path: head.uri.path().to_owned(),
+            query: head.uri.query().unwrap_or_default().to_owned(),
+            body,
+            extended: text(&head.headers, EXTENDED_FIELDS_HEADER).is_some_and(|it| it.eq_ignore_ascii_case("true")),
+        };
+        Ok(self.service.serve(&caller, request).await)
+    }
+
+    /// The user is that of the connection's certificate, else that of the request's password.
+    async fn log_in(&self, caller: Caller, headers: &HeaderMap) -> Result<Caller, Response> {
+        let Some(logins) = self.logins.as_ref().filter(|_| caller.principal == Principal::anonymous()) else {
+            return Ok(caller);
+        };
+        let unknown = |why: &str| Response::error(401, 40101, &format!("Unauthorized: {why}"));
+        if logins.passwords.is_empty() {
+            return Err(unknown(
+                "this cluster has no users with passwords, so the registry needs a client certificate; its operator \
+                 sets listener.name.registry.ssl.keystore.location and listener.name.registry.ssl.client.auth=required",
+            ));
+        }
+        let missing = || unknown("send the name and password of a user of this cluster, as in basic.auth.user.info");
+        let (name, password) = name_and_password(headers).ok_or_else(missing)?;
+        match logins.check(&caller, &name, &password).await {
+            Ok(()) => Ok(Caller { principal: Principal::User(name.into()), ..caller }),
+            Err(wrong @ Rejection::Wrong) => Err(unknown(&wrong.message())),
+            Err(too_many) => Err(Response::error(429, 429, &too_many.message())),
+        }
+    }
+
+    async fn read(&self, body: Body) -> Result<(Bytes, Option<SemaphorePermit<'_>>), Response> {
+        let refusal = || Response::error(413, 413, &format!("The body is cut off, or exceeds {MAX_BODY_BYTES} bytes"));
+        let turn = match body.size_hint().exact() {
+            Some(bytes) if bytes <= SMALL_BODY_BYTES => None,
+            _ => self.large_bodies.acquire().await.ok(),
+        };
+        let body = to_bytes(body, MAX_BODY_BYTES).await.map_err(|_| refusal())?;
+        let turn = turn.filter(|_| body.len() as u64 > SMALL_BODY_BYTES);
+        Ok((body, turn))
+    }
+}
+
+pub(crate) async fn serve(
+    State(endpoint): State<Arc<RegistryEndpoint>>,
+    Extension(caller): Extension<Caller>,
+    request: Request,
+) -> axum::response::Response {
+    let Response { status, body } = endpoint.answer(caller, request).await.unwrap_or_else(|refusal| refusal);
+    let no_room = || (503, Response::error(503, 503, unread::NO_ROOM).body.into());
+    let (status, body) = unread::admit(body.into()).map_or_else(no_room, |body| (status, body));
+    let status = StatusCode::from_u16(status).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
+    // A schema's own text must not be run as a page.
+    let headers = [(header::CONTENT_TYPE, CONTENT_TYPE), (header::X_CONTENT_TYPE_OPTIONS, "nosniff")];
+    let mut response = (status, headers, body).into_response();
+    if status == StatusCode::UNAUTHORIZED {
+        let challenge = HeaderValue::from_static("Basic realm=\"schema registry\", charset=\"UTF-8\"");
+        response.headers_mut().insert(header::WWW_AUTHENTICATE, challenge);
+    }
+    response
+}
+
+fn text<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
+    headers.get(name)?.to_str().ok().map(str::trim)
+}
+
+/// A page of another site must not change schemas through the browser of somebody who reaches the
+/// registry. Only browsers send `Origin`.
+fn check_origin(headers: &HeaderMap, has_login: bool) -> Result<(), Response> {
+    let Some(origin) = text(headers, "origin") else { return Ok(()) };
+    let is_own = match text(headers, "host").filter(|host| origin.split_once("://").is_some_and(|it| it.1 == *host)) {
+        // Another site can make its own name lead here.
+        Some(host) => has_login || is_local(&host_name(host)),
+        // A proxy has changed the host.
+        None => text(headers, "sec-fetch-site") == Some("same-origin"),
+    };
+    if is_own { Ok(()) } else { Err(Response::error(403, 403, "Pages of other sites are not answered")) }
+}
+
+fn check_media_type(headers: &HeaderMap) -> Result<(), Response> {
+    let given = text(headers, "content-type").unwrap_or(CONTENT_TYPE).to_ascii_lowercase();
+    let given = given.split(';').next().unwrap_or_default().trim();
+    if given.ends_with("+json") || ["application/json", "application/octet-stream"].contains(&given) {
+        return Ok(());
+    }
+    Err(Response::error(415, 415, &format!("HTTP 415 Unsupported Media Type: send Content-Type: {CONTENT_TYPE}")))
+}

@@ -1,0 +1,31 @@
+//! Limits the memory of answers that clients have not read yet.
+
+use bytes::Bytes;
+use tokio::sync::{Semaphore, SemaphorePermit};
+
+/// The number of connections limits what smaller answers hold.
+const SMALL_BYTES: usize = 64 << 10;
+/// A permit for each byte.
+static ROOM: Semaphore = Semaphore::const_new(256 << 20);
+
+pub(crate) const NO_ROOM: &str = "too many large answers are being sent: try again";
+
+struct LargeAnswer {
+    body: Bytes,
+    _room: SemaphorePermit<'static>,
+}
+
+impl AsRef<[u8]> for LargeAnswer {
+    fn as_ref(&self) -> &[u8] {
+        &self.body
+    }
+}
+
+/// The same bytes, which count until they are sent or dropped. `None` if there is no room.
+pub(crate) fn admit(body: Bytes) -> Option<Bytes> {
+    if body.len() <= SMALL_BYTES {
+        return Some(body);
+    }
+    let _room = ROOM.try_acquire_many(body.len().try_into().ok()?).ok()?;
+    Some(Bytes::from_owner(LargeAnswer { body, _room }))
+}

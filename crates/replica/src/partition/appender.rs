@@ -1,0 +1,104 @@
+//! An append in its two steps, so that a caller can check the records' schemas in between, and wait
+//! for the registry or use another thread for that.
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use raftsman_records::Inspect;
+use raftsman_settings::SchemaValidation;
+
+use super::Partition;
+use crate::settings::TopicSettings;
+use crate::{Acks, AppendError, AppendOrigin, Appended};
+
+/// Appends to one replica, under the settings that its topic had when this was made.
+#[derive(Clone)]
+pub struct Appender {
+    partition: Arc<Partition>,
+    settings: Arc<TopicSettings>,
+}
+
+/// A batch that has the format that its topic asks for.
+pub struct ValidBatch {
+    bytes: Bytes,
+    /// Its size before any conversion.
+    received_bytes: usize,
+}
+
+impl Appender {
+    pub(crate) fn new(partition: Arc<Partition>) -> Appender {
+        let settings = Arc::clone(&partition.settings.read());
+        Appender { partition, settings }
+    }
+
+    pub fn topic(&self) -> &str {
+        &self.partition.topic
+    }
+
+    /// What the caller has to check before it appends a client's batch.
+    pub fn schema_validation(&self) -> Option<SchemaValidation> {
+        self.settings.schema_validation
+    }
+
+    /// Lets a caller skip a long check if the append would fail anyway.
+    ///
+    /// # Errors
+    /// This broker does not lead, or too few replicas are in sync.
+    pub fn check_writable(&self, acks: Acks) -> Result<(), AppendError> {
+        let writable = self.partition.writable_epoch(&self.partition.state.lock(), acks);
+        writable.map(drop).inspect_err(|error| self.partition.traffic.append_failed(error))
+    }
+
+    /// Validates a client's records, and converts them if they have an old format or the topic has
+    /// another codec. A panic in `inspect` is contained.
+    ///
+    /// # Errors
+    /// [`AppendError::Invalid`], or before any work [`AppendError::DiskFull`].
+    pub fn validate(
+        &self,
+        records: &Bytes,
+        accepts_legacy: bool,
+        inspect: Option<Inspect<'_>>,
+    ) -> Result<ValidBatch, AppendError> {
+        let directory = self.partition.directory();
+        let bytes = match directory.has_space(records.len(), true) {
+            true => self.settings.validate(records, accepts_legacy, self.partition.core.wall_time(), inspect),
+            false => Err(directory.disk_full_error()),
+        };
+        let bytes = bytes.inspect_err(|error| self.partition.traffic.append_failed(error))?;
+        Ok(ValidBatch { bytes, received_bytes: records.len() })
+    }
+
+    /// Counts a batch that the caller refuses among the topic's failed writes.
+    pub fn count_refusal(&self) {
+        self.partition.traffic.failed_writes.add(1);
+    }
+
+    /// The batch is copied if anything else still refers to its bytes.
+    ///
+    /// # Errors
+    /// As for [`ReplicaManager::append`](crate::ReplicaManager::append).
+    pub fn append(&self, batch: ValidBatch, acks: Acks, origin: AppendOrigin) -> Result<Appended, AppendError> {
+        let appended = self.partition.append(batch.bytes, acks, origin);
+        self.partition.traffic.appended(batch.received_bytes, &appended);
+        appended
+    }
+
+    /// Both steps. A coordinator's batch is not validated.
+    pub(crate) fn append_records(
+        &self,
+        records: Bytes,
+        acks: Acks,
+        origin: AppendOrigin,
+    ) -> Result<Appended, AppendError> {
+        let batch = match origin {
+            AppendOrigin::Coordinator(_) => ValidBatch { received_bytes: records.len(), bytes: records },
+            _ => {
+                let batch = self.validate(&records, false, None)?;
+                drop(records);
+                batch
+            }
+        };
+        self.append(batch, acks, origin)
+    }
+}

@@ -1,0 +1,101 @@
+//! The listener and the topic. The API's rules are tested in the crate `schemas`.
+
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use raftsman_client::{ClientError, Producer, ProducerOptions, ProducerRecord};
+use raftsman_testkit::{PATIENCE, Password, Protection, wait_until};
+use serde_json::json;
+
+use super::rig::{JSON, LISTENER, RegistryCluster, record_named};
+
+fn write_to_schemas(registry: &RegistryCluster, key: &'static str, value: &'static str) -> Result<(), ClientError> {
+    registry.cluster.tools().ask(async |client| {
+        let (key, value) = (Some(key.into()), Some(value.into()));
+        let record = ProducerRecord { topic: "_schemas".into(), key, value, ..Default::default() };
+        Producer::new(client.clone(), ProducerOptions::default()).send(record).await?.await.map(drop)
+    })
+}
+
+#[test]
+fn the_topic_of_another_registry_is_served_and_then_closed_to_clients() {
+    let mut registry = RegistryCluster::prepare(1, &[]);
+    registry.cluster.node(1).unset(LISTENER);
+    registry.cluster.start_nodes();
+    let tools = registry.cluster.tools();
+    tools.create_topic("_schemas", 1, 1);
+    let key = r#"{"subject":"old","version":1,"magic":0,"keytype":"SCHEMA"}"#;
+    write_to_schemas(&registry, key, r#"{"subject":"old","version":1,"id":41,"schema":"\"int\""}"#).unwrap();
+    write_to_schemas(&registry, "no JSON", "nor this").unwrap();
+    let address = registry.address(1).to_string();
+    registry.cluster.node(1).set(LISTENER, &address);
+    registry.cluster.node(1).stop(PATIENCE);
+    registry.cluster.start_nodes();
+
+    let (status, refusal) = registry.ask(1, "GET", "/subjects", "");
+    assert!(status == 500 && refusal.to_string().contains("--add-config cleanup.policy=compact"), "{refusal}");
+    tools.run("kafka-configs", &["--alter", "--topic", "_schemas", "--add-config", "cleanup.policy=compact"]).unwrap();
+    assert_eq!(registry.ask(1, "GET", "/schemas/ids/41", ""), (200, json!({ "schema": "\"int\"" })));
+    registry.cluster.node(1).wait_for_line(&["leaves out records of _schemas", "offset 1"]);
+    assert_eq!(registry.register("new", "AVRO", "\"string\""), 42);
+
+    assert!(write_to_schemas(&registry, key, "{}").is_err());
+    registry.cluster.node(1).wait_for_line(&["may not write to _schemas", "schema.registry.listener=none"]);
+    for (tool, change) in [
+        ("kafka-topics", &["--delete"][..]),
+        ("kafka-topics", &["--alter", "--partitions", "2"]),
+        ("kafka-configs", &["--alter", "--delete-config", "cleanup.policy"]),
+        ("kafka-configs", &["--alter", "--add-config", "cleanup.policy=[compact,delete]"]),
+    ] {
+        tools.run(tool, &[change, &["--topic", "_schemas"]].concat()).unwrap_err();
+    }
+    assert_eq!(registry.cluster.node(1).lines_with(&["not done", "schema.registry.listener=none"]).len(), 4);
+
+    let large = json!({ "type": "record", "name": "r", "fields": [], "doc": "x".repeat(2 << 20) });
+    let large = json!({ "schema": large.to_string() }).to_string();
+    let (status, refusal) = registry.ask(1, "POST", "/subjects/large/versions", &large);
+    assert!(status == 500 && refusal.to_string().contains("max.message.bytes"), "{status} {refusal}");
+    let post = |headers| registry.ask_with(1, headers, "POST", "/subjects/s/versions", &record_named("a")).0;
+    assert_eq!(post("Content-Type: application/x-www-form-urlencoded"), 415);
+    assert_eq!(post("Origin: https://shop.example"), 403);
+    assert_eq!(post("Content-Type: Application/JSON; charset=utf-8"), 200);
+
+    assert_eq!(registry.ask(1, "DELETE", "/subjects/old", ""), (200, json!([1])));
+    assert_eq!(registry.ask(1, "GET", "/subjects/old/versions/1", "").1["error_code"], 40401);
+    registry.cluster.node(1).kill();
+    registry.cluster.start_nodes();
+    assert_eq!(registry.ask(1, "GET", "/subjects", ""), (200, json!(["new", "s"])));
+}
+
+#[test]
+fn a_subject_has_the_rights_of_its_topic_at_every_node() {
+    let mut registry = RegistryCluster::prepare(2, &[]);
+    let _certificates = registry.cluster.close(Protection::Scram);
+    registry.cluster.start_nodes();
+    registry.cluster.allow(Protection::USER, &["--operation", "Write", "--topic", "orders"]);
+    let login = |user: &str, password: &str| {
+        format!("{JSON}\r\nAuthorization: Basic {}", STANDARD.encode(format!("{user}:{password}")))
+    };
+    let [alice, admin] =
+        [Protection::USER, Protection::ADMINISTRATOR].map(|it| login(it, &Password::of(it, None).secret));
+    let register = |node, user: &str, subject: &str, name: &str| {
+        registry.ask_with(node, user, "POST", &format!("/subjects/{subject}/versions"), &record_named(name))
+    };
+    assert_eq!(register(1, &admin, "payroll-value", "Salary"), (200, json!({ "id": 1 })));
+    for (node, subject) in [(1, "orders-key"), (2, "orders-value")] {
+        let status = |user: &str, method, path| registry.ask_with(node, user, method, path, "").0;
+        assert_eq!([status(JSON, "GET", "/subjects"), status(&login("alice", "guess"), "GET", "/subjects")], [401; 2]);
+        wait_until("alice's right", PATIENCE, || register(node, &alice, subject, "Order").0 == 200);
+        assert_eq!(register(node, &alice, "payroll-value", "Salary").1["error_code"], 40301);
+        assert_eq!([&admin, &alice].map(|user| status(user, "GET", "/schemas/ids/1")), [200, 404]);
+        assert_eq!([status(&alice, "DELETE", "/subjects/orders-key"), status(&alice, "DELETE", "/config")], [403; 2]);
+    }
+    assert_eq!(registry.ask_with(1, &alice, "GET", "/subjects", "").1, json!(["orders-key", "orders-value"]));
+
+    let tools = registry.cluster.tools();
+    let change = ["--alter", "--entity-type", "users", "--entity-name", Protection::USER, "--add-config"];
+    tools.run("kafka-configs", &[&change[..], &["SCRAM-SHA-512=[password=another]"]].concat()).unwrap();
+    wait_until("the password to end", PATIENCE, || registry.ask_with(1, &alice, "GET", "/subjects", "").0 == 401);
+    registry.cluster.node(2).wait_for_line(&["User:alice", "Write", "payroll"]);
+    let leader = tools.leader("_schemas", 0);
+    registry.cluster.node(leader).wait_for_line(&["audit: changed", "User:alice", "POST /subjects/orders-value"]);
+}
