@@ -5,12 +5,12 @@ use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 use std::time::Duration;
 
+use bytes::Bytes;
 use clap::value_parser;
-use raftsman_client::{ClientOptions, Producer, ProducerOptions, ProducerRecord};
-use raftsman_testkit::{ClusterOptions, Need, ProcessCluster, apache_kafka};
+use raftsman_client::{Acks, ClientOptions, Producer, ProducerOptions, ProducerRecord};
+use raftsman_testkit::{ClusterOptions, ProcessCluster, apache_kafka};
 use tokio::runtime::Runtime;
 
-use crate::load::{BulkLoad, RECORD_BYTES};
 use crate::meter::{Meter, sync_and_count_disk_bytes};
 use crate::processes::allow_many_files;
 use crate::report::{Result, figure};
@@ -18,6 +18,9 @@ use crate::setup::{create_topic, wait_until_in_sync};
 
 const TOPIC: &str = "takeover";
 const PATIENCE: Duration = Duration::from_secs(900);
+/// With small batches on many partitions, Kafka would need an hour to store the data.
+const RECORD_BYTES_MAX: u64 = 500_000;
+const PARTITIONS_AT_ONCE: i32 = 200;
 
 #[derive(clap::Args)]
 pub struct Options {
@@ -26,8 +29,8 @@ pub struct Options {
     /// The size of all replicas together. They are in TMPDIR
     #[arg(long, default_value_t = 20.0)]
     gigabytes: f64,
-    /// Each node has a replica of every partition
-    #[arg(long, default_value_t = 3, value_parser = value_parser!(u8).range(1..=3))]
+    /// Each node has a replica of every partition. Kafka needs about a processor for each
+    #[arg(long, default_value_t = 1, value_parser = value_parser!(u8).range(1..=3))]
     nodes: u8,
     /// Kill Kafka instead of stopping it
     #[arg(long)]
@@ -36,8 +39,9 @@ pub struct Options {
 
 pub fn run(options: &Options) -> Result {
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build()?;
-    let mut cluster = fill_kafka(options)?;
-    let last_offsets = write_to_each(&runtime, &producer(&cluster)?, 0..options.partitions)?;
+    let mut cluster = start_kafka(options)?;
+    fill(&runtime, &cluster, options)?;
+    let last_offsets = write_to_each(&runtime, &producer(&cluster, Acks::All)?, 0..options.partitions, None)?;
     wait_until_in_sync(&cluster, TOPIC)?;
     if options.kill {
         cluster.kill_all_at_once();
@@ -50,12 +54,12 @@ pub fn run(options: &Options) -> Result {
     }
     let bytes_before = bytes_on_disk(&cluster)?;
 
-    let producer = producer(&cluster)?;
+    let producer = producer(&cluster, Acks::All)?;
     cluster.nodes.iter_mut().for_each(|node| node.start());
     let meter = Meter::of_nodes(&cluster);
-    let mut offsets = write_to_each(&runtime, &producer, 0..1)?;
+    let mut offsets = write_to_each(&runtime, &producer, 0..1, None)?;
     let first = meter.read();
-    offsets.extend(write_to_each(&runtime, &producer, 1..options.partitions)?);
+    offsets.extend(write_to_each(&runtime, &producer, 1..options.partitions, None)?);
     let all = meter.read();
     if let Some(partition) = offsets.iter().zip(&last_offsets).position(|(next, last)| *next != last + 1) {
         let (next, last) = (offsets[partition], last_offsets[partition]);
@@ -70,8 +74,7 @@ pub fn run(options: &Options) -> Result {
     Ok(())
 }
 
-fn fill_kafka(options: &Options) -> Result<ProcessCluster> {
-    Need::Python.provide()?;
+fn start_kafka(options: &Options) -> Result<ProcessCluster> {
     allow_many_files()?;
     let nodes = usize::from(options.nodes);
     // The last node to stop has no quorum that could allow a controlled shutdown.
@@ -85,22 +88,38 @@ fn fill_kafka(options: &Options) -> Result<ProcessCluster> {
     cluster.start_nodes();
     create_topic(&cluster, TOPIC, options.partitions as usize, nodes)?;
     wait_until_in_sync(&cluster, TOPIC)?;
-    let records = (options.gigabytes * 1e9) as u64 / RECORD_BYTES / u64::from(options.nodes);
-    BulkLoad { cluster: &cluster, access: &cluster.access(), topic: TOPIC, records }.write_large_batches()?;
     Ok(cluster)
 }
 
-fn producer(cluster: &ProcessCluster) -> Result<Producer> {
+fn fill(runtime: &Runtime, cluster: &ProcessCluster, options: &Options) -> Result {
+    let producer = producer(cluster, Acks::Leader)?;
+    let bytes = (options.gigabytes * 1e9 / f64::from(options.nodes) / f64::from(options.partitions)) as u64;
+    let rounds = bytes.div_ceil(RECORD_BYTES_MAX).max(1);
+    let value = Bytes::from(vec![b'x'; (bytes / rounds) as usize]);
+    for first in (0..rounds).flat_map(|_| (0..options.partitions).step_by(PARTITIONS_AT_ONCE as usize)) {
+        write_to_each(runtime, &producer, first..options.partitions.min(first + PARTITIONS_AT_ONCE), Some(&value))?;
+    }
+    Ok(())
+}
+
+fn producer(cluster: &ProcessCluster, acks: Acks) -> Result<Producer> {
     let client = cluster.access().client(ClientOptions { api_timeout: PATIENCE, ..ClientOptions::default() })?;
-    Ok(Producer::new(client, ProducerOptions { delivery_timeout: PATIENCE, ..ProducerOptions::default() }))
+    let (is_idempotent, delivery_timeout) = (acks == Acks::All, PATIENCE);
+    Ok(Producer::new(client, ProducerOptions { acks, is_idempotent, delivery_timeout, ..ProducerOptions::default() }))
 }
 
 /// Writes a record to each of the partitions at once, and returns their offsets.
-fn write_to_each(runtime: &Runtime, producer: &Producer, partitions: Range<i32>) -> Result<Vec<i64>> {
+fn write_to_each(
+    runtime: &Runtime,
+    producer: &Producer,
+    partitions: Range<i32>,
+    value: Option<&Bytes>,
+) -> Result<Vec<i64>> {
     runtime.block_on(async {
         let mut deliveries = Vec::new();
         for partition in partitions {
-            let record = ProducerRecord { topic: TOPIC.into(), partition: Some(partition), ..Default::default() };
+            let (partition, value) = (Some(partition), value.cloned());
+            let record = ProducerRecord { topic: TOPIC.into(), partition, value, ..Default::default() };
             deliveries.push(producer.send(record).await?);
         }
         let mut offsets = Vec::new();
