@@ -63,7 +63,9 @@ pub fn with_one_kafka_left_running(layout: Layout) {
         node.wait_for_line(&["takeover: waiting for node 1"]);
     }
     run.nodes.assert_all_run();
-    run.nodes.cluster.nodes[1..].iter_mut().for_each(stop);
+    for node in &mut run.nodes.cluster.nodes[1..] {
+        assert_eq!(node.stop(PATIENCE).and_then(|status| status.code()), Some(143), "SIGTERM ends a waiting node");
+    }
     assert_unchanged(&before, &files(&run.nodes.cluster.nodes[1..]));
 
     run.nodes.start_kafka();

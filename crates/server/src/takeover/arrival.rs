@@ -163,7 +163,7 @@ impl Arrival {
         security: &NodeSecurity,
         kafka: &KafkaMetadata,
     ) -> Result<Option<FirstMember>, TakeoverError> {
-        self.directories.mark(&self.cluster_id, Some(Handover::FromKafka))?;
+        self.directories.mark(&self.cluster_id, Handover::FromKafka)?;
         if std::mem::replace(&mut self.stage, Stage::Claimed) == Stage::Ready {
             tracing::info!(
                 "takeover: all nodes have agreed; Kafka does not start here before raftsman takeover --back"

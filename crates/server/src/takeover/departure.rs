@@ -149,7 +149,7 @@ fn chair(
 /// The logs are completed first, because afterwards Raftsman cannot be started to do that.
 fn claim(directories: &mut NodeDirectories, cluster_id: &str) -> Result<Stage, TakeoverError> {
     directories.locked_log_dirs().try_for_each(|directory| directory.prepare_for_kafka()).map_err(TakeoverError::of)?;
-    directories.mark(cluster_id, Some(Handover::ToKafka))?;
+    directories.mark(cluster_id, Handover::ToKafka)?;
     tracing::info!("takeover: all nodes have agreed; Raftsman does not start here before this command has ended");
     Ok(Stage::Claimed)
 }
@@ -162,12 +162,13 @@ fn leave(
 ) -> Result<Stage, TakeoverError> {
     let folder = directories.metadata_folder();
     // A kill may have come between the marks of two directories.
-    directories.mark(cluster_id, Some(Handover::ToKafka))?;
+    directories.mark(cluster_id, Handover::ToKafka)?;
     if let Some((position, content)) = snapshot {
         kafka_log::replace(&folder, position, content).map_err(TakeoverError::at(&folder))?;
     }
     kafka_log::discard_raftsman_log(&folder).map_err(TakeoverError::at(&folder))?;
-    directories.mark(cluster_id, None)?;
+    let is_old = |kafka: KafkaMetadata| (1..level::DIRECTORIES).contains(&kafka.metadata_version());
+    directories.unmark(cluster_id, !kafka_log::read(&folder, SegmentEnd::MayBeTorn).is_ok_and(is_old))?;
     tracing::info!("takeover: the directories are Kafka's");
     Ok(Stage::Done)
 }

@@ -227,11 +227,26 @@ impl NodeDirectories {
         self.log_dirs().next().is_some() && self.log_dirs().all(|path| path.join(CLEAN_SHUTDOWN).exists())
     }
 
-    /// Gives every directory this mark, and an id if it has none. `None` returns them to Kafka.
+    /// Gives every directory this mark, and an id if it has none.
     ///
     /// # Errors
     /// A file cannot be written.
-    pub fn mark(&mut self, cluster_id: &str, handover: Option<Handover>) -> Result<(), TakeoverError> {
+    pub fn mark(&mut self, cluster_id: &str, handover: Handover) -> Result<(), TakeoverError> {
+        self.write_properties(cluster_id, Some(handover), true)
+    }
+
+    /// Returns the directories to Kafka. Before 3.7 it refuses those whose files differ, as they do
+    /// with ids; later releases add missing ids.
+    pub fn unmark(&mut self, cluster_id: &str, has_ids: bool) -> Result<(), TakeoverError> {
+        self.write_properties(cluster_id, None, has_ids)
+    }
+
+    fn write_properties(
+        &mut self,
+        cluster_id: &str,
+        handover: Option<Handover>,
+        has_ids: bool,
+    ) -> Result<(), TakeoverError> {
         let mut entries: Vec<&mut Entry> = self.entries.iter_mut().collect();
         if handover.is_none() {
             entries.reverse();
@@ -241,7 +256,8 @@ impl NodeDirectories {
             let marked = MetaProperties {
                 cluster_id: Some(cluster_id.to_owned()),
                 node_id: self.node_id,
-                directory_id: directory_id.or_else(|| Some(DirectoryId(Uuid::from_random(rand::random())))),
+                directory_id: has_ids
+                    .then(|| directory_id.unwrap_or_else(|| DirectoryId(Uuid::from_random(rand::random())))),
                 has_joined: handover.is_some() && entry.has_joined(),
                 handover,
             };
