@@ -105,12 +105,13 @@ pub(crate) async fn serve(
     Extension(caller): Extension<Caller>,
     request: Request,
 ) -> axum::response::Response {
+    let media_type = accepted_media_type(request.headers());
     let Response { status, body } = endpoint.answer(caller, request).await.unwrap_or_else(|refusal| refusal);
     let no_room = || (503, Response::error(503, 503, unread::NO_ROOM).body.into());
     let (status, body) = unread::admit(body.into()).map_or_else(no_room, |body| (status, body));
     let status = StatusCode::from_u16(status).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
     // A schema's own text must not be run as a page.
-    let headers = [(header::CONTENT_TYPE, CONTENT_TYPE), (header::X_CONTENT_TYPE_OPTIONS, "nosniff")];
+    let headers = [(header::CONTENT_TYPE, media_type), (header::X_CONTENT_TYPE_OPTIONS, "nosniff")];
     let mut response = (status, headers, body).into_response();
     if status == StatusCode::UNAUTHORIZED {
         let challenge = HeaderValue::from_static("Basic realm=\"schema registry\", charset=\"UTF-8\"");
@@ -136,6 +137,13 @@ fn check_origin(headers: &HeaderMap, has_login: bool) -> Result<(), Response> {
     if is_own { Ok(()) } else { Err(Response::error(403, 403, "Pages of other sites are not answered")) }
 }
 
+/// A caller that names none of the three types gets the registry's own.
+fn accepted_media_type(headers: &HeaderMap) -> &'static str {
+    let accepted = text(headers, "accept").unwrap_or_default().to_ascii_lowercase();
+    let offered = [CONTENT_TYPE, "application/vnd.schemaregistry+json", "application/json"];
+    offered.into_iter().find(|name| accepted.contains(*name)).unwrap_or(CONTENT_TYPE)
+}
+
 fn check_media_type(headers: &HeaderMap) -> Result<(), Response> {
     let given = text(headers, "content-type").unwrap_or(CONTENT_TYPE).to_ascii_lowercase();
     let given = given.split(';').next().unwrap_or_default().trim();
@@ -143,4 +151,22 @@ fn check_media_type(headers: &HeaderMap) -> Result<(), Response> {
         return Ok(());
     }
     Err(Response::error(415, 415, &format!("HTTP 415 Unsupported Media Type: send Content-Type: {CONTENT_TYPE}")))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_answer_has_the_media_type_that_the_caller_accepts() {
+        for (accept, expected) in [
+            ("*/*", CONTENT_TYPE),
+            ("text/plain, Application/JSON; q=0.5", "application/json"),
+            ("application/json, application/vnd.schemaregistry.v1+json", CONTENT_TYPE),
+        ] {
+            let mut headers = HeaderMap::new();
+            headers.insert(header::ACCEPT, HeaderValue::from_static(accept));
+            assert_eq!(accepted_media_type(&headers), expected, "{accept}");
+        }
+    }
 }

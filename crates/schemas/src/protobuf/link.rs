@@ -101,6 +101,8 @@ struct Linker {
     /// The files of `google/protobuf` that were taken from `protox`.
     google_files: BTreeSet<String>,
     map_entries: BTreeSet<String>,
+    /// The names of the caller's files that have been added.
+    references: Vec<String>,
 }
 
 impl Linker {
@@ -115,7 +117,9 @@ impl Linker {
             return Ok(());
         }
         let source = Source::read(import.text, &mut self.declarations)?;
-        self.add(import.name, &source)
+        self.add(import.name, &source)?;
+        self.references.push(import.name.to_owned());
+        Ok(())
     }
 
     /// Whether there is such a file.
@@ -141,9 +145,12 @@ impl Linker {
         if self.pool.files().len().max(source.file.dependency.len()) >= MAX_FILES {
             return Err(format!("a schema and its imports may be at most {MAX_FILES} files"));
         }
+        // Other registries accept a reference whose name is not that of its import.
+        let has_spare_reference = self.references.iter().any(|name| !source.file.dependency.contains(name));
         for (path, import) in children(&[], tag::FILE_IMPORT, &source.file.dependency) {
             let why = match self.import(import) {
                 Ok(true) => continue,
+                Ok(false) if has_spare_reference => continue,
                 Ok(false) => "is neither built in nor among the references before this file; nothing is fetched".into(),
                 Err(why) => format!("cannot be added: {why}"),
             };

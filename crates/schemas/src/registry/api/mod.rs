@@ -19,7 +19,7 @@ use self::request::Operation;
 use self::response::{Refusal, Reply};
 use super::{Record, Registry, Subject};
 
-/// The media type of every response.
+/// The media type of a response, unless the caller asks for another.
 pub const CONTENT_TYPE: &str = "application/vnd.schemaregistry.v1+json";
 
 /// A client that sends this header with `true` is given [`Request::with_extended_fields`].

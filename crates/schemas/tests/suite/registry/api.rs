@@ -261,6 +261,18 @@ fn protobuf_is_served_as_a_descriptor_and_found_by_one() {
 }
 
 #[test]
+fn a_protobuf_reference_may_have_another_name_than_its_import() {
+    let script = r#"
+        POST /subjects/p/versions {TEXT:"message P {}"}
+        POST /subjects/q/versions {TEXT:"import 'p'; message Q { optional P p = 1; }"} =! 42201 nothing is fetched
+        POST /subjects/q/versions {TEXT:"import 'p'; message Q { optional X x = 1; }",@other:p:1} =! 42201 'X'
+        POST /subjects/q/versions {TEXT:"import 'p'; message Q { optional P p = 1; }",@other:p:1} => {"id":2}
+        POST /subjects/r/versions {TEXT:"import 'q'; message R { optional Q q = 1; }",@q:q:1} => {"id":3}
+        "#;
+    Rig::after(&script.replace("TEXT", r#""schemaType":"PROTOBUF","schema""#));
+}
+
+#[test]
 fn a_driver_knows_where_and_when_to_answer() {
     for (line, writes, needs_fresh_state) in [
         ("GET /schemas/types", false, false),
