@@ -171,7 +171,9 @@ fn a_node_of_the_old_cluster_keeps_its_data_if_the_others_have_formed_a_new_one(
     let mut cluster = ProcessCluster::start(&ClusterOptions::default());
     let tools = cluster.tools();
     tools.create_topic("orders", 1, 3);
-    tools.wait_until_in_sync("orders", 3);
+    // A new partition's replicas are in sync before they have their files.
+    let segment = cluster.nodes[2].data().join("orders-0/00000000000000000000.log");
+    wait_until("node 3 to have its replica", PATIENCE, || segment.is_file());
     cluster.kill_all_at_once();
     for node in &mut cluster.nodes[..2] {
         node.wipe();
@@ -181,7 +183,7 @@ fn a_node_of_the_old_cluster_keeps_its_data_if_the_others_have_formed_a_new_one(
     tools.create_topic("of-the-new-cluster", 1, 2);
     let line = last_line(&cluster.nodes[2].start_in_vain());
     assert!(line.contains("belongs to cluster") && line.contains("check controller.quorum.voters"), "{line}");
-    assert!(cluster.nodes[2].data().join("orders-0/00000000000000000000.log").is_file());
+    assert!(segment.is_file());
 }
 
 #[test]

@@ -71,7 +71,8 @@ async fn methods_are_served_only_with_the_right_to_act_as_the_cluster() {
         ControllerService::server(quorum.clone(), quorum.watch_state(), mpsc::channel(1).0, Handle::current());
     let mut routes = Routes::new(RaftService::server(quorum.clone())).add_service(controller);
     routes = routes.add_service(super::RunningNotice::server(&quorum));
-    for (path, _) in METHODS.iter().filter(|(path, _)| !path.starts_with("/raftsman.replica.")) {
+    let is_of_brokers = |path: &str| path.starts_with("/raftsman.replica.") || path.starts_with("/raftsman.schemas.");
+    for (path, _) in METHODS.iter().filter(|(path, _)| !is_of_brokers(path)) {
         for (user, is_refused) in [("alice", true), ("bob", false)] {
             // The request has no message, so it fails in the service if it gets there.
             let request = http::Request::post(*path).extension(Caller::of(Principal::User(user.into())));

@@ -72,7 +72,7 @@ pub(super) async fn walk(steps: &[Step]) {
     change_metadata(broker, |image| image.acls = Default::default());
     let before = state_of(broker).await;
     let mut failures = walk_listener(broker, registry::APIS, steps).await;
-    failures.extend(walk_replication(broker).await);
+    failures.extend(walk_grpc(broker).await);
     let node = ControllerNode::new((*broker.state.config).clone(), broker.state.metadata.clone());
     let address = "127.0.0.1:5000".parse().unwrap();
     let peer = Peer { listener: "CONTROLLER".into(), address, connected_at: Instant::now() };
@@ -102,12 +102,14 @@ async fn walk_listener<S>(broker: &TestBroker, apis: &[registry::Api<S>], steps:
 }
 
 /// The controllers' gRPC services are walked in their own crate.
-async fn walk_replication(broker: &TestBroker) -> Vec<String> {
+async fn walk_grpc(broker: &TestBroker) -> Vec<String> {
     // The service judges by the replicas' metadata.
     broker.state.replicas.publish(&Default::default(), &broker.state.metadata.load());
-    let mut service = broker.state.replicas.service().server(broker.state.config.authorizer.clone());
+    let replication = broker.state.replicas.service().server(broker.state.config.authorizer.clone());
+    let mut service = tonic::service::Routes::new(replication).add_service(broker.state.schemas.server());
+    let is_of_brokers = |path: &str| path.starts_with("/raftsman.replica.") || path.starts_with("/raftsman.schemas.");
     let mut failures = Vec::new();
-    for (path, _) in raftsman_rpc::METHODS.iter().filter(|(path, _)| path.starts_with("/raftsman.replica.")) {
+    for (path, _) in raftsman_rpc::METHODS.iter().filter(|(path, _)| is_of_brokers(path)) {
         let request = http::Request::post(*path).extension(Caller::of(Principal::anonymous()));
         let response = service.call(request.body(tonic::body::Body::empty()).unwrap()).await.unwrap();
         let code = Status::from_header_map(response.headers()).map(|status| status.code());
