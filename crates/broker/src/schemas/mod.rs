@@ -3,7 +3,7 @@
 //! Each broker that needs schemas follows `_schemas` and answers from its own copy. The leader of
 //! that topic decides what is written, one request at a time. Nothing runs before the first need.
 //!
-//! Reading order: `topic`, `follower`, `rest`, `leader`, `grpc`.
+//! Reading order: `topic`, `follower`, `rest`, `leader`, `grpc`. `validation` is for Produce.
 
 mod follower;
 mod grpc;

@@ -75,8 +75,7 @@ impl Stored {
             metadata: answer["metadata"].clone(),
         };
         let subject = answer["subject"].as_str().or(answer["subjects"][0].as_str());
-        let mut rules = ["domainRules", "encodingRules"].iter().filter_map(|list| answer["ruleSet"][list].as_array());
-        let has_rules = rules.any(|rules| rules.iter().any(|rule| rule["disabled"] != true));
+        let has_rules = raftsman_schemas::registry::has_rules(&answer["ruleSet"]);
         Ok(Stored { definition, subject: subject.map_or_else(|| asked.clone(), Subject::new), has_rules })
     }
 }

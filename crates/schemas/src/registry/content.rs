@@ -104,10 +104,8 @@ impl Content {
         &self.references
     }
 
-    /// Whether a serializer would run rules before it writes, such as the encryption of fields.
     pub fn has_rules(&self) -> bool {
-        let lists = ["domainRules", "encodingRules"].map(|kind| self.contract.rule_set[kind].as_array());
-        lists.into_iter().flatten().flatten().any(|rule| rule["disabled"] != true)
+        super::has_rules(&self.contract.rule_set)
     }
 
     pub fn guid(&self) -> Guid {

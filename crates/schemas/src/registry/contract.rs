@@ -20,6 +20,13 @@ pub(super) struct Contract {
     pub rule_set: Value,
 }
 
+/// Whether a `ruleSet` has rules that a serializer runs before it writes, such as the encryption of
+/// fields.
+pub fn has_rules(rule_set: &Value) -> bool {
+    let lists = ["domainRules", "encodingRules"].map(|kind| rule_set[kind].as_array());
+    lists.into_iter().flatten().flatten().any(|rule| rule["disabled"] != true)
+}
+
 impl Contract {
     pub fn new(metadata: Option<Value>, rule_set: Option<Value>) -> Self {
         let (mut metadata, mut rule_set) = (metadata.unwrap_or_default(), rule_set.unwrap_or_default());

@@ -20,6 +20,7 @@ pub use api::{
     Allowed, CONTENT_TYPE, Decision, EXTENDED_FIELDS_HEADER, MAX_BODY_BYTES, Request, Response, Right, answer, decide,
 };
 pub use content::{Content, Guid, Reference, Version};
+pub use contract::has_rules;
 pub use level::{Level, Violation};
 pub use record::{Record, Skipped, TOPIC, UnfitTopic, check_topic};
 pub use state::{Registry, Revision};
