@@ -47,8 +47,8 @@ pub struct HttpLimits {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct IsEncrypted(pub bool);
 
-/// Serves each connection in its own task, until the future is dropped. The router may only read: a
-/// panic in it ends one request.
+/// Serves each connection in its own task, until the future is dropped. A panic in the router ends
+/// one request, so it must leave changes of replicated state to other tasks.
 pub async fn serve_http(acceptor: Acceptor, router: Router, limits: HttpLimits) {
     let router = router.layer(axum::middleware::from_fn(contain_request));
     let tls = acceptor.https.clone();
