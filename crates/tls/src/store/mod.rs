@@ -8,11 +8,12 @@ mod pkcs12;
 
 use std::fs::File;
 use std::io::{ErrorKind, Read};
+use std::path::Path;
 
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 
 use crate::error::TlsError;
-use crate::settings::{Source, StoreSettings};
+use crate::settings::{KEYSTORE_LOCATION, Source, StoreSettings};
 
 /// A setting that names the wrong file must not fill the memory.
 const MAX_STORE_BYTES: u64 = 16 << 20;
@@ -72,10 +73,21 @@ fn format(bytes: &[u8]) -> Result<Format, TlsError> {
 }
 
 pub(crate) fn read(store: &StoreSettings) -> Result<Vec<u8>, TlsError> {
-    let path = match &store.source {
-        Source::Text(text) => return Ok(text.0.clone().into_bytes()),
-        Source::File(path) => path,
+    let bytes = match &store.source {
+        Source::Text(text) => Ok(text.0.clone().into_bytes()),
+        Source::File(path) if store.setting == KEYSTORE_LOCATION && path.is_dir() => read_folder(path),
+        Source::File(path) => read_file(path),
     };
+    bytes.map_err(|error| error.about(store))
+}
+
+/// Reads a key and its chain from the two files of a TLS Secret of Kubernetes.
+fn read_folder(folder: &Path) -> Result<Vec<u8>, TlsError> {
+    let part = |name| read_file(&folder.join(name)).map_err(|error| error.about(format!("{name} in this folder")));
+    Ok([part("tls.key")?, part("tls.crt")?].join(&b'\n'))
+}
+
+fn read_file(path: &Path) -> Result<Vec<u8>, TlsError> {
     let mut bytes = Vec::new();
     let problem = match File::open(path).and_then(|file| file.take(MAX_STORE_BYTES).read_to_end(&mut bytes)) {
         Ok(length) if (length as u64) < MAX_STORE_BYTES => return Ok(bytes),
@@ -86,7 +98,7 @@ pub(crate) fn read(store: &StoreSettings) -> Result<Vec<u8>, TlsError> {
         },
         Err(error) => format!("cannot read the file: {error}; check the path, and the file's owner and mode"),
     };
-    Err(TlsError::new(problem).about(store))
+    Err(TlsError::new(problem))
 }
 
 pub(crate) fn keys(bytes: &[u8], store: &StoreSettings) -> Result<Vec<KeyEntry>, TlsError> {

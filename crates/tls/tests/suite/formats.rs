@@ -1,6 +1,6 @@
 use std::fs;
 
-use raftsman_tls::{ClientTls, ServerTls};
+use raftsman_tls::{Authority, ClientTls, ServerTls, days_from_now};
 
 use crate::rig::*;
 
@@ -26,6 +26,23 @@ fn every_format_of_keystore_serves_both_sides() {
     ] {
         assert_eq!(connect_to_itself(&[&[TRUST_CA, &keystore(name)], passwords].concat()), principal, "{name}");
     }
+}
+
+#[test]
+fn a_keystore_may_be_the_folder_of_a_kubernetes_secret() {
+    let secret = tempfile::tempdir().unwrap();
+    let authority = Authority::create("ca", days_from_now(1)).unwrap();
+    let renew = || {
+        let issued = authority.issue("node", &["localhost"], days_from_now(1)).unwrap();
+        fs::write(secret.path().join("tls.key"), issued.key_pem.trim_end()).unwrap();
+        fs::write(secret.path().join("tls.crt"), issued.certificate_pem).unwrap();
+    };
+    renew();
+    let location = format!("keystore.location={}", secret.path().display());
+    let server = server(&[&location]);
+    assert_eq!(server.own_principal().as_deref(), Some("CN=node"));
+    renew();
+    assert!(server.reload_if_changed(&settings(&[&location])));
 }
 
 #[test]
@@ -84,7 +101,8 @@ fn an_unusable_keystore_is_named_with_its_remedy() {
     let wrong = "keystore.password=wrong-secret";
     for (name, passwords, part) in [
         ("missing.jks", &[PASSWORD][..], "missing.jks: there is no such file"),
-        ("", &[], "cannot read the file"),
+        ("", &[], "tls.key in this folder: there is no such file"),
+        ("make.sh/below", &[], "cannot read the file"),
         ("make.sh", &[], "neither PEM, PKCS#12 nor JKS"),
         ("keytool.jks", &[wrong, KEY_PASSWORD], "the store is damaged; check ssl.keystore.password"),
         ("keytool.jks", &[PASSWORD], "the key node is damaged; check ssl.key.password"),
