@@ -6,6 +6,7 @@ mod compat;
 mod disk_faults;
 mod docker;
 mod ecosystem;
+mod kubernetes;
 mod power_cuts;
 mod quickstarts;
 mod released;

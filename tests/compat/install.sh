@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Provides what tests need besides Rust: clients with pinned versions in target/compat, and Debian's packages if it runs as root.
 # usage: install.sh python | java | jdk | kcat | go | chromium | linters | faketime | root | namespaces | history | docker | docker-stop
+#                   | helm | kubernetes
 # Prints nothing if everything is there. Fails with the reason if this machine cannot have it.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
@@ -20,6 +21,15 @@ apt_install() {
   apt-get install -y --no-install-recommends "$1" >"$target/apt.log" 2>&1 \
     || { apt-get update >"$target/apt.log" 2>&1 && apt-get install -y --no-install-recommends "$1" >>"$target/apt.log" 2>&1; } \
     || lack "installing $1 failed, see $target/apt.log"
+}
+
+# conda_install FOLDER PACKAGE...
+conda_install() {
+  stamp=$target/$1-$(sha256sum <<<"$*" | cut -c1-12)
+  [ -e "$stamp" ] && return
+  command -v micromamba >/dev/null || lack "$1 comes from conda-forge: install micromamba"
+  micromamba create --quiet --yes --prefix "$target/$1" --channel conda-forge "${@:2}" >&2
+  touch "$stamp"
 }
 
 case $1 in
@@ -101,6 +111,22 @@ case $1 in
       done
       lack "dockerd does not start, see $target/dockerd.log"
     fi
+    ;;
+  helm)
+    conda_install helm kubernetes-helm=4.2.0
+    ;;
+  kubernetes)
+    command -v curl >/dev/null || apt_install curl
+    command -v openssl >/dev/null || apt_install openssl
+    conda_install kubernetes kubernetes-{server,node,client}=1.34.3 etcd coredns
+    # These are only unpacked: installed, they would start a daemon or replace Docker's.
+    [ -e "$target/kubernetes/debian" ] && exit 0
+    packages=(containerd runc containernetworking-plugins busybox-static)
+    cd "$(mktemp -d "$target/kubernetes/download.XXXX")"
+    { apt-get download "${packages[@]}" || { apt-get update && apt-get download "${packages[@]}"; }; } >"$target/apt.log" 2>&1 \
+      || lack "downloading ${packages[*]} failed, see $target/apt.log"
+    for package in *.deb; do dpkg-deb --extract "$package" . && rm "$package"; done
+    mv "$PWD" ../debian
     ;;
   docker-stop)
     # Ends only a daemon that this script started.

@@ -34,6 +34,9 @@ pub enum Command {
     Balance(crate::balance::BalanceArguments),
     /// Check, compare, register, list and show schemas in Avro, Protobuf or JSON Schema.
     Schemas(crate::schemas::SchemasArguments),
+    /// What the pods of the Helm chart run.
+    #[command(subcommand, hide = true)]
+    Kubernetes(crate::kubernetes::KubernetesCommand),
     /// Create, list, describe, change and delete topics, as kafka-topics.sh does.
     KafkaTopics(crate::topics::TopicsArguments),
     /// List, describe and delete consumer groups and move their offsets, as
@@ -117,6 +120,7 @@ impl Command {
             Command::Server(_)
                 | Command::Takeover(_)
                 | Command::KafkaServerStart(_)
+                | Command::Kubernetes(crate::kubernetes::KubernetesCommand::Node(_))
                 | Command::Cluster(_)
                 | Command::Demo(_)
                 | Command::KafkaRunClass(_)

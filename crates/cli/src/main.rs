@@ -28,6 +28,7 @@ mod health;
 mod invocation;
 mod kafka;
 mod kafka_cluster;
+mod kubernetes;
 mod leader_election;
 mod log_dirs;
 mod manual;
@@ -92,6 +93,7 @@ fn run(Arguments { log_level, command }: Arguments) -> Result<ExitCode, Failure>
         Command::Health(command) => health::run(&command),
         Command::Balance(command) => balance::run(&command),
         Command::Schemas(command) => Ok(schemas::run(&command)),
+        Command::Kubernetes(command) => kubernetes::run(&command, log_level),
         Command::KafkaTopics(command) => topics::run(&command),
         Command::KafkaConsumerGroups(command) => consumer_groups::run(&command),
         Command::KafkaShareGroups(command) => share_groups::run(&command),

@@ -30,6 +30,9 @@ pub enum Need {
     Namespaces,
     /// The repository's history, from which released versions are built.
     History,
+    Helm,
+    /// The programs of `tests/kubernetes/cluster.sh`.
+    Kubernetes,
 }
 
 impl Need {
@@ -57,6 +60,8 @@ impl Need {
             Need::Root => "root",
             Need::Namespaces => "namespaces",
             Need::History => "history",
+            Need::Helm => "helm",
+            Need::Kubernetes => "kubernetes",
         };
         let output = Command::new("bash").arg(repository().join("tests/compat/install.sh")).arg(name).output();
         let output = output.map_err(|error| format!("bash cannot be started: {error}"))?;

@@ -20,7 +20,7 @@ use crate::output::{program, say};
 use folder::{AUTHORITY_DAYS, Folder, SERVER_PROPERTIES};
 pub use folder::{JAVA_CLIENT, LIBRDKAFKA_CLIENT, PASSWORD};
 use plan::{Hosts, LAST_PORT, Plan};
-pub use property_files::{AUTHORITY_CERTIFICATE, NODE_KEYSTORE};
+pub use property_files::{AUTHORITY_CERTIFICATE, NODE_KEYSTORE, first_user};
 use report::Report;
 
 pub const ADMIN: &str = "admin";

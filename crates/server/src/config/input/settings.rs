@@ -210,7 +210,7 @@ impl Settings {
     }
 
     /// The text that was set under a name, even if it is empty.
-    pub(crate) fn as_written(&self, name: &str) -> Option<&str> {
+    pub fn as_written(&self, name: &str) -> Option<&str> {
         self.given.get(name).map(|(value, _)| value.as_str())
     }
 

@@ -1,0 +1,39 @@
+//! `raftsman kubernetes`: what the pods of the Helm chart in `deploy/helm/raftsman` run.
+//!
+//! Reading order: [`layout`] (names and ports), [`node`] (a pod's own settings), then the hooks
+//! [`before_upgrade`] and [`after_upgrade`], which share [`release`].
+
+mod after_upgrade;
+mod api;
+mod before_upgrade;
+mod layout;
+mod node;
+mod release;
+mod users;
+
+use std::process::ExitCode;
+
+use clap::Subcommand;
+
+use crate::failure::Failure;
+use crate::kafka::block_on;
+
+/// `raftsman kubernetes`.
+#[derive(Debug, Subcommand)]
+pub enum KubernetesCommand {
+    /// Start a pod's node, with the id, roles and addresses that follow from the pod's index.
+    Node(node::NodeArguments),
+    /// Refuse an upgrade that would lose replicas or split the cluster.
+    BeforeUpgrade(before_upgrade::BeforeUpgradeArguments),
+    /// Set the users' passwords, and unregister the brokers that were scaled away.
+    AfterUpgrade(after_upgrade::AfterUpgradeArguments),
+}
+
+pub fn run(command: &KubernetesCommand, log_level: Option<&str>) -> Result<ExitCode, Failure> {
+    match command {
+        KubernetesCommand::Node(arguments) => return node::run(arguments, log_level),
+        KubernetesCommand::BeforeUpgrade(arguments) => block_on(before_upgrade::run(arguments))?,
+        KubernetesCommand::AfterUpgrade(arguments) => block_on(after_upgrade::run(arguments))?,
+    }
+    Ok(ExitCode::SUCCESS)
+}

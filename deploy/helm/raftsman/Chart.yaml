@@ -1,0 +1,7 @@
+apiVersion: v2
+name: raftsman
+description: A Kafka cluster in one StatefulSet, without an operator
+type: application
+version: 0.1.0
+appVersion: 0.1.0
+keywords: [kafka, streaming]

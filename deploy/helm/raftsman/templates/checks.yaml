@@ -1,0 +1,22 @@
+{{- /* Rules between values, which values.schema.json could not explain. */}}
+{{- $name := include "raftsman.name" . }}
+{{- if not (regexMatch "^[a-z][-a-z0-9]{0,47}$" $name) }}
+  {{- fail (printf "the name %s must begin with a letter and have at most 48 small letters, digits and dashes: set fullnameOverride" $name) }}
+{{- end }}
+{{- with .Values }}
+{{- if lt (int .replicas) (int .controllers) }}
+  {{- fail (printf "replicas=%v is less than controllers=%v. For a new cluster with one or two pods, set controllers=1" .replicas .controllers) }}
+{{- end }}
+{{- if and .users.existingSecret (not .tls.existingSecret) }}
+  {{- fail "users.existingSecret needs tls.existingSecret, because nodes know each other by their certificate" }}
+{{- end }}
+{{- if and .users.existingSecret .podMonitor.enabled (not .metrics.existingSecret) }}
+  {{- fail "with users, Prometheus needs a token: set metrics.existingSecret to a Secret with the key `token`" }}
+{{- end }}
+{{- if and .external.enabled (eq .external.type "LoadBalancer") (not (contains "{index}" .external.host)) }}
+  {{- fail "each pod's load balancer needs a name: set external.host, as in kafka-{index}.example.com" }}
+{{- end }}
+{{- if and .external.enabled (eq .external.type "NodePort") .external.loadBalancerSourceRanges }}
+  {{- fail "external.loadBalancerSourceRanges does not protect a NodePort: remove it, or set external.type=LoadBalancer" }}
+{{- end }}
+{{- end }}

@@ -1,0 +1,56 @@
+apiVersion: v1
+kind: Service
+metadata:
+  {{- include "raftsman.metadata" (list . "") | nindent 2 }}
+spec:
+  # A login to the console and a consumer of the REST Proxy exist on one pod only.
+  sessionAffinity: ClientIP
+  selector:
+    {{- include "raftsman.selector" . | nindent 4 }}
+  ports:
+    {{- range $port, $number := include "raftsman.ports" . | fromYaml }}
+    - {name: {{ $port }}, port: {{ $number }}, targetPort: {{ $port }}}
+    {{- end }}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  {{- include "raftsman.metadata" (list . "-nodes") | nindent 2 }}
+spec:
+  clusterIP: None
+  # Pods have to find each other in order to become ready.
+  publishNotReadyAddresses: true
+  selector:
+    {{- include "raftsman.selector" . | nindent 4 }}
+  ports:
+    - {name: kafka, port: 9092}
+    - {name: controller, port: 9093}
+    - {name: nodes, port: 9094}
+    - {name: metrics, port: 8080}
+{{- $external := .Values.external }}
+{{- if $external.enabled }}
+{{- range $index := until (int .Values.replicas) }}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  {{- include "raftsman.metadata" (list $ (printf "-%d-external" $index)) | nindent 2 }}
+  annotations: {{ toJson $external.annotations | replace "{index}" (toString $index) }}
+spec:
+  type: {{ $external.type }}
+  # A broker may lead some partitions while it still catches up on others.
+  publishNotReadyAddresses: true
+  {{- with $external.loadBalancerSourceRanges }}
+  loadBalancerSourceRanges: {{ toJson . }}
+  {{- end }}
+  selector:
+    statefulset.kubernetes.io/pod-name: {{ include "raftsman.name" $ }}-{{ $index }}
+  ports:
+    - name: kafka
+      port: 9092
+      targetPort: external
+      {{- if eq $external.type "NodePort" }}
+      nodePort: {{ add $external.firstNodePort $index }}
+      {{- end }}
+{{- end }}
+{{- end }}

@@ -1,0 +1,113 @@
+# docs/kubernetes.md explains these values.
+
+# The number of pods. Each is a broker, and its index is its node.id.
+replicas: 3
+# How many of the first pods also vote in the metadata quorum. It cannot be changed later.
+controllers: 3
+
+image:
+  repository: raftsman
+  # By default the chart's appVersion.
+  tag: ""
+  pullPolicy: IfNotPresent
+  # Names of Secrets.
+  pullSecrets: []
+
+# One volume for each pod. Volumes outlast `helm uninstall`.
+storage:
+  size: 20Gi
+  # By default the cluster's default class.
+  className: ""
+  # Gives the volume to the pod's user before each start, in a container that runs as root. For volumes that ignore fsGroup.
+  changeOwner: false
+
+# Kafka's settings, such as `log.retention.hours: 24`. A change restarts the pods one by one.
+config: {}
+# Further variables of the nodes, in Kubernetes' form. `config` can use them as ${env:NAME}.
+env: []
+
+tls:
+  # A Secret with tls.key, tls.crt and ca.crt. It encrypts all ports except the one for probes and metrics.
+  existingSecret: ""
+
+users:
+  # A Secret whose keys are users and whose values are their passwords. It turns on logins and ACLs, and needs `tls`.
+  existingSecret: ""
+  # The users who need no ACLs.
+  admins: [admin]
+  # Whether an installation or upgrade deletes the SCRAM users that the Secret does not have.
+  deleteOthers: true
+
+# Access from outside of Kubernetes, with a Service for each pod. In `host` and `annotations`, {index} is the pod's index.
+external:
+  enabled: false
+  # NodePort or LoadBalancer.
+  type: NodePort
+  # The host that clients are sent to. With NodePort the default is the address of the pod's machine.
+  host: ""
+  # With NodePort: the port of pod 0. The other pods have the next ones.
+  firstNodePort: 30092
+  annotations: {}
+  loadBalancerSourceRanges: []
+
+# The schema registry, at port 8081.
+registry:
+  enabled: false
+
+# The REST Proxy, at port 8082.
+restProxy:
+  enabled: false
+
+# The console, at port 7092.
+console:
+  enabled: true
+  # Whether the Service has it. Otherwise only `kubectl port-forward` reaches it.
+  expose: false
+  # Further names under which browsers open it, such as that of an Ingress.
+  hostNames: []
+
+# /metrics, at port 8080 of each pod.
+metrics:
+  # A Secret with the key `token`, which requests then need. With `users`, Prometheus needs one.
+  existingSecret: ""
+
+# For the Prometheus Operator.
+podMonitor:
+  enabled: false
+  interval: 15s
+  labels: {}
+
+# The label of a pod's machine that becomes its broker.rack, usually topology.kubernetes.io/zone. It adds a ClusterRole to read nodes.
+rackLabel: ""
+
+resources:
+  requests: {cpu: 250m, memory: 1Gi}
+# Of the hooks, the test and `storage.changeOwner`.
+jobResources:
+  requests: {cpu: 50m, memory: 64Mi}
+
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 1000
+  runAsGroup: 1000
+  fsGroup: 1000
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: {type: RuntimeDefault}
+
+podAnnotations: {}
+podLabels: {}
+# Of the pods of the hooks and the test, for example to keep a service mesh's sidecar out.
+jobAnnotations: {}
+nodeSelector: {}
+tolerations: []
+# By default pods are spread over machines and zones where that is possible.
+affinity: {}
+topologySpreadConstraints: []
+priorityClassName: ""
+terminationGracePeriodSeconds: 120
+
+clusterDomain: cluster.local
+# How long the cluster's DNS may answer with a pod's previous address. A new pod is not ready before that time has passed.
+dnsCacheSeconds: 30
+# The name of the StatefulSet and the Service. By default RELEASE-raftsman, or RELEASE if that contains "raftsman".
+fullnameOverride: ""

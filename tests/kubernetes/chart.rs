@@ -1,0 +1,80 @@
+//! What `helm` makes of the chart and of people's values, without a Kubernetes.
+
+use raftsman_server::config::Settings;
+use raftsman_testkit::{Need, require};
+
+use super::rig::{assert_has, run, try_run};
+
+const EVERYTHING: &str = "--set tls.existingSecret=t,users.existingSecret=u,rackLabel=zone,storage.changeOwner=true \
+     --set registry.enabled=true,restProxy.enabled=true,console.expose=true,external.enabled=true \
+     --set external.type=LoadBalancer,external.host=k{index}.example,external.annotations.name=k{index}.example";
+const PROMETHEUS: &str = "--set metrics.existingSecret=m,podMonitor.enabled=true,podMonitor.labels.release=p";
+
+fn render(flags: &str) -> Result<String, String> {
+    try_run(&format!("helm template kafka \"$CHART\" {flags}"))
+}
+
+#[test]
+#[ignore = "needs Helm"]
+fn the_chart_passes_lint_and_always_renders_the_same() {
+    require(&[Need::Helm]);
+    let everything = format!("{EVERYTHING} {PROMETHEUS}");
+    for flags in ["", "--set replicas=1,controllers=1,console.enabled=false", &everything] {
+        run(&format!("helm lint --strict \"$CHART\" {flags}"));
+    }
+    let rendered = render(&everything).unwrap();
+    assert_eq!(rendered, render(&everything).unwrap());
+    for part in [concat!("raftsman:", env!("CARGO_PKG_VERSION")), r#"{"name":"k2.example"}"#, "kind: PodMonitor"] {
+        assert_has(&rendered, part);
+    }
+}
+
+#[test]
+#[ignore = "needs Helm"]
+fn mistakes_in_values_are_named() {
+    require(&[Need::Helm]);
+    for (values, part) in [
+        ("replicaCount=5", "replicaCount"),
+        ("tls.enabled=true", "'enabled' not allowed"),
+        ("controllers=2", "/controllers"),
+        ("storage.size=20GB", "/storage/size"),
+        ("replicas=1", "set controllers=1"),
+        ("fullnameOverride=1st", "begin with a letter"),
+        ("users.existingSecret=u", "needs tls.existingSecret"),
+        ("users.existingSecret=u,tls.existingSecret=t,podMonitor.enabled=true", "set metrics.existingSecret"),
+        ("external.enabled=true,external.type=LoadBalancer", "set external.host"),
+        ("external.enabled=true,external.loadBalancerSourceRanges={192.0.2.0/24}", "does not protect"),
+        ("config.node.id=1", "remove node.id"),
+        ("config.log.dirs=/tmp", "remove log.dirs"),
+    ] {
+        assert_has(&render(&format!("--set {values}")).expect_err(values), part);
+    }
+    assert_has(&render("--values - <<<'config: {log.roll.ms: 9223372036854775807}'").unwrap_err(), "quotation marks");
+}
+
+#[test]
+#[ignore = "needs Helm"]
+fn a_node_reads_the_settings_as_they_were_meant() {
+    require(&[Need::Helm]);
+    let rows = [
+        ("log.retention.bytes", "107374182400", "107374182400"),
+        ("log.cleaner.min.cleanable.ratio", "0.25", "0.25"),
+        ("auto.create.topics.enable", "false", "false"),
+        ("log.cleanup.policy", "[compact, delete]", "compact,delete"),
+        ("super.users", "['User:a', 'User:b']", "User:a;User:b"),
+        ("broker.rack", r#""Zürich\\d\nnode.id=7""#, "Zürich\\d\nnode.id=7"),
+        ("min.insync.replicas", "1", "3"),
+        ("default.replication.factor", "null", "3"),
+    ];
+    let values = rows.map(|(key, written, _)| format!("  {key}: {written}\r\n")).concat();
+    let flags = format!("{EVERYTHING} --show-only templates/configmap.yaml --set config.min.insync.replicas=3");
+    let rendered = render(&format!("{flags} --values - <<'END'\nconfig:\r\n{values}END")).unwrap();
+    let lines = rendered.split_once("server.properties: |\n").unwrap().1.split_inclusive('\n');
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&file, lines.map_while(|line| line.strip_prefix("    ")).collect::<String>()).unwrap();
+    let (settings, warnings) = Settings::gather(Some(file.path()), &[], std::iter::empty()).unwrap();
+    assert_eq!(warnings, []);
+    for (key, _, meant) in rows {
+        assert_eq!(settings.as_written(key), Some(meant), "{key}");
+    }
+}

@@ -1,0 +1,114 @@
+//! A cluster with TLS and users from Secrets.
+
+use std::path::Path;
+
+use raftsman_testkit::{Access, Certificates, Identity, PATIENCE, Password, Tools, wait_until};
+use raftsman_types::ScramMechanism;
+
+use super::rig::{
+    MACHINE, SERVICE, assert_has, check_load, check_pods, helm_test, in_kubernetes, install, of_pods, run, scale_down,
+    start_load, try_run, uninstall, upgrade,
+};
+
+const CLOSED: &str = "tls.existingSecret=tls,users.existingSecret=users,metrics.existingSecret=metrics";
+const HOSTS: [&str; 2] = [SERVICE, "*.kafka-nodes.default.svc.cluster.local"];
+/// It has what the syntax of settings and of `initial.scram.users` gives a meaning.
+const ODD_PASSWORD: &str = "a,b]=${c:d} \"e\"";
+
+#[test]
+#[ignore = "long: starts a Kubernetes"]
+fn a_closed_cluster_follows_its_secrets() {
+    in_kubernetes(|| {
+        let certificates = Certificates::create(Path::new("authority"));
+        set_certificate(&certificates, &HOSTS);
+        set_secret("users", &format!("--from-literal admin=first --from-literal 'ann={ODD_PASSWORD}'"));
+        set_secret("metrics", "--from-literal token=scraper");
+        let features = "registry.enabled=true,restProxy.enabled=true,console.expose=true,external.enabled=true";
+        install(&format!("replicas=4,{CLOSED},{features}"));
+        helm_test();
+
+        let admin = login("admin", "first");
+        let load = start_load(&admin);
+        assert_eq!(sees_orders(&login("ann", ODD_PASSWORD)), Ok(false), "she has no ACL");
+        assert_refused("admin", "wrong");
+        strangers_get_nothing(&certificates);
+        http_needs_logins();
+
+        let (pods, outside) = (of_pods(".metadata.uid"), admin.at(format!("{MACHINE}:30092")));
+        assert_has(&sees_orders(&outside).unwrap_err(), "certificate");
+        set_certificate(&certificates, &[HOSTS[0], HOSTS[1], MACHINE]);
+        wait_until("the new certificate", PATIENCE, || sees_orders(&outside) == Ok(true));
+        assert_eq!(of_pods(".metadata.uid"), pods);
+
+        scale_down(3);
+        set_secret("users", "--from-literal admin=first --from-literal bob=new");
+        upgrade("config.num.partitions=2").unwrap();
+        assert_eq!(sees_orders(&login("bob", "new")), Ok(false));
+        assert_refused("ann", ODD_PASSWORD);
+        assert_has(&upgrade("users.existingSecret=").unwrap_err(), "security.protocol=SASL_SSL");
+        check_load(load);
+
+        // Volumes as the image leaves them in Docker, no fsGroup, and a new password.
+        uninstall();
+        run("chown -R 0:0 /var/lib/volumes && chmod 1777 /var/lib/volumes/*");
+        run("kubectl label --overwrite namespace default pod-security.kubernetes.io/enforce=baseline");
+        set_secret("users", "--from-literal admin=second");
+        install(&format!("{CLOSED},storage.changeOwner=true,podSecurityContext.fsGroup=null"));
+        assert_eq!(sees_orders(&login("admin", "second")), Ok(true));
+        assert_refused("admin", "first");
+        check_pods();
+    });
+}
+
+fn set_secret(name: &str, content: &str) {
+    run(&format!("kubectl create secret generic {name} {content} --dry-run=client -o yaml | kubectl apply -f -"));
+}
+
+fn set_certificate(certificates: &Certificates, hosts: &[&str]) {
+    let both = certificates.issue("kafka-node", hosts).display().to_string();
+    run(&format!("openssl pkey -in {both} -out tls.key && openssl x509 -in {both} -out tls.crt"));
+    std::fs::copy(certificates.trusted(), "ca.crt").unwrap();
+    set_secret("tls", "--from-file tls.key,tls.crt,ca.crt");
+}
+
+fn login(user: &str, secret: &str) -> Access {
+    let password = Password { scram: Some(ScramMechanism::Sha512), user: user.to_owned(), secret: secret.to_owned() };
+    let identity = Identity { trusted: Some("ca.crt".into()), certificate: None, password: Some(password) };
+    Access { servers: format!("{SERVICE}:9092"), identity }
+}
+
+fn sees_orders(access: &Access) -> Result<bool, String> {
+    let described = Tools::at(access).ask(async |client| client.describe_topics(None).await);
+    described.map(|metadata| metadata.topics.contains_key("orders")).map_err(|error| error.to_string())
+}
+
+#[track_caller]
+fn assert_refused(user: &str, secret: &str) {
+    assert_has(&sees_orders(&login(user, secret)).unwrap_err(), "invalid credentials");
+}
+
+/// Another certificate of the same authority does not make a node.
+fn strangers_get_nothing(certificates: &Certificates) {
+    assert_has(&sees_orders(&format!("{SERVICE}:9092").into()).unwrap_err(), "TLS");
+    let as_node = |certificate| Access {
+        servers: "kafka-0.kafka-nodes.default.svc.cluster.local:9094".to_owned(),
+        identity: Identity { trusted: Some(certificates.trusted()), certificate, password: None },
+    };
+    assert!(sees_orders(&as_node(None)).is_err());
+    assert_eq!(sees_orders(&as_node(Some(certificates.issue("stranger", &[])))), Ok(false));
+}
+
+fn http_needs_logins() {
+    let curl = "curl --silent --show-error --fail --retry 5 --cacert ca.crt --header X-Raftsman-Console:1";
+    let admin = r#"{"name": "admin", "password": "first"}"#;
+    run(&format!("{curl} --cookie-jar cookies --json '{admin}' https://{SERVICE}:7092/api/login"));
+    for (url, login) in [
+        (format!("https://{SERVICE}:8081/subjects"), "--user admin:first"),
+        (format!("https://{SERVICE}:8082/topics"), "--user admin:first"),
+        (format!("https://{SERVICE}:7092/api/topics"), "--cookie cookies"),
+        ("kafka-nodes.default.svc.cluster.local:8080/metrics".to_owned(), "--oauth2-bearer scraper"),
+    ] {
+        assert_has(&try_run(&format!("{curl} {url}")).unwrap_err(), "401");
+        run(&format!("{curl} {login} {url}"));
+    }
+}

@@ -1,0 +1,123 @@
+//! Runs a test beside the Kubernetes of `cluster.sh`. The release is `kafka` in the namespace
+//! `default`.
+
+use std::process::Command;
+use std::time::{Duration, Instant};
+
+use raftsman_testkit::{
+    Access, Load, LoadOptions, Need, PATIENCE, Tools, crash_in, execute, installed_clients, raftsman_binary,
+    report_crash, repository, require, target,
+};
+
+pub const SERVICE: &str = "kafka.default.svc.cluster.local";
+/// The address of the only machine, in the network namespace of `cluster.sh`.
+pub const MACHINE: &str = "10.88.0.1";
+const INSIDE: &str = "RAFTSMAN_TEST_IN_KUBERNETES";
+
+/// Starts the calling test again inside the namespaces of a new Kubernetes, where it runs `test`.
+pub fn in_kubernetes(test: impl FnOnce()) {
+    if std::env::var_os(INSIDE).is_some() {
+        run("kubectl label namespace default pod-security.kubernetes.io/enforce=restricted");
+        return test();
+    }
+    require(&[Need::Root, Need::Helm, Need::Kubernetes]);
+    let name = std::thread::current().name().expect("a test's thread has its name").to_owned();
+    let mut logs = tempfile::TempDir::with_prefix_in("kubernetes-", target()).unwrap();
+    let mut cluster = Command::new("bash");
+    cluster.arg(repository().join("tests/kubernetes/cluster.sh"));
+    cluster.arg(installed_clients()).arg(raftsman_binary()).arg(logs.path());
+    cluster.arg(std::env::current_exe().unwrap()).args([&name, "--exact", "--ignored", "--nocapture"]);
+    let outcome = execute(cluster.env(INSIDE, "1").env("RAFTSMAN_BINARY", raftsman_binary()));
+    logs.disable_cleanup(outcome.is_err());
+    assert!(outcome.is_ok(), "the test failed; the logs of Kubernetes and its pods are in {}", logs.path().display());
+}
+
+/// Runs a line of the shell, in which `$CHART` is the chart. Returns stdout, or all output as the
+/// error.
+pub fn try_run(line: &str) -> Result<String, String> {
+    let began = Instant::now();
+    let path = format!("{}:{}", installed_clients().join("helm/bin").display(), std::env::var("PATH").unwrap());
+    let mut shell = Command::new("bash");
+    shell.args(["-eo", "pipefail", "-c", line]).env("PATH", path);
+    let output = shell.env("CHART", repository().join("deploy/helm/raftsman")).output().unwrap();
+    eprintln!("{:5.1} s: {line}", began.elapsed().as_secs_f64());
+    let [stdout, stderr] = [output.stdout, output.stderr].map(|bytes| String::from_utf8_lossy(&bytes).into_owned());
+    if output.status.success() { Ok(stdout) } else { Err(stdout + &stderr) }
+}
+
+#[track_caller]
+pub fn run(line: &str) -> String {
+    try_run(line).unwrap_or_else(|output| panic!("{line}: {output}"))
+}
+
+#[track_caller]
+pub fn assert_has(text: &str, part: &str) {
+    assert!(text.contains(part), "{part:?} is missing in:\n{text}");
+}
+
+pub fn install(values: &str) {
+    let flags = "--set fullnameOverride=kafka,dnsCacheSeconds=5,resources=null";
+    run(&format!("helm install kafka \"$CHART\" --wait {flags} --set {values}"));
+}
+
+/// Returns when all pods are new and ready. Without `--wait`, the last hook runs while they restart.
+pub fn upgrade(values: &str) -> Result<String, String> {
+    check_pods();
+    try_run(&format!("helm upgrade kafka \"$CHART\" --reuse-values --set {values}"))?;
+    try_run("kubectl rollout status statefulset/kafka --timeout 5m")
+}
+
+pub fn uninstall() {
+    check_pods();
+    run("helm uninstall kafka --wait --cascade foreground");
+}
+
+pub fn helm_test() {
+    assert_has(&run("helm test kafka --logs"), "This record was written and read.");
+}
+
+/// Scaling down is refused at first, and works after the command that the refusal names.
+pub fn scale_down(replicas: usize) {
+    let (values, before) = (format!("replicas={replicas}"), of_pods(".metadata.uid"));
+    let refusal = upgrade(&values).expect_err("the last broker holds replicas");
+    assert_has(&refusal, &format!("broker {replicas} holds"));
+    assert_eq!(of_pods(".metadata.uid"), before);
+    let drain = &refusal[refusal.find("kubectl").expect("a command")..];
+    run(drain.split_inclusive("--execute").next().unwrap());
+    upgrade(&values).unwrap();
+    run(&format!("kubectl wait --for delete pod/kafka-{replicas} --timeout 2m"));
+    assert_eq!(of_pods(".metadata.uid"), before[..replicas], "the other pods keep running");
+}
+
+/// A field of each node's pod.
+pub fn of_pods(field: &str) -> Vec<String> {
+    let line = format!("kubectl get pods -l app.kubernetes.io/component=node -o 'jsonpath={{.items[*]{field}}}'");
+    run(&line).split_whitespace().map(str::to_owned).collect()
+}
+
+/// Kubernetes restarts a node that has ended by itself, so only its log and a counter show that.
+pub fn check_pods() {
+    let logs = run("kubectl logs -l app.kubernetes.io/component=node --tail -1");
+    if let Some(crash) = crash_in(&logs) {
+        report_crash("a pod", &crash);
+    }
+    assert!(!logs.contains("unknown key"), "{logs}");
+    let restarts = of_pods(".status.containerStatuses[0].restartCount");
+    assert!(restarts.iter().all(|count| count == "0"), "restarts: {restarts:?}");
+}
+
+/// Creates the topic `orders` and writes to it with acks=all, slowly enough to go on for minutes.
+pub fn start_load(access: &Access) -> Load {
+    Tools::at(access).create_topic("orders", 6, 3);
+    let mut options = LoadOptions { in_flight_max: 5, ..LoadOptions::new("orders", 6) };
+    options.producer.linger = Duration::from_millis(100);
+    let load = Load::start(access, options);
+    load.wait_for_acks(100, PATIENCE);
+    load
+}
+
+pub fn check_load(load: Load) {
+    load.wait_for_acks(100, PATIENCE);
+    let report = load.stop_and_check();
+    eprintln!("{} records, the longest wait was {:?}", report.history.len(), report.longest_wait);
+}
