@@ -19,6 +19,7 @@ mod meter;
 mod metrics;
 mod plans;
 mod processes;
+mod registry;
 mod replicas;
 mod report;
 mod rolling;
@@ -46,7 +47,7 @@ use crate::report::Result;
 /// The name, purpose and function of a benchmark without arguments.
 type Standard = (&'static str, &'static str, fn() -> Result);
 
-const STANDARD: [Standard; 8] = [
+const STANDARD: [Standard; 7] = [
     ("startup", "time from the start of a node to its first acknowledged record", startup::run),
     ("failover", "time from the kill of a leader to the next acknowledgement", failover::run),
     ("stalls", "gaps between acknowledgements under steady load without faults", stalls::run),
@@ -54,7 +55,6 @@ const STANDARD: [Standard; 8] = [
     ("scaling", "adding an instance to a Kafka Streams application, next to Apache Kafka", scaling::run),
     ("balance", "latency while a broker joins and another leaves, next to Apache Kafka", balance::run),
     ("metrics", "cost of /metrics on a node with 10,000 partitions", metrics::run),
-    ("validation", "what checking schemas adds to the CPU time of a Produce", validation::run),
 ];
 
 #[derive(Parser)]
@@ -125,6 +125,13 @@ enum Alone {
     },
     /// Time from the start on the directories of a stopped Apache Kafka to the first acknowledgement
     Takeover(takeover::Options),
+    /// Lookups by id and loading of the schema registry, next to another registry
+    Registry(registry::Options),
+    /// What checking schemas adds to the CPU time of a Produce
+    Validation {
+        #[arg(long, default_value_t = 61, value_parser = count().range(1..))]
+        rounds: usize,
+    },
     /// Time to plan the balancing of a large cluster
     Plans {
         #[arg(default_value_t = 200)]
@@ -174,6 +181,8 @@ fn run_alone(benchmark: Alone) -> Result {
         Alone::Replicas { replicas, threads, directory } => replicas::run(replicas, threads, &directory),
         Alone::Rolling { partitions, records_a_second } => rolling::run(partitions, records_a_second),
         Alone::Takeover(options) => takeover::run(&options),
+        Alone::Registry(options) => registry::run(&options),
+        Alone::Validation { rounds } => validation::run(rounds),
         Alone::Plans { brokers, partitions } => plans::run(brokers, partitions),
         Alone::GroupMembers { bootstrap, topic, partitions, members } => {
             consumers::members::run(bootstrap, topic, partitions, members)

@@ -1,12 +1,12 @@
 //! What `/metrics` costs a node with 10,000 partitions, first without consumer groups, then with
 //! one that has read nothing of any of them.
 
-use std::io::{Read, Write};
-use std::net::{Ipv4Addr, SocketAddr, TcpStream};
+use std::net::{Ipv4Addr, SocketAddr};
 use std::time::{Duration, Instant};
 
 use raftsman_testkit::{ClusterOptions, ProcessCluster, free_ports};
 
+use crate::connection::http_get;
 use crate::meter::Meter;
 use crate::processes::start_cluster;
 use crate::report::{Result, figure, spread};
@@ -35,26 +35,16 @@ pub fn run() -> Result {
 
 fn measure(cluster: &ProcessCluster, address: SocketAddr, what: &str) -> Result {
     // The first answer may look up the times of records.
-    let mut bytes = get(address)?;
+    let mut bytes = http_get(address, "/metrics")?;
     std::thread::sleep(Duration::from_secs(2));
     let (mut waits, meter) = (Vec::new(), Meter::of_nodes(cluster));
     for _ in 0..REQUESTS {
         let begin = Instant::now();
-        bytes = get(address)?;
+        bytes = http_get(address, "/metrics")?;
         waits.push(begin.elapsed().as_secs_f64() * 1e3);
     }
     let cpu = meter.read().cpu_seconds * 1e3 / REQUESTS as f64;
     figure(what, spread(waits, "ms"), "50 ms");
     figure("  of which CPU", format!("{cpu:.1} ms for {} KB", bytes / 1_000), "50 ms");
     Ok(())
-}
-
-/// Returns the size of the answer.
-fn get(address: SocketAddr) -> Result<usize> {
-    let mut answer = Vec::new();
-    let read = TcpStream::connect(address).and_then(|mut stream| {
-        stream.write_all(b"GET /metrics HTTP/1.0\r\n\r\n")?;
-        stream.read_to_end(&mut answer)
-    });
-    read.map_err(|error| format!("/metrics does not answer: {error}").into())
 }

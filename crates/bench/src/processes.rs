@@ -49,27 +49,31 @@ pub fn numbers<const N: usize>(printed: &str) -> Result<[f64; N]> {
 }
 
 /// A client that answers each line of its input with a line. It ends when this is dropped.
-pub struct Dialogue(Child);
+pub struct Dialogue(Running);
 
 impl Dialogue {
     pub fn start(mut command: Command) -> Result<Dialogue> {
         let child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn();
-        child.map(Dialogue).map_err(|error| format!("{command:?}: {error}").into())
+        child.map(Running).map(Dialogue).map_err(|error| format!("{command:?}: {error}").into())
     }
 
     /// Sends an empty line, and returns the [`numbers`] of the answer.
     pub fn ask<const N: usize>(&mut self) -> Result<[f64; N]> {
-        let (input, output) = self.0.stdin.as_mut().zip(self.0.stdout.as_mut()).ok_or("the client has no pipes")?;
+        let Running(child) = &mut self.0;
+        let (input, output) = child.stdin.as_mut().zip(child.stdout.as_mut()).ok_or("the client has no pipes")?;
         let mut line = String::new();
         match writeln!(input).and_then(|()| BufReader::new(output).read_line(&mut line)) {
-            Ok(0) => Err(format!("the client ended with {}", self.0.wait()?).into()),
+            Ok(0) => Err(format!("the client ended with {}", child.wait()?).into()),
             Ok(_) => numbers(&line),
             Err(error) => Err(format!("the client failed: {error}").into()),
         }
     }
 }
 
-impl Drop for Dialogue {
+/// A process that is killed when this is dropped.
+pub struct Running(pub Child);
+
+impl Drop for Running {
     fn drop(&mut self) {
         // Fails only if the process has ended.
         let _ = self.0.kill();

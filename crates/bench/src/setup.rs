@@ -3,6 +3,7 @@
 use std::thread::sleep;
 use std::time::Duration;
 
+use raftsman_client::NewTopic;
 use raftsman_testkit::{Access, Certificates, Identity, ProcessCluster, Tools, try_wait_until};
 
 use crate::report::Result;
@@ -36,6 +37,13 @@ pub fn create_topic(cluster: &ProcessCluster, topic: &str, partitions: usize, re
     let first = partitions.min(PARTITIONS_AT_ONCE);
     cluster.tools().create_topic(topic, first, replicas);
     grow_topic(cluster, topic, first, partitions)
+}
+
+/// Creates a topic with one partition on a single node.
+pub fn create_small_topic(cluster: &ProcessCluster, name: &str, settings: &[(&str, &str)]) {
+    let configs = settings.iter().map(|(key, value)| ((*key).to_owned(), (*value).to_owned())).collect();
+    cluster.tools().create(&NewTopic { name: name.to_owned(), partitions: Some(1), configs, ..NewTopic::default() });
+    cluster.tools().wait_until_in_sync(name, 1);
 }
 
 /// Adds partitions to a topic, and waits until all are served.

@@ -1,7 +1,7 @@
 //! The broker's CPU time for a Produce to a topic that validates schemas, and to one that does not.
 
 use futures::future::try_join_all;
-use raftsman_client::{Connection, NewTopic};
+use raftsman_client::Connection;
 use raftsman_protocol::messages::produce::ProduceRequest;
 use raftsman_records::{BatchBuilder, Compression, NO_TIMESTAMP};
 use raftsman_testkit::{ClusterOptions, Identity, ProcessCluster};
@@ -10,46 +10,40 @@ use crate::connection::{block_on, connect, write};
 use crate::growth::requests::produce;
 use crate::meter::ThreadTimes;
 use crate::processes::start_cluster;
+use crate::registry::{create_schemas_topic, registration};
 use crate::report::{Result, figure, spread};
+use crate::setup::create_small_topic;
 
-const ROUNDS: usize = 15;
 /// With one request at a time, waking the broker would cost far more than the request.
 const IN_FLIGHT: usize = 50;
 /// The records of a batch, its codec, and the requests of a round.
 const LOADS: [(usize, Compression, usize); 3] =
-    [(1, Compression::None, 10_000), (150, Compression::None, 2_000), (150, Compression::Lz4, 2_000)];
+    [(1, Compression::None, 1_000), (150, Compression::None, 300), (150, Compression::Lz4, 300)];
 const IDS: (&str, &str) = ("confluent.value.schema.validation", "true");
-const TOPICS: [(&str, &[(&str, &str)]); 4] = [
-    ("plain", &[]),
-    ("ids", &[IDS]),
-    ("payloads", &[IDS, ("schema.validation.payload", "true")]),
-    ("_schemas", &[("cleanup.policy", "compact")]),
-];
+const TOPICS: [(&str, &[(&str, &str)]); 3] =
+    [("plain", &[]), ("ids", &[IDS]), ("payloads", &[IDS, ("schema.validation.payload", "true")])];
 const SCHEMA: &str =
     r#"{"type":"record","name":"Order","fields":[{"name":"id","type":"long"},{"name":"note","type":"string"}]}"#;
 
-pub fn run() -> Result {
+pub fn run(count: usize) -> Result {
     let cluster = start_cluster(ClusterOptions::new(1, &[("durability", "written")]));
+    create_schemas_topic(&cluster);
     for (name, settings) in TOPICS {
-        let configs = settings.iter().map(|(key, value)| ((*key).to_owned(), (*value).to_owned())).collect();
-        cluster.tools().create(&NewTopic {
-            name: name.to_owned(),
-            partitions: Some(1),
-            configs,
-            ..NewTopic::default()
-        });
-        cluster.tools().wait_until_in_sync(name, 1);
+        create_small_topic(&cluster, name, settings);
     }
     block_on(async {
         let connection = connect(cluster.nodes[0].client_address, &Identity::default()).await?;
-        write(&connection, &produce("_schemas", 1, registrations())).await?;
+        for subject in ["ids-value", "payloads-value"] {
+            write(&connection, &registration(subject, 1, 1, SCHEMA)).await?;
+        }
         for (records, codec, requests) in LOADS {
-            let micros = async |topic| {
-                micros_per_request(&cluster, &connection, &produce(topic, 1, orders(records, codec)), requests).await
-            };
-            let mut rounds = Vec::new();
-            for _ in 0..=ROUNDS {
-                rounds.push([micros("plain").await?, micros("ids").await?, micros("payloads").await?]);
+            let mut rounds = vec![[0.0; TOPICS.len()]; count + 1];
+            for (number, round) in rounds.iter_mut().enumerate() {
+                // The first two take turns, so that neither always follows the decoding.
+                for at in [number % 2, 1 - number % 2, 2] {
+                    let request = produce(TOPICS[at].0, 1, orders(records, codec));
+                    round[at] = micros_per_request(&cluster, &connection, &request, requests).await?;
+                }
             }
             // The first round loads the registry.
             rounds.remove(0);
@@ -61,17 +55,6 @@ pub fn run() -> Result {
         }
         Ok(())
     })
-}
-
-fn registrations() -> BatchBuilder {
-    let mut batch = BatchBuilder::new(Compression::None);
-    for topic in ["ids", "payloads"] {
-        let version = format!(r#""subject":"{topic}-value","version":1"#);
-        let key = format!(r#"{{"keytype":"SCHEMA",{version},"magic":1}}"#);
-        let value = format!(r#"{{{version},"id":1,"schema":{SCHEMA:?},"deleted":false}}"#);
-        batch.append(NO_TIMESTAMP, Some(key.as_bytes()), Some(value.as_bytes()), &[]);
-    }
-    batch
 }
 
 fn orders(records: usize, codec: Compression) -> BatchBuilder {
