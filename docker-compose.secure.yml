@@ -2,6 +2,8 @@
 #   docker compose --file docker-compose.secure.yml up
 # Clients need TLS, a login and ACLs. Those on this host use 127.0.0.1:9092, 9093 and 9094; containers in the same network use
 # node1:9092, node2:9092 and node3:9092. The administrator's files are in /secure on each node: see docs/security/tls.md.
+# The schema registry is at https://127.0.0.1:8081 (REGISTRY_PORT), 8181 (REGISTRY_PORT_2) and 8281 (REGISTRY_PORT_3), with the same logins.
+# With a registry of your own at 8081, set REGISTRY_LISTENER=none and REGISTRY_PORT=8381.
 # For convenience all nodes see that whole volume, with the authority's key. In production give each node only its own folder.
 
 # The data must not be mixed with that of docker-compose.yml, which has no administrator. Hence other names for the volumes.
@@ -41,34 +43,41 @@ services:
         BUILDER: ${RAFTSMAN_BUILDER:-rust:1.95-slim-bookworm}
     command: secure --dir /secure --days 3650 node1 node2 node3
     volumes: ["secure:/secure"]
+  # Each node names the registry's key, because the settings in a volume of an earlier release do not.
   node1:
     <<: *node
     hostname: node1
-    ports: ["127.0.0.1:9092:19092", "127.0.0.1:${CONSOLE_PORT:-7092}:7092"]
+    ports: ["127.0.0.1:9092:19092", "127.0.0.1:${CONSOLE_PORT:-7092}:7092", "127.0.0.1:${REGISTRY_PORT:-8081}:8081"]
     volumes: ["secure:/secure:ro", "closed1:/var/lib/raftsman"]
     command: >-
       server /secure/node-1/server.properties
       --override listener.security.protocol.map=CLIENTS:SASL_SSL,OUTSIDE:SASL_SSL,NODES:SSL,CONTROLLER:SSL
       --override listeners=CLIENTS://:9092,OUTSIDE://:19092,NODES://:9094,CONTROLLER://:9093
       --override advertised.listeners=CLIENTS://node1:9092,OUTSIDE://127.0.0.1:9092,NODES://node1:9094
+      --override schema.registry.listener=${REGISTRY_LISTENER:-https://0.0.0.0:8081}
+      --override listener.name.registry.ssl.keystore.location=/secure/node-1/node.pem
       --override console.listener=:7092
   node2:
     <<: *node
     hostname: node2
-    ports: ["127.0.0.1:9093:19092"]
+    ports: ["127.0.0.1:9093:19092", "127.0.0.1:${REGISTRY_PORT_2:-8181}:8081"]
     volumes: ["secure:/secure:ro", "closed2:/var/lib/raftsman"]
     command: >-
       server /secure/node-2/server.properties
       --override listener.security.protocol.map=CLIENTS:SASL_SSL,OUTSIDE:SASL_SSL,NODES:SSL,CONTROLLER:SSL
       --override listeners=CLIENTS://:9092,OUTSIDE://:19092,NODES://:9094,CONTROLLER://:9093
       --override advertised.listeners=CLIENTS://node2:9092,OUTSIDE://127.0.0.1:9093,NODES://node2:9094
+      --override schema.registry.listener=${REGISTRY_LISTENER:-https://0.0.0.0:8081}
+      --override listener.name.registry.ssl.keystore.location=/secure/node-2/node.pem
   node3:
     <<: *node
     hostname: node3
-    ports: ["127.0.0.1:9094:19092"]
+    ports: ["127.0.0.1:9094:19092", "127.0.0.1:${REGISTRY_PORT_3:-8281}:8081"]
     volumes: ["secure:/secure:ro", "closed3:/var/lib/raftsman"]
     command: >-
       server /secure/node-3/server.properties
       --override listener.security.protocol.map=CLIENTS:SASL_SSL,OUTSIDE:SASL_SSL,NODES:SSL,CONTROLLER:SSL
       --override listeners=CLIENTS://:9092,OUTSIDE://:19092,NODES://:9094,CONTROLLER://:9093
       --override advertised.listeners=CLIENTS://node3:9092,OUTSIDE://127.0.0.1:9094,NODES://node3:9094
+      --override schema.registry.listener=${REGISTRY_LISTENER:-https://0.0.0.0:8081}
+      --override listener.name.registry.ssl.keystore.location=/secure/node-3/node.pem
