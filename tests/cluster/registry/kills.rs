@@ -91,5 +91,7 @@ fn no_id_is_given_twice_and_no_schema_is_lost() {
     registry.cluster.node(2).kill();
     registry.cluster.node(3).kill();
     let id = acknowledged.keys().next().unwrap();
-    assert_eq!(registry.ask(1, "GET", &format!("/schemas/ids/{id}"), "").0, 200);
+    for query in ["", "?subject=another"] {
+        assert_eq!(registry.ask(1, "GET", &format!("/schemas/ids/{id}{query}"), "").0, 200);
+    }
 }

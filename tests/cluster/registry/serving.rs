@@ -7,6 +7,7 @@ use raftsman_testkit::{PATIENCE, Password, Protection, wait_until};
 use serde_json::json;
 
 use super::rig::{JSON, LISTENER, RegistryCluster, record_named};
+use crate::cluster::metrics;
 
 fn write_to_schemas(registry: &RegistryCluster, key: &'static str, value: &'static str) -> Result<(), ClientError> {
     registry.cluster.tools().ask(async |client| {
@@ -64,6 +65,32 @@ fn the_topic_of_another_registry_is_served_and_then_closed_to_clients() {
     registry.cluster.node(1).kill();
     registry.cluster.start_nodes();
     assert_eq!(registry.ask(1, "GET", "/subjects", ""), (200, json!(["new", "s"])));
+}
+
+#[test]
+fn a_broker_without_the_listener_protects_the_topic_and_a_copy_guesses_no_context() {
+    let mut registry = RegistryCluster::prepare(1, &[]);
+    let health = registry.cluster.node(1).free_address();
+    registry.cluster.node(1).set("health.listener", &health.to_string());
+    registry.cluster.add_broker().unset(LISTENER);
+    registry.cluster.node(2).unset("health.listener");
+    registry.cluster.start_nodes();
+    let on_2 = ["--create", "--topic", "_schemas", "--replica-assignment", "2", "--config", "cleanup.policy=compact"];
+    registry.cluster.tools().run("kafka-topics", &on_2).unwrap();
+    assert_eq!(registry.register("other", "AVRO", "\"int\""), 1);
+    assert!(write_to_schemas(&registry, "key", "value").is_err());
+    registry.cluster.node(2).wait_for_line(&["may not write to _schemas, because broker 1 serves"]);
+
+    assert_eq!(registry.register(":.test:orders", "AVRO", "\"long\""), 1);
+    assert_eq!(registry.ask(1, "GET", "/schemas/ids/1?subject=orders", "").1["schema"], "\"long\"");
+    let shows = |sample: &str| metrics::get(health, "/metrics").contains(&format!("_schema_registry_{sample}\n"));
+    for sample in ["available 1", "subjects 2", "versions 2", "offset 3", "requests_total{status=\"200\"} 3"] {
+        wait_until(sample, PATIENCE, || shows(sample));
+    }
+    registry.cluster.node(2).kill();
+    wait_until("the leader to be missed", PATIENCE, || shows("available 0"));
+    let status = |subject| registry.ask(1, "GET", &format!("/schemas/ids/1?subject={subject}"), "").0;
+    assert_eq!(["other", ":.test:orders", "unknown"].map(status), [200, 200, 500]);
 }
 
 #[test]

@@ -319,6 +319,8 @@ fn registration(state: &BrokerState) -> Registration {
     };
     let mut listeners: Vec<Listener> = config.listeners.iter().map(endpoint).collect();
     listeners.sort_by_key(|listener| listener.name != config.inter_broker_listener);
+    let mut features = raftsman_metadata::features::SUPPORTED.to_vec();
+    features.extend(config.serves_schemas.then_some(crate::schemas::SERVES_SCHEMAS));
     Registration {
         listeners,
         inter_broker_listener: config.inter_broker_listener.clone(),
@@ -331,6 +333,7 @@ fn registration(state: &BrokerState) -> Registration {
         damaged: state.replicas.damaged(),
         durability: config.durability,
         is_cordoned: state.replicas.is_cordoned(),
+        features,
     }
 }
 

@@ -1,7 +1,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use raftsman_metadata::{Durability, Listener, features};
+use raftsman_metadata::{Durability, Listener};
 use raftsman_rpc::controller::{RegisterBrokerRequest, Sender};
 use raftsman_rpc::{id_bytes, metadata as pb};
 use raftsman_types::{BrokerEpoch, DirectoryId, TopicIdPartition};
@@ -30,6 +30,8 @@ pub(crate) struct Registration {
     pub(crate) durability: Durability,
     /// Whether its file cordons all its log directories.
     pub(crate) is_cordoned: bool,
+    /// Each with its lowest and highest level.
+    pub(crate) features: Vec<(&'static str, i16, i16)>,
 }
 
 impl Registration {
@@ -57,7 +59,8 @@ impl Registration {
             rack: self.rack.as_deref().map(str::to_owned),
             directories: online.map(|directory| id_bytes(directory.0)).collect(),
             offline_directories: u32::try_from(failed).unwrap_or(u32::MAX),
-            features: features::SUPPORTED
+            features: self
+                .features
                 .iter()
                 .map(|(name, min, max)| pb::SupportedFeature {
                     name: (*name).to_owned(),

@@ -132,10 +132,12 @@ impl Follower {
             tracing::warn!(leader = %location.leader, "{TOPIC} has lost records that this broker had read: loading it again");
             self.replayed = Replayed { topic: self.replayed.topic, ..Replayed::default() };
         } else if !reply.batches.is_empty() {
-            let mut replayed = self.replayed.clone();
-            let replaying = tokio::task::spawn_blocking(move || replayed.replay(reply.batches).map(|()| replayed));
-            let replayed = replaying.await.map_err(|error| Unavailable::Unreadable(error.to_string()))?;
-            self.replayed = replayed.map_err(|error| Unavailable::Unreadable(error.to_string()))?;
+            // Replaying into a clone would copy most of the indexes again for each read.
+            let mut replayed = std::mem::take(&mut self.replayed);
+            let replaying = tokio::task::spawn_blocking(move || (replayed.replay(reply.batches), replayed));
+            let (result, replayed) = replaying.await.map_err(|error| Unavailable::Unreadable(error.to_string()))?;
+            self.replayed = replayed;
+            result.map_err(|error| Unavailable::Unreadable(error.to_string()))?;
         }
         Ok(reply.is_complete)
     }
@@ -150,7 +152,7 @@ async fn await_current_metadata(service: &SchemaService) {
 }
 
 /// The records of a topic that were replayed so far.
-#[derive(Clone, Default)]
+#[derive(Default)]
 struct Replayed {
     topic: Option<TopicId>,
     registry: Registry,
@@ -162,10 +164,9 @@ impl Replayed {
         let mut skipped = Vec::new();
         for batch in split_batches(batches, false) {
             let batch = batch?;
-            let first = self.position.map_or(0, |position| position.next_offset);
             for record in batch.records().filter(|_| !batch.is_control()) {
                 let record = record?;
-                if record.offset < first {
+                if record.offset < self.registry.next_offset() {
                     continue;
                 }
                 let key = record.key.as_deref().unwrap_or_default();

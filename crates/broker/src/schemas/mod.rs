@@ -13,6 +13,7 @@ mod rights;
 mod topic;
 pub(crate) mod validation;
 
+use std::collections::BTreeMap;
 use std::sync::{Arc, Once};
 use std::time::Duration;
 
@@ -27,7 +28,7 @@ use tokio::runtime::Handle;
 use tokio::sync::{Semaphore, watch};
 
 pub use rest::RestRequest;
-pub(crate) use topic::{is_protected, new_topic};
+pub(crate) use topic::{SERVES_SCHEMAS, new_topic, protector};
 
 use crate::cluster::{ControllerClient, MetadataCache, Standing};
 use crate::config::BrokerConfig;
@@ -53,6 +54,15 @@ pub enum Unavailable {
     Unreadable(String),
 }
 
+pub struct RegistryMetrics {
+    /// Whether the last attempt to catch up with `_schemas` succeeded.
+    pub is_available: bool,
+    /// Empty until it is loaded.
+    pub copy: Arc<Registry>,
+    /// How many HTTP requests got each status.
+    pub answers: BTreeMap<u16, u64>,
+}
+
 /// A broker's part in the schema registry. Cheap to clone.
 #[derive(Clone)]
 pub struct SchemaService(Arc<Shared>);
@@ -73,6 +83,7 @@ struct Shared {
     /// Held from the decision on a request until its records are committed.
     writing: tokio::sync::Mutex<()>,
     threads: Threads,
+    answers: Mutex<BTreeMap<u16, u64>>,
 }
 
 /// Limits the threads for each kind of slow work, so that none waits for another kind.
@@ -106,6 +117,7 @@ impl SchemaService {
             link: Mutex::default(),
             writing: tokio::sync::Mutex::default(),
             threads: Threads { parsing: threads(2), listing: threads(2), leading: threads(1) },
+            answers: Mutex::default(),
         }))
     }
 
@@ -150,6 +162,20 @@ impl SchemaService {
             (Some(failure), _) => Err(failure.clone()),
             (None, _) => Err(Unavailable::Unreadable("its leader is slow, or it is still being loaded".to_owned())),
         }
+    }
+
+    pub fn count_answer(&self, status: u16) {
+        *self.0.answers.lock().entry(status).or_default() += 1;
+    }
+
+    /// `None` if this broker has not needed schemas yet.
+    pub fn metrics(&self) -> Option<RegistryMetrics> {
+        let progress = self.0.progress.borrow();
+        self.0.following.is_completed().then(|| RegistryMetrics {
+            is_available: progress.failure.is_none() && progress.registry.is_some(),
+            copy: progress.registry.clone().unwrap_or_default(),
+            answers: self.0.answers.lock().clone(),
+        })
     }
 
     /// A refusal is not logged.

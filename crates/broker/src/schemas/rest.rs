@@ -51,7 +51,15 @@ impl SchemaService {
     async fn try_serve(&self, caller: &Caller, rest: &RestRequest) -> Result<Response, Response> {
         let request = Arc::new(self.parse(&self.0.threads.parsing, rest).await?);
         let threads = if request.parses() { &self.0.threads.parsing } else { &self.0.threads.listing };
-        if let Some(copy) = self.current().filter(|_| !request.needs_fresh_state()) {
+        if let Some(mut copy) = self.current().filter(|_| !request.needs_fresh_state()) {
+            if request.guesses_context(&copy) {
+                match self.fresh_unless_failing().await {
+                    Ok(fresh) => copy = fresh,
+                    Err(failure) if copy.has_contexts() => return Err(failure.into()),
+                    // With one context an id has one meaning, and consumers go on without a leader.
+                    Err(_) => {}
+                }
+            }
             let response = match request.parses() {
                 true => self.decide_on(threads, copy, caller, request.clone()).await?.response,
                 false => self.decide(&copy, caller, &request).response,

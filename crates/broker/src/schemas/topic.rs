@@ -9,6 +9,10 @@ use raftsman_types::{BrokerId, LeaderEpoch, TopicIdPartition};
 use super::Unavailable;
 use crate::config::BrokerConfig;
 
+/// A broker with the registry's listener registers this among its features, where all releases
+/// store unknown names. Its only level is 0, so it cannot be finalized.
+pub(crate) const SERVES_SCHEMAS: (&str, i16, i16) = ("raftsman.schema.registry", 0, 0);
+
 /// The partition of `_schemas`, and its leader.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Location {
@@ -33,10 +37,15 @@ pub(super) fn locate(image: &MetadataImage, config: &BrokerConfig) -> Result<Opt
     Ok(Some(Location { at: TopicIdPartition { topic_id: topic.id, partition: 0 }, leader, leader_epoch }))
 }
 
-/// Whether clients may neither write nor delete a topic, because this broker serves a registry
-/// from it.
-pub(crate) fn is_protected(name: &str, image: &MetadataImage, config: &BrokerConfig) -> bool {
-    config.serves_schemas && name == TOPIC && matches!(locate(image, config), Ok(Some(_)) | Err(Unavailable::NoLeader))
+/// A broker that serves a registry from this topic, so that clients may neither write nor delete
+/// it. A stopped broker counts, because it may come back.
+pub(crate) fn protector(name: &str, image: &MetadataImage, config: &BrokerConfig) -> Option<BrokerId> {
+    if name != TOPIC || !matches!(locate(image, config), Ok(Some(_)) | Err(Unavailable::NoLeader)) {
+        return None;
+    }
+    let mut others = image.brokers.values().filter(|broker| broker.id != config.node_id);
+    let other = others.find(|broker| broker.features.iter().any(|(name, ..)| &**name == SERVES_SCHEMAS.0));
+    config.serves_schemas.then_some(config.node_id).or(other.map(|broker| broker.id))
 }
 
 /// `_schemas` has as many replicas as `__consumer_offsets`.

@@ -50,6 +50,9 @@ impl KnownSchemas {
 
     /// `None` if the key or value is not known to have the right subject.
     fn selector(&self, used: Use, framed: &Framed<'_>) -> Option<&[u8]> {
+        if self.uses.contains(&(used, Vec::new())) {
+            return Some(&[]);
+        }
         // No selector begins with another, so only the last one up to the payload can fit.
         let beginning: Vec<u8> = framed.bytes().take(SELECTOR_BYTES_MAX).collect();
         let (_, selector) = self.uses.range((used, Vec::new())..=(used, beginning)).next_back()?;
@@ -76,6 +79,8 @@ pub struct QuickCheck<'a> {
     rules: SchemaValidation,
     /// The schema of the last key and of the last value, with its selector.
     last: [Option<(SchemaId, &'a [u8])>; 2],
+    /// The last prefix of a key and of a value that passes whatever follows it.
+    prefixes: [Option<[u8; 5]>; 2],
     pub has_passed: bool,
 }
 
@@ -87,23 +92,43 @@ impl<'a> QuickCheck<'a> {
         rules: SchemaValidation,
     ) -> QuickCheck<'a> {
         let is_current = registry.is_some_and(|registry| registry.revision() == known.revision);
-        QuickCheck { known: is_current.then_some(known), topic, rules, last: [None; 2], has_passed: true }
-    }
-
-    pub fn inspect(&mut self, record: &RecordView<'_>) {
-        for (part, checked) in parts(self.rules, record) {
-            if let Some((strategy, data)) = checked {
-                self.has_passed = self.has_passed && self.knows(part, strategy, data, record.header(part.header()));
-            }
+        QuickCheck {
+            known: is_current.then_some(known),
+            topic,
+            rules,
+            last: [None; 2],
+            prefixes: [None; 2],
+            has_passed: true,
         }
     }
 
+    #[inline]
+    pub fn inspect(&mut self, record: &RecordView<'_>) {
+        let [key, value] = parts(self.rules, record);
+        self.inspect_part(key, record);
+        self.inspect_part(value, record);
+    }
+
+    /// Nearly every record has the prefix of the one before it, and costs one comparison.
+    #[inline(always)]
+    fn inspect_part(&mut self, (part, checked): (Part, Option<Checked<'_>>), record: &RecordView<'_>) {
+        let Some((strategy, data)) = checked else { return };
+        let header = record.header(part.header());
+        if header.is_some() || self.prefixes[part as usize].is_none_or(|prefix| data.first_chunk() != Some(&prefix)) {
+            self.has_passed = self.has_passed && self.knows(part, strategy, data, header);
+        }
+    }
+
+    #[inline(never)]
     fn knows(&mut self, part: Part, strategy: SubjectNameStrategy, data: &[u8], header: Option<&[u8]>) -> bool {
         let Ok(framed) = Framed::find(data, header) else { return false };
         let last = &mut self.last[part as usize];
         if !last.is_some_and(|(id, selector)| id == framed.id && selects(selector, &framed)) {
             let used = (self.topic, part as usize, strategy, framed.id);
             *last = self.known.and_then(|known| known.selector(used, &framed)).map(|selector| (framed.id, selector));
+        }
+        if header.is_none() && matches!(last, Some((_, []))) {
+            self.prefixes[part as usize] = data.first_chunk().copied();
         }
         last.is_some()
     }

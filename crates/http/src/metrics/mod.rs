@@ -11,6 +11,7 @@ mod documentation;
 mod page;
 mod process;
 mod quotas;
+mod registry;
 mod table;
 pub(crate) mod token;
 
@@ -79,6 +80,7 @@ pub(crate) async fn text(node: Measured, is_ready: bool, refusals: u64) -> Optio
             broker::write(&mut page, &broker, &groups.unwrap_or(none));
             clients::write(&mut page, &broker.client_metrics);
             quotas::write(&mut page, &broker.quotas);
+            registry::write(&mut page, &broker.schemas);
         }
         if let Some(controller) = controller {
             controller::write(&mut page, &controller);

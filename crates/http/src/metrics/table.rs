@@ -196,6 +196,18 @@ metrics! {
         TRANSACTIONS_ENDING = Gauge "raftsman_transactions_ending" []
             "Transactions that are committed or aborted and wait for markers in their partitions.";
     }
+    "The schema registry" {
+        REGISTRY_AVAILABLE = Gauge "raftsman_schema_registry_available" []
+            "1 while this broker can catch up with `_schemas`. Only brokers that serve or have needed schemas have these metrics.";
+        REGISTRY_OFFSET = Gauge "raftsman_schema_registry_offset" []
+            "How far this broker has read `_schemas`.";
+        REGISTRY_SUBJECTS = Gauge "raftsman_schema_registry_subjects" []
+            "Subjects, soft-deleted ones too.";
+        REGISTRY_VERSIONS = Gauge "raftsman_schema_registry_versions" []
+            "Versions of all subjects, soft-deleted ones too.";
+        REGISTRY_REQUESTS = Counter "raftsman_schema_registry_requests_total" ["status"]
+            "HTTP requests that this broker's registry has answered. Status 409 is an incompatible schema.";
+    }
     "Controllers" {
         ACTIVE_CONTROLLER = Gauge "kafka_controller_kafkacontroller_activecontrollercount" []
             "1 on the active controller, 0 on the others. The sum has to be 1.";

@@ -135,6 +135,11 @@ impl Registry {
         self.by_id.0.len()
     }
 
+    /// Whether any subject lies outside the default context.
+    pub fn has_contexts(&self) -> bool {
+        self.subjects.get_max().is_some_and(|(subject, _)| !subject.in_default_context())
+    }
+
     fn apply(&mut self, offset: i64, spelling: &[u8], bytes: Option<&[u8]>) -> Result<(), Skipped> {
         let (key, seq) = Key::parse(spelling)?;
         let mut is_new_key = false;

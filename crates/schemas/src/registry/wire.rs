@@ -162,6 +162,15 @@ impl Registry {
             .or_else(|| self.uses(id, Some(&near.context())).find(visible))
     }
 
+    /// Whether [`find`](Self::find) has to guess the context, because `near` does not have the id.
+    /// A state that is behind may then find another schema than the leader's.
+    pub fn guesses_context(&self, id: SchemaId, near: &Subject) -> bool {
+        matches!(id, SchemaId::Id(_))
+            && !near.is_context()
+            && near.in_default_context()
+            && !self.is_registered(id, near)
+    }
+
     /// [`find`](Self::find) among all subjects, then [`parse`](Self::parse). `None`: not found.
     pub fn parsed(&self, id: SchemaId, near: &Subject) -> Option<Result<Arc<Schema>, InvalidSchema>> {
         self.find(id, near, |_| true).map(|version| self.parse(version))

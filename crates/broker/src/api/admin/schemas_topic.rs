@@ -11,7 +11,7 @@ use raftsman_types::{ErrorCode, TopicId};
 
 use super::forward::Outcome;
 use crate::api::{Context, Node};
-use crate::schemas::is_protected;
+use crate::schemas::protector;
 
 pub(super) fn refused_deletion(
     ctx: &Context<impl Node>,
@@ -54,8 +54,9 @@ fn is_compact(policy: Option<&str>) -> bool {
 }
 
 fn refused(ctx: &Context<impl Node>, is_harmful: bool, code: ErrorCode, why: &str) -> Option<Outcome> {
-    (is_harmful && is_protected(TOPIC, &ctx.state.metadata().load(), ctx.state.config())).then(|| {
-        let remedy = "leave it out, or set schema.registry.listener=none first";
+    let broker = protector(TOPIC, &ctx.state.metadata().load(), ctx.state.config())?;
+    is_harmful.then(|| {
+        let remedy = format!("leave it out, or first set schema.registry.listener=none on broker {broker}");
         Outcome::of(code, format!("Nothing is changed: {TOPIC} holds the schema registry and {why}; {remedy}."))
     })
 }

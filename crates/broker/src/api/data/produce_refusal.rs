@@ -60,12 +60,12 @@ pub(super) fn target(
         return Err(ErrorCode::TopicAuthorizationFailed);
     }
     let topic = found.ok_or(ErrorCode::UnknownTopicOrPartition)?;
-    if crate::schemas::is_protected(&topic.name, image, &ctx.state.config) {
+    if let Some(broker) = crate::schemas::protector(&topic.name, image, &ctx.state.config) {
         static WARNING: Once = Once::new();
         WARNING.call_once(|| {
             tracing::warn!(
                 client = %ctx.peer.address,
-                "a client may not write to {}, because this broker serves a schema registry from it; to run another \
+                "a client may not write to {}, because broker {broker} serves a schema registry from it; to run another \
                  registry, set schema.registry.listener=none",
                 topic.name
             );

@@ -94,6 +94,7 @@ fn run(controller: &FakeController) -> Running {
             damaged: Vec::new(),
             durability: Durability::Flushed,
             is_cordoned: false,
+            features: raftsman_metadata::features::SUPPORTED.into(),
         },
         observer: epochs.clone(),
         heartbeat_interval: Duration::from_millis(10),

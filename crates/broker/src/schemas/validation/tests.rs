@@ -145,6 +145,12 @@ fn the_quick_check_passes_only_what_a_full_one_has_found() {
     show(swapped, &mut |record| check_of_keys.inspect(record));
     assert!(!check_of_keys.has_passed, "a value's schema in a key");
 
+    let mut check_of_headers = QuickCheck::new(&known, Some(&registry), ORDERS, by_topic);
+    let mut overruled = batch(&[frame(1, b"")]);
+    overruled.append(0, None, Some(&order), &[("__value_schema_id", Some(&item))]);
+    show(overruled, &mut |record| check_of_headers.inspect(record));
+    assert!(!check_of_headers.has_passed, "a known prefix, and another id in a header");
+
     known.learn(check(&changed, by_topic, batch(&[frame(4, b"")])).unwrap());
     assert!(!passes(&known, Some(&changed), ORDERS, by_topic, &[&order]), "found in the earlier state");
 }

@@ -125,8 +125,13 @@ impl<'a> Call<'a> {
             return Ok(());
         }
         let ids: Vec<_> = self.visible_ids(referrers()).into_iter().take(MAX_NAMED_IDS).collect();
-        let named = if ids.is_empty() { "you may not read them".into() } else { format!("ids {ids:?}") };
-        Err(Refusal::Referenced(self.subject.clone(), version.number, named))
+        // `referencedby` lists the live ones, and no request lists the others.
+        let remedy = match (ids.is_empty(), version.deleted) {
+            (true, _) => " They are in schemas that you may not read.".into(),
+            (false, true) => format!(" First delete the schemas with the ids {ids:?} permanently."),
+            (false, false) => String::new(),
+        };
+        Err(Refusal::Referenced(self.subject.clone(), version.number, remedy))
     }
 
     fn set_config(&self, changes: &Object, records: &mut Vec<Record>) -> Reply {

@@ -2,7 +2,8 @@
 
 use super::body::Submission;
 use crate::registry::settings::Mode;
-use crate::registry::{Guid, Object, Subject};
+use crate::registry::wire::SchemaId;
+use crate::registry::{Guid, Object, Registry, Subject};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Right {
@@ -177,6 +178,12 @@ impl Request {
             Operation::Read(Read::Lookup { submission, .. }) => !submission.references.is_empty(),
             _ => true,
         }
+    }
+
+    /// Whether it asks for an id whose [context is a guess](Registry::guesses_context).
+    pub fn guesses_context(&self, registry: &Registry) -> bool {
+        let Operation::Read(Read::ById { id, .. }) = self.operation else { return false };
+        registry.guesses_context(SchemaId::Id(id), &self.subject)
     }
 
     /// Whether it can take long, because it parses or compares schemas.

@@ -1,5 +1,5 @@
-//! Responses, and the errors with their codes. Clients act on the codes, and some on the first
-//! words of a message.
+//! Responses, and the errors with their codes. Clients act on the codes, and some on a message, so
+//! the short ones are spelled as other registries spell them.
 
 use serde_json::json;
 
@@ -53,7 +53,7 @@ pub(super) enum Refusal {
     NoSchema,
     #[error("Schema {0} not found")]
     NoSchemaWithId(String),
-    #[error("Subject '{0}' was soft deleted. Set permanent=true to delete permanently")]
+    #[error("Subject '{0}' was soft deleted.Set permanent=true to delete permanently")]
     SubjectSoftDeleted(Subject),
     #[error("Subject '{0}' was not deleted first before being permanently deleted")]
     SubjectNotSoftDeleted(Subject),
@@ -85,7 +85,7 @@ pub(super) enum Refusal {
     InvalidMode,
     #[error("{0}")]
     NotPermitted(String),
-    #[error("One or more references exist to version {1} of subject '{0}'. Delete those schemas first: {2}")]
+    #[error("One or more references exist to the schema {{magic=1,keytype=SCHEMA,subject={0},version={1}}}.{2}")]
     Referenced(Subject, i32, String),
     #[error("Invalid subject: {0}")]
     InvalidSubject(String),

@@ -176,14 +176,14 @@ fn references_are_resolved_and_protect_their_targets() {
         GET /subjects/r/versions/1/referencedby => [2]
         POST /subjects/text/versions {"schema":"{\"type\":\"fixed\",\"name\":\"R\",\"size\":1}"}
         POST /subjects/outer/versions {"schema":$OUTER,@R:text:1} =! 409
-        DELETE /subjects/r =! 42206 ids [2]
+        DELETE /subjects/r =! 42206 exist to the schema {magic=1,keytype=SCHEMA,subject=r,version=1}.
         DELETE /subjects/r/versions/1 =! 42206
         DELETE /subjects/top
         DELETE /subjects/outer
         GET /subjects/r/versions/1/referencedby => []
         DELETE /subjects/r
         POST /subjects/new/versions {"schema":$OUTER,@R:r:1} =! 42201 soft-deleted
-        DELETE /subjects/r?permanent=true =! 42206
+        DELETE /subjects/r?permanent=true =! 42206 ids [2] permanently
         DELETE /subjects/top?permanent=true
         DELETE /subjects/outer?permanent=true
         DELETE /subjects/r?permanent=true => [1]
@@ -293,6 +293,22 @@ fn a_driver_knows_where_and_when_to_answer() {
     }
     assert!(Rig::new().send("GET /schemas/ids/1").needs_fresh_state());
     assert!(!Rig::new().send("GET /schemas/types").needs_fresh_state());
+}
+
+#[test]
+fn a_state_that_is_behind_knows_when_it_may_name_the_wrong_context() {
+    let line = "GET /schemas/ids/1?subject=s";
+    let guesses = |rig: &Rig, line| request(line).unwrap().guesses_context(&rig.registry);
+    let mut rig = Rig::after("POST /subjects/other/versions $INT");
+    for (subject, schema, has_contexts) in [(":.c:s", "$LONG", false), ("s", "$INT", true)] {
+        assert!(guesses(&rig, line) && rig.registry.has_contexts() == has_contexts);
+        let behind = rig.send(line);
+        rig.run(&format!("POST /subjects/{subject}/versions {schema}"));
+        assert!(behind.status == 200 && behind != rig.send(line));
+    }
+    for certain in [line, "GET /schemas/ids/1", "GET /schemas/ids/1?subject=:.c:other"] {
+        assert!(!guesses(&rig, certain), "{certain}");
+    }
 }
 
 #[test]

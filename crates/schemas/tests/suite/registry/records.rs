@@ -38,6 +38,22 @@ fn keys_are_spelled_as_other_registries_spell_them() {
     assert_eq!(rig.written(0).join(" "), expected.split_whitespace().collect::<Vec<_>>().join(" "));
 }
 
+/// The file has the records that Karapace (commit 3bbc1f8) wrote for our requests, and its answers
+/// afterwards. Left out are answers in which it differs from Confluent's API: it still serves ids
+/// that were deleted permanently, lists no versions instead of refusing an unknown id, and omits
+/// the references of a schema that is looked up.
+#[test]
+fn a_topic_that_karapace_wrote_gives_karapaces_answers() {
+    let recording = include_str!("karapace.txt");
+    let (records, answers) = recording.split_at(recording.find("GET ").unwrap());
+    let mut rig = Rig::after(records);
+    let written = rig.log.len();
+    rig.compacted().run(answers);
+    rig.run(answers);
+    assert_eq!(rig.log.len(), written, "a known schema was registered again");
+    rig.run("GET /schemas/ids/8 =! 40403\nGET /schemas/ids/11 =! 40403\nPOST /subjects/new/versions $A => {\"id\":12}");
+}
+
 #[test]
 fn what_is_deleted_stays_deleted_under_every_spelling_of_its_key() {
     let rig = Rig::after(

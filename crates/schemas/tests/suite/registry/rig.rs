@@ -101,11 +101,12 @@ impl Rig {
 
     /// Each line is a request, and what it must get: after `=>` exactly this JSON, after `=!` an
     /// error's code and words of its message, and otherwise any success. A line `WRITE key value`
-    /// is a record of another registry.
+    /// is a record of another registry, whose value may be empty.
     #[track_caller]
     pub fn run(&mut self, script: &str) {
         for line in script.replace("\n        =", " =").lines().map(str::trim).filter(|line| !line.is_empty()) {
-            if let Some((key, value)) = line.strip_prefix("WRITE ").and_then(|record| record.split_once(' ')) {
+            if let Some(record) = line.strip_prefix("WRITE ") {
+                let (key, value) = record.split_once(' ').unwrap_or((record, ""));
                 assert_eq!(self.write(key, value), None, "{line}");
             } else if let Some((request, error)) = line.split_once(" =! ") {
                 let Response { status, body } = self.send(request);

@@ -66,7 +66,7 @@ fn no_answer_names_a_hidden_subject() {
         GET /schemas/guids/ef524ea1-b91e-7317-3d93-8ade36c1db32 =! 40403
         GET /schemas/guids/ef524ea1-b91e-7317-3d93-8ade36c1db32/ids =! 40403
         GET /subjects/r/versions/1/referencedby => []
-        DELETE /subjects/r =! 42206 you may not read them
+        DELETE /subjects/r =! 42206 you may not read
         GET /subjects/other/versions =! 40301 subject 'other'
         POST /subjects/other/versions $B =! 40301
         GET /config/other => {"compatibilityLevel":"BACKWARD"}
