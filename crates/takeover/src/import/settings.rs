@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use raftsman_metadata::{ConfigResource, ConfigResourceType, MetadataRecord};
+use raftsman_metadata::{ConfigResource, ConfigResourceType, MetadataRecord, StaticSettings};
 use raftsman_settings::{
     BrokerConfigScope, ConfigKey, DynamicBrokerConfig, GroupSettings, InvalidConfig, MetricsSubscription, TopicConfig,
     topic,
@@ -80,12 +80,21 @@ impl Import {
     pub(super) fn check_schema_validation(&mut self) {
         let image = &self.image;
         let validating = listed(image.topic_ids.keys().filter(|topic| image.schema_validation(topic).is_some()));
-        if !validating.is_empty() && image.topic_by_name(SCHEMAS_TOPIC).is_none() {
-            self.refuse(format!(
-                "schema validation is on for {validating}, but the cluster has no topic {SCHEMAS_TOPIC}, so all records \
-                 would be refused: turn it off under Kafka, and on again when the schemas are here"
-            ));
+        if validating.is_empty() {
+            return;
         }
+        // The nodes' files may differ, so a default in them does not count.
+        let settings = image.topic_config(SCHEMAS_TOPIC, None, &StaticSettings::new());
+        let turn_off = "turn it off under Kafka, and on again when the schemas are here";
+        let (fault, remedy) = match image.topic_by_name(SCHEMAS_TOPIC).map(|topic| topic.partitions.len()) {
+            None => (format!("the cluster has no topic {SCHEMAS_TOPIC}"), turn_off),
+            Some(1) if settings.is_ok_and(|settings| !settings.cleanup_policy.delete) => return,
+            Some(1) => (format!("records of {SCHEMAS_TOPIC} can expire"), "give it cleanup.policy=compact under Kafka"),
+            Some(count) => (format!("{SCHEMAS_TOPIC} has {count} partitions instead of one"), turn_off),
+        };
+        self.refuse(format!(
+            "schema validation is on for {validating}, but {fault}, so all records would be refused: {remedy}"
+        ));
     }
 }
 

@@ -124,7 +124,17 @@ fn validation_of_schemas_comes_along_with_its_registry_and_does_not_go_back() {
     );
     let own_class = config(2, "orders", "confluent.value.subject.name.strategy", "org.Mine");
     assert_one(&imported(&kafka([own_class])).1.obstacles, "strategy of topic orders cannot come along");
-    let (image, findings) = imported(&kafka([validation, topic("_schemas", Uuid([8; 16]))]));
+    let with_schemas = |partitions, policy| {
+        let topic_id = Uuid([8; 16]);
+        let first = PartitionRecord { topic_id, replicas: vec![1], isr: vec![1], leader: 1, ..Default::default() };
+        let partition = |partition_id| KafkaRecord::Partition(PartitionRecord { partition_id, ..first.clone() });
+        let records =
+            [validation.clone(), topic("_schemas", topic_id), config(2, "_schemas", "cleanup.policy", policy)];
+        imported(&kafka(records.into_iter().chain((0..partitions).map(partition))))
+    };
+    assert_one(&with_schemas(2, "compact").1.obstacles, "_schemas has 2 partitions");
+    assert_one(&with_schemas(1, "compact,delete").1.obstacles, "give it cleanup.policy=compact");
+    let (image, findings) = with_schemas(1, "compact");
     assert!(findings == Default::default() && image.schema_validation("orders").is_some(), "{findings:?}");
     let (export, kafka) = exported(&image, false);
     assert_one(&export.findings.losses, "confluent.value.schema.validation is left out");
