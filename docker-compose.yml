@@ -5,6 +5,8 @@
 # The schema registry is at http://127.0.0.1:8081 (REGISTRY_PORT), 8181 (REGISTRY_PORT_2) and 8281 (REGISTRY_PORT_3), and
 # for containers at port 8081 of every node.
 # With a registry of your own at 8081: REGISTRY_LISTENER=none REGISTRY_PORT=8381 docker compose up.
+# The HTTP proxy is at port 8082 of every node. On this host it takes a free port, which `docker compose port node1 8082`
+# shows, or PROXY_PORT.
 # With `docker compose --profile metrics up` Prometheus and Grafana run, too: http://127.0.0.1:3000 has a dashboard, and
 # http://127.0.0.1:9090/alerts the alerts.
 
@@ -33,6 +35,7 @@ x-settings: &settings
   KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR: "3"
   KAFKA_HEALTH_LISTENER: ":8080"
   KAFKA_SCHEMA_REGISTRY_LISTENER: ${REGISTRY_LISTENER:-0.0.0.0:8081}
+  KAFKA_HTTP_PROXY_LISTENER: ":8082"
 
 services:
   node1:
@@ -44,7 +47,8 @@ services:
       args:
         BUILDER: ${RAFTSMAN_BUILDER:-rust:1.95-slim-bookworm}
     hostname: node1
-    ports: ["127.0.0.1:9092:9092", "127.0.0.1:${CONSOLE_PORT:-7092}:7092", "127.0.0.1:${REGISTRY_PORT:-8081}:8081"]
+    ports: ["127.0.0.1:9092:9092", "127.0.0.1:${CONSOLE_PORT:-7092}:7092", "127.0.0.1:${REGISTRY_PORT:-8081}:8081",
+            "127.0.0.1:${PROXY_PORT:-0}:8082"]
     volumes: ["node1:/var/lib/raftsman"]
     environment:
       <<: *settings

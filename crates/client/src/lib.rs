@@ -1,4 +1,4 @@
-//! A small Kafka client for the command-line tools and the tests.
+//! A small Kafka client for the command-line tools, the console, the HTTP proxy and the tests.
 //!
 //! It has an admin client, an idempotent producer that keeps each partition in order when a broker
 //! dies, a transactional producer, a consumer with manual assignment, consumer groups and share
@@ -28,7 +28,6 @@ mod share;
 mod throttle;
 mod transaction;
 
-pub use admin::TokenDescription;
 pub use admin::{
     AbortedTransaction, ApiVersionRange, ByPartition, ClusterDescription, CommittedOffset, ConfigChange, ConfigEntry,
     ConfigResource, ConfigSource, ConfigSynonym, ConsumerGroupDescription, Disk, ElectionType, EligibleLeaders,
@@ -39,12 +38,13 @@ pub use admin::{
     ShareOffset, StreamsGroupDescription, StreamsMember, StreamsSubtopology, StreamsTasks, TransactionDescription,
     TransactionFilter, TransactionListing, UserScram,
 };
+pub use admin::{Adjustment, OffsetPlan, Offsets, PlanError, ResetTo, TokenDescription};
 pub use assignor::Assignor;
 pub use client::{Client, Lane};
 pub use connection::Connection;
-pub use consumer::{Consumer, ConsumerOptions, OffsetReset, StartAt};
+pub use consumer::{Consumer, ConsumerOptions, Fetcher, OffsetReset, StartAt};
 pub use error::ClientError;
-pub use group::{GroupConsumer, GroupOptions, GroupProtocol};
+pub use group::{GroupConsumer, GroupOptions, GroupProtocol, Membership};
 pub use history::{
     CommitFloor, Found, History, Indeterminate, Outcome, Reads, TransactionHistory, TransactionNumber,
     TransactionOutcome, Verdict,
@@ -54,6 +54,8 @@ pub use options::ClientOptions;
 pub use partitioner::{Partitioner, partition_for_key};
 pub use producer::{Acked, Acks, Delivery, Producer, ProducerOptions};
 pub use raftsman_net::{ClientTls, Login, Security, TlsSettings};
+pub use raftsman_protocol::messages::create_acls::AclCreation;
+pub use raftsman_protocol::messages::delete_acls::DeleteAclsFilter;
 pub use record::{ConsumerRecord, ProducerRecord};
 pub use share::{Acknowledgement, Settled, ShareConsumer, ShareOptions, ShareRecord};
 pub use transaction::{GroupMetadata, Transaction, TransactionOptions, TransactionalProducer};

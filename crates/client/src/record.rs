@@ -19,11 +19,15 @@ pub struct ProducerRecord {
 
 impl ProducerRecord {
     /// The approximate size of the record in a batch.
-    pub(crate) fn size_in_bytes(&self) -> usize {
-        let length = |bytes: &Option<Bytes>| bytes.as_ref().map_or(0, Bytes::len);
-        let headers: usize = self.headers.iter().map(|(name, value)| name.len() + length(value) + 4).sum();
-        16 + length(&self.key) + length(&self.value) + headers
+    pub fn size_in_bytes(&self) -> usize {
+        size_in_batch(&self.key, &self.value, &self.headers)
     }
+}
+
+pub(crate) fn size_in_batch(key: &Option<Bytes>, value: &Option<Bytes>, headers: &[(String, Option<Bytes>)]) -> usize {
+    let length = |bytes: &Option<Bytes>| bytes.as_ref().map_or(0, Bytes::len);
+    let headers: usize = headers.iter().map(|(name, value)| name.len() + length(value) + 4).sum();
+    16 + length(key) + length(value) + headers
 }
 
 /// A record as it was read.

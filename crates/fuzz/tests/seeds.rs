@@ -75,6 +75,7 @@ tests![
     metadata_store,
     kafka_metadata,
     schema,
+    proxy_body,
     jks_store,
     mapping_rules,
     properties,

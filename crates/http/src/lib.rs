@@ -1,13 +1,15 @@
-//! What a node serves over HTTP: its health, its metrics, the console and the schema registry.
+//! What a node serves over HTTP: its health, its metrics, the console, the schema registry and the
+//! proxy for records.
 //!
 //! Reading order: `router` (all routes), `listeners` (their limits and threads), then `health`,
-//! `metrics`, `console` or `registry`.
+//! `metrics`, `console`, `registry` or `proxy`.
 
 mod console;
 mod health;
 mod listeners;
 mod metrics;
 mod passwords;
+mod proxy;
 mod registry;
 mod router;
 mod unread;
@@ -17,3 +19,5 @@ pub use health::{NodeHandles, Status};
 pub use listeners::{HttpThread, serve_health};
 pub use metrics::Measured;
 pub use metrics::token::BearerToken;
+pub use proxy::{ProxyOptions, json as proxy_json};
+pub use router::proxy::proxy_routes;

@@ -14,8 +14,12 @@ use tokio::sync::oneshot;
 
 use crate::console::{ConsoleOptions, LOGGER, Parts};
 use crate::health::NodeHandles;
+use crate::proxy::{Proxy, ProxyOptions};
 use crate::registry::RegistryEndpoint;
 use crate::router;
+
+/// Work on a schema alone can take a stack of 2 MiB.
+const STACK_BYTES: usize = 8 << 20;
 
 const HEALTH_LIMITS: HttpLimits = HttpLimits {
     connections: 64,
@@ -32,9 +36,9 @@ const CONSOLE_LIMITS: HttpLimits = HttpLimits {
     connection_timeout: Duration::from_secs(3600),
 };
 
-/// Every producer and consumer with schemas has a connection. An idle one is closed after the
-/// timeout of a request.
-const REGISTRY_LIMITS: HttpLimits = HttpLimits {
+/// For the registry and the proxy, where every producer and consumer has a connection. An idle one
+/// is closed after the timeout of a request.
+const API_LIMITS: HttpLimits = HttpLimits {
     connections: 1024,
     request_bytes: 64 << 10,
     request_timeout: Duration::from_secs(30),
@@ -51,7 +55,7 @@ pub fn serve_health(socket: ListeningSocket, node: NodeHandles) -> io::Result<()
     Ok(())
 }
 
-/// A running console or schema registry. It ends when this is dropped. Each has its own thread,
+/// A running console, registry or proxy. It ends when this is dropped. Each has its own thread,
 /// because its work would delay the node's supervision.
 pub struct HttpThread {
     pub address: SocketAddr,
@@ -72,7 +76,23 @@ impl HttpThread {
     /// The system refuses a thread or an event queue.
     pub fn registry(socket: ListeningSocket, broker: &BrokerState, needs_login: bool) -> io::Result<HttpThread> {
         let router = router::registry(RegistryEndpoint::new(broker, needs_login));
-        HttpThread::start("registry", socket, router, REGISTRY_LIMITS, async {})
+        HttpThread::start("registry", socket, router, API_LIMITS, async {})
+    }
+
+    /// `bootstrap` is the inter-broker listener of this node, which the proxy uses as a client.
+    ///
+    /// # Errors
+    /// The system refuses a thread or an event queue.
+    pub fn proxy(
+        socket: ListeningSocket,
+        broker: &BrokerState,
+        bootstrap: String,
+        needs_login: bool,
+        options: ProxyOptions,
+    ) -> io::Result<HttpThread> {
+        let proxy = Arc::new(Proxy::new(broker, bootstrap, needs_login, options));
+        let router = router::proxy(proxy.clone());
+        HttpThread::start("proxy", socket, router, API_LIMITS, async move { proxy.expire_users().await })
     }
 
     fn start(
@@ -83,7 +103,11 @@ impl HttpThread {
         beside: impl Future<Output = ()> + Send + 'static,
     ) -> io::Result<HttpThread> {
         let address = socket.local_addr()?;
-        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().max_blocking_threads(2).build()?;
+        let runtime = tokio::runtime::Builder::new_current_thread()
+            .enable_all()
+            .max_blocking_threads(4)
+            .thread_stack_size(STACK_BYTES)
+            .build()?;
         let acceptor = {
             let _entered = runtime.enter();
             Acceptor::new(name.into(), socket)?
@@ -105,8 +129,7 @@ impl HttpThread {
             // A name that is being looked up must not hold up the stop.
             runtime.shutdown_background();
         };
-        // Work on a schema alone can take a stack of 2 MiB.
-        let thread = std::thread::Builder::new().name(name.to_owned()).stack_size(8 << 20).spawn(run)?;
+        let thread = std::thread::Builder::new().name(name.to_owned()).stack_size(STACK_BYTES).spawn(run)?;
         Ok(HttpThread { address, stop: Some(stop), thread: Some(thread) })
     }
 }

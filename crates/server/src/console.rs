@@ -34,21 +34,26 @@ fn try_start(
         }
     };
     let state = broker.state();
-    let name = &state.config.inter_broker_listener;
-    let address = broker.address(name).ok_or_else(|| format!("listener {name} is not open"))?;
-    let host = if address.ip().is_unspecified() { Ipv4Addr::LOCALHOST.into() } else { address.ip() };
-    // A certificate names the advertised host.
-    let advertised = state.config.listener(name).filter(|listener| listener.security.tls.is_some());
-    let bootstrap = match advertised {
-        Some(listener) => join_host_port(&listener.advertised_host, listener.advertised_port),
-        None => SocketAddr::new(host, address.port()).to_string(),
-    };
     let options = ConsoleOptions {
-        bootstrap,
+        bootstrap: own_address(broker)?,
         security: state.config.inter_broker_security.clone(),
         may_write: console.may_write,
         needs_login: console.needs_login,
         host_names: console.host_names.iter().chain([&console.host]).cloned().collect(),
     };
     HttpThread::console(socket, state, options).map(Some).map_err(|error| error.to_string())
+}
+
+/// Where a client inside this node reaches its inter-broker listener.
+pub(crate) fn own_address(broker: &BrokerHandle) -> Result<String, String> {
+    let state = broker.state();
+    let name = &state.config.inter_broker_listener;
+    let address = broker.address(name).ok_or_else(|| format!("listener {name} is not open"))?;
+    let host = if address.ip().is_unspecified() { Ipv4Addr::LOCALHOST.into() } else { address.ip() };
+    // A certificate names the advertised host.
+    let advertised = state.config.listener(name).filter(|listener| listener.security.tls.is_some());
+    Ok(match advertised {
+        Some(listener) => join_host_port(&listener.advertised_host, listener.advertised_port),
+        None => SocketAddr::new(host, address.port()).to_string(),
+    })
 }

@@ -19,7 +19,7 @@ pub mod logging;
 mod network;
 mod node_security;
 mod panics;
-mod registry;
+mod rest;
 mod running_settings;
 mod self_check;
 mod server;

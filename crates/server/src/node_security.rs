@@ -11,7 +11,8 @@ use raftsman_types::Principal;
 
 use crate::certificates::Certificates;
 use crate::config::{
-    CONSOLE, ConfigError, HEALTH, NodeTraffic, REGISTRY, ServerConfig, is_https, login, sasl_server, with_own_users,
+    CONSOLE, ConfigError, HEALTH, NodeTraffic, PROXY, REGISTRY, ServerConfig, is_https, login, sasl_server,
+    with_own_users,
 };
 use crate::logging;
 
@@ -22,6 +23,7 @@ pub(crate) struct NodeSecurity {
     pub to_brokers: Security,
     pub to_controllers: Security,
     pub console: Option<Arc<ServerTls>>,
+    pub proxy: Option<Arc<ServerTls>>,
     pub registry: Option<Arc<ServerTls>>,
     pub health: Option<Arc<ServerTls>>,
     pub authorizer: Authorizer,
@@ -45,6 +47,7 @@ impl NodeSecurity {
             to_brokers: Security::Plaintext,
             to_controllers: Security::Plaintext,
             console: None,
+            proxy: None,
             registry: None,
             health: None,
             authorizer: Authorizer::NONE,
@@ -80,9 +83,10 @@ impl NodeSecurity {
         };
         let (console, health) =
             (https(CONSOLE, config.console.is_some())?, https(HEALTH, config.health_listener.is_some())?);
+        let proxy = https(PROXY, config.proxy.is_some())?;
         let registry = https(REGISTRY, config.registry.is_some())?;
         let authorizer = config.authorizer.clone().map(|settings| with_own_users(settings, own)).transpose()?;
-        Ok(NodeSecurity { console, registry, health, authorizer: logging::authorizer(authorizer), ..security })
+        Ok(NodeSecurity { console, proxy, registry, health, authorizer: logging::authorizer(authorizer), ..security })
     }
 
     /// # Errors

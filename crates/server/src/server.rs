@@ -8,7 +8,7 @@ use raftsman_http::Status;
 use tokio::sync::{oneshot, watch};
 
 use crate::bind::{BindError, bind};
-use crate::config::{CONSOLE, ConfigError, REGISTRY, ServerConfig, is_https, join_host_port};
+use crate::config::{CONSOLE, ConfigError, PROXY, REGISTRY, ServerConfig, is_https, join_host_port};
 use crate::directories::{Directories, DirectoriesError};
 use crate::network::raise_open_files;
 use crate::node_security::NodeSecurity;
@@ -16,7 +16,7 @@ use crate::self_check::AdvertisedAddress;
 use crate::supervisor::Supervisor;
 use crate::takeover::{Arrival, TakeoverError};
 use crate::wiring::{broker_config, controller_config};
-use crate::{console, kafka_clients, registry};
+use crate::{console, kafka_clients, rest};
 
 /// Why a node cannot start. Each message says what to do.
 #[derive(Debug, thiserror::Error)]
@@ -89,17 +89,17 @@ impl Server {
             false => None,
         };
         let console = broker.as_ref().and_then(|broker| console::start(&config, &security, broker));
-        let registry = broker.as_ref().and_then(|broker| registry::start(&config, &security, broker));
+        let registry = broker.as_ref().and_then(|broker| rest::start_registry(&config, &security, broker));
+        let proxy = broker.as_ref().and_then(|broker| rest::start_proxy(&config, &security, broker));
         let advertised = advertised_addresses(&config, &addresses);
-        let http = [&console, &registry].map(|thread| thread.as_ref().map(|thread| thread.address));
+        let http = [&console, &registry, &proxy].map(|thread| thread.as_ref().map(|thread| thread.address));
         tracing::info!("{}", start_line(&config, &addresses, &advertised, &directories, http));
         let (stop, stopped) = oneshot::channel();
         let (status_sender, status) = watch::channel(Status::default());
         let supervisor = Supervisor {
             controller,
             broker,
-            console,
-            registry,
+            http: [console, registry, proxy],
             directories,
             config,
             security,
@@ -175,7 +175,7 @@ fn start_line(
     addresses: &[(String, SocketAddr)],
     advertised: &[AdvertisedAddress],
     directories: &Directories,
-    [console, registry]: [Option<SocketAddr>; 2],
+    [console, registry, proxy]: [Option<SocketAddr>; 3],
 ) -> String {
     let listeners = addresses.iter().map(|(name, address)| {
         match advertised.iter().find(|advertised| advertised.listener == *name) {
@@ -197,12 +197,13 @@ fn start_line(
         format!("{}://{address}", if is_https(&config.settings, &config.listeners, name) { "https" } else { "http" })
     };
     let registry = registry.map(|address| format!("schema registry at {}", url(REGISTRY, address)));
+    let proxy = proxy.map(|address| format!("HTTP proxy at {}", url(PROXY, address)));
     let console = match (console, &config.console) {
         (Some(address), _) => Some(format!("console at {}", url(CONSOLE, address))),
         (None, Some(wanted)) => Some(format!("no console, port {} of console.listener cannot be opened", wanted.port)),
         (None, None) => None,
     };
-    let parts: Vec<String> = listeners.chain(data).chain(registry).chain(console).collect();
+    let parts: Vec<String> = listeners.chain(data).chain(registry).chain(proxy).chain(console).collect();
     format!("node {} starts, version {}: {}", config.node_id, env!("CARGO_PKG_VERSION"), parts.join("; "))
 }
 

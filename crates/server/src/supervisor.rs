@@ -18,8 +18,8 @@ use crate::{health_endpoint, running_settings};
 pub(crate) struct Supervisor {
     pub controller: Option<ControllerHandle>,
     pub broker: Option<BrokerHandle>,
-    pub console: Option<HttpThread>,
-    pub registry: Option<HttpThread>,
+    /// The console, the schema registry and the HTTP proxy.
+    pub http: [Option<HttpThread>; 3],
     pub directories: Directories,
     /// The configuration that the node was started with.
     pub config: ServerConfig,
@@ -81,9 +81,9 @@ impl Supervisor {
     }
 
     async fn stop(self, controlled: bool) {
-        let Supervisor { controller, broker, console, registry, .. } = self;
+        let Supervisor { controller, broker, http, .. } = self;
         // They read through the broker.
-        drop((console, registry));
+        drop(http);
         // The broker stops first, because this controller may be the one that moves its
         // leaderships.
         if let Some(broker) = broker

@@ -1,4 +1,5 @@
-//! Lets the console ask brokers with the rights of its user.
+//! Lets the console ask brokers with the rights of its user. The HTTP proxy does the same, with a
+//! client id and a list of requests of its own.
 //!
 //! The console connects as a node, because it has neither its user's key nor, after the login, the
 //! password. Its client id names the user, and has its broker's incarnation id, which no client is
@@ -40,12 +41,58 @@ const REQUESTS: &[ApiKey] = &[
     ApiKey::StreamsGroupDescribe,
     ApiKey::OffsetFetch,
     ApiKey::DescribeShareGroupOffsets,
+    ApiKey::CreateTopics,
+    ApiKey::IncrementalAlterConfigs,
+    ApiKey::CreatePartitions,
+    ApiKey::DeleteRecords,
+    ApiKey::DeleteTopics,
+    ApiKey::OffsetCommit,
+    ApiKey::AlterShareGroupOffsets,
+    ApiKey::DeleteGroups,
+    ApiKey::DescribeUserScramCredentials,
+    ApiKey::AlterUserScramCredentials,
+    ApiKey::DescribeAcls,
+    ApiKey::CreateAcls,
+    ApiKey::DeleteAcls,
+    ApiKey::DescribeClientQuotas,
+    ApiKey::AlterClientQuotas,
 ];
+
+const PROXY_CLIENT_ID: &str = "raftsman-http-proxy";
+
+/// All that the HTTP proxy sends.
+const PROXY_REQUESTS: &[ApiKey] = &[
+    ApiKey::ApiVersions,
+    ApiKey::Metadata,
+    ApiKey::DescribeConfigs,
+    ApiKey::CreateTopics,
+    ApiKey::DeleteTopics,
+    ApiKey::ListOffsets,
+    ApiKey::Fetch,
+    ApiKey::InitProducerId,
+    ApiKey::Produce,
+    ApiKey::FindCoordinator,
+    ApiKey::JoinGroup,
+    ApiKey::SyncGroup,
+    ApiKey::Heartbeat,
+    ApiKey::LeaveGroup,
+    ApiKey::OffsetFetch,
+    ApiKey::OffsetCommit,
+];
+
+/// The client id with which the HTTP proxy acts for this caller.
+pub fn proxy_client_id(incarnation: IncarnationId, user: &Caller) -> String {
+    naming(PROXY_CLIENT_ID, incarnation, user)
+}
+
+fn naming(client_id: &str, incarnation: IncarnationId, user: &Caller) -> String {
+    format!("{client_id};{};{};{}", incarnation.0, user.host(), user.principal)
+}
 
 /// The client id with which the console acts for this caller, or for nobody.
 pub fn console_client_id(incarnation: IncarnationId, user: Option<&Caller>) -> String {
     match user {
-        Some(user) => format!("{CLIENT_ID};{};{};{}", incarnation.0, user.host(), user.principal),
+        Some(user) => naming(CLIENT_ID, incarnation, user),
         None => CLIENT_ID.to_owned(),
     }
 }
@@ -68,21 +115,20 @@ pub(super) fn resolve(state: &BrokerState, caller: Caller, key: ApiKey) -> Resul
             && is_node();
         return Ok(if is_anonymous_broker { Caller { principal: Principal::Node, ..caller } } else { caller });
     };
-    // Nodes get their authorizers one by one.
-    if !authorizer.is_configured() {
-        return Ok(caller.with_client_id(Some(CLIENT_ID)));
-    }
+    let is_proxy = caller.client_id.as_deref().is_some_and(|id| id.starts_with(PROXY_CLIENT_ID));
+    let (client_id, requests) = if is_proxy { (PROXY_CLIENT_ID, PROXY_REQUESTS) } else { (CLIENT_ID, REQUESTS) };
     if !is_node() || state.metadata.load().brokers.values().all(|broker| broker.incarnation != incarnation) {
-        return Err(Close::because("only a node's console may ask in another user's name"));
+        return Err(Close::because("only a node's console or HTTP proxy may ask in another user's name"));
     }
-    if !REQUESTS.contains(&key) {
+    if !requests.contains(&key) {
         return Err(Close::because(format!("{key} cannot be sent in another user's name")));
     }
-    Ok(Caller { principal, address, client_id: Some(CLIENT_ID.into()), ..caller })
+    Ok(Caller { principal, address, client_id: Some(client_id.into()), ..caller })
 }
 
 fn parse(client_id: &str) -> Option<(IncarnationId, Option<IpAddr>, Principal)> {
-    let (incarnation, rest) = client_id.strip_prefix(CLIENT_ID)?.strip_prefix(';')?.split_once(';')?;
+    let named = client_id.strip_prefix(CLIENT_ID).or_else(|| client_id.strip_prefix(PROXY_CLIENT_ID))?;
+    let (incarnation, rest) = named.strip_prefix(';')?.split_once(';')?;
     let (address, user) = rest.split_once(";User:")?;
     Some((IncarnationId(incarnation.parse().ok()?), address.parse().ok(), Principal::User(user.into())))
 }

@@ -30,7 +30,7 @@ mod waiting_room;
 pub(crate) use admin::streams_topics::{creator as topic_creator, own_creator as own_topic_creator};
 pub use answered::Answered;
 pub use authorize::{Operation, Resource};
-pub use console_user::console_client_id;
+pub use console_user::{console_client_id, proxy_client_id};
 pub use context::{BrokerState, Context};
 pub use fetch_sessions::FetchSessions;
 pub use node::Node;

@@ -50,12 +50,12 @@ pub fn add_listeners(layouts: &mut [NodeLayout]) {
 pub fn prepare(directory: &Path, layouts: &mut [NodeLayout], port: u16) -> Result<Security, String> {
     let folder = folder(directory);
     let properties = secure::prepare_local(&folder, port)?;
-    // The file of an earlier version gives the schema registry no key.
-    let key = node::SSL_KEYSTORE_LOCATION.of_listener("registry").to_string();
+    // The file of an earlier version gives the schema registry and the HTTP proxy no key.
+    let keys = ["registry", "proxy"].map(|name| node::SSL_KEYSTORE_LOCATION.of_listener(name).to_string());
     let keystore = properties.with_file_name(NODE_KEYSTORE).display().to_string();
     for layout in layouts {
         layout.properties = Some(properties.clone());
-        layout.settings.insert(0, (key.clone(), keystore.clone()));
+        layout.settings.splice(..0, keys.clone().map(|key| (key, keystore.clone())));
     }
     let options = ClientProperties::read(Some(&folder.join(JAVA_CLIENT)), &[]).and_then(|file| file.client_options(""));
     options.map(|options| options.security).map_err(|error| error.to_string())

@@ -18,6 +18,8 @@ pub struct NodeSummary {
     pub process_id: Option<u32>,
     /// Where clients reach its schema registry, if it has one.
     pub registry: Option<String>,
+    /// Where clients reach its HTTP proxy, if it has one.
+    pub proxy: Option<String>,
 }
 
 /// What to type next. `program` is how the user calls this program, and `secure` the folder with
@@ -47,7 +49,7 @@ pub fn text(
     if let Some(address) = console {
         let _ = writeln!(text, "\nLook at it in a browser: {}", browser(address, secure));
     }
-    text.push_str(&registry(nodes, secure.is_some()));
+    text.push_str(&rest_apis(nodes, secure.is_some()));
     let bootstrap = nodes.iter().map(|node| node.address.as_str()).collect::<Vec<_>>().join(",");
     let (login, others) = match secure {
         Some(folder) => {
@@ -81,14 +83,18 @@ pub fn text(
     text
 }
 
-fn registry(nodes: &[NodeSummary], is_secure: bool) -> String {
+fn rest_apis(nodes: &[NodeSummary], is_secure: bool) -> String {
     let scheme = if is_secure { "https" } else { "http" };
     let url =
         |address: &str| if address.contains("://") { address.to_owned() } else { format!("{scheme}://{address}") };
     let urls: Vec<_> = nodes.iter().filter_map(|node| node.registry.as_deref().map(url)).collect();
-    match urls.is_empty() {
+    let registry = match urls.is_empty() {
         true => "There is no schema registry: it is turned off, or a port for it is taken.\n".to_owned(),
         false => format!("For serializers: schema.registry.url={}\n", urls.join(",")),
+    };
+    match nodes.iter().find_map(|node| node.proxy.as_deref().map(url)) {
+        Some(proxy) => format!("{registry}For records over HTTP: {proxy}/topics\n"),
+        None => registry,
     }
 }
 
@@ -121,6 +127,7 @@ mod tests {
                 address: format!("127.0.0.1:{}", 9091 + id),
                 process_id: Some(4_710 + id.cast_unsigned()),
                 registry: (id > 1).then(|| format!("127.0.0.1:8{}81", id - 1)),
+                proxy: (id > 1).then(|| format!("127.0.0.1:8{}82", id - 1)),
             })
             .collect()
     }
@@ -143,6 +150,7 @@ mod tests {
             "raftsman kafka-topics --bootstrap-server 127.0.0.1:9092,127.0.0.1:9093,127.0.0.1:9094 --create",
             "raftsman kafka-console-consumer --bootstrap-server 127.0.0.1:9092,",
             "schema.registry.url=http://127.0.0.1:8181,http://127.0.0.1:8281",
+            "http://127.0.0.1:8182/topics",
             "kill -9 4713",
             "started again after 3 s",
         ] {

@@ -14,6 +14,8 @@ pub struct NodeLocation {
     pub console: Option<SocketAddr>,
     /// Where clients reach its schema registry, if it has one.
     pub registry: Option<SocketAddr>,
+    /// Where clients reach its HTTP proxy, if it has one.
+    pub proxy: Option<SocketAddr>,
     /// The folder of its data and its log.
     pub directory: PathBuf,
 }
@@ -46,6 +48,11 @@ impl NodeLayout {
     /// The address of its schema registry, if it has one.
     pub fn registry(&self) -> Option<&str> {
         self.address_in(node::SCHEMA_REGISTRY_LISTENER)
+    }
+
+    /// The address of its HTTP proxy, if it has one.
+    pub fn proxy(&self) -> Option<&str> {
+        self.address_in(node::HTTP_PROXY_LISTENER)
     }
 
     fn address_in(&self, setting: Setting<String>) -> Option<&str> {
@@ -82,6 +89,7 @@ pub fn lay_out(places: Vec<NodeLocation>, overrides: &[(String, String)]) -> Vec
             (node::OFFSETS_TOPIC_REPLICATION_FACTOR.name(), replicas.to_owned()),
             (node::CONSOLE_LISTENER.name(), or_none(place.console)),
             (node::SCHEMA_REGISTRY_LISTENER.name(), or_none(place.registry)),
+            (node::HTTP_PROXY_LISTENER.name(), or_none(place.proxy)),
             // A first consumer should not wait for others that will not come.
             (node::GROUP_INITIAL_REBALANCE_DELAY_MS.name(), "0".to_owned()),
         ];
@@ -110,6 +118,7 @@ mod tests {
                 controller: address(10_092 + i),
                 console: (i == 0).then(|| address(7092)),
                 registry: None,
+                proxy: None,
                 directory: PathBuf::from(format!("d/node-{}", i + 1)),
             })
             .collect()

@@ -41,8 +41,8 @@ const TO_CONTROLLER_PORTS: u16 = 1_000;
 /// The distance from a node's console port to its port for clients. With the default ports, the
 /// first node's console has the same port as that of a single node.
 const FROM_CONSOLE_PORTS: u16 = 2_000;
-/// With the default ports, the nodes' schema registries are at 8081, 8181 and 8281. Kafka Connect
-/// and others are usually at the ports right after 8081.
+/// With the default ports, the nodes' schema registries are at 8081, 8181 and 8281, and their HTTP
+/// proxies one higher. Kafka Connect and others are usually at the ports right after 8082.
 const FROM_REGISTRY_PORT: u16 = 1_011;
 const BETWEEN_REGISTRY_PORTS: u16 = 100;
 /// Lower ports need privileges.
@@ -144,6 +144,7 @@ async fn run_nodes(
             address: node.layout().place.clients.to_string(),
             process_id: node.process_id(),
             registry: node.layout().registry().map(str::to_owned),
+            proxy: node.layout().proxy().map(str::to_owned),
         })
         .collect();
     let console = nodes.iter().find_map(|node| node.layout().console());
@@ -204,6 +205,7 @@ fn places(arguments: &Arguments) -> Vec<NodeLocation> {
             controller: address(arguments.base_port + TO_CONTROLLER_PORTS + i),
             console: spare_port((arguments.base_port + i).checked_sub(FROM_CONSOLE_PORTS)).map(address),
             registry: registry_port(i).filter(|_| has_registry).map(address),
+            proxy: spare_port(registry_port(i).map(|port| port + 1)).map(address),
             directory: arguments.dir.join(format!("node-{}", i + 1)),
         })
         .collect()

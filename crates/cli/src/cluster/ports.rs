@@ -52,7 +52,14 @@ mod tests {
         let taken = ListeningSocket::bind("127.0.0.1", 0).unwrap();
         let free = ListeningSocket::bind("127.0.0.1", 0).unwrap().local_addr().unwrap();
         let clients = taken.local_addr().unwrap();
-        let place = NodeLocation { clients, controller: free, console: None, registry: None, directory: "d".into() };
+        let place = NodeLocation {
+            clients,
+            controller: free,
+            console: None,
+            registry: None,
+            proxy: None,
+            directory: "d".into(),
+        };
         let nodes = lay_out(vec![place], &[]);
         let error = check(&nodes).unwrap_err();
         let expected = format!("port {} (for the clients of node 1) is in use already", clients.port());

@@ -51,6 +51,7 @@ impl Scratch {
                     controller: controller.local_addr()?,
                     console: None,
                     registry: None,
+                    proxy: None,
                     directory: self.folder.join(format!("node-{node}")),
                 })
             })

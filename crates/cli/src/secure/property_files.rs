@@ -80,6 +80,7 @@ listener.name.nodes.ssl.client.auth=required
 listener.name.controller.ssl.client.auth=required
 listener.name.console.ssl.keystore.location={keystore}
 listener.name.registry.ssl.keystore.location={keystore}
+listener.name.proxy.ssl.keystore.location={keystore}
 
 # Clients log in with a name and a password.
 sasl.enabled.mechanisms={mechanism}

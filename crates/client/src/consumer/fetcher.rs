@@ -33,7 +33,7 @@ struct Fetched {
     leader: i32,
     generation: u64,
     seen: u64,
-    asked: Vec<(TopicPartition, Position)>,
+    asked: BTreeMap<TopicPartition, Position>,
     answer: Result<LeaderResponse, ClientError>,
 }
 
@@ -42,38 +42,79 @@ enum LeaderResponse {
     Offsets(Vec<(TopicPartition, ErrorCode, i64)>),
 }
 
-/// Keeps one fetch request under way to each leader of an assigned partition.
-pub(super) struct Fetcher {
+/// Fetches assigned partitions from their leaders, with one request at a time to each. A
+/// [`Consumer`](crate::Consumer) runs it in a task, to read ahead. On its own it asks only during
+/// [`poll`](Fetcher::poll).
+pub struct Fetcher {
     client: Client,
     options: ConsumerOptions,
-    commands: mpsc::Receiver<Command>,
-    records: mpsc::Sender<Result<Vec<ConsumerRecord>, ClientError>>,
-    starts: watch::Sender<BTreeMap<TopicPartition, i64>>,
+    pub(super) starts: watch::Sender<BTreeMap<TopicPartition, i64>>,
     assigned: BTreeMap<TopicPartition, AssignedPartition>,
     generation: u64,
     asking: JoinSet<Fetched>,
     busy: HashSet<i32>,
+    /// The bytes of records that may still be unpacked from the current answer.
+    room: usize,
 }
 
 impl Fetcher {
-    pub fn new(
-        client: Client,
-        options: ConsumerOptions,
-        commands: mpsc::Receiver<Command>,
-        records: mpsc::Sender<Result<Vec<ConsumerRecord>, ClientError>>,
-        starts: watch::Sender<BTreeMap<TopicPartition, i64>>,
-    ) -> Fetcher {
+    pub fn new(client: Client, options: ConsumerOptions) -> Fetcher {
         let (assigned, asking, busy) = (BTreeMap::new(), JoinSet::new(), HashSet::new());
-        Fetcher { client, options, commands, records, starts, assigned, generation: 0, asking, busy }
+        Fetcher { client, options, starts: watch::Sender::default(), assigned, generation: 0, asking, busy, room: 0 }
+    }
+
+    /// Replaces the assignment.
+    pub fn assign(&mut self, partitions: Vec<(TopicPartition, StartAt)>) {
+        self.assigned.clear();
+        self.add(partitions);
+    }
+
+    /// Moves a partition's position, or adds the partition.
+    pub fn seek(&mut self, at: TopicPartition, start: StartAt) {
+        self.assigned.entry(at.clone()).or_insert_with(|| AssignedPartition::new(at, start)).reset(start);
+    }
+
+    pub fn partitions(&self) -> impl Iterator<Item = &TopicPartition> {
+        self.assigned.keys()
+    }
+
+    /// The next offset of each partition, unless its leader still has to be asked for it.
+    pub fn positions(&self) -> BTreeMap<TopicPartition, i64> {
+        let known = |partition: &AssignedPartition| match partition.position {
+            Position::Offset(offset) => Some((partition.at.clone(), offset)),
+            Position::Ask(_) => None,
+        };
+        self.assigned.values().filter_map(known).collect()
+    }
+
+    /// Waits for one leader's answer, and returns about `max_bytes` of its records, which may be
+    /// none. If the call fails or is cancelled, positions may have moved over records that were not
+    /// returned: [`seek`](Fetcher::seek) back then.
+    ///
+    /// # Errors
+    /// An error that another attempt does not solve.
+    pub async fn poll(&mut self, until: Instant, max_bytes: usize) -> Result<Vec<ConsumerRecord>, ClientError> {
+        (self.room, self.options.max_bytes) = (max_bytes, i32::try_from(max_bytes).unwrap_or(i32::MAX));
+        // Otherwise the backlog of the first partition would fill every answer.
+        let wake_at = self.ask_idle_leaders(rand::random::<u32>() as usize).await;
+        tokio::select! {
+            Some(done) = self.asking.join_next() => self.take_in(done.map_err(|_| ClientError::Closed)?).await,
+            () = tokio::time::sleep_until(wake_at.map_or(until, |due| due.min(until))) => Ok(Vec::new()),
+        }
     }
 
     /// Runs until the consumer is dropped, or an error ends it.
-    pub async fn run(mut self) {
+    pub(super) async fn run(
+        mut self,
+        mut commands: mpsc::Receiver<Command>,
+        records: mpsc::Sender<Result<Vec<ConsumerRecord>, ClientError>>,
+    ) {
         loop {
-            let wake_at = self.ask_idle_leaders().await;
+            self.room = usize::MAX;
+            let wake_at = self.ask_idle_leaders(0).await;
             let wake_at = wake_at.unwrap_or_else(|| Instant::now() + Duration::from_secs(3600));
             let step = tokio::select! {
-                command = self.commands.recv() => match command {
+                command = commands.recv() => match command {
                     Some(command) => { self.obey(command); Ok(Vec::new()) }
                     None => return,
                 },
@@ -87,7 +128,7 @@ impl Fetcher {
             if step.as_ref().is_ok_and(Vec::is_empty) {
                 continue;
             }
-            if self.records.send(step).await.is_err() || is_end {
+            if records.send(step).await.is_err() || is_end {
                 return;
             }
         }
@@ -95,10 +136,7 @@ impl Fetcher {
 
     fn obey(&mut self, command: Command) {
         match command {
-            Command::Assign(added) => {
-                self.assigned.clear();
-                self.add(added);
-            }
+            Command::Assign(added) => self.assign(added),
             Command::Change { removed, added } => {
                 for at in &removed {
                     self.assigned.remove(at);
@@ -131,8 +169,8 @@ impl Fetcher {
     }
 
     /// Sends a request to every leader that has none under way. Returns when the next paused
-    /// partition is due.
-    async fn ask_idle_leaders(&mut self) -> Option<Instant> {
+    /// partition is due. `rotation` chooses the partition that comes first in each request.
+    async fn ask_idle_leaders(&mut self, rotation: usize) -> Option<Instant> {
         let now = Instant::now();
         let mut metadata = self.client.metadata();
         let unknown: Vec<&str> = self
@@ -154,8 +192,10 @@ impl Fetcher {
                 None => partition.paused_until = Some(now + pause),
             }
         }
-        for (leader, partitions) in by_leader {
+        for (leader, mut partitions) in by_leader {
             if self.busy.insert(leader) {
+                let first = rotation % partitions.len();
+                partitions.rotate_left(first);
                 let ask = ask(self.client.clone(), self.options.clone(), leader, self.generation, partitions);
                 self.asking.spawn(ask);
             }
@@ -164,16 +204,18 @@ impl Fetcher {
     }
 
     async fn take_in(&mut self, fetched: Fetched) -> Result<Vec<ConsumerRecord>, ClientError> {
-        let Fetched { leader, generation, seen, asked, answer } = fetched;
+        let Fetched { leader, generation, seen, mut asked, answer } = fetched;
         self.busy.remove(&leader);
-        if generation != self.generation {
+        // An answer says nothing about a partition whose position has moved since.
+        asked.retain(|at, position| self.assigned.get(at).is_some_and(|partition| partition.position == *position));
+        if generation != self.generation || asked.is_empty() {
             return Ok(Vec::new());
         }
         match answer {
             Ok(LeaderResponse::Records(response)) => self.take_records(response, &asked, seen).await,
             Ok(LeaderResponse::Offsets(offsets)) => {
                 let mut failed = None;
-                for (at, code, offset) in offsets {
+                for (at, code, offset) in offsets.into_iter().filter(|(at, ..)| asked.contains_key(at)) {
                     let Some(partition) = self.assigned.get_mut(&at) else { continue };
                     match code {
                         // No record is as recent as the requested time.
@@ -193,7 +235,7 @@ impl Fetcher {
                 }
             }
             Err(error) if error.is_retriable() => {
-                let all: Vec<TopicPartition> = asked.into_iter().map(|(at, _)| at).collect();
+                let all: Vec<TopicPartition> = asked.into_keys().collect();
                 self.look_again(&all, ErrorCode::NetworkException, seen).await.map(|()| Vec::new())
             }
             Err(error) => Err(error),
@@ -203,12 +245,12 @@ impl Fetcher {
     async fn take_records(
         &mut self,
         response: FetchResponse,
-        asked: &[(TopicPartition, Position)],
+        asked: &BTreeMap<TopicPartition, Position>,
         seen: u64,
     ) -> Result<Vec<ConsumerRecord>, ClientError> {
         let mut records = Vec::new();
         if response.error_code != 0 {
-            let all: Vec<TopicPartition> = asked.iter().map(|(at, _)| at.clone()).collect();
+            let all: Vec<TopicPartition> = asked.keys().cloned().collect();
             self.look_again(&all, ErrorCode::from_code(response.error_code), seen).await?;
             return Ok(records);
         }
@@ -217,6 +259,9 @@ impl Fetcher {
             let name: Arc<str> = Arc::from(topic.topic.as_str());
             for data in topic.partitions {
                 let at = at(&name, data.partition_index);
+                if !asked.contains_key(&at) {
+                    continue;
+                }
                 let endpoint = endpoints.iter().find(|node| node.node_id == data.current_leader.leader_id);
                 let endpoint = endpoint.and_then(|node| {
                     let (host, port) = (node.host.to_string(), u16::try_from(node.port).ok()?);
@@ -244,7 +289,8 @@ impl Fetcher {
                 partition.last_stable_offset = data.last_stable_offset;
                 if let Some(bytes) = data.records.filter(|bytes| !bytes.is_empty()) {
                     let aborted = data.aborted_transactions.unwrap_or_default();
-                    let (read, next) = response::records_of(&at, bytes.into_contiguous(), from, aborted)?;
+                    let (read, next) =
+                        response::records_within(&at, bytes.into_contiguous(), from, aborted, &mut self.room)?;
                     partition.position = Position::Offset(next);
                     records.extend(read);
                 }
@@ -351,11 +397,11 @@ async fn fetch(
     partitions: &[AssignedPartition],
 ) -> Result<FetchResponse, ClientError> {
     let metadata = client.metadata();
-    let mut topics: BTreeMap<&Arc<str>, Vec<FetchPartition>> = BTreeMap::new();
+    let mut topics: Vec<(&Arc<str>, Vec<FetchPartition>)> = Vec::new();
     for partition in partitions {
         let Position::Offset(fetch_offset) = partition.position else { continue };
         let known = metadata.partition(&partition.at.topic, partition.at.partition);
-        topics.entry(&partition.at.topic).or_default().push(FetchPartition {
+        let wanted = FetchPartition {
             partition: partition.at.partition,
             current_leader_epoch: known.map_or(-1, |p| p.leader_epoch),
             fetch_offset,
@@ -363,7 +409,11 @@ async fn fetch(
             log_start_offset: -1,
             partition_max_bytes: options.partition_max_bytes,
             ..FetchPartition::default()
-        });
+        };
+        match topics.last_mut() {
+            Some((topic, listed)) if **topic == partition.at.topic => listed.push(wanted),
+            _ => topics.push((&partition.at.topic, vec![wanted])),
+        }
     }
     let request = FetchRequest {
         replica_id: -1,

@@ -17,7 +17,8 @@ use tokio::task::JoinHandle;
 pub use options::{ConsumerOptions, OffsetReset, StartAt};
 
 use crate::{Client, ClientError, ConsumerRecord};
-use fetcher::{Command, Fetcher};
+use fetcher::Command;
+pub use fetcher::Fetcher;
 pub(crate) use response::records_of;
 
 /// Batches of records that may wait for [`Consumer::poll`].
@@ -37,8 +38,9 @@ impl Consumer {
     pub fn new(client: Client, options: ConsumerOptions) -> Consumer {
         let (commands, to_do) = mpsc::channel(16);
         let (fetched, records) = mpsc::channel(BATCHES_AHEAD);
-        let (found, starts) = watch::channel(BTreeMap::new());
-        let task = tokio::spawn(Fetcher::new(client, options, to_do, fetched, found).run());
+        let fetcher = Fetcher::new(client, options);
+        let starts = fetcher.starts.subscribe();
+        let task = tokio::spawn(fetcher.run(to_do, fetched));
         Consumer { commands, records, starts, task }
     }
 

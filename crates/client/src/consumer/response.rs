@@ -9,6 +9,7 @@ use raftsman_protocol::messages::fetch::AbortedTransaction;
 use raftsman_records::{BatchError, ControlRecordType, RecordBatch, split_batches};
 use raftsman_types::TopicPartition;
 
+use crate::record::size_in_batch;
 use crate::{ClientError, ConsumerRecord};
 
 /// Returns the records from offset `from` on, and the next position. Batches are checked against
@@ -20,16 +21,33 @@ pub(crate) fn records_of(
     from: i64,
     aborted: Vec<AbortedTransaction>,
 ) -> Result<(Vec<ConsumerRecord>, i64), ClientError> {
+    records_within(at, bytes, from, aborted, &mut { usize::MAX })
+}
+
+/// Like [`records_of`], but stops when the unpacked records have used up `room`, in bytes.
+pub(super) fn records_within(
+    at: &TopicPartition,
+    bytes: Bytes,
+    from: i64,
+    aborted: Vec<AbortedTransaction>,
+    room: &mut usize,
+) -> Result<(Vec<ConsumerRecord>, i64), ClientError> {
     let mut records = Vec::new();
     let mut next = from;
     let mut aborted = Aborted::new(aborted);
     for batch in split_batches(bytes, true) {
+        if *room == 0 {
+            break;
+        }
         let unreadable = |error| ClientError::Batch { partition: at.to_string(), offset: next, error };
         let batch = batch.map_err(unreadable)?;
         batch.check_crc().map_err(unreadable)?;
         let is_aborted = aborted.takes(&batch).map_err(unreadable)?;
-        if !batch.is_control() && !is_aborted {
-            read_batch(at, &batch, from, &mut records).map_err(unreadable)?;
+        if !batch.is_control()
+            && !is_aborted
+            && let Some(left_out) = read_batch(at, &batch, from, &mut records, room).map_err(unreadable)?
+        {
+            return Ok((records, left_out));
         }
         next = next.max(batch.last_offset() + 1);
     }
@@ -69,12 +87,14 @@ impl Aborted {
     }
 }
 
+/// Returns the offset of the first record for which there was no room.
 fn read_batch(
     at: &TopicPartition,
     batch: &RecordBatch,
     from: i64,
     records: &mut Vec<ConsumerRecord>,
-) -> Result<(), BatchError> {
+    room: &mut usize,
+) -> Result<Option<i64>, BatchError> {
     let (leader_epoch, is_log_append_time) =
         (batch.header().partition_leader_epoch.0, batch.header().is_log_append_time());
     for record in batch.records() {
@@ -82,8 +102,11 @@ fn read_batch(
         if record.offset < from {
             continue;
         }
+        if *room == 0 {
+            return Ok(Some(record.offset));
+        }
         let headers = record.headers.into_iter();
-        records.push(ConsumerRecord {
+        let record = ConsumerRecord {
             topic: Arc::clone(&at.topic),
             partition: at.partition,
             offset: record.offset,
@@ -93,9 +116,11 @@ fn read_batch(
             key: record.key,
             value: record.value,
             headers: headers.map(|h| (String::from_utf8_lossy(&h.key).into_owned(), h.value)).collect(),
-        });
+        };
+        *room = room.saturating_sub(size_in_batch(&record.key, &record.value, &record.headers));
+        records.push(record);
     }
-    Ok(())
+    Ok(None)
 }
 
 #[cfg(test)]
@@ -124,6 +149,15 @@ mod tests {
         let values: Vec<_> = records.iter().map(|r| (r.offset, r.value.clone().unwrap())).collect();
         assert_eq!(values, [(1, "b".into()), (2, "c".into()), (3, "d".into())]);
         assert_eq!((next, records[0].leader_epoch, records[0].partition), (4, 3, 2));
+    }
+
+    #[test]
+    fn the_position_stays_at_the_first_record_without_room() {
+        let bytes = Bytes::from([batch(0, &["a", "b", "c"]), batch(3, &["d"])].concat());
+        for (from, mut room, expected) in [(0, 0, 0), (0, 1, 1), (0, 30, 2), (2, 1, 3), (1, 1_000, 4)] {
+            let (records, next) = records_within(&at(), bytes.clone(), from, Vec::new(), &mut room).unwrap();
+            assert_eq!((from + records.len() as i64, next), (expected, expected));
+        }
     }
 
     #[test]

@@ -39,9 +39,10 @@ pub(super) struct ServerAssignment {
     pub target: Partitions,
 }
 
-/// The membership in a group.
+/// The membership in a group, without the reading that a [`GroupConsumer`](crate::GroupConsumer)
+/// adds. Until it has joined, it commits as a consumer with a manual assignment does.
 #[derive(Debug)]
-pub(super) struct Membership {
+pub struct Membership {
     pub(super) client: Client,
     pub(super) options: GroupOptions,
     pub(super) member_id: String,

@@ -16,9 +16,8 @@ use tokio::time::Instant;
 
 pub use options::{GroupOptions, GroupProtocol};
 
-use crate::retry::Retry;
 use crate::{Client, ClientError, Consumer, ConsumerOptions, ConsumerRecord, GroupMetadata, OffsetReset, StartAt};
-use membership::Membership;
+pub use membership::Membership;
 pub(crate) use membership::decode_assignment;
 
 /// A member of a consumer group.
@@ -171,14 +170,7 @@ impl GroupConsumer {
     }
 
     async fn read_from_committed(&mut self, partitions: Vec<TopicPartition>) -> Result<(), ClientError> {
-        let mut retry = Retry::new(self.client.options(), self.client.options().api_timeout);
-        let committed = loop {
-            match self.membership.fetch_offsets(&partitions).await {
-                Ok(committed) => break committed,
-                Err(error) if error.is_retriable() => retry.pause(|| format!("committed offsets: {error}")).await?,
-                Err(error) => return Err(error),
-            }
-        };
+        let committed = self.membership.fetch_offsets(&partitions).await?;
         let reset = self.consumer_options.offset_reset.start();
         let start = |at: &TopicPartition| {
             committed.get(at).map(|offset| StartAt::Offset(*offset)).or(reset).ok_or_else(|| ClientError::Server {

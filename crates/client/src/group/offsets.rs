@@ -29,6 +29,18 @@ impl Membership {
         &mut self,
         partitions: &[TopicPartition],
     ) -> Result<BTreeMap<TopicPartition, i64>, ClientError> {
+        let mut retry = Retry::new(self.client.options(), self.client.options().api_timeout);
+        loop {
+            match self.try_fetch(partitions).await {
+                Err(error) if self.may_try_again(&error) => {
+                    retry.pause(|| format!("committed offsets: {error}")).await?
+                }
+                done => return done,
+            }
+        }
+    }
+
+    async fn try_fetch(&mut self, partitions: &[TopicPartition]) -> Result<BTreeMap<TopicPartition, i64>, ClientError> {
         let mut topics: BTreeMap<&Arc<str>, Vec<i32>> = BTreeMap::new();
         for at in partitions {
             topics.entry(&at.topic).or_default().push(at.partition);
@@ -49,13 +61,7 @@ impl Membership {
             require_stable: true,
             ..OffsetFetchRequest::default()
         };
-        let result = match self.coordinator().await {
-            Ok(connection) => connection.request(&request, OFFSET_FETCH_VERSION).await,
-            Err(error) => Err(error),
-        };
-        let answer = result.inspect_err(|error| {
-            self.may_try_again(error);
-        })?;
+        let answer = self.coordinator().await?.request(&request, OFFSET_FETCH_VERSION).await?;
         let what = || format!("committed offsets of group {}", self.options.group_id);
         check(answer.error_code, None, what)?;
         let mut committed = BTreeMap::new();

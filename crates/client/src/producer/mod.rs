@@ -13,6 +13,7 @@ use std::sync::Arc;
 
 use tokio::sync::{Mutex, mpsc, oneshot};
 use tokio::task::JoinSet;
+use tokio::time::Instant;
 
 pub use delivery::{Acked, Delivery};
 pub(crate) use identity::{Identity, TransactionalIdentity};
@@ -67,7 +68,21 @@ impl Producer {
     /// The topic does not exist or has no such partition.
     pub async fn send(&self, record: ProducerRecord) -> Result<Delivery, ClientError> {
         let partition = self.partition_of(&record).await?;
-        self.enqueue(record, partition, None).await
+        self.enqueue(record, partition, None, None).await
+    }
+
+    /// Like [`send`](Producer::send), to a partition that is known to exist. The record is tried until
+    /// `deadline`, however many batches wait before it.
+    ///
+    /// # Errors
+    /// The producer has ended.
+    pub async fn send_until(
+        &self,
+        record: ProducerRecord,
+        partition: i32,
+        deadline: Instant,
+    ) -> Result<Delivery, ClientError> {
+        self.enqueue(record, partition, None, Some(deadline)).await
     }
 
     /// Chooses the record's partition.
@@ -100,11 +115,15 @@ impl Producer {
         record: ProducerRecord,
         partition: i32,
         failures: Option<mpsc::Sender<ClientError>>,
+        deadline: Option<Instant>,
     ) -> Result<Delivery, ClientError> {
         let queue = self.queue(&mut *self.state.lock().await, record.topic.clone(), partition);
         let (settle, delivery) = oneshot::channel();
         let timestamp_ms = record.timestamp_ms.unwrap_or_else(now_ms);
-        queue.send(Queued { record, timestamp_ms, settle, failures }).await.map_err(|_| ClientError::Closed)?;
+        queue
+            .send(Queued { record, timestamp_ms, settle, failures, deadline })
+            .await
+            .map_err(|_| ClientError::Closed)?;
         Ok(Delivery::new(delivery))
     }
 

@@ -30,6 +30,8 @@ pub(super) struct Queued {
     pub settle: oneshot::Sender<Result<Acked, ClientError>>,
     /// Gets the error if the record is given up.
     pub failures: Option<mpsc::Sender<ClientError>>,
+    /// Replaces the delivery timeout. That of a batch is the latest of its records.
+    pub deadline: Option<Instant>,
 }
 
 /// Sends one partition's records, a batch at a time.
@@ -156,7 +158,13 @@ impl PartitionSender {
             let message = format!("the record has about {size} bytes, and max.request.size is {most}");
             return Err(ClientError::Server { code: ErrorCode::RecordListTooLarge, message });
         }
-        let mut retry = Retry::new(self.client.options(), self.options.delivery_timeout);
+        let left = batch.iter().filter_map(|queued| queued.deadline).max().map(|deadline| deadline - Instant::now());
+        if left == Some(Duration::ZERO) {
+            let what =
+                || format!("not sent, because earlier records for {}-{} took too long", self.topic, self.partition);
+            return Err(ClientError::server(ErrorCode::RequestTimedOut.code(), None, what));
+        }
+        let mut retry = Retry::new(self.client.options(), left.unwrap_or(self.options.delivery_timeout));
         let mut bytes = self.encode(batch, &mut retry).await?;
         let mut attempts = 0;
         loop {

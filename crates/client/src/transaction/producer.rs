@@ -104,7 +104,7 @@ impl Transaction<'_> {
             self.of.session.add_partition(&at.topic, partition).await?;
             self.partitions.insert(at);
         }
-        self.of.producer.enqueue(record, partition, Some(self.failures.clone())).await
+        self.of.producer.enqueue(record, partition, Some(self.failures.clone()), None).await
     }
 
     /// Commits offsets of a group together with the records: the offset after the last record read of each partition.

@@ -19,6 +19,7 @@ mod message_set;
 mod metadata_store;
 mod producer_snapshot;
 mod properties;
+mod proxy_body;
 mod record_batch;
 mod request_frame;
 mod response_frame;
@@ -60,6 +61,7 @@ targets![
     metadata_store,
     kafka_metadata,
     schema,
+    proxy_body,
     jks_store,
     mapping_rules,
     properties,

@@ -2,6 +2,7 @@
 //! broker's listeners.
 
 mod attempts;
+mod basic;
 
 use std::sync::Arc;
 use std::time::Instant;
@@ -13,6 +14,7 @@ use raftsman_net::SaslServer;
 use raftsman_types::{Caller, ScramCredential, ScramMechanism};
 
 use self::attempts::Attempts;
+pub(crate) use self::basic::BasicLogins;
 
 /// A user's SCRAM credentials. A login ends when they change. Passwords for PLAIN change only with
 /// a restart.

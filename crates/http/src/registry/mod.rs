@@ -1,8 +1,6 @@
 //! The schema registry's side of HTTP: logins, media types and limits. Its paths, and the rights
 //! that they need, are in `raftsman_schemas::registry`.
 
-mod login;
-
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -16,13 +14,12 @@ use bytes::Bytes;
 use raftsman_broker::api::BrokerState;
 use raftsman_broker::schemas::{RestRequest, SchemaService};
 use raftsman_schemas::registry::{CONTENT_TYPE, EXTENDED_FIELDS_HEADER, MAX_BODY_BYTES, Response};
-use raftsman_types::{Caller, Principal};
+use raftsman_types::Caller;
 use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::time::timeout;
 
-use self::login::{BasicLogins, name_and_password};
 use crate::console::guard::{host_name, is_local};
-use crate::passwords::{Passwords, Rejection};
+use crate::passwords::BasicLogins;
 use crate::unread;
 
 /// Requests with a larger body take turns, which limits their memory.
@@ -43,7 +40,7 @@ impl RegistryEndpoint {
         broker.schemas.follow();
         RegistryEndpoint {
             service: broker.schemas.clone(),
-            logins: needs_login.then(|| BasicLogins::new(Passwords::new(broker), broker.metadata.clone())),
+            logins: needs_login.then(|| BasicLogins::new(broker)),
             large_bodies: Semaphore::new(LARGE_BODIES_MAX),
         }
     }
@@ -67,25 +64,12 @@ impl RegistryEndpoint {
         Ok(self.service.serve(&caller, request).await)
     }
 
-    /// The user is that of the connection's certificate, else that of the request's password.
     async fn log_in(&self, caller: Caller, headers: &HeaderMap) -> Result<Caller, Response> {
-        let Some(logins) = self.logins.as_ref().filter(|_| caller.principal == Principal::anonymous()) else {
-            return Ok(caller);
-        };
-        let unknown = |why: &str| Response::error(401, 40101, &format!("Unauthorized: {why}"));
-        if logins.passwords.is_empty() {
-            return Err(unknown(
-                "this cluster has no users with passwords, so the registry needs a client certificate; its operator \
-                 sets listener.name.registry.ssl.keystore.location and listener.name.registry.ssl.client.auth=required",
-            ));
-        }
-        let missing = || unknown("send the name and password of a user of this cluster, as in basic.auth.user.info");
-        let (name, password) = name_and_password(headers).ok_or_else(missing)?;
-        match logins.check(&caller, &name, &password).await {
-            Ok(()) => Ok(Caller { principal: Principal::User(name.into()), ..caller }),
-            Err(wrong @ Rejection::Wrong) => Err(unknown(&wrong.message())),
-            Err(too_many) => Err(Response::error(429, 429, &too_many.message())),
-        }
+        let Some(logins) = &self.logins else { return Ok(caller) };
+        logins
+            .identify(caller, headers)
+            .await
+            .map_err(|it| Response::error(it.status, it.error_code.into(), &it.message))
     }
 
     async fn read(&self, body: Body) -> Result<(Bytes, Option<SemaphorePermit<'_>>), Response> {
@@ -109,6 +93,7 @@ pub(crate) async fn serve(
     let Response { status, body } = endpoint.answer(caller, request).await.unwrap_or_else(|refusal| refusal);
     let no_room = || (503, Response::error(503, 503, unread::NO_ROOM).body.into());
     let (status, body) = unread::admit(body.into()).map_or_else(no_room, |body| (status, body));
+    endpoint.service.count_answer(status);
     let status = StatusCode::from_u16(status).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
     // A schema's own text must not be run as a page.
     let headers = [(header::CONTENT_TYPE, media_type), (header::X_CONTENT_TYPE_OPTIONS, "nosniff")];

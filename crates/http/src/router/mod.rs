@@ -2,6 +2,7 @@
 //! because the console shows records and `health.listener` is open to every monitoring system.
 
 mod metrics_access;
+pub(crate) mod proxy;
 #[cfg(test)]
 mod tests;
 
@@ -12,7 +13,7 @@ use axum::middleware::{Next, from_fn_with_state};
 use axum::response::Response;
 use axum::routing::{MethodRouter, get, post};
 use axum::{Extension, Router};
-use raftsman_metadata::Operation::{self, Describe, DescribeConfigs, Read};
+use raftsman_metadata::Operation::{self, Alter, AlterConfigs, Delete, Describe, DescribeConfigs, Read};
 use raftsman_metadata::Resource;
 use raftsman_types::{Caller, Principal};
 
@@ -20,13 +21,14 @@ use crate::console::answer::Failure;
 use crate::console::login::{self, HasSession};
 use crate::console::query::Query;
 use crate::console::{
-    Shared, brokers, cluster, groups, page, produce, protect, records, schemas, topics, unknown_request,
+    Shared, admin, brokers, cluster, groups, page, produce, protect, records, schemas, topics, unknown_request,
 };
 use crate::health::{self, NodeHandles};
+use crate::proxy::Proxy;
 use crate::registry::{self, RegistryEndpoint};
 
 /// What is checked before a handler of the console runs. Where the console has a login, everything
-/// but `Nothing` needs a user.
+/// but `Nothing` needs a user. A POST to such a route is a change, which a read-only console refuses.
 #[derive(Debug, Clone, Copy)]
 enum Needs {
     Nothing,
@@ -35,6 +37,8 @@ enum Needs {
     Cluster(Operation),
     /// A right on the topic that this parameter of the URL names.
     Topic(Operation, &'static str),
+    /// Create on the cluster, or on the topic that this parameter of the URL names.
+    NewTopic(&'static str),
     /// A right on the group that this parameter of the URL names.
     Group(Operation, &'static str),
 }
@@ -75,6 +79,22 @@ fn data_routes() -> Table {
         ("/schema", get(schemas::subject), Needs::User),
         ("/groups", get(groups::groups), Needs::User),
         ("/group", get(groups::group), Needs::Group(Describe, "name")),
+        ("/create-topic", post(admin::topics::create), Needs::NewTopic("name")),
+        ("/topic-settings", post(admin::topics::configure), Needs::Topic(AlterConfigs, "name")),
+        ("/add-partitions", post(admin::topics::add_partitions), Needs::Topic(Alter, "name")),
+        ("/delete-records", post(admin::topics::delete_records), Needs::Topic(Delete, "name")),
+        ("/delete-topic", post(admin::topics::delete), Needs::Topic(Delete, "name")),
+        ("/reset-offsets", get(admin::groups::preview), Needs::Group(Describe, "name")),
+        ("/reset-offsets", post(admin::groups::reset), Needs::Group(Read, "name")),
+        ("/delete-group", post(admin::groups::delete), Needs::Group(Delete, "name")),
+        ("/users", get(admin::users::list), Needs::Cluster(Describe)),
+        ("/user", post(admin::users::set_password), Needs::Cluster(Alter)),
+        ("/delete-user", post(admin::users::delete), Needs::Cluster(Alter)),
+        ("/acls", get(admin::acls::list), Needs::Cluster(Describe)),
+        ("/create-acls", post(admin::acls::create), Needs::Cluster(Alter)),
+        ("/delete-acls", post(admin::acls::delete), Needs::Cluster(Alter)),
+        ("/quotas", get(admin::quotas::list), Needs::Cluster(DescribeConfigs)),
+        ("/quota", post(admin::quotas::change), Needs::Cluster(AlterConfigs)),
     ]
 }
 
@@ -86,6 +106,10 @@ pub(crate) fn health(node: NodeHandles) -> Router {
 /// The registry has its own table of paths and rights.
 pub(crate) fn registry(endpoint: RegistryEndpoint) -> Router {
     Router::new().fallback(registry::serve).with_state(Arc::new(endpoint))
+}
+
+pub(crate) fn proxy(state: Arc<Proxy>) -> Router {
+    Router::new().fallback(proxy::serve).with_state(state)
 }
 
 pub(crate) fn console(console: Shared) -> Router {
@@ -109,14 +133,9 @@ async fn check(
     mut request: Request,
     next: Next,
 ) -> Result<Response, Failure> {
-    let name = |parameter| query.get(parameter).unwrap_or_default();
-    let right = match needs {
-        Needs::Nothing => return Ok(next.run(request).await),
-        Needs::User => None,
-        Needs::Cluster(operation) => Some((operation, Resource::Cluster)),
-        Needs::Topic(operation, parameter) => Some((operation, Resource::Topic(name(parameter)))),
-        Needs::Group(operation, parameter) => Some((operation, Resource::Group(name(parameter)))),
-    };
+    if matches!(needs, Needs::Nothing) {
+        return Ok(next.run(request).await);
+    }
     let logins = console.logins.as_ref().filter(|_| caller.principal == Principal::anonymous());
     let session = logins.map(|logins| (logins, request.headers().clone()));
     if let Some((logins, headers)) = &session {
@@ -125,11 +144,26 @@ async fn check(
         request.extensions_mut().insert(caller.clone());
         request.extensions_mut().insert(HasSession);
     }
-    if let Some((operation, resource)) = right {
-        console.authorize(&caller, operation, resource)?;
+    let is_change = !request.method().is_safe();
+    if is_change {
+        console.check_may_write()?;
+    }
+    let name = |parameter| query.get(parameter).unwrap_or_default();
+    match needs {
+        Needs::Nothing | Needs::User => {}
+        Needs::Cluster(operation) => console.authorize(&caller, operation, Resource::Cluster)?,
+        Needs::Topic(operation, parameter) => {
+            console.authorize(&caller, operation, Resource::Topic(name(parameter)))?
+        }
+        Needs::NewTopic(parameter) => console.authorize_creation(&caller, name(parameter))?,
+        Needs::Group(operation, parameter) => {
+            console.authorize(&caller, operation, Resource::Group(name(parameter)))?
+        }
     }
     let response = next.run(request).await;
-    // Some requests wait for news, and the session may have ended meanwhile.
-    let ended = session.filter(|(logins, headers)| logins.user(headers, &console.metadata.load()).is_none());
+    // Some requests wait for news, and the session may have ended meanwhile. A change keeps its
+    // answer, because it has been made.
+    let ended =
+        session.filter(|(logins, headers)| !is_change && logins.user(headers, &console.metadata.load()).is_none());
     Ok(ended.map_or(response, |(logins, _)| logins.demand()))
 }

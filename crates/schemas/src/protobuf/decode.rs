@@ -3,7 +3,7 @@
 //! A well-known type that the mapping cannot show, such as an `Any` of an unknown type or a
 //! `Timestamp` after the year 9999, is shown as an ordinary message. `encode` takes that form too.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
@@ -21,9 +21,9 @@ const MAX_JSON_BYTES: usize = 64 << 20;
 pub const TIMESTAMP_SECONDS: std::ops::RangeInclusive<i64> = -62_135_596_800..=253_402_300_799;
 pub const DURATION_SECONDS: std::ops::RangeInclusive<i64> = -315_576_000_000..=315_576_000_000;
 
-pub fn json(types: &Types, message: &Message, body: &[u8]) -> Result<String, Fault> {
+pub fn json(types: &Types, message: &Message, body: &[u8], shows_zeros: bool) -> Result<String, Fault> {
     validate::message(types, message, body, 1)?;
-    let mut decoder = Decoder { types, json: String::new() };
+    let mut decoder = Decoder { types, shows_zeros, json: String::new() };
     decoder.message(message, &[Value::bytes(body)], 1)?;
     Ok(decoder.json)
 }
@@ -62,6 +62,7 @@ fn string(text: &str) -> String {
 
 struct Decoder<'t> {
     types: &'t Types,
+    shows_zeros: bool,
     json: String,
 }
 
@@ -109,13 +110,14 @@ impl Decoder<'_> {
     }
 
     fn members(&mut self, message: &Message, fields: &Fields<'_>, depth: usize) -> Result<(), Fault> {
-        for (index, values) in fields {
-            let field = &message.fields[*index];
+        let zeros = if self.shows_zeros { &message.without_presence[..] } else { &[] };
+        for index in BTreeSet::from_iter(fields.keys().chain(zeros)) {
+            let (field, values) = (&message.fields[*index], occurrences(fields, *index));
             let is_unset = match field.is_repeated() {
                 true => field.is_numeric() && values.iter().all(|value| value.wire == Wire::Bytes && value.is_zero()),
                 false => !field.has_presence && last(values).is_zero(),
             };
-            if !is_unset {
+            if !is_unset || self.shows_zeros {
                 self.key(&field.json_name)?;
                 self.field(field, values, depth).map_err(|fault| fault.in_field(field))?;
             }

@@ -48,6 +48,12 @@ impl ProtobufSchema {
         encode::payload(&self.types, &indexes, json)
     }
 
+    /// [`Dialect::decode`]. `shows_zeros` adds the fields whose zero or empty value a payload leaves out.
+    pub fn to_json(&self, payload: &[u8], shows_zeros: bool) -> Result<String, InvalidPayload> {
+        let (message, body) = validate::split_payload(&self.types, payload)?;
+        decode::json(&self.types, message, body, shows_zeros).map_err(|fault| fault.in_payload(message))
+    }
+
     fn link(text: &str, imports: &[Import<'_>]) -> Result<Self, String> {
         let (linked, types) = link::link(text, imports)?;
         let options = |path: &[i32]| linked.options.get(path).map(|options| options.encoded.clone());
@@ -89,8 +95,7 @@ impl Dialect for ProtobufSchema {
     }
 
     fn decode(&self, payload: &[u8]) -> Result<String, InvalidPayload> {
-        let (message, body) = validate::split_payload(&self.types, payload)?;
-        decode::json(&self.types, message, body).map_err(|fault| fault.in_payload(message))
+        self.to_json(payload, false)
     }
 
     fn encode(&self, json: &str) -> Result<Vec<u8>, InvalidPayload> {

@@ -23,6 +23,8 @@ pub struct Message {
     pub fields: Vec<Field>,
     pub oneofs: Vec<String>,
     pub required_fields: usize,
+    /// The indexes of the fields that are zero or empty unless they are set.
+    pub without_presence: Vec<usize>,
     pub json: JsonForm,
     /// Whether the schema's own file declares it with the word `message`.
     pub is_own: bool,
@@ -239,6 +241,9 @@ impl Builder<'_> {
         Ok(Message {
             full_name: full_name.to_owned(),
             oneofs: proto.oneof_decl.iter().map(|oneof| oneof.name().to_owned()).collect(),
+            without_presence: (0..fields.len())
+                .filter(|at| fields[*at].is_repeated() || !fields[*at].has_presence)
+                .collect(),
             required_fields: fields.iter().filter(|field| field.label == Label::Required).count(),
             json,
             is_own: file == *self.own && !self.inline.contains_key(full_name),

@@ -1,4 +1,4 @@
-//! What the settings of the console and of the schema registry have in common.
+//! What the settings of the console, the schema registry and the HTTP proxy have in common.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;

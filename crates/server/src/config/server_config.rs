@@ -2,7 +2,7 @@ use std::fs;
 use std::net::ToSocketAddrs;
 use std::path::{Path, PathBuf};
 
-use raftsman_http::BearerToken;
+use raftsman_http::{BearerToken, ProxyOptions};
 use raftsman_metadata::AuthorizerSettings;
 use raftsman_settings::{Setting, node};
 
@@ -10,7 +10,7 @@ use super::console::ConsoleConfig;
 use super::input::{ConfigError, Settings, Warning};
 use super::listeners::{self, Endpoint, ListenerMap, RolesWanted, VoterAddress, parse_host_port};
 use super::quorum::Quorum;
-use super::registry::RegistryConfig;
+use super::rest::RestListener;
 use super::{authorizer, own_cluster};
 
 /// The data directory of a node that is started without a file, relative to the working directory.
@@ -48,7 +48,9 @@ pub struct ServerConfig {
     /// `None` if the node has no console.
     pub console: Option<ConsoleConfig>,
     /// `None` if the node serves no schema registry.
-    pub registry: Option<RegistryConfig>,
+    pub registry: Option<RestListener>,
+    /// `None` if the node serves no HTTP proxy.
+    pub proxy: Option<(RestListener, ProxyOptions)>,
     /// 1 if `offsets.topic.replication.factor` is not set and this node is the only controller.
     pub offsets_topic_replication_factor: i16,
     /// 1 if `transaction.state.log.replication.factor` is not set and this node is the only
@@ -112,7 +114,8 @@ impl ServerConfig {
         warnings.extend(own_cluster::check(&settings, alone, &log_dirs)?);
         listeners::check_effect(&settings, &listeners, warnings)?;
         warnings.extend(listeners::warnings(&settings, &listeners));
-        let registry = RegistryConfig::derive(&settings, &listeners, warnings)?;
+        let registry = RestListener::of_registry(&settings, &listeners, warnings)?;
+        let proxy = RestListener::of_proxy(&settings, &listeners, warnings)?;
         let console = ConsoleConfig::derive(&settings, &listeners, authorizer.as_ref(), warnings)?;
         Ok(ServerConfig {
             roles,
@@ -127,6 +130,7 @@ impl ServerConfig {
             metrics_token: metrics_token(&settings)?,
             console,
             registry,
+            proxy,
             offsets_topic_replication_factor,
             transactions_topic_replication_factor,
             transactions_topic_min_insync_replicas,

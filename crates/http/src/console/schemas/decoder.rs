@@ -20,7 +20,7 @@ const REMEMBERED: usize = 256;
 const PATIENCE: Duration = Duration::from_secs(3);
 
 /// What a schema makes of a key or value.
-pub(in crate::console) enum Reading {
+pub(crate) enum Reading {
     /// It names no schema.
     Plain,
     Decoded(Arc<Usable>, String),
@@ -28,7 +28,7 @@ pub(in crate::console) enum Reading {
     Undecoded(String),
 }
 
-pub(in crate::console) struct Usable {
+pub(crate) struct Usable {
     pub version: Version,
     schema: Arc<Schema>,
 }
@@ -38,8 +38,10 @@ type Lookup = Option<Result<Arc<Usable>, String>>;
 
 /// Decodes records of one topic for one caller, and asks the leader of `_schemas` at most once.
 /// So it is only good for records that were written before it was made.
-pub(in crate::console) struct Decoder<'a> {
+pub(crate) struct Decoder<'a> {
     schemas: Schemas<'a>,
+    /// Whether Protobuf's fields are shown also if they are zero or empty.
+    pub shows_zeros: bool,
     current: Option<Arc<Registry>>,
     fresh: OnceCell<Result<Arc<Registry>, String>>,
     /// By whether it is for a key, and by id.
@@ -48,14 +50,19 @@ pub(in crate::console) struct Decoder<'a> {
 
 impl<'a> Decoder<'a> {
     pub fn new(schemas: Schemas<'a>) -> Decoder<'a> {
-        Decoder { schemas, current: schemas.source.current(), fresh: OnceCell::new(), lookups: Mutex::default() }
+        Decoder {
+            schemas,
+            shows_zeros: false,
+            current: schemas.source.current(),
+            fresh: OnceCell::new(),
+            lookups: Mutex::default(),
+        }
     }
 
-    /// Catches up with the leader if the record names an unknown schema. It comes before
-    /// [`read`](Self::read).
+    /// Catches up with the leader if the record names a schema that its subject is not known to
+    /// have. It comes before [`read`](Self::read).
     pub async fn prepare(&self, record: &ConsumerRecord) {
-        let is_unknown =
-            |part| matches!(framed(record, part), Ok(Some(it)) if self.look_up(record, part, it.id).is_none());
+        let is_unknown = |part| matches!(framed(record, part), Ok(Some(it)) if !self.is_certain(record, part, it.id));
         if !self.fresh.initialized() && (is_unknown(Part::Key) || is_unknown(Part::Value)) {
             let catch_up = || async {
                 let fresh = timeout(PATIENCE, self.schemas.source.fresh()).await;
@@ -64,6 +71,12 @@ impl<'a> Decoder<'a> {
             };
             self.fresh.get_or_init(catch_up).await;
         }
+    }
+
+    fn is_certain(&self, record: &ConsumerRecord, part: Part, id: SchemaId) -> bool {
+        let near = Strategy::TopicName.subject(&record.topic, part, || None).unwrap_or_default();
+        self.current.as_ref().is_some_and(|copy| !copy.guesses_context(id, &near))
+            && self.look_up(record, part, id).is_some()
     }
 
     /// Why schemas may be missing.
@@ -78,8 +91,12 @@ impl<'a> Decoder<'a> {
             Err(why) => return Reading::Undecoded(why.to_string()),
         };
         let id = framed.id;
+        let decode = |schema: &Schema| match schema {
+            Schema::Protobuf(schema) => schema.to_json(&framed.payload(), self.shows_zeros),
+            other => other.decode(&framed.payload()),
+        };
         let why = match self.look_up(record, part, id) {
-            Some(Ok(usable)) => match usable.schema.decode(&framed.payload()) {
+            Some(Ok(usable)) => match decode(&usable.schema) {
                 Ok(json) => return Reading::Decoded(usable, json),
                 Err(why) => format!("it does not fit the schema with the id {id}: {why}"),
             },
@@ -175,6 +192,13 @@ mod tests {
         let referring = reason(7, b"\x02\x02\0").await;
         assert!(referring.contains("may not read") && !referring.contains("hidden"), "{referring}");
         assert!(read(&sample.decoder(), b"x", Some(b"\x01short")).await.contains("header"));
+    }
+
+    #[tokio::test]
+    async fn the_leader_is_asked_for_an_id_of_another_subject() {
+        let sample = Sample { current: Some(registry(3)), ..Sample::default() };
+        assert!(read(&sample.decoder(), &frame(3, b"\0"), None).await.starts_with("t-key"));
+        assert_eq!(sample.questions.load(Ordering::Relaxed), 1);
     }
 
     #[tokio::test]

@@ -6,33 +6,45 @@ mod decoder;
 pub(crate) mod sample;
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use axum::extract::State;
 use axum::http::StatusCode;
 use futures::future::BoxFuture;
 use raftsman_broker::schemas::SchemaService;
+use raftsman_net::panics::contain;
 use raftsman_schemas::registry::{Registry, Subject, Version, wire};
 use raftsman_schemas::{Format, Schema};
 use raftsman_types::Caller;
 use serde::Deserialize;
 use serde_json::{Value, json};
+use tokio::sync::Semaphore;
+use tokio::time::timeout;
 
 use super::Shared;
 use super::answer::{Answer, Failure, Json};
 use super::query::Query;
 use super::visitor::Visitor;
-pub(super) use decoder::{Decoder, Reading};
+pub(crate) use decoder::{Decoder, Reading};
 
 /// Subjects in one answer, and versions of one subject.
 const LISTED: usize = 2_000;
 /// Reasons in one answer why a version cannot read another's data.
 const PROBLEMS: usize = 100;
+/// How long slow work waits for its thread.
+const TURN: Duration = Duration::from_secs(10);
+
+// One thread for each kind of slow work, so that neither waits for the other.
+static COMPARING: Semaphore = Semaphore::const_new(1);
+static ENCODING: Semaphore = Semaphore::const_new(1);
 
 /// Where schemas come from: this broker's [`SchemaService`], or a test.
-pub(super) trait Source: Send + Sync {
+pub(crate) trait Source: Send + Sync {
     fn current(&self) -> Option<Arc<Registry>>;
     fn fresh(&self) -> BoxFuture<'_, Result<Arc<Registry>, String>>;
     fn may_read(&self, caller: &Caller, subject: &Subject) -> bool;
+    /// The same source, for another thread.
+    fn boxed(&self) -> Box<dyn Source>;
 }
 
 impl Source for SchemaService {
@@ -47,11 +59,15 @@ impl Source for SchemaService {
     fn may_read(&self, caller: &Caller, subject: &Subject) -> bool {
         SchemaService::may_read(self, caller, subject)
     }
+
+    fn boxed(&self) -> Box<dyn Source> {
+        Box::new(self.clone())
+    }
 }
 
 /// The schemas that one caller may read.
 #[derive(Clone, Copy)]
-pub(super) struct Schemas<'a> {
+pub(crate) struct Schemas<'a> {
     pub source: &'a dyn Source,
     pub caller: &'a Caller,
 }
@@ -59,7 +75,7 @@ pub(super) struct Schemas<'a> {
 /// A key or value in JSON, to be written with the latest schema of a subject.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct WithSchema {
+pub(crate) struct WithSchema {
     subject: String,
     /// Protobuf's message. Without one, the first of the schema.
     message: Option<String>,
@@ -93,16 +109,40 @@ impl<'a> Schemas<'a> {
             .map_err(|why| format!("version {} of {} cannot be used: {why}", version.number, version.subject))
     }
 
+    /// Runs work on another thread, because large schemas would hold up all other visitors. The
+    /// work keeps its turn even if its request is dropped.
+    async fn compute<T: Send + 'static>(
+        self,
+        turns: &'static Semaphore,
+        work: impl FnOnce(Schemas<'_>) -> T + Send + 'static,
+    ) -> Result<T, Failure> {
+        let busy = "this node is busy with large schemas: try again, or use the console of another node";
+        let Ok(Ok(turn)) = timeout(TURN, turns.acquire()).await else {
+            return Err(Failure::new(StatusCode::SERVICE_UNAVAILABLE, busy));
+        };
+        let (source, caller) = (self.source.boxed(), self.caller.clone());
+        let computing = tokio::task::spawn_blocking(move || {
+            let _turn = turn;
+            contain("the console's work on a schema", || work(Schemas { source: &*source, caller: &caller }))
+        });
+        let failed = |why: String| Failure::new(StatusCode::INTERNAL_SERVER_ERROR, why);
+        computing.await.map_err(|why| failed(why.to_string()))?.map_err(|why| failed(why.to_string()))
+    }
+
     /// Returns the payload behind the schema's id, as serializers write it.
-    pub async fn encode(self, wanted: &WithSchema) -> Result<Vec<u8>, Failure> {
+    pub async fn encode(self, wanted: WithSchema) -> Result<Vec<u8>, Failure> {
         let subject = Subject::new(&wanted.subject);
         let registry = self.fresh_for(&subject).await?;
-        let version = registry.latest(&subject).ok_or_else(|| no_subject(&subject))?;
+        self.compute(&ENCODING, move |schemas| schemas.encode_in(&registry, &subject, &wanted)).await?
+    }
+
+    fn encode_in(self, registry: &Registry, subject: &Subject, wanted: &WithSchema) -> Result<Vec<u8>, Failure> {
+        let version = registry.latest(subject).ok_or_else(|| no_subject(subject))?;
         if version.content.has_rules() {
             let why = "has rules, such as checks or the encryption of fields, which the console cannot run";
             return Err(Failure::bad_request(format!("{subject} {why}")));
         }
-        let payload = match (&*self.parse(&registry, version).map_err(Failure::bad_request)?, &wanted.message) {
+        let payload = match (&*self.parse(registry, version).map_err(Failure::bad_request)?, &wanted.message) {
             (schema, None) => schema.encode(&wanted.text),
             (Schema::Protobuf(schema), Some(message)) => schema.encode_message(message, &wanted.text),
             (_, Some(_)) => return Err(Failure::bad_request(format!("{subject} is not Protobuf: name no message"))),
@@ -128,7 +168,10 @@ impl<'a> Schemas<'a> {
         let version = |number| registry.version(&subject, number).ok_or_else(|| missing(number));
         let shown = query.number("version")?.map_or(Ok(newest), version)?;
         let other = query.number("compare")?.map(version).transpose()?;
-        let readings = other.map(|it| [self.reading(&registry, shown, it), self.reading(&registry, it, shown)]);
+        let readings = match other {
+            Some(other) => Some(self.compare(registry.clone(), shown.clone(), other.clone()).await?),
+            None => None,
+        };
         let versions = registry.versions(&subject).rev().take(LISTED);
         Ok(Json(json!({
             "versions": versions.map(|it| json!({ "version": it.number, "isDeleted": it.deleted })).collect::<Value>(),
@@ -150,6 +193,11 @@ impl<'a> Schemas<'a> {
         details["text"] = version.content.text().into();
         details["references"] = references.collect();
         details
+    }
+
+    async fn compare(self, registry: Arc<Registry>, one: Version, other: Version) -> Result<[Value; 2], Failure> {
+        self.compute(&COMPARING, move |it| [it.reading(&registry, &one, &other), it.reading(&registry, &other, &one)])
+            .await
     }
 
     /// Whether one version can read the data of another.
@@ -226,11 +274,27 @@ mod tests {
     }
 
     #[tokio::test]
+    async fn a_slow_comparison_holds_up_only_other_comparisons() {
+        let sample = Sample::default();
+        let show = async |uri: &str| sample.schemas().show(&Query::of(&uri.parse().unwrap())).await;
+        let (finish, finished) = std::sync::mpsc::channel();
+        let slow = sample.schemas().compute(&COMPARING, move |_| finished.recv_timeout(6 * TURN));
+        let others = async {
+            show("/?subject=t-value").await.unwrap();
+            let mut second = std::pin::pin!(show("/?subject=t-value&compare=1"));
+            assert!(futures::FutureExt::now_or_never(second.as_mut()).is_none());
+            finish.send(()).unwrap();
+            second.await.unwrap();
+        };
+        assert_eq!(tokio::join!(slow, others).0.unwrap(), Ok(()));
+    }
+
+    #[tokio::test]
     async fn json_is_encoded_with_the_latest_version_or_refused_with_the_reason() {
         let sample = Sample::default();
         let encode = async |subject: &str, message: Option<&str>, text: &str| {
             let wanted = WithSchema { subject: subject.into(), message: message.map(Into::into), text: text.into() };
-            sample.schemas().encode(&wanted).await.map_err(|failure| format!("{failure:?}"))
+            sample.schemas().encode(wanted).await.map_err(|failure| format!("{failure:?}"))
         };
         assert_eq!(encode("t-value", None, r#"{"city":"a","count":1}"#).await.unwrap(), b"\0\0\0\0\x02\x02a\x02");
         assert_eq!(encode("proto", Some("Second"), r#"{"n":1}"#).await.unwrap(), b"\0\0\0\0\x04\x02\x02\x08\x01");

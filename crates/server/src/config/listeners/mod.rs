@@ -16,5 +16,5 @@ pub use sasl::client_login;
 pub(super) use sasl::sasl_settings;
 pub(crate) use sasl::{NodeTraffic, login, sasl_server};
 pub(super) use tls::check_effect;
-pub(crate) use tls::{CONSOLE, HEALTH, REGISTRY, is_https, tls_settings};
+pub(crate) use tls::{CONSOLE, HEALTH, PROXY, REGISTRY, is_https, tls_settings};
 pub(super) use warnings::warnings;

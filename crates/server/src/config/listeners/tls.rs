@@ -12,8 +12,9 @@ use crate::config::input::{ConfigError, Settings, Warning};
 /// The names under which the HTTP listeners have settings of their own.
 pub const CONSOLE: &str = "CONSOLE";
 pub const HEALTH: &str = "HEALTH";
+pub const PROXY: &str = "PROXY";
 pub const REGISTRY: &str = "REGISTRY";
-pub(super) const OF_HTTP: [&str; 3] = [CONSOLE, HEALTH, REGISTRY];
+pub(super) const OF_HTTP: [&str; 4] = [CONSOLE, HEALTH, PROXY, REGISTRY];
 
 const CLIENT_AUTH: Setting<String> = node::SSL_CLIENT_AUTH;
 /// The settings that give a listener its key.

@@ -40,13 +40,25 @@ settings! {
          has SASL or requires certificates, except with SASL/PLAIN, no TLS and no authorizer."
     CONSOLE_HOST_NAMES: List = "console.host.names", LIST, "", AtStart, Live WhereSet;
         "Further names under which browsers may open the console, for example that of a proxy in front of it."
-    CONSOLE_WRITE_ENABLE: bool = "console.write.enable", BOOLEAN, "false", AtStart, Live WhereSet;
-        "Allows visitors of the console to write records to topics. With an authorizer they also need Write on the topic."
+    CONSOLE_WRITE_ENABLE: bool = "console.write.enable", BOOLEAN, none, AtStart, Live WhereSet;
+        "Whether visitors of the console may write records and change topics, groups, users, ACLs and quotas, as far as \
+         their rights go. Unless set, they may only if they log in and an authorizer enforces ACLs."
     SCHEMA_REGISTRY_LISTENER: String = "schema.registry.listener", TEXT, none, AtStart, Live WhereSet;
         "host:port of a schema registry with Confluent's REST API, which keeps its data in _schemas. There is none unless set."
     SCHEMA_REGISTRY_LOGIN_ENABLE: bool = "schema.registry.login.enable", BOOLEAN, none, AtStart, Live WhereSet;
         "Whether clients of the schema registry need a user's password or a client certificate. Unless set, they do if a \
          listener has SASL or requires certificates."
+    HTTP_PROXY_LISTENER: String = "http.proxy.listener", TEXT, none, AtStart, Live WhereSet;
+        "host:port at which records are written and read over HTTP, as with Confluent's REST Proxy. There is none unless set."
+    HTTP_PROXY_LOGIN_ENABLE: bool = "http.proxy.login.enable", BOOLEAN, none, AtStart, Live WhereSet;
+        "Whether clients of the HTTP proxy need a user's password or a client certificate. Unless set, they do if a \
+         listener has SASL or requires certificates."
+    HTTP_PROXY_ADVERTISED_URL: String = "http.proxy.advertised.url", TEXT, none, AtStart, Live WhereSet;
+        "The URL at which clients reach this broker's HTTP proxy, for a consumer's base_uri. That of the request unless set."
+    HTTP_PROXY_CONSUMERS_MAX: i32 = "http.proxy.consumers.max", int(0), "256", AtStart, Live WhereSet;
+        "Consumer instances in this broker's HTTP proxy. A user who has logged in may have half of them."
+    HTTP_PROXY_CONSUMER_IDLE_MS: i32 = "http.proxy.consumer.idle.ms", int(1000), "300000", AtStart, Live WhereSet;
+        "How long a consumer instance of the HTTP proxy lasts without a request."
     CONTROLLED_SHUTDOWN_ENABLE: bool = "controlled.shutdown.enable", BOOLEAN, "true", AtStart, Live;
         "Hands the broker's leaderships over before it stops."
     BACKGROUND_THREADS: i32 = "background.threads", int(1), "10", NotYet, Idle;

@@ -9,11 +9,12 @@ use axum::http::header::AUTHORIZATION;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use parking_lot::Mutex;
+use raftsman_broker::api::BrokerState;
 use raftsman_broker::cluster::MetadataCache;
-use raftsman_types::Caller;
+use raftsman_types::{Caller, Principal};
 use subtle::ConstantTimeEq;
 
-use crate::passwords::{Credential, Passwords, Rejection, credential_of};
+use super::{Credential, Passwords, Rejection, credential_of};
 
 /// When this many logins are remembered, all are forgotten.
 const KNOWN_MAX: usize = 4096;
@@ -22,8 +23,15 @@ const LOGIN_BYTES_MAX: usize = 1024;
 
 type Client = (Option<IpAddr>, Arc<str>);
 
-pub(super) struct BasicLogins {
-    pub passwords: Passwords,
+/// Why a request has no user, with the codes of Confluent's APIs.
+pub(crate) struct NoLogin {
+    pub status: u16,
+    pub error_code: u16,
+    pub message: String,
+}
+
+pub(crate) struct BasicLogins {
+    passwords: Passwords,
     metadata: MetadataCache,
     known: Mutex<Known>,
     /// An application's threads all begin at once. One of them is checked, and the others wait.
@@ -31,7 +39,7 @@ pub(super) struct BasicLogins {
 }
 
 /// The name and the password of a request, if it has them.
-pub(super) fn name_and_password(headers: &HeaderMap) -> Option<(String, String)> {
+fn name_and_password(headers: &HeaderMap) -> Option<(String, String)> {
     let (scheme, encoded) = headers.get(AUTHORIZATION)?.to_str().ok()?.trim().split_once(' ')?;
     let bytes = STANDARD.decode(encoded.trim()).ok().filter(|_| scheme.eq_ignore_ascii_case("Basic"))?;
     // Some libraries send Latin-1.
@@ -41,11 +49,34 @@ pub(super) fn name_and_password(headers: &HeaderMap) -> Option<(String, String)>
 }
 
 impl BasicLogins {
-    pub fn new(passwords: Passwords, metadata: MetadataCache) -> BasicLogins {
+    pub fn new(broker: &BrokerState) -> BasicLogins {
+        let (passwords, metadata) = (Passwords::new(broker), broker.metadata.clone());
         BasicLogins { passwords, metadata, known: Mutex::default(), checking: tokio::sync::Mutex::default() }
     }
 
-    pub async fn check(&self, caller: &Caller, name: &str, password: &str) -> Result<(), Rejection> {
+    /// The user is that of the connection's certificate, else that of the request's password.
+    pub async fn identify(&self, caller: Caller, headers: &HeaderMap) -> Result<Caller, NoLogin> {
+        if caller.principal != Principal::anonymous() {
+            return Ok(caller);
+        }
+        let unknown = |why: &str| NoLogin { status: 401, error_code: 40101, message: format!("Unauthorized: {why}") };
+        if self.passwords.is_empty() {
+            let name = caller.listener.as_deref().unwrap_or_default();
+            return Err(unknown(&format!(
+                "this cluster has no users with passwords, so the {name} needs a client certificate; its operator \
+                 sets listener.name.{name}.ssl.keystore.location and listener.name.{name}.ssl.client.auth=required",
+            )));
+        }
+        let missing = "send the name and password of a user of this cluster, as with curl -u or basic.auth.user.info";
+        let (name, password) = name_and_password(headers).ok_or_else(|| unknown(missing))?;
+        match self.check(&caller, &name, &password).await {
+            Ok(()) => Ok(Caller { principal: Principal::User(name.into()), ..caller }),
+            Err(wrong @ Rejection::Wrong) => Err(unknown(&wrong.message())),
+            Err(too_many) => Err(NoLogin { status: 429, error_code: 429, message: too_many.message() }),
+        }
+    }
+
+    async fn check(&self, caller: &Caller, name: &str, password: &str) -> Result<(), Rejection> {
         let client = (caller.address, Arc::from(name));
         // Read before the check, so that a password that is changed meanwhile is checked again.
         let login = Login { password: password.to_owned(), credential: credential_of(&self.metadata.load(), name) };

@@ -1,0 +1,92 @@
+//! Answers, and failures with Confluent's codes.
+
+use axum::body::Body;
+use axum::http::StatusCode;
+use axum::http::header::{HeaderValue, RETRY_AFTER, WWW_AUTHENTICATE};
+use axum::response::{IntoResponse, Response};
+use bytes::Bytes;
+use raftsman_client::ClientError;
+use raftsman_types::ErrorCode;
+use serde_json::{Value, json};
+
+use crate::unread;
+
+/// A message may quote the request.
+const MESSAGE_BYTES_MAX: usize = 2_000;
+
+pub(crate) type Answer = Result<Response, Failure>;
+
+pub(super) fn ok(body: &Value) -> Answer {
+    Ok(Response::new(admit(body.to_string())?.into()))
+}
+
+pub(super) fn no_content() -> Answer {
+    Ok(StatusCode::NO_CONTENT.into_response())
+}
+
+pub(super) fn admit(body: String) -> Result<Bytes, Failure> {
+    unread::admit(body.into()).ok_or_else(|| Failure::new(503, unread::NO_ROOM))
+}
+
+#[derive(Debug, Clone)]
+pub(crate) struct Failure {
+    /// The `error_code`: a status of HTTP, or one with two more digits.
+    pub code: u16,
+    pub message: String,
+}
+
+impl Failure {
+    pub fn new(code: u16, message: impl AsRef<str>) -> Failure {
+        let message = message.as_ref();
+        Failure { code, message: message[..message.floor_char_boundary(MESSAGE_BYTES_MAX)].to_owned() }
+    }
+
+    pub fn status(&self) -> StatusCode {
+        let status = if self.code < 1_000 { self.code } else { self.code / 100 };
+        StatusCode::from_u16(status).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR)
+    }
+
+    pub fn to_json(&self) -> Value {
+        json!({ "error_code": self.code, "message": self.message })
+    }
+}
+
+impl From<ClientError> for Failure {
+    fn from(error: ClientError) -> Failure {
+        use ErrorCode::*;
+        let code = match error.code() {
+            Some(TopicAuthorizationFailed | GroupAuthorizationFailed | ClusterAuthorizationFailed) => 40301,
+            Some(UnknownTopicOrPartition) => 40401,
+            Some(MessageTooLarge | RecordListTooLarge) => 413,
+            Some(InvalidRecord | InvalidTimestamp) => 422,
+            Some(OffsetOutOfRange | InconsistentGroupProtocol) => 40903,
+            Some(ThrottlingQuotaExceeded) => 429,
+            Some(
+                TopicAlreadyExists
+                | InvalidTopicException
+                | InvalidPartitions
+                | InvalidReplicationFactor
+                | InvalidReplicaAssignment
+                | InvalidConfig
+                | InvalidRequest
+                | PolicyViolation,
+            ) => 40002,
+            _ if error.is_retriable() || matches!(error, ClientError::TimedOut { .. }) => 50003,
+            _ => 50002,
+        };
+        Failure::new(code, error.to_string())
+    }
+}
+
+impl IntoResponse for Failure {
+    fn into_response(self) -> Response {
+        let mut response = (self.status(), Body::from(self.to_json().to_string())).into_response();
+        let header = match self.status().as_u16() {
+            401 => Some((WWW_AUTHENTICATE, "Basic realm=\"HTTP proxy\", charset=\"UTF-8\"")),
+            429 | 503 => Some((RETRY_AFTER, "1")),
+            _ => None,
+        };
+        response.headers_mut().extend(header.map(|(name, value)| (name, HeaderValue::from_static(value))));
+        response
+    }
+}

@@ -1,0 +1,184 @@
+//! A request whose user is known, and what that user may use.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::body::{Body, BodyDataStream, HttpBody};
+use axum::http::HeaderValue;
+use axum::http::request::Parts;
+use bytes::Bytes;
+use futures::StreamExt;
+use raftsman_broker::api::proxy_client_id;
+use raftsman_client::{Client, ClientOptions};
+use raftsman_metadata::{Operation, Resource, TopicImage};
+use raftsman_net::listener::IsEncrypted;
+use raftsman_types::Caller;
+use tokio::time::{Instant, timeout, timeout_at};
+
+use super::Proxy;
+use super::answer::Failure;
+use super::media::{MediaType, format_of_body};
+use super::users::{Charge, User};
+
+/// The limit for a body without records.
+const SMALL_BODY_BYTES: usize = 256 << 10;
+pub(super) const BODY_TIMEOUT: Duration = Duration::from_secs(30);
+/// How long brokers are tried. It covers an election after a node that went silent.
+pub(super) const PATIENCE: Duration = Duration::from_secs(30);
+/// How long it may take until this broker knows a topic that was just created.
+const METADATA_LAG: Duration = Duration::from_secs(1);
+
+pub(crate) struct Call {
+    pub(super) proxy: Arc<Proxy>,
+    pub(super) caller: Caller,
+    pub head: Parts,
+    /// The decoded parts of the path, by the names that they have in the route.
+    pub parameters: Vec<(&'static str, String)>,
+}
+
+fn header<'a>(head: &'a Parts, name: &str) -> Option<&'a str> {
+    head.headers.get(name)?.to_str().ok().map(str::trim).filter(|text| !text.is_empty())
+}
+
+pub(crate) fn media_type_of_answer(head: &Parts) -> HeaderValue {
+    MediaType::of_answer(header(head, "accept"), head.uri.path())
+}
+
+impl Call {
+    /// Refuses web pages, and callers without a login where one is needed.
+    pub async fn admit(proxy: Arc<Proxy>, caller: Caller, head: Parts) -> Result<Call, Failure> {
+        // The proxy has no page of its own. Browsers send `Origin` with all but GET, also to a name
+        // that another site has pointed here.
+        if head.headers.contains_key("origin") || header(&head, "sec-fetch-site").is_some_and(|site| site != "none") {
+            return Err(Failure::new(403, "requests of web pages, with Origin or Sec-Fetch-Site, are not answered"));
+        }
+        if !proxy.standing.is_admitted() {
+            return Err(Failure::new(503, "this broker has not joined its cluster yet: try again"));
+        }
+        let caller = match &proxy.logins {
+            Some(logins) => {
+                logins.identify(caller, &head.headers).await.map_err(|it| Failure::new(it.error_code, it.message))?
+            }
+            None => caller,
+        };
+        if MediaType::accepted(header(&head, "accept")).next().is_none() {
+            return Err(Failure::new(406, "answers are JSON: send Accept: application/json"));
+        }
+        Ok(Call { proxy, caller, head, parameters: Vec::new() })
+    }
+
+    pub fn parameter(&self, name: &str) -> &str {
+        self.parameters.iter().find(|(known, _)| *known == name).map_or("", |(_, value)| value)
+    }
+
+    pub(super) fn header(&self, name: &str) -> Option<&str> {
+        header(&self.head, name)
+    }
+
+    /// A refusal is logged.
+    pub fn authorize(&self, operation: Operation, resource: Resource<'_>) -> Result<(), Failure> {
+        if self.proxy.config.authorizer.is_authorized(&self.proxy.metadata.load(), &self.caller, operation, resource) {
+            return Ok(());
+        }
+        Err(Failure::new(40301, format!("{} needs the right {operation:?} on {resource:?}", self.caller.principal)))
+    }
+
+    /// The topics on which the caller has a right, by name. Refusals are not logged.
+    pub(super) fn topics(&self, operation: Operation) -> Vec<Arc<TopicImage>> {
+        let (image, authorizer) = (self.proxy.metadata.load(), &self.proxy.config.authorizer);
+        let is_permitted = |name: &str| authorizer.permits(&image, &self.caller, operation, Resource::Topic(name));
+        let permitted = image.topic_ids.iter().filter(|(name, _)| is_permitted(name));
+        permitted.filter_map(|(_, id)| image.topic(*id).cloned()).collect()
+    }
+
+    /// A topic whose name has been authorized.
+    pub(super) fn topic(&self, name: &str) -> Result<Arc<TopicImage>, Failure> {
+        let code = if self.parameter("cluster").is_empty() { 40401 } else { 40403 };
+        let topic = self.proxy.metadata.load().topic_by_name(name).cloned();
+        topic.ok_or_else(|| Failure::new(code, format!("Topic {name} not found")))
+    }
+
+    /// Like [`topic`](Self::topic), for one that may have been created through another broker just now.
+    pub(super) async fn recent_topic(&self, name: &str) -> Result<Arc<TopicImage>, Failure> {
+        let mut images = self.proxy.metadata.subscribe();
+        drop(timeout(METADATA_LAG, images.wait_for(|image| image.topic_by_name(name).is_some())).await);
+        self.topic(name)
+    }
+
+    /// The partition in the path, if the route has one.
+    pub(super) fn partition(&self) -> Result<Option<i32>, Failure> {
+        let text = Some(self.parameter("partition")).filter(|text| !text.is_empty());
+        text.map(str::parse).transpose().map_err(|_| Failure::new(404, "a partition is named by its number"))
+    }
+
+    /// The URL of this broker's proxy.
+    pub(super) fn base_url(&self) -> String {
+        let scheme = if self.head.extensions.get() == Some(&IsEncrypted(true)) { "https" } else { "http" };
+        let asked = || self.header("host").map(|host| format!("{scheme}://{host}"));
+        self.proxy.options.advertised_url.clone().or_else(asked).unwrap_or_default()
+    }
+
+    fn client_id(&self) -> String {
+        proxy_client_id(self.proxy.standing.incarnation, &self.caller)
+    }
+
+    /// A client with connections of its own, whose requests brokers take as the caller's.
+    pub(super) fn new_client(&self, options: ClientOptions) -> Result<Client, Failure> {
+        let options = ClientOptions {
+            client_id: self.client_id(),
+            security: self.proxy.config.inter_broker_security.clone(),
+            request_timeout: PATIENCE / 3,
+            api_timeout: PATIENCE,
+            ..options
+        };
+        Ok(Client::unconnected(&self.proxy.bootstrap, options)?)
+    }
+
+    pub(super) fn user(&self) -> Result<Arc<User>, Failure> {
+        self.proxy.users.get(self.client_id(), || self.new_client(ClientOptions::default()))
+    }
+
+    pub(super) async fn read_small(&self, body: Body) -> Result<(Vec<u8>, Charge), Failure> {
+        self.read(&*self.user()?, body, SMALL_BODY_BYTES).await
+    }
+
+    /// The bytes are charged as they arrive, not as they are announced.
+    pub(super) async fn read(&self, user: &User, body: Body, most: usize) -> Result<(Vec<u8>, Charge), Failure> {
+        let too_large = || Failure::new(413, format!("the body may have at most {most} bytes"));
+        // Other clients read no answer before they have sent their body.
+        if self.header("expect").is_some() && body.size_hint().lower() > most as u64 {
+            return Err(too_large());
+        }
+        let (mut chunks, deadline) = (body.into_data_stream(), Instant::now() + BODY_TIMEOUT);
+        let (mut bytes, mut charge, mut length) = (Vec::new(), Charge::default(), 0);
+        while let Some(chunk) = next_chunk(&mut chunks, deadline).await? {
+            length += chunk.len();
+            if length <= most {
+                charge.add(user, chunk.len()).await?;
+                bytes.extend_from_slice(&chunk);
+            } else if length > 8 * most {
+                break;
+            }
+        }
+        if length > 0 {
+            format_of_body(self.header("content-type"))?;
+        }
+        if length > most { Err(too_large()) } else { Ok((bytes, charge)) }
+    }
+}
+
+pub(super) async fn next_chunk(chunks: &mut BodyDataStream, deadline: Instant) -> Result<Option<Bytes>, Failure> {
+    let next = timeout_at(deadline, chunks.next()).await;
+    let next = next.map_err(|_| Failure::new(408, "the body did not arrive in time"))?;
+    next.transpose().map_err(|error| Failure::new(400, format!("the body is cut off: {error}")))
+}
+
+/// A name as a part of a URL's path.
+pub(super) fn escape(name: &str) -> String {
+    form_urlencoded::byte_serialize(name.as_bytes()).collect::<String>().replace('+', "%20")
+}
+
+pub(crate) fn unescape(part: &str) -> String {
+    let protected = part.replace('+', "%2B").replace('&', "%26").replace('=', "%3D");
+    form_urlencoded::parse(protected.as_bytes()).map(|(name, _)| name).collect()
+}

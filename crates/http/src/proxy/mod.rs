@@ -1,0 +1,77 @@
+//! Confluent's REST Proxy, served at `http.proxy.listener`: records are written and read over HTTP.
+//!
+//! The proxy is a Kafka client that names its caller to the brokers, so the caller's ACLs and quotas
+//! apply. Its routes, and the rights that are checked before them, are in `router::proxy`.
+//!
+//! Reading order: `call` (a request and its user), `users`, `json` and `fields` (bodies), then
+//! `produce`, `consume`, `metadata` or `clusters`.
+
+pub(crate) mod answer;
+pub(crate) mod call;
+pub(crate) mod clusters;
+pub(crate) mod consume;
+mod fields;
+pub mod json;
+mod media;
+pub(crate) mod metadata;
+pub(crate) mod produce;
+mod users;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use raftsman_broker::api::BrokerState;
+use raftsman_broker::cluster::{MetadataCache, Standing};
+use raftsman_broker::config::BrokerConfig;
+use raftsman_broker::schemas::SchemaService;
+
+use self::consume::Instances;
+use self::users::Users;
+use crate::passwords::BasicLogins;
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ProxyOptions {
+    /// Without a slash at its end.
+    pub advertised_url: Option<String>,
+    pub consumers_max: usize,
+    pub consumer_idle: Duration,
+}
+
+/// The state of all handlers.
+pub(crate) struct Proxy {
+    options: ProxyOptions,
+    /// The inter-broker listener of this node.
+    bootstrap: String,
+    config: Arc<BrokerConfig>,
+    metadata: MetadataCache,
+    standing: Arc<Standing>,
+    schemas: SchemaService,
+    /// `None` if clients need no login.
+    logins: Option<BasicLogins>,
+    users: Users,
+    instances: Instances,
+}
+
+impl Proxy {
+    pub fn new(broker: &BrokerState, bootstrap: String, needs_login: bool, options: ProxyOptions) -> Proxy {
+        Proxy {
+            options,
+            bootstrap,
+            config: broker.config.clone(),
+            metadata: broker.metadata.clone(),
+            standing: broker.standing.clone(),
+            schemas: broker.schemas.clone(),
+            logins: needs_login.then(|| BasicLogins::new(broker)),
+            users: Users::default(),
+            instances: Instances::default(),
+        }
+    }
+
+    /// Closes the connections of users who have left. It never returns.
+    pub async fn expire_users(&self) {
+        loop {
+            tokio::time::sleep(Duration::from_secs(60)).await;
+            self.users.expire();
+        }
+    }
+}

@@ -1,0 +1,151 @@
+//! Turns JSON into keys and values. Schemas are found and registered with the caller's rights.
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use raftsman_broker::schemas::RestRequest;
+use raftsman_schemas::registry::wire::{self, Part, SchemaId, Strategy};
+use raftsman_schemas::registry::{Registry, Subject, Version};
+use raftsman_schemas::{Format, Schema};
+use serde_json::{Value, json};
+
+use crate::proxy::answer::Failure;
+use crate::proxy::call::{Call, escape};
+use crate::proxy::fields::Field;
+use crate::proxy::json::RawJson;
+use crate::proxy::media::DataFormat;
+
+const INVALID_SCHEMA: u16 = 42205;
+const REGISTRY_FAILED: u16 = 40801;
+
+/// What a request says about its keys or its values. If it says nothing, the latest schema of the
+/// topic's subject is meant.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(super) struct Choice {
+    pub format: Option<DataFormat>,
+    pub subject: Option<String>,
+    pub strategy: Strategy,
+    pub id: Option<i32>,
+    pub version: Option<i32>,
+    pub text: Option<String>,
+}
+
+pub(super) struct Encoder {
+    pub format: DataFormat,
+    pub schema: Option<(Version, Arc<Schema>)>,
+}
+
+impl Encoder {
+    pub async fn new(call: &Call, part: Part, choice: &Choice) -> Result<Encoder, Failure> {
+        let format = match choice.format {
+            None => None,
+            Some(DataFormat::Schema(format)) => Some(format),
+            Some(format) if *choice == (Choice { format: Some(format), ..Choice::default() }) => {
+                return Ok(Encoder { format, schema: None });
+            }
+            Some(format) => {
+                let why = "has no schema: choose avro, protobuf or jsonschema, or name no schema";
+                return Err(Failure::new(422, format!("the format {} {why}", format.name())));
+            }
+        };
+        let text = match (choice.text.as_deref().filter(|_| choice.id.is_none()), format) {
+            (Some(_), None) => return Err(Failure::new(422, "a schema needs its type: AVRO, PROTOBUF or JSONSCHEMA")),
+            (text, format) => format.zip(text),
+        };
+        let subject = subject(call.parameter("topic"), part, choice, text)?;
+        let id = match text {
+            Some((format, text)) => Some(register(call, &subject, format, text).await?),
+            None => choice.id,
+        };
+        let (version, schema) = find(call, &subject, id, choice.version).await?;
+        Ok(Encoder { format: DataFormat::Schema(schema.format()), schema: Some((version, schema)) })
+    }
+
+    /// Null stays null in all formats.
+    pub fn encode(&self, data: Field<'_>) -> Result<Option<Bytes>, Failure> {
+        let bytes = match (&self.schema, data.json, self.format) {
+            (Some((Version { id, .. }, schema)), Some(json), _) => {
+                let misfit = |why| format!("Object does not fit to stored schema {id}: {why}");
+                let payload = schema.encode(json.as_str()).map_err(|why| Failure::new(INVALID_SCHEMA, misfit(why)))?;
+                Some(wire::frame(*id, &payload))
+            }
+            (.., DataFormat::Binary) => data.base64()?,
+            (.., DataFormat::Text) => data.text()?.map(String::into_bytes),
+            (_, json, _) => json.map(RawJson::compact),
+        };
+        Ok(bytes.map(Bytes::from))
+    }
+}
+
+fn subject(topic: &str, part: Part, choice: &Choice, text: Option<(Format, &str)>) -> Result<Subject, Failure> {
+    if let Some(subject) = &choice.subject {
+        return Ok(Subject::new(subject));
+    }
+    // An id is found under any subject.
+    let strategy = if choice.id.is_some() { Strategy::TopicName } else { choice.strategy };
+    let text = text.filter(|_| strategy != Strategy::TopicName);
+    let schema = text.map(|(format, text)| Schema::parse(format, text, &[])).transpose();
+    let schema = schema.map_err(|why| Failure::new(INVALID_SCHEMA, format!("the schema is invalid: {why}")))?;
+    // In Protobuf, this payload means the first message.
+    (strategy.subject(topic, part, || schema?.record_name(&[0])))
+        .ok_or_else(|| Failure::new(422, "this subject_name_strategy needs a schema with a name: name the subject"))
+}
+
+/// Returns the schema's id. A broker without a registry only looks it up, because `_schemas` may
+/// belong to another registry.
+async fn register(call: &Call, subject: &Subject, format: Format, text: &str) -> Result<i32, Failure> {
+    let may_write = call.proxy.config.serves_schemas;
+    let request = RestRequest {
+        method: "POST".to_owned(),
+        path: format!("/subjects/{}{}", escape(subject.as_str()), if may_write { "/versions" } else { "" }),
+        body: json!({ "schemaType": format.name(), "schema": text }).to_string().into(),
+        ..RestRequest::default()
+    };
+    let response = call.proxy.schemas.serve(&call.caller, request).await;
+    let answer: Value = serde_json::from_str(&response.body).unwrap_or_default();
+    answer["id"].as_i64().and_then(|id| id.try_into().ok()).ok_or_else(|| {
+        let why = answer["message"].as_str().unwrap_or(&response.body);
+        let (code, why) = match response.status {
+            404 if !may_write => (INVALID_SCHEMA, "register it first, or set schema.registry.listener on this broker"),
+            403 => (40301, why),
+            422 => (INVALID_SCHEMA, why),
+            _ => (REGISTRY_FAILED, why),
+        };
+        Failure::new(code, format!("Error when registering schema under {subject}: {why}"))
+    })
+}
+
+/// A schema that the caller may not read is refused like a missing one.
+async fn find(
+    call: &Call,
+    subject: &Subject,
+    id: Option<i32>,
+    number: Option<i32>,
+) -> Result<(Version, Arc<Schema>), Failure> {
+    let service = &call.proxy.schemas;
+    let may_read = |subject: &Subject| service.may_read(&call.caller, subject);
+    let look_up = |registry: &Registry| match id {
+        Some(id) => registry.find(SchemaId::Id(id), subject, may_read).cloned(),
+        None => registry.version(subject, number.unwrap_or(-1)).filter(|it| may_read(subject) && !it.deleted).cloned(),
+    };
+    let registry =
+        match service.current().filter(|copy| id.is_some_and(|id| copy.is_registered(SchemaId::Id(id), subject))) {
+            Some(registry) => registry,
+            None => service.fresh().await.map_err(|why| Failure::new(REGISTRY_FAILED, why.to_string()))?,
+        };
+    let invalid = |why: String| Failure::new(INVALID_SCHEMA, why);
+    let version = look_up(&registry).ok_or_else(|| {
+        invalid(match (id, number) {
+            (Some(id), _) => format!("there is no schema with the id {id} that you may read"),
+            (None, Some(number)) => format!("{subject} has no version {number} that you may read"),
+            (None, None) => format!("{subject} has no schema that you may read: send one, or a type such as JSON"),
+        })
+    })?;
+    if version.content.has_rules() {
+        let why = "has rules, such as checks or the encryption of fields, which the proxy cannot run";
+        return Err(invalid(format!("schema {} {why}", version.id)));
+    }
+    let unusable = |why| invalid(format!("schema {} cannot be used: {why}", version.id));
+    let schema = registry.parse_visible(&version, may_read).map_err(unusable)?;
+    Ok((version, schema))
+}

@@ -1,0 +1,205 @@
+//! `POST /v3/clusters/C/topics/T/records`: a body of any number of JSON objects. Each is a record,
+//! and is answered with a line while the body goes on.
+
+use std::convert::Infallible;
+use std::sync::Arc;
+use std::time::{Duration, SystemTime};
+
+use axum::body::{Body, BodyDataStream};
+use axum::response::Response;
+use bytes::Bytes;
+use chrono::{DateTime, SecondsFormat, Utc};
+use raftsman_client::{Delivery, ProducerRecord};
+use raftsman_schemas::registry::wire::{Part, Strategy};
+use serde_json::{Value, json};
+use tokio::sync::mpsc;
+use tokio::time::Instant;
+
+use super::encoder::{Choice, Encoder};
+use super::{BODY_BYTES, Placement, find_topic, headers, memory_of};
+use crate::proxy::answer::{Answer, Failure};
+use crate::proxy::call::{BODY_TIMEOUT, Call, PATIENCE, next_chunk};
+use crate::proxy::clusters::cluster_id;
+use crate::proxy::fields::Field;
+use crate::proxy::json::ObjectSplitter;
+use crate::proxy::media::{DataFormat, format_of_body};
+use crate::proxy::users::{Charge, User};
+
+const IDLE_TIMEOUT: Duration = Duration::from_secs(300);
+/// Records of one stream that wait for their brokers.
+const IN_FLIGHT: usize = 256;
+/// Many clients read no answer before they have sent their whole body.
+const UNREAD_LINES: usize = 20_000;
+/// How long a stream keeps its schemas and partitions before it looks them up again.
+const REFRESH: Duration = Duration::from_secs(1);
+const STRATEGIES: [(&str, Strategy); 3] = [
+    ("TOPIC_NAME", Strategy::TopicName),
+    ("RECORD_NAME", Strategy::RecordName),
+    ("TOPIC_RECORD_NAME", Strategy::TopicRecordName),
+];
+
+/// A record that the producer has, and its answer without the offset.
+type Sent = Result<(Delivery, Value), Failure>;
+
+pub(crate) async fn produce(call: Call, body: Body) -> Answer {
+    cluster_id(&call)?;
+    format_of_body(call.header("content-type"))?;
+    let user = call.user()?;
+    let mut objects = Objects { chunks: body.into_data_stream(), rest: Bytes::new() };
+    // The body is read before the answer begins, because that sends `100 Continue`.
+    let first = objects.next(&user).await?.ok_or_else(|| Failure::new(422, "the body has no record"))?;
+    let placement = Placement::new(find_topic(&call).await?);
+    let mut writer = Writer { call, user, placement, encoders: [None, None], refreshed: Instant::now() };
+    let ((sent, settling), (lines, mut unread)) = (mpsc::channel(IN_FLIGHT), mpsc::channel(UNREAD_LINES));
+    tokio::spawn(async move { tokio::join!(writer.write_all(first, objects, sent), answer_all(settling, lines)) });
+    let lines =
+        futures::stream::poll_fn(move |context| unread.poll_recv(context).map(|next| next.map(Ok::<_, Infallible>)));
+    Ok(Response::new(Body::from_stream(lines)))
+}
+
+/// Answers records in their order. If the client is gone or does not read, no more are taken, and
+/// those under way are still waited for.
+async fn answer_all(mut settling: mpsc::Receiver<(Sent, Charge)>, lines: mpsc::Sender<Bytes>) {
+    let mut is_read = true;
+    while let Some((sent, charge)) = settling.recv().await {
+        let settled = async {
+            let (delivery, mut answer) = sent?;
+            answer["offset"] = delivery.await?.offset.into();
+            Ok(answer)
+        };
+        let line = format!("{}\r\n", settled.await.unwrap_or_else(|failure: Failure| failure.to_json()));
+        if is_read && lines.send_timeout(charge.into_answer(line), BODY_TIMEOUT).await.is_err() {
+            is_read = false;
+            settling.close();
+        }
+    }
+}
+
+struct Objects {
+    chunks: BodyDataStream,
+    /// What is left of the last chunk.
+    rest: Bytes,
+}
+
+impl Objects {
+    async fn next(&mut self, user: &User) -> Result<Option<(Vec<u8>, Charge)>, Failure> {
+        let (mut splitter, mut object, mut charge) = (ObjectSplitter::default(), Vec::new(), Charge::default());
+        let mut deadline = Instant::now() + IDLE_TIMEOUT;
+        loop {
+            let stray = |_| Failure::new(400, "records are JSON objects with only white space between them");
+            let end = splitter.find_end(&self.rest).map_err(stray)?;
+            let piece = self.rest.split_to(end.unwrap_or(self.rest.len()));
+            if object.len() + piece.len() > BODY_BYTES {
+                return Err(Failure::new(413, format!("a record may have at most {BODY_BYTES} bytes of JSON")));
+            }
+            // The answer to a short, invalid object takes memory, too.
+            charge.add_within(PATIENCE, user, piece.len() + end.map_or(0, |_| 256)).await?;
+            object.extend_from_slice(&piece);
+            if end.is_some() {
+                return Ok(Some((object, charge)));
+            }
+            if splitter.is_inside_object() {
+                deadline = deadline.min(Instant::now() + BODY_TIMEOUT);
+            }
+            match next_chunk(&mut self.chunks, deadline).await? {
+                Some(chunk) => self.rest = chunk,
+                None if splitter.is_inside_object() => return Err(Failure::new(400, "the body ends inside a record")),
+                None => return Ok(None),
+            }
+        }
+    }
+}
+
+struct Writer {
+    call: Call,
+    user: Arc<User>,
+    placement: Placement,
+    /// Those of the last key and the last value.
+    encoders: [Option<(Choice, Encoder)>; 2],
+    refreshed: Instant,
+}
+
+impl Writer {
+    /// A record that is refused does not end the stream. A body that cannot be split does.
+    async fn write_all(&mut self, first: (Vec<u8>, Charge), mut objects: Objects, sent: mpsc::Sender<(Sent, Charge)>) {
+        let mut next = Ok(Some(first));
+        while let Ok(place) = sent.reserve().await {
+            match next {
+                Ok(Some((object, mut charge))) => place.send((self.write(&object, &mut charge).await, charge)),
+                Ok(None) => return,
+                Err(failure) => return place.send((Err(failure), Charge::default())),
+            }
+            next = tokio::select! {
+                next = objects.next(&self.user) => next,
+                () = sent.closed() => return,
+            };
+        }
+    }
+
+    async fn write(&mut self, object: &[u8], charge: &mut Charge) -> Sent {
+        if self.refreshed.elapsed() >= REFRESH {
+            self.placement = Placement::new(self.call.topic(&self.placement.topic.name)?);
+            (self.encoders, self.refreshed) = ([None, None], Instant::now());
+        }
+        let [partition, header_list, key, value, timestamp] =
+            Field::of_body(object)?.fields(["partition_id", "headers", "key", "value", "timestamp"])?;
+        let (topic, time) = (self.placement.topic.name.clone(), time(timestamp)?);
+        let mut answer = json!({
+            "error_code": 200,
+            "cluster_id": self.call.parameter("cluster"),
+            "topic_name": &*topic,
+            "timestamp": time.to_rfc3339_opts(SecondsFormat::Millis, true),
+        });
+        let record = ProducerRecord {
+            topic,
+            partition: partition.number()?,
+            timestamp_ms: Some(time.timestamp_millis()),
+            headers: headers(header_list)?,
+            key: self.encode(Part::Key, key, &mut answer).await?,
+            value: self.encode(Part::Value, value, &mut answer).await?,
+        };
+        let partition = self.placement.partition(&record)?;
+        answer["partition_id"] = partition.into();
+        charge.add_within(PATIENCE, &self.user, memory_of(&record)).await?;
+        Ok((self.user.producer.send_until(record, partition, Instant::now() + PATIENCE).await?, answer))
+    }
+
+    /// Also describes the key or value in `answer`.
+    async fn encode(&mut self, part: Part, given: Field<'_>, answer: &mut Value) -> Result<Option<Bytes>, Failure> {
+        let names = ["type", "subject", "subject_name_strategy", "schema_id", "schema_version", "schema", "data"];
+        let [format, subject, strategy, id, version, text, data] = given.fields(names)?;
+        if data.json.is_none() {
+            return Ok(None);
+        }
+        let choice = Choice {
+            format: format.one_of(&DataFormat::NAMED)?,
+            subject: subject.text()?,
+            strategy: strategy.one_of(&STRATEGIES)?.unwrap_or_default(),
+            id: id.number()?,
+            version: version.number()?,
+            text: text.unquoted(),
+        };
+        let last = &mut self.encoders[part as usize];
+        let encoder = match last.take() {
+            Some((known, encoder)) if known == choice => encoder,
+            _ => Encoder::new(&self.call, part, &choice).await?,
+        };
+        let (_, encoder) = last.insert((choice, encoder));
+        let bytes = encoder.encode(data)?;
+        let described = &mut answer[if part == Part::Key { "key" } else { "value" }];
+        *described = json!({ "type": encoder.format.name().to_uppercase(), "size": bytes.as_ref().map(Bytes::len) });
+        if let Some((version, _)) = &encoder.schema {
+            described["subject"] = version.subject.as_str().into();
+            described["schema_id"] = version.id.into();
+            described["schema_version"] = version.number.into();
+        }
+        Ok(bytes)
+    }
+}
+
+fn time(given: Field<'_>) -> Result<DateTime<Utc>, Failure> {
+    let Some(text) = given.unquoted() else { return Ok(SystemTime::now().into()) };
+    let time = text.parse().map_or_else(|_| text.parse().ok(), DateTime::from_timestamp_millis);
+    (time.filter(|time| time.timestamp_millis() >= 0))
+        .ok_or_else(|| given.invalid("must be a time since 1970, as in 2026-01-31T12:00:00Z or in milliseconds"))
+}

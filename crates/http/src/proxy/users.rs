@@ -1,0 +1,136 @@
+//! A producer for each recent user, and the memory that users' requests may hold.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use parking_lot::Mutex;
+use raftsman_client::{Client, Producer, ProducerOptions};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, SemaphorePermit};
+use tokio::time::{Instant, timeout};
+
+use super::answer::Failure;
+
+const USERS_MAX: usize = 256;
+/// A producer keeps a task for each partition that it has ever written to, so it is replaced.
+const USER_LIFETIME: Duration = Duration::from_secs(600);
+const USER_BYTES: usize = 48 << 20;
+/// How long a request waits for memory. It is short, because requests that each hold a part may be
+/// waiting for each other.
+const ROOM_TIMEOUT: Duration = Duration::from_secs(1);
+/// A permit for each byte of all users.
+static ROOM: Semaphore = Semaphore::const_new(192 << 20);
+
+pub(super) struct User {
+    pub client: Client,
+    pub producer: Producer,
+    /// Its share of [`ROOM`], so that a throttled user does not hold up the others.
+    room: Arc<Semaphore>,
+    created: Instant,
+}
+
+/// By client id. A user who is removed lasts until its requests have ended.
+#[derive(Default)]
+pub(super) struct Users(Mutex<HashMap<String, Arc<User>>>);
+
+impl Users {
+    pub fn get(&self, id: String, client: impl FnOnce() -> Result<Client, Failure>) -> Result<Arc<User>, Failure> {
+        let mut users = self.0.lock();
+        if let Some(user) = users.get(&id) {
+            return Ok(user.clone());
+        }
+        if users.len() >= USERS_MAX {
+            let oldest = users.values().map(|user| user.created).min();
+            users.retain(|_, user| Some(user.created) != oldest);
+        }
+        let client = client()?;
+        let request_timeout = client.options().request_timeout;
+        let producer = Producer::new(client.clone(), ProducerOptions { request_timeout, ..ProducerOptions::default() });
+        let user = User { client, producer, room: Arc::new(Semaphore::new(USER_BYTES)), created: Instant::now() };
+        Ok(users.entry(id).or_insert(Arc::new(user)).clone())
+    }
+
+    pub fn expire(&self) {
+        self.0.lock().retain(|_, user| user.created.elapsed() < USER_LIFETIME);
+    }
+}
+
+/// Bytes that count against one user's memory until this is dropped.
+#[derive(Default)]
+pub(super) struct Charge(Option<(OwnedSemaphorePermit, SemaphorePermit<'static>)>);
+
+impl Charge {
+    pub async fn add(&mut self, user: &User, bytes: usize) -> Result<(), Failure> {
+        self.add_within(ROOM_TIMEOUT, user, bytes).await
+    }
+
+    pub async fn add_within(&mut self, patience: Duration, user: &User, bytes: usize) -> Result<(), Failure> {
+        if self.0.as_ref().map_or(0, |(own, _)| own.num_permits()) + bytes > USER_BYTES {
+            return Err(Failure::new(
+                413,
+                format!("the request needs more than {USER_BYTES} bytes: send less at once"),
+            ));
+        }
+        let acquire = async {
+            let own = user.room.clone().acquire_many_owned(bytes as u32).await.ok()?;
+            Some((own, ROOM.acquire_many(bytes as u32).await.ok()?))
+        };
+        let full = || Failure::new(429, "too many records are waiting for their brokers: try again, and send less");
+        let more = timeout(patience, acquire).await.ok().flatten().ok_or_else(full)?;
+        match &mut self.0 {
+            Some((own, all)) => {
+                own.merge(more.0);
+                all.merge(more.1);
+            }
+            None => self.0 = Some(more),
+        }
+        Ok(())
+    }
+
+    /// Keeps as much of the charge as an answer takes, until that is sent.
+    pub fn into_answer(mut self, text: String) -> Bytes {
+        self.shrink_to(text.len());
+        Bytes::from_owner(ChargedText { text, _charge: self })
+    }
+
+    fn shrink_to(&mut self, bytes: usize) {
+        if let Some((own, all)) = &mut self.0 {
+            let surplus = own.num_permits().saturating_sub(bytes);
+            drop((own.split(surplus), all.split(surplus)));
+        }
+    }
+}
+
+struct ChargedText {
+    text: String,
+    _charge: Charge,
+}
+
+impl AsRef<[u8]> for ChargedText {
+    fn as_ref(&self) -> &[u8] {
+        self.text.as_bytes()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use futures::FutureExt;
+    use raftsman_client::ClientOptions;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn a_user_who_has_used_up_its_memory_waits_alone() {
+        let users = Users::default();
+        let unused = || Ok(Client::unconnected("127.0.0.1:0", ClientOptions::default())?);
+        let user = |name: &str| users.get(name.to_owned(), unused).unwrap();
+        let has_room = |name| Charge::default().add(&user(name), 100).now_or_never().is_some();
+        let mut held = Charge::default();
+        held.add(&user("alice"), USER_BYTES).await.unwrap();
+        assert_eq!(held.add(&user("alice"), 1).await.unwrap_err().code, 413);
+        assert_eq!((has_room("alice"), has_room("bob")), (false, true));
+        held.shrink_to(1);
+        assert!(has_room("alice"));
+    }
+}

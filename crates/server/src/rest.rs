@@ -1,0 +1,49 @@
+//! Starts the listeners of the schema registry and of the HTTP proxy. A failure is only logged,
+//! because the node works without them and other brokers serve the same.
+
+use std::io;
+
+use raftsman_broker::BrokerHandle;
+use raftsman_http::HttpThread;
+use raftsman_net::listener::ListeningSocket;
+use raftsman_settings::{Setting, node};
+
+use crate::config::{RestListener, ServerConfig, join_host_port};
+use crate::console::own_address;
+use crate::node_security::NodeSecurity;
+
+pub(crate) fn start_registry(
+    config: &ServerConfig,
+    security: &NodeSecurity,
+    broker: &BrokerHandle,
+) -> Option<HttpThread> {
+    let listener = config.registry.as_ref()?;
+    start("schema registry", node::SCHEMA_REGISTRY_LISTENER, listener, |socket| {
+        HttpThread::registry(socket.with_tls(security.registry.clone()), broker.state(), listener.needs_login)
+    })
+}
+
+pub(crate) fn start_proxy(config: &ServerConfig, security: &NodeSecurity, broker: &BrokerHandle) -> Option<HttpThread> {
+    let (listener, options) = config.proxy.as_ref()?;
+    start("HTTP proxy", node::HTTP_PROXY_LISTENER, listener, |socket| {
+        let socket = socket.with_tls(security.proxy.clone());
+        let bootstrap = own_address(broker).map_err(io::Error::other)?;
+        HttpThread::proxy(socket, broker.state(), bootstrap, listener.needs_login, options.clone())
+    })
+}
+
+fn start(
+    what: &str,
+    key: Setting<String>,
+    RestListener { host, port, .. }: &RestListener,
+    serve: impl FnOnce(ListeningSocket) -> io::Result<HttpThread>,
+) -> Option<HttpThread> {
+    let complain = |error| {
+        tracing::error!(
+            "this node serves no {what}: {key} {} cannot be opened: {error}; choose a free port and an address of this \
+             machine, and restart the node",
+            join_host_port(host, *port)
+        );
+    };
+    ListeningSocket::bind(host, *port).and_then(serve).map_err(complain).ok()
+}

@@ -1,0 +1,119 @@
+//! A client of the HTTP proxy.
+
+use std::io::Write;
+use std::net::{SocketAddr, TcpStream};
+
+use raftsman_testkit::{PATIENCE, ProcessCluster, wait_until};
+use serde_json::{Value, json};
+
+use crate::cluster::registry::rig::{LISTENER, ask};
+
+#[derive(Clone)]
+pub struct ProxyClient {
+    address: SocketAddr,
+    format: &'static str,
+    header: String,
+}
+
+impl ProxyClient {
+    /// Starts all nodes, each with a proxy and a registry.
+    pub fn start(cluster: &mut ProcessCluster) -> Vec<ProxyClient> {
+        let mut clients = Vec::new();
+        for node in &mut cluster.nodes {
+            let address = node.free_address();
+            node.set("http.proxy.listener", &address.to_string());
+            node.set(LISTENER, "127.0.0.1:0");
+            clients.push(ProxyClient { address, format: "json", header: "Accept: */*".to_owned() });
+        }
+        cluster.start_nodes();
+        for client in &clients {
+            let serves = || ask(client.address, &client.header, "GET", "/", "").is_ok_and(|answer| answer.0 != 503);
+            wait_until("the proxy to serve", PATIENCE, serves);
+        }
+        clients
+    }
+
+    pub fn in_format(&self, format: &'static str) -> ProxyClient {
+        ProxyClient { format, ..self.clone() }
+    }
+
+    pub fn with_header(&self, header: &str) -> ProxyClient {
+        ProxyClient { header: header.to_owned(), ..self.clone() }
+    }
+
+    fn headers(&self) -> String {
+        format!("{}\r\nContent-Type: application/vnd.kafka.{}.v2+json", self.header, self.format)
+    }
+
+    pub fn ask(&self, method: &str, path: &str, body: &str) -> (u16, Value) {
+        ask(self.address, &self.headers(), method, path, body).expect("the proxy answers")
+    }
+
+    /// Sends only the head of a request.
+    pub fn begin(&self, method: &str, path: &str) -> TcpStream {
+        let mut stream = TcpStream::connect(self.address).expect("the proxy listens");
+        stream.set_read_timeout(Some(PATIENCE)).expect("the socket is open");
+        write!(stream, "{method} {path} HTTP/1.1\r\nHost: n\r\n{}\r\n\r\n", self.headers()).expect("the proxy reads");
+        stream
+    }
+
+    #[track_caller]
+    pub fn succeed(&self, method: &str, path: &str, body: &str) -> Value {
+        let (status, answer) = self.ask(method, path, body);
+        assert!(status < 300, "{method} {path}: {status} {answer}");
+        answer
+    }
+
+    #[track_caller]
+    pub fn get(&self, path: &str) -> Value {
+        self.succeed("GET", path, "")
+    }
+
+    #[track_caller]
+    pub fn post(&self, path: &str, body: &Value) -> Value {
+        self.succeed("POST", path, &body.to_string())
+    }
+
+    /// The `error_code` of the answer, or else its status.
+    pub fn code(&self, method: &str, path: &str, body: &str) -> u64 {
+        let (status, answer) = self.ask(method, path, body);
+        answer["error_code"].as_u64().unwrap_or(status.into())
+    }
+
+    pub fn cluster_id(&self) -> String {
+        self.get("/v3/clusters")["data"][0]["cluster_id"].as_str().expect("there is a cluster").to_owned()
+    }
+
+    /// Creates an instance that reads from the beginning, and returns its path.
+    pub fn instance(&self, group: &str) -> String {
+        let settings = json!({ "format": self.format, "auto.offset.reset": "earliest" });
+        let created = self.post(&format!("/consumers/{group}"), &settings);
+        let path = created["base_uri"].as_str().and_then(|uri| uri.strip_prefix(&format!("http://{}", self.address)));
+        path.expect("the instance is at this broker").to_owned()
+    }
+
+    pub fn subscriber(&self, group: &str, topic: &str) -> String {
+        let instance = self.instance(group);
+        self.post(&format!("{instance}/subscription"), &json!({ "topics": [topic] }));
+        instance
+    }
+
+    /// Reads until there are at least this many records.
+    pub fn read(&self, instance: &str, max_bytes: usize, count: usize) -> Vec<Value> {
+        let mut records = Vec::new();
+        wait_until("the records", PATIENCE, || {
+            let answer = self.get(&format!("{instance}/records?max_bytes={max_bytes}"));
+            records.extend_from_slice(answer.as_array().expect("records come as a list"));
+            records.len() >= count
+        });
+        records
+    }
+}
+
+pub fn records(values: impl IntoIterator<Item = impl Into<Value>>) -> Value {
+    json!({ "records": values.into_iter().map(|value| json!({ "value": value.into() })).collect::<Value>() })
+}
+
+pub fn values(records: &[Value]) -> Vec<Value> {
+    records.iter().map(|record| record["value"].clone()).collect()
+}
