@@ -138,7 +138,7 @@ fn validation_of_schemas_comes_along_with_its_registry_and_does_not_go_back() {
     assert!(findings == Default::default() && image.schema_validation("orders").is_some(), "{findings:?}");
     let (export, kafka) = exported(&image, false);
     assert_one(&export.findings.losses, "confluent.value.schema.validation is left out");
-    assert!(kafka.configs.is_empty());
+    assert_eq!(kafka.configs.len(), 1, "only _schemas keeps a setting");
 }
 
 #[test]
