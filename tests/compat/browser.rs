@@ -122,14 +122,40 @@ impl Browser {
         wait_until(expression, PATIENCE, || self.evaluate(expression) == json!(true));
     }
 
-    /// Clicks on the first element that has exactly this text, as soon as it is there.
+    /// Clicks on the first element that has exactly this text or label.
     pub fn click(&mut self, text: &str) {
-        let click = format!(
-            "(found => {{ found?.click(); return Boolean(found) }})\
-             ([...document.querySelectorAll('a, button, label')].find(e => e.innerText.trim() === {}))",
+        self.with_element("a, button:enabled, label", text, "found.click()");
+    }
+
+    /// Clicks, and waits until the page has been loaded again. Commands could get lost meanwhile.
+    pub fn click_and_load(&mut self, text: &str) {
+        self.wait_until("document.readyState === 'complete'");
+        self.click(text);
+        loop {
+            let message =
+                self.messages.recv_timeout(PATIENCE).unwrap_or_else(|_| panic!("{}", timed_out(text, PATIENCE)));
+            if message["method"] == "Page.loadEventFired" {
+                return;
+            }
+            self.note(&message);
+        }
+    }
+
+    /// Replaces the value of the field or list with this label.
+    pub fn fill(&mut self, label: &str, value: &str) {
+        let event = "new Event('input', { bubbles: true })";
+        let script = format!("found.focus(); found.value = {}; found.dispatchEvent({event})", json!(value));
+        self.with_element("input, select, textarea", label, &script);
+    }
+
+    /// Runs a script on an element as soon as it is there. What a dialog covers is out of reach.
+    fn with_element(&mut self, selector: &str, text: &str, script: &str) {
+        let reachable = "([...document.querySelectorAll('dialog[open]')].at(-1) ?? document)";
+        self.wait_until(&format!(
+            "(found => {{ if (found) {{ {script} }} return Boolean(found) }})\
+             ([...{reachable}.querySelectorAll('{selector}')].find(e => [e.innerText.trim(), e.ariaLabel].includes({})))",
             json!(text)
-        );
-        self.wait_until(&click);
+        ));
     }
 
     /// Types into the field with this label, and presses Enter.

@@ -59,6 +59,46 @@ fn a_subject_has_the_rights_of_its_topic(cluster: &ProcessCluster, console: Sock
     }
 }
 
+/// The nodes' own user may do none of this. Brokers take the console's requests in turn.
+fn changes_are_made_in_the_name_of_the_user(cluster: &ProcessCluster, console: SocketAddr, alice: &str) {
+    cluster.allow(Protection::USER, &["--operation", "All", "--topic", "drafts", "--group", "readers"]);
+    let offsets = r#"{"offsets":[{"topic":"orders","partition":0,"offset":1}]}"#;
+    for (path, body, status, words) in [
+        ("create-topic?name=other", "{}", 403, "needs the right Create"),
+        ("create-topic?name=drafts", r#"{"partitions":1}"#, 200, ""),
+        ("create-topic?name=drafts", "{}", 409, "already exists"),
+        ("topic-settings?name=drafts", r#"{"retention.ms":"soon"}"#, 400, "retention.ms"),
+        ("add-partitions?name=drafts", r#"{"total":2}"#, 200, ""),
+        ("delete-records?name=drafts", r#"{"partition":0,"before":-1}"#, 400, "negative"),
+        ("delete-topic?name=drafts", "{}", 200, ""),
+        ("reset-offsets?name=readers", offsets, 200, ""),
+        ("reset-offsets?name=readers&to=shift&value=-5", "", 200, "-4 is before the start"),
+        ("reset-offsets?name=readers&to=latest&topic=payroll", "", 403, "needs the right Describe"),
+        ("delete-group?name=readers", "{}", 200, ""),
+    ] {
+        let (code, answer) = ask(console, &format!("/api/{path}"), alice, body);
+        assert!(code == status && answer.contains(words), "{path}: {answer}");
+    }
+}
+
+#[test]
+fn without_an_authorizer_the_audit_log_still_names_the_user() {
+    let mut cluster = ProcessCluster::prepare(&ClusterOptions::new(1, &[("console.write.enable", "true")]));
+    let _certificates = cluster.close(Protection::Scram);
+    let console = cluster.node(1).free_address();
+    cluster.node(1).set("console.listener", &console.to_string());
+    cluster.node(1).unset("authorizer.class.name");
+    cluster.node(1).unset("super.users");
+    cluster.start_nodes();
+    let alice = log_in(console, Protection::USER);
+    let password = r#"{"password":"another","mechanisms":["SCRAM-SHA-512"]}"#;
+    for (path, body) in [("/api/create-topic?name=drafts", "{}"), ("/api/user?name=alice", password)] {
+        let (status, answer) = ask(console, path, &alice, body);
+        assert_eq!(status, 200, "{answer}");
+    }
+    cluster.node(1).wait_for_line(&["audit: changed", "User:alice", "drafts"]);
+}
+
 #[test]
 fn the_console_has_the_rights_of_its_user() {
     let settings = [("console.write.enable", "true"), ("metrics.bearer.token", "for-prometheus")];
@@ -92,6 +132,7 @@ fn the_console_has_the_rights_of_its_user() {
     }
     cluster.node(1).wait_for_line(&["User:alice", "Write", "payroll"]);
     a_subject_has_the_rights_of_its_topic(&cluster, console, &alice, &admin);
+    changes_are_made_in_the_name_of_the_user(&cluster, console, &alice);
 
     let change = ["--alter", "--entity-type", "users", "--entity-name", Protection::USER, "--add-config"];
     let change = [&change[..], &["SCRAM-SHA-512=[password=another]"]].concat();

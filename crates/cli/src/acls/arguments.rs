@@ -1,7 +1,7 @@
 use std::collections::BTreeSet;
 
 use clap::Args;
-use raftsman_metadata::Operation::{self, All, Create, Describe, IdempotentWrite, Read, Write};
+use raftsman_metadata::Operation::{self, All, IdempotentWrite};
 use raftsman_metadata::{PatternType, Permission, Resource, ResourceType};
 
 use super::terms::{ByPattern, Entry, Pattern, pattern_type_name};
@@ -222,15 +222,12 @@ impl AclsArguments {
         if !self.producer && !self.consumer {
             return if self.operation.is_empty() { vec![All] } else { self.operation.clone() };
         }
-        let roles: [(bool, ResourceType, &[Operation]); 5] = [
-            (self.producer, ResourceType::Topic, &[Write, Describe, Create]),
-            (self.producer, ResourceType::TransactionalId, &[Write, Describe]),
-            (self.idempotent, ResourceType::Cluster, &[IdempotentWrite]),
-            (self.consumer, ResourceType::Topic, &[Read, Describe]),
-            (self.consumer, ResourceType::Group, &[Read]),
+        let roles: [(bool, &[Operation]); 3] = [
+            (self.producer, resource_type.of_producer()),
+            (self.idempotent && resource_type == ResourceType::Cluster, &[IdempotentWrite]),
+            (self.consumer, resource_type.of_consumer()),
         ];
-        let needed = roles.into_iter().filter(|(is_given, of_type, _)| *is_given && *of_type == resource_type);
-        needed.flat_map(|(_, _, operations)| operations).copied().collect()
+        roles.into_iter().filter(|(is_given, _)| *is_given).flat_map(|(_, operations)| operations).copied().collect()
     }
 
     fn entries(&self, operations: &[Operation]) -> BTreeSet<Entry> {

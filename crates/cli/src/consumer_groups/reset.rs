@@ -3,14 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use raftsman_client::{Client, OffsetAt};
+use raftsman_client::{Client, PlanError, ResetTo};
 use raftsman_types::TopicPartition;
 
 use super::arguments::ConsumerGroupsArguments;
 use super::list::{consumer_groups, find_group};
 use super::reset_arguments::Target;
 use crate::failure::Failure;
-use crate::kafka::{Offsets, Table, TableStyle, log_offsets, partitions_of, read_plan, within_logs};
+use crate::kafka::{Offsets, Table, TableStyle, partitions_of, read_plan, with_warnings};
 use crate::output::{complain, say};
 
 /// Moves the offsets of each group, or only shows where they would go.
@@ -130,18 +130,19 @@ pub async fn moved_offsets(
     target: &Target,
     current: &Offsets,
 ) -> Result<Offsets, Failure> {
-    match target {
-        Target::Log(wanted) => log_offsets(client, partitions, *wanted).await,
-        Target::Offset(offset) => within_logs(client, partitions.into_iter().map(|at| (at, *offset)).collect()).await,
-        Target::Shift(by) => within_logs(client, shifted(&partitions, current, *by)?).await,
-        Target::Current => {
-            let (with, without): (Vec<_>, Vec<_>) = partitions.into_iter().partition(|at| current.contains_key(at));
-            let mut offsets = log_offsets(client, without, OffsetAt::Latest).await?;
-            offsets.extend(with.into_iter().filter_map(|at| current.get(&at).map(|offset| (at, *offset))));
-            Ok(offsets)
+    let to = match target {
+        Target::Log(wanted) => ResetTo::Log(*wanted),
+        Target::Offset(offset) => ResetTo::Offset(*offset),
+        Target::Shift(by) => ResetTo::Shift(*by),
+        Target::Current => ResetTo::Current,
+        Target::File(path) => {
+            return Ok(with_warnings(client.plan_within_logs(planned(path, group, &partitions)?).await?));
         }
-        Target::File(path) => within_logs(client, planned(path, group, &partitions)?).await,
-    }
+    };
+    client.plan_reset(partitions, to, current).await.map(with_warnings).map_err(|error| match error {
+        PlanError::Client(error) => error.into(),
+        PlanError::NothingToShift(_) => Failure::Usage(error.to_string()),
+    })
 }
 
 /// What a file has for these partitions of a group, or for all if none are given.
@@ -162,13 +163,4 @@ fn planned(path: &Path, group: &str, partitions: &[TopicPartition]) -> Result<Of
         complain!("WARN {shown}: {} of {all} offsets are not for the chosen topics", all - planned.len());
     }
     Ok(planned)
-}
-
-fn shifted(partitions: &[TopicPartition], current: &Offsets, by: i64) -> Result<Offsets, Failure> {
-    let new = |at: &TopicPartition| {
-        let words = || format!("Cannot shift offset for partition {at} since there is no current committed offset");
-        let offset = current.get(at).ok_or_else(|| Failure::Usage(words()))?;
-        Ok((at.clone(), offset.saturating_add(by)))
-    };
-    partitions.iter().map(new).collect()
 }

@@ -11,6 +11,7 @@ mod features;
 mod group_offsets;
 mod groups;
 mod logs;
+mod offset_reset;
 mod offsets;
 mod producers;
 mod quorum;
@@ -46,6 +47,7 @@ pub use features::{FeatureDescription, FeatureUpdate, FeatureUpgrade, FeaturesDe
 pub use group_offsets::CommittedOffset;
 pub use groups::{GroupDescription, GroupListing, GroupMember};
 pub use logs::{LogDirDescription, ReplicaSize};
+pub use offset_reset::{Adjustment, OffsetPlan, Offsets, PlanError, ResetTo};
 pub use offsets::{ListedOffset, OffsetAt};
 pub use producers::ProducerDescription;
 pub use quorum::{QuorumDescription, QuorumEndpoint, QuorumReplica};

@@ -49,7 +49,7 @@ impl Client {
     }
 
     /// The quotas that were set for exactly these types of entities, in bytes or shares per second
-    /// by key.
+    /// by key. Without filters, all quotas.
     ///
     /// # Errors
     /// The broker's refusal, or no server answered.
@@ -65,7 +65,7 @@ impl Client {
             };
             ComponentData { entity_type: Str::copy_from(entity_type), match_type, r#match: name }
         });
-        let request = DescribeClientQuotasRequest { components: components.collect(), strict: true };
+        let request = DescribeClientQuotasRequest { components: components.collect(), strict: !filters.is_empty() };
         let answer = self.ask_any(&request, DESCRIBE_CLIENT_QUOTAS_VERSION, "describing quotas").await?;
         check(answer.error_code, answer.error_message.as_deref(), || "describing quotas".to_owned())?;
         let entries = answer.entries.iter().flatten().map(|entry| {

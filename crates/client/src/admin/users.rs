@@ -5,8 +5,8 @@ use raftsman_protocol::messages::alter_user_scram_credentials::{
     AlterUserScramCredentialsRequest, ScramCredentialDeletion, ScramCredentialUpsertion,
 };
 use raftsman_protocol::messages::describe_user_scram_credentials::{DescribeUserScramCredentialsRequest, UserName};
-use raftsman_sasl::{new_salt, salt_password};
-use raftsman_types::ScramMechanism;
+use raftsman_sasl::{SCRAM_ITERATIONS, new_salt, salt_password};
+use raftsman_types::{ErrorCode, ScramMechanism};
 
 use crate::connection::check;
 use crate::{Client, ClientError};
@@ -54,6 +54,53 @@ impl Client {
     pub async fn delete_scram(&self, user: &str, mechanism: ScramMechanism) -> Result<(), ClientError> {
         let deletion = ScramCredentialDeletion { name: Str::copy_from(user), mechanism: mechanism as i8 };
         self.alter_scram(AlterUserScramCredentialsRequest { deletions: vec![deletion], upsertions: Vec::new() }).await
+    }
+
+    /// Sets a user's password for these mechanisms and deletes it for the others, so that the old
+    /// one stops working. The iterations do not go down. Each mechanism takes a request.
+    ///
+    /// # Errors
+    /// The cluster's refusal, or no server answered.
+    pub async fn replace_scram(
+        &self,
+        user: &str,
+        mechanisms: &[ScramMechanism],
+        password: &str,
+    ) -> Result<(), ClientError> {
+        let before = self.scram_of(user).await?;
+        let iterations = before.iter().map(|it| it.iterations.unsigned_abs()).fold(*SCRAM_ITERATIONS.start(), u32::max);
+        for mechanism in ScramMechanism::ALL.into_iter().filter(|it| mechanisms.contains(it)) {
+            self.set_scram(user, mechanism, password, iterations).await?;
+        }
+        self.delete_scram_except(user, mechanisms).await.map(drop)
+    }
+
+    /// Deletes a user's credentials for all other mechanisms, and returns how many there were.
+    ///
+    /// # Errors
+    /// The cluster's refusal, or no server answered.
+    pub async fn delete_scram_except(&self, user: &str, kept: &[ScramMechanism]) -> Result<usize, ClientError> {
+        let mut deleted = 0;
+        for mechanism in ScramMechanism::ALL.into_iter().filter(|it| !kept.contains(it)) {
+            match self.delete_scram(user, mechanism).await {
+                Ok(()) => deleted += 1,
+                Err(error) if error.code() == Some(ErrorCode::ResourceNotFound) => {}
+                Err(error) => return Err(error),
+            }
+        }
+        Ok(deleted)
+    }
+
+    /// The credentials of one user; none if the user does not exist.
+    ///
+    /// # Errors
+    /// The broker's refusal, or no server answered.
+    pub async fn scram_of(&self, user: &str) -> Result<Vec<ScramDescription>, ClientError> {
+        match self.describe_scram(&[user.to_owned()]).await?.pop() {
+            Some((_, Err(error))) if error.code() == Some(ErrorCode::ResourceNotFound) => Ok(Vec::new()),
+            Some((_, credentials)) => credentials,
+            None => Err(self.silent("DescribeUserScramCredentials")),
+        }
     }
 
     async fn alter_scram(&self, request: AlterUserScramCredentialsRequest) -> Result<(), ClientError> {

@@ -31,10 +31,9 @@ impl Failure {
     pub fn not_found(message: impl Into<String>) -> Failure {
         Failure::new(StatusCode::NOT_FOUND, message)
     }
-}
 
-impl From<ClientError> for Failure {
-    fn from(error: ClientError) -> Failure {
+    /// `otherwise` is the status unless a right or the resource is missing.
+    pub fn of_client(error: &ClientError, otherwise: StatusCode) -> Failure {
         let status = match error.code() {
             Some(ErrorCode::UnknownTopicOrPartition | ErrorCode::GroupIdNotFound) => StatusCode::NOT_FOUND,
             Some(
@@ -42,9 +41,15 @@ impl From<ClientError> for Failure {
                 | ErrorCode::GroupAuthorizationFailed
                 | ErrorCode::ClusterAuthorizationFailed,
             ) => StatusCode::FORBIDDEN,
-            _ => StatusCode::BAD_GATEWAY,
+            _ => otherwise,
         };
         Failure::new(status, error.to_string())
+    }
+}
+
+impl From<ClientError> for Failure {
+    fn from(error: ClientError) -> Failure {
+        Failure::of_client(&error, StatusCode::BAD_GATEWAY)
     }
 }
 

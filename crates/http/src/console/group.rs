@@ -37,6 +37,12 @@ impl Kind {
         }
     }
 
+    /// A group that does not exist counts as one of consumers.
+    pub async fn look_up(client: &Client, name: &str) -> Result<Kind, ClientError> {
+        let listed = client.list_groups(&[], &[]).await?;
+        Ok(listed.iter().find(|group| group.group_id == name).map_or(Kind::Consumer, Kind::of))
+    }
+
     pub fn name(self) -> &'static str {
         match self {
             Kind::Consumer => "consumer",

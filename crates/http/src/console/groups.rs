@@ -134,9 +134,7 @@ fn end(offsets: &Offsets, at: &TopicPartition) -> Option<i64> {
 /// One group with its members and partitions.
 pub(crate) async fn group(State(console): State<Shared>, visitor: Visitor, query: Query) -> Answer {
     let name = query.need("name")?;
-    let listed = visitor.client.list_groups(&[], &[]).await?;
-    // A group that is not listed has no offsets, and is gone.
-    let kind = listed.iter().find(|group| group.group_id == name).map_or(Kind::Consumer, Kind::of);
+    let kind = Kind::look_up(&visitor.client, name).await?;
     let mut group = ask(visitor.client.clone(), name.to_owned(), kind).await?;
     hide_topics(&mut group, &visitor);
     if group.described.state == "Dead" && group.committed.is_empty() {

@@ -3,9 +3,11 @@
 //! The page is in `page/`: HTML, CSS and JavaScript without a build step. It gets its data from
 //! here, as JSON: the state of the cluster from this node's metadata, everything else through a
 //! Kafka client. So any broker's console shows the whole cluster. `guard` decides which requests
-//! are answered, `login` whose they are, and `visitor` what that user sees.
+//! are answered, `login` whose they are, and `visitor` what that user sees. `admin` and
+//! `produce` change the cluster.
 
 mod activity;
+pub(crate) mod admin;
 pub(crate) mod answer;
 pub(crate) mod brokers;
 pub(crate) mod cluster;
@@ -133,6 +135,23 @@ impl Parts {
             StatusCode::FORBIDDEN,
             format!("{} needs the right {operation:?} on {what}", caller.principal),
         ))
+    }
+
+    /// # Errors
+    /// The caller has Create neither on the cluster nor on the topic. That is logged.
+    pub(crate) fn authorize_creation(&self, caller: &Caller, topic: &str) -> Result<(), Failure> {
+        match self.authorizer.permits(&self.metadata.load(), caller, Operation::Create, Resource::Cluster) {
+            true => Ok(()),
+            false => self.authorize(caller, Operation::Create, Resource::Topic(topic)),
+        }
+    }
+
+    /// # Errors
+    /// The console is read-only.
+    pub(crate) fn check_may_write(&self) -> Result<(), Failure> {
+        let message =
+            "the console may only read: set console.write.enable=true in server.properties and restart the node";
+        if self.may_write { Ok(()) } else { Err(Failure::new(StatusCode::FORBIDDEN, message)) }
     }
 
     /// Records the cluster's changes for the page. After a panic it goes on with the next change.

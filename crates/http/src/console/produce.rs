@@ -2,7 +2,6 @@
 
 use axum::body::{Body, to_bytes};
 use axum::extract::State;
-use axum::http::StatusCode;
 use base64::prelude::{BASE64_STANDARD, Engine};
 use bytes::Bytes;
 use raftsman_client::{Producer, ProducerOptions, ProducerRecord};
@@ -48,16 +47,11 @@ async fn bytes(payload: Option<Payload>, schemas: Schemas<'_>) -> Result<Option<
         None => None,
         Some(Payload::Text(text)) => Some(text.into()),
         Some(Payload::Base64(text)) => Some(BASE64_STANDARD.decode(text.trim()).map_err(malformed)?.into()),
-        Some(Payload::Json(json)) => Some(schemas.encode(&json).await?.into()),
+        Some(Payload::Json(json)) => Some(schemas.encode(json).await?.into()),
     })
 }
 
 pub(crate) async fn produce(State(console): State<Shared>, visitor: Visitor, body: Body) -> Answer {
-    if !console.may_write {
-        let message =
-            "the console may only read: set console.write.enable=true in server.properties and restart the node";
-        return Err(Failure::new(StatusCode::FORBIDDEN, message));
-    }
     let too_large =
         |_| Failure::bad_request(format!("a record must arrive as a whole and have at most {BODY_BYTES} bytes"));
     let body = to_bytes(body, BODY_BYTES).await.map_err(too_large)?;

@@ -22,7 +22,7 @@ use super::{Clients, Feed, Logins, Parts, Shared};
 use crate::passwords::Passwords;
 
 /// The console of broker 1, with an authorizer. The user alice has the password `secret`.
-pub(crate) fn closed_console(image: MetadataImage, broker: SocketAddr, log_dir: &Path) -> Shared {
+pub(crate) fn closed_console(image: MetadataImage, broker: SocketAddr, log_dir: &Path, may_write: bool) -> Shared {
     let node_id = BrokerId(1);
     let directory = LogDirectory::open(Arc::new(RealFs::new()), log_dir).unwrap();
     let directory_id = Some(DirectoryId(Uuid([1; 16])));
@@ -42,7 +42,7 @@ pub(crate) fn closed_console(image: MetadataImage, broker: SocketAddr, log_dir: 
         standing,
         schemas: Box::new(super::schemas::sample::Sample::default()),
         clients: Clients::new(broker.to_string(), options),
-        may_write: true,
+        may_write,
         guard: Default::default(),
         feed: Feed::new(),
         disks: Default::default(),

@@ -35,8 +35,8 @@ impl FromRequestParts<Shared> for Visitor {
     async fn from_request_parts(request: &mut Parts, console: &Shared) -> Result<Visitor, Failure> {
         let unnamed = || Failure::new(StatusCode::INTERNAL_SERVER_ERROR, "the listener has not named the caller");
         let caller = request.extensions.get::<Caller>().cloned().ok_or_else(unnamed)?;
-        // Without an authorizer no user is named, and all share one client.
-        let user = console.authorizer.is_configured().then_some(&caller);
+        // The authorizer and the audit log of changes need the user. Otherwise all share one client.
+        let user = (console.authorizer.is_configured() || console.may_write).then_some(&caller);
         let client = console.clients.of(console_client_id(console.standing.incarnation, user))?;
         let has_session = request.extensions.get::<HasSession>().is_some();
         Ok(Visitor { caller, has_session, client, console: console.clone() })

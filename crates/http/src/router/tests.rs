@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::SystemTime;
 
 use axum::body::{Body, to_bytes};
-use axum::http::header::{AUTHORIZATION, COOKIE, HeaderName, RETRY_AFTER, SET_COOKIE};
+use axum::http::header::{AUTHORIZATION, COOKIE, HeaderName, ORIGIN, RETRY_AFTER, SET_COOKIE};
 use raftsman_metadata::{Acl, Authorizer, AuthorizerSettings, MetadataImage};
 use raftsman_net::listener::IsEncrypted;
 use raftsman_types::{ScramCredential, ScramMechanism};
@@ -41,6 +41,22 @@ const WALK: &[(&str, &str, u16)] = &[
     // The list comes from brokers, and those of this test do not answer.
     ("/groups?topic=NAME", "", 502),
     ("/group?name=NAME", "", 403),
+    ("/create-topic?name=NAME", "{}", 403),
+    ("/topic-settings?name=NAME", "{}", 403),
+    ("/add-partitions?name=NAME", "{}", 403),
+    ("/delete-records?name=NAME", "{}", 403),
+    ("/delete-topic?name=NAME", "{}", 403),
+    ("/reset-offsets?name=NAME", "", 403),
+    ("/reset-offsets?name=NAME", "{}", 403),
+    ("/delete-group?name=NAME", "{}", 403),
+    ("/users", "", 403),
+    ("/user?name=NAME", "{}", 403),
+    ("/delete-user?name=NAME", "{}", 403),
+    ("/acls?topic=NAME", "", 403),
+    ("/create-acls", "{}", 403),
+    ("/delete-acls", "{}", 403),
+    ("/quotas", "", 403),
+    ("/quota", "{}", 403),
 ];
 
 /// Sends a POST if there is a body. `user` is the principal of the connection.
@@ -62,7 +78,7 @@ fn closed(acls: impl IntoIterator<Item = Acl>) -> (Router, Shared, (TcpListener,
     let image = sample::image(&[("orders", &[[1, 2, 3]]), ("payroll", &[[1, 2, 3], [2, 3, 1]])]);
     let (broker, log_dir) = (TcpListener::bind("127.0.0.1:0").unwrap(), tempfile::tempdir().unwrap());
     let image = MetadataImage { acls: acls.into_iter().collect(), ..image };
-    let parts = sample::closed_console(image, broker.local_addr().unwrap(), log_dir.path());
+    let parts = sample::closed_console(image, broker.local_addr().unwrap(), log_dir.path(), true);
     (console(parts.clone()), parts, (broker, log_dir))
 }
 
@@ -110,6 +126,46 @@ async fn a_user_without_rights_learns_no_name_and_not_whether_one_exists() {
             }
             assert!(status == 502 || answers[0] == answers[1], "{user}, {uri}: {answers:?}");
         }
+    }
+}
+
+/// The changes of the walk, for the topic or group `orders`.
+fn changes() -> impl Iterator<Item = (String, String)> {
+    let posts = WALK.iter().filter(|(_, body, _)| !body.is_empty());
+    posts.map(|(uri, body, _)| (format!("/api{uri}").replace("NAME", "orders"), body.replace("NAME", "orders")))
+}
+
+fn rights_of_alice(operation: Operation) -> [Acl; 3] {
+    [Resource::Cluster, Resource::Topic("*"), Resource::Group("*")].map(|on| Acl::allow("alice", operation, on))
+}
+
+#[tokio::test]
+async fn no_change_passes_a_read_only_console_another_site_or_the_right_to_look() {
+    let (writable, parts, (broker, _log_dir)) = closed(rights_of_alice(Operation::All));
+    let (looking, _, _broker) = closed([Describe, DescribeConfigs].into_iter().flat_map(rights_of_alice));
+    let (image, log_dir) = ((*parts.metadata.load()).clone(), tempfile::tempdir().unwrap());
+    let read_only = console(sample::closed_console(image, broker.local_addr().unwrap(), log_dir.path(), false));
+    for (uri, body) in changes() {
+        assert_ne!(send(&writable, "alice", &uri, &body, None).await.status(), 403, "{uri}");
+        for (router, header, reason) in [
+            (&read_only, None, "may only read"),
+            (&writable, Some((ORIGIN, "http://other.example")), "other sites"),
+            (&looking, None, "needs the right"),
+        ] {
+            let (status, text) = read(send(router, "alice", &uri, &body, header).await).await;
+            assert!(status == 403 && text.contains(reason), "{uri}: {status} {text}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_reset_needs_the_right_on_each_of_its_topics() {
+    let (router, _, _broker) =
+        closed([Resource::Group("g"), Resource::Topic("orders")].map(|on| Acl::allow("alice", Read, on)));
+    for hidden in ["payroll", "missing"] {
+        let offsets = ["orders", hidden].map(|topic| json!({ "topic": topic, "partition": 0, "offset": 0 }));
+        let body = json!({ "offsets": offsets }).to_string();
+        assert_eq!(send(&router, "alice", "/api/reset-offsets?name=g", &body, None).await.status(), 403);
     }
 }
 

@@ -170,6 +170,24 @@ impl ResourceType {
         }
     }
 
+    /// What `kafka-acls --producer` allows on such a resource.
+    pub fn of_producer(self) -> &'static [Operation] {
+        match self {
+            ResourceType::Topic => &[Operation::Write, Operation::Describe, Operation::Create],
+            ResourceType::TransactionalId => &[Operation::Write, Operation::Describe],
+            _ => &[],
+        }
+    }
+
+    /// What `kafka-acls --consumer` allows on such a resource.
+    pub fn of_consumer(self) -> &'static [Operation] {
+        match self {
+            ResourceType::Topic => &[Operation::Read, Operation::Describe],
+            ResourceType::Group => &[Operation::Read],
+            _ => &[],
+        }
+    }
+
     /// The option of `kafka-acls` that names such a resource.
     pub fn option(self) -> &'static str {
         match self {

@@ -42,7 +42,8 @@ impl ConsoleConfig {
         if is_closed && !needs_login && !is_given {
             return Ok(None);
         }
-        let may_write = settings.flag(node::CONSOLE_WRITE_ENABLE);
+        let enforces_acls = authorizer.is_some_and(|it| !it.only_logs);
+        let may_write = settings.get(node::CONSOLE_WRITE_ENABLE).unwrap_or(needs_login && enforces_acls);
         if !is_loopback(&host) && needs_login && !is_https(settings, listeners, CONSOLE) {
             warnings.push(Warning::Assumed(format!(
                 "console.listener is open to other machines without TLS, so passwords can be read on the way to {}: set \
@@ -50,9 +51,16 @@ impl ConsoleConfig {
                 join_host_port(&host, port)
             )));
         } else if !is_loopback(&host) && !needs_login {
-            let what = if may_write { "read and write" } else { "read" };
+            let (what, more) = match may_write {
+                true => (
+                    "read and write",
+                    ", and change or delete topics, groups, users, ACLs and quotas unless ACLs forbid it",
+                ),
+                false => ("read", ""),
+            };
             warnings.push(Warning::Assumed(format!(
-                "console.listener is open to other machines: everybody who reaches {} may {what} {} without a login",
+                "console.listener is open to other machines: everybody who reaches {} may {what} {} without a \
+                 login{more}",
                 join_host_port(&host, port),
                 topics_of_anonymous(authorizer)
             )));
@@ -166,6 +174,21 @@ mod tests {
             assert_eq!(needs_login(&[closing]), Some(true), "{closing:?}");
         }
         assert_eq!(needs_login(&[scram, ("console.login.enable", "false")]), None);
+    }
+
+    #[test]
+    fn by_default_only_users_who_log_in_and_are_bound_by_acls_may_write() {
+        let (login, switch) = (("console.login.enable", "true"), "console.write.enable");
+        for (settings, may_write) in [
+            (&[login, AUTHORIZER][..], true),
+            (&[login, AUTHORIZER, (switch, "false")], false),
+            (&[login, AUTHORIZER, ("authorizer.log.only", "true")], false),
+            (&[login], false),
+            (&[AUTHORIZER], false),
+            (&[(switch, "true")], true),
+        ] {
+            assert_eq!(load(settings).unwrap().0.unwrap().may_write, may_write, "{settings:?}");
+        }
     }
 
     #[test]

@@ -1,5 +1,6 @@
 // The frame of the page: which view is shown, the bar above it, and the keyboard.
 
+import { acls } from './acls.js';
 import { cluster, broker } from './cluster.js';
 import { h, showDialog, update } from './dom.js';
 import { duration, times } from './format.js';
@@ -8,9 +9,11 @@ import { openJump } from './jump.js';
 import { follow, live, onChange } from './live.js';
 import { showLogin, showUser } from './login.js';
 import { sentence, trouble } from './pieces.js';
+import { quotas } from './quotas.js';
 import { schemas, subject } from './schemas.js';
 import { loginDemanded, pause } from './server.js';
 import { topics, topic } from './topics.js';
+import { users } from './users.js';
 
 const main = document.getElementById('view');
 
@@ -24,6 +27,9 @@ const ROUTES = [
   [/^\/groups\/([^/]+)$/, group, '#/groups'],
   [/^\/schemas$/, schemas, '#/schemas'],
   [/^\/schemas\/([^/]+)$/, subject, '#/schemas'],
+  [/^\/users$/, users, '#/users'],
+  [/^\/acls$/, acls, '#/users'],
+  [/^\/quotas$/, quotas, '#/users'],
 ];
 
 let current = null;
@@ -41,6 +47,7 @@ class Page {
     this.stop = new AbortController();
     this.signal = this.stop.signal;
     this.failures = new Map();
+    this.reloading = new AbortController();
   }
 
   // Why something on the page could not be loaded the last time, if it could not.
@@ -74,9 +81,16 @@ class Page {
     this.redraw();
   }
 
+  // Loads everything on the page again now.
+  reload() {
+    this.reloading.abort();
+    this.reloading = new AbortController();
+  }
+
   // Calls `load` now and again and again, while the page is visible.
   async every(ms, load) {
     while (!this.signal.aborted) {
+      const reloaded = this.reloading.signal;
       if (!document.hidden) {
         try {
           await load();
@@ -87,7 +101,7 @@ class Page {
         }
         this.redraw();
       }
-      await pause(ms, this.signal);
+      if (!reloaded.aborted) await pause(ms, reloaded);
     }
   }
 }
@@ -177,7 +191,7 @@ function theme(next) {
 const KEYS = [
   ['/', 'Search or filter what is shown'],
   ['Ctrl K', 'Go to a topic or group'],
-  ['C   T   G   S', 'Cluster, topics, groups, schemas'],
+  ['C   T   G   S   A', 'Cluster, topics, groups, schemas, access'],
   ['↑  ↓', 'Move through a list'],
   ['Enter', 'Open'],
   ['Esc', 'Close'],
@@ -192,6 +206,13 @@ function help() {
     h('dl.keys', {}, KEYS.map(([keys, meaning]) => [h('dt', {}, keys.split(/\s{2,}/).map(key => h('kbd', {}, key))), h('dd', {}, meaning)])),
     h('form', { method: 'dialog' }, h('button', {}, 'Close')));
   return dialog;
+}
+
+function explainReadOnly() {
+  showDialog('Read-only', h('h2', {}, 'This console only reads'),
+    h('p', {}, 'To write records and to change topics, groups, users, ACLs and quotas here, start the node with ',
+      h('code', {}, 'console.write.enable=true'), ' in server.properties, or after ', h('code', {}, '--override'), '.'),
+    h('form', { method: 'dialog' }, h('button', {}, 'Close')));
 }
 
 // The rows of a list, for the arrow keys.
@@ -219,6 +240,7 @@ function onKey(event) {
     t: () => { location.hash = '#/topics'; },
     g: () => { location.hash = '#/groups'; },
     s: () => { location.hash = '#/schemas'; },
+    a: () => { location.hash = '#/users'; },
     u: () => { times.toggle(); current.redraw(); },
     d: () => theme(true),
     ArrowDown: () => step(1),
@@ -238,8 +260,14 @@ addEventListener('keydown', onKey);
 document.getElementById('theme').onclick = () => theme(true);
 document.getElementById('help').onclick = help;
 document.getElementById('jump').onclick = openJump;
+document.getElementById('read-only').onclick = explainReadOnly;
 theme(false);
-onChange(() => { notice(); showUser(live.cluster ?? {}); current?.redraw(); }, new AbortController().signal);
+onChange(() => {
+  notice();
+  showUser(live.cluster ?? {});
+  document.getElementById('read-only').hidden = live.cluster?.mayWrite !== false;
+  current?.redraw();
+}, new AbortController().signal);
 loginDemanded.then(demand => {
   current?.stop.abort();
   removeEventListener('hashchange', open);

@@ -99,14 +99,15 @@ function morph(old, fresh) {
 // A short message that goes away by itself.
 export function toast(...content) {
   const note = h('div.toast', { role: 'status' }, content);
+  document.querySelector('.toast')?.remove();
   document.body.append(note);
   setTimeout(() => note.remove(), 6000);
 }
 
-// Shows a dialog; it is removed when it is closed.
+// Shows a dialog; it is removed when it is closed. A stray click does not discard what was typed into a form.
 export function showDialog(label, ...content) {
   const dialog = h('dialog', { 'aria-label': label, onclose: () => dialog.remove(),
-    onclick: event => { if (event.target === dialog) dialog.close(); } }, content);
+    onclick: event => { if (event.target === dialog && !dialog.querySelector('.change')) dialog.close(); } }, content);
   document.body.append(dialog);
   dialog.showModal();
   return dialog;

@@ -1,7 +1,9 @@
 // Groups of all kinds: who reads what, and how much is left.
 
 import { h } from './dom.js';
+import { action } from './form.js';
 import { duration, number, plural } from './format.js';
+import { deleteGroup, resetOffsets } from './group-forms.js';
 import { bar, empty, link, loading, searchField, sortable, sorted, stale, trouble } from './pieces.js';
 import { ask } from './server.js';
 
@@ -64,7 +66,9 @@ export function group(page, name) {
       h('header.headline.topic', {},
         h('p.crumb', {}, h('a', { href: '#/groups' }, 'Groups')),
         h('h1.mono', {}, state.name, kindOf(state.kind)),
-        h('p', {}, behind, ' ', stateOf(state.state))),
+        h('p', {}, behind, ' ', stateOf(state.state)),
+        h('div.actions', {}, action('Delete the group', () => deleteGroup(page, state), 'danger'),
+          action('Reset offsets', () => resetOffsets(page, state), 'primary'))),
       stale(page),
       h('section', {}, h('h2', {}, 'Partitions'), state.partitions.length ? partitionTable(page, state) : h('p.soft', {}, 'It reads nothing and has committed nothing.')),
       h('section', {}, h('h2', {}, 'Members'), state.members.length ? memberTable(state) : h('p.soft', {}, 'Nobody is connected. The offsets stay until they expire.'),

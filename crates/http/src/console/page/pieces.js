@@ -24,6 +24,10 @@ export const stale = page => page.failure && h('p.stale', { role: 'status' }, `$
 
 export const empty = (title, ...advice) => h('div.empty', {}, h('p', {}, h('strong', {}, title)), advice.length > 0 && h('p', {}, advice));
 
+// Each head is a selector and a title.
+export const table = (heads, rows) => h('table', {},
+  h('thead', {}, h('tr', {}, heads.map(([cell, title]) => h(cell, { scope: 'col' }, title)))), h('tbody', {}, rows));
+
 // A field that filters a list, or searches.
 export function searchField(label, value, oninput, properties = {}) {
   return h('input.search', { type: 'search', 'aria-label': label, placeholder: label, 'data-search': true, autocomplete: 'off',

@@ -1,11 +1,12 @@
 // Writes a record by hand, where console.write.enable allows it.
 
 import { h, showDialog, toast, update } from './dom.js';
+import { field } from './form.js';
 import { link, sentence } from './pieces.js';
 import { ask } from './server.js';
 
 export function openProduce(page, topic, partitions) {
-  const form = h('form.produce', { onsubmit: event => { event.preventDefault(); send(form, topic, dialog, page); } },
+  const form = h('form.change', { onsubmit: event => { event.preventDefault(); send(form, topic, dialog, page); } },
     h('h2', {}, 'Write a record to ', h('span.mono', {}, topic)),
     field('Key', h('input.mono', { name: 'key', autocomplete: 'off', spellcheck: 'false' }), 'Records with the same key stay in order.'),
     schemaFields('Key'),
@@ -48,8 +49,6 @@ async function offerSubjects(form, topic) {
     problem.hidden = false;
   }
 }
-
-const field = (label, control, hint) => h('label.field', {}, h('span', {}, label), control, hint && h('small', {}, hint));
 
 async function send(form, topic, dialog, page) {
   const { key, value, tombstone, headers, partition } = form.elements;

@@ -3,9 +3,9 @@
 import { diff } from './diff.js';
 import { copy, h } from './dom.js';
 import { number, plural } from './format.js';
+import { follow } from './loading.js';
 import { coloured, indented, isJson } from './payload.js';
-import { empty, link, loading, searchField, sentence, stale, trouble } from './pieces.js';
-import { ask } from './server.js';
+import { empty, link, loading, searchField, sentence, stale, table, trouble } from './pieces.js';
 
 /**
  * @typedef {{ subject: string, version: number, id: number, format: string | null, isDeleted: boolean }} Summary
@@ -18,15 +18,7 @@ import { ask } from './server.js';
  * @property {Details} shown
  * @property {Details | null} other
  * @property {Reading[] | null} readings
- * @typedef {object} Page
- * @property {Record<string, string>} parameters
- * @property {AbortSignal} signal
- * @property {Error | null} failure
- * @property {(text: string) => void} title
- * @property {() => void} redraw
- * @property {(parameters: object, isStep?: boolean) => void} go
- * @property {(ms: number, load: () => Promise<void>) => void} every
- * @property {() => void} [onParameters]
+ * @typedef {import('./loading.js').Page} Page
  */
 
 /** @type {Record<string, string>} */
@@ -39,31 +31,6 @@ export const formatOf = ({ format }) => FORMATS[format ?? ''] ?? 'unknown format
 
 /** @param {{ subject: string, version: number }} target */
 export const versionLink = ({ subject, version }) => `${link('schemas', subject)}?version=${version}`;
-
-/**
- * Loads now, every few seconds, and whenever the page's parameters change. Returns the function
- * that changes them. An answer to earlier parameters is dropped.
- * @param {Page} page
- * @param {string} route
- * @param {object} fixed Parameters besides the page's.
- * @param {(answer: any, error: Error | null) => void} take
- * @returns {(changes: object, isStep?: boolean) => void}
- */
-function follow(page, route, fixed, take) {
-  const load = async () => {
-    const asked = page.parameters;
-    const [answer, error] = await ask(route, { ...asked, ...fixed }, { signal: page.signal })
-      .then(answer => [answer, null], error => [null, error]);
-    if (asked === page.parameters && !page.signal.aborted) take(answer, error);
-    page.redraw();
-  };
-  page.every(10000, load);
-  page.onParameters = load;
-  return (changes, isStep) => {
-    page.go({ ...page.parameters, ...changes }, isStep);
-    load();
-  };
-}
 
 /** @param {Page} page */
 export function schemas(page) {
@@ -103,9 +70,7 @@ function subjectTable(subjects) {
     h('td', {}, formatOf(row)),
     h('td.num', { 'data-label': 'version' }, row.version),
     h('td.num', { 'data-label': 'id' }, row.id)));
-  const heads = [['th.grow', 'Subject'], ['th', 'Format'], ['th.num', 'Latest version'], ['th.num', 'Id']];
-  return h('table', {}, h('thead', {}, h('tr', {}, heads.map(([cell, title]) => h(cell, { scope: 'col' }, title)))),
-    h('tbody', {}, rows));
+  return table([['th.grow', 'Subject'], ['th', 'Format'], ['th.num', 'Latest version'], ['th.num', 'Id']], rows);
 }
 
 /**

@@ -1,6 +1,8 @@
 // The list of topics, and one topic with its tabs.
 
+import { aclList } from './acls.js';
 import { h } from './dom.js';
+import { action } from './form.js';
 import { bytes, number, plural } from './format.js';
 import { groupTable } from './groups.js';
 import { live } from './live.js';
@@ -9,6 +11,7 @@ import { openProduce } from './produce.js';
 import { recordsTab } from './records.js';
 import { ask } from './server.js';
 import { settingsList } from './settings.js';
+import { addPartitions, changeSetting, createTopic, deleteRecords, deleteTopic } from './topic-forms.js';
 
 const ROWS = 300;
 
@@ -33,7 +36,8 @@ export function topics(page) {
       h('div.toolbar', {},
         searchField('Filter by name', find, value => page.go({ ...page.parameters, find: value })),
         h('label.check', {}, h('input', { type: 'checkbox', checked: Boolean(internal), onchange: event => page.go({ ...page.parameters, internal: event.target.checked ? 1 : '' }) }),
-          `Kafka’s own (${inner})`)),
+          `Kafka’s own (${inner})`),
+        h('div.actions', {}, action('Create a topic', () => createTopic(page), 'primary'))),
       all.length ? topicTable(page, all.slice(0, rows)) : noTopics(needle),
       all.length > rows && h('p', {}, h('button', { type: 'button', onclick: () => { rows += ROWS; page.redraw(); } }, `Show more of ${number(all.length)}`)),
       answer.found > answer.topics.length && h('p.soft', {}, `Only the first ${number(answer.topics.length)} of ${number(answer.found)} topics are listed.`),
@@ -70,7 +74,7 @@ function topicTable(page, rows) {
 
 const total = (state, offset) => state.partitionList.reduce((sum, partition) => sum + (partition[offset] ?? 0), 0);
 
-const TABS = { records: 'Records', partitions: 'Partitions', settings: 'Settings', groups: 'Groups' };
+const TABS = { records: 'Records', partitions: 'Partitions', settings: 'Settings', groups: 'Groups', acls: 'ACLs' };
 
 export function topic(page, name, chosen = 'records') {
   page.title(name);
@@ -83,7 +87,7 @@ export function topic(page, name, chosen = 'records') {
     rate = before ? Math.max(0, written) * 1000 / (asked - before.asked) : null;
     state.asked = asked;
   });
-  const tab = { records: recordsTab, partitions: partitionsTab, settings: settingsTab, groups: groupsTab }[chosen];
+  const tab = { records: recordsTab, partitions: partitionsTab, settings: settingsTab, groups: groupsTab, acls: aclList }[chosen];
   const render = tab?.(page, name);
   return () => {
     if (!tab) return trouble({ status: 404, message: `Topics have no tab “${chosen}”` });
@@ -95,7 +99,11 @@ export function topic(page, name, chosen = 'records') {
         h('p.crumb', {}, h('a', { href: '#/topics' }, 'Topics')),
         h('h1.mono', {}, name),
         state && h('p', {}, parts.filter(Boolean).join(' · '), ' ', health(state)),
-        live.cluster?.mayWrite && h('button.primary', { type: 'button', onclick: () => openProduce(page, name, state?.partitions ?? 1) }, 'Write a record')),
+        h('div.actions', {},
+          // Groups and transactions would not survive these changes of their topics.
+          state && !state.isInternal && [action('Add partitions', () => addPartitions(page, state)),
+            action('Delete records', () => deleteRecords(page, state), 'danger'), action('Delete the topic', () => deleteTopic(page, state), 'danger')],
+          action('Write a record', () => openProduce(page, name, state?.partitions ?? 1), 'primary'))),
       h('nav.tabs', { 'aria-label': 'Topic' }, Object.entries(TABS).map(([key, label]) =>
         h('a', { href: key === 'records' ? link('topics', name) : link('topics', name, key), 'aria-current': key === chosen ? 'page' : null }, label))),
       render(state),
@@ -127,7 +135,8 @@ function partitionsTab(page) {
 function settingsTab(page, name) {
   let settings = null;
   page.every(15000, async () => { ({ settings } = await ask('topic-settings', { name }, { signal: page.signal })); });
-  return () => settings ? settingsList(page, settings, 'this topic') : page.failure ? trouble(page.failure) : loading();
+  const button = setting => action('Change', () => changeSetting(page, name, setting), 'quiet', setting.name);
+  return () => settings ? settingsList(page, settings, 'this topic', button) : page.failure ? trouble(page.failure) : loading();
 }
 
 function groupsTab(page, name) {

@@ -94,6 +94,10 @@ impl Source for Sample {
         Box::pin(async { self.fresh.clone() })
     }
 
+    fn boxed(&self) -> Box<dyn Source> {
+        Box::new(Sample { fresh: self.fresh.clone(), current: self.current.clone(), ..Sample::default() })
+    }
+
     fn may_read(&self, _: &Caller, subject: &Subject) -> bool {
         !subject.as_str().starts_with("hidden")
     }

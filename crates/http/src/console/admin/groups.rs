@@ -1,0 +1,124 @@
+//! Resets the offsets of the group that the parameter `name` names, or deletes it. A reset has two
+//! requests, so that exactly the offsets of the preview are committed.
+
+use std::collections::BTreeSet;
+
+use axum::body::Body;
+use axum::extract::State;
+use raftsman_client::{Adjustment, OffsetAt, Offsets, PlanError, ResetTo};
+use raftsman_metadata::{Operation, Resource};
+use raftsman_types::TopicPartition;
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+use super::{outcome, parse};
+use crate::console::answer::{Answer, Failure, Json};
+use crate::console::group::{self, Kind};
+use crate::console::query::Query;
+use crate::console::visitor::Visitor;
+use crate::console::{Shared, topics};
+
+/// Partitions in one preview. Their offsets fit into one body.
+const PARTITIONS: usize = 10_000;
+
+fn target(query: &Query) -> Result<ResetTo, Failure> {
+    let value = || query.number::<i64>("value")?.ok_or_else(|| Failure::bad_request("the parameter value is missing"));
+    Ok(match query.need("to")? {
+        "earliest" => ResetTo::Log(OffsetAt::Earliest),
+        "latest" => ResetTo::Log(OffsetAt::Latest),
+        // In ListOffsets, negative times have other meanings.
+        "time" => ResetTo::Log(OffsetAt::Time(value()?.max(0))),
+        "offset" => ResetTo::Offset(value()?),
+        "shift" => ResetTo::Shift(value()?),
+        other => {
+            return Err(Failure::bad_request(format!(
+                "to must be earliest, latest, time, offset or shift, not {other:?}"
+            )));
+        }
+    })
+}
+
+/// The partitions of `topic`, or else all with an offset. `partition` selects one number of them.
+fn chosen(
+    console: &Shared,
+    visitor: &Visitor,
+    query: &Query,
+    current: &Offsets,
+) -> Result<Vec<TopicPartition>, Failure> {
+    let mut partitions: Vec<TopicPartition> = match query.get("topic") {
+        None => current.keys().cloned().collect(),
+        Some(name) => {
+            console.authorize(&visitor.caller, Operation::Describe, Resource::Topic(name))?;
+            let image = console.metadata.load();
+            let topic = topics::find(&image, name)?;
+            topic.partitions.keys().map(|&partition| TopicPartition { topic: topic.name.clone(), partition }).collect()
+        }
+    };
+    let only: Option<i32> = query.number("partition")?;
+    partitions.retain(|at| only.is_none_or(|only| only == at.partition));
+    match (partitions.len(), only) {
+        (0, Some(only)) => Err(Failure::bad_request(format!("there is no partition {only} to reset"))),
+        (0, None) => Err(Failure::bad_request("the group has no offsets: name a topic")),
+        (1..=PARTITIONS, _) => Ok(partitions),
+        _ => Err(Failure::bad_request(format!(
+            "these are more than {PARTITIONS} partitions: name a topic, or use kafka-consumer-groups"
+        ))),
+    }
+}
+
+/// Shows where a reset would move the offsets.
+pub(crate) async fn preview(State(console): State<Shared>, visitor: Visitor, query: Query) -> Answer {
+    let (name, to) = (query.need("name")?, target(&query)?);
+    let kind = Kind::look_up(&visitor.client, name).await?;
+    let group = group::ask(visitor.client.clone(), name.to_owned(), kind).await?;
+    let current: Offsets = group.committed.into_iter().map(|(at, committed)| (at, committed.offset)).collect();
+    let partitions = chosen(&console, &visitor, &query, &current)?;
+    let plan = visitor.client.plan_reset(partitions, to, &current).await.map_err(|error| match error {
+        PlanError::Client(error) => error.into(),
+        PlanError::NothingToShift(_) => Failure::bad_request(error.to_string()),
+    })?;
+    let rows = plan.iter().map(|(at, (offset, adjustment))| {
+        let note = adjustment.map(|adjustment| match adjustment {
+            Adjustment::NoRecord => "no record is that recent".to_owned(),
+            Adjustment::BeforeStart { wanted } => format!("{wanted} is before the start"),
+            Adjustment::AfterEnd { wanted } => format!("{wanted} is beyond the end"),
+        });
+        json!({ "topic": &*at.topic, "partition": at.partition, "current": current.get(at), "offset": offset, "note": note })
+    });
+    Ok(Json(json!({ "offsets": rows.collect::<Value>(), "members": group.described.members.len() })))
+}
+
+#[derive(Deserialize)]
+struct Reset {
+    offsets: Vec<NewOffset>,
+}
+
+#[derive(Deserialize)]
+struct NewOffset {
+    topic: String,
+    partition: i32,
+    offset: i64,
+}
+
+/// Commits offsets. The body is the answer of [`preview`].
+pub(crate) async fn reset(State(console): State<Shared>, visitor: Visitor, query: Query, body: Body) -> Answer {
+    let (name, Reset { offsets }) = (query.need("name")?, parse(body).await?);
+    if offsets.is_empty() || offsets.iter().any(|new| new.offset < 0) {
+        return Err(Failure::bad_request("a reset needs offsets, and none may be negative"));
+    }
+    // The coordinator would commit the other topics' offsets, and leave the reset half done.
+    for topic in offsets.iter().map(|new| new.topic.as_str()).collect::<BTreeSet<_>>() {
+        console.authorize(&visitor.caller, Operation::Read, Resource::Topic(topic))?;
+        topics::find(&console.metadata.load(), topic)?;
+    }
+    let entry = |new: NewOffset| (TopicPartition { topic: new.topic.into(), partition: new.partition }, new.offset);
+    let offsets: Offsets = offsets.into_iter().map(entry).collect();
+    outcome(match Kind::look_up(&visitor.client, name).await? {
+        Kind::Share => visitor.client.alter_share_offsets(name, &offsets).await,
+        Kind::Consumer | Kind::Streams => visitor.client.alter_offsets(name, &offsets).await,
+    })
+}
+
+pub(crate) async fn delete(visitor: Visitor, query: Query) -> Answer {
+    outcome(visitor.client.delete_group(query.need("name")?).await)
+}

@@ -1,0 +1,99 @@
+//! Changes topics, groups, users, ACLs and quotas. Each change is an ordinary Kafka request in the
+//! visitor's name, so the cluster validates, authorizes and logs it. The router has checked before
+//! that the console may write.
+
+pub(crate) mod acls;
+pub(crate) mod groups;
+pub(crate) mod quotas;
+pub(crate) mod topics;
+pub(crate) mod users;
+
+use axum::body::{Body, to_bytes};
+use axum::http::StatusCode;
+use raftsman_client::ClientError;
+use raftsman_types::ErrorCode;
+use serde::de::DeserializeOwned;
+use serde_json::{Value, json};
+
+use super::answer::{Answer, Failure, Json};
+use super::query::Query;
+
+const BODY_BYTES: usize = 4 << 20;
+/// Users, ACLs or quotas in one answer.
+const LISTED: usize = 2_000;
+
+async fn parse<T: DeserializeOwned>(body: Body) -> Result<T, Failure> {
+    let too_large =
+        |_| Failure::bad_request(format!("a change must arrive as a whole and have at most {BODY_BYTES} bytes"));
+    let body = to_bytes(body, BODY_BYTES).await.map_err(too_large)?;
+    serde_json::from_slice(&body).map_err(|error| Failure::bad_request(format!("the change cannot be read: {error}")))
+}
+
+/// Tells a refusal from a lost answer, after which the change may have been made.
+fn outcome(result: Result<(), ClientError>) -> Answer {
+    use ErrorCode::*;
+    let Err(error) = result else { return Ok(Json(json!({}))) };
+    Err(match error.code() {
+        Some(NonEmptyGroup | UnknownMemberId | RebalanceInProgress) => {
+            Failure::new(StatusCode::CONFLICT, "the group has members: stop its consumers first")
+        }
+        Some(GroupIdNotFound) => Failure::not_found("there is no such group; it may have been deleted"),
+        Some(UnknownTopicOrPartition) => Failure::not_found("there is no such topic or partition"),
+        Some(TopicAlreadyExists) => Failure::new(StatusCode::CONFLICT, error.to_string()),
+        Some(ThrottlingQuotaExceeded) => Failure::new(StatusCode::TOO_MANY_REQUESTS, error.to_string()),
+        Some(code) if !code.is_retriable() => Failure::of_client(&error, StatusCode::BAD_REQUEST),
+        _ if matches!(error, ClientError::Encode(_)) => Failure::bad_request(error.to_string()),
+        _ => Failure::new(
+            StatusCode::BAD_GATEWAY,
+            format!("the cluster has not confirmed the change, which may still take effect: {error}"),
+        ),
+    })
+}
+
+/// The first rows that have the parameter `find` in one of their texts, and the number of all such.
+fn listing(rows: impl Iterator<Item = Value>, query: &Query) -> Value {
+    let find = query.get("find").unwrap_or_default().trim().to_lowercase();
+    let mut found = rows.filter(|row| find.is_empty() || mentions(row, &find));
+    let shown: Vec<Value> = found.by_ref().take(LISTED).collect();
+    json!({ "found": shown.len() + found.count(), "rows": shown })
+}
+
+fn mentions(value: &Value, find: &str) -> bool {
+    match value {
+        Value::String(text) => text.to_lowercase().contains(find),
+        Value::Object(fields) => fields.values().any(|field| mentions(field, find)),
+        _ => false,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_lost_answer_is_not_called_a_refusal() {
+        let server = |code| ClientError::Server { code, message: "why".to_owned() };
+        for (error, status, words) in [
+            (server(ErrorCode::InvalidConfig), "400", "\"why"),
+            (server(ErrorCode::TopicAuthorizationFailed), "403", "\"why"),
+            (server(ErrorCode::UnknownTopicOrPartition), "404", "no such topic"),
+            (server(ErrorCode::NonEmptyGroup), "409", "stop its consumers"),
+            (server(ErrorCode::RequestTimedOut), "502", "may still take effect"),
+            (ClientError::TimedOut { ms: 1, what: String::new() }, "502", "may still take effect"),
+        ] {
+            let failure = format!("{:?}", outcome(Err(error)).unwrap_err());
+            assert!(failure.contains(status) && failure.contains(words), "{failure}");
+        }
+    }
+
+    #[test]
+    fn a_filter_finds_rows_beyond_the_limit() {
+        let list = |uri: &str| {
+            let rows = (0..=LISTED).map(|n| json!({ "entity": { "user": format!("User-{n}") } }));
+            let listed = listing(rows, &Query::of(&uri.parse().unwrap()));
+            (listed["rows"].as_array().unwrap().len(), listed["found"].clone())
+        };
+        assert_eq!(list("/"), (LISTED, json!(LISTED + 1)));
+        assert_eq!(list("/?find=+uSER-2000"), (1, json!(1)));
+    }
+}

@@ -1,0 +1,32 @@
+//! Quotas of users, client ids and addresses.
+
+use std::collections::BTreeMap;
+
+use axum::body::Body;
+use raftsman_client::QuotaEntity;
+use serde::Deserialize;
+use serde_json::json;
+
+use super::{listing, outcome, parse};
+use crate::console::answer::{Answer, Json};
+use crate::console::query::Query;
+use crate::console::visitor::Visitor;
+
+pub(crate) async fn list(visitor: Visitor, query: Query) -> Answer {
+    let quotas = visitor.client.describe_quotas(&[]).await?.into_iter();
+    Ok(Json(listing(quotas.map(|(entity, limits)| json!({ "entity": entity, "limits": limits })), &query)))
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Change {
+    entity: QuotaEntity,
+    /// `None` removes a limit. Limits that are not named stay.
+    limits: BTreeMap<String, Option<f64>>,
+}
+
+pub(crate) async fn change(visitor: Visitor, body: Body) -> Answer {
+    let Change { entity, limits } = parse(body).await?;
+    let limits: Vec<_> = limits.iter().map(|(key, limit)| (key.as_str(), *limit)).collect();
+    outcome(visitor.client.alter_quotas(&entity, &limits).await)
+}

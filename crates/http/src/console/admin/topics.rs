@@ -1,0 +1,111 @@
+//! Creates, changes, empties and deletes the topic that the parameter `name` names.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use axum::body::Body;
+use axum::extract::State;
+use raftsman_client::{ConfigChange, ConfigResource, NewTopic, Offsets, ResourceKind};
+use raftsman_types::{ErrorCode, TopicPartition};
+use serde::Deserialize;
+use tokio::time::Instant;
+
+use super::{outcome, parse};
+use crate::console::Shared;
+use crate::console::answer::{Answer, Failure};
+use crate::console::query::Query;
+use crate::console::topics::find;
+use crate::console::visitor::Visitor;
+
+/// How long an answer waits until this node knows of a new topic.
+const CATCHING_UP: Duration = Duration::from_secs(2);
+/// In DeleteRecords: up to the high watermark.
+const ALL_RECORDS: i64 = -1;
+
+/// What is missing has the cluster's default.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Creation {
+    partitions: Option<i32>,
+    replicas: Option<i16>,
+    #[serde(default)]
+    settings: BTreeMap<String, String>,
+}
+
+pub(crate) async fn create(State(console): State<Shared>, visitor: Visitor, query: Query, body: Body) -> Answer {
+    let Creation { partitions, replicas, settings } = parse(body).await?;
+    let name = query.need("name")?.to_owned();
+    let topic = NewTopic { name, partitions, replication_factor: replicas, configs: settings, ..NewTopic::default() };
+    let created = outcome(visitor.client.create_topic(&topic, false).await)?;
+    // Another broker may have taken the request, and the page opens the topic at this one.
+    let deadline = Instant::now() + CATCHING_UP;
+    loop {
+        let (image, left) = (console.metadata.load(), deadline.saturating_duration_since(Instant::now()));
+        if image.topic_by_name(&topic.name).is_some()
+            || !console.metadata.wait_for_version(image.version + 1, left).await
+        {
+            return Ok(created);
+        }
+    }
+}
+
+/// The body has a value for each setting to change; `null` restores the default.
+pub(crate) async fn configure(visitor: Visitor, query: Query, body: Body) -> Answer {
+    let settings: BTreeMap<String, Option<String>> = parse(body).await?;
+    let change = |(name, value)| match value {
+        Some(value) => ConfigChange::Set(name, value),
+        None => ConfigChange::Delete(name),
+    };
+    let changes: Vec<ConfigChange> = settings.into_iter().map(change).collect();
+    let topic = ConfigResource { kind: ResourceKind::Topic, name: query.need("name")?.to_owned() };
+    outcome(visitor.client.alter_configs(&topic, &changes).await)
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Growth {
+    total: i32,
+}
+
+pub(crate) async fn add_partitions(visitor: Visitor, query: Query, body: Body) -> Answer {
+    let Growth { total } = parse(body).await?;
+    outcome(visitor.client.create_partitions(query.need("name")?, total).await)
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Truncation {
+    /// All partitions, if missing.
+    partition: Option<i32>,
+    /// The first offset that stays. All records go, if it is missing.
+    before: Option<i64>,
+}
+
+pub(crate) async fn delete_records(
+    State(console): State<Shared>,
+    visitor: Visitor,
+    query: Query,
+    body: Body,
+) -> Answer {
+    let Truncation { partition, before } = parse(body).await?;
+    if before.is_some_and(|offset| offset < 0 || partition.is_none()) {
+        return Err(Failure::bad_request("an offset cannot be negative, and needs a partition"));
+    }
+    let image = console.metadata.load();
+    let topic = find(&image, query.need("name")?)?;
+    let chosen: Vec<i32> = partition.map_or_else(|| topic.partitions.keys().copied().collect(), |one| vec![one]);
+    let cut = |partition| (TopicPartition { topic: topic.name.clone(), partition }, before.unwrap_or(ALL_RECORDS));
+    let offsets: Offsets = chosen.into_iter().map(cut).collect();
+    let result = visitor.client.delete_records(&offsets).await.into_values().try_for_each(|result| result.map(drop));
+    match result.as_ref().err().and_then(|error| error.code()) {
+        Some(ErrorCode::OffsetOutOfRange) => Err(Failure::bad_request("the offset is beyond the end of the partition")),
+        Some(ErrorCode::PolicyViolation) => {
+            Err(Failure::bad_request("records can only be deleted from a topic whose cleanup.policy includes delete"))
+        }
+        _ => outcome(result),
+    }
+}
+
+pub(crate) async fn delete(visitor: Visitor, query: Query) -> Answer {
+    outcome(visitor.client.delete_topic(query.need("name")?).await)
+}

@@ -1,0 +1,102 @@
+// Quotas of users, client ids and addresses.
+
+import { accessTab, filteredList } from './access.js';
+import { h } from './dom.js';
+import { action, beside, input, openForm, select, warning } from './form.js';
+import { bytes, number } from './format.js';
+import { empty, table } from './pieces.js';
+import { ask } from './server.js';
+import { SIZE, withoutUnit } from './units.js';
+
+/**
+ * @typedef {import('./loading.js').Page} Page
+ * @typedef {{ entity: Record<string, string | null>, limits: Record<string, number> }} Quota
+ */
+
+/** @type {Record<string, string>} */
+const TYPES = { user: 'User', 'client-id': 'Client id', ip: 'Address' };
+const ENTITIES = { user: 'A user', 'client-id': 'A client id', 'user client-id': 'A client id of a user', ip: 'An IP address' };
+const LIMITS = [
+  { key: 'producer_byte_rate', label: 'Writing', units: SIZE, per: '/s', hint: 'Each second, such as 10 MB.' },
+  { key: 'consumer_byte_rate', label: 'Reading', units: SIZE, per: '/s', hint: 'Each second, such as 10 MB.' },
+  { key: 'request_percentage', label: 'Request time', per: '\u00a0%', hint: 'Percent of one thread.' },
+  { key: 'controller_mutation_rate', label: 'Partitions', per: '/s', hint: 'Created or deleted each second.' },
+  { key: 'connection_creation_rate', label: 'Connections', per: '/s', hint: 'New ones each second.', isOfAddress: true },
+];
+const NOTE = 'Each broker counts for itself. The most specific quota applies, and a default applies to each one without its own.';
+
+/** @param {Quota} quota */
+const whose = ({ entity }) => Object.keys(TYPES).filter(type => type in entity).map(type => {
+  const kind = TYPES[type].toLowerCase();
+  return entity[type] === null ? `default ${kind}` : `${kind} “${entity[type]}”`;
+}).join(', ');
+
+/** @param {Page} page */
+export function quotas(page) {
+  /** @param {Quota} quota */
+  const row = quota => h('tr', { 'data-key': JSON.stringify(quota.entity), 'data-row': true },
+    h('th.wrap', { scope: 'row' }, whose(quota)),
+    LIMITS.map(({ key, label, units, per }) => key in quota.limits
+      ? h('td.num', { 'data-label': label }, (units ? bytes : number)(quota.limits[key]), per)
+      : h('td.num.wide.soft', {}, '–')),
+    h('td.buttons', {}, action('Change', () => setQuota(page, quota), 'quiet', whose(quota)),
+      action('Delete', () => deleteQuota(page, quota), 'quiet', whose(quota))));
+  return accessTab(page, 'quotas', filteredList(page, 'quotas', {}, (/** @type {{ rows: Quota[], found: number }} */ { rows }) => ({
+    button: action('Set a quota', () => setQuota(page), 'primary'),
+    table: table([['th.grow', 'For'], ...LIMITS.map(({ label }) => ['th.num', label]), ['th', '']], rows.map(row)),
+    none: empty('There are no quotas', 'A quota slows down a user, a client id or an address that takes more than its share.'),
+    note: NOTE,
+  })));
+}
+
+/** @param {string} types */
+const limitsOf = types => LIMITS.filter(({ isOfAddress = false }) => isOfAddress === (types === 'ip'));
+
+/**
+ * `null` for an empty field.
+ * @param {(typeof LIMITS)[number]} limit
+ * @param {string} [text]
+ */
+function amount({ label, units }, text = '') {
+  if (!text.trim()) return null;
+  const value = Number(withoutUnit(text.replace(units ? /\/s\s*$/ : /(\/s|%)\s*$/, ''), units));
+  if (!(value > 0 && Number.isFinite(value))) throw new Error(`${label} must be a number above 0, or empty`);
+  return value;
+}
+
+/** @type {(page: Page, quota?: Quota) => void} */
+const setQuota = (page, quota) => openForm(page, {
+  title: quota ? `Change the quota of ${whose(quota)}` : 'Set a quota',
+  verb: 'Save',
+  initial: {
+    types: quota ? Object.keys(quota.entity).join(' ') : 'user',
+    ...Object.fromEntries(Object.entries(quota?.limits ?? {}).map(([key, limit]) => [key, String(limit)])),
+  },
+  fields: values => [
+    !quota && [select(values, 'types', 'For', ENTITIES), beside(values.types.split(' ').map(type =>
+      input(values, type, TYPES[type], { required: true, hint: '* is the default for all without a quota of their own.' })))],
+    h('div.beside.two', {}, limitsOf(values.types).map(({ key, label, hint }) => input(values, key, label, { hint, placeholder: 'Not set' }))),
+  ],
+  async submit(values) {
+    const names = () => values.types.split(' ').map(type => [type, values[type].trim() === '*' ? null : values[type].trim()]);
+    // Only what the form changes is sent, so that it removes no limit that it has not shown.
+    const changes = limitsOf(values.types).map(limit => /** @type {const} */ ([limit.key, amount(limit, values[limit.key])]))
+      .filter(([key, value]) => value !== (quota?.limits[key] ?? null));
+    if (!changes.length) throw new Error(quota ? 'No limit was changed' : 'Give at least one limit');
+    await ask('quota', {}, { body: { entity: quota?.entity ?? Object.fromEntries(names()), limits: Object.fromEntries(changes) } });
+    return 'The quota was saved';
+  },
+});
+
+/** @type {(page: Page, quota: Quota) => void} */
+const deleteQuota = (page, quota) => openForm(page, {
+  title: `Delete the quota of ${whose(quota)}`,
+  verb: 'Delete for good',
+  isDangerous: true,
+  fields: () => warning('These clients then have a less specific quota, or no limit.'),
+  async submit() {
+    const limits = Object.fromEntries(Object.keys(quota.limits).map(key => [key, null]));
+    await ask('quota', {}, { body: { entity: quota.entity, limits } });
+    return 'The quota was deleted';
+  },
+});
