@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use raftsman_testkit::{Access, Certificates, Identity, PATIENCE, Password, Tools, wait_until};
+use raftsman_testkit::{Access, Certificates, Identity, PATIENCE, Password, Tools, wait_until, wait_until_some};
 use raftsman_types::ScramMechanism;
 
 use super::rig::{
@@ -77,9 +77,15 @@ fn login(user: &str, secret: &str) -> Access {
     Access { servers: format!("{SERVICE}:9092"), identity }
 }
 
+/// Waits for an answer or a refusal. A first attempt may go to a name's previous address.
 fn sees_orders(access: &Access) -> Result<bool, String> {
-    let described = Tools::at(access).ask(async |client| client.describe_topics(None).await);
-    described.map(|metadata| metadata.topics.contains_key("orders")).map_err(|error| error.to_string())
+    wait_until_some("a pod to answer", PATIENCE, || {
+        let described = Tools::at(access).ask(async |client| client.describe_topics(None).await);
+        match described.map_err(|error| error.to_string()) {
+            Err(error) if [" within ", "No route"].iter().any(|words| error.contains(words)) => None,
+            described => Some(described.map(|metadata| metadata.topics.contains_key("orders"))),
+        }
+    })
 }
 
 #[track_caller]

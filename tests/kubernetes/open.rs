@@ -1,6 +1,6 @@
 //! The life of a cluster without logins.
 
-use raftsman_testkit::{Access, PATIENCE, Tools, wait_until};
+use raftsman_testkit::{Access, PATIENCE, Tools, wait_until, wait_until_some};
 
 use super::rig::{
     MACHINE, SERVICE, assert_has, check_load, check_pods, helm_test, in_kubernetes, install, of_pods, run, scale_down,
@@ -65,10 +65,14 @@ fn an_update_waits_for_replication(tools: &Tools) {
 }
 
 fn the_new_values_are_in_force(tools: &Tools) {
-    let partitions = tools.ask(async |client| client.broker_config(0, "num.partitions").await).unwrap();
+    let partitions = wait_until_some("the setting", PATIENCE, || {
+        tools.ask(async |client| client.broker_config(0, "num.partitions").await).ok()
+    });
     assert_eq!(partitions.as_deref(), Some("7"));
     let outside = Tools::at(format!("{MACHINE}:30092"));
-    let brokers = outside.ask(async |client| client.describe_topics(None).await).unwrap().brokers;
+    let brokers = wait_until_some("the NodePort", PATIENCE, || {
+        outside.ask(async |client| Ok(client.describe_topics(None).await?.brokers)).ok()
+    });
     let found: Vec<_> = brokers.values().map(|it| (it.host.as_str(), it.port, it.rack.as_deref())).collect();
     assert_eq!(found, [30092, 30093, 30094].map(|port| (MACHINE, port, Some("north"))));
     assert_eq!(outside.run("kafka-get-offsets", &["--topic", "orders"]).unwrap().lines().count(), 6);
