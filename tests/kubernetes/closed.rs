@@ -67,7 +67,7 @@ fn set_secret(name: &str, content: &str) {
 fn set_certificate(certificates: &Certificates, hosts: &[&str]) {
     let both = certificates.issue("kafka-node", hosts).display().to_string();
     run(&format!("openssl pkey -in {both} -out tls.key && openssl x509 -in {both} -out tls.crt"));
-    std::fs::copy(certificates.trusted(), "ca.crt").unwrap();
+    std::fs::copy(certificates.trusted(), "ca.crt").expect("the file can be copied");
     set_secret("tls", "--from-file tls.key,tls.crt,ca.crt");
 }
 
@@ -90,12 +90,12 @@ fn sees_orders(access: &Access) -> Result<bool, String> {
 
 #[track_caller]
 fn assert_refused(user: &str, secret: &str) {
-    assert_has(&sees_orders(&login(user, secret)).unwrap_err(), "invalid credentials");
+    assert_has(&sees_orders(&login(user, secret)).expect_err("a refusal"), "invalid credentials");
 }
 
 /// Another certificate of the same authority does not make a node.
 fn strangers_get_nothing(certificates: &Certificates) {
-    assert_has(&sees_orders(&format!("{SERVICE}:9092").into()).unwrap_err(), "TLS");
+    assert_has(&sees_orders(&format!("{SERVICE}:9092").into()).expect_err("a refusal"), "TLS");
     let as_node = |certificate| Access {
         servers: "kafka-0.kafka-nodes.default.svc.cluster.local:9094".to_owned(),
         identity: Identity { trusted: Some(certificates.trusted()), certificate, password: None },
@@ -114,7 +114,7 @@ fn http_needs_logins() {
         (format!("https://{SERVICE}:7092/api/topics"), "--cookie cookies"),
         ("kafka-nodes.default.svc.cluster.local:8080/metrics".to_owned(), "--oauth2-bearer scraper"),
     ] {
-        assert_has(&try_run(&format!("{curl} {url}")).unwrap_err(), "401");
+        assert_has(&try_run(&format!("{curl} {url}")).expect_err("a refusal"), "401");
         run(&format!("{curl} {login} {url}"));
     }
 }

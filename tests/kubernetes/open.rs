@@ -46,7 +46,9 @@ fn pods_are_upgraded_deleted_scaled_and_reinstalled_without_a_loss() {
 
 /// A throttle keeps the first new pod from catching up, and so holds the update.
 fn an_update_waits_for_replication(tools: &Tools) {
-    let alter = |flags: &str| tools.run("kafka-configs", &flags.split(' ').collect::<Vec<_>>()).unwrap();
+    let alter = |flags: &str| {
+        tools.run("kafka-configs", &flags.split(' ').collect::<Vec<_>>()).expect("the throttle is changed")
+    };
     alter("--alter --topic orders --add-config leader.replication.throttled.replicas=*");
     alter("--alter --broker-defaults --add-config leader.replication.throttled.rate=1");
     let before = of_pods(".metadata.uid");
@@ -75,7 +77,7 @@ fn the_new_values_are_in_force(tools: &Tools) {
     });
     let found: Vec<_> = brokers.values().map(|it| (it.host.as_str(), it.port, it.rack.as_deref())).collect();
     assert_eq!(found, [30092, 30093, 30094].map(|port| (MACHINE, port, Some("north"))));
-    assert_eq!(outside.run("kafka-get-offsets", &["--topic", "orders"]).unwrap().lines().count(), 6);
+    assert_eq!(outside.run("kafka-get-offsets", &["--topic", "orders"]).expect("offsets").lines().count(), 6);
     for (url, part) in [
         ("kafka.default.svc.cluster.local:8081/subjects", "[]"),
         ("kafka.default.svc.cluster.local:8082/topics", "orders"),
@@ -90,10 +92,10 @@ fn the_new_values_are_in_force(tools: &Tools) {
 fn reinstall_on_volumes_of_root(tools: &Tools) {
     let content = || {
         tools.wait_until_in_sync("orders", 3);
-        let offsets = tools.run("kafka-get-offsets", &["--topic", "orders"]).unwrap();
+        let offsets = tools.run("kafka-get-offsets", &["--topic", "orders"]).expect("offsets");
         let first = ["--topic", "orders", "--partition", "0", "--offset", "0", "--max-messages", "50"];
-        let records = tools.run("kafka-console-consumer", &first).unwrap();
-        (tools.run("kafka-cluster", &["cluster-id"]).unwrap(), offsets, records)
+        let records = tools.run("kafka-console-consumer", &first).expect("records");
+        (tools.run("kafka-cluster", &["cluster-id"]).expect("an id"), offsets, records)
     };
     let before = content();
     uninstall();

@@ -22,11 +22,16 @@ pub fn in_kubernetes(test: impl FnOnce()) {
     }
     require(&[Need::Root, Need::Helm, Need::Kubernetes]);
     let name = std::thread::current().name().expect("a test's thread has its name").to_owned();
-    let mut logs = tempfile::TempDir::with_prefix_in("kubernetes-", target()).unwrap();
+    let mut logs = tempfile::TempDir::with_prefix_in("kubernetes-", target()).expect("a folder can be made");
     let mut cluster = Command::new("bash");
     cluster.arg(repository().join("tests/kubernetes/cluster.sh"));
     cluster.arg(installed_clients()).arg(raftsman_binary()).arg(logs.path());
-    cluster.arg(std::env::current_exe().unwrap()).args([&name, "--exact", "--ignored", "--nocapture"]);
+    cluster.arg(std::env::current_exe().expect("a program knows its path")).args([
+        &name,
+        "--exact",
+        "--ignored",
+        "--nocapture",
+    ]);
     let outcome = execute(cluster.env(INSIDE, "1").env("RAFTSMAN_BINARY", raftsman_binary()));
     logs.disable_cleanup(outcome.is_err());
     assert!(outcome.is_ok(), "the test failed; the logs of Kubernetes and its pods are in {}", logs.path().display());
@@ -36,10 +41,11 @@ pub fn in_kubernetes(test: impl FnOnce()) {
 /// error.
 pub fn try_run(line: &str) -> Result<String, String> {
     let began = Instant::now();
-    let path = format!("{}:{}", installed_clients().join("helm/bin").display(), std::env::var("PATH").unwrap());
+    let path =
+        format!("{}:{}", installed_clients().join("helm/bin").display(), std::env::var("PATH").expect("PATH is set"));
     let mut shell = Command::new("bash");
     shell.args(["-eo", "pipefail", "-c", line]).env("PATH", path);
-    let output = shell.env("CHART", repository().join("deploy/helm/raftsman")).output().unwrap();
+    let output = shell.env("CHART", repository().join("deploy/helm/raftsman")).output().expect("bash starts");
     eprintln!("{:5.1} s: {line}", began.elapsed().as_secs_f64());
     let [stdout, stderr] = [output.stdout, output.stderr].map(|bytes| String::from_utf8_lossy(&bytes).into_owned());
     if output.status.success() { Ok(stdout) } else { Err(stdout + &stderr) }
@@ -83,8 +89,8 @@ pub fn scale_down(replicas: usize) {
     assert_has(&refusal, &format!("broker {replicas} holds"));
     assert_eq!(of_pods(".metadata.uid"), before);
     let drain = &refusal[refusal.find("kubectl").expect("a command")..];
-    run(drain.split_inclusive("--execute").next().unwrap());
-    upgrade(&values).unwrap();
+    run(drain.split_inclusive("--execute").next().expect("a command"));
+    upgrade(&values).expect("the broker is empty");
     run(&format!("kubectl wait --for delete pod/kafka-{replicas} --timeout 2m"));
     assert_eq!(of_pods(".metadata.uid"), before[..replicas], "the other pods keep running");
 }
