@@ -36,7 +36,9 @@ fn start_apart() -> ProcessCluster {
 }
 
 fn write(brokers: &str, topic: &str, acks: Acks) -> Load {
-    let producer = ProducerOptions { acks, is_idempotent: acks == Acks::All, ..ProducerOptions::default() };
+    // Without a pause between batches, the twelve producers would take all the CPU that there is.
+    let linger = Duration::from_millis(200);
+    let producer = ProducerOptions { acks, linger, is_idempotent: acks == Acks::All, ..ProducerOptions::default() };
     Load::start(brokers, LoadOptions { producer, ..LoadOptions::new(topic, PARTITIONS) })
 }
 

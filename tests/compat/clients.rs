@@ -34,6 +34,7 @@ pub fn java_of(classpath: &str, class: &str) -> Command {
     let mut command = Command::new("java");
     // These options make short runs faster.
     command.args(["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"]);
+    command.args(["-XX:+UnlockDiagnosticVMOptions", "-XX:-BytecodeVerificationRemote"]);
     // The encoding makes the output independent of the locale.
     command.args(["-Xmx256m", "-Dfile.encoding=UTF-8", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn"]);
     command.args(["-cp", classpath, class]);

@@ -29,7 +29,8 @@ version=$(sed -n 's|.*<kafka>\(.*\)</kafka>.*|\1|p' "$here/pom.xml")
 jars=$cache/jars-$version-$(md5sum < "$here/pom.xml" | cut -c1-8)
 if [ ! -d "$jars" ]; then
     echo "fetching Kafka $version and its tests" >&2
-    mvn -q -B -f "$here/pom.xml" dependency:copy-dependencies -DoutputDirectory="$jars.part" >&2
+    mvn -q -B -f "$here/pom.xml" org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies \
+        -DoutputDirectory="$jars.part" >&2
     mv "$jars.part" "$jars"
 fi
 
@@ -43,8 +44,8 @@ mapfile -t sources < <(find "$here/src" -name '*.java' | sort)
 classes=$jars-classes-$(cat "${sources[@]}" | md5sum | cut -c1-8)
 if [ ! -d "$classes" ]; then
     part=$(mktemp -d "$cache/classes.XXXXXX")
-    javac -nowarn -d "$part/run" -cp "$jars/*" "$here"/src/run/conformance/*.java
-    javac -nowarn -d "$part/shim" -cp "$part/run:$jars/*" $(find "$here/src/shim" -name '*.java')
+    javac -J-XX:TieredStopAtLevel=1 -nowarn -d "$part/run" -cp "$jars/*" "$here"/src/run/conformance/*.java
+    javac -J-XX:TieredStopAtLevel=1 -nowarn -d "$part/shim" -cp "$part/run:$jars/*" $(find "$here/src/shim" -name '*.java')
     # Another run may have been quicker.
     mv -T "$part" "$classes" 2>/dev/null || rm -rf "$part"
 fi

@@ -18,6 +18,7 @@ if ! docker image inspect "$image" >/dev/null 2>&1; then
     find "$toolchain"/lib/lib* "$toolchain/lib/rustlib/$(rustc --print host-tuple)" "$crates"/registry/{cache,index}
   } | sort -u | tar --create --no-recursion --ignore-failed-read --files-from - 2>/dev/null \
     | docker import --change "ENV PATH=$toolchain/bin:/usr/bin CARGO_HOME=$crates CARGO_NET_OFFLINE=true" \
+      --change "ENV CARGO_PROFILE_RELEASE_CODEGEN_UNITS=1 MALLOC_CONF=thp:always" \
       --change "ENV CARGO_PROFILE_RELEASE_OPT_LEVEL=0 CARGO_PROFILE_RELEASE_LTO=off" - "$image" >/dev/null
 fi
 echo "$image"

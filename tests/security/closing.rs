@@ -1,5 +1,8 @@
 //! The way of `docs/security.md` from an open cluster to a closed one, under load.
 
+use std::time::Duration;
+
+use raftsman_client::ProducerOptions;
 use raftsman_testkit::{Access, ClusterOptions, Load, LoadOptions, PATIENCE, ProcessCluster, ProcessNode, Protection};
 
 const TOPIC: &str = "orders";
@@ -57,7 +60,8 @@ fn an_open_cluster_is_closed_under_load_and_no_record_fails() {
 
 /// A load that leaves the CPU to the restarts.
 fn gentle(topic: &str) -> LoadOptions {
-    LoadOptions { in_flight_max: 2, ..LoadOptions::new(topic, 3) }
+    let producer = ProducerOptions { linger: Duration::from_millis(20), ..ProducerOptions::default() };
+    LoadOptions { in_flight_max: 2, producer, ..LoadOptions::new(topic, 3) }
 }
 
 /// Restarts one node after the other with changed settings.

@@ -9,11 +9,22 @@ work="${CARGO_TARGET_DIR:-$root/target}/codec-oracle"
 # 3.9.1 is the last release that knows every version down to 0.
 releases="3.9.1 4.3.1 4.4.0"
 
-# Maven starts once for each jar, and most of its time goes into that.
-export MAVEN_OPTS="-XX:TieredStopAtLevel=1 -XX:+UseSerialGC"
-fetch() { # <artifact> <directory>
-    name=$(echo "$1" | cut -d: -f2)-$(echo "$1" | cut -d: -f3).jar
-    [ -s "$2/$name" ] || mvn -q -B -Dstyle.color=never dependency:copy -Dartifact="$1" -DoutputDirectory="$2"
+# Fetches jars without their dependencies. Maven starts once for all of them, because starting takes most of its time.
+fetch() { # <directory> <group:artifact:version>...
+    directory=$1
+    shift
+    [ "$(cat "$directory/fetched" 2>/dev/null)" != "$*" ] || return 0
+    {
+        echo '<project><modelVersion>4.0.0</modelVersion><groupId>g</groupId><artifactId>a</artifactId><version>1</version><dependencies>'
+        printf '%s\n' "$@" | while IFS=: read -r group name version; do
+            echo "<dependency><groupId>$group</groupId><artifactId>$name</artifactId><version>$version</version>"
+            echo '<exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions></dependency>'
+        done
+        echo '</dependencies></project>'
+    } > "$directory/pom.xml"
+    MAVEN_OPTS=$(cat "$root/tests/.mvn/jvm.config") mvn -q -B -Dstyle.color=never -f "$directory/pom.xml" \
+        org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies -DoutputDirectory=.
+    echo "$*" > "$directory/fetched"
 }
 
 messages=$(sed -n 's/^\(request\|response\|data\) \([A-Za-z]*\) .*/\2/p' "$root"/crates/protocol/schema/*.txt)
@@ -28,10 +39,11 @@ for release in $releases; do
     3.*) artifacts="clients group-coordinator" wanted=$(echo "$messages" | grep -v Share) ;;
     *) artifacts="clients metadata group-coordinator transaction-coordinator share-coordinator" wanted=$messages ;;
     esac
+    set -- org.slf4j:slf4j-api:2.0.17
     for artifact in $artifacts; do
-        fetch "org.apache.kafka:kafka-$artifact:$release" "$jars"
+        set -- "$@" "org.apache.kafka:kafka-$artifact:$release"
     done
-    fetch "org.slf4j:slf4j-api:2.0.17" "$jars"
+    fetch "$jars" "$@"
     javac -J-XX:TieredStopAtLevel=1 -nowarn -cp "$jars/*" -d "$classes" "$here/Corpus.java"
     # shellcheck disable=SC2086 # the names are words
     java -XX:TieredStopAtLevel=1 -Dslf4j.internal.verbosity=ERROR -cp "$classes:$jars/*" Corpus "$work/$release.txt" $wanted

@@ -29,6 +29,9 @@ pub struct Run {
     pub test: Test,
     pub verdict: Verdict,
     pub took: Duration,
+    /// The CPU time of the test and of the processes that it waited for. Unlike `took`, it hardly
+    /// depends on the tests beside it.
+    pub cpu: Duration,
     /// The file with its output.
     pub log: PathBuf,
 }
@@ -72,6 +75,7 @@ impl Pool {
         // the last one runs.
         tests.sort_by_key(|test| self.durations.get(&test.name).copied().unwrap_or_else(|| guess_ms(test)));
         let mut running: Vec<Running> = Vec::new();
+        let mut cpu = cpu_of_ended_children().map_err(|error| error.to_string())?;
         while !tests.is_empty() || !running.is_empty() {
             while running.len() < at_once
                 && let Some(test) = tests.pop()
@@ -84,7 +88,8 @@ impl Pool {
                 return Err("interrupted".to_owned());
             }
             for at in (0..running.len()).rev() {
-                if let Some(run) = running[at].outcome().map_err(|error| error.to_string())? {
+                if let Some(run) = running[at].outcome(cpu).map_err(|error| error.to_string())? {
+                    cpu += run.cpu;
                     running.swap_remove(at);
                     self.durations.insert(run.test.name.clone(), run.took.as_millis() as u64);
                     ended(run);
@@ -126,15 +131,24 @@ fn guess_ms(test: &Test) -> u64 {
     }
 }
 
+/// The sum of the fields `cutime` and `cstime`, which count hundredths of a second.
+fn cpu_of_ended_children() -> io::Result<Duration> {
+    let status = fs::read_to_string("/proc/self/stat")?;
+    let after_name = status.rsplit(')').next().unwrap_or_default();
+    let ticks: Result<u64, _> = after_name.split_whitespace().skip(13).take(2).map(str::parse::<u64>).sum();
+    Ok(Duration::from_millis(10 * ticks.map_err(io::Error::other)?))
+}
+
 impl Running {
-    fn outcome(&mut self) -> io::Result<Option<Run>> {
+    fn outcome(&mut self, cpu_of_earlier: Duration) -> io::Result<Option<Run>> {
         let took = self.began.elapsed();
         let verdict = match self.child.try_wait()? {
             Some(status) => judge(status.code(), &String::from_utf8_lossy(&fs::read(&self.log)?)),
             None if took > self.limit() => Verdict::Failed(format!("it did not end within {:?}", self.limit())),
             None => return Ok(None),
         };
-        Ok(Some(Run { test: self.test.clone(), verdict, took, log: self.log.clone() }))
+        let cpu = cpu_of_ended_children()?.saturating_sub(cpu_of_earlier);
+        Ok(Some(Run { test: self.test.clone(), verdict, took, cpu, log: self.log.clone() }))
     }
 
     /// The time after which the test counts as hung.

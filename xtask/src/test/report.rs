@@ -54,7 +54,8 @@ impl Report {
         };
         if run.verdict != Verdict::Passed || run.took >= SLOW {
             let ended = self.passed + self.failed.len() + self.skipped.len();
-            println!("{ended:>5}/{} {word:<7} {:>6.1} s  {name}", self.total, run.took.as_secs_f64());
+            let (took, cpu) = (run.took.as_secs_f64(), run.cpu.as_secs_f64());
+            println!("{ended:>5}/{} {word:<7} {took:>6.1} s, CPU {cpu:>5.1} s  {name}", self.total);
         }
     }
 
@@ -125,7 +126,8 @@ mod tests {
     fn a_skipped_test_fails_in_ci_only() {
         for is_ci in [false, true] {
             let test = super::super::catalog::kafkas_own_tests().unwrap();
-            let run = Run { test, verdict: Verdict::Skipped("root".into()), took: Duration::ZERO, log: "none".into() };
+            let verdict = Verdict::Skipped("root".into());
+            let run = Run { test, verdict, took: Duration::ZERO, cpu: Duration::ZERO, log: "none".into() };
             let mut report = Report::new(1, is_ci);
             report.add(&run);
             assert_eq!(report.passed, 0);
