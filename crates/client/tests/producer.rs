@@ -70,14 +70,14 @@ async fn retriable_errors_are_tried_again_with_the_same_sequence() {
 
 #[tokio::test]
 async fn what_cannot_be_mended_fails_its_batch_alone() {
-    let broker = FakeBroker::start(vec![Reaction::Append, Reaction::Refuse(ErrorCode::MessageTooLarge)]).await;
+    let broker = FakeBroker::start(vec![Reaction::Append, Reaction::Refuse(ErrorCode::InvalidRecord)]).await;
     let producer = producer(&broker).await;
     let (mut acked, mut failed) = (Vec::new(), 0);
     for (i, delivery) in send(&producer, 0..100).await.into_iter().enumerate() {
         match delivery.await {
             Ok(_) => acked.push(i.to_string()),
             Err(error) => {
-                assert_eq!(error.code(), Some(ErrorCode::MessageTooLarge), "{error}");
+                assert_eq!(error.code(), Some(ErrorCode::InvalidRecord), "{error}");
                 failed += 1;
             }
         }

@@ -72,7 +72,8 @@ impl Producer {
     }
 
     /// Like [`send`](Producer::send), to a partition that is known to exist. The record is tried until
-    /// `deadline`, however many batches wait before it.
+    /// `deadline`, however many batches wait before it. If a broker finds it invalid, only records with
+    /// the same deadline fail with it.
     ///
     /// # Errors
     /// The producer has ended.

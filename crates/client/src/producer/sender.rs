@@ -53,6 +53,8 @@ pub(super) struct PartitionSender {
     transactions: Option<TransactionalIdentity>,
     /// An epoch in which a batch was given up. Later sequence numbers of it cannot be used.
     spent: Option<Identity>,
+    /// What is left of a batch that was split. The last part goes first.
+    parts: Vec<Vec<Queued>>,
 }
 
 /// What an attempt to send a batch means for the next one.
@@ -68,6 +70,18 @@ enum Attempt {
     Failed(ClientError),
     /// The broker has forgotten this producer, and nothing of the batch was ever sent before.
     Forgotten(ClientError),
+}
+
+/// Where to cut a refused batch, so that records do not fail because of their neighbors. Records with
+/// the same deadline belong together, and are only parted because of their size.
+fn split_point(batch: &[Queued], error: &ClientError) -> Option<usize> {
+    match error.code()? {
+        ErrorCode::MessageTooLarge | ErrorCode::RecordListTooLarge => (batch.len() > 1).then_some(batch.len() / 2),
+        ErrorCode::InvalidRecord | ErrorCode::InvalidTimestamp => {
+            batch.iter().position(|queued| queued.deadline != batch[0].deadline)
+        }
+        _ => None,
+    }
 }
 
 impl PartitionSender {
@@ -91,6 +105,7 @@ impl PartitionSender {
             sequence: 0,
             transactions: None,
             spent: None,
+            parts: Vec::new(),
         }
     }
 
@@ -100,8 +115,13 @@ impl PartitionSender {
 
     /// Runs until the queue is closed and empty.
     pub async fn run(mut self) {
-        while let Some(batch) = self.next_batch().await {
+        while let Some(mut batch) = self.next_batch().await {
             let mut outcome = self.deliver(&batch).await;
+            // A refused batch has not used its sequences.
+            while let Some(at) = outcome.as_ref().err().and_then(|error| split_point(&batch, error)) {
+                self.parts.push(batch.split_off(at));
+                outcome = self.deliver(&batch).await;
+            }
             if let (Err(error), Some(identity)) = (&outcome, &self.transactions) {
                 outcome = Err(error.clone().or_fenced(&identity.transactional_id));
                 self.spent = Some(identity.current());
@@ -124,6 +144,9 @@ impl PartitionSender {
 
     /// The next records, as many as a batch may hold, waiting for the first one and then for `linger`.
     async fn next_batch(&mut self) -> Option<Vec<Queued>> {
+        if let Some(part) = self.parts.pop() {
+            return Some(part);
+        }
         let first = match self.held.take() {
             Some(held) => held,
             None => self.queued.recv().await?,
