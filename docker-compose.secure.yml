@@ -4,6 +4,7 @@
 # node1:9092, node2:9092 and node3:9092. The administrator's files are in /secure on each node: see docs/security/tls.md.
 # The schema registry is at https://127.0.0.1:8081 (REGISTRY_PORT), 8181 (REGISTRY_PORT_2) and 8281 (REGISTRY_PORT_3), with the same logins.
 # With a registry of your own at 8081, set REGISTRY_LISTENER=none and REGISTRY_PORT=8381.
+# The HTTP proxy is at port 8082 of every node, with HTTPS and the same logins. On this host it takes a free port, or PROXY_PORT.
 # For convenience all nodes see that whole volume, with the authority's key. In production give each node only its own folder.
 
 # The data must not be mixed with that of docker-compose.yml, which has no administrator. Hence other names for the volumes.
@@ -43,11 +44,12 @@ services:
         BUILDER: ${RAFTSMAN_BUILDER:-rust:1.95-slim-bookworm}
     command: secure --dir /secure --days 3650 node1 node2 node3
     volumes: ["secure:/secure"]
-  # Each node names the registry's key, because the settings in a volume of an earlier release do not.
+  # Each node names the keys of the registry and the proxy, because the settings in a volume of an earlier release do not.
   node1:
     <<: *node
     hostname: node1
-    ports: ["127.0.0.1:9092:19092", "127.0.0.1:${CONSOLE_PORT:-7092}:7092", "127.0.0.1:${REGISTRY_PORT:-8081}:8081"]
+    ports: ["127.0.0.1:9092:19092", "127.0.0.1:${CONSOLE_PORT:-7092}:7092", "127.0.0.1:${REGISTRY_PORT:-8081}:8081",
+            "127.0.0.1:${PROXY_PORT:-0}:8082"]
     volumes: ["secure:/secure:ro", "closed1:/var/lib/raftsman"]
     command: >-
       server /secure/node-1/server.properties
@@ -56,6 +58,8 @@ services:
       --override advertised.listeners=CLIENTS://node1:9092,OUTSIDE://127.0.0.1:9092,NODES://node1:9094
       --override schema.registry.listener=${REGISTRY_LISTENER:-https://0.0.0.0:8081}
       --override listener.name.registry.ssl.keystore.location=/secure/node-1/node.pem
+      --override http.proxy.listener=https://0.0.0.0:8082
+      --override listener.name.proxy.ssl.keystore.location=/secure/node-1/node.pem
       --override console.listener=:7092
   node2:
     <<: *node
@@ -69,6 +73,8 @@ services:
       --override advertised.listeners=CLIENTS://node2:9092,OUTSIDE://127.0.0.1:9093,NODES://node2:9094
       --override schema.registry.listener=${REGISTRY_LISTENER:-https://0.0.0.0:8081}
       --override listener.name.registry.ssl.keystore.location=/secure/node-2/node.pem
+      --override http.proxy.listener=https://0.0.0.0:8082
+      --override listener.name.proxy.ssl.keystore.location=/secure/node-2/node.pem
   node3:
     <<: *node
     hostname: node3
@@ -81,3 +87,5 @@ services:
       --override advertised.listeners=CLIENTS://node3:9092,OUTSIDE://127.0.0.1:9094,NODES://node3:9094
       --override schema.registry.listener=${REGISTRY_LISTENER:-https://0.0.0.0:8081}
       --override listener.name.registry.ssl.keystore.location=/secure/node-3/node.pem
+      --override http.proxy.listener=https://0.0.0.0:8082
+      --override listener.name.proxy.ssl.keystore.location=/secure/node-3/node.pem

@@ -21,6 +21,7 @@ fn records_are_written_and_read_over_http() {
     each_format_comes_back_as_it_was_written(&proxy);
     a_refused_request_writes_nothing(&proxy);
     a_stream_is_answered_while_it_is_sent(&proxy);
+    no_record_fails_because_of_its_neighbors(&proxy);
     no_record_is_skipped(&proxy);
     members_share_partitions_and_find_new_topics(&proxy);
 }
@@ -93,6 +94,22 @@ fn a_stream_is_answered_while_it_is_sent(proxy: &ProxyClient) {
     assert_eq!((&read[0]["timestamp"], &read[1]["key"]), (&json!(1_577_836_800_000_i64), &json!("aw==")));
 }
 
+fn no_record_fails_because_of_its_neighbors(proxy: &ProxyClient) {
+    let topics = format!("/v3/clusters/{}/topics", proxy.cluster_id());
+    let configs =
+        json!([{ "name": "max.message.bytes", "value": 500 }, { "name": "cleanup.policy", "value": "compact" }]);
+    proxy.post(&topics, &json!({ "topic_name": "strict", "partitions_count": 1, "configs": configs }));
+    let mut list: Vec<_> = (0..100).map(|n| json!({ "key": n, "value": n })).collect();
+    list.insert(50, json!({ "key": "x".repeat(600) }));
+    assert_eq!(proxy.post("/topics/strict", &json!({ "records": list }))["offsets"][50]["error_code"], 413);
+    // A compacted topic refuses the records without a key.
+    let pair = |n| format!(r#"{{}}{{"key":{0},"value":{0}}}"#, json!({ "type": "JSON", "data": n }));
+    let lines = proxy.succeed("POST", &format!("{topics}/strict/records"), &(100..105).map(pair).collect::<String>());
+    assert_eq!(lines.as_str().map(|text| text.matches(r#""error_code":422"#).count()), Some(5), "{lines}");
+    let instance = proxy.subscriber("strict", "strict");
+    assert_eq!(values(&proxy.read(&instance, 10_000, 105)), Vec::from_iter(0..105));
+}
+
 fn no_record_is_skipped(proxy: &ProxyClient) {
     proxy.post("/topics/steps", &records([0]));
     let instance = proxy.instance("a%2Fb+c");
@@ -108,6 +125,7 @@ fn no_record_is_skipped(proxy: &ProxyClient) {
     assert_eq!(cancelled.read(&mut [0]).ok(), Some(0));
     proxy.post("/topics/steps", &records([1, 2, 3]));
     proxy.in_format("string").post("/topics/steps", &records(["no JSON", "5"]));
+    assert_eq!(proxy.with_header("User-Agent: Mozilla/5.0 Gecko/20100101").code("GET", &reading, ""), 403);
     // This answer is made, and its body is never sent.
     proxy.succeed("HEAD", &format!("{reading}?timeout=60000"), "");
     assert_eq!(values(&proxy.read(&instance, 1, 1)), [1]);

@@ -15,10 +15,10 @@ use raftsman_net::listener::IsEncrypted;
 use raftsman_types::Caller;
 use tokio::time::{Instant, timeout, timeout_at};
 
-use super::Proxy;
 use super::answer::Failure;
 use super::media::{MediaType, format_of_body};
 use super::users::{Charge, User};
+use super::{Proxy, browsers};
 
 /// The limit for a body without records.
 const SMALL_BODY_BYTES: usize = 256 << 10;
@@ -36,7 +36,7 @@ pub(crate) struct Call {
     pub parameters: Vec<(&'static str, String)>,
 }
 
-fn header<'a>(head: &'a Parts, name: &str) -> Option<&'a str> {
+pub(super) fn header<'a>(head: &'a Parts, name: &str) -> Option<&'a str> {
     head.headers.get(name)?.to_str().ok().map(str::trim).filter(|text| !text.is_empty())
 }
 
@@ -47,10 +47,8 @@ pub(crate) fn media_type_of_answer(head: &Parts) -> HeaderValue {
 impl Call {
     /// Refuses web pages, and callers without a login where one is needed.
     pub async fn admit(proxy: Arc<Proxy>, caller: Caller, head: Parts) -> Result<Call, Failure> {
-        // The proxy has no page of its own. Browsers send `Origin` with all but GET, also to a name
-        // that another site has pointed here.
-        if head.headers.contains_key("origin") || header(&head, "sec-fetch-site").is_some_and(|site| site != "none") {
-            return Err(Failure::new(403, "requests of web pages, with Origin or Sec-Fetch-Site, are not answered"));
+        if let Some(why) = browsers::refusal(&head, proxy.logins.is_some(), proxy.options.advertised_url.as_deref()) {
+            return Err(Failure::new(403, why));
         }
         if !proxy.standing.is_admitted() {
             return Err(Failure::new(503, "this broker has not joined its cluster yet: try again"));

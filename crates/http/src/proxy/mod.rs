@@ -7,6 +7,7 @@
 //! `produce`, `consume`, `metadata` or `clusters`.
 
 pub(crate) mod answer;
+mod browsers;
 pub(crate) mod call;
 pub(crate) mod clusters;
 pub(crate) mod consume;
