@@ -27,6 +27,23 @@ fn the_chart_passes_lint_and_always_renders_the_same() {
     for part in [concat!("raftsman:", env!("CARGO_PKG_VERSION")), r#"{"name":"k2.example"}"#, "kind: PodMonitor"] {
         assert_has(&rendered, part);
     }
+    assert!(!rendered.contains("--delete-other-users"));
+}
+
+#[test]
+#[ignore = "needs Helm"]
+fn http_has_no_logins_only_where_clients_have_none() {
+    require(&[Need::Helm]);
+    for (values, open) in [
+        ("replicas=3", 3),
+        ("config.console.login.enable=true", 2),
+        ("users.existingSecret=u", 0),
+        ("config.listener.name.clients.ssl.client.auth=required", 0),
+        ("env[0].name=KAFKA_SSL_CLIENT_AUTH,env[0].value=required", 0),
+    ] {
+        let rendered = render(&format!("--set 'tls.existingSecret=t,{values}'")).unwrap();
+        assert_eq!(rendered.matches("login.enable=false").count(), open, "{values}");
+    }
 }
 
 #[test]
@@ -61,7 +78,7 @@ fn a_node_reads_the_settings_as_they_were_meant() {
         ("log.cleaner.min.cleanable.ratio", "0.25", "0.25"),
         ("auto.create.topics.enable", "false", "false"),
         ("log.cleanup.policy", "[compact, delete]", "compact,delete"),
-        ("super.users", "['User:a', 'User:b']", "User:a;User:b"),
+        ("super.users", "['User:a', 'User:b']", "User:admin;User:a;User:b"),
         ("broker.rack", r#""Zürich\\d\nnode.id=7""#, "Zürich\\d\nnode.id=7"),
         ("min.insync.replicas", "1", "3"),
         ("default.replication.factor", "null", "3"),

@@ -44,7 +44,8 @@ fn a_closed_cluster_follows_its_secrets() {
         set_secret("users", "--from-literal admin=first --from-literal bob=new");
         upgrade("config.num.partitions=2").unwrap();
         assert_eq!(sees_orders(&login("bob", "new")), Ok(false));
-        assert_refused("ann", ODD_PASSWORD);
+        a_user_stays_until_she_is_revoked();
+        assert_has(&upgrade("fullnameOverride=").unwrap_err(), "with fullnameOverride=kafka");
         assert_has(&upgrade("users.existingSecret=").unwrap_err(), "security.protocol=SASL_SSL");
         check_load(load);
 
@@ -53,11 +54,21 @@ fn a_closed_cluster_follows_its_secrets() {
         run("chown -R 0:0 /var/lib/volumes && chmod 1777 /var/lib/volumes/*");
         run("kubectl label --overwrite namespace default pod-security.kubernetes.io/enforce=baseline");
         set_secret("users", "--from-literal admin=second");
-        install(&format!("{CLOSED},storage.changeOwner=true,podSecurityContext.fsGroup=null"));
+        install(&format!("{CLOSED},users.deleteOthers=true,storage.changeOwner=true,podSecurityContext.fsGroup=null"));
         assert_eq!(sees_orders(&login("admin", "second")), Ok(true));
         assert_refused("admin", "first");
+        assert_refused("bob", "new");
         check_pods();
     });
+}
+
+fn a_user_stays_until_she_is_revoked() {
+    let ann = login("ann", ODD_PASSWORD);
+    assert_eq!(sees_orders(&ann), Ok(false));
+    run("kubectl exec kafka-0 -- kafka-configs --bootstrap-server kafka-0.kafka-nodes.default.svc.cluster.local:9094 \
+         --command-config /etc/raftsman/admin.properties --alter --user ann \
+         --delete-config SCRAM-SHA-256,SCRAM-SHA-512");
+    wait_until("a refusal", PATIENCE, || sees_orders(&ann).is_err_and(|error| error.contains("invalid credentials")));
 }
 
 fn set_secret(name: &str, content: &str) {

@@ -35,8 +35,8 @@ users:
   existingSecret: ""
   # The users who need no ACLs.
   admins: [admin]
-  # Whether an installation or upgrade deletes the SCRAM users that the Secret does not have.
-  deleteOthers: true
+  # Whether an installation or upgrade deletes the SCRAM users that the Secret does not have, also those made in the console.
+  deleteOthers: false
 
 # Access from outside of Kubernetes, with a Service for each pod. In `host` and `annotations`, {index} is the pod's index.
 external:

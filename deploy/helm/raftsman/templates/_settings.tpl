@@ -14,7 +14,6 @@ ssl.allow.san.changes: true
 {{- end }}
 {{- if .Values.users.existingSecret }}
 sasl.enabled.mechanisms: SCRAM-SHA-512,SCRAM-SHA-256
-super.users: "{{ range .Values.users.admins }}User:{{ . }};{{ end }}"
 {{- end }}
 {{- end }}
 
@@ -90,6 +89,14 @@ They are copied last, so that they win over the same setting in a file.
 {{- $own := include "raftsman.ownSettings" . | fromYaml }}
 {{- range list (include "raftsman.defaultSettings" . | fromYaml) .Values.config }}
   {{- include "raftsman.flatten" (dict "from" . "into" $all "prefix" "") }}
+{{- end }}
+{{- if .Values.users.existingSecret }}
+  {{- range .Values.users.admins }}
+    {{- $_ := set $all "super.users" (print "User:" . ";" (get $all "super.users")) }}
+  {{- end }}
+{{- else if and .Values.tls.existingSecret (not (regexMatch "(?i)ssl.client.auth|authorizer.class" (toJson (list (keys $all) .Values.env)))) }}
+  {{- /* Only nodes have certificates. Their listener would turn on logins that no client can pass. */}}
+  {{- $_ := merge $all (dict "console.login.enable" "false" "schema.registry.login.enable" "false" "http.proxy.login.enable" "false") }}
 {{- end }}
 {{- $derived := list "node.id" "broker.id" "process.roles" "listeners" "advertised.listeners" "controller.quorum.voters" }}
 {{- range concat $derived (keys $own | sortAlpha) }}

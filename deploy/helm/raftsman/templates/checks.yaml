@@ -3,6 +3,15 @@
 {{- if not (regexMatch "^[a-z][-a-z0-9]{0,47}$" $name) }}
   {{- fail (printf "the name %s must begin with a letter and have at most 48 small letters, digits and dashes: set fullnameOverride" $name) }}
 {{- end }}
+{{- /* The hook before an upgrade knows only the new name, and would take this for a first installation. */}}
+{{- if .Release.IsUpgrade }}
+{{- $selector := include "raftsman.selector" . | fromYaml }}
+{{- range (lookup "apps/v1" "StatefulSet" .Release.Namespace "").items }}
+  {{- if and (deepEqual .spec.selector.matchLabels $selector) (ne .metadata.name $name) }}
+    {{- fail (printf "these values would replace the cluster %s with an empty one named %s: pass all values again, with fullnameOverride=%[1]s" .metadata.name $name) }}
+  {{- end }}
+{{- end }}
+{{- end }}
 {{- with .Values }}
 {{- if lt (int .replicas) (int .controllers) }}
   {{- fail (printf "replicas=%v is less than controllers=%v. For a new cluster with one or two pods, set controllers=1" .replicas .controllers) }}
