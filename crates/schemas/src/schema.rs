@@ -52,6 +52,24 @@ fn without_mark(text: &str) -> &str {
 
 impl Schema {
     pub fn parse(format: Format, text: &str, imports: &[Import<'_>]) -> Result<Schema, InvalidSchema> {
+        Schema::parse_with(AvroSchema::parse, format, text, imports)
+    }
+
+    /// Confluent's registry accepts Avro defaults that do not fit their fields, so they are in use.
+    pub(crate) fn parse_for_registry(
+        format: Format,
+        text: &str,
+        imports: &[Import<'_>],
+    ) -> Result<Schema, InvalidSchema> {
+        Schema::parse_with(AvroSchema::parse_with_any_defaults, format, text, imports)
+    }
+
+    fn parse_with(
+        parse_avro: impl Fn(&str, &[Import<'_>]) -> Result<AvroSchema, InvalidSchema>,
+        format: Format,
+        text: &str,
+        imports: &[Import<'_>],
+    ) -> Result<Schema, InvalidSchema> {
         let size = text.len() + imports.iter().map(|import| import.text.len()).sum::<usize>();
         if size > MAX_SCHEMA_BYTES {
             return Err(InvalidSchema(format!(
@@ -62,7 +80,7 @@ impl Schema {
         let imports = Vec::from_iter(imports.iter().map(|it| Import { name: it.name, text: without_mark(it.text) }));
         let imports = imports.as_slice();
         match format {
-            Format::Avro => AvroSchema::parse(text, imports).map(Schema::Avro),
+            Format::Avro => parse_avro(text, imports).map(Schema::Avro),
             Format::Protobuf => ProtobufSchema::parse(text, imports).map(Schema::Protobuf),
             Format::Json => JsonSchema::parse(text, imports).map(Schema::Json),
         }

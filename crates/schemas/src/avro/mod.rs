@@ -31,13 +31,7 @@ pub struct AvroSchema {
 }
 
 impl AvroSchema {
-    fn invalid(&self, fault: Fault) -> InvalidPayload {
-        InvalidPayload(fault.describe(self.model[self.model.root].simple_name()))
-    }
-}
-
-impl Dialect for AvroSchema {
-    fn parse(text: &str, imports: &[Import<'_>]) -> Result<Self, InvalidSchema> {
+    pub(crate) fn parse_with_any_defaults(text: &str, imports: &[Import<'_>]) -> Result<Self, InvalidSchema> {
         let model = parse::parse(text, imports).map_err(InvalidSchema)?;
         let canonical = print::print(&model, Style::Java);
         if text::depth(&canonical) > MAX_SCHEMA_DEPTH {
@@ -47,6 +41,18 @@ impl Dialect for AvroSchema {
             )));
         }
         Ok(Self { model, canonical: canonical.to_string() })
+    }
+
+    fn invalid(&self, fault: Fault) -> InvalidPayload {
+        InvalidPayload(fault.describe(self.model[self.model.root].simple_name()))
+    }
+}
+
+impl Dialect for AvroSchema {
+    fn parse(text: &str, imports: &[Import<'_>]) -> Result<Self, InvalidSchema> {
+        let schema = Self::parse_with_any_defaults(text, imports)?;
+        defaults::check(&schema.model).map_err(InvalidSchema)?;
+        Ok(schema)
     }
 
     fn canonical_text(&self) -> String {

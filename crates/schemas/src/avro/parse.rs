@@ -7,7 +7,7 @@ use super::fault::{Fault, quote, summary};
 use super::model::{
     Attributes, Enum, Field, Kind, Model, Name, PRIMITIVES, Positions, Record, Type, TypeId, Union, primitive,
 };
-use super::{defaults, text};
+use super::text;
 use crate::format::{Import, MAX_SCHEMA_BYTES, MAX_SCHEMA_DEPTH};
 use crate::ordered::Json;
 
@@ -28,9 +28,7 @@ pub(super) fn parse(text: &str, imports: &[Import<'_>]) -> Result<Model, String>
     }
     let first_own = parser.types.len();
     let root = parser.document(text)?;
-    let model = Model { types: parser.types, root, first_own };
-    defaults::check(&model)?;
-    Ok(model)
+    Ok(Model { types: parser.types, root, first_own })
 }
 
 #[derive(Default)]

@@ -71,7 +71,7 @@ impl ParseCache {
 
 pub(super) fn parse(format: Format, text: &str, imports: &Imports<'_>) -> Result<Schema, InvalidSchema> {
     let imports: Vec<_> = imports.iter().map(|(name, version)| Import { name, text: &version.content.text }).collect();
-    Schema::parse(format, text, &imports)
+    Schema::parse_for_registry(format, text, &imports)
 }
 
 impl Registry {

@@ -1,6 +1,7 @@
 //! `_schemas` as this registry and others write it.
 
-use raftsman_schemas::registry::{Record, Skipped, check_topic};
+use raftsman_schemas::registry::wire::SchemaId;
+use raftsman_schemas::registry::{Record, Skipped, Subject, check_topic};
 
 use super::rig::{Rig, expand};
 
@@ -257,4 +258,21 @@ fn a_topic_that_would_lose_schemas_is_refused() {
     for policy in ["delete", "compact, delete"] {
         assert!(check_topic(1, policy).unwrap_err().to_string().contains("cleanup.policy=compact"));
     }
+}
+
+#[test]
+fn avro_with_an_invalid_default_is_found_compared_and_decoded() {
+    let text = |kind: &str| {
+        let text =
+            format!(r#"{{"type":"record","name":"R","fields":[{{"name":"n","type":"{kind}","default":null}}]}}"#);
+        serde_json::Value::from(text)
+    };
+    let mut rig = Rig::new();
+    rig.write(KEY, &format!(r#"{{"id":1,"schema":{}}}"#, text("int")));
+    for (kind, answer) in [("int", r#"=> {"id":1}"#), ("string", "=! 409"), ("long", r#"=> {"id":2}"#)] {
+        rig.run(&format!(r#"POST /subjects/s/versions {{"schema":{}}} {answer}"#, text(kind)));
+    }
+    let schema = rig.registry.parsed(SchemaId::Id(1), &Subject::new("s")).unwrap().unwrap();
+    assert_eq!(schema.decode(&[6]).unwrap(), r#"{"n":3}"#);
+    assert!(schema.encode("{}").is_err());
 }
