@@ -63,6 +63,8 @@ fn a_subject_has_the_rights_of_its_topic(cluster: &ProcessCluster, console: Sock
 fn changes_are_made_in_the_name_of_the_user(cluster: &ProcessCluster, console: SocketAddr, alice: &str) {
     cluster.allow(Protection::USER, &["--operation", "All", "--topic", "drafts", "--group", "readers"]);
     let offsets = r#"{"offsets":[{"topic":"orders","partition":0,"offset":1}]}"#;
+    let stale =
+        r#"{"offsets":[{"topic":"orders","partition":0,"offset":0},{"topic":"orders","partition":9,"offset":0}]}"#;
     for (path, body, status, words) in [
         ("create-topic?name=other", "{}", 403, "needs the right Create"),
         ("create-topic?name=drafts", r#"{"partitions":1}"#, 200, ""),
@@ -72,6 +74,7 @@ fn changes_are_made_in_the_name_of_the_user(cluster: &ProcessCluster, console: S
         ("delete-records?name=drafts", r#"{"partition":0,"before":-1}"#, 400, "negative"),
         ("delete-topic?name=drafts", "{}", 200, ""),
         ("reset-offsets?name=readers", offsets, 200, ""),
+        ("reset-offsets?name=readers", stale, 404, "no partition 9"),
         ("reset-offsets?name=readers&to=shift&value=-5", "", 200, "-4 is before the start"),
         ("reset-offsets?name=readers&to=latest&topic=payroll", "", 403, "needs the right Describe"),
         ("delete-group?name=readers", "{}", 200, ""),
@@ -92,11 +95,18 @@ fn without_an_authorizer_the_audit_log_still_names_the_user() {
     cluster.start_nodes();
     let alice = log_in(console, Protection::USER);
     let password = r#"{"password":"another","mechanisms":["SCRAM-SHA-512"]}"#;
-    for (path, body) in [("/api/create-topic?name=drafts", "{}"), ("/api/user?name=alice", password)] {
+    let offsets = r#"{"offsets":[{"topic":"drafts","partition":0,"offset":0}]}"#;
+    for (path, body, line) in [
+        ("/api/create-topic?name=drafts", "{}", "drafts"),
+        ("/api/delete-records?name=drafts", "{}", "deleted records of topic drafts"),
+        ("/api/reset-offsets?name=readers", offsets, "reset offsets of group readers for topic drafts"),
+        ("/api/delete-group?name=readers", "{}", "deleted group readers"),
+        ("/api/user?name=alice", password, "password of User:alice"),
+    ] {
         let (status, answer) = ask(console, path, &alice, body);
         assert_eq!(status, 200, "{answer}");
+        cluster.node(1).wait_for_line(&["audit: changed", "User:alice", line]);
     }
-    cluster.node(1).wait_for_line(&["audit: changed", "User:alice", "drafts"]);
 }
 
 #[test]

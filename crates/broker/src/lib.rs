@@ -6,6 +6,7 @@
 //! [`cluster`] (registration, metadata and the controller).
 
 pub mod api;
+mod audit;
 mod broker;
 pub mod cluster;
 pub mod config;

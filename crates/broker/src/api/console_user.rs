@@ -20,7 +20,7 @@ use super::{BrokerState, Close};
 use crate::peers::is_of_broker;
 
 /// The client id of the console, also for quotas.
-const CLIENT_ID: &str = "raftsman-console";
+pub(super) const CLIENT_ID: &str = "raftsman-console";
 
 /// All that the console sends.
 const REQUESTS: &[ApiKey] = &[

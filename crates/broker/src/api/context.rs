@@ -35,6 +35,11 @@ pub struct Context<S = BrokerState> {
 }
 
 impl Context {
+    /// Writes a change that has been made to the audit log.
+    pub(super) fn audit(&self, change: impl FnOnce() -> String) {
+        crate::audit::write(self.authorizer(), &self.caller, "changed", change);
+    }
+
     /// The client of this request, as coordinators know it.
     pub fn asker(&self, version: i16) -> Asker {
         Asker {

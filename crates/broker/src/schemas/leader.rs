@@ -124,9 +124,11 @@ impl SchemaService {
             Err(error @ AppendError::Storage) => Err(error),
             Err(error) => return Err(refused(&error)),
         };
-        if self.0.config.authorizer.audits(caller) {
-            audit(caller, request, committed.is_ok());
-        }
+        let verdict = if committed.is_ok() { "changed" } else { "may have changed" };
+        crate::audit::write(&self.0.config.authorizer, caller, verdict, || {
+            let RestRequest { method, path, query, .. } = request;
+            format!("schema registry: {method} {path}{}{query}", if query.is_empty() { "" } else { "?" })
+        });
         committed.map(|()| decision.response).map_err(|error| ChangeError::Unknown(error.to_string()))
     }
 }
@@ -138,17 +140,4 @@ fn batch_of(records: &[Record]) -> Bytes {
         batch.append(now, Some(&record.key), record.value.as_deref(), &[]);
     }
     batch.build(0, LeaderEpoch::NONE)
-}
-
-fn audit(caller: &Caller, request: &RestRequest, is_certain: bool) {
-    let RestRequest { method, path, query, .. } = request;
-    tracing::info!(
-        target: "raftsman_audit::change",
-        principal = caller.principal.to_string().as_str(),
-        address = caller.host().as_str(),
-        listener = caller.listener.as_deref().unwrap_or_default(),
-        change = format!("schema registry: {method} {path}{}{query}", if query.is_empty() { "" } else { "?" }).as_str(),
-        "audit: {}",
-        if is_certain { "changed" } else { "may have changed" }
-    );
 }

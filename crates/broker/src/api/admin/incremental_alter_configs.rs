@@ -77,17 +77,8 @@ fn alter_levels(ctx: &Context<impl Node>, resource: &AlterConfigsResource, valid
         let missing = changes.iter().find(|(name, _)| known.iter().all(|(known, _)| known != name));
         return missing.map_or(Ok(()), |(name, _)| Err(unknown(name)));
     }
-    if ctx.authorizer().audits(&ctx.caller) {
-        // Before the change, which may silence the audit log.
-        tracing::info!(
-            target: "raftsman_audit::change",
-            principal = ctx.caller.principal.to_string().as_str(),
-            address = ctx.caller.host().as_str(),
-            listener = ctx.caller.listener.as_deref().unwrap_or_default(),
-            change = format!("set log levels {changes:?}").as_str(),
-            "audit: changing"
-        );
-    }
+    // Before the change, which may silence the audit log.
+    crate::audit::write(ctx.authorizer(), &ctx.caller, "changing", || format!("set log levels {changes:?}"));
     loggers.alter(&changes).map_err(|error| unknown(&error.0))?;
     tracing::info!(client = %ctx.peer.address, "log levels were changed");
     Ok(())

@@ -43,6 +43,11 @@ pub async fn handle(ctx: &Context, request: DeleteRecordsRequest, _: i16) -> Res
             let at = found.unwrap_or(TopicIdPartition { topic_id: Default::default(), partition });
             deletions.push(Deletion { at, outcome: found.and_then(delete) });
         }
+        // The leader's records are gone, even if the followers do not confirm it.
+        let cut: Vec<i32> = deletions.iter().filter(|it| it.outcome.is_ok()).map(|it| it.at.partition).collect();
+        if !cut.is_empty() {
+            ctx.audit(|| format!("deleted records of topic {} in the partitions {cut:?}", topic.name));
+        }
         begun.push((topic.name, deletions));
     }
     let mut topics = Vec::with_capacity(begun.len());

@@ -30,6 +30,9 @@ async fn delete(ctx: &Context, group_id: Str, version: i16) -> Result<DeletableG
     };
     match reply {
         Reply::DeleteGroup(error) => {
+            if error == ErrorCode::None {
+                ctx.audit(|| format!("deleted group {group_id}"));
+            }
             Ok(DeletableGroupResult { group_id, error_code: error.code(), ..Default::default() })
         }
         other => Err(Close::because(format!("the coordinator answered a DeleteGroups with {other:?}"))),

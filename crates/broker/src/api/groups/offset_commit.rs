@@ -10,7 +10,7 @@ use raftsman_protocol::messages::offset_commit::{
 use raftsman_types::{ErrorCode, TopicId};
 
 use crate::api::authorize::{Operation, Resource, refusable};
-use crate::api::{Close, Context};
+use crate::api::{Close, Context, console_user};
 
 /// From this version on topics are named by id.
 const TOPIC_IDS_FROM: i16 = 10;
@@ -24,7 +24,15 @@ pub async fn handle(ctx: &Context, request: OffsetCommitRequest, version: i16) -
     let names_ids = version >= TOPIC_IDS_FROM;
     let store =
         async |known| response(ctx.state.coordinator.ask(&ctx.asker(version), &Request::OffsetCommit(known)).await);
-    commit(ctx, request, names_ids, store).await
+    // Other clients' resets look like the commits of consumers that assign their own partitions.
+    let reset = (ctx.caller.client_id.as_deref() == Some(console_user::CLIENT_ID)).then(|| request.group_id.clone());
+    let answer = commit(ctx, request, names_ids, store).await?;
+    if let Some(group) = reset {
+        for topic in answer.topics.iter().filter(|topic| topic.partitions.iter().any(|it| it.error_code == 0)) {
+            ctx.audit(|| format!("reset offsets of group {group} for topic {}", topic.name));
+        }
+    }
+    Ok(answer)
 }
 
 /// Refuses partitions that do not exist or may not be read, and passes the rest to `store`.

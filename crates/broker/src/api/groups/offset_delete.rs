@@ -28,9 +28,12 @@ pub async fn handle(ctx: &Context, request: OffsetDeleteRequest, version: i16) -
     };
     let (accepted, refused) = split(request.topics, refusal);
     // The coordinator is asked even without topics, because an error of the group takes precedence.
-    let asked = Request::OffsetDelete(OffsetDeleteRequest { group_id: request.group_id, topics: accepted });
+    let asked = Request::OffsetDelete(OffsetDeleteRequest { group_id: request.group_id.clone(), topics: accepted });
     let mut deleted = response(ctx.state.coordinator.ask(&ctx.asker(version), &asked).await)?;
     if deleted.error_code == ErrorCode::None.code() {
+        for topic in deleted.topics.iter().filter(|topic| topic.partitions.iter().any(|it| it.error_code == 0)) {
+            ctx.audit(|| format!("deleted offsets of group {} for topic {}", request.group_id, topic.name));
+        }
         deleted.topics = merged(refused, deleted.topics);
     }
     Ok(deleted)

@@ -53,6 +53,9 @@ pub async fn handle(
                 ..Default::default()
             });
         }
+        if partitions.iter().any(|partition| partition.error_code == 0) {
+            ctx.audit(|| format!("reset offsets of group {group} for topic {}", topic.topic_name));
+        }
         let topic_id = id.unwrap_or(Uuid::ZERO);
         responses.push(AlterShareGroupOffsetsResponseTopic { topic_name: topic.topic_name, topic_id, partitions });
     }

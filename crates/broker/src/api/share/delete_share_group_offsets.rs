@@ -37,6 +37,7 @@ pub async fn handle(
         };
         let topic_id = found.unwrap_or(Uuid::ZERO);
         if error == ErrorCode::None {
+            ctx.audit(|| format!("deleted offsets of group {group} for topic {}", topic.topic_name));
             removed.push(topic_id);
         }
         responses.push(DeleteShareGroupOffsetsResponseTopic {

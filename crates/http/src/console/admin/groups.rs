@@ -106,10 +106,15 @@ pub(crate) async fn reset(State(console): State<Shared>, visitor: Visitor, query
     if offsets.is_empty() || offsets.iter().any(|new| new.offset < 0) {
         return Err(Failure::bad_request("a reset needs offsets, and none may be negative"));
     }
-    // The coordinator would commit the other topics' offsets, and leave the reset half done.
+    // The coordinator would commit the other offsets, and leave the reset half done.
     for topic in offsets.iter().map(|new| new.topic.as_str()).collect::<BTreeSet<_>>() {
         console.authorize(&visitor.caller, Operation::Read, Resource::Topic(topic))?;
-        topics::find(&console.metadata.load(), topic)?;
+    }
+    let image = console.metadata.load();
+    for NewOffset { topic, partition, .. } in &offsets {
+        if topics::find(&image, topic)?.partition(*partition).is_none() {
+            return Err(Failure::not_found(format!("{topic} has no partition {partition}, so nothing was reset")));
+        }
     }
     let entry = |new: NewOffset| (TopicPartition { topic: new.topic.into(), partition: new.partition }, new.offset);
     let offsets: Offsets = offsets.into_iter().map(entry).collect();

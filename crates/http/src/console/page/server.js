@@ -26,7 +26,8 @@ export async function ask(name, parameters = {}, { signal, body, asBlob } = {}) 
     response = await fetch(`api/${name}${query && '?'}${query}`, options);
   } catch (error) {
     if (error.name === 'AbortError') throw error;
-    throw new Failure('This node does not answer', 0);
+    const isChange = body && !['login', 'logout'].includes(name);
+    throw new Failure(`This node does not answer${isChange ? ', but may have made the change' : ''}`, 0);
   }
   if (asBlob && response.ok) return response.blob();
   const answer = await response.json().catch(error => {

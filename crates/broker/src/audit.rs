@@ -1,0 +1,19 @@
+//! The audit log's lines for changes that do not pass through the controller.
+
+use raftsman_metadata::Authorizer;
+use raftsman_types::Caller;
+
+/// The change is a field, so that the log quotes what clients chose.
+pub(crate) fn write(authorizer: &Authorizer, caller: &Caller, verdict: &str, change: impl FnOnce() -> String) {
+    if authorizer.audits(caller) {
+        let change = change();
+        tracing::info!(
+            target: "raftsman_audit::change",
+            principal = caller.principal.to_string().as_str(),
+            address = caller.host().as_str(),
+            listener = caller.listener.as_deref().unwrap_or_default(),
+            change = change.as_str(),
+            "audit: {verdict}"
+        );
+    }
+}
