@@ -4,17 +4,11 @@
 use std::io::{self, ErrorKind};
 use std::sync::{Arc, OnceLock};
 
-use crate::fs::File;
+use crate::fs::{File, read_full_at};
+use crate::read_buffer::READ_BUFFERS;
 
 /// How much one read call loads into memory.
-const BLOCK_BYTES: usize = 256 * 1024;
-
-/// A read of at least this size is one of a sequence of batch reads, and not an index lookup.
-const READ_AHEAD_FROM_BYTES: usize = 64 * 1024;
-/// Read-ahead, as a multiple of what is read, and its upper limit. The following fetches then find
-/// their bytes in memory, are not deferred, and copy them only once.
-const READ_AHEAD_FACTOR: u64 = 2;
-const READ_AHEAD_BYTES_MAX: u64 = 8 << 20;
+const BLOCK_BYTES: usize = 1 << 20;
 
 /// Bytes of a file that a read needs and that are not in memory.
 #[derive(Debug, Clone)]
@@ -28,19 +22,16 @@ pub struct ColdRead {
 impl ColdRead {
     /// Loads the bytes into the page cache and waits for that. Returns whether a repeated read can
     /// tell that they are there: some file systems do not report what is in memory.
+    ///
+    /// Reading ahead is left to the kernel. `POSIX_FADV_WILLNEED` would fill the cache page by page,
+    /// which takes more than twice the CPU.
     pub fn load(&self) -> bool {
-        if self.length >= READ_AHEAD_FROM_BYTES {
-            let length = self.length as u64;
-            self.file.will_need(self.offset, length + (length * READ_AHEAD_FACTOR).min(READ_AHEAD_BYTES_MAX));
-        }
-        let mut block = vec![0; self.length.min(BLOCK_BYTES)];
-        let mut done = 0;
-        while done < self.length {
-            let wanted = (self.length - done).min(block.len());
-            match self.file.read_at(&mut block[..wanted], self.offset + done as u64) {
-                Ok(more) if more > 0 => done += more,
-                // The read itself will report the error.
-                _ => break,
+        for done in (0..self.length).step_by(BLOCK_BYTES) {
+            let wanted = (self.length - done).min(BLOCK_BYTES);
+            let load = |block: &mut [u8]| read_full_at(&*self.file, &mut block[..wanted], self.offset + done as u64);
+            // A few sizes serve all loads. The read itself will report an error.
+            if !READ_BUFFERS.read(wanted.next_power_of_two(), load).is_ok_and(|block| block.len() == wanted) {
+                break;
             }
         }
         self.reports_residency

@@ -33,6 +33,7 @@ mod meta_file;
 mod metrics;
 mod producer;
 pub mod raw;
+mod read_buffer;
 mod scanner;
 mod segment;
 mod storage;

@@ -157,10 +157,6 @@ pub trait File: Send + Sync + fmt::Debug {
         self.read_at(buffer, offset)
     }
 
-    /// Starts loading bytes that will be read soon, without waiting. Only a hint: without it the
-    /// reads take longer.
-    fn will_need(&self, _offset: u64, _length: u64) {}
-
     /// Writes all `bytes` at `offset`. After an error, any part of them may be written.
     fn write_all_at(&self, bytes: &[u8], offset: u64) -> io::Result<()>;
 

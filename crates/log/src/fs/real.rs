@@ -1,8 +1,6 @@
 use std::fs::{self, OpenOptions};
 use std::io::{self, ErrorKind, IoSlice};
 #[cfg(target_os = "linux")]
-use std::num::NonZeroU64;
-#[cfg(target_os = "linux")]
 use std::os::fd::AsRawFd;
 use std::os::unix::fs::FileExt;
 use std::path::Path;
@@ -11,8 +9,6 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use bytes::Bytes;
 use raftsman_types::WallTime;
-#[cfg(target_os = "linux")]
-use rustix::fs::Advice;
 use rustix::io::{Errno, ReadWriteFlags};
 
 use super::dont_cache::DontCache;
@@ -34,10 +30,6 @@ const DONTCACHE_FROM_BYTES: usize = 64 * 1024;
 /// The page size that writes are aligned to. On systems with larger pages the last page is written
 /// twice.
 const PAGE_BYTES: u64 = 4096;
-/// The largest read-ahead request. For larger ones some disk drivers have the kernel load only the
-/// beginning.
-#[cfg(target_os = "linux")]
-const WILL_NEED_BYTES: NonZeroU64 = NonZeroU64::new(128 * 1024).expect("it is not zero");
 /// The most slices that one call accepts (`IOV_MAX` on all supported systems).
 const SLICES_MAX: usize = 1024;
 
@@ -228,19 +220,6 @@ impl File for RealFile {
     #[cfg(not(target_os = "linux"))]
     fn read_at_without_waiting(&self, _buffer: &mut [u8], _offset: u64) -> io::Result<usize> {
         Err(ErrorKind::Unsupported.into())
-    }
-
-    #[cfg(target_os = "linux")]
-    fn will_need(&self, offset: u64, length: u64) {
-        let end = offset.saturating_add(length);
-        let mut from = offset;
-        while let Some(rest) = NonZeroU64::new(end - from) {
-            let block = rest.min(WILL_NEED_BYTES);
-            if rustix::fs::fadvise(&self.file, from, Some(block), Advice::WillNeed).is_err() {
-                return;
-            }
-            from += block.get();
-        }
     }
 
     fn write_all_at(&self, bytes: &[u8], offset: u64) -> io::Result<()> {

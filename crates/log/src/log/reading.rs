@@ -1,4 +1,4 @@
-use bytes::{Bytes, BytesMut};
+use bytes::Bytes;
 use raftsman_records::BatchHeader;
 use raftsman_types::Offset;
 
@@ -7,11 +7,9 @@ use super::stored_batches::StoredBatches;
 use crate::cold_read::ColdRead;
 use crate::error::{IoContext, ReadError};
 use crate::fs::read_full_at;
+use crate::read_buffer::READ_BUFFERS;
 use crate::segment::{FoundBatch, Segment};
 use crate::storage::LogStorage;
-
-/// A read of at least this size is assumed to be part of a sequential scan.
-const READ_AHEAD_FROM_BYTES: usize = 64 * 1024;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ReadData {
@@ -237,18 +235,10 @@ impl Log {
         };
         while position < segment.size {
             let length = (segment.size - position).min(wanted as u64) as usize;
-            let mut block = BytesMut::zeroed(length);
-            let read = read_full_at(&*file, &mut block, position).context("read", &path)?;
-            block.truncate(read);
-            let block = block.freeze();
-            if length >= READ_AHEAD_FROM_BYTES {
-                // Start loading the next bytes while these are checked and sent: the next read will
-                // most likely continue there.
-                let behind = position + length as u64;
-                file.will_need(behind, (length as u64).min(segment.size - behind));
-            }
+            let block =
+                READ_BUFFERS.read(length, |block| read_full_at(&*file, block, position)).context("read", &path)?;
             let (good, mut problem) = check.check(&block, position)?;
-            if read < length && problem.is_none() {
+            if block.len() < length && problem.is_none() {
                 // The file was truncated by someone else, so the missing part is damage.
                 problem = Some(check.truncated(position + good as u64, block.len() - good));
             }

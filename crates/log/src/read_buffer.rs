@@ -1,0 +1,112 @@
+//! Buffers for large reads. A new buffer has to be zeroed, and often its pages have to be mapped,
+//! which costs more than the read. So a few are used again.
+
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use bytes::Bytes;
+
+/// The allocator serves smaller buffers from memory that it has.
+const RECYCLED_FROM_BYTES: usize = 64 << 10;
+/// The limit of all unused buffers together.
+const SPARE_BYTES_MAX: usize = 8 << 20;
+
+pub(crate) static READ_BUFFERS: BufferPool = BufferPool::new();
+
+pub(crate) struct BufferPool {
+    /// The most recently used buffer is last. It is the most likely to be in a processor's cache.
+    spare: Mutex<Vec<Vec<u8>>>,
+}
+
+impl BufferPool {
+    const fn new() -> BufferPool {
+        BufferPool { spare: Mutex::new(Vec::new()) }
+    }
+
+    /// Lets `fill` write up to `length` bytes, and returns as many as it reports. The buffer that it
+    /// gets may hold another read's bytes.
+    pub(crate) fn read<E>(
+        &'static self,
+        length: usize,
+        fill: impl FnOnce(&mut [u8]) -> Result<usize, E>,
+    ) -> Result<Bytes, E> {
+        let mut buffer = LentBuffer { memory: self.take(length).unwrap_or_else(|| vec![0; length]), pool: self };
+        let filled = fill(&mut buffer.memory[..length])?;
+        Ok(Bytes::from_owner(buffer).slice(..filled))
+    }
+
+    /// Memory limits count a response's bytes, so its buffer is at most a quarter larger.
+    fn take(&self, length: usize) -> Option<Vec<u8>> {
+        let mut spare = self.spare_for(length)?;
+        let fitting = spare.iter().rposition(|memory| (length..=length + length / 4).contains(&memory.len()))?;
+        Some(spare.remove(fitting))
+    }
+
+    fn give_back(&self, memory: Vec<u8>) {
+        let Some(mut spare) = self.spare_for(memory.len()) else { return };
+        spare.push(memory);
+        while spare.iter().map(Vec::len).sum::<usize>() > SPARE_BYTES_MAX {
+            spare.remove(0);
+        }
+    }
+
+    /// `None` if buffers of this length are not kept.
+    fn spare_for(&self, length: usize) -> Option<MutexGuard<'_, Vec<Vec<u8>>>> {
+        let is_kept = (RECYCLED_FROM_BYTES..=SPARE_BYTES_MAX).contains(&length);
+        is_kept.then(|| self.spare.lock().unwrap_or_else(PoisonError::into_inner))
+    }
+}
+
+struct LentBuffer {
+    memory: Vec<u8>,
+    pool: &'static BufferPool,
+}
+
+impl AsRef<[u8]> for LentBuffer {
+    fn as_ref(&self) -> &[u8] {
+        &self.memory
+    }
+}
+
+impl Drop for LentBuffer {
+    fn drop(&mut self) {
+        self.pool.give_back(std::mem::take(&mut self.memory));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const MIB: usize = 1 << 20;
+
+    /// Fills the beginning of a buffer. Also returns the first byte that the buffer had before.
+    fn read(pool: &'static BufferPool, length: usize, text: &str) -> (Bytes, u8) {
+        let mut before = 0;
+        let bytes = pool.read(length, |buffer| {
+            assert_eq!(buffer.len(), length);
+            before = buffer[0];
+            buffer[..text.len()].copy_from_slice(text.as_bytes());
+            Ok::<_, ()>(text.len())
+        });
+        (bytes.unwrap(), before)
+    }
+
+    #[test]
+    fn a_buffer_is_used_again_after_its_last_slice_and_shows_only_new_bytes() {
+        static POOL: BufferPool = BufferPool::new();
+        let slice = read(&POOL, MIB, "secret").0.slice(2..);
+        assert_eq!(read(&POOL, MIB, "other").1, 0);
+        assert_eq!(slice, "cret");
+        drop(slice);
+        assert_eq!(read(&POOL, MIB - 1000, "new"), (Bytes::from("new"), b's'));
+    }
+
+    #[test]
+    fn a_small_read_gets_no_large_buffer_and_few_are_kept() {
+        static POOL: BufferPool = BufferPool::new();
+        drop(Vec::from_iter((0..20).map(|_| read(&POOL, MIB, "a"))));
+        drop(read(&POOL, SPARE_BYTES_MAX + 1, "b"));
+        assert_eq!(POOL.spare.lock().unwrap().len(), SPARE_BYTES_MAX / MIB);
+        assert_eq!(read(&POOL, MIB / 2, "c").1, 0);
+    }
+}
