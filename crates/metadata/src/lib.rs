@@ -29,6 +29,7 @@ pub use delta::{MetadataDelta, PartitionDelta};
 pub use entry::{EntryOutcome, MetadataEntry};
 pub use image::{BrokerRegistration, BrokerState, Listener, MetadataImage, PartitionImage, RecoveryState, TopicImage};
 pub use image::{DelegationToken, DelegationTokens, KafkaOrigin, ScramUsers, TokenDigest};
+pub use image::{RemoteLog, RemoteLogChange, RemoteLogRequest, RemoteLogUse};
 pub use name_pattern::NamePattern;
 pub use quota::{QuotaEntity, QuotaKind, QuotaName};
 /// Part of partitions and registrations, besides being the type of a setting.

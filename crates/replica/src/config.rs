@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use raftsman_metadata::StaticSettings;
 use raftsman_net::Security;
+use raftsman_tiering::Bucket;
 use raftsman_types::BrokerId;
 
 /// Settings of a broker's replicas.
@@ -67,6 +68,47 @@ pub struct ReplicaConfig {
     /// The largest size of each log directory's journal (`log.journal.bytes`, which Kafka does not
     /// have); 0 for none.
     pub journal_bytes: u64,
+    /// `None` without `remote.log.storage.system.enable`.
+    pub remote: Option<RemoteConfig>,
+}
+
+/// Settings of tiered storage and backups.
+#[derive(Debug, Clone)]
+pub struct RemoteConfig {
+    pub bucket: Arc<dyn Bucket>,
+    /// How often leaders look for records to copy or to expire (`remote.log.manager.task.interval.ms`).
+    pub task_interval: Duration,
+    /// How often the records of all topics are copied (`backup.interval.ms`).
+    pub backup_interval: Option<Duration>,
+    /// How long objects outlive their last use (`remote.delete.delay.ms`).
+    pub delete_delay: Duration,
+    /// How many pieces are uploaded at a time (`remote.log.manager.copier.thread.pool.size`).
+    pub uploads: usize,
+    /// Memory for what is read from the bucket (`remote.cache.bytes`).
+    pub cache_bytes: usize,
+    /// How long ListOffsets waits for the bucket (`remote.list.offsets.request.timeout.ms`).
+    pub lookup_timeout: Duration,
+    /// `remote.log.manager.copy.max.bytes.per.second`, unless it is altered at run time.
+    pub copy_bytes_per_second: i64,
+    /// `remote.log.manager.fetch.max.bytes.per.second`, unless it is altered at run time.
+    pub fetch_bytes_per_second: i64,
+}
+
+impl RemoteConfig {
+    /// The defaults of the settings.
+    pub fn new(bucket: Arc<dyn Bucket>) -> RemoteConfig {
+        RemoteConfig {
+            bucket,
+            task_interval: Duration::from_secs(30),
+            backup_interval: None,
+            delete_delay: Duration::from_secs(3600),
+            uploads: 10,
+            cache_bytes: 256 << 20,
+            lookup_timeout: Duration::from_secs(30),
+            copy_bytes_per_second: i64::MAX,
+            fetch_bytes_per_second: i64::MAX,
+        }
+    }
 }
 
 impl ReplicaConfig {
@@ -95,6 +137,7 @@ impl ReplicaConfig {
             tail_cache_bytes: 64 << 20,
             deferred_bytes: 64 << 20,
             journal_bytes: 64 << 20,
+            remote: None,
         }
     }
 }

@@ -47,7 +47,7 @@ mod wakes;
 
 pub use bookkeeping::absent::MissingReplicas;
 pub use clock::{Clock, SystemClock};
-pub use config::{CleanerConfig, ReplicaConfig};
+pub use config::{CleanerConfig, RemoteConfig, ReplicaConfig};
 pub use contact::heartbeats::HeartbeatAnswer;
 pub use contact::link::{BoxFuture, ControllerLink, IsrChange, IsrChangeFailure, IsrChangeResult};
 pub use description::{DirectoryDescription, DirectoryState};

@@ -13,6 +13,7 @@ const PURE: &[&str] = &[
     "crates/replication/",
     "crates/sasl/",
     "crates/takeover/",
+    "crates/tiering/",
     "crates/schemas/src/",
     "crates/coordinator/",
     "crates/controller/src/decide",

@@ -1,6 +1,7 @@
 mod broker;
 mod origin;
 mod partition;
+mod remote_log;
 mod topic;
 mod users;
 
@@ -12,6 +13,7 @@ use raftsman_types::{BrokerEpoch, BrokerId, TopicId, TopicIdPartition};
 pub use broker::{BrokerRegistration, BrokerState, Listener};
 pub use origin::KafkaOrigin;
 pub use partition::{PartitionImage, RecoveryState};
+pub use remote_log::{RemoteLog, RemoteLogChange, RemoteLogRequest, RemoteLogUse};
 pub use topic::TopicImage;
 pub use users::{DelegationToken, DelegationTokens, ScramUsers, TokenDigest};
 

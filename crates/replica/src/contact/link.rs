@@ -1,6 +1,7 @@
 use std::future::Future;
 use std::pin::Pin;
 
+use raftsman_metadata::RemoteLogRequest;
 use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId, ErrorCode, LeaderEpoch, PartitionEpoch, TopicIdPartition};
 
 /// A boxed future, for traits that are used as objects.
@@ -17,6 +18,18 @@ pub trait ControllerLink: Send + Sync + 'static {
     /// whose outcome is unknown: the leader's state machine does.
     fn alter_partition(&self, changes: Vec<IsrChange>)
     -> BoxFuture<'_, Result<Vec<IsrChangeResult>, IsrChangeFailure>>;
+
+    /// Asks the active controller to change the remote logs of partitions that this broker leads.
+    /// Returns an error code for each request, in order. The deadline is as for
+    /// [`alter_partition`](Self::alter_partition), and at most one call is under way at a time.
+    ///
+    /// The default suits brokers without a bucket, which never ask.
+    fn alter_remote_logs(
+        &self,
+        requests: Vec<RemoteLogRequest>,
+    ) -> BoxFuture<'_, Result<Vec<ErrorCode>, IsrChangeFailure>> {
+        Box::pin(std::future::ready(Ok(vec![ErrorCode::UnsupportedVersion; requests.len()])))
+    }
 
     /// Reports that the connection to another broker broke and could not be opened again, so that
     /// the controller checks that broker.

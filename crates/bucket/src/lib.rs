@@ -1,0 +1,1 @@
+//! Object stores as buckets for tiered storage and backups.
