@@ -2,19 +2,24 @@ use std::sync::Arc;
 
 use imbl::OrdMap;
 use imbl::ordmap::DiffItem;
-use raftsman_types::{BrokerId, TopicIdPartition};
+use raftsman_types::{BrokerId, TopicId, TopicIdPartition};
 
 use crate::{ConfigResource, MetadataImage, PartitionImage, TopicImage};
 
 /// The differences between two images. Publishers act on them without comparing whole images.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct MetadataDelta {
-    /// Changed, new and removed partitions, each once, ordered by topic id and index.
+    /// Changed, new and removed partitions, ordered by topic id and index. Each appears once,
+    /// except that a topic that came back under another name is first removed and then new.
     pub partitions: Vec<PartitionDelta>,
     /// Brokers that were registered, changed or removed.
     pub brokers: Vec<BrokerId>,
     /// Resources whose dynamic settings changed.
     pub configs: Vec<ConfigResource>,
+    /// Partitions whose remote log was added, changed or removed.
+    pub remote_logs: Vec<TopicIdPartition>,
+    /// Topics that entered or left the deleted topics, or changed there.
+    pub deleted_topics: Vec<TopicId>,
 }
 
 /// The change of one partition.
@@ -37,18 +42,29 @@ impl MetadataDelta {
         for change in before.topics.diff(&after.topics) {
             match change {
                 DiffItem::Add(_, topic) => delta.compare_topics(None, Some(topic)),
+                DiffItem::Update { old: (_, old), new: (_, new) } if old.name != new.name => {
+                    delta.compare_topics(Some(old), None);
+                    delta.compare_topics(None, Some(new));
+                }
                 DiffItem::Update { old: (_, old), new: (_, new) } => delta.compare_topics(Some(old), Some(new)),
                 DiffItem::Remove(_, topic) => delta.compare_topics(Some(topic), None),
             }
         }
         delta.brokers = before.brokers.diff(&after.brokers).map(|change| *key_of(change)).collect();
         delta.configs = before.configs.diff(&after.configs).map(|change| key_of(change).clone()).collect();
+        delta.remote_logs = before.remote_logs.diff(&after.remote_logs).map(|change| *key_of(change)).collect();
+        delta.deleted_topics =
+            before.deleted_topics.diff(&after.deleted_topics).map(|change| *key_of(change)).collect();
         delta
     }
 
     /// Whether there is nothing for publishers to act on.
     pub fn is_empty(&self) -> bool {
-        self.partitions.is_empty() && self.brokers.is_empty() && self.configs.is_empty()
+        self.partitions.is_empty()
+            && self.brokers.is_empty()
+            && self.configs.is_empty()
+            && self.remote_logs.is_empty()
+            && self.deleted_topics.is_empty()
     }
 
     fn compare_topics(&mut self, before: Option<&Arc<TopicImage>>, after: Option<&Arc<TopicImage>>) {

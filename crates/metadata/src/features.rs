@@ -47,7 +47,7 @@ pub const SUPPORTED: &[(&str, i16, i16)] = &[
     (GROUP_VERSION, 0, 1),
     (SHARE_VERSION, 0, 2),
     (STREAMS_VERSION, 0, 1),
-    (RAFTSMAN_METADATA_VERSION, 0, 1),
+    (RAFTSMAN_METADATA_VERSION, 0, 2),
 ];
 
 /// The feature levels of a new cluster.
@@ -59,7 +59,7 @@ pub const FINALIZED_AT_FORMATION: &[(&str, i16)] = &[
     (GROUP_VERSION, 1),
     (SHARE_VERSION, 1),
     (STREAMS_VERSION, 1),
-    (RAFTSMAN_METADATA_VERSION, 1),
+    (RAFTSMAN_METADATA_VERSION, 2),
 ];
 
 /// [`SUPPORTED`] as a node registers it.
@@ -112,6 +112,11 @@ pub fn serves_share_groups(image: &MetadataImage) -> bool {
 pub fn serves_streams_groups(image: &MetadataImage) -> bool {
     image.features.get(STREAMS_VERSION).is_some_and(|level| *level > 0)
         && brokers_without(image, STREAMS_VERSION).is_empty()
+}
+
+/// Whether the metadata may have remote logs and deleted topics.
+pub fn has_remote_logs(image: &MetadataImage) -> bool {
+    image.feature_level(RAFTSMAN_METADATA_VERSION) >= 2
 }
 
 /// Kafka's name for a level of `metadata.version`, as its tools print it.

@@ -19,6 +19,7 @@ mod record_level;
 mod replay;
 mod settings;
 mod snapshot;
+mod topic_source;
 
 pub use acl::{
     Acl, AclFilter, Acls, Operation, PatternType, Permission, Refusal, RefusalCause, Resource, ResourceType, Right,
@@ -28,7 +29,7 @@ pub use config::{ConfigResource, ConfigResourceType, Settings};
 pub use delta::{MetadataDelta, PartitionDelta};
 pub use entry::{EntryOutcome, MetadataEntry};
 pub use image::{BrokerRegistration, BrokerState, Listener, MetadataImage, PartitionImage, RecoveryState, TopicImage};
-pub use image::{DelegationToken, DelegationTokens, KafkaOrigin, ScramUsers, TokenDigest};
+pub use image::{DelegationToken, DelegationTokens, DeletedTopic, KafkaOrigin, ScramUsers, TokenDigest};
 pub use image::{RemoteLog, RemoteLogChange, RemoteLogRequest, RemoteLogUse};
 pub use name_pattern::NamePattern;
 pub use quota::{QuotaEntity, QuotaKind, QuotaName};
@@ -37,3 +38,4 @@ pub use raftsman_settings::Durability;
 pub use record::{MetadataRecord, PartitionChange};
 pub use replay::BrokenInvariant;
 pub use settings::{BalancerSettings, ConfigSource, ResolvedConfig, StaticSettings, ThrottledSide};
+pub use topic_source::{RestoredPartition, RestoredTopic, TopicSource};

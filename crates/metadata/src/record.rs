@@ -1,11 +1,13 @@
 use std::sync::Arc;
 
-use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId, ScramCredential, ScramMechanism, TopicId, Uuid};
+use raftsman_types::{
+    BrokerEpoch, BrokerId, DirectoryId, ScramCredential, ScramMechanism, TopicId, TopicIdPartition, Uuid, WallTime,
+};
 
 use crate::features::FeatureRange;
 use crate::{
     Acl, BrokerRegistration, ConfigResource, DelegationToken, Durability, KafkaOrigin, PartitionImage, QuotaEntity,
-    QuotaKind, RecoveryState, TokenDigest,
+    QuotaKind, RecoveryState, RemoteLog, TokenDigest,
 };
 
 /// A change of the metadata. Records are stored in the metadata log, in the format of
@@ -72,7 +74,7 @@ pub enum MetadataRecord {
         name: Arc<str>,
         topic_id: TopicId,
     },
-    /// A topic was deleted, with its partitions and settings.
+    /// A topic was deleted, with its partitions, settings and remote logs.
     DeleteTopic {
         topic_id: TopicId,
     },
@@ -83,6 +85,37 @@ pub enum MetadataRecord {
     },
     /// A partition changed, and its partition epoch rises by one.
     ChangePartition(PartitionChange),
+    /// A partition's remote log was set, or removed if `log` is `None`. The partition epoch stays.
+    SetRemoteLog {
+        at: TopicIdPartition,
+        log: Option<Arc<RemoteLog>>,
+    },
+    /// A topic was copied to the deleted topics that can be brought back. `DeleteTopic` follows.
+    KeepTopic {
+        topic_id: TopicId,
+        deleted_at: WallTime,
+        expires_at: WallTime,
+    },
+    /// A broker does not have all records of a deleted partition any more.
+    DropHolder {
+        at: TopicIdPartition,
+        broker: BrokerId,
+    },
+    /// A topic left the deleted topics: it has expired, or is being brought back.
+    ForgetTopic {
+        topic_id: TopicId,
+    },
+    /// A topic was brought back with this many partitions.
+    MarkUndeleted {
+        topic_id: TopicId,
+        partitions: i32,
+    },
+    /// A deleted topic's folder in the bucket has to be emptied, or is empty if `deleted_at` is
+    /// `None`.
+    SetAbandonedFolder {
+        topic_id: TopicId,
+        deleted_at: Option<WallTime>,
+    },
     /// A dynamic setting was set, or removed if `value` is `None`.
     SetConfig {
         resource: ConfigResource,
@@ -192,6 +225,9 @@ impl MetadataRecord {
                     members.map(|list| list.as_ref().map_or(0, Vec::len)).iter().sum::<usize>() * NUMBER
                         + change.directories.as_ref().map_or(0, Vec::len) * ID
                         + 16 * NUMBER
+                }
+                MetadataRecord::SetRemoteLog { log, .. } => {
+                    log.as_ref().and_then(|log| log.manifest.as_ref()).map_or(0, |name| name.len()) + 8 * NUMBER
                 }
                 MetadataRecord::SetQuota { entity, .. } => {
                     entity.parts().iter().flat_map(|(_, name)| name).map(String::len).sum::<usize>() + 8 * NUMBER

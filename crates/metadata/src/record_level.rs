@@ -4,6 +4,7 @@
 //! |---|---|
 //! | 0 | everything that releases without this feature write |
 //! | 1 | `RegisterController`, `UnregisterController`, `SetQuota`, `TakeOver`, ACLs, SCRAM credentials, delegation tokens |
+//! | 2 | remote logs, deleted topics |
 //!
 //! An older node stops at an unknown record and silently drops an unknown field. So both need a new
 //! level, in `features::SUPPORTED` and here. The patterns name every record and every field, so
@@ -14,7 +15,8 @@ use raftsman_types::{ScramCredential, ScramMechanism};
 
 use crate::{
     Acl, BrokerRegistration, BrokerState, ConfigResource, ConfigResourceType, DelegationToken, Durability, KafkaOrigin,
-    Listener, MetadataRecord, PartitionChange, PartitionImage, QuotaEntity, QuotaKind, RecoveryState,
+    Listener, MetadataRecord, PartitionChange, PartitionImage, QuotaEntity, QuotaKind, RecoveryState, RemoteLog,
+    RemoteLogUse,
 };
 
 impl MetadataRecord {
@@ -64,6 +66,18 @@ impl MetadataRecord {
                 1
             }
             Self::RemoveDelegationToken { digest: _ } => 1,
+            Self::SetRemoteLog { at: _, log } => {
+                let (None | Some(RemoteLog {
+                    version: _, start: _, end: _, last_epoch: _, bytes: _, max_timestamp: _, manifest: _,
+                    usage: RemoteLogUse::Backup | RemoteLogUse::Tiered | RemoteLogUse::Restoring,
+                })) = log.as_deref();
+                2
+            }
+            Self::KeepTopic { topic_id: _, deleted_at: _, expires_at: _ }
+            | Self::DropHolder { at: _, broker: _ }
+            | Self::ForgetTopic { topic_id: _ }
+            | Self::MarkUndeleted { topic_id: _, partitions: _ }
+            | Self::SetAbandonedFolder { topic_id: _, deleted_at: _ } => 2,
             Self::RegisterBroker(registration) => {
                 let BrokerRegistration {
                     id: _, broker_epoch: _, incarnation: _, listeners, inter_broker_listener: _, rack: _,

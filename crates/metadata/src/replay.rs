@@ -66,18 +66,13 @@ impl MetadataImage {
             MetadataRecord::Activate { controller, epoch } => self.activate(*controller, *epoch)?,
             MetadataRecord::FormCluster { cluster_id } => self.cluster_id = Some(cluster_id.clone()),
             MetadataRecord::TakeOver(origin) => self.origin = Some(*origin),
-            MetadataRecord::SetFeatureLevel { name, level: 0 } => {
-                self.features.remove(name);
-            }
             MetadataRecord::SetFeatureLevel { name, level } => {
-                self.features.insert(name.clone(), *level);
+                set(&mut self.features, name.clone(), Some(*level).filter(|level| *level != 0));
             }
             MetadataRecord::RegisterController { controller, features } => {
                 self.controllers.insert(*controller, features.clone());
             }
-            MetadataRecord::UnregisterController { controller } => {
-                self.controllers.remove(controller);
-            }
+            MetadataRecord::UnregisterController { controller } => set(&mut self.controllers, *controller, None),
             MetadataRecord::RegisterBroker(registration) => self.register(registration)?,
             MetadataRecord::UnregisterBroker { broker, broker_epoch } => {
                 if self.broker_epoch(*broker) == Some(*broker_epoch) {
@@ -100,15 +95,27 @@ impl MetadataImage {
                 self.create_partition(*topic_id, *partition, state)?;
             }
             MetadataRecord::ChangePartition(change) => self.change_partition(change)?,
+            MetadataRecord::SetRemoteLog { at, log } => {
+                let log = log.clone().filter(|_| self.partition(*at).is_some());
+                set(&mut self.remote_logs, *at, log);
+            }
+            MetadataRecord::KeepTopic { topic_id, deleted_at, expires_at } => {
+                self.keep_topic(*topic_id, *deleted_at, *expires_at);
+            }
+            MetadataRecord::DropHolder { at, broker } => self.drop_holder(*at, *broker),
+            MetadataRecord::ForgetTopic { topic_id } => set(&mut self.deleted_topics, *topic_id, None),
+            MetadataRecord::MarkUndeleted { topic_id, partitions } => {
+                set(&mut self.undeleted, *topic_id, self.topics.contains_key(topic_id).then_some(*partitions));
+            }
+            MetadataRecord::SetAbandonedFolder { topic_id, deleted_at } => {
+                set(&mut self.abandoned_folders, *topic_id, *deleted_at);
+            }
             MetadataRecord::SetQuota { entity, kind, value } => self.set_quota(entity, *kind, *value)?,
             MetadataRecord::SetConfig { resource, key, value } => self.set_config(resource, key, value.as_ref()),
             MetadataRecord::CreateAcl { id, acl } => self.acls.insert(*id, acl),
             MetadataRecord::DeleteAcl { id } => self.acls.remove(*id),
             MetadataRecord::SetScramCredential { user, mechanism, credential } => {
-                match credential {
-                    Some(credential) => self.scram_users.insert((user.clone(), *mechanism), credential.clone()),
-                    None => self.scram_users.remove(&(user.clone(), *mechanism)),
-                };
+                set(&mut self.scram_users, (user.clone(), *mechanism), credential.clone());
             }
             MetadataRecord::SetDelegationToken(token) => self.tokens.set(token),
             MetadataRecord::RemoveDelegationToken { digest } => self.tokens.remove(digest),
@@ -179,6 +186,10 @@ impl MetadataImage {
                 self.moving.remove(&TopicIdPartition { topic_id, partition: *partition });
             }
             self.configs.remove(&ConfigResource::topic(topic.name.clone()));
+            self.undeleted.remove(&topic_id);
+            for partition in self.remote_logs_of(topic_id).map(|(partition, _)| partition).collect::<Vec<_>>() {
+                self.remote_logs.remove(&TopicIdPartition { topic_id, partition });
+            }
         }
     }
 
@@ -267,6 +278,14 @@ impl PartitionChange {
         }
         after
     }
+}
+
+/// Sets an entry, or removes it if `value` is `None`.
+fn set<K: Ord + Clone, V: Clone>(map: &mut OrdMap<K, V>, key: K, value: Option<V>) {
+    match value {
+        Some(value) => map.insert(key, value),
+        None => map.remove(&key),
+    };
 }
 
 fn check(topic: &str, index: i32, state: &PartitionImage) -> Result<(), BrokenInvariant> {

@@ -65,13 +65,40 @@ impl MetadataImage {
             .chain(features)
             .chain(controllers)
             .chain(brokers)
+            .chain(self.records_of_deleted_topics())
             .chain(topics)
+            .chain(
+                self.undeleted
+                    .iter()
+                    .map(|(id, count)| MetadataRecord::MarkUndeleted { topic_id: *id, partitions: *count }),
+            )
+            .chain(
+                self.remote_logs
+                    .iter()
+                    .map(|(at, log)| MetadataRecord::SetRemoteLog { at: *at, log: Some(log.clone()) }),
+            )
             .chain(quotas)
             .chain(self.acls.iter().map(|(id, acl)| MetadataRecord::CreateAcl { id, acl: acl.clone() }))
             .chain(MetadataRecord::of_users(&self.scram_users))
             .chain(self.tokens.iter().cloned().map(MetadataRecord::SetDelegationToken))
             .chain(configs)
             .chain(producer_ids)
+    }
+
+    /// Creates and deletes each deleted topic in turn. That has to precede the live topics, which may
+    /// have the same names.
+    fn records_of_deleted_topics(&self) -> impl Iterator<Item = MetadataRecord> + '_ {
+        let kept = self.deleted_topics.values().flat_map(|deleted| {
+            let (topic_id, deleted_at, expires_at) = (deleted.topic.id, deleted.deleted_at, deleted.expires_at);
+            deleted.to_records(deleted.topic.name.clone(), Arc::clone).chain([
+                MetadataRecord::KeepTopic { topic_id, deleted_at, expires_at },
+                MetadataRecord::DeleteTopic { topic_id },
+            ])
+        });
+        let abandoned = self.abandoned_folders.iter();
+        kept.chain(
+            abandoned.map(|(id, at)| MetadataRecord::SetAbandonedFolder { topic_id: *id, deleted_at: Some(*at) }),
+        )
     }
 
     /// Rebuilds the image of this version from the records of a snapshot.

@@ -23,6 +23,8 @@ pub const METHODS: &[(&str, Operation)] = &[
     ("/raftsman.controller.v1.Controller/BrokerSession", ClusterAction),
     ("/raftsman.controller.v1.Controller/WatchMetadata", ClusterAction),
     ("/raftsman.controller.v1.Controller/AlterPartition", ClusterAction),
+    ("/raftsman.controller.v1.Controller/AlterRemoteLogs", ClusterAction),
+    ("/raftsman.controller.v1.Controller/ReportRemovals", ClusterAction),
     ("/raftsman.controller.v1.Controller/AssignDirectories", ClusterAction),
     ("/raftsman.controller.v1.Controller/AllocateProducerIds", ClusterAction),
     ("/raftsman.controller.v1.Controller/ReportUnreachable", ClusterAction),

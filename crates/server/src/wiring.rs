@@ -136,6 +136,7 @@ pub(crate) fn controller_config(
                 settings.number(node::LEADER_IMBALANCE_CHECK_INTERVAL_SECONDS)?,
             ),
             delete_topic: settings.flag(node::DELETE_TOPIC_ENABLE),
+            deleted_topic_retention_ms: settings.number(node::DELETED_TOPIC_RETENTION_MS)?,
             quota_window: quota_window(
                 settings,
                 node::CONTROLLER_QUOTA_WINDOW_NUM,

@@ -51,7 +51,13 @@ fn changes<'a>(image: &'a MetadataImage, records: impl Iterator<Item = &'a Metad
             }
             MetadataRecord::CreateTopic { name, topic_id } => {
                 new_topics.insert(*topic_id, name);
-                changes.push(format!("created topic {name}"));
+                changes.push(match image.deleted_topics.get(topic_id) {
+                    Some(deleted) => format!("brought deleted topic {} back as {name}", deleted.topic.name),
+                    None => format!("created topic {name}"),
+                });
+            }
+            MetadataRecord::SetRemoteLog { at, .. } => {
+                *partitions.entry((at.topic_id, "restored the bucket's records of")).or_default() += 1;
             }
             _ => changes.extend(describe(image, record)),
         }
@@ -96,8 +102,10 @@ fn describe(image: &MetadataImage, record: &MetadataRecord) -> Option<String> {
         MetadataRecord::SetFeatureLevel { name, level } => format!("finalized feature {name}={level}"),
         MetadataRecord::UnregisterBroker { broker, .. } => format!("unregistered broker {broker}"),
         MetadataRecord::UnregisterController { controller } => format!("unregistered controller {controller}"),
+        MetadataRecord::AllocateProducerIds { next_producer_id, .. } => format!("raised the next producer id to {next_producer_id}"),
         // `changes` describes these.
         MetadataRecord::CreateTopic { .. }
+        | MetadataRecord::SetRemoteLog { .. }
         | MetadataRecord::CreatePartition { .. }
         | MetadataRecord::ChangePartition(_)
         // No client asks for these.
@@ -109,7 +117,11 @@ fn describe(image: &MetadataImage, record: &MetadataRecord) -> Option<String> {
         | MetadataRecord::FenceBroker { .. }
         | MetadataRecord::UnfenceBroker { .. }
         | MetadataRecord::StartControlledShutdown { .. }
-        | MetadataRecord::AllocateProducerIds { .. } => return None,
+        | MetadataRecord::KeepTopic { .. }
+        | MetadataRecord::DropHolder { .. }
+        | MetadataRecord::ForgetTopic { .. }
+        | MetadataRecord::MarkUndeleted { .. }
+        | MetadataRecord::SetAbandonedFolder { .. } => return None,
     })
 }
 

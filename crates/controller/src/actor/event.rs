@@ -16,6 +16,7 @@ pub struct ProposalId(pub u64);
 
 /// The actor's inputs.
 #[derive(Debug, Clone, PartialEq)]
+#[allow(clippy::large_enum_variant, reason = "events are handled at once and never stored")]
 pub enum Event {
     /// A request arrived. Exactly one `Effect::Reply` answers it.
     Request {

@@ -60,6 +60,7 @@ impl Incidents {
         let key = match request {
             // Leaders log their own changes of the ISR, and the balancer has its own figures.
             Request::AlterPartition(_) | Request::Balance(_) | Request::AllocateProducerIds(_) => return None,
+            Request::AlterRemoteLogs(_) => return None,
             Request::RebalanceLeaders => Some(None),
             _ if outcome.entries.is_empty() => return None,
             Request::ControlledShutdown(broker) | Request::FenceBroker(broker) => Some(Some(broker.broker)),
@@ -111,6 +112,9 @@ fn cause(origin: &Origin, request: &Request, image: &MetadataImage, changes: &Ch
         _ if !changes.has_leader_changes() => None,
         Request::AssignDirectories(request) => {
             info(format!("broker {} has reported which of its directories hold its replicas", request.sender.broker))
+        }
+        Request::ReportRemovals(report) => {
+            warning(format!("broker {} no longer has the files of a topic that was brought back", report.sender.broker))
         }
         _ => info("preferred replicas take their leaderships back".to_owned()),
     }

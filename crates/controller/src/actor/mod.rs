@@ -51,6 +51,7 @@ mod balancer;
 #[cfg(test)]
 mod balancer_tests;
 mod deciding;
+mod deleted_topics;
 mod event;
 #[cfg(test)]
 mod features_tests;
@@ -147,6 +148,7 @@ pub struct Actor<R> {
     /// What clients have used of `controller_mutation_rate`.
     meters: Meters,
     token_clock: users::TokenClock,
+    deleted_topics_check: MonotonicTime,
     rebalance_at: Option<MonotonicTime>,
     pacing: Pacing,
     balancer: Balancer,
@@ -175,6 +177,7 @@ impl<R: Rng> Actor<R> {
             controllers: Controllers::default(),
             returns: Returns::default(),
             token_clock: users::TokenClock::default(),
+            deleted_topics_check: MonotonicTime::default(),
             rebalance_at: None,
             pacing: Pacing::default(),
             balancer: Balancer::default(),
@@ -232,7 +235,10 @@ impl<R: Rng> Actor<R> {
             Phase::Waiting(at) => Some(at),
             Phase::Active(_) => self.sessions.next_deadline().into_iter().chain(self.balancer.next_deadline()).min(),
         };
-        activation.into_iter().chain(self.rebalance_at).chain(self.next_token_check()).min()
+        [activation, self.rebalance_at, self.next_token_check(), self.next_deleted_topics_check()]
+            .into_iter()
+            .flatten()
+            .min()
     }
 
     fn ask(&mut self, id: RequestId, request: Request, effects: &mut Vec<Effect>) {
@@ -255,6 +261,7 @@ impl<R: Rng> Actor<R> {
         self.sessions.tick(now, &self.applied, &mut wanted);
         self.carry_out(now, wanted, effects);
         self.check_tokens(now);
+        self.check_deleted_topics(now);
         if self.rebalance_at.is_some_and(|at| now >= at) {
             if self.pacing.may_step(now, (&self.sessions, &self.applied), effects) {
                 self.rebalance_at = None;

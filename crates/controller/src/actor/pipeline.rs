@@ -31,6 +31,7 @@ pub(super) enum Internal {
     Balance(Vec<ProposedMove>),
     RegisterControllers,
     RemoveExpiredTokens,
+    ExpireDeletedTopics,
     FormCluster,
 }
 
@@ -49,6 +50,7 @@ impl Internal {
             Internal::Balance(proposed) => Request::Balance(proposed.clone()),
             Internal::RegisterControllers => Request::RegisterControllers,
             Internal::RemoveExpiredTokens => Request::RemoveExpiredTokens,
+            Internal::ExpireDeletedTopics => Request::ExpireDeletedTopics,
             Internal::FormCluster => return None,
         })
     }

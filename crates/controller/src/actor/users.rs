@@ -14,7 +14,7 @@ pub(super) struct TokenClock {
 }
 
 impl<R: Rng> Actor<R> {
-    /// Sets the time of day for the next steps. Only delegation tokens depend on it.
+    /// Sets the time of day for the next steps. Delegation tokens and deleted topics expire by it.
     pub fn set_wall_time(&mut self, wall_time: WallTime) {
         self.token_clock.wall_time = wall_time;
     }

@@ -29,12 +29,14 @@ pub use partitions::alter_partition::{AlterPartition, PartitionIsr, PartitionIsr
 pub use partitions::balance::{
     LoadFigures, MOVES_AT_ONCE, ProposedMove, moves_under_way, propose_moves, settings_to_adopt,
 };
+pub use partitions::deleted::ReportRemovals;
 pub use partitions::rebalance::{LEADERS_MOVED_AT_ONCE, is_imbalanced};
+pub use partitions::remote_logs::AlterRemoteLogs;
 pub use reply::Reply;
 pub use request::Request;
 
 use brokers::{directories, fencing, producer_ids, registration};
-use partitions::{alter_partition, balance, rebalance};
+use partitions::{alter_partition, balance, deleted, rebalance, remote_logs};
 
 /// Decides a request. Nothing changes yet; the outcome says what to write.
 pub fn decide(situation: &Situation<'_>, request: &Request, rng: &mut impl Rng) -> Outcome {
@@ -54,6 +56,11 @@ pub fn decide(situation: &Situation<'_>, request: &Request, rng: &mut impl Rng) 
         Request::AlterPartition(request) => {
             Outcome::of(alter_partition::alter_partition(situation, request), Reply::AlterPartition)
         }
+        Request::AlterRemoteLogs(request) => {
+            Outcome::of(remote_logs::alter(situation, request), Reply::AlterRemoteLogs)
+        }
+        Request::ReportRemovals(report) => done(deleted::report_removals(situation, report)),
+        Request::ExpireDeletedTopics => done(Ok(deleted::expire_topics(situation))),
         Request::AllocateProducerIds(sender) => {
             Outcome::of(producer_ids::allocate(situation, *sender, rng), Reply::AllocateProducerIds)
         }

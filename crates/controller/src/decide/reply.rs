@@ -1,3 +1,5 @@
+use raftsman_types::ErrorCode;
+
 use super::admin::KafkaResponse;
 use super::brokers::producer_ids::ProducerIdBlock;
 use super::brokers::registration::Registered;
@@ -10,9 +12,11 @@ pub enum Reply {
     RegisterBroker(Result<Registered, RequestError>),
     /// One result per partition of the request, or an error for the whole request.
     AlterPartition(Result<Vec<PartitionIsrResult>, RequestError>),
+    /// One result per change of the request, or an error for the whole request.
+    AlterRemoteLogs(Result<Vec<ErrorCode>, RequestError>),
     AllocateProducerIds(Result<ProducerIdBlock, RequestError>),
     /// Kafka's response, or an error if the broker that forwarded the request is fenced.
     Forwarded(Result<KafkaResponse, RequestError>),
-    /// The answer to `AssignDirectories` and to the controller's own requests.
+    /// The answer to `AssignDirectories`, `ReportRemovals` and to the controller's own requests.
     Done(Result<(), RequestError>),
 }

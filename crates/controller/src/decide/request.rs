@@ -6,6 +6,8 @@ use super::brokers::registration::RegisterBroker;
 use super::context::{BrokerReference, RequestError};
 use super::partitions::alter_partition::AlterPartition;
 use super::partitions::balance::ProposedMove;
+use super::partitions::deleted::ReportRemovals;
+use super::partitions::remote_logs::AlterRemoteLogs;
 use super::reply::Reply;
 
 /// A request to the active controller, from a broker or from the controller itself.
@@ -32,6 +34,10 @@ pub enum Request {
     AssignDirectories(AssignDirectories),
     /// A leader changes the ISR of its partitions (KIP-497, KIP-903, KIP-966).
     AlterPartition(AlterPartition),
+    AlterRemoteLogs(AlterRemoteLogs),
+    ReportRemovals(ReportRemovals),
+    /// Forgets the deleted topics whose time is over. Requested by the controller itself.
+    ExpireDeletedTopics,
     AllocateProducerIds(BrokerReference),
     /// Records the features that the controllers have reported. Requested by the controller itself.
     RegisterControllers,
@@ -52,6 +58,7 @@ impl Request {
         match self {
             Request::RegisterBroker(_) => Reply::RegisterBroker(Err(error)),
             Request::AlterPartition(_) => Reply::AlterPartition(Err(error)),
+            Request::AlterRemoteLogs(_) => Reply::AlterRemoteLogs(Err(error)),
             Request::AllocateProducerIds(_) => Reply::AllocateProducerIds(Err(error)),
             Request::Forwarded(_) => Reply::Forwarded(Err(error)),
             Request::UnfenceBroker(_)
@@ -60,6 +67,8 @@ impl Request {
             | Request::ControlledShutdown(_)
             | Request::DirectoriesOffline { .. }
             | Request::AssignDirectories(_)
+            | Request::ReportRemovals(_)
+            | Request::ExpireDeletedTopics
             | Request::RegisterControllers
             | Request::RemoveExpiredTokens
             | Request::RebalanceLeaders

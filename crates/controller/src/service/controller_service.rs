@@ -177,13 +177,31 @@ impl controller_server::Controller for ControllerService {
         reply::alter_partition(decided).map(Response::new)
     }
 
+    async fn alter_remote_logs(
+        &self,
+        request: Request<pb::AlterRemoteLogsRequest>,
+    ) -> Result<Response<pb::AlterRemoteLogsReply>, Status> {
+        self.check(request.get_ref().sender.as_ref())?;
+        let (decided, _) = self.decide(convert::alter_remote_logs(request.get_ref()), REQUEST_TIMEOUT).await?;
+        reply::alter_remote_logs(decided).map(Response::new)
+    }
+
+    async fn report_removals(
+        &self,
+        request: Request<pb::ReportRemovalsRequest>,
+    ) -> Result<Response<pb::ReportRemovalsReply>, Status> {
+        self.check(request.get_ref().sender.as_ref())?;
+        let (decided, _) = self.decide(convert::report_removals(request.get_ref()), REQUEST_TIMEOUT).await?;
+        Ok(Response::new(pb::ReportRemovalsReply { error_code: reply::error_code(decided)? }))
+    }
+
     async fn assign_directories(
         &self,
         request: Request<pb::AssignDirectoriesRequest>,
     ) -> Result<Response<pb::AssignDirectoriesReply>, Status> {
         self.check(request.get_ref().sender.as_ref())?;
         let (decided, _) = self.decide(convert::assign_directories(request.get_ref()), REQUEST_TIMEOUT).await?;
-        reply::assign_directories(decided).map(Response::new)
+        Ok(Response::new(pb::AssignDirectoriesReply { error_code: reply::error_code(decided)? }))
     }
 
     async fn allocate_producer_ids(

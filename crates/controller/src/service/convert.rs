@@ -2,15 +2,15 @@
 
 use std::sync::Arc;
 
-use raftsman_metadata::{Durability, Listener};
+use raftsman_metadata::{Durability, Listener, RemoteLogRequest};
 use raftsman_rpc::{ConvertError, caller_from_pb, controller as pb, features_from_pb, id_from_bytes, metadata};
 use raftsman_types::{
-    BrokerEpoch, BrokerId, DirectoryId, IncarnationId, LeaderEpoch, PartitionEpoch, TopicIdPartition,
+    BrokerEpoch, BrokerId, DirectoryId, IncarnationId, LeaderEpoch, PartitionEpoch, TopicId, TopicIdPartition,
 };
 
 use crate::decide::{
-    AlterPartition, AssignDirectories, BrokerReference, DirectoryAssignment, Forwarded, KafkaRequest, PartitionIsr,
-    RegisterBroker, Request,
+    AlterPartition, AlterRemoteLogs, AssignDirectories, BrokerReference, DirectoryAssignment, Forwarded, KafkaRequest,
+    PartitionIsr, RegisterBroker, ReportRemovals, Request,
 };
 use crate::heartbeat::Heartbeat;
 
@@ -92,6 +92,24 @@ pub(super) fn alter_partition(request: &pb::AlterPartitionRequest) -> Result<Req
                 log_epoch: p.log_epoch.map(LeaderEpoch),
             })
         })?,
+    }))
+}
+
+pub(super) fn alter_remote_logs(request: &pb::AlterRemoteLogsRequest) -> Result<Request> {
+    Ok(Request::AlterRemoteLogs(AlterRemoteLogs {
+        sender: reference(sender(request.sender.as_ref())?),
+        requests: all(&request.changes, RemoteLogRequest::try_from)?,
+    }))
+}
+
+pub(super) fn report_removals(request: &pb::ReportRemovalsRequest) -> Result<Request> {
+    Ok(Request::ReportRemovals(ReportRemovals {
+        sender: reference(sender(request.sender.as_ref())?),
+        lost: all(&request.lost, |lost| {
+            let at = TopicIdPartition::try_from(lost.at.as_ref().ok_or(ConvertError::Missing("lost.at"))?)?;
+            Ok((at, PartitionEpoch(lost.partition_epoch)))
+        })?,
+        emptied: all(&request.emptied, |id| id_from_bytes("emptied", id).map(TopicId))?,
     }))
 }
 

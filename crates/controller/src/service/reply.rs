@@ -94,10 +94,23 @@ pub(super) fn alter_partition(reply: Reply) -> Result<pb::AlterPartitionReply, S
     }
 }
 
-pub(super) fn assign_directories(reply: Reply) -> Result<pb::AssignDirectoriesReply, Status> {
+pub(super) fn alter_remote_logs(reply: Reply) -> Result<pb::AlterRemoteLogsReply, Status> {
     match reply {
-        Reply::Done(Ok(())) => Ok(pb::AssignDirectoriesReply { error_code: 0 }),
-        Reply::Done(Err(error)) => Ok(pb::AssignDirectoriesReply { error_code: code(error.code) }),
+        Reply::AlterRemoteLogs(Ok(results)) => {
+            Ok(pb::AlterRemoteLogsReply { error_code: 0, results: results.into_iter().map(code).collect() })
+        }
+        Reply::AlterRemoteLogs(Err(error)) => {
+            Ok(pb::AlterRemoteLogsReply { error_code: code(error.code), results: Vec::new() })
+        }
+        other => Err(mismatched(&other)),
+    }
+}
+
+/// The code of a reply that has nothing else.
+pub(super) fn error_code(reply: Reply) -> Result<i32, Status> {
+    match reply {
+        Reply::Done(Ok(())) => Ok(0),
+        Reply::Done(Err(error)) => Ok(code(error.code)),
         other => Err(mismatched(&other)),
     }
 }

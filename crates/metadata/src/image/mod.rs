@@ -1,4 +1,5 @@
 mod broker;
+mod deleted_topic;
 mod origin;
 mod partition;
 mod remote_log;
@@ -8,9 +9,10 @@ mod users;
 use std::sync::Arc;
 
 use imbl::{OrdMap, OrdSet};
-use raftsman_types::{BrokerEpoch, BrokerId, TopicId, TopicIdPartition};
+use raftsman_types::{BrokerEpoch, BrokerId, TopicId, TopicIdPartition, WallTime};
 
 pub use broker::{BrokerRegistration, BrokerState, Listener};
+pub use deleted_topic::DeletedTopic;
 pub use origin::KafkaOrigin;
 pub use partition::{PartitionImage, RecoveryState};
 pub use remote_log::{RemoteLog, RemoteLogChange, RemoteLogRequest, RemoteLogUse};
@@ -44,6 +46,15 @@ pub struct MetadataImage {
     pub topic_ids: OrdMap<Arc<str>, TopicId>,
     /// The partitions that are being reassigned.
     pub moving: OrdSet<TopicIdPartition>,
+    /// The partitions that have records in the bucket.
+    pub remote_logs: OrdMap<TopicIdPartition, Arc<RemoteLog>>,
+    /// The deleted topics that can be brought back.
+    pub deleted_topics: OrdMap<TopicId, Arc<DeletedTopic>>,
+    /// The topics that were brought back, with the number of partitions that they had then.
+    pub undeleted: OrdMap<TopicId, i32>,
+    /// Topics that are gone for good but still have objects in the bucket, with the time of their
+    /// deletion.
+    pub abandoned_folders: OrdMap<TopicId, WallTime>,
     /// The dynamic settings.
     pub configs: OrdMap<ConfigResource, Arc<Settings>>,
     /// The limit of each quota that is set. All are finite and greater than 0.

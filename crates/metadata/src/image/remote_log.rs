@@ -36,6 +36,12 @@ pub struct RemoteLog {
 }
 
 impl RemoteLog {
+    /// Whether the offsets are not negative and the manifest's name has a sensible length. The
+    /// controller stores no other remote log.
+    pub fn is_valid(&self) -> bool {
+        self.start >= 0 && self.end >= 0 && self.manifest.as_ref().is_none_or(|name| (1..=255).contains(&name.len()))
+    }
+
     /// The first offset that is neither copied nor deleted.
     pub fn next_offset(&self) -> Offset {
         self.end.max(self.start)

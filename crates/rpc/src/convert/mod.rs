@@ -11,6 +11,7 @@ mod partition;
 mod quota;
 mod record;
 mod registration;
+mod remote_log;
 #[cfg(test)]
 mod tests;
 mod users;
@@ -108,6 +109,10 @@ impl From<TopicIdPartition> for pb::TopicIdPartition {
     fn from(at: TopicIdPartition) -> pb::TopicIdPartition {
         pb::TopicIdPartition { topic_id: id_bytes(at.topic_id.0), partition: at.partition }
     }
+}
+
+fn at_from_pb(field: &'static str, at: Option<&pb::TopicIdPartition>) -> Result<TopicIdPartition, ConvertError> {
+    at.ok_or(ConvertError::Missing(field))?.try_into()
 }
 
 impl TryFrom<&pb::TopicIdPartition> for TopicIdPartition {

@@ -187,6 +187,75 @@ pub struct PartitionIsrResult {
     pub state: ::core::option::Option<super::super::metadata::v1::Partition>,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
+pub struct AlterRemoteLogsRequest {
+    #[prost(message, optional, tag = "1")]
+    pub sender: ::core::option::Option<Sender>,
+    #[prost(message, repeated, tag = "2")]
+    pub changes: ::prost::alloc::vec::Vec<RemoteLogChange>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct RemoteLogChange {
+    #[prost(message, optional, tag = "1")]
+    pub at: ::core::option::Option<super::super::metadata::v1::TopicIdPartition>,
+    #[prost(int32, tag = "2")]
+    pub leader_epoch: i32,
+    #[prost(oneof = "remote_log_change::Change", tags = "3, 4")]
+    pub change: ::core::option::Option<remote_log_change::Change>,
+}
+/// Nested message and enum types in `RemoteLogChange`.
+pub mod remote_log_change {
+    #[derive(Clone, PartialEq, Eq, Hash, ::prost::Oneof)]
+    pub enum Change {
+        #[prost(message, tag = "3")]
+        Replace(super::ReplaceRemoteLog),
+        #[prost(int64, tag = "4")]
+        AdvanceStart(i64),
+    }
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ReplaceRemoteLog {
+    /// The version of the remote log that is replaced; 0 for none.
+    #[prost(uint64, tag = "1")]
+    pub based_on: u64,
+    /// Absent: the remote log is removed.
+    #[prost(message, optional, tag = "2")]
+    pub log: ::core::option::Option<super::super::metadata::v1::RemoteLog>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct AlterRemoteLogsReply {
+    #[prost(int32, tag = "1")]
+    pub error_code: i32,
+    /// For each change: 0, 3/100 unknown, 6 NOT_LEADER_OR_FOLLOWER, 35 UNSUPPORTED_VERSION, 41
+    /// NOT_CONTROLLER, 42 INVALID_REQUEST, 74 FENCED_LEADER_EPOCH, 95 INVALID_UPDATE_VERSION.
+    #[prost(int32, repeated, tag = "2")]
+    pub results: ::prost::alloc::vec::Vec<i32>,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct ReportRemovalsRequest {
+    #[prost(message, optional, tag = "1")]
+    pub sender: ::core::option::Option<Sender>,
+    /// Replicas of deleted or undeleted topics whose files the sender does not have.
+    #[prost(message, repeated, tag = "2")]
+    pub lost: ::prost::alloc::vec::Vec<LostReplica>,
+    /// The ids of deleted topics whose folders in the bucket are empty.
+    #[prost(bytes = "bytes", repeated, tag = "3")]
+    pub emptied: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct LostReplica {
+    #[prost(message, optional, tag = "1")]
+    pub at: ::core::option::Option<super::super::metadata::v1::TopicIdPartition>,
+    /// The report counts only while the partition has this epoch.
+    #[prost(int32, tag = "2")]
+    pub partition_epoch: i32,
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ReportRemovalsReply {
+    /// 0, 77 STALE_BROKER_EPOCH or 102 BROKER_ID_NOT_REGISTERED.
+    #[prost(int32, tag = "1")]
+    pub error_code: i32,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
 pub struct AssignDirectoriesRequest {
     #[prost(message, optional, tag = "1")]
     pub sender: ::core::option::Option<Sender>,
@@ -676,6 +745,66 @@ pub mod controller_client {
                 );
             self.inner.unary(req, path, codec).await
         }
+        /// A leader changes the pointers to its partitions' records in the bucket.
+        pub async fn alter_remote_logs(
+            &mut self,
+            request: impl tonic::IntoRequest<super::AlterRemoteLogsRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::AlterRemoteLogsReply>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/raftsman.controller.v1.Controller/AlterRemoteLogs",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(
+                    GrpcMethod::new(
+                        "raftsman.controller.v1.Controller",
+                        "AlterRemoteLogs",
+                    ),
+                );
+            self.inner.unary(req, path, codec).await
+        }
+        /// What is gone of deleted topics, from a broker's disks or from the bucket.
+        pub async fn report_removals(
+            &mut self,
+            request: impl tonic::IntoRequest<super::ReportRemovalsRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::ReportRemovalsReply>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/raftsman.controller.v1.Controller/ReportRemovals",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(
+                    GrpcMethod::new(
+                        "raftsman.controller.v1.Controller",
+                        "ReportRemovals",
+                    ),
+                );
+            self.inner.unary(req, path, codec).await
+        }
         /// In which of its log directories a broker keeps which replicas (KIP-858).
         pub async fn assign_directories(
             &mut self,
@@ -903,6 +1032,22 @@ pub mod controller_server {
             request: tonic::Request<super::AlterPartitionRequest>,
         ) -> std::result::Result<
             tonic::Response<super::AlterPartitionReply>,
+            tonic::Status,
+        >;
+        /// A leader changes the pointers to its partitions' records in the bucket.
+        async fn alter_remote_logs(
+            &self,
+            request: tonic::Request<super::AlterRemoteLogsRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::AlterRemoteLogsReply>,
+            tonic::Status,
+        >;
+        /// What is gone of deleted topics, from a broker's disks or from the bucket.
+        async fn report_removals(
+            &self,
+            request: tonic::Request<super::ReportRemovalsRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::ReportRemovalsReply>,
             tonic::Status,
         >;
         /// In which of its log directories a broker keeps which replicas (KIP-858).
@@ -1199,6 +1344,96 @@ pub mod controller_server {
                     let inner = self.inner.clone();
                     let fut = async move {
                         let method = AlterPartitionSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/raftsman.controller.v1.Controller/AlterRemoteLogs" => {
+                    #[allow(non_camel_case_types)]
+                    struct AlterRemoteLogsSvc<T: Controller>(pub Arc<T>);
+                    impl<
+                        T: Controller,
+                    > tonic::server::UnaryService<super::AlterRemoteLogsRequest>
+                    for AlterRemoteLogsSvc<T> {
+                        type Response = super::AlterRemoteLogsReply;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::AlterRemoteLogsRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Controller>::alter_remote_logs(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = AlterRemoteLogsSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/raftsman.controller.v1.Controller/ReportRemovals" => {
+                    #[allow(non_camel_case_types)]
+                    struct ReportRemovalsSvc<T: Controller>(pub Arc<T>);
+                    impl<
+                        T: Controller,
+                    > tonic::server::UnaryService<super::ReportRemovalsRequest>
+                    for ReportRemovalsSvc<T> {
+                        type Response = super::ReportRemovalsReply;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::ReportRemovalsRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Controller>::report_removals(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = ReportRemovalsSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(

@@ -13,7 +13,7 @@ pub struct Record {
     pub record_version: u32,
     #[prost(
         oneof = "record::Record",
-        tags = "2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 22, 19, 20, 21, 23, 24"
+        tags = "2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 22, 19, 20, 21, 23, 24, 25, 26, 27, 28, 29, 30"
     )]
     pub record: ::core::option::Option<record::Record>,
 }
@@ -67,6 +67,18 @@ pub mod record {
         UnregisterController(super::ControllerReference),
         #[prost(message, tag = "24")]
         TakeOver(super::KafkaOrigin),
+        #[prost(message, tag = "25")]
+        SetRemoteLog(super::SetRemoteLog),
+        #[prost(message, tag = "26")]
+        KeepTopic(super::KeepTopic),
+        #[prost(message, tag = "27")]
+        DropHolder(super::DropHolder),
+        #[prost(message, tag = "28")]
+        ForgetTopic(super::ForgetTopic),
+        #[prost(message, tag = "29")]
+        MarkUndeleted(super::MarkUndeleted),
+        #[prost(message, tag = "30")]
+        SetAbandonedFolder(super::SetAbandonedFolder),
     }
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
@@ -382,6 +394,72 @@ pub struct ProducerIdBlock {
     pub broker_epoch: i64,
     #[prost(int64, tag = "3")]
     pub next_producer_id: i64,
+}
+/// The part of a partition's log that is in the bucket.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct RemoteLog {
+    #[prost(uint64, tag = "1")]
+    pub version: u64,
+    /// 0 backup, 1 tiered, 2 restoring.
+    #[prost(int32, tag = "2")]
+    pub usage: i32,
+    #[prost(int64, tag = "3")]
+    pub start: i64,
+    #[prost(int64, tag = "4")]
+    pub end: i64,
+    #[prost(int32, tag = "5")]
+    pub last_epoch: i32,
+    #[prost(uint64, tag = "6")]
+    pub bytes: u64,
+    #[prost(int64, tag = "7")]
+    pub max_timestamp: i64,
+    #[prost(string, optional, tag = "8")]
+    pub manifest: ::core::option::Option<::prost::alloc::string::String>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct SetRemoteLog {
+    #[prost(message, optional, tag = "1")]
+    pub at: ::core::option::Option<TopicIdPartition>,
+    /// Absent: the remote log is removed.
+    #[prost(message, optional, tag = "2")]
+    pub log: ::core::option::Option<RemoteLog>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct KeepTopic {
+    #[prost(bytes = "bytes", tag = "1")]
+    pub topic_id: ::prost::bytes::Bytes,
+    /// Milliseconds since 1970.
+    #[prost(int64, tag = "2")]
+    pub deleted_ms: i64,
+    #[prost(int64, tag = "3")]
+    pub expires_ms: i64,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct DropHolder {
+    #[prost(message, optional, tag = "1")]
+    pub at: ::core::option::Option<TopicIdPartition>,
+    #[prost(int32, tag = "2")]
+    pub broker: i32,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ForgetTopic {
+    #[prost(bytes = "bytes", tag = "1")]
+    pub topic_id: ::prost::bytes::Bytes,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct MarkUndeleted {
+    #[prost(bytes = "bytes", tag = "1")]
+    pub topic_id: ::prost::bytes::Bytes,
+    #[prost(int32, tag = "2")]
+    pub partitions: i32,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct SetAbandonedFolder {
+    #[prost(bytes = "bytes", tag = "1")]
+    pub topic_id: ::prost::bytes::Bytes,
+    /// Milliseconds since 1970. Absent: the folder is empty.
+    #[prost(int64, optional, tag = "2")]
+    pub deleted_ms: ::core::option::Option<i64>,
 }
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
 #[repr(i32)]

@@ -10,8 +10,9 @@ use raftsman_rpc::ACTIVE_CONTROLLER_KEY;
 use raftsman_rpc::controller::controller_client::ControllerClient as Rpc;
 use raftsman_rpc::controller::{
     AdministerReply, AdministerRequest, AllocateProducerIdsRequest, AlterPartitionReply, AlterPartitionRequest,
-    AssignDirectoriesRequest, CreateTopics, DescribeQuorumReply, DescribeQuorumRequest, ForwardReply, ForwardRequest,
-    RegisterBrokerReply, RegisterBrokerRequest, ReportUnreachableRequest, Sender, administer_request,
+    AlterRemoteLogsReply, AlterRemoteLogsRequest, AssignDirectoriesRequest, CreateTopics, DescribeQuorumReply,
+    DescribeQuorumRequest, ForwardReply, ForwardRequest, RegisterBrokerReply, RegisterBrokerRequest,
+    ReportRemovalsRequest, ReportUnreachableRequest, Sender, administer_request,
 };
 use raftsman_types::{BrokerId, ErrorCode};
 use tokio::runtime::Handle;
@@ -126,6 +127,35 @@ impl ControllerClient {
             async move { rpc.alter_partition(request).await }
         })
         .await
+    }
+
+    /// Proposes changes of remote logs. Not repeated if the outcome is unknown: the repetition would be
+    /// refused, and that would look as if the change had not been made.
+    pub(super) async fn send_alter_remote_logs(
+        &self,
+        request: AlterRemoteLogsRequest,
+        timeout: Duration,
+    ) -> Result<AlterRemoteLogsReply, ControllerError> {
+        self.call(timeout, Repeat::Never, move |mut rpc| {
+            let request = request.clone();
+            async move { rpc.alter_remote_logs(request).await }
+        })
+        .await
+    }
+
+    /// Reports what is gone of deleted topics. Fills in the sender. Repetitions have no effect.
+    ///
+    /// # Errors
+    /// [`ControllerError`] if no active controller accepted it within five seconds.
+    pub async fn report_removals(&self, request: ReportRemovalsRequest) -> Result<(), ControllerError> {
+        let request = ReportRemovalsRequest { sender: Some(self.sender()), ..request };
+        let reply = self
+            .call(REQUEST_TIMEOUT, Repeat::Harmless, move |mut rpc| {
+                let request = request.clone();
+                async move { rpc.report_removals(request).await }
+            })
+            .await?;
+        check(reply.error_code)
     }
 
     /// Reports the directories of replicas. Repetitions have no effect.

@@ -1,7 +1,8 @@
-//! Sends the replicas' changes of their ISR to the controller.
+//! Sends the replicas' changes of their ISR and their remote logs to the controller.
 
 use std::time::Duration;
 
+use raftsman_metadata::RemoteLogRequest;
 use raftsman_rpc::{ConvertError, controller as pb};
 use raftsman_types::{BrokerId, DirectoryId, ErrorCode, TopicIdPartition};
 
@@ -18,12 +19,24 @@ impl ControllerLink for ControllerClient {
     ) -> BoxFuture<'_, Result<Vec<IsrChangeResult>, IsrChangeFailure>> {
         Box::pin(async move {
             let request = request(self.sender(), &changes);
-            let reply = self.send_alter_partition(request, TIMEOUT).await.map_err(|error| match error {
-                ControllerError::Definite(why) => IsrChangeFailure::NotTaken(why),
-                ControllerError::Refused(code) => IsrChangeFailure::NotTaken(code.to_string()),
-                ControllerError::Unknown(why) => IsrChangeFailure::Unknown(why),
-            })?;
+            let reply = self.send_alter_partition(request, TIMEOUT).await.map_err(failure)?;
             results(reply)
+        })
+    }
+
+    fn alter_remote_logs(
+        &self,
+        requests: Vec<RemoteLogRequest>,
+    ) -> BoxFuture<'_, Result<Vec<ErrorCode>, IsrChangeFailure>> {
+        Box::pin(async move {
+            let changes = requests.iter().map(Into::into).collect();
+            let request = pb::AlterRemoteLogsRequest { sender: Some(self.sender()), changes };
+            let reply = self.send_alter_remote_logs(request, TIMEOUT).await.map_err(failure)?;
+            super::client::check(reply.error_code).map_err(failure)?;
+            if reply.results.len() != requests.len() {
+                return Err(IsrChangeFailure::Unknown("its answer does not fit the request".to_owned()));
+            }
+            Ok(reply.results.into_iter().map(error_code).collect())
         })
     }
 
@@ -38,6 +51,18 @@ impl ControllerLink for ControllerClient {
     fn replica_is_in(&self, at: TopicIdPartition, actual: DirectoryId, recorded: DirectoryId) {
         self.unreported_directories().note(at, actual, recorded);
     }
+}
+
+fn failure(error: ControllerError) -> IsrChangeFailure {
+    match error {
+        ControllerError::Definite(why) => IsrChangeFailure::NotTaken(why),
+        ControllerError::Refused(code) => IsrChangeFailure::NotTaken(code.to_string()),
+        ControllerError::Unknown(why) => IsrChangeFailure::Unknown(why),
+    }
+}
+
+fn error_code(code: i32) -> ErrorCode {
+    i16::try_from(code).map_or(ErrorCode::UnknownServerError, ErrorCode::from_code)
 }
 
 fn request(sender: pb::Sender, changes: &[IsrChange]) -> pb::AlterPartitionRequest {
@@ -67,6 +92,5 @@ fn results(reply: pb::AlterPartitionReply) -> Result<Vec<IsrChangeResult>, IsrCh
 
 fn result(result: pb::PartitionIsrResult) -> Result<IsrChangeResult, ConvertError> {
     let at = result.at.as_ref().ok_or(ConvertError::Missing("results.at"))?;
-    let code = i16::try_from(result.error_code).unwrap_or(ErrorCode::UnknownServerError.code());
-    Ok(IsrChangeResult { at: TopicIdPartition::try_from(at)?, error: ErrorCode::from_code(code) })
+    Ok(IsrChangeResult { at: TopicIdPartition::try_from(at)?, error: error_code(result.error_code) })
 }

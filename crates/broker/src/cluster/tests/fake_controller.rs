@@ -203,6 +203,14 @@ impl Controller for Shared {
         Err(Status::invalid_argument("not in this test"))
     }
 
+    async fn alter_remote_logs(&self, _request: Request<AlterRemoteLogsRequest>) -> Reply<AlterRemoteLogsReply> {
+        Err(Status::invalid_argument("not in this test"))
+    }
+
+    async fn report_removals(&self, _request: Request<ReportRemovalsRequest>) -> Reply<ReportRemovalsReply> {
+        Err(Status::invalid_argument("not in this test"))
+    }
+
     async fn assign_directories(&self, _request: Request<AssignDirectoriesRequest>) -> Reply<AssignDirectoriesReply> {
         Err(Status::invalid_argument("not in this test"))
     }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::Bound;
 use std::sync::Arc;
 
-use raftsman_metadata::{ConfigResource, MetadataImage, MetadataRecord, Operation, Resource, Settings};
+use raftsman_metadata::{ConfigResource, MetadataImage, MetadataRecord, Operation, Resource, Settings, TopicSource};
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::create_topics::{
     CreatableTopic, CreatableTopicConfigs, CreatableTopicResult, CreateTopicsRequest, CreateTopicsResponse,
@@ -16,6 +16,7 @@ use rand::Rng;
 use super::allowance::Allowance;
 use super::call::Call;
 use super::configs::check_size;
+use super::topic_sources;
 use crate::decide::context::{Decision, Draft, RequestError, Situation, refusal};
 use crate::decide::partitions::assignment::{
     MAX_PARTITIONS_PER_REQUEST, broker_ids, check_limits, check_manual_assignment, check_not_cordoned, create,
@@ -28,9 +29,9 @@ const CONFIGS_FROM: i16 = 5;
 const QUOTA_ERROR_FROM: i16 = 6;
 
 /// A checked topic with its replicas.
-struct Plan {
-    replicas: Vec<Vec<BrokerId>>,
-    configs: Settings,
+pub(super) struct Plan {
+    pub(super) replicas: Vec<Vec<BrokerId>>,
+    pub(super) configs: Settings,
     warning: Option<String>,
 }
 
@@ -52,15 +53,24 @@ pub(super) fn create_topics(
             (Operation::Create, Resource::Cluster),
             (Operation::Create, Resource::Topic(&topic.name)),
         );
-        let planned = if !may {
+        let source = if !may {
             Err(refusal(ErrorCode::TopicAuthorizationFailed, "Authorization failed."))
         } else if times.get(&topic.name).is_some_and(|times| *times > 1) {
             Err(refusal(ErrorCode::InvalidRequest, "Duplicate topic name."))
         } else {
-            plan(call.situation, draft.image(), topic, &mut room, rng)
+            topic_sources::source_of(topic)
         };
-        topics.push(match planned.and_then(|plan| allowance.take(plan.replicas.len()).map(|()| plan)) {
-            Ok(plan) => draft.as_one_entry(|draft| carry_out(call, draft, topic, plan, rng)),
+        let created = source.and_then(|source| {
+            if let Some(source) = source {
+                let id = topic_sources::create(call, &mut draft, (topic, &source), (&mut room, &mut allowance), rng)?;
+                return Ok(result(call, draft.image(), topic, id, None));
+            }
+            let plan = plan(call.situation, draft.image(), topic, &mut room, rng)?;
+            allowance.take(plan.replicas.len())?;
+            Ok(draft.as_one_entry(|draft| carry_out(call, draft, topic, plan, rng)))
+        });
+        topics.push(match created {
+            Ok(result) => result,
             Err(RequestError { code, message }) => CreatableTopicResult {
                 name: topic.name.clone(),
                 error_code: code.code(),
@@ -86,33 +96,49 @@ fn carry_out(
 ) -> CreatableTopicResult {
     let topic_id = new_topic_id(draft.image(), rng);
     let name: Arc<str> = (&topic.name).into();
+    add_topic(draft, &name, topic_id, plan.configs);
+    for (partition, replicas) in plan.replicas.into_iter().enumerate() {
+        create(draft, topic_id, &name, partition as i32, replicas);
+    }
+    result(call, draft.image(), topic, topic_id, plan.warning)
+}
+
+/// Adds a topic with its settings and without partitions.
+pub(super) fn add_topic(draft: &mut Draft, name: &Arc<str>, topic_id: TopicId, configs: Settings) {
     draft.push(MetadataRecord::CreateTopic { name: name.clone(), topic_id });
-    for (key, value) in plan.configs {
+    for (key, value) in configs {
         draft.push(MetadataRecord::SetConfig {
             resource: ConfigResource::topic(name.clone()),
             key,
             value: Some(value),
         });
     }
-    let partition_count = plan.replicas.len() as i32;
-    let replication_factor = plan.replicas.first().map_or(-1, |replicas| replicas.len() as i16);
-    for (partition, replicas) in plan.replicas.into_iter().enumerate() {
-        create(draft, topic_id, &name, partition as i32, replicas);
-    }
+}
+
+fn result(
+    call: &Call<'_>,
+    image: &MetadataImage,
+    topic: &CreatableTopic,
+    topic_id: TopicId,
+    warning: Option<String>,
+) -> CreatableTopicResult {
+    let (name, added) = (&topic.name, image.topic(topic_id));
+    let partition_count = added.map_or(-1, |added| added.partitions.len() as i32);
+    let replication_factor = added.and_then(|added| added.partition(0)).map_or(-1, |first| first.replicas.len() as i16);
     let created = CreatableTopicResult {
         name: topic.name.clone(),
         topic_id: topic_id.0,
-        error_message: plan.warning.map(Str::from),
+        error_message: warning.map(Str::from),
         configs: None,
         ..Default::default()
     };
-    if !call.permits(Operation::DescribeConfigs, Resource::Topic(&name)) {
+    if !call.permits(Operation::DescribeConfigs, Resource::Topic(name)) {
         return CreatableTopicResult { topic_config_error_code: ErrorCode::TopicAuthorizationFailed.code(), ..created };
     }
     CreatableTopicResult {
         num_partitions: partition_count,
         replication_factor,
-        configs: (call.version >= CONFIGS_FROM).then(|| configs_in_force(call.situation, draft.image(), &name)),
+        configs: (call.version >= CONFIGS_FROM).then(|| configs_in_force(call.situation, image, name)),
         ..created
     }
 }
@@ -143,7 +169,7 @@ fn new_topic_id(image: &MetadataImage, rng: &mut impl Rng) -> TopicId {
     }
 }
 
-fn plan(
+pub(super) fn plan(
     situation: &Situation<'_>,
     image: &MetadataImage,
     topic: &CreatableTopic,
@@ -168,7 +194,7 @@ fn plan(
     Ok(Plan { replicas, configs, warning })
 }
 
-fn check_name(image: &MetadataImage, name: &str) -> Result<(), RequestError> {
+pub(super) fn check_name(image: &MetadataImage, name: &str) -> Result<(), RequestError> {
     if name == "__cluster_metadata" {
         let message = "Creation of internal topic __cluster_metadata is prohibited.";
         return Err(refusal(ErrorCode::InvalidRequest, message));
@@ -207,7 +233,7 @@ fn check_configs(
 ) -> Result<Settings, RequestError> {
     let invalid = |message: String| refusal(ErrorCode::InvalidConfig, message);
     let mut configs = Settings::new();
-    for config in &topic.configs {
+    for config in topic.configs.iter().filter(|config| !TopicSource::is_key(&config.name)) {
         let key = &*config.name;
         let Some(value) = &config.value else {
             return Err(invalid(format!("Null value not supported for topic configs: {key}")));

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use raftsman_metadata::{MetadataImage, MetadataRecord, Operation, Resource, TopicImage};
+use raftsman_metadata::{MetadataImage, Operation, Resource, TopicImage};
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::delete_topics::{
     DeletableTopicResult, DeleteTopicState, DeleteTopicsRequest, DeleteTopicsResponse,
@@ -14,6 +14,7 @@ use rand::Rng;
 use super::allowance::Allowance;
 use super::call::Call;
 use crate::decide::context::{Decision, Draft, RequestError, refusal};
+use crate::decide::partitions::deleted;
 
 /// From this version on requests may name topics by id, and names in the response may be null
 /// (KIP-516).
@@ -40,21 +41,24 @@ pub(super) fn delete_topics(
         *times.entry((&topic.name, topic.topic_id)).or_default() += 1;
     }
     let mut draft = Draft::new(image);
-    let mut deleted = BTreeSet::new();
+    let mut seen = BTreeSet::new();
     let mut allowance = Allowance::new(call, QUOTA_ERROR_FROM, false);
     let mut responses = Vec::with_capacity(topics.len());
     for topic in &topics {
         let is_repeated = times.get(&(&topic.name, topic.topic_id)).is_some_and(|times| *times > 1);
         let found = if is_repeated { Err(duplicate()) } else { find(call, topic) };
-        let found = found.and_then(|found| if deleted.insert(found.id) { Ok(found) } else { Err(duplicate()) });
+        let found = found.and_then(|found| if seen.insert(found.id) { Ok(found) } else { Err(duplicate()) });
         responses.push(match found.and_then(|found| allowance.take(found.partitions.len()).map(|()| found)) {
             Ok(found) => {
-                draft.push(MetadataRecord::DeleteTopic { topic_id: found.id });
+                deleted::delete(call.situation, &mut draft, found);
                 draft.may_split();
                 result(call, topic, ErrorCode::None, None)
             }
             Err(error) => result(call, topic, error.code, Some(error.message.into())),
         });
+    }
+    if !seen.is_empty() {
+        deleted::expire(call.situation, &mut draft);
     }
     draft.finish(DeleteTopicsResponse { throttle_time_ms: allowance.throttle_time_ms(), responses })
 }

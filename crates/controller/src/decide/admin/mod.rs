@@ -16,6 +16,7 @@ mod delete_topics;
 mod elect_leaders;
 mod incremental_alter_configs;
 mod thread_counts;
+mod topic_sources;
 mod unregister_broker;
 mod unregister_controller;
 mod update_features;
@@ -121,7 +122,8 @@ macro_rules! apis {
 
 apis! {
     CreateTopics: CreateTopicsRequest => create_topics::create_topics,
-        asks [Create Cluster, Create Topic, DescribeConfigs Topic];
+        asks [Create Cluster, Create Topic, DescribeConfigs Topic, Alter Cluster, Delete Cluster, Delete Topic,
+            Read Topic];
     DeleteTopics: DeleteTopicsRequest => delete_topics::delete_topics,
         asks [Delete Cluster, Delete Topic, Describe Topic];
     AlterConfigs: AlterConfigsRequest => alter_configs::alter_configs,

@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use raftsman_metadata::MetadataRecord;
-use raftsman_types::ErrorCode;
+use raftsman_types::{BrokerEpoch, BrokerId, ErrorCode};
 use rand::{Rng, RngExt};
 
 use crate::decide::context::{BrokerReference, Decision, Draft, RequestError, Situation, check_sender, refusal};
@@ -48,4 +48,20 @@ pub(in crate::decide) fn allocate(
         next_producer_id,
     });
     Ok(draft.finish(ProducerIdBlock { first_producer_id, count: BLOCK }))
+}
+
+/// Makes sure that no block from now on has an id below `next_producer_id`, because restored logs
+/// remember their producers. The blocks that brokers hold already may stay: they began at random, so
+/// one of them overlaps a given block of another cluster with a probability below 10⁻¹².
+pub(in crate::decide) fn raise_to(draft: &mut Draft, next_producer_id: i64) -> Result<(), RequestError> {
+    if next_producer_id > 2 * FIRST_IDS.end {
+        return Err(refusal(ErrorCode::InvalidRequest, format!("No cluster has producer id {next_producer_id}.")));
+    }
+    // The first block stays where chance puts it, if that is high enough.
+    let floor = if draft.image().next_producer_id == 0 { FIRST_IDS.start } else { draft.image().next_producer_id };
+    if next_producer_id > floor {
+        let (broker, broker_epoch) = (BrokerId::NONE, BrokerEpoch::NONE);
+        draft.push(MetadataRecord::AllocateProducerIds { broker, broker_epoch, next_producer_id });
+    }
+    Ok(())
 }

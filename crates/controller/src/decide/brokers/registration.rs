@@ -12,6 +12,7 @@ use raftsman_settings::{node, topic};
 use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId, ErrorCode, IncarnationId, TopicIdPartition};
 
 use crate::decide::context::{Decision, Draft, Liveness, RequestError, Situation, refusal};
+use crate::decide::partitions::deleted::held_by;
 use crate::decide::partitions::election::{Election, Target, change_between, directory_of, partitions_where, without};
 
 const MAX_LISTENERS: usize = 64;
@@ -244,6 +245,19 @@ fn withdraw_replicas(
         after.durability = before.durability.min(weakest);
         if let Some(change) = change_between(&topic, partition, before, &after) {
             draft.push(MetadataRecord::ChangePartition(change));
+            draft.may_split();
+        }
+    }
+    for at in held_by(situation.image, id) {
+        let Some(state) = situation.image.deleted_partition(at) else { continue };
+        let is_dropped = match replica_state(request, &losses, at, present, state, is_from_kafka) {
+            ReplicaState::Kept => false,
+            // The last one stays, as the last known leader of a live partition does.
+            ReplicaState::Unsure => state.holders().len() > 1,
+            ReplicaState::Lost => true,
+        };
+        if is_dropped {
+            draft.push(MetadataRecord::DropHolder { at, broker: id });
             draft.may_split();
         }
     }

@@ -20,6 +20,8 @@ pub struct ClusterSettings {
     /// reconnect earlier to a broker that it found dead, and would have to wait for its new leader.
     pub leader_rebalance_delay: Duration,
     pub delete_topic: bool,
+    /// How long a deleted topic can be brought back.
+    pub deleted_topic_retention_ms: i64,
     /// `controller.quota.window.*`.
     pub quota_window: Window,
     /// The users that a new cluster starts with. They are ignored once it is formed.
@@ -39,6 +41,7 @@ impl Default for ClusterSettings {
             auto_leader_rebalance: true,
             leader_rebalance_delay: Duration::from_secs(10),
             delete_topic: true,
+            deleted_topic_retention_ms: 3_600_000,
             quota_window: Window::default(),
             first_users: ScramUsers::new(),
             tokens: TokenSettings::default(),

@@ -13,7 +13,7 @@ pub struct Situation<'a> {
     pub authorizer: &'a Authorizer,
     pub image: &'a MetadataImage,
     pub controllers: &'a Controllers,
-    /// The time of day, by which delegation tokens expire.
+    /// The time of day, by which delegation tokens and deleted topics expire.
     pub wall_time: WallTime,
     /// Whether the process of a registered broker is alive.
     pub liveness: &'a dyn Fn(BrokerId) -> Liveness,

@@ -173,7 +173,11 @@ fn check_members(
 }
 
 /// Whether a broker has reported that the directory with its replica of a partition went offline.
-fn is_directory_offline(situation: &Situation<'_>, broker: &BrokerRegistration, partition: &PartitionImage) -> bool {
+pub(super) fn is_directory_offline(
+    situation: &Situation<'_>,
+    broker: &BrokerRegistration,
+    partition: &PartitionImage,
+) -> bool {
     let is_offline = |directory: &DirectoryId| (situation.is_offline)(broker.id, *directory);
     // The broker may not have reported the replica's directory yet.
     let all_offline = !broker.directories.is_empty() && broker.directories.iter().all(is_offline);

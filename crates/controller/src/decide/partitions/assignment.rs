@@ -97,8 +97,6 @@ pub(in crate::decide) fn check_not_cordoned<'a>(
     }
 }
 
-/// Creates a partition. All replicas that are active are in sync, and the first of them leads. At
-/// least one has to be active.
 pub(in crate::decide) fn create(
     draft: &mut Draft,
     topic_id: TopicId,
@@ -106,9 +104,15 @@ pub(in crate::decide) fn create(
     partition: i32,
     replicas: Vec<BrokerId>,
 ) {
-    let image = draft.image();
+    let state = Arc::new(first_state(draft.image(), topic, replicas));
+    draft.push(MetadataRecord::CreatePartition { topic_id, partition, state });
+}
+
+/// A new partition. All replicas that are active are in sync, and the first of them leads. At least
+/// one has to be active.
+pub(in crate::decide) fn first_state(image: &MetadataImage, topic: &str, replicas: Vec<BrokerId>) -> PartitionImage {
     let isr: Vec<BrokerId> = replicas.iter().copied().filter(|id| image.is_active(*id)).collect();
-    let state = PartitionImage {
+    PartitionImage {
         directories: replicas.iter().map(|id| new_directory(image, *id)).collect(),
         adding_replicas: Vec::new(),
         removing_replicas: Vec::new(),
@@ -121,6 +125,5 @@ pub(in crate::decide) fn create(
         durability: image.durability_of(topic, &replicas),
         isr,
         replicas,
-    };
-    draft.push(MetadataRecord::CreatePartition { topic_id, partition, state: Arc::new(state) });
+    }
 }

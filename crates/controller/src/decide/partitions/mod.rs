@@ -4,9 +4,11 @@
 pub(super) mod alter_partition;
 pub(super) mod assignment;
 pub(super) mod balance;
+pub(super) mod deleted;
 pub(super) mod election;
 #[cfg(test)]
 mod election_tests;
 pub(super) mod placement;
 pub(super) mod reassignment;
 pub(super) mod rebalance;
+pub(super) mod remote_logs;

@@ -1,0 +1,28 @@
+//! The expiry of deleted topics.
+
+use std::time::Duration;
+
+use raftsman_types::MonotonicTime;
+use rand::Rng;
+
+use super::Actor;
+use super::pipeline::Internal;
+
+/// The times in the metadata are times of day, which can jump. So no exact timer is set.
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+
+impl<R: Rng> Actor<R> {
+    /// When deleted topics are checked next. Never, while there are none.
+    pub(super) fn next_deleted_topics_check(&self) -> Option<MonotonicTime> {
+        (self.is_active() && !self.applied.deleted_topics.is_empty()).then_some(self.deleted_topics_check)
+    }
+
+    pub(super) fn check_deleted_topics(&mut self, now: MonotonicTime) {
+        if self.next_deleted_topics_check().is_some_and(|at| now >= at) {
+            self.deleted_topics_check = now + CHECK_INTERVAL;
+            if self.applied.deleted_topics.values().any(|deleted| deleted.expires_at <= self.token_clock.wall_time) {
+                self.request_internally(Internal::ExpireDeletedTopics);
+            }
+        }
+    }
+}

@@ -1,0 +1,153 @@
+//! Creates topics that do not begin empty: those of a backup, and deleted ones that come back.
+
+use std::sync::Arc;
+
+use raftsman_metadata::features::{self, RAFTSMAN_METADATA_VERSION};
+use raftsman_metadata::{
+    MetadataImage, MetadataRecord, Operation, RemoteLogUse, Resource, RestoredTopic, Settings, TopicSource,
+};
+use raftsman_protocol::messages::create_topics::CreatableTopic;
+use raftsman_settings::topic::REMOTE_STORAGE_ENABLE;
+use raftsman_types::{ErrorCode, TopicId, TopicIdPartition};
+use rand::Rng;
+
+use super::allowance::Allowance;
+use super::call::Call;
+use super::create_topics::{Plan, add_topic, check_name, plan};
+use crate::decide::brokers::producer_ids::raise_to;
+use crate::decide::context::{Draft, RequestError, refusal};
+use crate::decide::partitions::assignment::{check_limits, first_state};
+use crate::decide::partitions::deleted;
+
+/// Leaves room for a billion elections.
+const FIRST_LEADER_EPOCH_MAX: i32 = 1 << 30;
+
+/// The source that a topic of a request names, if any.
+pub(super) fn source_of(topic: &CreatableTopic) -> Result<Option<TopicSource>, RequestError> {
+    let entries = topic.configs.iter().map(|entry| (&*entry.name, entry.value.as_deref().unwrap_or_default()));
+    TopicSource::from_entries(entries).map_err(invalid)
+}
+
+/// Creates a topic for a caller that may create one of this name, and returns its id. A request that
+/// has been carried out already succeeds and changes nothing.
+pub(super) fn create(
+    call: &Call<'_>,
+    draft: &mut Draft,
+    (topic, source): (&CreatableTopic, &TopicSource),
+    (room, allowance): (&mut usize, &mut Allowance),
+    rng: &mut impl Rng,
+) -> Result<TopicId, RequestError> {
+    if !features::has_remote_logs(draft.image()) {
+        let message = format!(
+            "This cluster cannot restore topics yet: upgrade all nodes, then run kafka-features upgrade --feature \
+             {RAFTSMAN_METADATA_VERSION}=2."
+        );
+        return Err(invalid(message));
+    }
+    let topic_id = match source {
+        TopicSource::Deleted(topic_id) => *topic_id,
+        TopicSource::Backup(_) if !call.is_authorized(Operation::Alter, Resource::Cluster) => {
+            let message = "Restoring a topic from a backup needs the right to alter the cluster.";
+            return Err(refusal(ErrorCode::ClusterAuthorizationFailed, message));
+        }
+        TopicSource::Backup(restored) => restored.topic_id,
+    };
+    if draft.image().topic(topic_id).is_some_and(|existing| *existing.name == *topic.name) {
+        return Ok(topic_id);
+    }
+    match source {
+        TopicSource::Deleted(_) => undelete(call, draft, &topic.name, topic_id, (room, allowance))?,
+        TopicSource::Backup(restored) => {
+            let plan = plan(call.situation, draft.image(), topic, room, rng)?;
+            check_restored(draft.image(), restored, &plan)?;
+            allowance.take(plan.replicas.len())?;
+            raise_to(draft, restored.next_producer_id)?;
+            draft.as_one_entry(|draft| restore(draft, &topic.name, restored, plan));
+        }
+    }
+    Ok(topic_id)
+}
+
+fn invalid(message: impl Into<String>) -> RequestError {
+    refusal(ErrorCode::InvalidRequest, message)
+}
+
+fn undelete(
+    call: &Call<'_>,
+    draft: &mut Draft,
+    name: &str,
+    topic_id: TopicId,
+    (room, allowance): (&mut usize, &mut Allowance),
+) -> Result<(), RequestError> {
+    let Some(kept) = draft.image().deleted_topics.get(&topic_id).cloned() else {
+        let message = format!("No deleted topic with the id {topic_id} can be brought back: its time may be over.");
+        return Err(refusal(ErrorCode::UnknownTopicId, message));
+    };
+    let old = Resource::Topic(&kept.topic.name);
+    // Under another name, the records are subject to other ACLs.
+    let may = call.is_authorized_by_either((Operation::Delete, Resource::Cluster), (Operation::Delete, old))
+        && (name == &*kept.topic.name || call.is_authorized(Operation::Read, old));
+    if !may {
+        let message = "Bringing a topic back needs the right to delete it and, for another name, to read it.";
+        return Err(refusal(ErrorCode::TopicAuthorizationFailed, message));
+    }
+    check_name(draft.image(), name)?;
+    deleted::check_holders(call.situation, &kept)?;
+    let partitions = kept.topic.partitions.len();
+    check_limits(partitions, 1, *room)?;
+    allowance.take(partitions)?;
+    *room -= partitions;
+    draft.as_one_entry(|draft| deleted::bring_back(call.situation, draft, &kept, name.into()));
+    Ok(())
+}
+
+fn check_restored(image: &MetadataImage, restored: &RestoredTopic, plan: &Plan) -> Result<(), RequestError> {
+    let id = restored.topic_id;
+    // The folder of a deleted topic is going to be emptied.
+    let is_deleted = image.deleted_topics.contains_key(&id) || image.abandoned_folders.contains_key(&id);
+    if id.0.is_zero() || is_deleted || image.topic(id).is_some() {
+        return Err(invalid(format!("The topic id {id} is in use, or was until lately: restore with a new id.")));
+    }
+    if restored.partitions.len() != plan.replicas.len() {
+        let (restored, planned) = (restored.partitions.len(), plan.replicas.len());
+        return Err(invalid(format!("The topic has {planned} partitions, but its source describes {restored}.")));
+    }
+    for (index, partition) in restored.partitions.iter().enumerate() {
+        let (epoch, log) = (partition.leader_epoch, partition.log.as_ref());
+        let problem = if !(0..=FIRST_LEADER_EPOCH_MAX).contains(&epoch.0) {
+            "its leader epoch is out of range"
+        } else if log.is_some_and(|log| log.last_epoch >= epoch) {
+            "its leader epoch is not above that of its records"
+        } else if log.is_some_and(|log| !log.is_valid()) {
+            "its remote log is invalid"
+        } else if log.is_some_and(|log| log.usage == RemoteLogUse::Tiered) && !is_tiered(&plan.configs) {
+            "a tiered log needs remote.storage.enable=true"
+        } else {
+            continue;
+        };
+        return Err(invalid(format!("Partition {index} cannot be restored: {problem}.")));
+    }
+    Ok(())
+}
+
+fn is_tiered(settings: &Settings) -> bool {
+    settings.get(REMOTE_STORAGE_ENABLE.name()).is_some_and(|value| value.trim().eq_ignore_ascii_case("true"))
+}
+
+fn restore(draft: &mut Draft, name: &str, restored: &RestoredTopic, plan: Plan) {
+    let topic_id = restored.topic_id;
+    add_topic(draft, &name.into(), topic_id, plan.configs);
+    for ((partition, replicas), source) in (0..).zip(plan.replicas).zip(&restored.partitions) {
+        let mut state = first_state(draft.image(), name, replicas);
+        state.leader_epoch = source.leader_epoch;
+        // Only the leader downloads the records, so no other replica may take over before it is in sync.
+        if source.log.as_ref().is_some_and(|log| log.usage == RemoteLogUse::Restoring) {
+            state.isr.truncate(1);
+        }
+        draft.push(MetadataRecord::CreatePartition { topic_id, partition, state: Arc::new(state) });
+        if let Some(log) = source.log.clone() {
+            let at = TopicIdPartition { topic_id, partition };
+            draft.push(MetadataRecord::SetRemoteLog { at, log: Some(Arc::new(log)) });
+        }
+    }
+}

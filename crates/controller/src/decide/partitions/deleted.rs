@@ -1,0 +1,199 @@
+//! Keeps deleted topics for a while, and tracks which brokers still have their records.
+//!
+//! A topic that expires with remote logs leaves an abandoned folder in the metadata, until a broker
+//! reports that it has emptied that folder in the bucket.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use raftsman_metadata::{
+    DeletedTopic, MetadataImage, MetadataRecord, PartitionImage, RecoveryState, TopicImage, features,
+};
+use raftsman_types::{BrokerId, DirectoryId, ErrorCode, PartitionEpoch, TopicId, TopicIdPartition, WallTime};
+
+use super::alter_partition::is_directory_offline;
+use super::assignment::{MAX_PARTITIONS_PER_REQUEST, check_limits};
+use super::election::{Election, Target, directory_of, without};
+use crate::decide::context::{BrokerReference, Decision, Draft, RequestError, Situation, check_sender, refusal};
+
+/// Beyond these numbers the oldest deleted topics expire early.
+const KEPT_TOPICS_MAX: usize = 1_000;
+const KEPT_PARTITIONS_MAX: usize = 50_000;
+/// Beyond this number, which takes a bucket that has long been failing, objects stay in the bucket.
+const ABANDONED_FOLDERS_MAX: usize = 100_000;
+
+/// A broker's report of what is gone of deleted topics.
+#[derive(Debug, Clone, PartialEq)]
+pub struct ReportRemovals {
+    pub sender: BrokerReference,
+    /// Replicas of deleted or undeleted topics whose files the sender does not have. Each counts only
+    /// while its partition has this epoch, because the sender may copy the records again.
+    pub lost: Vec<(TopicIdPartition, PartitionEpoch)>,
+    /// Topics whose abandoned folders are empty.
+    pub emptied: Vec<TopicId>,
+}
+
+/// Deletes a topic, and keeps it if it can be brought back. Call [`expire`] after the last one.
+pub(in crate::decide) fn delete(situation: &Situation<'_>, draft: &mut Draft, topic: &TopicImage) {
+    let (topic_id, deleted_at) = (topic.id, situation.wall_time);
+    let retention_ms = situation.settings.deleted_topic_retention_ms;
+    // It has to come back in one entry, like a new topic.
+    let replication_factor = topic.partitions.values().map(|state| state.replicas.len()).max().unwrap_or(0);
+    let fits = check_limits(topic.partitions.len(), replication_factor, MAX_PARTITIONS_PER_REQUEST).is_ok();
+    if retention_ms > 0 && fits && features::has_remote_logs(draft.image()) {
+        let expires_at = WallTime(deleted_at.0.saturating_add(retention_ms));
+        draft.push(MetadataRecord::KeepTopic { topic_id, deleted_at, expires_at });
+    } else if draft.image().remote_logs_of(topic_id).next().is_some() {
+        abandon_folder(draft, topic_id, deleted_at);
+    }
+    draft.push(MetadataRecord::DeleteTopic { topic_id });
+}
+
+fn abandon_folder(draft: &mut Draft, topic_id: TopicId, deleted_at: WallTime) {
+    if draft.image().abandoned_folders.len() < ABANDONED_FOLDERS_MAX {
+        draft.push(MetadataRecord::SetAbandonedFolder { topic_id, deleted_at: Some(deleted_at) });
+    }
+}
+
+/// Forgets the deleted topics whose time is over, and the oldest ones while there are too many.
+pub(in crate::decide) fn expire(situation: &Situation<'_>, draft: &mut Draft) {
+    let mut newest_first: Vec<_> = draft.image().deleted_topics.values().cloned().collect();
+    newest_first.sort_by_key(|deleted| std::cmp::Reverse(deleted.deleted_at));
+    let (mut topics, mut partitions) = (0, 0);
+    for deleted in newest_first {
+        let is_over = deleted.expires_at <= situation.wall_time;
+        if !is_over {
+            (topics, partitions) = (topics + 1, partitions + deleted.topic.partitions.len());
+        }
+        if is_over || topics > KEPT_TOPICS_MAX || partitions > KEPT_PARTITIONS_MAX {
+            draft.push(MetadataRecord::ForgetTopic { topic_id: deleted.topic.id });
+            if !deleted.remote_logs.is_empty() {
+                abandon_folder(draft, deleted.topic.id, deleted.deleted_at);
+            }
+            draft.may_split();
+        }
+    }
+}
+
+pub(in crate::decide) fn expire_topics(situation: &Situation<'_>) -> Decision<()> {
+    let mut draft = Draft::new(situation.image);
+    expire(situation, &mut draft);
+    draft.finish(())
+}
+
+/// The holders of a deleted partition that can serve it now.
+fn ready_holders(situation: &Situation<'_>, state: &PartitionImage) -> Vec<BrokerId> {
+    let is_ready = |id: &BrokerId| {
+        let directory = directory_of(state, *id).unwrap_or(DirectoryId::ZERO);
+        let broker = situation.image.broker(*id).filter(|_| situation.image.is_active(*id));
+        broker.is_some_and(|broker| broker.reaches(directory) && !is_directory_offline(situation, broker, state))
+    };
+    state.holders().into_iter().filter(is_ready).collect()
+}
+
+/// Checks that every partition of a deleted topic can get a leader that has all its records.
+pub(in crate::decide) fn check_holders(situation: &Situation<'_>, deleted: &DeletedTopic) -> Result<(), RequestError> {
+    let name = &deleted.topic.name;
+    if let Some(first) = deleted.lost_partitions().next() {
+        let (lost, all) = (deleted.lost_partitions().count(), deleted.topic.partitions.len());
+        let message = format!(
+            "Topic '{name}' cannot be brought back: of {lost} of its {all} partitions, such as {name}-{first}, no broker \
+             has all records any more. Brokers give up the files of deleted topics when a disk needs the room. If there \
+             is a backup, use raftsman restore."
+        );
+        return Err(refusal(ErrorCode::InvalidRequest, message));
+    }
+    let waiting = deleted.topic.partitions.iter().find(|(_, state)| ready_holders(situation, state).is_empty());
+    let Some((index, state)) = waiting else { return Ok(()) };
+    let holders: Vec<String> = state.holders().iter().map(BrokerId::to_string).collect();
+    let message = format!(
+        "Topic '{name}' cannot be brought back now: the records of {name}-{index} are only on brokers that are down or \
+         have a failed disk ({}). Start one of them and try again.",
+        holders.join(", ")
+    );
+    Err(refusal(ErrorCode::BrokerNotAvailable, message))
+}
+
+/// Brings back a topic that has passed [`check_holders`]. Only holders are in sync or eligible, and the
+/// old leader leads if it can: it may have records that were acknowledged with `acks=1`.
+pub(in crate::decide) fn bring_back(
+    situation: &Situation<'_>,
+    draft: &mut Draft,
+    deleted: &DeletedTopic,
+    name: Arc<str>,
+) {
+    let topic_id = deleted.topic.id;
+    let leaderless = |state: &Arc<PartitionImage>| {
+        Arc::new(PartitionImage {
+            isr: Vec::new(),
+            elr: state.holders(),
+            leader: None,
+            last_known_leader: None,
+            recovery_state: RecoveryState::Recovered,
+            ..PartitionImage::clone(state)
+        })
+    };
+    draft.push(MetadataRecord::ForgetTopic { topic_id });
+    deleted.to_records(name, leaderless).for_each(|record| draft.push(record));
+    draft.push(MetadataRecord::MarkUndeleted { topic_id, partitions: deleted.topic.partitions.len() as i32 });
+    let Some(topic) = draft.image().topic(topic_id).cloned() else { return };
+    // The elections raise both epochs.
+    for ((index, before), old) in topic.partitions.iter().zip(deleted.topic.partitions.values()) {
+        let isr = ready_holders(situation, old);
+        let in_failed_directory = |id: &BrokerId| situation.image.is_active(*id) && !isr.contains(id);
+        let unsure = old.holders().into_iter().filter(in_failed_directory).collect();
+        let wanted = Target { leader: isr.first().copied(), isr, unsure, ..Target::default() };
+        let election = Election { situation, draft, acceptable: &|id| wanted.isr.contains(&id) };
+        if let Some(change) = election.change_for(&topic, *index, before, &wanted) {
+            draft.push(MetadataRecord::ChangePartition(change));
+        }
+    }
+}
+
+/// The deleted partitions whose records a broker is known to have.
+pub(in crate::decide) fn held_by(image: &MetadataImage, broker: BrokerId) -> BTreeSet<TopicIdPartition> {
+    let partitions = image.deleted_topics.iter().flat_map(|(topic_id, deleted)| {
+        let held = deleted.topic.partitions.iter().filter(|(_, state)| state.holders().contains(&broker));
+        held.map(|(partition, _)| TopicIdPartition { topic_id: *topic_id, partition: *partition })
+    });
+    partitions.collect()
+}
+
+pub(in crate::decide) fn report_removals(
+    situation: &Situation<'_>,
+    report: &ReportRemovals,
+) -> Result<Decision<()>, RequestError> {
+    check_sender(situation.image, report.sender)?;
+    let mut draft = Draft::new(situation.image);
+    for (at, epoch) in &report.lost {
+        if let Some(record) = after_loss(situation, &draft, report.sender.broker, *at, *epoch) {
+            draft.push(record);
+            draft.may_split();
+        }
+    }
+    for topic_id in &report.emptied {
+        if draft.image().abandoned_folders.contains_key(topic_id) {
+            draft.push(MetadataRecord::SetAbandonedFolder { topic_id: *topic_id, deleted_at: None });
+            draft.may_split();
+        }
+    }
+    Ok(draft.finish(()))
+}
+
+fn after_loss(
+    situation: &Situation<'_>,
+    draft: &Draft,
+    broker: BrokerId,
+    at: TopicIdPartition,
+    epoch: PartitionEpoch,
+) -> Option<MetadataRecord> {
+    let image = draft.image();
+    let state = image.partition(at).or(image.deleted_partition(at)).filter(|state| state.partition_epoch == epoch)?;
+    let Some(topic) = image.topic(at.topic_id) else {
+        return state.holders().contains(&broker).then_some(MetadataRecord::DropHolder { at, broker });
+    };
+    // The topic came back before the loss was known.
+    let election = Election { situation, draft, acceptable: &|other| other != broker && image.is_active(other) };
+    let wanted = Target { isr: without(&state.isr, broker), lost: vec![broker], ..Target::default() };
+    election.change_for(topic, at.partition, state, &wanted).map(MetadataRecord::ChangePartition)
+}

@@ -1,0 +1,98 @@
+use std::sync::Arc;
+
+use imbl::OrdMap;
+use raftsman_types::{BrokerId, TopicId, TopicIdPartition, WallTime};
+
+use crate::{ConfigResource, MetadataImage, MetadataRecord, PartitionImage, RemoteLog, Settings, TopicImage};
+
+/// A deleted topic that can be brought back. Brokers keep the files of its replicas meanwhile.
+#[derive(Debug, Clone, PartialEq)]
+pub struct DeletedTopic {
+    /// The topic at its deletion, except that brokers without the files are no
+    /// [`holders`](PartitionImage::holders) any more.
+    pub topic: Arc<TopicImage>,
+    pub settings: Arc<Settings>,
+    pub remote_logs: OrdMap<i32, Arc<RemoteLog>>,
+    pub deleted_at: WallTime,
+    pub expires_at: WallTime,
+}
+
+impl DeletedTopic {
+    /// The partitions whose records no broker has in full.
+    pub fn lost_partitions(&self) -> impl Iterator<Item = i32> + '_ {
+        self.topic.partitions.iter().filter(|(_, state)| state.holders().is_empty()).map(|(index, _)| *index)
+    }
+
+    /// The records that create the topic under this name, with the partitions that `state_of` makes
+    /// of the old ones.
+    pub fn to_records<'a>(
+        &'a self,
+        name: Arc<str>,
+        state_of: impl Fn(&Arc<PartitionImage>) -> Arc<PartitionImage> + 'a,
+    ) -> impl Iterator<Item = MetadataRecord> + 'a {
+        let topic_id = self.topic.id;
+        let created = MetadataRecord::CreateTopic { name: name.clone(), topic_id };
+        let settings = self.settings.iter().map(move |(key, value)| MetadataRecord::SetConfig {
+            resource: ConfigResource::topic(name.clone()),
+            key: key.clone(),
+            value: Some(value.clone()),
+        });
+        let partitions = self.topic.partitions.iter().map(move |(index, state)| MetadataRecord::CreatePartition {
+            topic_id,
+            partition: *index,
+            state: state_of(state),
+        });
+        let remote_logs = self.remote_logs.iter().map(move |(index, log)| MetadataRecord::SetRemoteLog {
+            at: TopicIdPartition { topic_id, partition: *index },
+            log: Some(log.clone()),
+        });
+        std::iter::once(created).chain(settings).chain(partitions).chain(remote_logs)
+    }
+}
+
+impl PartitionImage {
+    /// The replicas that have every committed record, the leader first. If there are none, the last
+    /// known leader, which an election would fall back on.
+    pub fn holders(&self) -> Vec<BrokerId> {
+        let followers = self.isr.iter().chain(&self.elr).copied().filter(|id| Some(*id) != self.leader);
+        let holders: Vec<BrokerId> = self.leader.into_iter().chain(followers).collect();
+        if holders.is_empty() { self.last_known_leader.into_iter().collect() } else { holders }
+    }
+}
+
+impl MetadataImage {
+    /// A partition of a deleted topic that can be brought back.
+    pub fn deleted_partition(&self, at: TopicIdPartition) -> Option<&Arc<PartitionImage>> {
+        self.deleted_topics.get(&at.topic_id)?.topic.partition(at.partition)
+    }
+
+    /// Whether a partition was deleted and brought back, so that it did not begin empty.
+    pub fn is_undeleted(&self, at: TopicIdPartition) -> bool {
+        self.undeleted.get(&at.topic_id).is_some_and(|partitions| at.partition < *partitions)
+    }
+
+    /// The remote logs of a topic, by partition.
+    pub fn remote_logs_of(&self, topic_id: TopicId) -> impl Iterator<Item = (i32, &Arc<RemoteLog>)> {
+        let of = |partition| TopicIdPartition { topic_id, partition };
+        self.remote_logs.range(of(i32::MIN)..=of(i32::MAX)).map(|(at, log)| (at.partition, log))
+    }
+
+    pub(crate) fn keep_topic(&mut self, topic_id: TopicId, deleted_at: WallTime, expires_at: WallTime) {
+        let Some(topic) = self.topics.get(&topic_id).cloned() else { return };
+        let settings = self.configs.get(&ConfigResource::topic(topic.name.clone())).cloned().unwrap_or_default();
+        let remote_logs = self.remote_logs_of(topic_id).map(|(index, log)| (index, log.clone())).collect();
+        let deleted = DeletedTopic { topic, settings, remote_logs, deleted_at, expires_at };
+        self.deleted_topics.insert(topic_id, Arc::new(deleted));
+    }
+
+    pub(crate) fn drop_holder(&mut self, at: TopicIdPartition, broker: BrokerId) {
+        let Some(deleted) = self.deleted_topics.get_mut(&at.topic_id) else { return };
+        let topic = Arc::make_mut(&mut Arc::make_mut(deleted).topic);
+        let Some(state) = topic.partitions.get_mut(&at.partition).map(Arc::make_mut) else { return };
+        state.isr.retain(|id| *id != broker);
+        state.elr.retain(|id| *id != broker);
+        state.leader = state.leader.filter(|id| *id != broker);
+        // Either it is this broker, or it may lack records that this one had.
+        state.last_known_leader = None;
+    }
+}
