@@ -21,6 +21,8 @@ pub struct LogConfig {
     pub retention_ms: i64,
     /// `retention.bytes`; -1 disables deletion by size.
     pub retention_bytes: i64,
+    /// `remote.storage.enable`. The two limits above are then `local.retention.*`.
+    pub is_tiered: bool,
     /// `flush.messages`: [`crate::Log::flush_is_due`] after this many records.
     pub flush_messages: u64,
     /// `flush.ms`: [`crate::Log::flush_is_due`] after this time.
@@ -66,6 +68,7 @@ impl Default for LogConfig {
             max_message_bytes: 1_048_588,
             retention_ms: 604_800_000,
             retention_bytes: -1,
+            is_tiered: false,
             flush_messages: u64::MAX,
             flush_ms: i64::MAX,
             message_timestamp_type: TimestampType::CreateTime,

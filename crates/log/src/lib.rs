@@ -51,7 +51,7 @@ pub use index::AbortedTransaction;
 pub use journal::{Journal, JournalCommit};
 pub use log::{
     AppendInfo, DeletedSegments, GroupTicket, JournalTicket, Log, LogOpening, OpeningWork, PreviousShutdown, ReadData,
-    Recovery, SegmentTime, TimestampLookup,
+    Recovery, SegmentSpan, SegmentTime, TimestampLookup,
 };
 pub use metrics::DirectoryMetrics;
 pub use producer::{ActiveProducer, TransactionMarker};

@@ -37,6 +37,12 @@ pub(crate) enum Incident {
     Restarted {
         leader: BrokerId,
     },
+    RestartedAtRemoteEnd,
+    RemoteChangeUnconfirmed(String),
+    RemoteGap,
+    RemoteReadFailed,
+    CopyFailed,
+    NoBucket,
     LeaderEpochBehindLog,
     LeaderEpochFarBehindLog,
     EpochUsedTwice {
@@ -53,7 +59,7 @@ impl Incident {
         match self {
             Incident::JoinedIsr(_) | Incident::Truncated { committed: false, .. } | Incident::Deleted(_) => Level::INFO,
             Incident::LeftIsr { cause: STOPS, too_few: false, .. } => Level::INFO,
-            Incident::LeaderEpochFarBehindLog | Incident::Lost => Level::ERROR,
+            Incident::LeaderEpochFarBehindLog | Incident::Lost | Incident::NoBucket => Level::ERROR,
             _ => Level::WARN,
         }
     }
@@ -83,6 +89,24 @@ impl Incident {
             Incident::Restarted { leader } => format!(
                 "emptied the logs of {partitions} to copy them again: their leader, broker {leader}, has deleted or compacted \
                  the records that would continue them"
+            ),
+            Incident::RestartedAtRemoteEnd => format!(
+                "emptied the local logs of {partitions} to lead them: the bucket has committed records that they lack, as \
+                 after an unclean election"
+            ),
+            Incident::RemoteChangeUnconfirmed(why) => {
+                format!("cannot record what the bucket has of {partitions} yet, trying again: {why}")
+            }
+            Incident::RemoteGap => {
+                format!("neither the bucket nor the disk has some records of {partitions}: consumers skip them")
+            }
+            Incident::RemoteReadFailed => {
+                format!("consumers have to wait: cannot read from the bucket for {partitions}")
+            }
+            Incident::CopyFailed => format!("cannot bring the bucket up to date, trying again later, for {partitions}"),
+            Incident::NoBucket => format!(
+                "this broker has no bucket, so it neither reads nor expires the older records of {partitions}: set \
+                 remote.log.storage.system.enable and remote.storage.url on every broker"
             ),
             Incident::LeaderEpochBehindLog => format!(
                 "asking the controller for higher leader epochs of {partitions}: the logs are newer than the metadata, as \

@@ -9,13 +9,14 @@
 //! - [`manager`]: the set of replicas, and what request handlers call. It keeps `bookkeeping` and
 //!   the `moves` between log directories.
 //! - `partition`: a replica behind its lock, and all that both holds replicas and is held by them:
-//!   its log directory, the two ends of replication, and the queues in `core`.
+//!   its log directory, the two ends of replication, its records in the bucket (`remote`), and the
+//!   queues in `core`.
 //! - Types and state without replicas: `requests` (requests, answers and waiting), `contact`
 //!   (whether a controller answers), `disk`, `incidents` (log lines for operators), `throttle`,
-//!   `settings`, `metrics`, `wakes`.
+//!   `settings`, `metrics`, `metered_bucket`, `wakes`.
 //!
-//! All of that is synchronous, except for `background::drivers` and `streams`. In a simulation
-//! [`stepped`] replaces them.
+//! All of that is synchronous, except for `background::drivers`, `streams` and the work on the
+//! bucket. In a simulation [`stepped`] replaces the first two, and hands out the last as futures.
 
 #![allow(missing_docs, reason = "an item whose name says it all has no comment")]
 
@@ -30,6 +31,7 @@ mod disk;
 mod incidents;
 mod log_interval;
 mod manager;
+mod metered_bucket;
 mod metrics;
 mod moves;
 mod partition;
@@ -55,7 +57,10 @@ pub use manager::ReplicaManager;
 pub use manager::data_waiter::{DataWaiter, DataWaker};
 pub use manager::leadership::ProofOfLeadership;
 pub use manager::moving::MoveReplicaError;
-pub use metrics::{AssignedPartitions, LedPartition, ReplicaMeasures, ReplicaMetrics, TopicTraffic};
+pub use metered_bucket::BucketTraffic;
+pub use metrics::{
+    AssignedPartitions, BucketMeasures, LedPartition, RemoteMeasures, ReplicaMeasures, ReplicaMetrics, TopicTraffic,
+};
 pub use partition::{Appender, ReplicaDescription, ValidBatch};
 pub use raftsman_log::TransactionMarker;
 pub use requests::append::{Acks, AppendError, AppendOrigin, Appended};

@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
-use raftsman_metadata::MetadataImage;
+use raftsman_metadata::{MetadataImage, RemoteLog};
 use raftsman_types::{Counter, Offset};
 
-use crate::{AppendError, Appended, FetchError};
+use crate::{AppendError, Appended, BucketTraffic, FetchError};
 
 /// What clients have written to a topic and read from it on this broker, since it started.
 #[derive(Debug, Default)]
@@ -17,7 +17,7 @@ pub struct TopicTraffic {
     pub bytes_out: Counter,
     /// Batches that were refused although this broker leads.
     pub failed_writes: Counter,
-    /// Reads that failed because of damaged data, the disk, or too many open files.
+    /// Reads that failed because of damaged data, the disk, the bucket, or too many open files.
     pub failed_reads: Counter,
 }
 
@@ -28,6 +28,8 @@ pub struct ReplicaMetrics {
     /// Bytes of records received from leaders and sent to followers.
     pub replicated_in: Counter,
     pub replicated_out: Counter,
+    /// Rounds of copying to the bucket that ended with an error.
+    pub failed_copies: Counter,
     /// Keyed by name, so that the counts continue when a topic is created again. A topic stays here
     /// after the broker's last replica of it has moved away, because a counter must not fall.
     topics: Mutex<BTreeMap<Arc<str>, Arc<TopicTraffic>>>,
@@ -45,6 +47,30 @@ pub struct ReplicaMeasures {
     pub led_until: Option<Offset>,
     /// Committed records that a follower does not have yet; `None` for other replicas.
     pub lag: Option<Offset>,
+    /// Set on the leader of a partition with records in the bucket.
+    pub remote: Option<RemoteMeasures>,
+}
+
+#[derive(Debug, Clone)]
+pub struct RemoteMeasures {
+    pub log: RemoteLog,
+    pub local_start_offset: Offset,
+    /// All local bytes that the bucket does not have.
+    pub uncopied_bytes: u64,
+    /// The closed segments of a tiered topic that are due for copying, and their bytes.
+    pub late_segments: usize,
+    pub late_bytes: u64,
+    /// Whether an open transaction keeps one of those from being copied.
+    pub waits_for_transaction: bool,
+}
+
+/// This broker's use of the bucket.
+#[derive(Debug, Clone, Copy)]
+pub struct BucketMeasures<'a> {
+    pub copying: &'a BucketTraffic,
+    /// For consumers.
+    pub reading: &'a BucketTraffic,
+    pub cache_bytes: usize,
 }
 
 /// A partition that this broker leads, according to the metadata.
@@ -89,7 +115,10 @@ impl TopicTraffic {
     }
 
     pub(crate) fn read_failed(&self, error: FetchError) {
-        if matches!(error, FetchError::Damaged | FetchError::TooManyOpenFiles | FetchError::Storage) {
+        if matches!(
+            error,
+            FetchError::Damaged | FetchError::TooManyOpenFiles | FetchError::Storage | FetchError::Bucket
+        ) {
             self.failed_reads.add(1);
         }
     }

@@ -8,6 +8,7 @@ use raftsman_records::{
     Compression, Inspect, InvalidRecords, TargetCompression, ValidationLimits, validate_and_inspect,
 };
 use raftsman_settings::{SchemaValidation, ThrottledReplicas, TimestampType, TopicConfig, node};
+use raftsman_tiering::{CopyLag, Policy, Retention};
 use raftsman_types::{ErrorCode, WallTime};
 
 use crate::{AppendError, FetchSettings, ReplicaConfig};
@@ -17,6 +18,8 @@ use crate::{AppendError, FetchSettings, ReplicaConfig};
 pub(crate) struct TopicSettings {
     pub log: LogConfig,
     pub fetch_settings: FetchSettings,
+    /// Without the broker's own settings.
+    pub tiering: Policy,
     /// Whether clients may delete its records. Not allowed if the topic is only compacted.
     pub deletes_records: bool,
     /// Replicas whose leaders throttle what they send to followers that are not in sync. Shared,
@@ -46,6 +49,7 @@ impl TopicSettings {
             timestamp_after_max_ms: settings.message_timestamp_after_max_ms,
             fetch_settings: FetchSettings { down_conversion: settings.message_downconversion_enable },
             deletes_records: settings.cleanup_policy.delete || !settings.cleanup_policy.compact,
+            tiering: tiering(&settings),
             schema_validation: image.schema_validation(topic),
             target_compression: target_compression(&settings),
             throttled_leaders: Arc::new(settings.leader_throttled_replicas.clone()),
@@ -111,7 +115,37 @@ fn target_compression(settings: &TopicConfig) -> TargetCompression {
     codec.map_or(TargetCompression::Producer, |codec| TargetCompression::Codec { codec, level })
 }
 
+/// The age and size that the whole log may have; -1 is no limit.
+fn retention(settings: &TopicConfig) -> (i64, i64) {
+    if settings.cleanup_policy.delete { (settings.retention_ms, settings.retention_bytes) } else { (-1, -1) }
+}
+
+/// Like [`retention`], for the local log.
+fn local_retention(settings: &TopicConfig) -> (i64, i64) {
+    const AS_WHOLE: i64 = -2;
+    let local = |own, whole| if settings.remote_storage_enable && own != AS_WHOLE { own } else { whole };
+    let (ms, bytes) = retention(settings);
+    (local(settings.local_retention_ms, ms), local(settings.local_retention_bytes, bytes))
+}
+
+fn tiering(settings: &TopicConfig) -> Policy {
+    let limits = |ms: i64, bytes: i64| ((ms >= 0).then_some(ms), u64::try_from(bytes).ok());
+    let ((ms, bytes), (local_ms, local_bytes)) = (retention(settings), local_retention(settings));
+    let (ms, bytes) = limits(ms, bytes);
+    let or_local = |lag: i64, local| if lag < 0 { local } else { lag };
+    let (lag_ms, lag_bytes) =
+        limits(or_local(settings.remote_copy_lag_ms, local_ms), or_local(settings.remote_copy_lag_bytes, local_bytes));
+    Policy {
+        is_tiered: settings.remote_storage_enable,
+        copy_lag: (!settings.remote_log_copy_disable).then_some(CopyLag { ms: lag_ms, bytes: lag_bytes }),
+        retention: Retention { ms, bytes },
+        is_compacted: settings.cleanup_policy.compact,
+        ..Policy::default()
+    }
+}
+
 fn log_config(settings: &TopicConfig) -> LogConfig {
+    let (retention_ms, retention_bytes) = local_retention(settings);
     LogConfig {
         segment_bytes: settings.segment_bytes.max(1) as u64,
         // Records in the newest segment cannot be compacted, so it must not get older than the
@@ -125,9 +159,9 @@ fn log_config(settings: &TopicConfig) -> LogConfig {
         index_interval_bytes: settings.index_interval_bytes.max(0) as u64,
         segment_index_bytes: settings.segment_index_bytes.max(0) as u64,
         max_message_bytes: settings.max_message_bytes.max(0) as usize,
-        // Retention by age or size applies only with cleanup.policy=delete.
-        retention_ms: if settings.cleanup_policy.delete { settings.retention_ms } else { -1 },
-        retention_bytes: if settings.cleanup_policy.delete { settings.retention_bytes } else { -1 },
+        retention_ms,
+        retention_bytes,
+        is_tiered: settings.remote_storage_enable,
         flush_messages: settings.flush_messages.max(1) as u64,
         flush_ms: settings.flush_ms,
         message_timestamp_type: match settings.message_timestamp_type {
@@ -210,6 +244,7 @@ mod tests {
                 max_message_bytes: 108,
                 retention_ms: 113,
                 retention_bytes: 112,
+                is_tiered: false,
                 flush_messages: 103,
                 flush_ms: 104,
                 message_timestamp_type: raftsman_records::TimestampType::LogAppendTime,
@@ -225,6 +260,12 @@ mod tests {
                 defer_from_bytes: LogConfig::default().defer_from_bytes,
             },
             fetch_settings: FetchSettings { down_conversion: false },
+            tiering: Policy {
+                copy_lag: Some(CopyLag { ms: Some(0), bytes: Some(112) }),
+                retention: Retention { ms: Some(113), bytes: Some(112) },
+                is_compacted: true,
+                ..Policy::default()
+            },
             deletes_records: true,
             throttled_leaders: Arc::new(ThrottledReplicas::All),
             throttled_followers: Arc::new(ThrottledReplicas::parse("1:2")),

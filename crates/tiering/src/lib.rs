@@ -1,5 +1,34 @@
-//! A partition's records in a bucket.
+//! A partition's records in a bucket (KIP-405), for tiered storage and for backups.
+//!
+//! The bucket has immutable objects: *pieces* of the log, and *manifests* that list them. The
+//! cluster's metadata names each partition's current manifest (`RemoteLog`). Only the partition's
+//! leader changes that name, through the controller, and that is the only fencing: an object that
+//! no committed manifest lists does not count.
+//!
+//! The crate has no runtime, clock or socket. Its futures wait only for a [`Bucket`] and a
+//! [`Leader`], so a simulation decides when each step ends and whether it fails.
+//!
+//! Reading order: `manifest` and `piece` (the formats), `reading`, `policy`, `copier`.
+
+#![allow(missing_docs, reason = "an item whose name says it all has no comment")]
 
 mod bucket;
+mod copier;
+mod encoding;
+mod manifest;
+mod memory_bucket;
+mod object;
+mod piece;
+mod policy;
+mod reading;
+mod stored_log;
 
 pub use bucket::{Bucket, BucketError, BucketFuture, Folder};
+pub use copier::{Batches, Copier, CopyError, Leader, LocalLog, Progress};
+pub use manifest::{Manifest, Piece};
+pub use memory_bucket::MemoryBucket;
+pub use object::{Address, Object};
+pub use piece::{Aborted, Block, PieceIndex};
+pub use policy::{CopyLag, Policy, Retention, Span};
+pub use reading::{FoundRecord, Reader, RemoteBatches, Unread};
+pub use stored_log::{PieceContent, StoredLog};

@@ -264,6 +264,9 @@ impl Driver {
             allows_follower: false,
         };
         let fetched = match self.shared.replicas.fetched(self.at, read).await {
+            Ok(fetched) if fetched.is_pending => {
+                return Err(DeadLetterError::ForNow("the records are being read from the bucket".to_owned()));
+            }
             Ok(fetched) => fetched,
             // Retention has deleted the first ones, but perhaps not all.
             Err(FetchError::OffsetOutOfRange { start, .. }) if letters.first < start => {

@@ -29,7 +29,7 @@ pub use journalling::{GroupTicket, JournalTicket};
 pub use open::{LogOpening, OpeningWork, PreviousShutdown};
 pub use reading::ReadData;
 pub use recovery::Recovery;
-pub use retention::DeletedSegments;
+pub use retention::{DeletedSegments, SegmentSpan};
 pub use timestamps::{SegmentTime, TimestampLookup};
 
 use std::path::Path;

@@ -3,7 +3,8 @@ use raftsman_types::{Offset, WallTime};
 use super::Log;
 use super::partition_files::remove_snapshot;
 use crate::compaction::CleanedFiles;
-use crate::error::{LogError, StorageError};
+use crate::error::{LogError, ReadError, StorageError};
+use crate::segment::Segment;
 
 /// The segments that retention removed.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -12,7 +13,44 @@ pub struct DeletedSegments {
     pub bytes: u64,
 }
 
+/// A segment's records from some offset on.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct SegmentSpan {
+    pub end: Offset,
+    /// Includes up to one index interval of earlier batches.
+    pub bytes: u64,
+    /// The time that retention counts from.
+    pub newest_ms: i64,
+    pub is_active: bool,
+}
+
 impl Log {
+    /// The segments that have records from `offset` on, the oldest first.
+    ///
+    /// # Errors
+    /// Storage.
+    pub fn spans_from(&self, offset: Offset) -> Result<Vec<SegmentSpan>, ReadError> {
+        self.check_online()?;
+        let offset = offset.max(self.log_start_offset);
+        let first = self.segments.partition_point(|segment| segment.base_offset <= offset).saturating_sub(1);
+        let mut spans = Vec::new();
+        for (i, segment) in self.segments.iter().enumerate().skip(first) {
+            let next = self.segments.get(i + 1);
+            let end = next.map_or(self.log_end_offset, |next| next.base_offset);
+            if end > offset && segment.size > 0 {
+                let is_whole = offset <= segment.base_offset;
+                let bytes = segment.size - if is_whole { 0 } else { segment.floor_position(&self.storage, offset)? };
+                spans.push(SegmentSpan {
+                    end,
+                    bytes,
+                    newest_ms: segment.newest(&self.storage)?,
+                    is_active: next.is_none(),
+                });
+            }
+        }
+        Ok(spans)
+    }
+
     /// Removes the oldest segments that exceed `retention.ms` or `retention.bytes`, but none that
     /// reaches beyond `upto`, the high watermark. If even the active segment is too old, it is
     /// rolled and removed. The caller checkpoints the new log start offset.
@@ -26,8 +64,8 @@ impl Log {
         Ok(self.take_offline_unless_transient(deleted)?)
     }
 
-    /// Starts a new segment if the active one has records older than `segment.ms`. Returns whether
-    /// it did.
+    /// Starts a new segment if the active one has records older than `segment.ms`, or if it has to
+    /// be copied to the bucket before retention can remove it. Returns whether it did.
     ///
     /// # Errors
     /// Storage. The log goes offline, unless the error is transient: then the active segment stays,
@@ -35,8 +73,10 @@ impl Log {
     pub fn roll_if_due(&mut self, now: WallTime) -> Result<bool, LogError> {
         self.check_online()?;
         let config = std::sync::Arc::clone(&self.config);
-        let active = self.active();
-        if !active.has_span(now.0, active.lifetime_ms(&config), now) {
+        let active = self.segments.last().expect("a log always has a segment");
+        let is_due = active.has_span(now.0, active.lifetime_ms(&config), now)
+            || (config.is_tiered && active.size > 0 && self.is_too_old(active, now)?);
+        if !is_due {
             return Ok(false);
         }
         let rolled = self.roll(self.log_end_offset, now);
@@ -73,7 +113,7 @@ impl Log {
 
     /// The number of oldest segments to remove.
     fn count_due(&self, upto: Offset, now: WallTime) -> Result<usize, StorageError> {
-        let (retention_ms, retention_bytes) = (self.config.retention_ms, self.config.retention_bytes);
+        let retention_bytes = self.config.retention_bytes;
         let mut size = self.size_in_bytes();
         let mut due = 0;
         for (i, segment) in self.segments.iter().enumerate() {
@@ -82,7 +122,7 @@ impl Log {
             if next_base > upto || (is_active && segment.size == 0) {
                 break;
             }
-            let too_old = retention_ms >= 0 && now.0.saturating_sub(segment.newest(&self.storage)?) > retention_ms;
+            let too_old = self.is_too_old(segment, now)?;
             // Like Kafka, keep at least `retention.bytes`: a segment is removed only if the others
             // are enough.
             let too_much = retention_bytes >= 0 && size - segment.size >= retention_bytes as u64 && !is_active;
@@ -93,6 +133,18 @@ impl Log {
             due += 1;
         }
         Ok(due)
+    }
+
+    fn is_too_old(&self, segment: &Segment, now: WallTime) -> Result<bool, StorageError> {
+        if self.config.retention_ms < 0 {
+            return Ok(false);
+        }
+        let mut newest = segment.newest(&self.storage)?;
+        // A timestamp in the future must not keep a copied segment on the disk (KAFKA-20609).
+        if self.config.is_tiered && newest > now.0 {
+            newest = segment.modified(&self.storage)?;
+        }
+        Ok(now.0.saturating_sub(newest) > self.config.retention_ms)
     }
 
     /// Removes the segments, except for the active one, that are completely below the log start

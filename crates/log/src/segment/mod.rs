@@ -415,6 +415,11 @@ impl Segment {
         if self.max_timestamp != NO_TIMESTAMP {
             return Ok(self.max_timestamp);
         }
+        self.modified(storage)
+    }
+
+    /// When its file was last written, ms since 1970.
+    pub(crate) fn modified(&self, storage: &LogStorage) -> Result<i64, StorageError> {
         let path = self.path(storage);
         match storage.fs.modified(&path) {
             Ok(modified) => Ok(modified.0),

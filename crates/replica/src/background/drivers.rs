@@ -8,7 +8,7 @@ use parking_lot::Mutex;
 use tokio::runtime::Handle;
 use tokio::task::AbortHandle;
 
-use super::{cleaner, housekeeping, write_behind};
+use super::{cleaner, housekeeping, remote, write_behind};
 use crate::background::cleaner::Cleaner;
 use crate::background::flusher;
 use crate::config::CleanerConfig;
@@ -22,7 +22,7 @@ use crate::streams::dialer;
 pub(crate) struct Threads {
     runtime: Handle,
     threads: Mutex<Vec<JoinHandle<()>>>,
-    isr_task: Mutex<Option<AbortHandle>>,
+    tasks: Mutex<Vec<AbortHandle>>,
     cleaner: Arc<Cleaner>,
     /// Whether the threads that move replicas between log directories have been started.
     has_movers: AtomicBool,
@@ -34,7 +34,7 @@ impl Threads {
         Threads {
             runtime,
             threads: Mutex::default(),
-            isr_task: Mutex::default(),
+            tasks: Mutex::default(),
             cleaner,
             has_movers: AtomicBool::new(false),
         }
@@ -57,7 +57,9 @@ impl Drivers for Threads {
 
     fn start(&self, inner: &Arc<Replicas>) -> std::io::Result<()> {
         let isr_task = self.runtime.spawn(isr_queue::drive(Arc::clone(&inner.core)));
-        *self.isr_task.lock() = Some(isr_task.abort_handle());
+        let drive_remote = |shared| self.runtime.spawn(remote::drive(Arc::clone(&inner.core), shared));
+        let tasks = inner.core.remote.clone().map(drive_remote).into_iter().chain([isr_task]);
+        self.tasks.lock().extend(tasks.map(|task| task.abort_handle()));
         let mut threads = self.threads.lock();
         for directory in inner.directories.iter() {
             let (core, directory) = (Arc::clone(&inner.core), Arc::clone(directory));
@@ -103,7 +105,7 @@ impl Drivers for Threads {
 
     fn stop(&self) {
         self.cleaner.stop();
-        if let Some(task) = self.isr_task.lock().take() {
+        for task in self.tasks.lock().drain(..) {
             task.abort();
         }
     }

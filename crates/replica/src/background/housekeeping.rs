@@ -23,6 +23,8 @@ pub(crate) struct Housekeeping {
     checkpoint_at: MonotonicTime,
     retention_at: MonotonicTime,
     expiration_at: MonotonicTime,
+    /// When the leaders' copiers run next, if this broker has a bucket.
+    copy_at: Option<MonotonicTime>,
     /// When the next deleted replica has to be removed, as of the last check.
     removal_at: Option<MonotonicTime>,
     /// How often the followers' quota was distributed.
@@ -38,6 +40,7 @@ impl Housekeeping {
             checkpoint_at: now + core.config.checkpoint_interval,
             retention_at: now + core.config.retention_check_interval,
             expiration_at: now + core.config.producer_id_check_interval,
+            copy_at: next_copy(core),
             removal_at: None,
             distributions: 0,
             reported_answer: core.contact.last_answer(),
@@ -47,7 +50,7 @@ impl Housekeeping {
     /// When to wake even if no work is queued.
     pub fn next_deadline(&self, core: &Core) -> MonotonicTime {
         let due = self.checkpoint_at.min(self.retention_at).min(self.expiration_at);
-        let due = [self.removal_at, core.incidents.next_due()].into_iter().flatten().fold(due, Ord::min);
+        let due = [self.removal_at, self.copy_at, core.incidents.next_due()].into_iter().flatten().fold(due, Ord::min);
         due.min(core.contact.next_pause_check(core.now()))
     }
 
@@ -93,6 +96,10 @@ impl Housekeeping {
             for partition in inner.replicas() {
                 partition.apply_retention();
             }
+        }
+        if self.copy_at.is_some_and(|copy_at| now >= copy_at) {
+            self.copy_at = next_copy(core);
+            inner.replicas().iter().for_each(|replica| replica.queue_copier());
         }
         if now >= self.expiration_at {
             self.expiration_at = now + core.config.producer_id_check_interval;
@@ -143,10 +150,20 @@ impl Housekeeping {
         let online = || inner.directories.iter().filter(|directory| !directory.is_offline());
         let until = inner.core.now() + REMOVAL_TIME;
         for directory in online() {
-            while directory.retired.remove_some(&directory.files, inner.core.now()) && inner.core.now() < until {}
+            while directory.retired.remove_some(&directory.files, Some(inner.core.now())) && inner.core.now() < until {}
         }
         self.removal_at = online().filter_map(|directory| directory.retired.next_due()).min();
     }
+}
+
+/// Backups are due at the same moments on all brokers: at each multiple of their interval.
+fn next_copy(core: &Core) -> Option<MonotonicTime> {
+    let config = &core.remote.as_ref()?.config;
+    let until_backup = config.backup_interval.map(|interval| {
+        let interval_ms = interval.as_millis().max(1) as u64;
+        Duration::from_millis(interval_ms - core.wall_time().0.unsigned_abs() % interval_ms)
+    });
+    Some(core.now() + until_backup.unwrap_or(Duration::MAX).min(config.task_interval))
 }
 
 /// Without a controller, leaders depend on their followers. This asks the followers whether they

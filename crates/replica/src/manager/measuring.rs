@@ -6,11 +6,18 @@ use raftsman_metadata::PartitionImage;
 use raftsman_types::{Histogram, TopicIdPartition};
 
 use crate::partition::Partition;
-use crate::{AssignedPartitions, LedPartition, ReplicaManager, ReplicaMeasures, ReplicaMetrics};
+use crate::{AssignedPartitions, BucketMeasures, LedPartition, ReplicaManager, ReplicaMeasures, ReplicaMetrics};
 
 impl ReplicaManager {
     pub fn metrics(&self) -> &ReplicaMetrics {
         &self.inner.core.metrics
+    }
+
+    /// `None` if this broker has no bucket.
+    pub fn measure_bucket(&self) -> Option<BucketMeasures<'_>> {
+        let remote = self.inner.core.remote.as_ref()?;
+        let (copying, reading) = (&remote.copying.traffic, &remote.reading.traffic);
+        Some(BucketMeasures { copying, reading, cache_bytes: remote.cache.bytes() })
     }
 
     /// Counts records that were sent to a consumer.

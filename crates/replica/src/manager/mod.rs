@@ -15,6 +15,7 @@ use bytes::Bytes;
 use parking_lot::{Mutex, RwLock};
 use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId, LeaderEpoch, Offset, TopicIdPartition};
 use tokio::sync::watch;
+use tokio::time::Instant;
 
 use crate::bookkeeping::absent::{AbsentReplicas, DamagedReplica};
 use crate::bookkeeping::awaited::AwaitedReplicas;
@@ -32,8 +33,8 @@ use crate::{
     FetchSettings, Fetched, PartitionState, RecordsDeleted, ReplicaRole,
 };
 
-/// How long DeleteRecords waits for this broker's own disk, whatever timeout the client sets. The
-/// client's timeout is for the followers.
+/// How long DeleteRecords waits for this broker's own disk, or for the controller, whatever timeout
+/// the client sets. The client's timeout is for the followers.
 const OWN_DISK_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// All replicas on this broker. Clones refer to the same manager.
@@ -70,7 +71,7 @@ pub(crate) struct Replicas {
 /// What runs the background work: threads and tasks, or a simulation that takes each step by hand
 /// and needs none of these methods.
 pub(crate) trait Drivers: Send + Sync {
-    /// Starts the threads, and the task that sends ISR changes.
+    /// Starts the threads, and the tasks for ISR changes and for the bucket.
     fn start(&self, _: &Arc<Replicas>) -> std::io::Result<()> {
         Ok(())
     }
@@ -93,7 +94,7 @@ pub(crate) trait Drivers: Send + Sync {
     /// Starts the task that keeps a stream to a leader open.
     fn stream_begun(&self, _: &Arc<Core>, _: &Arc<FetchStream>) {}
 
-    /// Stops the cleaner and the ISR task. The other threads end with their queues.
+    /// Stops the cleaner and the tasks. The other threads end with their queues.
     fn stop(&self) {}
 
     /// Waits until the threads have ended. They must have been stopped before.
@@ -218,7 +219,7 @@ impl ReplicaManager {
         at: TopicIdPartition,
         leader_epoch: LeaderEpoch,
         last_offset: Offset,
-        deadline: tokio::time::Instant,
+        deadline: Instant,
     ) -> impl Future<Output = Result<(), AppendError>> + Send + use<> {
         let partition = self.replica(at).map_err(AppendError::from);
         let waiting = partition.and_then(|partition| partition.wait_for_commit(leader_epoch, last_offset));
@@ -253,13 +254,18 @@ impl ReplicaManager {
         &self,
         at: TopicIdPartition,
         deleted: RecordsDeleted,
-        deadline: tokio::time::Instant,
+        deadline: Instant,
     ) -> impl Future<Output = Result<Offset, DeleteRecordsError>> + Send + use<> {
         let partition = self.replica(at);
         async move {
             let partition = partition?;
+            let moved = tokio::time::timeout_at(
+                deadline.max(Instant::now() + OWN_DISK_TIMEOUT),
+                partition.remote_start_moved(deleted),
+            );
+            let tiered_start = moved.await.map_err(|_| DeleteRecordsError::TimedOut)??;
             let mut waiting = match partition.wait_for_deletion(deleted)? {
-                Ok(low_watermark) => return Ok(low_watermark),
+                Ok(low_watermark) => return Ok(tiered_start.unwrap_or(low_watermark)),
                 Err(waiting) => waiting,
             };
             let mut outcome = tokio::time::timeout_at(deadline, &mut waiting).await;
@@ -269,7 +275,7 @@ impl ReplicaManager {
             match outcome {
                 // The low watermark may have risen further, or fallen because a broker returned.
                 // The requested offset was reached.
-                Ok(Ok(Ok(()))) => Ok(partition.low_watermark().unwrap_or(deleted.before).max(deleted.before)),
+                Ok(Ok(Ok(()))) => Ok(tiered_start.or(partition.low_watermark()).unwrap_or(0).max(deleted.before)),
                 Ok(Ok(Err(error))) => Err(error.into()),
                 // The replica was closed and dropped its waiters.
                 Ok(Err(_)) => Err(DeleteRecordsError::NotLeaderOrFollower),

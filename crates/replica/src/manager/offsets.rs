@@ -1,8 +1,11 @@
 //! Offset lookups in the logs of partitions, for ListOffsets and OffsetForLeaderEpoch.
 
 use std::future::Future;
+use std::sync::Arc;
+use std::time::Duration;
 
 use raftsman_types::{LeaderEpoch, Offset, TopicIdPartition};
+use tokio::time::{Instant, timeout_at};
 
 use crate::partition::Partition;
 use crate::{FetchError, ListedOffset, OffsetReader, ReplicaManager};
@@ -10,22 +13,18 @@ use crate::{FetchError, ListedOffset, OffsetReader, ReplicaManager};
 impl ReplicaManager {
     /// Completes when all records that producers were told are written have been committed, when
     /// that will not happen, or at the deadline.
-    pub fn acked_committed(
-        &self,
-        at: TopicIdPartition,
-        deadline: tokio::time::Instant,
-    ) -> impl Future<Output = ()> + Send + use<> {
+    pub fn acked_committed(&self, at: TopicIdPartition, deadline: Instant) -> impl Future<Output = ()> + Send + use<> {
         let waiting = self.partition(at).and_then(|partition| partition.wait_for_acked());
         async move {
             if let Some(waiting) = waiting {
                 // The result does not matter: consumers can read whatever is committed by then.
-                let _ended = tokio::time::timeout_at(deadline, waiting).await;
+                let _ended = timeout_at(deadline, waiting).await;
             }
         }
     }
 
-    /// Like [`list_offset`](ReplicaManager::list_offset), but does not block the calling thread:
-    /// lookups that read batches run on a blocking thread of the runtime.
+    /// Like [`list_offset`](ReplicaManager::list_offset), but also searches the bucket, and does not
+    /// block the calling thread: lookups that read batches run on a blocking thread of the runtime.
     ///
     /// # Errors
     /// [`FetchError`]; `OffsetNotAvailable` if a new leader does not know the high watermark yet
@@ -37,17 +36,50 @@ impl ReplicaManager {
         reader: impl Into<OffsetReader>,
         current_leader_epoch: Option<LeaderEpoch>,
     ) -> Result<ListedOffset, FetchError> {
-        let (partition, reader) = (self.replica(at)?, reader.into());
-        let list = move || partition.list_offset(timestamp, reader, current_leader_epoch);
+        self.listed_until(self.bucket_deadline(None), at, timestamp, reader.into(), current_leader_epoch).await
+    }
+
+    /// Until when a request that begins now waits for the bucket, if its client has this timeout.
+    pub fn bucket_deadline(&self, timeout: Option<Duration>) -> Instant {
+        let configured = self.inner.core.remote.as_ref().map(|remote| remote.config.lookup_timeout);
+        Instant::now() + timeout.or(configured).unwrap_or_default()
+    }
+
+    /// Like [`listed`](ReplicaManager::listed), with a deadline for the bucket.
+    ///
+    /// # Errors
+    /// As there.
+    pub async fn listed_until(
+        &self,
+        deadline: Instant,
+        at: TopicIdPartition,
+        timestamp: i64,
+        reader: OffsetReader,
+        current_leader_epoch: Option<LeaderEpoch>,
+    ) -> Result<ListedOffset, FetchError> {
+        let partition = self.replica(at)?;
         if !Partition::is_lookup(timestamp) {
-            return list();
+            return partition.list_offset(timestamp, reader, current_leader_epoch);
         }
-        // There is no result if the broker is stopping.
-        tokio::task::spawn_blocking(list).await.unwrap_or(Err(FetchError::NotLeaderOrFollower))
+        loop {
+            let local_start = partition.local_start();
+            let remote = timeout_at(deadline, partition.look_up_remote(timestamp, reader, current_leader_epoch));
+            if let Some(listed) = remote.await.map_err(|_| FetchError::BucketTimedOut)?? {
+                return Ok(listed);
+            }
+            let local = Arc::clone(&partition);
+            let list = tokio::task::spawn_blocking(move || local.list_offset(timestamp, reader, current_leader_epoch));
+            // There is no result if the broker is stopping.
+            let listed = list.await.unwrap_or(Err(FetchError::NotLeaderOrFollower))?;
+            // Otherwise records may have left the disk between the two searches (KAFKA-16073).
+            if partition.local_start() == local_start {
+                return Ok(listed);
+            }
+        }
     }
 
     /// Answers ListOffsets for one timestamp, including Kafka's special ones: -1 latest, -2
-    /// earliest, -3 the largest timestamp. May block on the disk; async code uses
+    /// earliest, -3 the largest timestamp. Searches only the local log. May block on the disk; async code uses
     /// [`listed`](ReplicaManager::listed).
     ///
     /// # Errors
@@ -92,5 +124,21 @@ impl ReplicaManager {
     ) -> Result<Option<(LeaderEpoch, Offset)>, FetchError> {
         let partition = self.replica(at)?;
         partition.offset_for_leader_epoch(current_leader_epoch, epoch)
+    }
+
+    /// Like [`offset_for_leader_epoch`](ReplicaManager::offset_for_leader_epoch), also for epochs
+    /// that only the bucket has.
+    ///
+    /// # Errors
+    /// [`FetchError`].
+    pub async fn epoch_end(
+        &self,
+        deadline: Instant,
+        at: TopicIdPartition,
+        current_leader_epoch: Option<LeaderEpoch>,
+        epoch: LeaderEpoch,
+    ) -> Result<Option<(LeaderEpoch, Offset)>, FetchError> {
+        let partition = self.replica(at)?;
+        timeout_at(deadline, partition.epoch_end(current_leader_epoch, epoch)).await.unwrap_or(Err(FetchError::Bucket))
     }
 }

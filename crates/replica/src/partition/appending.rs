@@ -93,7 +93,7 @@ impl Partition {
             base_offset: first,
             last_offset: last,
             log_append_time_ms: info.log_append_time.unwrap_or(-1),
-            log_start_offset: state.log.log_start_offset(),
+            log_start_offset: state.start(),
             leader_epoch: epoch,
             duplicate: info.duplicate_of.is_some(),
         };

@@ -16,6 +16,7 @@ use crate::partition::directory::Directory;
 use crate::partition::fetch_stream::FetchStream;
 use crate::partition::follower_streams::FollowerStreams;
 use crate::partition::isr_queue::IsrQueue;
+use crate::partition::remote::Remote;
 use crate::partition::send_stream::SendStream;
 use crate::throttle::Throttle;
 use crate::{Clock, ReplicaConfig};
@@ -32,6 +33,7 @@ pub(crate) struct Core {
     pub metrics: ReplicaMetrics,
     pub incidents: Incidents,
     pub activity: Activity,
+    pub remote: Option<Arc<Remote>>,
     /// The metadata image that was published last.
     image: RwLock<Arc<MetadataImage>>,
     broker_epoch: AtomicI64,
@@ -43,6 +45,7 @@ impl Core {
     pub fn new(config: ReplicaConfig, link: Arc<dyn ControllerLink>, clock: Arc<dyn Clock>) -> Core {
         let contact = Contact::new(clock.monotonic(), config.session_timeout);
         Core {
+            remote: config.remote.clone().map(|remote| Arc::new(Remote::new(remote))),
             config,
             link,
             isr_queue: IsrQueue::default(),

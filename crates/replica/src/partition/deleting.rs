@@ -1,7 +1,7 @@
 use std::sync::Arc;
 
 use raftsman_replication::{FollowerEvent, LeaderEvent};
-use raftsman_types::Offset;
+use raftsman_types::{LeaderEpoch, Offset};
 use tokio::sync::oneshot;
 
 use super::{Availability, Partition, ReplicaState, Role};
@@ -29,6 +29,9 @@ impl Partition {
         if before < 0 || before > high_watermark {
             return Err(DeleteRecordsError::OffsetOutOfRange { offset, high_watermark });
         }
+        if state.log.config().is_tiered {
+            return self.request_remote_start(RecordsDeleted { before, leader_epoch });
+        }
         if let Err(error) = state.log.advance_log_start_offset(before, self.core.wall_time()) {
             self.directory().log_failed(&self.core, &error);
             return Err(DeleteRecordsError::Storage);
@@ -46,13 +49,15 @@ impl Partition {
         self.state.lock().log.expire_producers(self.core.wall_time());
     }
 
-    /// Rolls and deletes segments as the topic's settings say, but deletes only committed records.
+    /// Rolls and deletes segments as the topic's settings say, but deletes only committed records,
+    /// and of a tiered topic only those that the bucket has.
     pub fn apply_retention(self: &Arc<Self>) {
         let mut state = self.state.lock();
-        if state.availability != Availability::Online {
+        // Until it gets its first role, a replica may have the defaults instead of its topic's settings.
+        if state.availability != Availability::Online || state.leader_epoch == LeaderEpoch::NONE {
             return;
         }
-        let (now, upto) = (self.core.wall_time(), state.high_watermark);
+        let (now, upto) = (self.core.wall_time(), state.deletable_upto());
         let start = state.log.log_start_offset();
         let rolled = state.log.roll_if_due(now).map(drop);
         // Also done after an error: deleting segments frees the space that a new segment may have

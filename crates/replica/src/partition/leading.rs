@@ -18,27 +18,40 @@ use crate::partition::send_stream::SendStream;
 use crate::requests::waiters::CommitOutcome;
 
 impl Partition {
-    /// Starts to lead, or continues with changed metadata.
-    pub fn lead(self: &Arc<Self>, view: LeadershipView) {
+    /// Starts to lead, or continues with changed metadata. Returns false if that has to be tried
+    /// again, for lack of disk space or file descriptors.
+    pub fn lead(self: &Arc<Self>, view: LeadershipView) -> bool {
         let mut state = self.state.lock();
         if state.availability != Availability::Online || view.leader_epoch < state.leader_epoch {
-            return;
+            return true;
         }
         if let Role::Leader(leader) = &state.role
             && leader.machine.leader_epoch() == view.leader_epoch
         {
             let view = self.prepare_to_lead(&mut state, view);
             self.step_leader(&mut state, LeaderEvent::ViewChanged(view));
-            return;
+            return true;
         }
-        let epoch = view.leader_epoch;
-        state.leader_epoch = epoch;
+        state.leader_epoch = view.leader_epoch;
         self.leave_role(&mut state, &AppendError::NotLeaderOrFollower);
-        if state.latest_epoch() >= epoch {
+        if state.latest_epoch() >= view.leader_epoch {
             // Records of this epoch exist already, and other replicas may have more of them.
-            return self.request_higher_epoch(&mut state);
+            self.request_higher_epoch(&mut state);
+        } else if let Err(error) = self.continue_remote_log(&mut state, view.recovering) {
+            self.directory().log_failed(&self.core, &error);
+            return !error.is_transient();
+        } else if !state.begin_restoring() {
+            self.begin_leading(&mut state, view);
         }
-        let view = self.prepare_to_lead(&mut state, view);
+        drop(state);
+        self.queue_flush();
+        self.queue_copier();
+        true
+    }
+
+    fn begin_leading(self: &Arc<Self>, state: &mut ReplicaState, view: LeadershipView) {
+        let epoch = view.leader_epoch;
+        let view = self.prepare_to_lead(state, view);
         let end = state.log.log_end_offset();
         if let Err(error) = state.log.assign_epoch_start(epoch, end) {
             self.directory().fail(&self.core, &error);
@@ -52,10 +65,9 @@ impl Partition {
         let machine = Leader::new(settings, self.core.me(), view, position, high_watermark, now, &mut effects);
         tracing::debug!(partition = %self.name(), %epoch, start = end, "leads");
         state.role = Role::Leader(LeaderRole { machine, subscribers: Vec::new(), sent_log_start: 0 });
-        self.carry_out(&mut state, effects);
-        self.log_start_moved(&mut state);
-        drop(state);
-        self.queue_flush();
+        self.carry_out(state, effects);
+        self.log_start_moved(state);
+        self.follow_remote_start(state);
     }
 
     /// Why this leader would not keep a follower in the ISR, if the follower itself is the reason.

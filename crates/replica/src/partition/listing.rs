@@ -13,8 +13,10 @@ use crate::{FetchError, Isolation, ListedOffset, OffsetReader};
 
 const LATEST: i64 = -1;
 const EARLIEST: i64 = -2;
-const MAX_TIMESTAMP: i64 = -3;
+pub(super) const MAX_TIMESTAMP: i64 = -3;
 const EARLIEST_LOCAL: i64 = -4;
+const LATEST_TIERED: i64 = -5;
+const EARLIEST_PENDING_UPLOAD: i64 = -6;
 
 /// If the log is truncated during a lookup, the lookup starts again. After this many attempts it
 /// keeps the log locked.
@@ -50,8 +52,8 @@ impl Partition {
         Some(waiting)
     }
 
-    /// Answers ListOffsets for one timestamp. Reads from the disk and decompresses batches without
-    /// the replica's lock.
+    /// Answers ListOffsets for one timestamp, but searches only the local log. Reads from the disk
+    /// and decompresses batches without the replica's lock.
     pub fn list_offset(
         &self,
         timestamp: i64,
@@ -73,15 +75,25 @@ impl Partition {
             OffsetReader::Debugger => state.log.log_end_offset(),
         };
         let none = ListedOffset { offset: -1, timestamp_ms: -1, leader_epoch: LeaderEpoch::NONE };
-        let epoch_of = |offset: Offset| state.log.epoch_of(offset).unwrap_or(state.leader_epoch);
+        let local_start = state.log.log_start_offset();
+        let at = |offset: Offset| match offset < local_start {
+            true => ListedOffset { offset, ..none },
+            false => {
+                ListedOffset { offset, leader_epoch: state.log.epoch_of(offset).unwrap_or(state.leader_epoch), ..none }
+            }
+        };
         match timestamp {
             LATEST if !knows_end => Err(FetchError::OffsetNotAvailable),
             LATEST => Ok(ListedOffset { offset: readable, timestamp_ms: -1, leader_epoch: state.leader_epoch }),
-            EARLIEST | EARLIEST_LOCAL => {
-                let offset = state.log.log_start_offset();
-                Ok(ListedOffset { offset, timestamp_ms: -1, leader_epoch: epoch_of(offset) })
+            EARLIEST => Ok(at(state.start())),
+            EARLIEST_LOCAL => Ok(at(local_start)),
+            LATEST_TIERED => Ok(match state.tiered().filter(|log| log.start < log.end) {
+                Some(log) => ListedOffset { offset: log.end - 1, leader_epoch: log.last_epoch, ..none },
+                None => none,
+            }),
+            EARLIEST_PENDING_UPLOAD if state.log.config().is_tiered => {
+                Ok(at(state.tiered().map_or(local_start, |log| log.next_offset().max(local_start))))
             }
-            // The other special timestamps are for tiered storage.
             special if !Self::is_lookup(special) => Ok(none),
             asked => match found {
                 Some((offset, timestamp_ms, leader_epoch)) if offset < readable => {
@@ -161,6 +173,10 @@ impl Partition {
         Ok(LookupStart::TooCold)
     }
 
+    pub fn local_start(&self) -> Offset {
+        self.state.lock().log.log_start_offset()
+    }
+
     /// Answers ListOffsets of version 0: the start offsets of segments that were last written at
     /// `timestamp` or earlier, and the end of the committed records.
     pub fn list_segment_offsets(&self, timestamp: i64, offsets_max: usize) -> Result<Vec<Offset>, FetchError> {
@@ -171,6 +187,8 @@ impl Partition {
         let now = self.core.wall_time().0;
         let mut known: Vec<(Offset, i64)> =
             segments.iter().map(|segment| (segment.start, segment.modified_ms)).collect();
+        // The remote part counts as the beginning of the oldest segment.
+        known[0].0 = known[0].0.min(state.start());
         if segments.last().is_some_and(|newest| !newest.is_empty) {
             known.push((state.log.log_end_offset(), now));
         }

@@ -18,13 +18,14 @@ impl Partition {
     /// The replica's state for metrics; `None` if it is not online.
     pub fn measure(&self) -> Option<ReplicaMeasures> {
         let state = self.state.lock();
-        let (start, end) = (state.log.log_start_offset(), state.log.log_end_offset());
+        let (start, end) = (state.start(), state.log.log_end_offset());
         (state.availability == Availability::Online).then(|| ReplicaMeasures {
             topic: self.topic.clone(),
             partition: self.at.partition,
             size_bytes: state.log.size_in_bytes(),
             log_start_offset: start,
             log_end_offset: end,
+            remote: self.measure_remote(&state),
             led_until: matches!(state.role, Role::Leader(_)).then_some(state.high_watermark),
             lag: matches!(state.role, Role::Follower(_)).then(|| (state.high_watermark - end).max(0)),
         })

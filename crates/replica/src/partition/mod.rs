@@ -20,11 +20,13 @@ pub(crate) mod follower_streams;
 mod following;
 mod inspection;
 pub(crate) mod isr_queue;
+mod keeping;
 mod leading;
 mod listing;
 mod measuring;
 mod moving;
 mod reading;
+pub(crate) mod remote;
 pub(crate) mod send_stream;
 mod sending;
 mod serving;
@@ -49,6 +51,7 @@ pub use self::inspection::{LeaderInspection, ReplicaDescription, ReplicaInspecti
 use self::moving::HeldFlushes;
 pub(crate) use self::moving::{CopyError, CopyRead, LogVersion};
 pub(crate) use self::reading::COLD_READS_MAX;
+use self::remote::{CopierSlot, RemoteState};
 pub(crate) use self::sending::{FollowerRead, SendDelay};
 
 use crate::activity::WatchedMutex;
@@ -77,6 +80,7 @@ pub(crate) struct Partition {
     commits: Mutex<CommitWaiters>,
     flush_queued: AtomicBool,
     housekeeping_queued: AtomicBool,
+    copier: CopierSlot,
 }
 
 struct ReplicaState {
@@ -114,6 +118,7 @@ struct ReplicaState {
     is_copied: bool,
     /// Set while the copy is about to take over.
     held_flushes: Option<HeldFlushes>,
+    remote: RemoteState,
 }
 
 enum Role {
@@ -184,12 +189,14 @@ impl Partition {
                     batches: KnownBatches::default(),
                     is_copied: false,
                     held_flushes: None,
+                    remote: RemoteState::default(),
                 },
                 activity,
             ),
             commits: Mutex::default(),
             flush_queued: AtomicBool::new(false),
             housekeeping_queued: AtomicBool::new(false),
+            copier: CopierSlot::default(),
         })
     }
 
@@ -198,11 +205,14 @@ impl Partition {
     }
 
     /// Applies a topic's changed settings.
-    pub fn set_settings(&self, settings: &Arc<TopicSettings>) {
+    pub fn set_settings(self: &Arc<Self>, settings: &Arc<TopicSettings>) {
         if **self.settings.read() != **settings {
             let mut state = self.state.lock();
             state.log.set_config(settings.log.clone());
             *self.settings.write() = Arc::clone(settings);
+            state.remote.changed();
+            drop(state);
+            self.queue_copier();
         }
     }
 
@@ -345,6 +355,7 @@ impl Partition {
 
     fn leave_role(self: &Arc<Self>, state: &mut ReplicaState, error: &AppendError) {
         (state.pending_view, state.epoch_request) = (None, None);
+        state.remote.end_role();
         match std::mem::replace(&mut state.role, Role::Idle) {
             Role::Idle => {}
             Role::Leader(leader) => self.stop_leading(leader),

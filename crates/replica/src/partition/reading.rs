@@ -1,6 +1,8 @@
+use std::ops::Range;
 use std::sync::Arc;
 
 use raftsman_log::{AbortedTransaction, ColdRead, Log, ReadData, ReadError};
+use raftsman_metadata::RemoteLog;
 use raftsman_types::{BrokerId, LeaderEpoch, Offset};
 
 use super::serving::Certainty;
@@ -15,6 +17,16 @@ pub(crate) const COLD_READS_MAX: usize = 6;
 /// The aborted transactions in the records that were read, if the client asked for them.
 type AbortedTransactions = Option<Vec<AbortedTransaction>>;
 
+/// Where the records of a fetch are.
+enum Source {
+    /// There are none to read yet.
+    Nowhere,
+    /// In the local log, within this range.
+    Local(Range<Offset>),
+    /// In the bucket, below this start of the local log.
+    Remote(Arc<RemoteLog>, Offset),
+}
+
 impl Fetched {
     fn with(mut self, data: ReadData, aborted: AbortedTransactions) -> Fetched {
         (self.chunks, self.next_offset, self.aborted) = (data.chunks, data.next_offset, aborted);
@@ -27,30 +39,33 @@ impl Fetched {
 fn read_without_waiting(
     log: &Log,
     read: FetchRead,
-    upto: Offset,
+    range: Range<Offset>,
 ) -> Result<Result<(ReadData, AbortedTransactions), ColdRead>, ReadError> {
-    let data = match log.read_without_waiting(read.fetch_offset, read.max_bytes, upto, read.at_least_one)? {
+    let data = match log.read_without_waiting(range.start, read.max_bytes, range.end, read.at_least_one)? {
         Ok(data) => data,
         Err(cold) => return Ok(Err(cold)),
     };
     if read.isolation == Isolation::ReadUncommitted {
         return Ok(Ok((data, None)));
     }
-    let aborted = log.aborted_transactions_without_waiting(read.fetch_offset, data.next_offset)?;
+    let aborted = log.aborted_transactions_without_waiting(range.start, data.next_offset)?;
     Ok(aborted.map(|aborted| (data, Some(aborted))))
 }
 
 impl Partition {
     /// Reads committed records for a consumer. May wait for the disk.
-    pub fn fetch(&self, read: FetchRead) -> Result<Fetched, FetchError> {
+    pub fn fetch(self: &Arc<Self>, read: FetchRead) -> Result<Fetched, FetchError> {
         let state = self.state.lock();
-        let (fetched, upto) = self.check_fetch(&state, &read)?;
-        let Some(upto) = upto else { return Ok(fetched) };
+        let (fetched, source) = self.check_fetch(&state, &read)?;
+        let Source::Local(range) = source else {
+            drop(state);
+            return self.fetch_elsewhere(source, read, fetched);
+        };
         let log = &state.log;
-        let outcome = log.read(read.fetch_offset, read.max_bytes, upto, read.at_least_one).and_then(|data| {
+        let outcome = log.read(range.start, read.max_bytes, range.end, read.at_least_one).and_then(|data| {
             let aborted = match read.isolation {
                 Isolation::ReadUncommitted => None,
-                Isolation::ReadCommitted => Some(log.aborted_transactions(read.fetch_offset, data.next_offset)?),
+                Isolation::ReadCommitted => Some(log.aborted_transactions(range.start, data.next_offset)?),
             };
             Ok(fetched.with(data, aborted))
         });
@@ -60,11 +75,14 @@ impl Partition {
 
     /// Like [`fetch`](Partition::fetch), but never waits for the disk: it returns what is missing
     /// in memory instead.
-    pub fn fetch_without_waiting(&self, read: FetchRead) -> Result<Result<Fetched, ColdRead>, FetchError> {
+    pub fn fetch_without_waiting(self: &Arc<Self>, read: FetchRead) -> Result<Result<Fetched, ColdRead>, FetchError> {
         let state = self.state.lock();
-        let (fetched, upto) = self.check_fetch(&state, &read)?;
-        let Some(upto) = upto else { return Ok(Ok(fetched)) };
-        let outcome = read_without_waiting(&state.log, read, upto);
+        let (fetched, source) = self.check_fetch(&state, &read)?;
+        let Source::Local(range) = source else {
+            drop(state);
+            return self.fetch_elsewhere(source, read, fetched).map(Ok);
+        };
+        let outcome = read_without_waiting(&state.log, read, range);
         drop(state);
         match outcome {
             Ok(outcome) => Ok(outcome.map(|(data, aborted)| fetched.with(data, aborted))),
@@ -72,9 +90,21 @@ impl Partition {
         }
     }
 
+    fn fetch_elsewhere(
+        self: &Arc<Self>,
+        source: Source,
+        read: FetchRead,
+        fetched: Fetched,
+    ) -> Result<Fetched, FetchError> {
+        match source {
+            Source::Remote(log, local_start) => self.fetch_remote((&log, local_start), read, fetched),
+            _ => Ok(fetched),
+        }
+    }
+
     /// Continues a fetch on a thread that may block. Reads the missing data without the replica's
     /// lock first, so that a slow disk does not delay appends.
-    pub fn fetch_from_disk(&self, read: FetchRead, mut cold: ColdRead) -> Result<Fetched, FetchError> {
+    pub fn fetch_from_disk(self: &Arc<Self>, read: FetchRead, mut cold: ColdRead) -> Result<Fetched, FetchError> {
         for _ in 0..COLD_READS_MAX {
             if !cold.load() {
                 break;
@@ -87,14 +117,13 @@ impl Partition {
         self.fetch(read)
     }
 
-    /// Checks a fetch and fills in everything but the records. Also returns the offset up to which
-    /// records may be read, if there are any.
-    fn check_fetch(&self, state: &ReplicaState, read: &FetchRead) -> Result<(Fetched, Option<Offset>), FetchError> {
+    /// Checks a fetch and fills in everything but the records.
+    fn check_fetch(&self, state: &ReplicaState, read: &FetchRead) -> Result<(Fetched, Source), FetchError> {
         let leader = match self.serving_leader(state, read.current_leader_epoch) {
             Err(FetchError::NotLeaderOrFollower) if read.allows_follower => return self.check_nearby(state, read),
             leader => leader?,
         };
-        let (start, end) = (state.log.log_start_offset(), state.log.log_end_offset());
+        let (start, end) = (state.start(), state.log.log_end_offset());
         let mut fetched = state.without_records(read);
         if let Some(epoch) = read.last_fetched_epoch {
             // Without an epoch to compare with, the client has to reset its position.
@@ -105,7 +134,7 @@ impl Partition {
                     return Err(FetchError::NotLeaderOrFollower);
                 }
                 fetched.diverging = Some(known);
-                return Ok((fetched, None));
+                return Ok((fetched, Source::Nowhere));
             }
         }
         if read.fetch_offset > end {
@@ -119,24 +148,34 @@ impl Partition {
             if !leader.machine.high_watermark_is_current() && read.fetch_offset > fetched.high_watermark {
                 return Err(FetchError::OffsetNotAvailable);
             }
-            return Ok((fetched, None));
+            return Ok((fetched, Source::Nowhere));
         }
-        Ok((fetched, Some(upto)))
+        let local_start = state.log.log_start_offset();
+        let source = match state.tiered().filter(|log| read.fetch_offset < log.end.min(local_start)) {
+            Some(log) => Source::Remote(Arc::clone(log), local_start),
+            // This skips a gap between the two parts.
+            None => Source::Local(read.fetch_offset.max(local_start)..upto),
+        };
+        Ok((fetched, source))
     }
 
     /// Like [`check_fetch`](Self::check_fetch), on a follower that is nearer to the consumer than
     /// the leader (KIP-392). After any error the consumer goes back to the leader.
-    fn check_nearby(&self, state: &ReplicaState, read: &FetchRead) -> Result<(Fetched, Option<Offset>), FetchError> {
+    fn check_nearby(&self, state: &ReplicaState, read: &FetchRead) -> Result<(Fetched, Source), FetchError> {
         if !matches!(state.role, Role::Follower(_)) || !self.core.contact.is_live(self.core.now()) {
             return Err(FetchError::NotLeaderOrFollower);
         }
-        let (start, end) = (state.log.log_start_offset(), state.log.log_end_offset());
+        let (start, end) = (state.start(), state.log.log_end_offset());
+        // Only the leader reads the bucket, and knows for certain what is there.
+        if state.log.config().is_tiered && read.fetch_offset < state.log.log_start_offset() {
+            return Err(FetchError::NotLeaderOrFollower);
+        }
         if !(start..=end).contains(&read.fetch_offset) {
             return Err(FetchError::OffsetOutOfRange { start, end });
         }
         let fetched = state.without_records(read);
         let upto = fetched.end_for(read.isolation);
-        Ok((fetched, (read.fetch_offset < upto).then_some(upto)))
+        Ok((fetched, if read.fetch_offset < upto { Source::Local(read.fetch_offset..upto) } else { Source::Nowhere }))
     }
 
     /// The in-sync followers that have the records from this offset on. None if this replica does not
@@ -226,7 +265,7 @@ impl ReplicaState {
             next_offset: read.fetch_offset,
             high_watermark: self.high_watermark,
             last_stable_offset: self.last_stable_offset(),
-            log_start_offset: self.log.log_start_offset(),
+            log_start_offset: self.start(),
             aborted: (read.isolation == Isolation::ReadCommitted).then(Vec::new),
             ..Default::default()
         }

@@ -1,11 +1,13 @@
 //! Applies changes of the metadata to the replicas on this broker. The cost of a change depends
 //! only on the partitions that it touches.
 //!
-//! This file gives replicas their roles. `creating`, `removing` and `reconfiguring` do the rest,
-//! and `isr_changes` reports what happened.
+//! This file gives replicas their roles. `creating`, `removing`, `keeping` and `reconfiguring` do
+//! the rest, and `isr_changes` reports what happened.
 
+mod abandoned;
 mod creating;
 mod isr_changes;
+mod keeping;
 mod reconfiguring;
 mod removing;
 
@@ -38,6 +40,7 @@ impl ReplicaManager {
         self.update_leader_addresses(delta, image);
         self.delete_with_topics(delta, image);
         let mut affected: BTreeSet<TopicIdPartition> = delta.partitions.iter().map(|change| change.at).collect();
+        affected.extend(&delta.remote_logs);
         for broker in &delta.brokers {
             let (old, new) = (before.broker(*broker), image.broker(*broker));
             let durability = |registration: &Arc<BrokerRegistration>| registration.log_durability;
@@ -54,6 +57,9 @@ impl ReplicaManager {
         self.apply_states(&existing, image);
         self.inner.core.contact.metadata_applied(image.version);
         self.apply_states(&new, image);
+        if self.is_registered_in(image) {
+            delta.deleted_topics.iter().for_each(|topic_id| self.compare_kept(Some(*topic_id), image));
+        }
         self.inner.awaited.update(delta, me);
     }
 
@@ -100,6 +106,7 @@ impl ReplicaManager {
             }
             self.find_absent(image, at_start);
             self.remove_strays(image);
+            self.compare_kept(None, image);
         }
     }
 
@@ -124,6 +131,7 @@ impl ReplicaManager {
     fn apply_states(&self, affected: &BTreeSet<TopicIdPartition>, image: &MetadataImage) {
         if self.is_registered_in(image) {
             self.delete_moved(affected.iter().copied(), image);
+            self.revive(affected, image);
         }
         for at in affected {
             if let Some(topic) = image.topic(at.topic_id)
@@ -156,8 +164,13 @@ impl ReplicaManager {
         };
         let directory = self.inner.moves.announced(at).unwrap_or(partition.directory().id);
         core.link.replica_is_in(at, directory, recorded_directory(state, me).unwrap_or(DirectoryId::ZERO));
+        partition.set_remote_log(image.remote_logs.get(&at));
         match state.leader {
-            Some(leader) if leader == me => partition.lead(view(topic, state, image)),
+            Some(leader) if leader == me => {
+                if !partition.lead(view(topic, state, image)) {
+                    self.inner.pending_replicas.lock().insert(at);
+                }
+            }
             Some(leader) => {
                 let stream = self.inner.stream(leader);
                 if let Some(address) = address_of(image, leader) {

@@ -68,6 +68,9 @@ impl ReplicaManager {
             return Vec::new();
         }
         core.throttle.set_rates(image, core.me(), core.now());
+        if let Some(remote) = &core.remote {
+            remote.set_rates(image, core.me());
+        }
         self.apply_cordons(image);
         let is_of_replicas =
             |key: &&str| *key == node::PRODUCER_ID_EXPIRATION_MS.name() || TopicConfig::defaulted_by(key).is_some();

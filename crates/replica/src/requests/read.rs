@@ -66,6 +66,9 @@ pub struct Fetched {
     /// Set instead of records if the client's log has diverged: the last epoch that both logs have,
     /// and its end offset in this one.
     pub diverging: Option<(LeaderEpoch, Offset)>,
+    /// Set instead of records that are being loaded from the bucket. The partition's readers are
+    /// woken when they have arrived.
+    pub is_pending: bool,
 }
 
 impl Fetched {
@@ -115,6 +118,11 @@ pub enum FetchError {
     /// The log directory has failed. The broker's log has the error.
     #[error("the partition's log directory is offline")]
     Storage,
+    /// The broker's log has the error.
+    #[error("the records cannot be read from the bucket now: retry")]
+    Bucket,
+    #[error("the bucket did not answer in time")]
+    BucketTimedOut,
     /// The broker's log has the location of the panic.
     #[error("reading the records ended in a panic, which is a bug in Raftsman")]
     Panicked,
@@ -132,7 +140,8 @@ impl FetchError {
             FetchError::Damaged => ErrorCode::CorruptMessage,
             FetchError::Panicked => ErrorCode::UnknownServerError,
             // Clients retry after this code.
-            FetchError::TooManyOpenFiles | FetchError::Storage => ErrorCode::KafkaStorageError,
+            FetchError::TooManyOpenFiles | FetchError::Storage | FetchError::Bucket => ErrorCode::KafkaStorageError,
+            FetchError::BucketTimedOut => ErrorCode::RequestTimedOut,
         }
     }
 }

@@ -1,6 +1,7 @@
 mod cleaning;
 mod cluster;
 mod cold_reads;
+mod deleted_topics;
 mod deleting;
 mod failed_directories;
 mod faults;

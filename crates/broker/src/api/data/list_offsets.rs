@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use futures::future::join_all;
 use raftsman_protocol::messages::list_offsets::{
     ListOffsetsPartition, ListOffsetsPartitionResponse, ListOffsetsRequest, ListOffsetsResponse,
     ListOffsetsTopicResponse,
@@ -26,6 +27,9 @@ const OLD_STYLE_OFFSETS_MAX: usize = 10_000;
 /// The longest time that a whole request waits for the commit of records that producers have been
 /// told are written.
 pub(crate) const COMMIT_PATIENCE: Duration = Duration::from_millis(500);
+
+/// How many partitions of a request are searched at the same time. Each may wait for the bucket.
+const LOOKUPS_AT_ONCE: usize = 8;
 
 /// The replica id of tools that compare replicas (`DEBUGGING_REPLICA_ID`). Followers answer them
 /// too.
@@ -52,6 +56,7 @@ struct ListParameters {
     version: i16,
     /// How long to wait for commits.
     deadline: Instant,
+    bucket_deadline: Instant,
 }
 
 impl ListParameters {
@@ -71,12 +76,14 @@ pub async fn handle(ctx: &Context, request: ListOffsetsRequest, version: i16) ->
         (_, 1) => OffsetReader::Consumer(Isolation::ReadCommitted),
         _ => OffsetReader::Consumer(Isolation::ReadUncommitted),
     };
-    let terms = ListParameters { reader, version, deadline: Instant::now() + COMMIT_PATIENCE };
+    let timeout = (request.timeout_ms > 0).then(|| Duration::from_millis(request.timeout_ms as u64));
+    let bucket_deadline = ctx.state.replicas.bucket_deadline(timeout);
+    let terms = ListParameters { reader, version, deadline: Instant::now() + COMMIT_PATIENCE, bucket_deadline };
     let mut topics = Vec::with_capacity(request.topics.len());
     for topic in request.topics {
         let mut partitions = Vec::with_capacity(topic.partitions.len());
-        for asked in &topic.partitions {
-            partitions.push(answer(ctx, &topic.name, asked, terms).await);
+        for asked in topic.partitions.chunks(LOOKUPS_AT_ONCE) {
+            partitions.extend(join_all(asked.iter().map(|asked| answer(ctx, &topic.name, asked, terms))).await);
         }
         topics.push(ListOffsetsTopicResponse { partitions, name: topic.name });
     }
@@ -130,7 +137,7 @@ async fn list(
     let at = find(ctx, topic, asked)?;
     terms.await_commits(ctx, at, asked).await;
     let known = (asked.current_leader_epoch >= 0).then_some(LeaderEpoch(asked.current_leader_epoch));
-    let listed = ctx.state.replicas.listed(at, asked.timestamp, terms.reader, known).await;
+    let listed = ctx.state.replicas.listed_until(terms.bucket_deadline, at, asked.timestamp, terms.reader, known).await;
     listed.map_err(|error| as_known_in(terms.version, error.error_code()))
 }
 

@@ -1,15 +1,22 @@
 //! OffsetForLeaderEpoch (key 23): the end of an epoch in the leader's log. Clients use it to detect
 //! truncation (KIP-320).
 
+use std::time::Duration;
+
 use raftsman_protocol::messages::offset_for_leader_epoch::{
     EpochEndOffset, OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse, OffsetForLeaderPartition,
     OffsetForLeaderTopicResult,
 };
 use raftsman_types::{ErrorCode, LeaderEpoch, TopicIdPartition};
+use tokio::time::Instant;
 
 use crate::api::authorize::{Operation, Resource};
 use crate::api::metadata_lag::await_metadata;
 use crate::api::{Close, Context};
+
+/// How long a request waits for epochs that only the bucket has. The client asks again for those
+/// partitions, and goes on with the others meanwhile.
+const BUCKET_PATIENCE: Duration = Duration::from_millis(500);
 
 /// Answers for every partition on its own.
 pub async fn handle(
@@ -17,20 +24,21 @@ pub async fn handle(
     request: OffsetForLeaderEpochRequest,
     _version: i16,
 ) -> Result<OffsetForLeaderEpochResponse, Close> {
-    let topics: Vec<OffsetForLeaderTopicResult> = request
-        .topics
-        .into_iter()
-        .map(|topic| OffsetForLeaderTopicResult {
-            partitions: topic.partitions.iter().map(|p| answer(ctx, &topic.topic, p)).collect(),
-            topic: topic.topic,
-        })
-        .collect();
+    let deadline = ctx.state.replicas.bucket_deadline(Some(BUCKET_PATIENCE));
+    let mut topics = Vec::with_capacity(request.topics.len());
+    for topic in request.topics {
+        let mut partitions = Vec::with_capacity(topic.partitions.len());
+        for asked in &topic.partitions {
+            partitions.push(answer(ctx, &topic.topic, asked, deadline).await);
+        }
+        topics.push(OffsetForLeaderTopicResult { partitions, topic: topic.topic });
+    }
     let codes = topics.iter().flat_map(|topic| &topic.partitions).map(|partition| partition.error_code);
     await_metadata(ctx, codes.map(ErrorCode::from_code)).await;
     Ok(OffsetForLeaderEpochResponse { topics, ..Default::default() })
 }
 
-fn answer(ctx: &Context, topic: &str, asked: &OffsetForLeaderPartition) -> EpochEndOffset {
+async fn answer(ctx: &Context, topic: &str, asked: &OffsetForLeaderPartition, deadline: Instant) -> EpochEndOffset {
     let partition = asked.partition;
     let image = ctx.state.metadata.load();
     let of_brokers = (Operation::ClusterAction, Resource::Cluster);
@@ -40,13 +48,13 @@ fn answer(ctx: &Context, topic: &str, asked: &OffsetForLeaderPartition) -> Epoch
     } else {
         Err(ErrorCode::TopicAuthorizationFailed)
     };
-    let result = found.and_then(|topic| {
-        let at = TopicIdPartition { topic_id: topic.id, partition };
+    let result = async {
+        let at = TopicIdPartition { topic_id: found?.id, partition };
         let known = (asked.current_leader_epoch >= 0).then_some(LeaderEpoch(asked.current_leader_epoch));
         let wanted = LeaderEpoch(asked.leader_epoch);
-        ctx.state.replicas.offset_for_leader_epoch(at, known, wanted).map_err(|error| error.error_code())
-    });
-    match result {
+        ctx.state.replicas.epoch_end(deadline, at, known, wanted).await.map_err(|error| error.error_code())
+    };
+    match result.await {
         Ok(Some((epoch, end_offset))) => {
             EpochEndOffset { partition, leader_epoch: epoch.0, end_offset, ..Default::default() }
         }

@@ -70,7 +70,7 @@ pub(crate) struct Broker {
     pub(crate) fs: MemoryFs,
     pub(crate) clock: Arc<TestClock>,
     pub(crate) link: Arc<Link>,
-    image: MetadataImage,
+    pub(crate) image: MetadataImage,
     pub(crate) replicas: SteppedReplicas,
     /// Whether the controllers are reachable.
     pub(crate) has_controllers: bool,

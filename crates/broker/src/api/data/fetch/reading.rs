@@ -140,6 +140,7 @@ async fn read_due(
             Ok(fetched) => {
                 pass.bytes += fetched.bytes();
                 let has_run_out_of_room = nearest.is_none()
+                    && !fetched.is_pending
                     && room <= partition.partition_max_bytes.max(0) as usize
                     && fetched.next_offset < fetched.end_for(terms.isolation);
                 is_full = may_stop && has_run_out_of_room && pass.bytes >= terms.bytes_min.max(1);

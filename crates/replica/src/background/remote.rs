@@ -1,0 +1,52 @@
+//! The task that runs the work on the bucket. A broker without a bucket has none.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::task::JoinSet;
+
+use crate::background::housekeeping::TICK;
+use crate::partition::core::Core;
+use crate::partition::remote::Remote;
+
+/// The shortest and the longest pause after the controller has taken no change.
+const COMMIT_PAUSE_MIN: Duration = Duration::from_millis(20);
+const COMMIT_PAUSE_MAX: Duration = Duration::from_secs(1);
+
+/// Runs until it is aborted, which ends all its work.
+pub(crate) async fn drive(core: Arc<Core>, remote: Arc<Remote>) {
+    tokio::join!(run_work(&core, &remote), send_commits(&core, &remote));
+}
+
+async fn run_work(core: &Core, remote: &Arc<Remote>) {
+    let mut running = JoinSet::new();
+    loop {
+        for work in remote.take_work(core) {
+            running.spawn(work);
+        }
+        tokio::select! {
+            () = remote.work.notified() => {}
+            () = tokio::time::sleep(TICK), if remote.cache.has_waiting() => {}
+            Some(_ended) = running.join_next() => {}
+        }
+    }
+}
+
+async fn send_commits(core: &Core, remote: &Remote) {
+    let mut pause = COMMIT_PAUSE_MIN;
+    loop {
+        remote.commits.wake.notified().await;
+        let batches = remote.commits.take();
+        let mut has_progress = batches.is_empty();
+        for batch in batches {
+            let answer = core.link.alter_remote_logs(batch.requests()).await;
+            has_progress |= batch.answered(remote, &answer);
+        }
+        if has_progress {
+            pause = COMMIT_PAUSE_MIN;
+        } else {
+            tokio::time::sleep(pause).await;
+            pause = (2 * pause).min(COMMIT_PAUSE_MAX);
+        }
+    }
+}

@@ -1,0 +1,131 @@
+//! The bucket as this broker uses it: within its quotas and limits, and counted.
+
+use std::ops::Range;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicI64, AtomicU32, Ordering};
+use std::time::Duration;
+
+use bytes::Bytes;
+use raftsman_tiering::{Bucket, BucketError, BucketFuture};
+use raftsman_types::Counter;
+use tokio::sync::{Mutex, OwnedSemaphorePermit, Semaphore};
+use tokio::time::Instant;
+
+/// After this many failures in a row the bucket counts as down.
+const FAILURES_MAX: u32 = 5;
+/// How soon a transfer that waits notices a changed quota.
+const QUOTA_CHECK: Duration = Duration::from_millis(100);
+
+/// Requests to the bucket since this broker started.
+#[derive(Debug, Default)]
+pub struct BucketTraffic {
+    pub requests: Counter,
+    pub failed_requests: Counter,
+    pub bytes_written: Counter,
+    pub bytes_read: Counter,
+}
+
+/// One use of the bucket. Copying and reading have one each, so that neither waits for the other.
+#[derive(Debug)]
+pub(crate) struct MeteredBucket {
+    bucket: Arc<dyn Bucket>,
+    requests: Arc<Semaphore>,
+    failures_in_a_row: AtomicU32,
+    bytes_per_second: AtomicI64,
+    /// The bytes that were transferred ahead of the quota, and when that was.
+    owed: Mutex<Option<(f64, Instant)>>,
+    pub traffic: BucketTraffic,
+}
+
+impl MeteredBucket {
+    pub fn new(bucket: Arc<dyn Bucket>, requests_max: usize, bytes_per_second: i64) -> MeteredBucket {
+        MeteredBucket {
+            bucket,
+            requests: Arc::new(Semaphore::new(requests_max)),
+            failures_in_a_row: AtomicU32::new(0),
+            bytes_per_second: AtomicI64::new(bytes_per_second),
+            owed: Mutex::default(),
+            traffic: BucketTraffic::default(),
+        }
+    }
+
+    /// Sets the quota, which counts uploads and reads of ranges. [`i64::MAX`] is no limit.
+    pub fn set_rate(&self, bytes_per_second: i64) {
+        self.bytes_per_second.store(bytes_per_second, Ordering::Relaxed);
+    }
+
+    /// Waits for a permit. Fails if it had to wait and the bucket is down: otherwise thousands of
+    /// partitions would wait for their timeouts one after the other, and not get to their retention.
+    pub async fn permit(&self, of: &Arc<Semaphore>) -> Result<OwnedSemaphorePermit, BucketError> {
+        if let Ok(permit) = Arc::clone(of).try_acquire_owned() {
+            return Ok(permit);
+        }
+        let permit = Arc::clone(of).acquire_owned().await.ok();
+        let is_up = self.failures_in_a_row.load(Ordering::Relaxed) < FAILURES_MAX;
+        permit
+            .filter(|_| is_up)
+            .ok_or_else(|| BucketError::Failed("the latest requests to the bucket failed".to_owned()))
+    }
+
+    /// Waits until earlier transfers are paid for, then counts this one.
+    async fn pace(&self, bytes: u64) {
+        let rate = || Some(self.bytes_per_second.load(Ordering::Relaxed)).filter(|rate| *rate < i64::MAX);
+        if rate().is_none() {
+            return;
+        }
+        let mut owed = self.owed.lock().await;
+        while let Some(rate) = rate().map(|rate| rate.max(1) as f64) {
+            let left = owed.map_or(0.0, |(owed, at)| owed - at.elapsed().as_secs_f64() * rate);
+            *owed = Some((if left > 0.0 { left } else { bytes as f64 }, Instant::now()));
+            if left <= 0.0 {
+                return;
+            }
+            tokio::time::sleep(Duration::from_secs_f64(left / rate).min(QUOTA_CHECK)).await;
+        }
+    }
+
+    async fn request<T>(&self, request: BucketFuture<'_, T>) -> Result<T, BucketError> {
+        let _permit = self.permit(&self.requests).await?;
+        let result = request.await;
+        self.traffic.requests.add(1);
+        if matches!(result, Err(BucketError::Failed(_))) {
+            self.traffic.failed_requests.add(1);
+            self.failures_in_a_row.fetch_add(1, Ordering::Relaxed);
+        } else {
+            self.failures_in_a_row.store(0, Ordering::Relaxed);
+        }
+        result
+    }
+}
+
+/// The inner requests are made inside `async` blocks, so that none starts before it has its permit.
+impl Bucket for MeteredBucket {
+    fn put<'a>(&'a self, key: &'a str, parts: Vec<Bytes>) -> BucketFuture<'a, ()> {
+        Box::pin(async move {
+            let bytes = parts.iter().map(|part| part.len() as u64).sum();
+            self.pace(bytes).await;
+            self.request(Box::pin(async move { self.bucket.put(key, parts).await })).await?;
+            self.traffic.bytes_written.add(bytes);
+            Ok(())
+        })
+    }
+
+    fn get<'a>(&'a self, key: &'a str, range: Option<Range<u64>>) -> BucketFuture<'a, Bytes> {
+        Box::pin(async move {
+            if let Some(range) = &range {
+                self.pace(range.end - range.start).await;
+            }
+            let bytes = self.request(Box::pin(async move { self.bucket.get(key, range).await })).await?;
+            self.traffic.bytes_read.add(bytes.len() as u64);
+            Ok(bytes)
+        })
+    }
+
+    fn delete(&self, keys: Vec<String>) -> BucketFuture<'_, ()> {
+        Box::pin(self.request(Box::pin(async move { self.bucket.delete(keys).await })))
+    }
+
+    fn list<'a>(&'a self, folder: &'a str) -> BucketFuture<'a, Vec<String>> {
+        Box::pin(self.request(Box::pin(async move { self.bucket.list(folder).await })))
+    }
+}

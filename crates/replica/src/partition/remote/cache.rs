@@ -1,0 +1,225 @@
+//! What has been read from the bucket, within one limit that counts the loads under way.
+//!
+//! The least recently used object makes room, except for blocks that a consumer is in the middle
+//! of. Otherwise a consumer of many partitions would push out its own blocks before it has read
+//! them. While there is no room, loads wait in line.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use raftsman_tiering::{Address, Object};
+use raftsman_types::{MonotonicTime, TopicIdPartition};
+use tokio::sync::Notify;
+
+use crate::FetchError;
+use crate::partition::Partition;
+
+/// How long a block stays for certain after it was loaded, and after it was read from.
+const KEPT_UNREAD: Duration = Duration::from_secs(5);
+pub(super) const KEPT_IN_USE: Duration = Duration::from_secs(1);
+/// A load that has not been asked for again within this time leaves the line.
+const ASKED_WITHIN: Duration = Duration::from_secs(5);
+const WAITING_MAX: usize = 20_000;
+/// A load counts as at least this large, which also limits their number.
+const LOAD_BYTES_MIN: usize = 64 << 10;
+/// What an entry costs besides its object.
+const ENTRY_BYTES: usize = 512;
+/// A read needs a manifest, a page and an index at the same time.
+const SMALL_SHELF_BYTES_MIN: usize = 16 << 20;
+
+type Key = (TopicIdPartition, Address);
+
+pub(crate) struct Cache {
+    blocks: Mutex<Shelf>,
+    /// Manifests and indexes.
+    small: Mutex<Shelf>,
+    /// Notifies its waiters when a load has ended.
+    pub(super) loaded: Notify,
+}
+
+#[derive(Default)]
+struct Shelf {
+    limit: usize,
+    /// Of the entries that are stored or loading.
+    bytes: usize,
+    loading_bytes: usize,
+    entries: BTreeMap<Key, Entry>,
+    /// The stored entries, by the number of their last use.
+    by_use: BTreeMap<u64, Key>,
+    uses: u64,
+    waiting: VecDeque<Key>,
+}
+
+enum Entry {
+    Waiting { partition: Weak<Partition>, asked: MonotonicTime, is_ahead: bool },
+    Loading,
+    Stored(Stored),
+}
+
+struct Stored {
+    /// An error is reported once. The next request loads again.
+    object: Result<Object, FetchError>,
+    bytes: usize,
+    last_use: u64,
+    kept_until: MonotonicTime,
+}
+
+impl Cache {
+    pub fn new(limit: usize) -> Cache {
+        let shelf = |limit| Mutex::new(Shelf { limit, ..Shelf::default() });
+        let small = (limit / 4).max(SMALL_SHELF_BYTES_MIN);
+        Cache { blocks: shelf(limit.saturating_sub(small)), small: shelf(small), loaded: Notify::new() }
+    }
+
+    pub fn bytes(&self) -> usize {
+        self.blocks.lock().bytes + self.small.lock().bytes
+    }
+
+    /// Whether loads wait for room, which time may bring.
+    pub fn has_waiting(&self) -> bool {
+        !self.blocks.lock().waiting.is_empty() || !self.small.lock().waiting.is_empty()
+    }
+
+    /// Returns an object if it is here. A block is not pushed out before `kept_until`.
+    pub(super) fn get(&self, at: TopicIdPartition, address: &Address, kept_until: MonotonicTime) -> Option<Object> {
+        let (key, mut shelf) = ((at, address.clone()), self.shelf(address).lock());
+        let Shelf { entries, by_use, uses, .. } = &mut *shelf;
+        let Some(Entry::Stored(stored)) = entries.get_mut(&key) else { return None };
+        *uses += 1;
+        by_use.remove(&std::mem::replace(&mut stored.last_use, *uses));
+        by_use.insert(*uses, key);
+        if address.block_bytes().is_some() {
+            stored.kept_until = kept_until;
+        }
+        stored.object.as_ref().ok().cloned()
+    }
+
+    /// Has an object loaded, unless it is here. Returns whether it is. One that is asked for `ahead`
+    /// of its use is loaded only if there is plenty of room.
+    ///
+    /// # Errors
+    /// Its last load has failed.
+    pub(super) fn request(
+        &self,
+        partition: &Arc<Partition>,
+        address: &Address,
+        ahead: bool,
+        now: MonotonicTime,
+    ) -> Result<bool, FetchError> {
+        let (key, mut shelf) = ((partition.at, address.clone()), self.shelf(address).lock());
+        match shelf.entries.get_mut(&key) {
+            Some(Entry::Stored(Stored { object: Err(error), .. })) if !ahead => {
+                let error = *error;
+                shelf.remove(&key);
+                return Err(error);
+            }
+            Some(Entry::Stored(_)) => return Ok(true),
+            Some(Entry::Loading) => {}
+            Some(Entry::Waiting { asked, is_ahead, .. }) => (*asked, *is_ahead) = (now, *is_ahead && ahead),
+            None => {
+                if shelf.waiting.len() < WAITING_MAX {
+                    let entry = Entry::Waiting { partition: Arc::downgrade(partition), asked: now, is_ahead: ahead };
+                    shelf.entries.insert(key.clone(), entry);
+                    shelf.waiting.push_back(key);
+                }
+            }
+        }
+        Ok(false)
+    }
+
+    /// Makes room for the loads that are next in line. Each must be followed by
+    /// [`end_load`](Cache::end_load).
+    pub(super) fn begin_loads(&self, now: MonotonicTime) -> Vec<(Arc<Partition>, Address)> {
+        let (mut loads, mut left) = (Vec::new(), Vec::new());
+        self.small.lock().begin_loads(now, false, &mut loads, &mut left);
+        self.blocks.lock().begin_loads(now, true, &mut loads, &mut left);
+        // A request that is still waiting asks again.
+        left.iter().for_each(|partition| partition.wake_readers());
+        loads
+    }
+
+    pub(super) fn end_load(&self, key: Key, object: Result<Object, FetchError>, now: MonotonicTime) {
+        let mut shelf = self.shelf(&key.1).lock();
+        let is_kept = matches!(object, Ok(Object::Block(_)));
+        let least = if is_kept { LOAD_BYTES_MIN } else { 0 };
+        let bytes = (object.as_ref().map_or(0, Object::memory) + ENTRY_BYTES).max(least);
+        shelf.loading_bytes -= load_bytes(&key.1);
+        shelf.bytes = shelf.bytes - load_bytes(&key.1) + bytes;
+        shelf.uses += 1;
+        let (last_use, kept_until) = (shelf.uses, if is_kept { now + KEPT_UNREAD } else { now });
+        shelf.by_use.insert(last_use, key.clone());
+        shelf.entries.insert(key, Entry::Stored(Stored { object, bytes, last_use, kept_until }));
+        drop(shelf);
+        self.loaded.notify_waiters();
+    }
+
+    fn shelf(&self, address: &Address) -> &Mutex<Shelf> {
+        if address.block_bytes().is_some() { &self.blocks } else { &self.small }
+    }
+}
+
+fn load_bytes(address: &Address) -> usize {
+    address.block_bytes().unwrap_or(0).max(LOAD_BYTES_MIN)
+}
+
+impl Shelf {
+    /// Adds to `left` the partitions whose loads have left the line.
+    fn begin_loads(
+        &mut self,
+        now: MonotonicTime,
+        keeps: bool,
+        loads: &mut Vec<(Arc<Partition>, Address)>,
+        left: &mut Vec<Arc<Partition>>,
+    ) {
+        let mut kept = if keeps && !self.waiting.is_empty() { self.kept_bytes(now) } else { 0 };
+        kept += self.loading_bytes;
+        while let Some(key) = self.waiting.pop_front() {
+            let Some(Entry::Waiting { partition, asked, is_ahead }) = self.entries.get(&key) else { continue };
+            let bytes = load_bytes(&key.1);
+            // A block that is larger than the whole shelf is loaded alone.
+            let fits = if *is_ahead { kept + bytes <= self.limit / 2 } else { kept == 0 || kept + bytes <= self.limit };
+            match partition.upgrade() {
+                Some(partition) if now.since(*asked) > ASKED_WITHIN => left.push(partition),
+                Some(partition) if fits => {
+                    self.make_room(bytes, now);
+                    (kept, self.bytes, self.loading_bytes) =
+                        (kept + bytes, self.bytes + bytes, self.loading_bytes + bytes);
+                    loads.push((partition, key.1.clone()));
+                    self.entries.insert(key, Entry::Loading);
+                    continue;
+                }
+                Some(_) if !is_ahead => return self.waiting.push_front(key),
+                _ => {}
+            }
+            self.entries.remove(&key);
+        }
+    }
+
+    fn stored(&self) -> impl Iterator<Item = (&Key, &Stored)> {
+        self.by_use.values().filter_map(|key| match self.entries.get(key) {
+            Some(Entry::Stored(stored)) => Some((key, stored)),
+            _ => None,
+        })
+    }
+
+    fn kept_bytes(&self, now: MonotonicTime) -> usize {
+        self.stored().filter(|(_, stored)| stored.kept_until > now).map(|(_, stored)| stored.bytes).sum()
+    }
+
+    fn make_room(&mut self, bytes: usize, now: MonotonicTime) {
+        while self.bytes + bytes > self.limit {
+            let oldest = self.stored().find(|(_, stored)| stored.kept_until <= now).map(|(key, _)| key.clone());
+            let Some(oldest) = oldest else { return };
+            self.remove(&oldest);
+        }
+    }
+
+    fn remove(&mut self, key: &Key) {
+        if let Some(Entry::Stored(stored)) = self.entries.remove(key) {
+            self.by_use.remove(&stored.last_use);
+            self.bytes -= stored.bytes;
+        }
+    }
+}

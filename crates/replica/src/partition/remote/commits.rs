@@ -1,0 +1,139 @@
+//! Changes of remote logs on their way to the controller. Repeating one is harmless, so each is sent
+//! until the controller has taken it or the metadata shows that it no longer matters.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Weak};
+
+use parking_lot::Mutex;
+use raftsman_metadata::{RemoteLog, RemoteLogChange, RemoteLogRequest};
+use raftsman_types::{ErrorCode, LeaderEpoch, Offset, TopicIdPartition};
+use tokio::sync::Notify;
+
+use super::Remote;
+use crate::incidents::Incident;
+use crate::partition::{Partition, ReplicaState};
+use crate::{DeleteRecordsError, IsrChangeFailure, RecordsDeleted};
+
+/// The most changes in one request, so that they fit into one metadata entry.
+const BATCH_MAX: usize = 1000;
+
+/// A partition, and whether the change only advances its start. One of each kind may wait.
+type Key = (TopicIdPartition, bool);
+
+#[derive(Default)]
+pub(crate) struct CommitQueue {
+    waiting: Mutex<BTreeMap<Key, (Weak<Partition>, RemoteLogRequest)>>,
+    pub wake: Notify,
+}
+
+/// One request to the controller.
+pub(crate) struct CommitBatch(Vec<(Arc<Partition>, RemoteLogRequest)>);
+
+impl CommitQueue {
+    /// Of two requests of one kind, the one that is based on more stays.
+    fn push(&self, partition: &Arc<Partition>, request: RemoteLogRequest) {
+        let rank = |request: &RemoteLogRequest| match request.change {
+            RemoteLogChange::AdvanceStart(start) => (request.leader_epoch, start.unsigned_abs()),
+            RemoteLogChange::Replace { based_on, .. } => (request.leader_epoch, based_on),
+        };
+        let key = (request.at, matches!(request.change, RemoteLogChange::AdvanceStart(_)));
+        let mut waiting = self.waiting.lock();
+        let other = waiting.remove(&key).filter(|(_, other)| rank(other) > rank(&request));
+        waiting.insert(key, other.unwrap_or((Arc::downgrade(partition), request)));
+        self.wake.notify_one();
+    }
+
+    /// All requests that still matter.
+    pub fn take(&self) -> Vec<CommitBatch> {
+        let waiting = std::mem::take(&mut *self.waiting.lock()).into_values();
+        let live = waiting.filter_map(|(partition, request)| Some((partition.upgrade()?, request)));
+        let open: Vec<_> = live.filter(|(partition, request)| !partition.state.lock().has_settled(request)).collect();
+        open.chunks(BATCH_MAX).map(|batch| CommitBatch(batch.to_vec())).collect()
+    }
+}
+
+impl CommitBatch {
+    pub fn requests(&self) -> Vec<RemoteLogRequest> {
+        self.0.iter().map(|(_, request)| request.clone()).collect()
+    }
+
+    /// Queues again what the controller has not taken. Returns whether it has taken anything.
+    pub fn answered(self, remote: &Remote, answer: &Result<Vec<ErrorCode>, IsrChangeFailure>) -> bool {
+        let mut is_any_taken = false;
+        for (index, (partition, request)) in self.0.into_iter().enumerate() {
+            let why = match answer.as_ref().map(|codes| codes.get(index)) {
+                Ok(Some(ErrorCode::None)) => {
+                    is_any_taken = true;
+                    continue;
+                }
+                Ok(Some(ErrorCode::UnsupportedVersion)) => Some("not all nodes have been upgraded".to_owned()),
+                // The metadata here is behind, and will show why.
+                Ok(_) => None,
+                Err(failure) => Some(failure.to_string()),
+            };
+            if let Some(why) = why {
+                partition.incident(Incident::RemoteChangeUnconfirmed(why));
+            }
+            remote.commits.push(&partition, request);
+        }
+        is_any_taken
+    }
+}
+
+impl ReplicaState {
+    /// Whether the metadata here shows the change, or that it can never apply.
+    fn has_settled(&self, request: &RemoteLogRequest) -> bool {
+        self.copying_epoch() != Some(request.leader_epoch)
+            || match request.change {
+                RemoteLogChange::Replace { based_on, .. } => {
+                    self.remote.log.as_ref().map_or(0, |log| log.version) != based_on
+                }
+                RemoteLogChange::AdvanceStart(start) => {
+                    !self.log.config().is_tiered || self.tiered().is_some_and(|log| log.start >= start)
+                }
+            }
+    }
+}
+
+impl Partition {
+    /// Returns the remote log once the change has settled. `None` if the epoch is over.
+    pub(super) async fn commit_remote(
+        self: &Arc<Self>,
+        remote: &Remote,
+        leader_epoch: LeaderEpoch,
+        change: RemoteLogChange,
+    ) -> Option<Option<RemoteLog>> {
+        let request = RemoteLogRequest { at: self.at, leader_epoch, change };
+        remote.commits.push(self, request.clone());
+        let current = |state: &ReplicaState| {
+            (state.copying_epoch() == Some(leader_epoch)).then(|| state.remote.log.as_deref().cloned())
+        };
+        self.await_remote(|state| state.has_settled(&request).then(|| current(state))).await
+    }
+
+    /// Begins DeleteRecords on a tiered topic. The local records go when the metadata has the start.
+    pub(in crate::partition) fn request_remote_start(
+        self: &Arc<Self>,
+        deleted: RecordsDeleted,
+    ) -> Result<RecordsDeleted, DeleteRecordsError> {
+        let remote = self.core.remote.as_ref().ok_or(DeleteRecordsError::Storage)?;
+        remote.commits.push(self, self.start_request(deleted));
+        Ok(deleted)
+    }
+
+    /// Waits for what [`request_remote_start`](Self::request_remote_start) has begun. Returns the
+    /// start of a tiered log, and `None` at once for other logs.
+    pub async fn remote_start_moved(&self, deleted: RecordsDeleted) -> Result<Option<Offset>, DeleteRecordsError> {
+        let request = self.start_request(deleted);
+        let outcome = |state: &ReplicaState| match state.copying_epoch() == Some(deleted.leader_epoch) {
+            true => Ok(state.tiered().map(|_| state.start())),
+            false => Err(state.absence().into()),
+        };
+        self.await_remote(|state| state.has_settled(&request).then(|| outcome(state))).await
+    }
+
+    fn start_request(&self, deleted: RecordsDeleted) -> RemoteLogRequest {
+        let change = RemoteLogChange::AdvanceStart(deleted.before);
+        RemoteLogRequest { at: self.at, leader_epoch: deleted.leader_epoch, change }
+    }
+}

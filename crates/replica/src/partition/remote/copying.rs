@@ -1,0 +1,306 @@
+//! Runs a leader's copier, and gives it the replica's log.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use bytes::Bytes;
+use raftsman_log::{ReadError, SegmentSpan, TransactionMarker};
+use raftsman_metadata::{RemoteLog, RemoteLogChange};
+use raftsman_records::{BatchHeader, split_batches};
+use raftsman_tiering::{Aborted, Batches, Bucket, Copier, CopyError, Folder, Leader, LocalLog, Policy, Progress, Span};
+use raftsman_types::{LeaderEpoch, Offset, WallTime};
+use tokio::sync::OwnedSemaphorePermit;
+
+use super::{Remote, blocking};
+use crate::incidents::Incident;
+use crate::metrics::RemoteMeasures;
+use crate::partition::{Partition, ReplicaState};
+use crate::{FetchError, FetchRead, Isolation};
+
+/// A piece ends with the read that reaches this size.
+const PIECE_BYTES: usize = 32 << 20;
+/// How much is read under the replica's lock at a time.
+const READ_BYTES: usize = 512 << 10;
+
+#[derive(Default)]
+pub(in crate::partition) struct CopierSlot {
+    is_queued: AtomicBool,
+    /// Locked while rounds run, so that there is one at a time.
+    copier: tokio::sync::Mutex<Option<Box<Copier>>>,
+}
+
+/// A replica that leads in one epoch.
+struct CopyingLeader {
+    partition: Arc<Partition>,
+    remote: Arc<Remote>,
+    epoch: LeaderEpoch,
+}
+
+impl Partition {
+    /// Has the copier run soon, if this replica leads and has to do with the bucket.
+    pub fn queue_copier(self: &Arc<Self>) {
+        let state = self.state.lock_for_visit();
+        let uses_bucket = state.log.config().is_tiered || state.remote.log.is_some();
+        if state.copying_epoch().is_none() {
+            return;
+        }
+        let Some(remote) = &self.core.remote else {
+            if state.log.config().is_tiered || state.remote.is_restoring {
+                self.incident(Incident::NoBucket);
+            }
+            return;
+        };
+        let is_wanted = uses_bucket || remote.config.backup_interval.is_some();
+        if is_wanted && !self.copier.is_queued.swap(true, Ordering::AcqRel) {
+            remote.due_copiers.lock().push(Arc::downgrade(self));
+            remote.work.notify_one();
+        }
+    }
+
+    /// Runs rounds until nothing is left or one fails.
+    pub(super) async fn run_copier(self: Arc<Self>, remote: Arc<Remote>) {
+        let mut slot = self.copier.copier.lock().await;
+        self.copier.is_queued.store(false, Ordering::Release);
+        let epoch = self.state.lock_for_visit().copying_epoch();
+        let (Some(epoch), Some(folder)) = (epoch, self.folder()) else { return *slot = None };
+        slot.take_if(|copier| copier.leader_epoch() != epoch);
+        let copier = slot.get_or_insert_with(|| Box::new(Copier::new(folder, epoch, self.core.wall_time())));
+        let leader = CopyingLeader { partition: Arc::clone(&self), remote, epoch };
+        loop {
+            match copier.round(&leader).await {
+                Ok(Progress::More) => {}
+                Ok(Progress::Done) | Err(CopyError::Superseded) => return,
+                Err(error) => {
+                    self.core.metrics.failed_copies.add(1);
+                    return self
+                        .core
+                        .incident_in(self.at, Incident::CopyFailed, || format!("{} ({error})", self.name()));
+                }
+            }
+        }
+    }
+
+    pub(super) fn folder(&self) -> Option<Folder> {
+        self.core.image().cluster_id.as_ref().map(|cluster_id| Folder::new(cluster_id, self.at))
+    }
+
+    /// What a leader has in the bucket, and what is late. Needs no answer from the bucket.
+    pub(in crate::partition) fn measure_remote(&self, state: &ReplicaState) -> Option<RemoteMeasures> {
+        let log = state.remote.log.as_deref().filter(|_| state.copying_epoch().is_some())?;
+        // A log that cannot be read has its own alert.
+        let uncopied = state.uncopied().unwrap_or_default();
+        let lag = self.settings.read().tiering.copy_lag.filter(|_| state.log.config().is_tiered);
+        let due = lag.map_or(&[][..], |lag| lag.due(&uncopied, self.core.wall_time()));
+        let stable_end = state.last_stable_offset();
+        Some(RemoteMeasures {
+            log: log.clone(),
+            local_start_offset: state.log.log_start_offset(),
+            uncopied_bytes: uncopied.iter().map(|span| span.bytes).sum(),
+            late_bytes: due.iter().map(|span| span.bytes).sum(),
+            late_segments: due.len(),
+            waits_for_transaction: due.iter().any(|span| stable_end < span.end && span.end <= state.high_watermark),
+        })
+    }
+}
+
+impl ReplicaState {
+    fn uncopied(&self) -> Result<Vec<Span>, ReadError> {
+        let spans = self.log.spans_from(self.remote.log.as_ref().map_or(0, |log| log.next_offset()))?;
+        let span = |SegmentSpan { end, bytes, newest_ms, is_active }| Span { end, bytes, newest_ms, is_active };
+        Ok(spans.into_iter().map(span).collect())
+    }
+}
+
+fn local(error: impl ToString) -> CopyError {
+    CopyError::Local(error.to_string())
+}
+
+impl CopyingLeader {
+    /// Uses the locked replica on a thread that may block, if it still leads in this epoch.
+    async fn with_state<T: Send + 'static>(
+        &self,
+        work: impl FnOnce(&Arc<Partition>, &mut ReplicaState) -> Result<T, CopyError> + Send + 'static,
+    ) -> Result<T, CopyError> {
+        let (partition, epoch) = (Arc::clone(&self.partition), self.epoch);
+        let locked = move || {
+            let mut state = partition.state.lock();
+            if state.copying_epoch() != Some(epoch) {
+                return Err(CopyError::Superseded);
+            }
+            work(&partition, &mut state)
+        };
+        blocking(locked).await.unwrap_or(Err(CopyError::Superseded))
+    }
+
+    /// Like [`with_state`](Self::with_state), for the log of a replica that does not serve yet.
+    async fn while_restoring(
+        &self,
+        work: impl FnOnce(&Arc<Partition>, &mut ReplicaState) -> Result<(), CopyError> + Send + 'static,
+    ) -> Result<(), CopyError> {
+        self.with_state(|partition, state| {
+            if !state.remote.is_restoring {
+                return Err(CopyError::Superseded);
+            }
+            let done = work(partition, state);
+            if let Some(error) = state.log.offline_error() {
+                partition.directory().fail(&partition.core, error);
+            }
+            done
+        })
+        .await
+    }
+}
+
+impl Leader for CopyingLeader {
+    type Turn = OwnedSemaphorePermit;
+
+    fn bucket(&self) -> &dyn Bucket {
+        &self.remote.copying
+    }
+
+    fn now(&self) -> WallTime {
+        self.partition.core.wall_time()
+    }
+
+    fn unique_name(&self) -> String {
+        format!("{}-{}", self.partition.core.broker_epoch().0.unsigned_abs(), self.partition.core.next_id())
+    }
+
+    async fn turn(&self) -> Result<OwnedSemaphorePermit, CopyError> {
+        Ok(self.remote.copying.permit(&self.remote.turns).await?)
+    }
+
+    async fn local_log(&self) -> Result<LocalLog, CopyError> {
+        let (backup_interval, delete_delay) = (self.remote.config.backup_interval, self.remote.config.delete_delay);
+        self.with_state(move |partition, state| {
+            let (log, start) = (&state.log, state.log.log_start_offset());
+            if let Some(remote) = state.tiered().filter(|remote| remote.start < remote.end && remote.end < start) {
+                let example = || format!("{} at offsets {}..{start}", partition.name(), remote.end);
+                partition.core.incident_in(partition.at, Incident::RemoteGap, example);
+            }
+            Ok(LocalLog {
+                policy: Policy { backup_interval, delete_delay, ..partition.settings.read().tiering },
+                remote: state.remote.log.as_deref().cloned(),
+                start,
+                high_watermark: state.high_watermark,
+                last_stable_offset: state.last_stable_offset(),
+                bytes: log.size_in_bytes(),
+                uncopied: state.uncopied().map_err(local)?,
+                continues_remote: state.remote.log.as_ref().is_none_or(|remote| state.continues(remote)),
+                compacted_upto: log.compacted_upto(),
+            })
+        })
+        .await
+    }
+
+    async fn read(&self, from: Offset, upto: Offset) -> Result<Batches, CopyError> {
+        let (partition, epoch) = (Arc::clone(&self.partition), self.epoch);
+        blocking(move || read_piece(&partition, epoch, from, upto)).await.unwrap_or(Err(CopyError::Superseded))
+    }
+
+    async fn commit(&self, change: RemoteLogChange) -> Result<Option<RemoteLog>, CopyError> {
+        self.partition.commit_remote(&self.remote, self.epoch, change).await.ok_or(CopyError::Superseded)
+    }
+
+    async fn begin_download(&self, start: Offset) -> Result<(), CopyError> {
+        self.while_restoring(move |partition, state| {
+            state.log.reset_to(start).map_err(local)?;
+            state.cuts += 1;
+            state.high_watermark = start;
+            partition.log_start_uncertain(state);
+            Ok(())
+        })
+        .await
+    }
+
+    async fn append_downloaded(&self, batches: Bytes) -> Result<(), CopyError> {
+        self.while_restoring(|partition, state| {
+            if !partition.directory().has_space(batches.len(), true) {
+                return Err(local("the disk is full"));
+            }
+            state.log.defer_writes(false);
+            // One at a time, because an append does not begin a new segment in its middle.
+            for batch in split_batches(batches, false) {
+                let appended =
+                    state.log.append_as_follower(batch.map_err(local)?.into_bytes(), partition.core.wall_time());
+                appended.map_err(local)?;
+            }
+            Ok(())
+        })
+        .await
+    }
+
+    async fn end_download(&self, aborted: Vec<Aborted>) -> Result<(), CopyError> {
+        self.while_restoring(move |partition, state| {
+            let (now, epoch) = (partition.core.wall_time(), state.latest_epoch());
+            for open in state.log.active_producers().into_iter().filter(|producer| producer.transaction_start >= 0) {
+                let marker = TransactionMarker {
+                    producer_id: open.id,
+                    producer_epoch: open.epoch,
+                    committed: aborted.iter().all(|aborted| aborted.producer_id != open.id.0),
+                    coordinator_epoch: open.coordinator_epoch.max(0),
+                    bumps_epoch: false,
+                };
+                state.log.append_marker(&marker, epoch, now).map_err(local)?;
+            }
+            state.high_watermark = state.log.flush(now).map_err(local)?;
+            state.log.transactions_replicated(state.high_watermark);
+            Ok(())
+        })
+        .await
+    }
+}
+
+/// Reads as a `read_committed` consumer does, so that a slow disk does not hold the replica's lock.
+fn read_piece(
+    partition: &Arc<Partition>,
+    epoch: LeaderEpoch,
+    mut from: Offset,
+    upto: Offset,
+) -> Result<Batches, CopyError> {
+    let (mut batches, mut bytes) = (Batches::default(), 0);
+    while from < upto && bytes < PIECE_BYTES {
+        let read = FetchRead {
+            fetch_offset: from,
+            current_leader_epoch: Some(epoch),
+            last_fetched_epoch: None,
+            max_bytes: READ_BYTES,
+            at_least_one: true,
+            isolation: Isolation::ReadCommitted,
+            allows_follower: false,
+        };
+        let fetched = partition.fetch_without_waiting(read);
+        let fetched = match fetched.and_then(|fetched| fetched.or_else(|cold| partition.fetch_from_disk(read, cold))) {
+            Ok(fetched) if !fetched.is_pending => fetched,
+            // The records before a damaged batch can be copied.
+            Err(FetchError::Damaged) if bytes > 0 => break,
+            Err(error @ (FetchError::Damaged | FetchError::Storage | FetchError::TooManyOpenFiles)) => {
+                return Err(local(error));
+            }
+            _ => return Err(CopyError::Superseded),
+        };
+        if fetched.chunks.is_empty() {
+            break;
+        }
+        for chunk in fetched.chunks.into_iter().map(|chunk| batches_below(&chunk, upto)) {
+            bytes += chunk.len();
+            batches.chunks.push(chunk);
+        }
+        batches.aborted.extend(fetched.aborted.iter().flatten().map(|aborted| Aborted {
+            producer_id: aborted.producer_id.0,
+            first_offset: aborted.first_offset,
+            last_offset: aborted.last_offset,
+        }));
+        from = fetched.next_offset;
+    }
+    batches.chunks.retain(|chunk| !chunk.is_empty());
+    Ok(batches)
+}
+
+fn batches_below(chunk: &Bytes, upto: Offset) -> Bytes {
+    let mut length = 0;
+    while let Some(header) = BatchHeader::parse(&chunk[length..]).ok().filter(|header| header.next_offset() <= upto) {
+        length += header.size_in_bytes();
+    }
+    chunk.slice(..length)
+}

@@ -1,0 +1,220 @@
+//! A replica's records in the bucket. `raftsman-tiering` has the formats and the rules.
+//!
+//! The [`Log`](raftsman_log::Log) stays local, and followers know only that. A leader shows clients
+//! both parts as one log (`reading`), and runs the partition's copier (`copying`). Nothing here
+//! waits for the bucket under a replica's lock or on a thread that serves clients.
+
+mod cache;
+mod commits;
+mod copying;
+mod reading;
+
+use std::sync::{Arc, Weak};
+
+use parking_lot::Mutex;
+use raftsman_log::LogError;
+use raftsman_metadata::{MetadataImage, RemoteLog, RemoteLogUse};
+use raftsman_settings::node;
+use raftsman_types::{BrokerId, LeaderEpoch, Offset};
+use tokio::sync::{Notify, Semaphore, oneshot};
+
+use self::cache::Cache;
+use self::commits::CommitQueue;
+pub(super) use self::copying::CopierSlot;
+use super::{Availability, Partition, ReplicaState, Role};
+use crate::incidents::Incident;
+use crate::metered_bucket::MeteredBucket;
+use crate::partition::core::Core;
+use crate::{BoxFuture, RemoteConfig};
+
+/// The most requests at a time, for copying and for reading each.
+const REQUESTS_MAX: usize = 64;
+
+/// What the replicas of a broker with a bucket share.
+pub(crate) struct Remote {
+    pub config: RemoteConfig,
+    pub copying: MeteredBucket,
+    pub reading: MeteredBucket,
+    /// One permit for each piece that may be in memory.
+    turns: Arc<Semaphore>,
+    pub cache: Cache,
+    pub commits: CommitQueue,
+    due_copiers: Mutex<Vec<Weak<Partition>>>,
+    /// Notified when [`take_work`](Remote::take_work) may have more.
+    pub work: Notify,
+}
+
+/// A replica's part of that, behind its lock.
+#[derive(Default)]
+pub(super) struct RemoteState {
+    /// As in the metadata.
+    log: Option<Arc<RemoteLog>>,
+    /// Set while this replica is the leader in the metadata, but has to download its log first.
+    is_restoring: bool,
+    /// Dropped when the remote log, the role or the settings change.
+    waiters: Vec<oneshot::Sender<()>>,
+}
+
+impl Remote {
+    pub fn new(config: RemoteConfig) -> Remote {
+        let metered = |rate| MeteredBucket::new(Arc::clone(&config.bucket), REQUESTS_MAX, rate);
+        Remote {
+            copying: metered(config.copy_bytes_per_second),
+            reading: metered(config.fetch_bytes_per_second),
+            turns: Arc::new(Semaphore::new(config.uploads.max(1))),
+            cache: Cache::new(config.cache_bytes),
+            commits: CommitQueue::default(),
+            due_copiers: Mutex::default(),
+            work: Notify::new(),
+            config,
+        }
+    }
+
+    /// Applies this broker's quotas from the metadata.
+    pub fn set_rates(&self, image: &MetadataImage, broker: BrokerId) {
+        let copy = image.broker_setting(broker, node::REMOTE_LOG_MANAGER_COPY_MAX_BYTES_PER_SECOND);
+        let fetch = image.broker_setting(broker, node::REMOTE_LOG_MANAGER_FETCH_MAX_BYTES_PER_SECOND);
+        self.copying.set_rate(copy.unwrap_or(self.config.copy_bytes_per_second));
+        self.reading.set_rate(fetch.unwrap_or(self.config.fetch_bytes_per_second));
+    }
+
+    /// The copiers that are due, and the loads that the cache has room for. They run side by side.
+    pub fn take_work(self: &Arc<Self>, core: &Core) -> Vec<BoxFuture<'static, ()>> {
+        let due = std::mem::take(&mut *self.due_copiers.lock());
+        let mut work: Vec<BoxFuture<'static, ()>> = Vec::new();
+        for partition in due.iter().filter_map(Weak::upgrade) {
+            work.push(Box::pin(partition.run_copier(Arc::clone(self))));
+        }
+        for (partition, address) in self.cache.begin_loads(core.now()) {
+            work.push(Box::pin(partition.load(Arc::clone(self), address)));
+        }
+        work
+    }
+}
+
+impl RemoteState {
+    pub fn end_role(&mut self) {
+        self.is_restoring = false;
+        self.changed();
+    }
+
+    pub fn changed(&mut self) {
+        self.waiters.clear();
+    }
+}
+
+impl Partition {
+    /// Takes the remote log from the metadata, before the role.
+    pub fn set_remote_log(self: &Arc<Self>, log: Option<&Arc<RemoteLog>>) {
+        let mut state = self.state.lock();
+        if state.remote.log.as_ref() != log {
+            state.remote.log = log.cloned();
+            state.remote.changed();
+            self.follow_remote_start(&mut state);
+            state.readers.wake();
+        }
+    }
+
+    /// Makes a leader delete the local records below the start of its tiered log.
+    pub(super) fn follow_remote_start(self: &Arc<Self>, state: &mut ReplicaState) {
+        let Some(start) = state.tiered().map(|log| log.start.min(state.high_watermark)) else { return };
+        if matches!(state.role, Role::Leader(_)) && start > state.log.log_start_offset() {
+            if let Err(error) = state.log.advance_log_start_offset(start, self.core.wall_time()) {
+                self.directory().log_failed(&self.core, &error);
+            }
+            self.log_start_moved(state);
+            self.queue_flush();
+        }
+    }
+
+    /// The bucket wins: it has only committed records. A new leader that lacks some of them, or has
+    /// others in their place after an unclean election, starts again where they end.
+    pub(super) fn continue_remote_log(
+        self: &Arc<Self>,
+        state: &mut ReplicaState,
+        is_unclean: bool,
+    ) -> Result<(), LogError> {
+        let Some(log) = state.tiered().cloned() else { return Ok(()) };
+        let (start, end, next) = (state.log.log_start_offset(), state.log.log_end_offset(), log.next_offset());
+        if end < next || (is_unclean && !state.continues(&log)) {
+            state.log.reset_to(next)?;
+            state.cuts += 1;
+            state.high_watermark = next;
+            self.log_start_uncertain(state);
+            if start < end {
+                let example = || format!("{} from offsets {start}..{end} to {next}", self.name());
+                self.core.incident_in(self.at, Incident::RestartedAtRemoteEnd, example);
+            }
+        }
+        state.high_watermark = state.high_watermark.max(next);
+        Ok(())
+    }
+
+    /// Waits until `outcome` has one. It is asked again when the remote log, the role or the
+    /// settings change.
+    async fn await_remote<T>(&self, outcome: impl Fn(&ReplicaState) -> Option<T>) -> T {
+        loop {
+            let changed = {
+                let mut state = self.state.lock();
+                if let Some(outcome) = outcome(&state) {
+                    return outcome;
+                }
+                let (sender, changed) = oneshot::channel();
+                state.remote.waiters.retain(|waiter| !waiter.is_closed());
+                state.remote.waiters.push(sender);
+                changed
+            };
+            // The sender is only ever dropped.
+            let _dropped = changed.await;
+        }
+    }
+}
+
+impl ReplicaState {
+    /// Keeps a new leader from leading until it has downloaded its log. Returns whether it has to.
+    pub(super) fn begin_restoring(&mut self) -> bool {
+        self.remote.is_restoring = self.remote.log.as_ref().is_some_and(|log| log.usage == RemoteLogUse::Restoring);
+        self.remote.is_restoring
+    }
+
+    /// The remote log, if it is the older part of what clients read.
+    pub(super) fn tiered(&self) -> Option<&Arc<RemoteLog>> {
+        self.remote.log.as_ref().filter(|log| log.usage == RemoteLogUse::Tiered && self.log.config().is_tiered)
+    }
+
+    /// The start of the log as clients see it.
+    pub(super) fn start(&self) -> Offset {
+        let local = self.log.log_start_offset();
+        self.tiered().map_or(local, |log| if log.start < log.end { log.start } else { log.start.max(local) })
+    }
+
+    /// The offset up to which retention may delete segments.
+    pub(super) fn deletable_upto(&self) -> Offset {
+        match self.log.config().is_tiered {
+            true => self.tiered().map_or(0, |log| log.next_offset()).min(self.high_watermark),
+            false => self.high_watermark,
+        }
+    }
+
+    /// Whether the local log has the remote log's last record, unless it has deleted that.
+    fn continues(&self, remote: &RemoteLog) -> bool {
+        let is_comparable = remote.bytes > 0 && remote.end > self.log.log_start_offset();
+        remote.next_offset() <= self.log.log_end_offset()
+            && (!is_comparable || self.epoch_before(remote.end) == remote.last_epoch)
+    }
+
+    /// The epoch in which this replica may change the remote log.
+    fn copying_epoch(&self) -> Option<LeaderEpoch> {
+        let leads = matches!(self.role, Role::Leader(_)) || self.remote.is_restoring;
+        (leads && self.availability == Availability::Online).then_some(self.leader_epoch)
+    }
+}
+
+/// Runs work that may wait for a disk or take long. A simulation has no runtime, and runs it at
+/// once. `None` if the broker is stopping.
+async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Option<T> {
+    match tokio::runtime::Handle::try_current() {
+        Ok(runtime) => runtime.spawn_blocking(work).await.ok(),
+        Err(_) => Some(work()),
+    }
+}

@@ -1,0 +1,164 @@
+//! Serves the remote part of a tiered log from the cache.
+
+use std::pin::pin;
+use std::sync::Arc;
+use std::time::Duration;
+
+use raftsman_log::AbortedTransaction;
+use raftsman_metadata::RemoteLog;
+use raftsman_net::panics::contain;
+use raftsman_tiering::{Address, BucketError, FoundRecord, Reader, Unread};
+use raftsman_types::{LeaderEpoch, Offset, ProducerId};
+
+use super::cache::KEPT_IN_USE;
+use super::{Remote, blocking};
+use crate::incidents::Incident;
+use crate::partition::Partition;
+use crate::partition::listing::MAX_TIMESTAMP;
+use crate::{FetchError, FetchRead, Fetched, ListedOffset, OffsetReader};
+
+/// How long a failed load takes at least, so that clients do not repeat it in a tight loop.
+const FAILURE_PAUSE: Duration = Duration::from_millis(500);
+/// How often a lookup asks again for an object, which keeps its place in line.
+const ASK_AGAIN: Duration = Duration::from_secs(1);
+
+impl Partition {
+    /// Fills in records below `local_start`. If they are not in the cache, the result has none, and
+    /// the partition's readers are woken when they have been loaded.
+    pub(in crate::partition) fn fetch_remote(
+        self: &Arc<Self>,
+        (log, local_start): (&RemoteLog, Offset),
+        read: FetchRead,
+        mut fetched: Fetched,
+    ) -> Result<Fetched, FetchError> {
+        let (remote, now) = (self.core.remote.as_ref().ok_or(FetchError::Bucket)?, self.core.now());
+        let objects = |address: &Address| remote.cache.get(self.at, address, now + KEPT_IN_USE);
+        let reader = Reader { log, objects: &objects };
+        let batches = loop {
+            match reader.read(read.fetch_offset, read.max_bytes, read.at_least_one) {
+                Ok(Some(batches)) => break batches,
+                Err(Unread::Missing(address)) if remote.cache.request(self, &address, false, now)? => {}
+                Err(Unread::Missing(_)) => {
+                    remote.work.notify_one();
+                    return Ok(Fetched { is_pending: true, ..fetched });
+                }
+                Ok(None) | Err(Unread::Undecodable) => return Err(FetchError::Damaged),
+            }
+        };
+        if let Some(finished) = &batches.finished {
+            remote.cache.get(self.at, finished, now);
+            for address in reader.ahead(batches.next_offset..local_start) {
+                remote.cache.request(self, &address, true, now)?;
+            }
+            remote.work.notify_one();
+        }
+        if let Some(aborted) = &mut fetched.aborted {
+            aborted.extend(batches.aborted.iter().map(|aborted| AbortedTransaction {
+                producer_id: ProducerId(aborted.producer_id),
+                first_offset: aborted.first_offset,
+                last_offset: aborted.last_offset,
+                last_stable_offset: aborted.first_offset,
+            }));
+        }
+        fetched.chunks.extend(Some(batches.bytes).filter(|bytes| !bytes.is_empty()));
+        Ok(Fetched { next_offset: batches.next_offset, ..fetched })
+    }
+
+    /// Answers ListOffsets for a time or for the largest timestamp, if the record is only in the
+    /// bucket.
+    pub async fn look_up_remote(
+        self: &Arc<Self>,
+        timestamp: i64,
+        reader: OffsetReader,
+        current_leader_epoch: Option<LeaderEpoch>,
+    ) -> Result<Option<ListedOffset>, FetchError> {
+        let (log, local_start, local_largest) = {
+            let state = self.state.lock();
+            let local_start = state.log.log_start_offset();
+            let log = state.tiered().filter(|log| log.start < log.end.min(local_start));
+            let (Some(log), OffsetReader::Consumer(_)) = (log, reader) else { return Ok(None) };
+            self.serving_leader(&state, current_leader_epoch)?;
+            (Arc::clone(log), local_start, state.log.largest_timestamp().unwrap_or(0))
+        };
+        let least = if timestamp == MAX_TIMESTAMP { local_largest } else { timestamp };
+        if log.max_timestamp < least {
+            return Ok(None);
+        }
+        let find = move |reader: &Reader<'_>| {
+            let wanted = if timestamp == MAX_TIMESTAMP { reader.largest_timestamp()? } else { timestamp };
+            if wanted < least { Ok(None) } else { reader.find(wanted, local_start) }
+        };
+        let listed =
+            |(offset, timestamp_ms, leader_epoch): FoundRecord| ListedOffset { offset, timestamp_ms, leader_epoch };
+        Ok(self.read_remote(log, find).await?.map(listed))
+    }
+
+    /// Like [`offset_for_leader_epoch`](Self::offset_for_leader_epoch), also for epochs that only
+    /// the bucket has.
+    pub async fn epoch_end(
+        self: &Arc<Self>,
+        current_leader_epoch: Option<LeaderEpoch>,
+        epoch: LeaderEpoch,
+    ) -> Result<Option<(LeaderEpoch, Offset)>, FetchError> {
+        let local = self.offset_for_leader_epoch(current_leader_epoch, epoch)?;
+        let log = {
+            let state = self.state.lock();
+            let is_remote = local.is_some() && state.log.known_end_offset_for(epoch).is_none();
+            state.tiered().filter(|log| is_remote && epoch < log.last_epoch && log.start < log.end).cloned()
+        };
+        let Some(log) = log else { return Ok(local) };
+        Ok(self.read_remote(log, move |reader| reader.epoch_end(epoch)).await?.or(local))
+    }
+
+    /// Repeats a read until it has all its objects.
+    async fn read_remote<T: Send + 'static>(
+        self: &Arc<Self>,
+        log: Arc<RemoteLog>,
+        read: impl Fn(&Reader<'_>) -> Result<T, Unread> + Copy + Send + 'static,
+    ) -> Result<T, FetchError> {
+        let remote = self.core.remote.as_ref().ok_or(FetchError::Bucket)?;
+        loop {
+            let (shared, log, at, now) = (Arc::clone(remote), Arc::clone(&log), self.at, self.core.now());
+            let objects = move |address: &Address| shared.cache.get(at, address, now);
+            let attempt =
+                blocking(move || contain("a search in the bucket", || read(&Reader { log: &log, objects: &objects })));
+            let missing = match attempt.await.ok_or(FetchError::NotLeaderOrFollower)? {
+                Ok(Ok(result)) => return Ok(result),
+                Ok(Err(Unread::Missing(address))) => address,
+                Ok(Err(Unread::Undecodable)) => return Err(FetchError::Damaged),
+                Err(_) => return Err(FetchError::Panicked),
+            };
+            loop {
+                let loaded = pin!(remote.cache.loaded.notified());
+                if remote.cache.request(self, &missing, false, self.core.now())? {
+                    break;
+                }
+                remote.work.notify_one();
+                let _either = tokio::time::timeout(ASK_AGAIN, loaded).await;
+            }
+        }
+    }
+
+    /// Loads an object into the cache.
+    pub(super) async fn load(self: Arc<Self>, remote: Arc<Remote>, address: Address) {
+        let loaded = match self.folder() {
+            Some(folder) => address.load(&remote.reading, &folder).await,
+            None => Err(BucketError::Failed("the cluster's id is not known yet".to_owned())),
+        };
+        let object = loaded.map_err(|error| {
+            self.core.incident_in(self.at, Incident::RemoteReadFailed, || format!("{} ({error})", self.name()));
+            if matches!(error, BucketError::Damaged { .. }) { FetchError::Damaged } else { FetchError::Bucket }
+        });
+        // A simulation has no runtime.
+        if object.is_err() && tokio::runtime::Handle::try_current().is_ok() {
+            tokio::time::sleep(FAILURE_PAUSE).await;
+        }
+        remote.cache.end_load((self.at, address), object, self.core.now());
+        remote.work.notify_one();
+        self.wake_readers();
+    }
+
+    pub(super) fn wake_readers(&self) {
+        self.state.lock().readers.wake();
+    }
+}

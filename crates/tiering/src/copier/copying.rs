@@ -1,0 +1,131 @@
+use raftsman_metadata::RemoteLog;
+use raftsman_types::Offset;
+
+use super::{CopyError, Leader, Progress, Round};
+use crate::manifest::Manifest;
+use crate::piece::{Description, describe};
+use crate::policy::millis;
+
+/// The most pieces in one commit, so that a backlog does not keep retention waiting.
+const PIECES_PER_COMMIT: usize = 8;
+
+/// A compacted log is copied whole again when its backup is twice its size and this much more.
+const COMPACTED_SLACK_BYTES: u64 = 1 << 20;
+
+impl<L: Leader> Round<'_, L> {
+    /// Copies the closed segments that are due, or all stable records if a backup is due.
+    pub(super) async fn copy_tiered(&mut self, start: Offset) -> Result<Progress, CopyError> {
+        let (local, now) = (&self.local, self.leader.now());
+        let due = local.policy.copy_lag.map_or(&[][..], |lag| lag.due(&local.uncopied, now));
+        let closed = due.iter().map(|span| span.end).take_while(|end| *end <= local.last_stable_offset).last();
+        let Some(upto) = closed.max(self.backup_end()) else { return Ok(Progress::Done) };
+        self.copy_on(start.max(self.log.next_offset()), upto).await
+    }
+
+    /// Brings the backup of a topic that is not tiered up to date, if that is due.
+    pub(super) async fn back_up(&mut self) -> Result<Progress, CopyError> {
+        let Some(upto) = self.backup_end() else { return Ok(Progress::Done) };
+        let start = self.local.start;
+        if self.local.policy.is_compacted {
+            return self.back_up_compacted().await;
+        }
+        self.expire_pieces(start).await?;
+        self.copy_on(start.max(self.log.next_offset()), upto).await
+    }
+
+    /// Part of a compacted log is no state that its topic ever had, so this commits only once.
+    async fn back_up_compacted(&mut self) -> Result<Progress, CopyError> {
+        let (start, upto) = (self.local.start, self.local.last_stable_offset);
+        // Compaction may have removed a tombstone that is not copied, for a key that is.
+        let is_behind = self.local.compacted_upto.max(start) > self.log.next_offset() && self.log.bytes > 0;
+        let is_bloated = self.log.bytes > self.local.bytes.saturating_mul(2) + COMPACTED_SLACK_BYTES;
+        // A new leader may not know yet how far the log is committed.
+        let is_whole = !self.local.continues_remote || ((is_behind || is_bloated) && upto >= self.log.end);
+        let from = if is_whole { start } else { start.max(self.log.next_offset()) };
+        if is_whole || from < upto {
+            let mut manifest = self.take_manifest().await?;
+            if is_whole {
+                manifest.retire_all(self.retirement_time());
+            }
+            let (end, outcome) = self.upload(&mut manifest, from, upto, usize::MAX).await;
+            outcome?;
+            while manifest.pieces.first().is_some_and(|first| first.end <= start) {
+                manifest.retire_first(self.retirement_time());
+            }
+            self.commit_manifest(manifest, RemoteLog { start, end, ..self.log.clone() }).await?;
+        }
+        self.backup_is_complete();
+        Ok(Progress::Done)
+    }
+
+    /// Where the backup that is due ends. That is fixed when it begins, so that it gets done.
+    fn backup_end(&mut self) -> Option<Offset> {
+        let interval = self.leader.now().0.div_euclid(millis(self.local.policy.backup_interval?).max(1));
+        if self.copier.backup.is_none() && self.copier.backed_up == Some(interval) {
+            return None;
+        }
+        let begun = self.copier.backup.filter(|(begun_in, _)| *begun_in == interval);
+        Some(self.copier.backup.insert(begun.unwrap_or((interval, self.local.last_stable_offset))).1)
+    }
+
+    fn backup_is_complete(&mut self) {
+        if let Some((interval, _)) = self.copier.backup.take() {
+            self.copier.backed_up = Some(interval);
+        }
+    }
+
+    /// Copies some pieces and commits them, also if a later one fails.
+    async fn copy_on(&mut self, from: Offset, upto: Offset) -> Result<Progress, CopyError> {
+        let mut progress = Progress::Done;
+        if from < upto {
+            let mut manifest = self.take_manifest().await?;
+            let (end, outcome) = self.upload(&mut manifest, from, upto, PIECES_PER_COMMIT).await;
+            if end > from {
+                self.commit_manifest(manifest, RemoteLog { end, ..self.log.clone() }).await?;
+            }
+            progress = outcome?;
+        }
+        if progress == Progress::Done {
+            self.backup_is_complete();
+        }
+        Ok(progress)
+    }
+
+    /// Uploads pieces and adds them to a manifest. Returns the offset after them, and why it ended.
+    async fn upload(
+        &mut self,
+        manifest: &mut Manifest,
+        mut from: Offset,
+        upto: Offset,
+        pieces_max: usize,
+    ) -> (Offset, Result<Progress, CopyError>) {
+        for _ in 0..pieces_max {
+            if from >= upto {
+                return (from, Ok(Progress::Done));
+            }
+            match self.upload_piece(from, upto).await {
+                Ok(Some(Description { piece, epochs, .. })) => {
+                    from = piece.end;
+                    manifest.push(piece, epochs);
+                }
+                // Compaction has left nothing in the rest of the range.
+                Ok(None) => return (from, Ok(Progress::Done)),
+                Err(error) => return (from, Err(self.failed(error))),
+            }
+        }
+        (from, Ok(Progress::More))
+    }
+
+    async fn upload_piece(&self, from: Offset, upto: Offset) -> Result<Option<Description>, CopyError> {
+        let _turn = self.leader.turn().await?;
+        let batches = self.leader.read(from, upto).await?;
+        let described = describe(self.new_name(from), from, &batches.chunks, batches.aborted, self.leader.now());
+        let Some(described) = described else { return Ok(None) };
+        let (log, index) = (self.key(&described.piece.log_object()), self.key(&described.piece.index_object()));
+        let bucket = self.leader.bucket();
+        let (log, index) =
+            futures::join!(bucket.put(&log, batches.chunks), bucket.put(&index, vec![described.index.encode()]));
+        log.and(index)?;
+        Ok(Some(described))
+    }
+}

@@ -1,0 +1,51 @@
+//! Retention moves the start in the metadata first. Replicas delete segments when they see that, and
+//! objects go after `remote.delete.delay.ms`.
+
+use raftsman_metadata::{RemoteLog, RemoteLogChange, RemoteLogUse};
+use raftsman_types::Offset;
+
+use super::{CopyError, Leader, Round};
+use crate::object::load_page;
+use crate::policy::{Retention, Span};
+
+impl<L: Leader> Round<'_, L> {
+    /// Applies retention with the remote part as one span. This needs no manifest, so disks are
+    /// freed even while the bucket is down. Returns whether the start has moved.
+    pub(super) async fn expire_without_bucket(&mut self) -> Result<bool, CopyError> {
+        let RemoteLog { start, end, bytes, max_timestamp, .. } = self.log;
+        let remote = (start < end).then_some(Span { end, bytes, newest_ms: max_timestamp, is_active: false });
+        let spans: Vec<Span> = remote.into_iter().chain(self.local.uncopied.iter().copied()).collect();
+        let due = self.local.policy.retention.start(&spans, self.local.high_watermark, self.leader.now());
+        let Some(due) = due.filter(|due| *due > start) else { return Ok(false) };
+        self.leader.commit(RemoteLogChange::AdvanceStart(due)).await?;
+        Ok(true)
+    }
+
+    /// Retires the pieces below `start`, and those of a tiered log that its retention ends.
+    pub(super) async fn expire_pieces(&mut self, mut start: Offset) -> Result<(), CopyError> {
+        let is_tiered = self.log.usage == RemoteLogUse::Tiered;
+        let retention = if is_tiered { self.local.policy.retention } else { Retention::default() };
+        let (now, uncopied) = (self.leader.now(), self.local.uncopied.iter().map(|span| span.bytes).sum::<u64>());
+        let mut total = self.log.bytes.saturating_add(uncopied);
+        let is_due = |span: &Span, start, total| span.end <= start || retention.is_due(span, total, now);
+        if !self.digest().await?.oldest.is_some_and(|oldest| is_due(&oldest, start, total)) {
+            if start > self.log.start {
+                self.commit(RemoteLog { start, ..self.log.clone() }).await?;
+            }
+            return Ok(());
+        }
+        let (mut manifest, retired_at) = (self.take_manifest().await?, self.retirement_time());
+        while let Some(first) = manifest.pieces.first() {
+            if is_due(&first.span(), start, total) {
+                (start, total) = (start.max(first.end), total.saturating_sub(first.bytes));
+                manifest.retire_first(retired_at);
+            } else if first.is_page {
+                let page = load_page(self.leader.bucket(), self.key(&first.page_object())).await?;
+                manifest.unfold_first(page, retired_at);
+            } else {
+                break;
+            }
+        }
+        self.commit_manifest(manifest, RemoteLog { start, ..self.log.clone() }).await
+    }
+}

@@ -1,0 +1,20 @@
+//! Manifests and indexes as objects: four bytes that name the format, a CRC-32C of the rest, and a
+//! protobuf message. Field numbers are never reused, because buckets have them.
+
+use bytes::Bytes;
+use prost::Message;
+use raftsman_records::crc32c;
+
+pub(crate) fn encode(format: [u8; 4], message: &impl Message) -> Bytes {
+    let body = message.encode_to_vec();
+    [&format[..], &crc32c(&body).to_be_bytes(), &body].concat().into()
+}
+
+pub(crate) fn decode<M: Message + Default>(format: [u8; 4], bytes: &[u8]) -> Result<M, String> {
+    let rest = bytes.strip_prefix(&format).ok_or("its format is unknown to this version")?;
+    let (crc, body) = rest.split_first_chunk().ok_or("it is cut off")?;
+    if u32::from_be_bytes(*crc) != crc32c(body) {
+        return Err("its checksum does not match".to_owned());
+    }
+    M::decode(body).map_err(|error| error.to_string())
+}

@@ -1,0 +1,191 @@
+use bytes::Bytes;
+use raftsman_types::{LeaderEpoch, Offset, WallTime};
+
+use crate::encoding;
+use crate::policy::Span;
+
+const FORMAT: [u8; 4] = *b"RSM1";
+
+/// The pieces in one page. A manifest has at most about three times as many besides its pages.
+pub(crate) const PAGE_PIECES: usize = 128;
+
+/// The objects of one partition. A *page* has the same format, with pieces only.
+#[derive(Clone, PartialEq, prost::Message)]
+pub struct Manifest {
+    /// Pieces and pages, ordered by offset. Their ranges do not overlap.
+    #[prost(message, repeated, tag = "1")]
+    pub(crate) pieces: Vec<Piece>,
+    #[prost(message, repeated, tag = "2")]
+    pub(crate) epochs: Vec<EpochStart>,
+    /// What earlier manifests listed and may not be deleted yet, ordered by time.
+    #[prost(message, repeated, tag = "3")]
+    pub(crate) retired: Vec<Retired>,
+}
+
+/// A range of the log: the objects `NAME.log` and `NAME.meta`, or the page `NAME.manifest`.
+#[derive(Clone, PartialEq, prost::Message)]
+pub struct Piece {
+    #[prost(string, tag = "1")]
+    pub name: String,
+    /// Its first batch may begin below this offset.
+    #[prost(int64, tag = "2")]
+    pub start: Offset,
+    #[prost(int64, tag = "3")]
+    pub end: Offset,
+    #[prost(uint64, tag = "4")]
+    pub bytes: u64,
+    /// -1 if no record has a timestamp.
+    #[prost(sint64, tag = "5")]
+    pub max_timestamp: i64,
+    /// The time that retention counts from: `max_timestamp`, or when the piece was copied.
+    #[prost(int64, tag = "6")]
+    pub(crate) newest_ms: i64,
+    #[prost(bool, tag = "7")]
+    pub(crate) is_page: bool,
+}
+
+#[derive(Clone, Copy, PartialEq, prost::Message)]
+pub(crate) struct EpochStart {
+    #[prost(int32, tag = "1")]
+    pub epoch: i32,
+    #[prost(int64, tag = "2")]
+    pub start: Offset,
+}
+
+#[derive(Clone, PartialEq, prost::Message)]
+pub(crate) struct Retired {
+    /// The name of an object, with its suffix.
+    #[prost(string, tag = "1")]
+    pub object: String,
+    /// Whether the object is a page whose pieces are retired with it.
+    #[prost(bool, tag = "2")]
+    pub with_pieces: bool,
+    #[prost(int64, tag = "3")]
+    pub at_ms: i64,
+}
+
+impl Piece {
+    pub(crate) fn log_object(&self) -> String {
+        format!("{}.log", self.name)
+    }
+
+    pub(crate) fn index_object(&self) -> String {
+        format!("{}.meta", self.name)
+    }
+
+    pub(crate) fn page_object(&self) -> String {
+        manifest_object(&self.name)
+    }
+
+    pub(crate) fn objects(&self) -> Vec<String> {
+        if self.is_page { vec![self.page_object()] } else { vec![self.log_object(), self.index_object()] }
+    }
+
+    pub(crate) fn span(&self) -> Span {
+        Span { end: self.end, bytes: self.bytes, newest_ms: self.newest_ms, is_active: false }
+    }
+}
+
+pub(crate) fn manifest_object(name: &str) -> String {
+    format!("{name}.manifest")
+}
+
+/// A name for a new object. `unique` differs from all others of this leader epoch.
+pub(crate) fn new_name(offset: Offset, epoch: LeaderEpoch, unique: &str) -> String {
+    format!("{offset:020}-{epoch}-{unique}")
+}
+
+/// The epoch of the leader that wrote an object. `None` for a name that no leader gives.
+pub(crate) fn epoch_in(object: &str) -> Option<LeaderEpoch> {
+    let (offset, rest) = object.split_once('-').filter(|_| is_name(object))?;
+    offset.parse::<Offset>().ok()?;
+    rest.split_once('-')?.0.parse().ok().map(LeaderEpoch)
+}
+
+/// A name cannot lead out of its folder.
+fn is_name(name: &str) -> bool {
+    name.starts_with(|first: char| first.is_ascii_digit())
+        && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'.'))
+}
+
+impl Manifest {
+    pub fn encode(&self) -> Bytes {
+        encoding::encode(FORMAT, self)
+    }
+
+    /// # Errors
+    /// Why the bytes are no manifest.
+    pub fn decode(bytes: &[u8]) -> Result<Manifest, String> {
+        let manifest: Manifest = encoding::decode(FORMAT, bytes)?;
+        let is_sane = |piece: &Piece| is_name(&piece.name) && (0..piece.end).contains(&piece.start);
+        let is_valid = manifest.pieces.iter().all(is_sane)
+            && manifest.pieces.is_sorted_by(|first, second| first.end <= second.start)
+            && manifest.retired.iter().all(|retired| is_name(&retired.object));
+        if is_valid { Ok(manifest) } else { Err("it lists impossible names or offsets".to_owned()) }
+    }
+
+    pub(crate) fn bytes(&self) -> u64 {
+        self.pieces.iter().fold(0, |sum, piece| sum.saturating_add(piece.bytes))
+    }
+
+    pub(crate) fn newest_ms(&self) -> i64 {
+        self.pieces.iter().map(|piece| piece.newest_ms).max().unwrap_or(-1)
+    }
+
+    /// The pieces and pages with offsets from this one on.
+    pub(crate) fn pieces_from(&self, offset: Offset) -> &[Piece] {
+        &self.pieces[self.pieces.partition_point(|piece| piece.end <= offset)..]
+    }
+
+    /// Adds a piece at the end, with the leader epochs of its batches.
+    pub(crate) fn push(&mut self, piece: Piece, epochs: Vec<EpochStart>) {
+        self.pieces.push(piece);
+        self.epochs.extend(epochs);
+        self.epochs.dedup_by_key(|entry| entry.epoch);
+    }
+
+    /// Retires the first piece or page.
+    pub(crate) fn retire_first(&mut self, now: WallTime) {
+        let piece = self.pieces.remove(0);
+        let retired = |object| Retired { object, with_pieces: piece.is_page, at_ms: now.0 };
+        self.retired.extend(piece.objects().into_iter().map(retired));
+        let start = self.pieces.first().map(|first| first.start);
+        let current = |start| self.epochs.partition_point(|entry| entry.start <= start).saturating_sub(1);
+        let obsolete = start.map_or(self.epochs.len(), current);
+        self.epochs.drain(..obsolete);
+    }
+
+    pub(crate) fn retire_all(&mut self, now: WallTime) {
+        while !self.pieces.is_empty() {
+            self.retire_first(now);
+        }
+    }
+
+    /// Retires a manifest or a page, but not what it lists.
+    pub(crate) fn retire_manifest(&mut self, name: &str, now: WallTime) {
+        self.retired.push(Retired { object: manifest_object(name), with_pieces: false, at_ms: now.0 });
+    }
+
+    /// Replaces the first entry, which is this page, by its pieces.
+    pub(crate) fn unfold_first(&mut self, page: Manifest, now: WallTime) {
+        let name = self.pieces[0].name.clone();
+        self.pieces.splice(..1, page.pieces);
+        self.retire_manifest(&name, now);
+    }
+
+    /// Moves the older half of the newest pieces to a new page, if they are too many. The first
+    /// piece stays, because retention looks at it. Returns the page and its name.
+    pub(crate) fn fold(&mut self, name_at: impl FnOnce(Offset) -> String) -> Option<(String, Manifest)> {
+        let first = self.pieces.iter().rposition(|piece| piece.is_page).unwrap_or(0) + 1;
+        if self.pieces.len() < first + 2 * PAGE_PIECES {
+            return None;
+        }
+        let page = Manifest { pieces: self.pieces.drain(first..first + PAGE_PIECES).collect(), ..Manifest::default() };
+        let (start, end) = (page.pieces[0].start, page.pieces[PAGE_PIECES - 1].end);
+        let max_timestamp = page.pieces.iter().map(|piece| piece.max_timestamp).max().unwrap_or(-1);
+        let (name, bytes, newest_ms) = (name_at(start), page.bytes(), page.newest_ms());
+        let entry = Piece { name: name.clone(), start, end, bytes, max_timestamp, newest_ms, is_page: true };
+        self.pieces.insert(first, entry);
+        Some((name, page))
+    }
+}

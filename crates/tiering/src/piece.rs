@@ -1,0 +1,180 @@
+//! A piece's two objects. `NAME.log` has Kafka's batches. `NAME.meta` divides them into *blocks*,
+//! which are read whole, and has every aborted transaction with records in the piece, wherever its
+//! marker is. So a `read_committed` consumer never needs a second piece.
+
+use std::ops::Range;
+
+use bytes::Bytes;
+use raftsman_records::{BatchHeader, split_batches};
+use raftsman_types::{Offset, WallTime};
+
+use crate::encoding;
+use crate::manifest::{EpochStart, Piece};
+
+const FORMAT: [u8; 4] = *b"RSI1";
+
+/// A block is larger only if it is a single batch.
+const BLOCK_BYTES: u64 = 4 << 20;
+
+#[derive(Clone, PartialEq, prost::Message)]
+pub struct PieceIndex {
+    #[prost(message, repeated, tag = "1")]
+    pub(crate) blocks: Vec<BlockEntry>,
+    /// Ordered by their markers' offsets.
+    #[prost(message, repeated, tag = "2")]
+    pub(crate) aborted: Vec<Aborted>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, prost::Message)]
+pub(crate) struct BlockEntry {
+    #[prost(uint64, tag = "1")]
+    pub position: u64,
+    #[prost(uint32, tag = "2")]
+    pub bytes: u32,
+    /// The offset after its last batch.
+    #[prost(int64, tag = "3")]
+    pub end: Offset,
+    #[prost(sint64, tag = "4")]
+    pub max_timestamp: i64,
+    /// A CRC-32C of its batches' offsets and leader epochs, which their own checksums leave out.
+    #[prost(fixed32, tag = "5")]
+    pub offsets_crc: u32,
+}
+
+/// An aborted transaction.
+#[derive(Clone, Copy, PartialEq, Eq, prost::Message)]
+pub struct Aborted {
+    #[prost(int64, tag = "1")]
+    pub producer_id: i64,
+    #[prost(int64, tag = "2")]
+    pub first_offset: Offset,
+    /// The offset of its marker.
+    #[prost(int64, tag = "3")]
+    pub last_offset: Offset,
+}
+
+impl BlockEntry {
+    pub fn range(&self) -> Range<u64> {
+        self.position..self.position.saturating_add(u64::from(self.bytes))
+    }
+
+    fn of(position: u64, headers: &[BatchHeader]) -> BlockEntry {
+        let unprotected = |header: &BatchHeader| {
+            header.base_offset.to_be_bytes().into_iter().chain(header.partition_leader_epoch.0.to_be_bytes())
+        };
+        BlockEntry {
+            position,
+            bytes: headers.iter().map(|header| header.size_in_bytes() as u32).sum(),
+            end: headers.last().map_or(0, BatchHeader::next_offset),
+            max_timestamp: headers.iter().map(|header| header.max_timestamp).max().unwrap_or(-1),
+            offsets_crc: raftsman_records::crc32c(&headers.iter().flat_map(unprotected).collect::<Vec<u8>>()),
+        }
+    }
+}
+
+/// What a manifest and an index say about some batches.
+pub(crate) struct Description {
+    pub piece: Piece,
+    pub index: PieceIndex,
+    pub epochs: Vec<EpochStart>,
+}
+
+/// Describes chunks of whole batches that were read from `start` on. `None` if there are none.
+pub(crate) fn describe(
+    name: String,
+    start: Offset,
+    chunks: &[Bytes],
+    mut aborted: Vec<Aborted>,
+    now: WallTime,
+) -> Option<Description> {
+    let (mut blocks, mut epochs) = (Vec::new(), Vec::<EpochStart>::new());
+    let (mut headers, mut position, mut bytes) = (Vec::new(), 0, 0);
+    for batch in chunks.iter().flat_map(|chunk| split_batches(chunk.clone(), false).flatten()) {
+        let header = *batch.header();
+        if !headers.is_empty() && bytes + header.size_in_bytes() as u64 - position > BLOCK_BYTES {
+            blocks.push(BlockEntry::of(position, &std::mem::take(&mut headers)));
+            position = bytes;
+        }
+        if epochs.last().is_none_or(|last| last.epoch != header.partition_leader_epoch.0) {
+            epochs.push(EpochStart { epoch: header.partition_leader_epoch.0, start: header.base_offset.max(start) });
+        }
+        bytes += header.size_in_bytes() as u64;
+        headers.push(header);
+    }
+    let end = headers.last()?.next_offset();
+    blocks.push(BlockEntry::of(position, &headers));
+    let max_timestamp = blocks.iter().map(|block| block.max_timestamp).max()?;
+    let newest_ms = if max_timestamp < 0 { now.0 } else { max_timestamp };
+    aborted.retain(|aborted| aborted.first_offset < end);
+    aborted.sort_unstable_by_key(|aborted| aborted.last_offset);
+    aborted.dedup();
+    let piece = Piece { name, start, end, bytes, max_timestamp, newest_ms, is_page: false };
+    Some(Description { piece, index: PieceIndex { blocks, aborted }, epochs })
+}
+
+impl PieceIndex {
+    pub fn encode(&self) -> Bytes {
+        encoding::encode(FORMAT, self)
+    }
+
+    /// # Errors
+    /// Why the bytes are no index.
+    pub fn decode(bytes: &[u8]) -> Result<PieceIndex, String> {
+        encoding::decode(FORMAT, bytes)
+    }
+
+    pub(crate) fn blocks_from(&self, offset: Offset) -> &[BlockEntry] {
+        &self.blocks[self.blocks.partition_point(|block| block.end <= offset)..]
+    }
+
+    /// The aborted transactions with records in a range.
+    pub(crate) fn aborted_in(&self, range: Range<Offset>) -> Vec<Aborted> {
+        let later = &self.aborted[self.aborted.partition_point(|aborted| aborted.last_offset < range.start)..];
+        later.iter().filter(|aborted| aborted.first_offset < range.end).copied().collect()
+    }
+}
+
+/// Batches from the bucket that have been checked.
+#[derive(Debug)]
+pub struct Block {
+    bytes: Bytes,
+    /// For each batch, the offset and the position after it.
+    ends: Vec<(Offset, u32)>,
+}
+
+impl Block {
+    /// Checks that these are the batches that the index describes.
+    pub(crate) fn check(bytes: Bytes, entry: &BlockEntry) -> Result<Block, String> {
+        let (mut headers, mut ends, mut position) = (Vec::new(), Vec::new(), 0);
+        for batch in split_batches(bytes.clone(), false) {
+            let batch = batch.and_then(|batch| batch.check_crc().map(|()| batch)).map_err(|error| error.to_string())?;
+            if !batch.header().has_sane_offsets() {
+                return Err("a batch has impossible offsets".to_owned());
+            }
+            position += batch.size_in_bytes() as u32;
+            ends.push((batch.header().next_offset(), position));
+            headers.push(*batch.header());
+        }
+        if ends.is_empty() || BlockEntry::of(entry.position, &headers) != *entry {
+            return Err("its batches are not those of its index".to_owned());
+        }
+        ends.shrink_to_fit();
+        Ok(Block { bytes, ends })
+    }
+
+    pub(crate) fn memory(&self) -> usize {
+        self.bytes.len() + size_of_val(&self.ends[..])
+    }
+
+    /// Whole batches from the one with `from` on, and the offset after them.
+    pub(crate) fn read(&self, from: Offset, max_bytes: usize, at_least_one: bool) -> (Bytes, Offset) {
+        let first = self.ends.partition_point(|(end, _)| *end <= from);
+        let begin = first.checked_sub(1).map_or(0, |before| self.ends[before].1) as usize;
+        let fitting = self.ends[first..].partition_point(|(_, position)| *position as usize - begin <= max_bytes);
+        let count = fitting.max(usize::from(at_least_one));
+        match count.checked_sub(1).and_then(|last| self.ends.get(first + last)) {
+            Some((end, position)) => (self.bytes.slice(begin..*position as usize), *end),
+            None => (Bytes::new(), from),
+        }
+    }
+}

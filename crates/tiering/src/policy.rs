@@ -1,0 +1,86 @@
+//! What a topic's settings say about copying and expiry.
+
+use std::time::Duration;
+
+use raftsman_types::{Offset, WallTime};
+
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Policy {
+    /// `remote.storage.enable`.
+    pub is_tiered: bool,
+    /// When closed segments of a tiered topic are copied. `None` with `remote.log.copy.disable`.
+    pub copy_lag: Option<CopyLag>,
+    /// The limits of a tiered topic's whole log.
+    pub retention: Retention,
+    pub is_compacted: bool,
+    /// `backup.interval.ms`.
+    pub backup_interval: Option<Duration>,
+    /// `remote.delete.delay.ms`.
+    pub delete_delay: Duration,
+}
+
+/// `None` is no limit.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Retention {
+    pub ms: Option<i64>,
+    pub bytes: Option<u64>,
+}
+
+/// A closed segment is copied once it is this old, or once this many bytes follow it (KIP-1241).
+/// Without either it is copied at once.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct CopyLag {
+    pub ms: Option<i64>,
+    pub bytes: Option<u64>,
+}
+
+/// A segment or a piece, or the rest of one.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Span {
+    pub end: Offset,
+    pub bytes: u64,
+    /// The time that retention counts from.
+    pub newest_ms: i64,
+    /// Whether it is the segment that records are appended to.
+    pub is_active: bool,
+}
+
+impl Retention {
+    /// Whether the oldest span of a log of `total` bytes has to go. As in Kafka, at least
+    /// `retention.bytes` stay.
+    pub(crate) fn is_due(&self, span: &Span, total: u64, now: WallTime) -> bool {
+        self.ms.is_some_and(|ms| now.0.saturating_sub(span.newest_ms) > ms)
+            || self.bytes.is_some_and(|bytes| !span.is_active && total.saturating_sub(span.bytes) >= bytes)
+    }
+
+    /// Where a log of these spans starts after retention, if any has to go.
+    pub(crate) fn start(&self, spans: &[Span], high_watermark: Offset, now: WallTime) -> Option<Offset> {
+        let (mut total, mut start) = (spans.iter().fold(0u64, |sum, span| sum.saturating_add(span.bytes)), None);
+        for span in spans {
+            if span.end > high_watermark || !self.is_due(span, total, now) {
+                break;
+            }
+            (total, start) = (total.saturating_sub(span.bytes), Some(span.end));
+        }
+        start
+    }
+}
+
+impl CopyLag {
+    /// The spans at the start of these that are due for copying.
+    pub fn due<'a>(&self, spans: &'a [Span], now: WallTime) -> &'a [Span] {
+        let mut following: u64 = spans.iter().map(|span| span.bytes).sum();
+        let mut is_due = |span: &&Span| {
+            following -= span.bytes;
+            // A timestamp in the future must not keep a segment on the disk.
+            let is_old = |ms| span.newest_ms > now.0 || now.0.saturating_sub(span.newest_ms) >= ms;
+            let has_waited = self.ms.is_some_and(is_old) || self.bytes.is_some_and(|bytes| following >= bytes);
+            !span.is_active && (has_waited || *self == CopyLag::default())
+        };
+        &spans[..spans.iter().take_while(&mut is_due).count()]
+    }
+}
+
+pub(crate) fn millis(duration: Duration) -> i64 {
+    i64::try_from(duration.as_millis()).unwrap_or(i64::MAX)
+}
