@@ -2,7 +2,7 @@
 #   docker build --file deploy/Dockerfile --tag raftsman:latest .
 # It uses no feature of BuildKit, because docker-compose 1.29 may build without it.
 
-# Any Debian image with Rust and a C compiler.
+# Any Debian image with Rust, a C compiler and root certificates.
 ARG BUILDER=rust:1.95-slim-bookworm
 
 # The workspace with empty sources. This stage's result changes only with the manifests, so the dependencies stay in the cache.

@@ -1,6 +1,7 @@
 #!/bin/sh
 # Lays out the files of the container image, for deploy/Dockerfile and for `cargo xtask dist image`.
 # usage: assemble.sh RAFTSMAN BUSYBOX FOLDER    Both programs are linked statically. The folder must not exist.
+# It takes the root certificates of this system (Debian's ca-certificates).
 #
 # Testcontainers and compose files replace the command of Kafka's images by a script that sets the advertised address and then
 # calls the image's own start script. So this image has the scripts of Apache's, Confluent's and Bitnami's at their paths.
@@ -58,6 +59,9 @@ for applet in sh awk basename cat chmod chown cp cut date dirname echo env grep 
 done
 link /bin/busybox usr/bin/env
 script bin/bash '#!/bin/busybox sh' 'exec /bin/busybox sh "$@"'
+
+# The authorities that a bucket's certificate is checked against.
+install -D -m 644 /etc/ssl/certs/ca-certificates.crt "$image/etc/ssl/certs/ca-certificates.crt"
 
 for name in entrypoint.sh opt/bitnami/scripts/kafka/entrypoint.sh __cacert_entrypoint.sh; do
     program "$here/entrypoint.sh" $name

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Provides what tests need besides Rust: clients with pinned versions in target/compat, and Debian's packages if it runs as root.
 # usage: install.sh python | java | jdk | kcat | go | chromium | linters | faketime | root | namespaces | history | docker | docker-stop
-#                   | helm | kubernetes
+#                   | helm | kubernetes | minio
 # Prints nothing if everything is there. Fails with the reason if this machine cannot have it.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
@@ -114,6 +114,10 @@ case $1 in
     ;;
   helm)
     conda_install helm kubernetes-helm=4.2.0
+    ;;
+  minio)
+    command -v curl >/dev/null || apt_install curl
+    conda_install minio minio-server=2025.01.20.14.49.07
     ;;
   kubernetes)
     command -v curl >/dev/null || apt_install curl

@@ -12,7 +12,7 @@ if ! docker image inspect "$image" >/dev/null 2>&1; then
   {
     # These are links into /usr, through which dpkg names some files.
     ls -d /bin /lib /lib64 2>/dev/null || true
-    printf '%s\n' /tmp /usr/bin/cc /etc/alternatives/cc "$toolchain"/bin/{cargo,rustc}
+    printf '%s\n' /tmp /usr/bin/cc /etc/alternatives/cc /etc/ssl/certs/ca-certificates.crt "$toolchain"/bin/{cargo,rustc}
     xargs dpkg-query --listfiles <<<"$packages" 2>/dev/null | grep -E '^/(usr/)?(bin|include|lib)' \
       | sed -E 's,^/(bin|lib),/usr&,' || true
     find "$toolchain"/lib/lib* "$toolchain/lib/rustlib/$(rustc --print host-tuple)" "$crates"/registry/{cache,index}

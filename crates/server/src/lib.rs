@@ -4,6 +4,7 @@
 //! Reading order: [`config`], then [`Server::start`] (how the parts are started), then `supervisor`
 //! (what happens while they run).
 
+pub mod backup;
 mod bind;
 mod certificates;
 pub mod config;
@@ -19,6 +20,7 @@ pub mod logging;
 mod network;
 mod node_security;
 mod panics;
+mod remote;
 mod rest;
 mod running_settings;
 mod self_check;

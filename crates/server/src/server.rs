@@ -2,7 +2,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::thread::JoinHandle;
 
-use raftsman_broker::{BoundListener, Broker};
+use raftsman_broker::{BoundListener, Broker, BrokerConfig};
 use raftsman_controller::{Controller, ControllerHandle};
 use raftsman_http::Status;
 use tokio::sync::{oneshot, watch};
@@ -12,6 +12,7 @@ use crate::config::{CONSOLE, ConfigError, PROXY, REGISTRY, ServerConfig, is_http
 use crate::directories::{Directories, DirectoriesError};
 use crate::network::raise_open_files;
 use crate::node_security::NodeSecurity;
+use crate::remote::remote_config;
 use crate::self_check::AdvertisedAddress;
 use crate::supervisor::Supervisor;
 use crate::takeover::{Arrival, TakeoverError};
@@ -62,6 +63,7 @@ impl Server {
     /// After an error nothing is left running.
     pub fn start(mut config: ServerConfig, bound: Option<Vec<BoundListener>>) -> Result<ServerHandle, StartError> {
         raise_open_files();
+        let remote = remote_config(&config)?;
         // Before the ports, so that a Kafka that still runs is named as the cause.
         let arrival = Arrival::find(&config)?;
         let mut sockets = match bound {
@@ -84,7 +86,8 @@ impl Server {
         let broker = match config.roles.broker {
             true => {
                 let locked = directories.take_locked(&config.log_dirs);
-                Some(Broker::start_in(broker_config(&config, &security, directories.cluster_id())?, locked, sockets)?)
+                let broker = BrokerConfig { remote, ..broker_config(&config, &security, directories.cluster_id())? };
+                Some(Broker::start_in(broker, locked, sockets)?)
             }
             false => None,
         };
@@ -105,6 +108,7 @@ impl Server {
             security,
             advertised,
             status: status_sender,
+            last_backup_ms: Arc::default(),
         };
         let thread = supervisor.start(stopped)?;
         Ok(ServerHandle { addresses, status, stop: Some(stop), thread: Some(thread) })

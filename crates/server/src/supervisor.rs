@@ -1,4 +1,5 @@
 use std::sync::Arc;
+use std::sync::atomic::AtomicI64;
 use std::thread::JoinHandle;
 use std::time::SystemTime;
 
@@ -11,7 +12,7 @@ use crate::config::{ServerConfig, Settings};
 use crate::directories::Directories;
 use crate::node_security::NodeSecurity;
 use crate::self_check::{AdvertisedAddress, warn_of_unreachable};
-use crate::{health_endpoint, running_settings};
+use crate::{backup, health_endpoint, remote, running_settings};
 
 /// Watches a node's broker and controller: writes the cluster id to the data directories once it is
 /// known, reports failures, and stops both in order. Runs in its own thread with a small runtime.
@@ -27,6 +28,7 @@ pub(crate) struct Supervisor {
     /// Checked once the node is ready.
     pub advertised: Vec<AdvertisedAddress>,
     pub status: watch::Sender<Status>,
+    pub last_backup_ms: Arc<AtomicI64>,
 }
 
 impl Supervisor {
@@ -61,21 +63,24 @@ impl Supervisor {
         let of_controller = self.controller.as_ref().and_then(ControllerHandle::closed_network);
         Measured {
             started: SystemTime::now(),
+            last_backup_ms: self.last_backup_ms.clone(),
             broker: self.broker.as_ref().map(|broker| broker.state().clone()),
             networks: self.broker.as_ref().and_then(BrokerHandle::network).into_iter().chain(of_controller).collect(),
             certificates: self.security.certificates.served(),
             controller: self.controller.as_ref().map(|controller| controller.metrics().clone()),
+            proxy: self.http.iter().flatten().find_map(|thread| thread.proxy_metrics.clone()),
         }
     }
 
     /// Waits until the node fails. It is then stopped, so that other nodes take over at once.
     async fn watch(&mut self) {
-        let Supervisor { controller, broker, directories, config, advertised, status, .. } = self;
+        let Supervisor { controller, broker, directories, config, advertised, status, last_backup_ms, .. } = self;
         let failure = tokio::select! {
             failure = complete_start(controller.as_ref(), broker.as_ref(), directories, status, std::mem::take(advertised)) => failure,
             failure = controller_failed(controller.as_ref()) => failure,
             failure = broker_failed(broker.as_ref()) => failure,
             failure = apply_altered_settings(broker.as_ref(), &config.settings) => failure,
+            failure = back_up(broker.as_ref(), last_backup_ms) => failure,
         };
         status.send_modify(|status| status.failure = Some(failure));
     }
@@ -122,8 +127,13 @@ async fn complete_start(
         }
     }
     if let Some(broker) = broker {
+        let ready = tokio::select! {
+            biased;
+            failure = remote::lacks_bucket(broker) => return failure,
+            ready = broker.wait_ready() => ready,
+        };
         // `broker_failed` reports the failure.
-        if broker.wait_ready().await.is_err() {
+        if ready.is_err() {
             return std::future::pending().await;
         }
         if let Some(failure) = set_cluster_id(broker.health().cluster_id, directories, status) {
@@ -162,6 +172,14 @@ async fn controller_failed(controller: Option<&ControllerHandle>) -> String {
 async fn apply_altered_settings(broker: Option<&BrokerHandle>, settings: &Settings) -> String {
     if let Some(broker) = broker {
         running_settings::follow(broker, settings).await;
+    }
+    std::future::pending().await
+}
+
+/// Never returns: a backup that fails is tried again.
+async fn back_up(broker: Option<&BrokerHandle>, last_ms: &AtomicI64) -> String {
+    if let Some(broker) = broker {
+        backup::upload::back_up(broker, last_ms).await;
     }
     std::future::pending().await
 }

@@ -88,6 +88,7 @@ pub(crate) fn broker_config(
         raw: settings.given(),
         loggers: logging::loggers(),
         stores: Some(security.certificates.stores(config)),
+        remote: None,
     })
 }
 

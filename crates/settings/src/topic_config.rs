@@ -22,6 +22,8 @@ pub struct TopicConfig {
     pub follower_throttled_replicas: ThrottledReplicas,
     pub index_interval_bytes: i32,
     pub leader_throttled_replicas: ThrottledReplicas,
+    pub local_retention_bytes: i64,
+    pub local_retention_ms: i64,
     pub max_compaction_lag_ms: i64,
     pub max_decompressed_message_bytes: i32,
     pub max_message_bytes: i32,
@@ -33,6 +35,11 @@ pub struct TopicConfig {
     pub min_compaction_lag_ms: i64,
     pub min_insync_replicas: i32,
     pub preallocate: bool,
+    pub remote_copy_lag_bytes: i64,
+    pub remote_copy_lag_ms: i64,
+    pub remote_log_copy_disable: bool,
+    pub remote_log_delete_on_disable: bool,
+    pub remote_storage_enable: bool,
     pub retention_bytes: i64,
     pub retention_ms: i64,
     pub segment_bytes: i32,
@@ -59,12 +66,6 @@ impl TopicConfig {
     /// The setting is unknown, or the value is not allowed.
     pub fn validate(name: &str, value: &str) -> Result<(), InvalidConfig> {
         let key = Self::key(name).ok_or_else(|| InvalidConfig::UnknownTopicConfig(name.to_owned()))?;
-        if name == topic::REMOTE_STORAGE_ENABLE.name() && topic::REMOTE_STORAGE_ENABLE.parse(value) == Some(true) {
-            return Err(InvalidConfig::Conflict(
-                "Tiered Storage functionality is disabled in the broker. Topic cannot be configured with remote log storage."
-                    .to_owned(),
-            ));
-        }
         key.validate(value)
     }
 
@@ -81,7 +82,8 @@ impl TopicConfig {
             let message = format!("conflict topic config setting {MIN} ({min}) > {MAX} ({max})");
             return Err(InvalidConfig::Conflict(message));
         }
-        Ok(())
+        let values = Values(value_of);
+        if values.get(topic::REMOTE_STORAGE_ENABLE)? { values.check_tiered() } else { Ok(()) }
     }
 
     /// Parses all settings. `value_of` returns the value of each as text.
@@ -104,6 +106,8 @@ impl TopicConfig {
             follower_throttled_replicas: values.get(topic::FOLLOWER_REPLICATION_THROTTLED_REPLICAS)?,
             index_interval_bytes: values.get(topic::INDEX_INTERVAL_BYTES)?,
             leader_throttled_replicas: values.get(topic::LEADER_REPLICATION_THROTTLED_REPLICAS)?,
+            local_retention_bytes: values.get(topic::LOCAL_RETENTION_BYTES)?,
+            local_retention_ms: values.get(topic::LOCAL_RETENTION_MS)?,
             max_compaction_lag_ms: values.get(topic::MAX_COMPACTION_LAG_MS)?,
             max_decompressed_message_bytes: values.get(topic::MAX_DECOMPRESSED_MESSAGE_BYTES)?,
             max_message_bytes: values.get(topic::MAX_MESSAGE_BYTES)?,
@@ -115,6 +119,11 @@ impl TopicConfig {
             min_compaction_lag_ms: values.get(topic::MIN_COMPACTION_LAG_MS)?,
             min_insync_replicas: values.get(topic::MIN_INSYNC_REPLICAS)?,
             preallocate: values.get(topic::PREALLOCATE)?,
+            remote_copy_lag_bytes: values.get(topic::REMOTE_COPY_LAG_BYTES)?,
+            remote_copy_lag_ms: values.get(topic::REMOTE_COPY_LAG_MS)?,
+            remote_log_copy_disable: values.get(topic::REMOTE_LOG_COPY_DISABLE)?,
+            remote_log_delete_on_disable: values.get(topic::REMOTE_LOG_DELETE_ON_DISABLE)?,
+            remote_storage_enable: values.get(topic::REMOTE_STORAGE_ENABLE)?,
             retention_bytes: values.get(topic::RETENTION_BYTES)?,
             retention_ms: values.get(topic::RETENTION_MS)?,
             segment_bytes: values.segment_bytes()?,
@@ -126,6 +135,8 @@ impl TopicConfig {
     }
 }
 
+type Limit = Setting<i64, OfTopic>;
+
 /// A function that returns the text of each topic setting.
 struct Values<F>(F);
 
@@ -134,6 +145,43 @@ impl<F: Fn(&ConfigKey) -> Arc<str>> Values<F> {
         let text = self.0(setting.key());
         setting.key().validate(&text)?;
         parse(setting, &text)
+    }
+
+    /// Kafka's rules for tiered topics (KIP-405, KIP-950, KIP-1241), with its messages.
+    fn check_tiered(&self) -> Result<(), InvalidConfig> {
+        if self.get(topic::CLEANUP_POLICY)?.compact {
+            let message = "Remote log storage only supports topics with cleanup.policy=delete or cleanup.policy being an \
+                           empty list.";
+            return Err(InvalidConfig::Conflict(message.to_owned()));
+        }
+        self.check_local_limit(topic::RETENTION_BYTES, topic::LOCAL_RETENTION_BYTES, topic::REMOTE_COPY_LAG_BYTES)?;
+        self.check_local_limit(topic::RETENTION_MS, topic::LOCAL_RETENTION_MS, topic::REMOTE_COPY_LAG_MS)
+    }
+
+    fn check_local_limit(&self, whole: Limit, local: Limit, lag: Limit) -> Result<(), InvalidConfig> {
+        const NO_LIMIT: i64 = -1;
+        const AS_WHOLE: i64 = -2;
+        let invalid = |setting: Limit, value: i64, reason| {
+            Err(InvalidConfig::InvalidValue { name: setting.to_string(), value: value.to_string(), reason })
+        };
+        let (of_whole, of_lag) = (self.get(whole)?, self.get(lag)?);
+        let of_local = Some(self.get(local)?).filter(|value| *value != AS_WHOLE).unwrap_or(of_whole);
+        if of_whole != NO_LIMIT && of_local == NO_LIMIT {
+            return invalid(local, of_local, format!("Value must not be -1 as {whole} value is set as {of_whole}."));
+        }
+        if of_whole != NO_LIMIT && of_local > of_whole {
+            return invalid(local, of_local, format!("Value must not be more than {whole} property value: {of_whole}"));
+        }
+        if of_local != NO_LIMIT && of_lag > of_local {
+            return invalid(lag, of_lag, format!("Value must not exceed {local} (effective value: {of_local})"));
+        }
+        if of_local != of_whole && self.get(topic::REMOTE_LOG_COPY_DISABLE)? {
+            return Err(InvalidConfig::Conflict(format!(
+                "When `remote.log.copy.disable` is set to true, the `{local}` and `{whole}` must be set to the identical \
+                 value because there will be no more logs copied to the remote storage."
+            )));
+        }
+        Ok(())
     }
 
     /// The deprecated setting for both bounds applies if it was changed and the newer one was not.

@@ -33,6 +33,8 @@ pub enum Need {
     Helm,
     /// The programs of `tests/kubernetes/cluster.sh`.
     Kubernetes,
+    /// An S3 server, for [`Minio`](crate::Minio).
+    Minio,
 }
 
 impl Need {
@@ -62,6 +64,7 @@ impl Need {
             Need::History => "history",
             Need::Helm => "helm",
             Need::Kubernetes => "kubernetes",
+            Need::Minio => "minio",
         };
         let output = Command::new("bash").arg(repository().join("tests/compat/install.sh")).arg(name).output();
         let output = output.map_err(|error| format!("bash cannot be started: {error}"))?;

@@ -15,7 +15,7 @@ const ARROWS: &[(&str, &[&str])] = &[
     ("takeover", &["types", "settings", "records", "protocol", "metadata", "sasl"]),
     ("schemas", &[]),
     ("tiering", &["types", "records", "metadata"]),
-    ("bucket", &["types", "settings", "tiering"]),
+    ("bucket", &["settings", "tiering"]),
     ("log", &["types", "records"]),
     ("tls", &["types", "settings"]),
     ("sasl", &["types"]),
@@ -49,6 +49,7 @@ const ARROWS: &[(&str, &[&str])] = &[
         &[
             "types",
             "settings",
+            "records",
             "metadata",
             "log",
             "broker",
@@ -66,7 +67,7 @@ const ARROWS: &[(&str, &[&str])] = &[
         "cli",
         &[
             "types", "settings", "records", "protocol", "tls", "sasl", "net", "client", "rpc", "log", "metadata",
-            "balancer", "schemas", "server",
+            "balancer", "schemas", "server", "tiering", "bucket",
         ],
     ),
 ];

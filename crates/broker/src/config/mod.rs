@@ -21,7 +21,7 @@ pub use listener::{ListenerConfig, SecurityProtocol};
 pub use loggers::{LogLevel, Loggers, NoLoggers, NoSuchLogger};
 pub use raftsman_net::{BROKERS_ROOM, Login, MAX_CONNECTIONS, NetworkConfig, SaslServer, Security};
 pub use raftsman_quota::Window;
-pub use raftsman_replica::CleanerConfig;
+pub use raftsman_replica::{CleanerConfig, RemoteConfig};
 pub use share::{Limit, ShareConfig, ShareGroupConfig};
 pub use stores::{Stores, altered_stores};
 pub use transactions::{TransactionConfig, TransactionsConfig};
@@ -119,6 +119,8 @@ pub struct BrokerConfig {
     pub loggers: Arc<dyn Loggers>,
     /// Checks keystores before they are altered. Without it, any are accepted.
     pub stores: Option<Arc<dyn Stores>>,
+    /// `None` without `remote.log.storage.system.enable`.
+    pub remote: Option<RemoteConfig>,
 }
 
 /// Only for tests, because it has no authorizer.
@@ -177,6 +179,7 @@ impl BrokerConfig {
             in_force: BTreeMap::new(),
             loggers: Arc::new(NoLoggers),
             stores: None,
+            remote: None,
         }
     }
 

@@ -73,10 +73,10 @@ settings! {
         THROTTLED_REPLICAS, "", Running, Live;
         "Replicas whose leaders send them no more than leader.replication.throttled.rate while they are not in sync, \
          as partition:broker, or * for all."
-    LOCAL_RETENTION_BYTES: i64 = "local.retention.bytes", long(-2), "-2", Running, Idle,
+    LOCAL_RETENTION_BYTES: i64 = "local.retention.bytes", long(-2), "-2", Running, Live,
         &[same(node::LOG_LOCAL_RETENTION_BYTES)];
         "Size of a partition that stays on brokers with tiered storage; -2 takes retention.bytes."
-    LOCAL_RETENTION_MS: i64 = "local.retention.ms", long(-2), "-2", Running, Idle,
+    LOCAL_RETENTION_MS: i64 = "local.retention.ms", long(-2), "-2", Running, Live,
         &[same(node::LOG_LOCAL_RETENTION_MS)];
         "How long records stay on brokers with tiered storage; -2 takes retention.ms."
     MAX_COMPACTION_LAG_MS: i64 = "max.compaction.lag.ms", long(1), "9223372036854775807", Running, Live,
@@ -125,16 +125,16 @@ settings! {
     REDPANDA_VALUE_SUBJECT_NAME_STRATEGY: SubjectNameStrategy = "redpanda.value.subject.name.strategy",
         STRATEGY, none, Running, Live WhereSet;
         "Another name of confluent.value.subject.name.strategy."
-    REMOTE_COPY_LAG_BYTES: i64 = "remote.copy.lag.bytes", long(-1), "-1", Running, Idle;
+    REMOTE_COPY_LAG_BYTES: i64 = "remote.copy.lag.bytes", long(-1), "-1", Running, Live;
         "Bytes that stay on brokers before they are copied to remote storage."
-    REMOTE_COPY_LAG_MS: i64 = "remote.copy.lag.ms", long(-1), "0", Running, Idle;
+    REMOTE_COPY_LAG_MS: i64 = "remote.copy.lag.ms", long(-1), "0", Running, Live;
         "How long records stay on brokers before they are copied to remote storage."
-    REMOTE_LOG_COPY_DISABLE: bool = "remote.log.copy.disable", BOOLEAN, "false", Running, Idle;
-        "Stops copying to remote storage."
-    REMOTE_LOG_DELETE_ON_DISABLE: bool = "remote.log.delete.on.disable", BOOLEAN, "false", Running, Idle;
-        "Deletes what is in remote storage when tiered storage is switched off."
-    REMOTE_STORAGE_ENABLE: bool = "remote.storage.enable", BOOLEAN, "false", Running, Idle;
-        "Moves old segments to remote storage."
+    REMOTE_LOG_COPY_DISABLE: bool = "remote.log.copy.disable", BOOLEAN, "false", Running, Live;
+        "Stops copying to the bucket. What is there stays readable, and expires."
+    REMOTE_LOG_DELETE_ON_DISABLE: bool = "remote.log.delete.on.disable", BOOLEAN, "false", Running, Live;
+        "Allows switching remote.storage.enable off, which deletes the records that only the bucket has."
+    REMOTE_STORAGE_ENABLE: bool = "remote.storage.enable", BOOLEAN, "false", Running, Live;
+        "Moves old segments to the bucket. It needs remote.log.storage.system.enable, and is not for compacted topics."
     RETENTION_BYTES: i64 = "retention.bytes", long(-1), "-1", Running, Live, &[same(node::LOG_RETENTION_BYTES)];
         "Size of a partition above which its oldest segments are deleted; -1 for no limit."
     RETENTION_MS: i64 = "retention.ms", long(-1), "604800000", Running, Live,

@@ -107,9 +107,11 @@ fn fate(resource: &ConfigResource, key: &str, value: &str) -> Option<(Fate, Stri
         ConfigResourceType::Broker | ConfigResourceType::BrokerLogger => return fate_on_broker(resource, key, value),
     };
     match (known, checked) {
+        _ if key == topic::REMOTE_STORAGE_ENABLE.name() && topic::REMOTE_STORAGE_ENABLE.parse(value) != Some(false) => {
+            Some((Fate::Tiered, String::new()))
+        }
         (Some(known), Ok(())) if known.has_effect => None,
         (None, _) | (_, Ok(())) => Some((Fate::WithoutEffect, String::new())),
-        _ if key == topic::REMOTE_STORAGE_ENABLE.name() => Some((Fate::Tiered, String::new())),
         (_, Err(error)) if resource.resource_type == ConfigResourceType::Topic && !SIZES.contains(&key) => {
             Some((Fate::Refused, error.to_string()))
         }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use raftsman_metadata::{
     ConfigResource, ConfigResourceType, MetadataImage, MetadataRecord, Operation, PartitionImage, Resource, Settings,
-    TopicImage,
+    TopicImage, features,
 };
 use raftsman_protocol::Str;
 use raftsman_settings::{
@@ -188,6 +188,7 @@ fn plan(
         return Err(invalid(resource, &InvalidConfig::MinInsyncReplicasNeeded));
     }
     if resource.resource_type == ConfigResourceType::Topic {
+        check_tiering(situation, image, &before, &after)?;
         // Settings of brokers are not checked together. As in Kafka they may contradict each other
         // until a topic uses them.
         image.check_topic_settings(&after, &situation.settings.file).map_err(|error| invalid(resource, &error))?;
@@ -197,6 +198,36 @@ fn plan(
     }
     check_size(after.iter().map(|(key, value)| (&**key, &**value)))?;
     Ok(after)
+}
+
+/// Checks that tiered storage may be switched on or off for a topic (KIP-405, KIP-950).
+pub(super) fn check_tiering(
+    situation: &Situation<'_>,
+    image: &MetadataImage,
+    before: &Settings,
+    after: &Settings,
+) -> Result<(), RequestError> {
+    let is_tiered = |settings: &Settings| topic::REMOTE_STORAGE_ENABLE.set_in(settings) == Some(true);
+    let message = match (is_tiered(before), is_tiered(after)) {
+        (_, true) if node::REMOTE_LOG_STORAGE_SYSTEM_ENABLE.set_in(&situation.settings.file) != Some(true) => {
+            "Tiered Storage functionality is disabled in the broker. Topic cannot be configured with remote log storage."
+                .to_owned()
+        }
+        (_, true) if !features::has_remote_logs(image) => format!(
+            "Nodes of earlier releases have no tiered storage. Upgrade all nodes, then run: kafka-features \
+             --bootstrap-server HOST:PORT upgrade --feature {}=2",
+            features::RAFTSMAN_METADATA_VERSION
+        ),
+        (true, false) if topic::REMOTE_LOG_DELETE_ON_DISABLE.set_in(after) != Some(true) => {
+            "It is invalid to disable remote storage without deleting remote data. If you want to keep the remote data \
+             and turn to read only, please set `remote.storage.enable=true,remote.log.copy.disable=true`. If you want \
+             to disable remote storage and delete all remote data, please set \
+             `remote.storage.enable=false,remote.log.delete.on.disable=true`."
+                .to_owned()
+        }
+        _ => return Ok(()),
+    };
+    Err(refusal(ErrorCode::InvalidConfig, message))
 }
 
 /// Kafka's error code for a refused setting. Brokers check their own settings and answer

@@ -15,7 +15,7 @@ use rand::Rng;
 
 use super::allowance::Allowance;
 use super::call::Call;
-use super::configs::check_size;
+use super::configs::{check_size, check_tiering};
 use super::topic_sources;
 use crate::decide::context::{Decision, Draft, RequestError, Situation, refusal};
 use crate::decide::partitions::assignment::{
@@ -246,6 +246,7 @@ fn check_configs(
     // As in Kafka, settings of the cluster do not cause a topic without its own settings to be
     // refused.
     if !configs.is_empty() {
+        check_tiering(situation, image, &Settings::new(), &configs)?;
         image.check_topic_settings(&configs, &situation.settings.file).map_err(|error| invalid(error.to_string()))?;
     }
     check_size(configs.iter().map(|(key, value)| (&**key, &**value)))?;

@@ -1,6 +1,7 @@
 //! The settings of nodes, in a file per subject.
 
 mod balancer;
+mod bucket;
 mod general;
 mod groups;
 mod logs;
@@ -18,6 +19,7 @@ use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
 pub use balancer::*;
+pub use bucket::*;
 pub use general::*;
 pub use groups::*;
 pub use logs::*;
@@ -51,6 +53,7 @@ impl ConfigGroup {
         ConfigGroup { title: "Quotas and policies", keys: quotas::KEYS },
         ConfigGroup { title: "Security", keys: security::KEYS },
         ConfigGroup { title: "Tiered storage", keys: remote_storage::KEYS },
+        ConfigGroup { title: "The bucket", keys: bucket::KEYS },
     ];
 }
 

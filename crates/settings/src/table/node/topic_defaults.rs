@@ -6,6 +6,9 @@ settings! {
         "Creates a topic that a client asks for and that does not exist."
     DELETE_TOPIC_ENABLE: bool = "delete.topic.enable", BOOLEAN, "true", AtStart, Live;
         "Whether topics may be deleted."
+    DELETED_TOPIC_RETENTION_MS: i64 = "deleted.topic.retention.ms", long(0), "3600000", AtStart, Live;
+        "How long raftsman topics undelete can bring a deleted topic back; 0 turns that off. The active controller's \
+         value counts. Brokers give the files up earlier when a disk needs the room."
     NUM_PARTITIONS: i32 = "num.partitions", int(1), "1", AtStart, Live;
         "Partitions of a new topic that names no number."
     DEFAULT_REPLICATION_FACTOR: i32 = "default.replication.factor", INT, "1", AtStart, Live;
@@ -97,8 +100,8 @@ settings! {
     LOG_CLEANER_MAX_COMPACTION_LAG_MS: i64 = "log.cleaner.max.compaction.lag.ms",
         long(1), "9223372036854775807", Running, Live;
         "Default of the topics' max.compaction.lag.ms."
-    LOG_LOCAL_RETENTION_BYTES: i64 = "log.local.retention.bytes", long(-2), "-2", Running, Idle;
+    LOG_LOCAL_RETENTION_BYTES: i64 = "log.local.retention.bytes", long(-2), "-2", Running, Live;
         "Default of the topics' local.retention.bytes."
-    LOG_LOCAL_RETENTION_MS: i64 = "log.local.retention.ms", long(-2), "-2", Running, Idle;
+    LOG_LOCAL_RETENTION_MS: i64 = "log.local.retention.ms", long(-2), "-2", Running, Live;
         "Default of the topics' local.retention.ms."
 }

@@ -1,0 +1,217 @@
+//! Builds each cloud's store with exactly the credentials that the settings choose. Nothing here
+//! makes a request.
+
+use std::cell::RefCell;
+use std::sync::Arc;
+use std::time::Duration;
+
+use object_store::aws::{AmazonS3Builder, AmazonS3ConfigKey as S3Key};
+use object_store::azure::{AzureConfigKey as AzureKey, MicrosoftAzureBuilder};
+use object_store::gcp::GoogleCloudStorageBuilder;
+use object_store::prefix::PrefixStore;
+use object_store::{BackoffConfig, ObjectStore, RetryConfig};
+use raftsman_settings::{Setting, node};
+
+use crate::config::{Cloud, Credentials};
+use crate::http::Connector;
+use crate::{BucketConfig, InvalidBucket, Lookup};
+
+/// Callers repeat what has failed, so a request only outlasts a lost connection or a busy server.
+fn retries() -> RetryConfig {
+    RetryConfig { backoff: BackoffConfig::default(), max_retries: 2, retry_timeout: Duration::from_secs(10) }
+}
+
+/// The store, and the secrets that no message may show.
+pub(crate) fn store(
+    config: &BucketConfig,
+    variables: Lookup<'_>,
+    (cloud, name, prefix): (Cloud, &str, &str),
+) -> Result<(Arc<dyn ObjectStore>, Vec<String>), InvalidBucket> {
+    let secrets = [&config.key_id, &config.secret_key, &config.token].into_iter().flatten().cloned().collect();
+    let sources = Sources { config, credentials: config.credentials()?, variables, secrets: RefCell::new(secrets) };
+    let store: object_store::Result<Box<dyn ObjectStore>> = match cloud {
+        Cloud::S3 => {
+            sources.s3(name)?.with_retry(retries()).with_http_connector(Connector::new(config)?).build().map(boxed)
+        }
+        Cloud::Gcs => {
+            sources.gcs(name)?.with_retry(retries()).with_http_connector(Connector::new(config)?).build().map(boxed)
+        }
+        Cloud::Azure => {
+            sources.azure(name)?.with_retry(retries()).with_http_connector(Connector::new(config)?).build().map(boxed)
+        }
+    };
+    let secrets = sources.secrets.into_inner();
+    let refused =
+        |error| InvalidBucket(format!("the settings of {} are unusable: {}", config.url, shown(&error, &secrets)));
+    let prefix = object_store::path::Path::parse(prefix).map_err(|error| refused(error.into()))?;
+    let store = store.map_err(refused)?;
+    Ok((Arc::new(PrefixStore::new(store, prefix)), secrets))
+}
+
+fn boxed(store: impl ObjectStore) -> Box<dyn ObjectStore> {
+    Box::new(store)
+}
+
+/// An error with its causes, in one short line. A store's refusal may quote the request's keys.
+pub(crate) fn shown(error: &object_store::Error, secrets: &[String]) -> String {
+    const LONGEST: usize = 600;
+    let mut text = error.to_string();
+    for cause in std::iter::successors(std::error::Error::source(error), |error| error.source()) {
+        let cause = cause.to_string();
+        if !text.contains(&cause) {
+            text = format!("{text}: {cause}");
+        }
+    }
+    let text = secrets.iter().fold(text, |text, secret| text.replace(secret, "[hidden]"));
+    text.chars().map(|c| if c.is_control() { ' ' } else { c }).take(LONGEST).collect()
+}
+
+struct Sources<'a> {
+    config: &'a BucketConfig,
+    credentials: Credentials,
+    variables: Lookup<'a>,
+    secrets: RefCell<Vec<String>>,
+}
+
+impl Sources<'_> {
+    fn optional(&self, variable: &str) -> Option<String> {
+        let value = (self.variables)(variable).filter(|value| !value.is_empty())?;
+        if ["KEY", "KEY_ID", "SECRET", "TOKEN"].iter().any(|end| variable.ends_with(end)) {
+            self.secrets.borrow_mut().push(value.clone());
+        }
+        Some(value)
+    }
+
+    fn variable(&self, variable: &str) -> Result<String, InvalidBucket> {
+        self.optional(variable).ok_or_else(|| {
+            let setting = node::REMOTE_STORAGE_CREDENTIALS;
+            InvalidBucket(format!("the variable {variable} is not set: set it, or choose another {setting}"))
+        })
+    }
+
+    fn setting(&self, value: Option<&String>, setting: Setting<String>) -> Result<String, InvalidBucket> {
+        value.cloned().ok_or_else(|| InvalidBucket(format!("{setting} is not set, and {} needs it", self.config.url)))
+    }
+
+    fn unsupported(&self, allowed: &str) -> InvalidBucket {
+        InvalidBucket(format!("for {}, {} must be {allowed}", self.config.url, node::REMOTE_STORAGE_CREDENTIALS))
+    }
+
+    fn s3(&self, name: &str) -> Result<AmazonS3Builder, InvalidBucket> {
+        let config = self.config;
+        let region = config.region.clone().or_else(|| config.endpoint.as_ref().map(|_| "us-east-1".to_owned()));
+        let region = self.setting(region.as_ref(), node::REMOTE_STORAGE_REGION)?;
+        // A name with dots does not match Amazon's certificate.
+        let is_in_host = !config.path_style.unwrap_or(config.endpoint.is_some() || name.contains('.'));
+        let endpoint = config.endpoint.as_ref().map(|endpoint| match is_in_host {
+            true => endpoint.replacen("://", &format!("://{name}."), 1),
+            false => endpoint.clone(),
+        });
+        let mut keys = match self.credentials {
+            Credentials::Static => vec![
+                (S3Key::AccessKeyId, Some(self.setting(config.key_id.as_ref(), node::REMOTE_STORAGE_ACCESS_KEY_ID)?)),
+                (
+                    S3Key::SecretAccessKey,
+                    Some(self.setting(config.secret_key.as_ref(), node::REMOTE_STORAGE_SECRET_KEY)?),
+                ),
+                (S3Key::Token, config.token.clone()),
+            ],
+            Credentials::Environment => vec![
+                (S3Key::AccessKeyId, Some(self.variable("AWS_ACCESS_KEY_ID")?)),
+                (S3Key::SecretAccessKey, Some(self.variable("AWS_SECRET_ACCESS_KEY")?)),
+                (S3Key::Token, self.optional("AWS_SESSION_TOKEN")),
+            ],
+            Credentials::WebIdentity => vec![
+                (S3Key::WebIdentityTokenFile, Some(self.variable("AWS_WEB_IDENTITY_TOKEN_FILE")?)),
+                (S3Key::RoleArn, Some(self.variable("AWS_ROLE_ARN")?)),
+                (S3Key::RoleSessionName, self.optional("AWS_ROLE_SESSION_NAME")),
+            ],
+            Credentials::Container => match self.optional("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI") {
+                Some(uri) => vec![(S3Key::ContainerCredentialsRelativeUri, Some(uri))],
+                None => vec![
+                    (S3Key::ContainerCredentialsFullUri, Some(self.variable("AWS_CONTAINER_CREDENTIALS_FULL_URI")?)),
+                    (
+                        S3Key::ContainerAuthorizationTokenFile,
+                        Some(self.variable("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE")?),
+                    ),
+                ],
+            },
+            Credentials::Instance => Vec::new(),
+        };
+        keys.push((S3Key::Endpoint, endpoint));
+        let builder = AmazonS3Builder::new()
+            .with_bucket_name(name)
+            .with_region(region)
+            .with_virtual_hosted_style_request(is_in_host);
+        Ok(given(keys).fold(builder, |builder, (key, value)| builder.with_config(key, value)))
+    }
+
+    fn gcs(&self, name: &str) -> Result<GoogleCloudStorageBuilder, InvalidBucket> {
+        let config = self.config;
+        let mut builder = GoogleCloudStorageBuilder::new().with_bucket_name(name);
+        if let Some(endpoint) = &config.endpoint {
+            builder = builder.with_base_url(endpoint);
+        }
+        Ok(match (self.credentials, &config.key_file) {
+            (Credentials::Static, Some(path)) if config.secret_key.is_none() => builder.with_service_account_path(path),
+            (Credentials::Static, _) => builder
+                .with_service_account_key(self.setting(config.secret_key.as_ref(), node::REMOTE_STORAGE_SECRET_KEY)?),
+            (Credentials::Environment, _) => {
+                builder.with_application_credentials(self.variable("GOOGLE_APPLICATION_CREDENTIALS")?)
+            }
+            (Credentials::Instance, _) => {
+                // The library prefers this file to the metadata service, and cannot be told not to.
+                let file =
+                    self.optional("HOME").map(|home| home + "/.config/gcloud/application_default_credentials.json");
+                if let Some(file) = file.filter(|file| std::path::Path::new(file).exists()) {
+                    return Err(InvalidBucket(format!(
+                        "{file} would be used in place of the instance's credentials: remove it, or name it in \
+                         GOOGLE_APPLICATION_CREDENTIALS and set {}=environment",
+                        node::REMOTE_STORAGE_CREDENTIALS
+                    )));
+                }
+                builder
+            }
+            _ => return Err(self.unsupported("static, environment, or instance (also for GKE's workload identity)")),
+        })
+    }
+
+    fn azure(&self, name: &str) -> Result<MicrosoftAzureBuilder, InvalidBucket> {
+        let config = self.config;
+        let application = |key, variable| {
+            Ok::<_, InvalidBucket>(vec![
+                (AzureKey::ClientId, Some(self.variable("AZURE_CLIENT_ID")?)),
+                (AzureKey::AuthorityId, Some(self.variable("AZURE_TENANT_ID")?)),
+                (AzureKey::AuthorityHost, self.optional("AZURE_AUTHORITY_HOST")),
+                (key, Some(self.variable(variable)?)),
+            ])
+        };
+        let (kind, mut keys) = match self.credentials {
+            Credentials::Static if config.token.is_some() => {
+                ("sas_token", vec![(AzureKey::SasKey, config.token.clone())])
+            }
+            Credentials::Static => {
+                let key = self.setting(config.secret_key.as_ref(), node::REMOTE_STORAGE_SECRET_KEY)?;
+                ("access_key", vec![(AzureKey::AccessKey, Some(key))])
+            }
+            Credentials::Environment => match self.optional("AZURE_STORAGE_KEY") {
+                Some(key) => ("access_key", vec![(AzureKey::AccessKey, Some(key))]),
+                None => ("client_secret", application(AzureKey::ClientSecret, "AZURE_CLIENT_SECRET")?),
+            },
+            Credentials::WebIdentity => {
+                ("workload_identity", application(AzureKey::FederatedTokenFile, "AZURE_FEDERATED_TOKEN_FILE")?)
+            }
+            Credentials::Instance => ("managed_identity", vec![(AzureKey::ClientId, self.optional("AZURE_CLIENT_ID"))]),
+            Credentials::Container => return Err(self.unsupported("static, environment, web-identity or instance")),
+        };
+        keys.push((AzureKey::Endpoint, config.endpoint.clone()));
+        let account = self.setting(config.account.as_ref(), node::REMOTE_STORAGE_ACCOUNT)?;
+        let builder =
+            MicrosoftAzureBuilder::new().with_container_name(name).with_account(account).with_credential_type(kind);
+        Ok(given(keys).fold(builder, |builder, (key, value)| builder.with_config(key, value)))
+    }
+}
+
+fn given<K>(keys: Vec<(K, Option<String>)>) -> impl Iterator<Item = (K, String)> {
+    keys.into_iter().filter_map(|(key, value)| Some((key, value?)))
+}

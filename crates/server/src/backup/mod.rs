@@ -1,0 +1,9 @@
+//! Backups of the metadata. Leaders copy their records to the bucket; a snapshot of the metadata
+//! names those copies, and so is the backup. `raftsman restore` reads it.
+
+mod schedule;
+mod snapshot;
+pub(crate) mod upload;
+
+pub use schedule::last_of_earlier_lives;
+pub use snapshot::{Snapshot, SnapshotName};

@@ -1,0 +1,168 @@
+//! A snapshot is the object `<cluster id>/backups/<time>-<metadata version>.snapshot`: four bytes
+//! that name the format, a CRC-32C of the rest, and a `Batch` of `proto/metadata.proto`.
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use raftsman_metadata::{
+    ConfigResource, ConfigResourceType, MetadataEntry, MetadataImage, MetadataRecord, StaticSettings,
+};
+use raftsman_records::crc32c;
+use raftsman_rpc::metadata::Batch;
+use raftsman_settings::{ConfigKey, TopicConfig};
+use raftsman_tiering::{Bucket, BucketError};
+use raftsman_types::{BrokerId, ScramCredential, WallTime};
+
+const FORMAT: [u8; 4] = *b"RSB1";
+
+/// Ordered by time.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub struct SnapshotName {
+    pub taken_at: WallTime,
+    pub version: u64,
+}
+
+impl SnapshotName {
+    /// The snapshots of a cluster, oldest first.
+    ///
+    /// # Errors
+    /// The bucket's.
+    pub async fn list(bucket: &dyn Bucket, cluster_id: &str) -> Result<Vec<SnapshotName>, BucketError> {
+        let keys = bucket.list(&format!("{cluster_id}/backups")).await?;
+        let parse = |key: &String| {
+            let (ms, version) = key.rsplit('/').next()?.strip_suffix(".snapshot")?.split_once('-')?;
+            let name = SnapshotName { taken_at: WallTime(ms.parse().ok()?), version: version.parse().ok()? };
+            (name.key(cluster_id) == *key).then_some(name)
+        };
+        let mut names: Vec<SnapshotName> = keys.iter().filter_map(parse).collect();
+        names.sort_unstable();
+        Ok(names)
+    }
+
+    pub(super) fn key(self, cluster_id: &str) -> String {
+        format!("{cluster_id}/backups/{:013}-{}.snapshot", self.taken_at.0, self.version)
+    }
+}
+
+/// A cluster's metadata without its secrets.
+#[derive(Debug)]
+pub struct Snapshot {
+    /// Users have their names, but no keys.
+    pub image: MetadataImage,
+    /// The defaults for topics in the file of the broker that took the snapshot.
+    pub topic_defaults: StaticSettings,
+}
+
+impl Snapshot {
+    /// # Errors
+    /// The bucket's, or `Damaged`.
+    pub async fn load(bucket: &dyn Bucket, cluster_id: &str, name: SnapshotName) -> Result<Snapshot, BucketError> {
+        let key = name.key(cluster_id);
+        let bytes = bucket.get(&key, None).await?;
+        decode(&bytes).map_err(|reason| BucketError::Damaged { key, reason })
+    }
+}
+
+/// The defaults of the file are stored as the settings of a broker that cannot exist.
+fn file_resource() -> ConfigResource {
+    ConfigResource::broker(BrokerId::NONE)
+}
+
+pub(super) fn encode(image: &MetadataImage, file: &StaticSettings) -> Bytes {
+    let mut image = image.clone();
+    image.deleted_topics.clear();
+    let defaults = file.iter().filter(|(key, _)| TopicConfig::defaulted_by(key).is_some()).map(|(key, value)| {
+        MetadataRecord::SetConfig {
+            resource: file_resource(),
+            key: key.as_str().into(),
+            value: Some(value.as_str().into()),
+        }
+    });
+    let records = image.to_records().filter_map(without_secret).chain(defaults).collect();
+    let body = Batch::from(&MetadataEntry { base_version: image.version, records }).to_bytes();
+    [&FORMAT[..], &crc32c(&body).to_be_bytes(), &body].concat().into()
+}
+
+fn without_secret(record: MetadataRecord) -> Option<MetadataRecord> {
+    match record {
+        MetadataRecord::SetDelegationToken(_) => None,
+        // A setting that is unknown may be a plugin's password.
+        MetadataRecord::SetConfig { resource, key, .. }
+            if resource.resource_type == ConfigResourceType::Broker
+                && ConfigKey::of_node_or_listener(&key).is_none_or(ConfigKey::is_sensitive) =>
+        {
+            None
+        }
+        // The keys would allow guessing the password, and no request can put them back.
+        MetadataRecord::SetScramCredential { user, mechanism, credential: Some(keys) } => {
+            let [salt, stored_key, server_key] =
+                [&keys.salt, &keys.stored_key, &keys.server_key].map(|key| vec![0; key.len()]);
+            let blank = ScramCredential { salt, iterations: keys.iterations, stored_key, server_key };
+            Some(MetadataRecord::SetScramCredential { user, mechanism, credential: Some(Arc::new(blank)) })
+        }
+        other => Some(other),
+    }
+}
+
+fn decode(bytes: &Bytes) -> Result<Snapshot, String> {
+    let rest = bytes.strip_prefix(&FORMAT).ok_or("its format is unknown to this version")?;
+    let (crc, body) = rest.split_first_chunk().ok_or("it is cut off")?;
+    if u32::from_be_bytes(*crc) != crc32c(body) {
+        return Err("its checksum does not match".to_owned());
+    }
+    let entry = Batch::from_bytes(bytes.slice_ref(body)).and_then(|batch| MetadataEntry::try_from(&batch));
+    let MetadataEntry { base_version, records } = entry.map_err(|error| error.to_string())?;
+    let mut image = MetadataImage::from_snapshot(base_version, records);
+    let defaults = image.configs.remove(&file_resource()).unwrap_or_default();
+    let topic_defaults = defaults.iter().map(|(key, value)| (key.to_string(), value.to_string())).collect();
+    Ok(Snapshot { image, topic_defaults })
+}
+
+#[cfg(test)]
+mod tests {
+    use raftsman_types::ScramMechanism;
+
+    use super::*;
+
+    fn encoded() -> Bytes {
+        let set = |key: &str, value: &str| MetadataRecord::SetConfig {
+            resource: ConfigResource::cluster(),
+            key: key.into(),
+            value: Some(value.into()),
+        };
+        let key = b"secret, of the right size: 32 b.".to_vec();
+        let keys = ScramCredential { salt: key.clone(), iterations: 4096, stored_key: key.clone(), server_key: key };
+        let records = [
+            set("log.retention.ms", "7"),
+            set("listener.name.out.ssl.keystore.password", "secret"),
+            set("a.plugins.password", "secret"),
+            MetadataRecord::SetScramCredential {
+                user: "ann".into(),
+                mechanism: ScramMechanism::Sha256,
+                credential: Some(Arc::new(keys)),
+            },
+        ];
+        let file = [("log.cleanup.policy", "compact"), ("remote.storage.secret.key", "secret")];
+        encode(&MetadataImage::from_snapshot(9, records), &file.map(|(key, value)| (key.into(), value.into())).into())
+    }
+
+    #[test]
+    fn a_snapshot_has_the_metadata_and_no_secret() {
+        let bytes = encoded();
+        assert!(!bytes.windows(6).any(|word| word == b"secret"));
+        let Snapshot { image, topic_defaults } = decode(&bytes).unwrap();
+        assert_eq!((image.version, image.scram_users.len(), image.configs.len()), (9, 1, 1));
+        assert_eq!(image.config(&ConfigResource::cluster(), "log.retention.ms").map(|value| &**value), Some("7"));
+        assert_eq!(topic_defaults, [("log.cleanup.policy".to_owned(), "compact".to_owned())].into());
+    }
+
+    #[test]
+    fn any_damage_is_noticed() {
+        let bytes = encoded();
+        for position in 0..bytes.len() {
+            let mut flipped = bytes.to_vec();
+            flipped[position] ^= 1;
+            assert!(decode(&flipped.into()).is_err() && decode(&bytes.slice(..position)).is_err(), "{position}");
+        }
+    }
+}

@@ -1,0 +1,79 @@
+//! The broker's bucket, for tiered storage and backups.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use raftsman_broker::BrokerHandle;
+use raftsman_broker::config::RemoteConfig;
+use raftsman_bucket::{BucketConfig, InvalidBucket, ObjectBucket};
+use raftsman_metadata::{ConfigResourceType, MetadataImage};
+use raftsman_settings::{Setting, node, topic};
+
+use crate::config::{ConfigError, ServerConfig};
+
+/// Opens the bucket, without a request to it. `None` if the node has no broker or the feature is off.
+///
+/// # Errors
+/// A setting is missing, or two contradict each other.
+pub(crate) fn remote_config(config: &ServerConfig) -> Result<Option<RemoteConfig>, ConfigError> {
+    let settings = &config.settings;
+    let millis = |setting: Setting<i64>| settings.number(setting).map(Duration::from_millis);
+    let backup_interval = settings.given_number(node::BACKUP_INTERVAL_MS)?.map(Duration::from_millis);
+    let is_enabled = settings.flag(node::REMOTE_LOG_STORAGE_SYSTEM_ENABLE);
+    if !is_enabled && backup_interval.is_some() {
+        let why =
+            format!("{} needs a bucket: set this to true, and {}", node::BACKUP_INTERVAL_MS, node::REMOTE_STORAGE_URL);
+        return Err(ConfigError::Missing { key: node::REMOTE_LOG_STORAGE_SYSTEM_ENABLE.name(), why });
+    }
+    if !is_enabled || !config.roles.broker {
+        return Ok(None);
+    }
+    let delete_delay = millis(node::REMOTE_DELETE_DELAY_MS)?;
+    if backup_interval.is_some_and(|interval| interval >= delete_delay) {
+        let (delay, ms) = (node::REMOTE_DELETE_DELAY_MS, delete_delay.as_millis());
+        let allowed = format!("less than {delay} ({ms}), or the last backup's objects may be deleted before the next");
+        return Err(settings.refuse(node::BACKUP_INTERVAL_MS, allowed));
+    }
+    let invalid = |error: InvalidBucket| ConfigError::Contradiction(error.to_string());
+    let bucket = BucketConfig::read(&|name| settings.as_written(name).map(str::to_owned), None).map_err(invalid)?;
+    let bucket = ObjectBucket::open(&bucket, &|name| std::env::var(name).ok()).map_err(invalid)?;
+    let cache_bytes: i64 = settings.number(node::REMOTE_CACHE_BYTES)?;
+    Ok(Some(RemoteConfig {
+        task_interval: millis(node::REMOTE_LOG_MANAGER_TASK_INTERVAL_MS)?,
+        backup_interval,
+        delete_delay,
+        uploads: settings.number(node::REMOTE_LOG_MANAGER_COPIER_THREAD_POOL_SIZE)?,
+        cache_bytes: usize::try_from(cache_bytes).unwrap_or(usize::MAX),
+        lookup_timeout: millis(node::REMOTE_LIST_OFFSETS_REQUEST_TIMEOUT_MS)?,
+        copy_bytes_per_second: settings.number(node::REMOTE_LOG_MANAGER_COPY_MAX_BYTES_PER_SECOND)?,
+        fetch_bytes_per_second: settings.number(node::REMOTE_LOG_MANAGER_FETCH_MAX_BYTES_PER_SECOND)?,
+        bucket: Arc::new(bucket),
+    }))
+}
+
+/// Returns only if the broker has no bucket and its metadata has a tiered topic, whose older records
+/// it could not serve.
+pub(crate) async fn lacks_bucket(broker: &BrokerHandle) -> String {
+    let mut images = broker.state().metadata.subscribe();
+    while broker.state().config.remote.is_none() {
+        let tiered = tiered_topic(&images.borrow_and_update());
+        if let Some(name) = tiered {
+            return format!(
+                "You have to delete all topics with the property remote.storage.enable=true before disabling tiered \
+                 storage cluster-wide: {name} is one. Set {}=true and the bucket's settings on this broker",
+                node::REMOTE_LOG_STORAGE_SYSTEM_ENABLE
+            );
+        }
+        if images.changed().await.is_err() {
+            break;
+        }
+    }
+    std::future::pending().await
+}
+
+fn tiered_topic(image: &MetadataImage) -> Option<Arc<str>> {
+    let mut topics = image.configs_of(ConfigResourceType::Topic);
+    topics
+        .find(|(_, settings)| topic::REMOTE_STORAGE_ENABLE.set_in(&***settings) == Some(true))
+        .map(|(name, _)| name.clone())
+}

@@ -1,0 +1,114 @@
+use std::fs::File;
+use std::net::{Ipv4Addr, SocketAddr};
+use std::process::{Child, Command, Stdio};
+
+use rustix::process::Signal;
+use tempfile::TempDir;
+
+use crate::{Need, PATIENCE, free_ports, installed_clients, require, signal_process, wait_until};
+
+/// An S3 server on a loopback address, with the empty bucket [`Minio::BUCKET`].
+pub struct Minio {
+    address: SocketAddr,
+    process: Option<Child>,
+    folder: TempDir,
+}
+
+impl Minio {
+    pub const BUCKET: &str = "tier";
+    pub const KEY_ID: &str = "test-key";
+    pub const SECRET_KEY: &str = "test-secret";
+
+    /// Needs [`Need::Minio`].
+    pub fn start() -> Minio {
+        require(&[Need::Minio]);
+        // On an address of its own, no other process takes the port of a server that is stopped.
+        let [_, _, high, low] = std::process::id().to_be_bytes();
+        let [address] = free_ports(Ipv4Addr::new(127, 255, high, low.clamp(1, 254)));
+        let mut minio =
+            Minio { address, process: None, folder: TempDir::new().expect("a temporary folder can be made") };
+        minio.restart();
+        wait_until("MinIO to make the bucket", PATIENCE, || minio.request(&["--request", "PUT"]));
+        minio
+    }
+
+    /// The settings with which a node or `raftsman restore` uses the bucket.
+    pub fn settings(&self) -> Vec<(String, String)> {
+        [
+            ("remote.log.storage.system.enable", "true".to_owned()),
+            ("remote.storage.url", format!("s3://{}/cluster", Minio::BUCKET)),
+            ("remote.storage.endpoint", format!("http://{}", self.address)),
+            ("remote.storage.credentials", "static".to_owned()),
+            ("remote.storage.access.key.id", Minio::KEY_ID.to_owned()),
+            ("remote.storage.secret.key", Minio::SECRET_KEY.to_owned()),
+        ]
+        .map(|(key, value)| (key.to_owned(), value))
+        .into()
+    }
+
+    pub fn address(&self) -> SocketAddr {
+        self.address
+    }
+
+    /// Requests get no answer until [`Minio::resume`].
+    pub fn pause(&self) {
+        signal_process(self.process.as_ref().expect("MinIO runs").id(), Signal::STOP);
+    }
+
+    pub fn resume(&self) {
+        signal_process(self.process.as_ref().expect("MinIO runs").id(), Signal::CONT);
+    }
+
+    /// Kills the server, so that connections are refused. Its objects stay.
+    pub fn stop(&mut self) {
+        if let Some(mut process) = self.process.take() {
+            // These fail if it has ended already.
+            let _ = process.kill();
+            let _ = process.wait();
+        }
+    }
+
+    /// Starts the server at the same address, and waits until it serves requests.
+    pub fn restart(&mut self) {
+        self.stop();
+        let log_path = self.folder.path().join("minio.log");
+        let log = File::create(&log_path).expect("the log can be created");
+        let [console] = free_ports(Ipv4Addr::LOCALHOST);
+        let mut command = Command::new(installed_clients().join("minio/bin/minio"));
+        command.args(["server", "--quiet", "--address", &self.address.to_string()]);
+        command.args(["--console-address", &console.to_string()]).arg(self.folder.path().join("data"));
+        command.env_clear().env("HOME", self.folder.path()).envs([
+            ("MINIO_ROOT_USER", Minio::KEY_ID),
+            ("MINIO_ROOT_PASSWORD", Minio::SECRET_KEY),
+            ("MINIO_BROWSER", "off"),
+            ("MINIO_UPDATE", "off"),
+        ]);
+        command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(log);
+        let process = self.process.insert(command.spawn().expect("MinIO can be started"));
+        let health = format!("http://{}/minio/health/cluster", self.address);
+        wait_until("MinIO to serve requests", PATIENCE, || {
+            let ended = process.try_wait().expect("a child can be asked");
+            assert!(ended.is_none(), "MinIO has ended: {}", std::fs::read_to_string(&log_path).unwrap_or_default());
+            curl(&[&health])
+        });
+    }
+
+    fn request(&self, arguments: &[&str]) -> bool {
+        let user = format!("{}:{}", Minio::KEY_ID, Minio::SECRET_KEY);
+        let url = format!("http://{}/{}", self.address, Minio::BUCKET);
+        let signed =
+            ["--aws-sigv4", "aws:amz:us-east-1:s3", "--user", &user, "-H", "x-amz-content-sha256: UNSIGNED-PAYLOAD"];
+        curl(&[&signed[..], arguments, &[&url]].concat())
+    }
+}
+
+fn curl(arguments: &[&str]) -> bool {
+    let output = Command::new("curl").args(["--fail", "--noproxy", "*", "--max-time", "10"]).args(arguments).output();
+    output.expect("curl can be started").status.success()
+}
+
+impl Drop for Minio {
+    fn drop(&mut self) {
+        self.stop();
+    }
+}
