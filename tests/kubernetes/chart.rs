@@ -6,6 +6,7 @@ use raftsman_testkit::{Need, require};
 use super::rig::{assert_has, run, try_run};
 
 const EVERYTHING: &str = "--set tls.existingSecret=t,users.existingSecret=u,rackLabel=zone,storage.changeOwner=true \
+     --set bucket.url=s3://b/p,bucket.existingSecret=keys \
      --set registry.enabled=true,restProxy.enabled=true,console.expose=true,external.enabled=true \
      --set external.type=LoadBalancer,external.host=k{index}.example,external.annotations.name=k{index}.example";
 const PROMETHEUS: &str = "--set metrics.existingSecret=m,podMonitor.enabled=true,podMonitor.labels.release=p";
@@ -27,6 +28,8 @@ fn the_chart_passes_lint_and_always_renders_the_same() {
     for part in [concat!("raftsman:", env!("CARGO_PKG_VERSION")), r#"{"name":"k2.example"}"#, "kind: PodMonitor"] {
         assert_has(&rendered, part);
     }
+    assert_has(&rendered, "remote.storage.url=s3://b/p");
+    assert_has(&rendered, r#"{name: "keys", key: secret-key}"#);
     assert!(!rendered.contains("--delete-other-users"));
 }
 
@@ -61,6 +64,7 @@ fn mistakes_in_values_are_named() {
         ("users.existingSecret=u,tls.existingSecret=t,podMonitor.enabled=true", "set metrics.existingSecret"),
         ("external.enabled=true,external.type=LoadBalancer", "set external.host"),
         ("external.enabled=true,external.loadBalancerSourceRanges={192.0.2.0/24}", "does not protect"),
+        ("bucket.existingSecret=keys", "needs bucket.url"),
         ("config.node.id=1", "remove node.id"),
         ("config.log.dirs=/tmp", "remove log.dirs"),
     ] {

@@ -38,6 +38,13 @@ users:
   # Whether an installation or upgrade deletes the SCRAM users that the Secret does not have, also those made in the console.
   deleteOthers: false
 
+# For tiered storage and backups. `config` has their other settings, such as remote.storage.region and backup.interval.ms.
+bucket:
+  # Such as s3://BUCKET/PREFIX.
+  url: ""
+  # A Secret with the key `secret-key`, and for S3 also `access-key-id`.
+  existingSecret: ""
+
 # Access from outside of Kubernetes, with a Service for each pod. In `host` and `annotations`, {index} is the pod's index.
 external:
   enabled: false

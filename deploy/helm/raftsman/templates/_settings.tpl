@@ -37,6 +37,10 @@ http.proxy.listener: "{{ ternary ":8082" "none" .Values.restProxy.enabled }}"
 console.listener: "{{ ternary (ternary ":7092" "127.0.0.1:7092" .expose) "none" .enabled }}"
 console.host.names: {{ toJson (concat (list $name $inNamespace (print $inNamespace ".svc") (include "raftsman.host" $)) .hostNames) }}
 {{- end }}
+{{- with (.Values.bucket).url }}
+remote.log.storage.system.enable: true
+remote.storage.url: {{ quote . }}
+{{- end }}
 {{- if .Values.metrics.existingSecret }}
 metrics.bearer.token: ${dir:/etc/secrets/metrics:token}
 {{- end }}

@@ -19,6 +19,9 @@
 {{- if and .users.existingSecret (not .tls.existingSecret) }}
   {{- fail "users.existingSecret needs tls.existingSecret, because nodes know each other by their certificate" }}
 {{- end }}
+{{- if and (.bucket).existingSecret (not (.bucket).url) }}
+  {{- fail "bucket.existingSecret needs bucket.url" }}
+{{- end }}
 {{- if and .users.existingSecret .podMonitor.enabled (not .metrics.existingSecret) }}
   {{- fail "with users, Prometheus needs a token: set metrics.existingSecret to a Secret with the key `token`" }}
 {{- end }}

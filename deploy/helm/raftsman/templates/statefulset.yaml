@@ -84,6 +84,11 @@ spec:
             - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: MACHINE_NAME, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
             - {name: MACHINE_ADDRESS, valueFrom: {fieldRef: {fieldPath: status.hostIP}}}
+            {{- with (.Values.bucket).existingSecret }}
+            - {name: KAFKA_REMOTE_STORAGE_SECRET_KEY, valueFrom: {secretKeyRef: {name: {{ quote . }}, key: secret-key}}}
+            - name: KAFKA_REMOTE_STORAGE_ACCESS_KEY_ID
+              valueFrom: {secretKeyRef: {name: {{ quote . }}, key: access-key-id, optional: true}}
+            {{- end }}
             {{- range .Values.env }}
             - {{ toJson . }}
             {{- end }}
