@@ -38,26 +38,17 @@ impl Client {
         password: &str,
         iterations: u32,
     ) -> Result<(), ClientError> {
-        let salt = new_salt(&mut rand::rng());
-        let upsertion = ScramCredentialUpsertion {
-            name: Str::copy_from(user),
-            mechanism: mechanism as i8,
-            iterations: iterations.cast_signed(),
-            salted_password: salt_password(mechanism, password.as_bytes(), &salt, iterations).into(),
-            salt: salt.into(),
-        };
-        self.alter_scram(AlterUserScramCredentialsRequest { upsertions: vec![upsertion], deletions: Vec::new() }).await
+        self.alter_scram(user, vec![upsertion(user, mechanism, password, iterations)], &[]).await
     }
 
     /// # Errors
     /// The user has no such credential, another refusal, or no server answered.
     pub async fn delete_scram(&self, user: &str, mechanism: ScramMechanism) -> Result<(), ClientError> {
-        let deletion = ScramCredentialDeletion { name: Str::copy_from(user), mechanism: mechanism as i8 };
-        self.alter_scram(AlterUserScramCredentialsRequest { deletions: vec![deletion], upsertions: Vec::new() }).await
+        self.alter_scram(user, Vec::new(), &[mechanism]).await
     }
 
-    /// Sets a user's password for these mechanisms and deletes it for the others, so that the old
-    /// one stops working. The iterations do not go down. Each mechanism takes a request.
+    /// Sets a user's password for these mechanisms and deletes it for the other, in one change. The
+    /// iterations do not go down. Kafka refuses this, because it takes one mechanism at a time.
     ///
     /// # Errors
     /// The cluster's refusal, or no server answered.
@@ -69,26 +60,29 @@ impl Client {
     ) -> Result<(), ClientError> {
         let before = self.scram_of(user).await?;
         let iterations = before.iter().map(|it| it.iterations.unsigned_abs()).fold(*SCRAM_ITERATIONS.start(), u32::max);
-        for mechanism in ScramMechanism::ALL.into_iter().filter(|it| mechanisms.contains(it)) {
-            self.set_scram(user, mechanism, password, iterations).await?;
+        let (set, others): (Vec<_>, Vec<_>) = ScramMechanism::ALL.into_iter().partition(|it| mechanisms.contains(it));
+        let upsertions = Vec::from_iter(set.into_iter().map(|it| upsertion(user, it, password, iterations)));
+        // `before` may be outdated, so the controller says whether there is something to delete.
+        match self.alter_scram(user, upsertions.clone(), &others).await {
+            Err(error) if is_missing(&error) => self.alter_scram(user, upsertions, &[]).await,
+            done => done,
         }
-        self.delete_scram_except(user, mechanisms).await.map(drop)
     }
 
-    /// Deletes a user's credentials for all other mechanisms, and returns how many there were.
+    /// Deletes all credentials of a user in one change, which Kafka refuses if there are two.
+    /// Returns whether there were any.
     ///
     /// # Errors
     /// The cluster's refusal, or no server answered.
-    pub async fn delete_scram_except(&self, user: &str, kept: &[ScramMechanism]) -> Result<usize, ClientError> {
-        let mut deleted = 0;
-        for mechanism in ScramMechanism::ALL.into_iter().filter(|it| !kept.contains(it)) {
-            match self.delete_scram(user, mechanism).await {
-                Ok(()) => deleted += 1,
-                Err(error) if error.code() == Some(ErrorCode::ResourceNotFound) => {}
-                Err(error) => return Err(error),
+    pub async fn delete_user(&self, user: &str) -> Result<bool, ClientError> {
+        let all = ScramMechanism::ALL;
+        for mechanisms in [&all[..]].into_iter().chain(all.chunks(1)) {
+            match self.alter_scram(user, Vec::new(), mechanisms).await {
+                Err(error) if is_missing(&error) => {}
+                done => return done.map(|()| true),
             }
         }
-        Ok(deleted)
+        Ok(false)
     }
 
     /// The credentials of one user; none if the user does not exist.
@@ -97,13 +91,22 @@ impl Client {
     /// The broker's refusal, or no server answered.
     pub async fn scram_of(&self, user: &str) -> Result<Vec<ScramDescription>, ClientError> {
         match self.describe_scram(&[user.to_owned()]).await?.pop() {
-            Some((_, Err(error))) if error.code() == Some(ErrorCode::ResourceNotFound) => Ok(Vec::new()),
+            Some((_, Err(error))) if is_missing(&error) => Ok(Vec::new()),
             Some((_, credentials)) => credentials,
             None => Err(self.silent("DescribeUserScramCredentials")),
         }
     }
 
-    async fn alter_scram(&self, request: AlterUserScramCredentialsRequest) -> Result<(), ClientError> {
+    async fn alter_scram(
+        &self,
+        user: &str,
+        upsertions: Vec<ScramCredentialUpsertion>,
+        deleted: &[ScramMechanism],
+    ) -> Result<(), ClientError> {
+        let deletion =
+            |it: &ScramMechanism| ScramCredentialDeletion { name: Str::copy_from(user), mechanism: *it as i8 };
+        let request =
+            AlterUserScramCredentialsRequest { deletions: deleted.iter().map(deletion).collect(), upsertions };
         let answer = self.any_connection().await?.request(&request, ALTER_USER_SCRAM_CREDENTIALS_VERSION).await?;
         let result = answer.results.first().ok_or_else(|| self.silent("AlterUserScramCredentials"))?;
         check(result.error_code, result.error_message.as_deref(), || format!("SCRAM credentials of {}", result.user))
@@ -130,4 +133,19 @@ impl Client {
         });
         Ok(results.collect())
     }
+}
+
+fn upsertion(user: &str, mechanism: ScramMechanism, password: &str, iterations: u32) -> ScramCredentialUpsertion {
+    let salt = new_salt(&mut rand::rng());
+    ScramCredentialUpsertion {
+        name: Str::copy_from(user),
+        mechanism: mechanism as i8,
+        iterations: iterations.cast_signed(),
+        salted_password: salt_password(mechanism, password.as_bytes(), &salt, iterations).into(),
+        salt: salt.into(),
+    }
+}
+
+fn is_missing(error: &ClientError) -> bool {
+    error.code() == Some(ErrorCode::ResourceNotFound)
 }

@@ -65,11 +65,21 @@ fn each_user_of_a_request_is_changed_or_refused_by_itself() {
     let set =
         [("", 1, 4096), ("ann", 1, 4096), ("b", 3, 4096), ("c", 1, -1), ("d", 2, 16385), (long.as_str(), 1, 4096)];
     assert_eq!(alter(&mut world, &[("e", 1)], &set), [93, 0, 33, 93, 93, 91, 93]);
-    assert_eq!(alter(&mut world, &[("ann", 1)], &[("ann", 2, 4096), ("b", 1, 4096), ("b", 2, 4096)]), [92, 92]);
+    assert_eq!(alter(&mut world, &[("ann", 1)], &[("ann", 1, 4096), ("b", 2, 4096), ("b", 2, 4096)]), [92, 92]);
     assert_eq!(alter(&mut world, &[("ann", 2)], &[]), [91]);
     assert_eq!(world.image.scram_users, ann());
     assert_eq!(alter(&mut world, &[("ann", 1)], &[]), [0]);
     assert!(world.image.scram_users.is_empty());
+}
+
+#[test]
+fn the_mechanisms_of_a_user_change_in_one_entry_or_not_at_all() {
+    let mut world = World::new(ClusterSettings::default());
+    assert_eq!(alter(&mut world, &[], &[("ann", 1, 4096), ("ann", 2, -1)]), [93]);
+    assert!(world.image.scram_users.is_empty());
+    assert_eq!(alter(&mut world, &[], &[("ann", 1, 8192), ("ann", 2, 4096)]), [0]);
+    assert_eq!(alter(&mut world, &[("ann", 2)], &[("ann", 1, 4096)]), [0]);
+    assert_eq!((world.log.last().unwrap().records.len(), &world.image.scram_users), (2, &ann()));
 }
 
 #[test]
@@ -83,7 +93,7 @@ fn users_and_tokens_wait_for_their_feature_level() {
 fn first_users_are_in_the_entry_that_forms_the_cluster_even_if_a_controller_is_late() {
     let world =
         World::formed_by(one_controller_is_silent(), ClusterSettings { first_users: ann(), ..Default::default() });
-    assert_eq!((world.image.feature_level(RAFTSMAN_METADATA_VERSION), &world.image.scram_users), (1, &ann()));
+    assert_eq!((world.image.feature_level(RAFTSMAN_METADATA_VERSION), &world.image.scram_users), (2, &ann()));
     let records = &world.log.last().unwrap().records;
     assert!(matches!(records[..], [MetadataRecord::FormCluster { .. }, .., MetadataRecord::SetScramCredential { .. }]));
 }

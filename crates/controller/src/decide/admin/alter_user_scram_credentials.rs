@@ -22,8 +22,8 @@ const MAX_BYTES: usize = 1024;
 
 type Change = Result<MetadataRecord, RequestError>;
 
-/// Answers once for each user. As in Kafka, a request may have one change for each, and the first
-/// error of a user counts.
+/// Answers once for each user, with the user's first error. A user may have one change for each
+/// mechanism, and all are in one entry, so an old password never stays valid beside a new one.
 pub(super) fn alter_user_scram_credentials(
     call: &Call<'_>,
     request: &AlterUserScramCredentialsRequest,
@@ -31,27 +31,31 @@ pub(super) fn alter_user_scram_credentials(
 ) -> Decision<AlterUserScramCredentialsResponse> {
     let image = call.situation.image;
     let is_authorized = call.is_authorized(Operation::Alter, Resource::Cluster);
-    let mut changes: BTreeMap<Str, Change> = BTreeMap::new();
-    let mut add = |user: &Str, change: &dyn Fn() -> Change| {
-        let change = match changes.get(user) {
-            Some(Err(_)) => return,
-            Some(Ok(_)) => Err(refusal(
+    let mut changes: BTreeMap<Str, Result<BTreeMap<i8, MetadataRecord>, RequestError>> = BTreeMap::new();
+    let mut add = |user: &Str, mechanism: i8, change: &dyn Fn() -> Change| {
+        let of_user = changes.entry(user.clone()).or_insert(Ok(BTreeMap::new()));
+        let Ok(records) = of_user else { return };
+        let change = match records.contains_key(&mechanism) {
+            true => Err(refusal(
                 ErrorCode::DuplicateResource,
                 "A user credential cannot be altered twice in the same request",
             )),
-            None if is_authorized => change(),
-            None => Err(refusal(ErrorCode::ClusterAuthorizationFailed, "Cluster authorization failed.")),
+            false if is_authorized => change(),
+            false => Err(refusal(ErrorCode::ClusterAuthorizationFailed, "Cluster authorization failed.")),
         };
-        changes.insert(user.clone(), change);
+        match change {
+            Ok(record) => drop(records.insert(mechanism, record)),
+            Err(error) => *of_user = Err(error),
+        }
     };
-    request.deletions.iter().for_each(|deletion| add(&deletion.name, &|| delete(image, deletion)));
-    request.upsertions.iter().for_each(|upsertion| add(&upsertion.name, &|| upsert(image, upsertion)));
+    request.deletions.iter().for_each(|it| add(&it.name, it.mechanism, &|| delete(image, it)));
+    request.upsertions.iter().for_each(|it| add(&it.name, it.mechanism, &|| upsert(image, it)));
     let mut draft = Draft::new(image);
     let mut results = Vec::new();
     for (user, change) in changes {
         let (error_code, error_message) = match change {
-            Ok(record) => {
-                draft.push(record);
+            Ok(records) => {
+                records.into_values().for_each(|record| draft.push(record));
                 draft.may_split();
                 (ErrorCode::None.code(), None)
             }

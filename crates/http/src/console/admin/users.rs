@@ -2,7 +2,6 @@
 
 use axum::body::Body;
 use axum::http::StatusCode;
-use raftsman_net::panics::contain_future;
 use raftsman_types::ScramMechanism;
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -51,41 +50,13 @@ pub(crate) async fn set_password(visitor: Visitor, query: Query, body: Body) -> 
         let message = format!("the user {name:?} exists: choose another name, or change that user's password");
         return Err(Failure::new(StatusCode::CONFLICT, message));
     }
-    let name = name.to_owned();
-    outcome(to_the_end(async move { visitor.client.replace_scram(&name, &mechanisms, &password).await }).await?)
+    outcome(visitor.client.replace_scram(name, &mechanisms, &password).await)
 }
 
 pub(crate) async fn delete(visitor: Visitor, query: Query) -> Answer {
     let name = query.need("name")?;
-    let user = name.to_owned();
-    match to_the_end(async move { visitor.client.delete_scram_except(&user, &[]).await }).await? {
-        Ok(0) => Err(Failure::not_found(format!("there is no user {name:?} with a SCRAM password"))),
+    match visitor.client.delete_user(name).await {
+        Ok(false) => Err(Failure::not_found(format!("there is no user {name:?} with a SCRAM password"))),
         deleted => outcome(deleted.map(drop)),
-    }
-}
-
-/// Goes on if the browser leaves. Each mechanism takes a request, and a stop between them would
-/// leave the old password valid for one.
-async fn to_the_end<T: Send + 'static>(change: impl Future<Output = T> + Send + 'static) -> Result<T, Failure> {
-    match tokio::spawn(contain_future("a change of a user", change)).await {
-        Ok(Ok(result)) => Ok(result),
-        _ => Err(Failure::new(StatusCode::INTERNAL_SERVER_ERROR, "the change may be half done: make it again")),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use tokio::sync::oneshot;
-
-    #[tokio::test]
-    async fn a_change_goes_on_when_its_request_is_dropped() {
-        let ((resume, resumed), (finish, finished)) = (oneshot::channel::<()>(), oneshot::channel());
-        tokio::select! {
-            biased;
-            _ = super::to_the_end(async move { finish.send(resumed.await.is_ok()) }) => panic!("it has to wait"),
-            () = std::future::ready(()) => {}
-        }
-        resume.send(()).unwrap();
-        assert!(finished.await.unwrap());
     }
 }
