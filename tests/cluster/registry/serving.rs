@@ -6,7 +6,7 @@ use raftsman_client::{ClientError, Producer, ProducerOptions, ProducerRecord};
 use raftsman_testkit::{PATIENCE, Password, Protection, wait_until};
 use serde_json::json;
 
-use super::rig::{JSON, LISTENER, RegistryCluster, record_named};
+use super::rig::{JSON, LISTENER, RegistryCluster, ask, record_named};
 use crate::cluster::metrics;
 
 fn write_to_schemas(registry: &RegistryCluster, key: &'static str, value: &'static str) -> Result<(), ClientError> {
@@ -55,6 +55,8 @@ fn the_topic_of_another_registry_is_served_and_then_closed_to_clients() {
     let large = json!({ "schema": large.to_string() }).to_string();
     let (status, refusal) = registry.ask(1, "POST", "/subjects/large/versions", &large);
     assert!(status == 500 && refusal.to_string().contains("max.message.bytes"), "{status} {refusal}");
+    let huge = ask(registry.address(1), JSON, "POST", "/subjects/large/versions", &" ".repeat(40 << 20));
+    assert_eq!(huge.expect("the refusal comes after the body").0, 413);
     let post = |headers| registry.ask_with(1, headers, "POST", "/subjects/s/versions", &record_named("a")).0;
     assert_eq!(post("Content-Type: application/x-www-form-urlencoded"), 415);
     assert_eq!(post("Origin: https://shop.example"), 403);

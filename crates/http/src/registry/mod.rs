@@ -11,6 +11,7 @@ use axum::http::StatusCode;
 use axum::http::header::{self, HeaderMap, HeaderValue};
 use axum::response::IntoResponse;
 use bytes::Bytes;
+use futures::StreamExt;
 use raftsman_broker::api::BrokerState;
 use raftsman_broker::schemas::{RestRequest, SchemaService};
 use raftsman_schemas::registry::{CONTENT_TYPE, EXTENDED_FIELDS_HEADER, MAX_BODY_BYTES, Response};
@@ -25,6 +26,8 @@ use crate::unread;
 /// Requests with a larger body take turns, which limits their memory.
 const SMALL_BODY_BYTES: u64 = 64 << 10;
 const LARGE_BODIES_MAX: usize = 8;
+/// The longest body that is read only so that its client gets the refusal.
+const DISCARDED_BYTES_MAX: u64 = 8 * MAX_BODY_BYTES as u64;
 const BODY_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The state of the handler.
@@ -50,7 +53,7 @@ impl RegistryEndpoint {
         check_origin(&head.headers, self.logins.is_some())?;
         let caller = self.log_in(caller, &head.headers).await?;
         let late = |_| Response::error(408, 408, "The request's body did not arrive in time");
-        let (body, _turn) = timeout(BODY_TIMEOUT, self.read(body)).await.map_err(late)??;
+        let (body, _turn) = timeout(BODY_TIMEOUT, self.read(&head.headers, body)).await.map_err(late)??;
         if !body.is_empty() {
             check_media_type(&head.headers)?;
         }
@@ -72,8 +75,17 @@ impl RegistryEndpoint {
             .map_err(|it| Response::error(it.status, it.error_code.into(), &it.message))
     }
 
-    async fn read(&self, body: Body) -> Result<(Bytes, Option<SemaphorePermit<'_>>), Response> {
+    async fn read(&self, headers: &HeaderMap, body: Body) -> Result<(Bytes, Option<SemaphorePermit<'_>>), Response> {
         let refusal = || Response::error(413, 413, &format!("The body is cut off, or exceeds {MAX_BODY_BYTES} bytes"));
+        let announced = body.size_hint().lower();
+        if announced > MAX_BODY_BYTES as u64 {
+            // Other clients read no answer before they have sent their body.
+            if !headers.contains_key(header::EXPECT) && announced <= DISCARDED_BYTES_MAX {
+                let mut chunks = body.into_data_stream();
+                while let Some(Ok(_)) = chunks.next().await {}
+            }
+            return Err(refusal());
+        }
         let turn = match body.size_hint().exact() {
             Some(bytes) if bytes <= SMALL_BODY_BYTES => None,
             _ => self.large_bodies.acquire().await.ok(),
