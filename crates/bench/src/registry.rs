@@ -47,7 +47,7 @@ pub struct Options {
 
 pub fn run(options: &Options) -> Result {
     Command::new("wrk").output().map_err(|error| format!("this benchmark needs the program wrk: {error}"))?;
-    let mut cluster = start_cluster(ClusterOptions::new(1, &[("durability", "written")]));
+    let mut cluster = start_cluster(ClusterOptions::new(1, &[("log.durability", "written")]));
     create_schemas_topic(&cluster);
     fill(&cluster, 0..FEW_VERSIONS)?;
     compare_lookups(&mut cluster, options)?;

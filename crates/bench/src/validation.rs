@@ -26,7 +26,7 @@ const SCHEMA: &str =
     r#"{"type":"record","name":"Order","fields":[{"name":"id","type":"long"},{"name":"note","type":"string"}]}"#;
 
 pub fn run(count: usize) -> Result {
-    let cluster = start_cluster(ClusterOptions::new(1, &[("durability", "written")]));
+    let cluster = start_cluster(ClusterOptions::new(1, &[("log.durability", "written")]));
     create_schemas_topic(&cluster);
     for (name, settings) in TOPICS {
         create_small_topic(&cluster, name, settings);
@@ -37,12 +37,14 @@ pub fn run(count: usize) -> Result {
             write(&connection, &registration(subject, 1, 1, SCHEMA)).await?;
         }
         for (records, codec, requests) in LOADS {
+            let to_topics = TOPICS.map(|(name, _)| produce(name, 1, orders(records, codec)));
             let mut rounds = vec![[0.0; TOPICS.len()]; count + 1];
             for (number, round) in rounds.iter_mut().enumerate() {
-                // The first two take turns, so that neither always follows the decoding.
-                for at in [number % 2, 1 - number % 2, 2] {
-                    let request = produce(TOPICS[at].0, 1, orders(records, codec));
-                    round[at] = micros_per_request(&cluster, &connection, &request, requests).await?;
+                // What follows the decoding starts with cold caches, so it does not count. The order
+                // after it cancels a drift within the round.
+                let (one, other) = (number % 2, 1 - number % 2);
+                for (at, weight) in [(other, 0.0), (one, 0.5), (other, 0.5), (other, 0.5), (one, 0.5), (2, 1.0)] {
+                    round[at] += weight * micros_per_request(&cluster, &connection, &to_topics[at], requests).await?;
                 }
             }
             // The first round loads the registry.
