@@ -19,5 +19,5 @@ pub use health::{NodeHandles, Status};
 pub use listeners::{HttpThread, serve_health};
 pub use metrics::Measured;
 pub use metrics::token::BearerToken;
-pub use proxy::{ProxyOptions, json as proxy_json};
+pub use proxy::{ProxyMetrics, ProxyOptions, json as proxy_json};
 pub use router::proxy::proxy_routes;

@@ -14,7 +14,7 @@ use tokio::sync::oneshot;
 
 use crate::console::{ConsoleOptions, LOGGER, Parts};
 use crate::health::NodeHandles;
-use crate::proxy::{Proxy, ProxyOptions};
+use crate::proxy::{Proxy, ProxyMetrics, ProxyOptions};
 use crate::registry::RegistryEndpoint;
 use crate::router;
 
@@ -59,6 +59,7 @@ pub fn serve_health(socket: ListeningSocket, node: NodeHandles) -> io::Result<()
 /// because its work would delay the node's supervision.
 pub struct HttpThread {
     pub address: SocketAddr,
+    pub proxy_metrics: Option<ProxyMetrics>,
     stop: Option<oneshot::Sender<()>>,
     thread: Option<JoinHandle<()>>,
 }
@@ -69,14 +70,15 @@ impl HttpThread {
     pub fn console(socket: ListeningSocket, broker: &BrokerState, options: ConsoleOptions) -> io::Result<HttpThread> {
         let parts = Arc::new(Parts::new(broker, options));
         let router = router::console(parts.clone());
-        HttpThread::start("console", socket, router, CONSOLE_LIMITS, async move { parts.follow_changes().await })
+        let beside = async move { parts.follow_changes().await };
+        HttpThread::start("console", socket, router, CONSOLE_LIMITS, beside, async {})
     }
 
     /// # Errors
     /// The system refuses a thread or an event queue.
     pub fn registry(socket: ListeningSocket, broker: &BrokerState, needs_login: bool) -> io::Result<HttpThread> {
         let router = router::registry(RegistryEndpoint::new(broker, needs_login));
-        HttpThread::start("registry", socket, router, API_LIMITS, async {})
+        HttpThread::start("registry", socket, router, API_LIMITS, async {}, async {})
     }
 
     /// `bootstrap` is the inter-broker listener of this node, which the proxy uses as a client.
@@ -91,8 +93,11 @@ impl HttpThread {
         options: ProxyOptions,
     ) -> io::Result<HttpThread> {
         let proxy = Arc::new(Proxy::new(broker, bootstrap, needs_login, options));
-        let router = router::proxy(proxy.clone());
-        HttpThread::start("proxy", socket, router, API_LIMITS, async move { proxy.expire_users().await })
+        let (router, running, stopping) = (router::proxy(proxy.clone()), proxy.clone(), proxy.clone());
+        let (beside, at_stop) = (async move { running.expire_users().await }, async move { stopping.stop().await });
+        let mut thread = HttpThread::start("proxy", socket, router, API_LIMITS, beside, at_stop)?;
+        thread.proxy_metrics = Some(proxy.metrics.clone());
+        Ok(thread)
     }
 
     fn start(
@@ -101,6 +106,7 @@ impl HttpThread {
         router: Router,
         limits: HttpLimits,
         beside: impl Future<Output = ()> + Send + 'static,
+        at_stop: impl Future<Output = ()> + Send + 'static,
     ) -> io::Result<HttpThread> {
         let address = socket.local_addr()?;
         let runtime = tokio::runtime::Builder::new_current_thread()
@@ -120,6 +126,7 @@ impl HttpThread {
                     _ = serving => (),
                     _ = stopped => (),
                 }
+                at_stop.await;
             };
             // All tasks of this runtime run in this call, and change the cluster only as a client
             // does.
@@ -130,7 +137,7 @@ impl HttpThread {
             runtime.shutdown_background();
         };
         let thread = std::thread::Builder::new().name(name.to_owned()).stack_size(STACK_BYTES).spawn(run)?;
-        Ok(HttpThread { address, stop: Some(stop), thread: Some(thread) })
+        Ok(HttpThread { address, proxy_metrics: None, stop: Some(stop), thread: Some(thread) })
     }
 }
 

@@ -1,5 +1,6 @@
 //! The HTTP proxy in clusters of processes.
 
+mod consumers;
 mod kills;
 mod rig;
 mod rights;

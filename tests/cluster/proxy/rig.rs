@@ -11,6 +11,7 @@ use crate::cluster::registry::rig::{LISTENER, ask};
 #[derive(Clone)]
 pub struct ProxyClient {
     address: SocketAddr,
+    health: SocketAddr,
     format: &'static str,
     header: String,
 }
@@ -22,15 +23,20 @@ impl ProxyClient {
         for node in &mut cluster.nodes {
             let address = node.free_address();
             node.set("http.proxy.listener", &address.to_string());
+            let health = node.free_address();
+            node.set("health.listener", &health.to_string());
             node.set(LISTENER, "127.0.0.1:0");
-            clients.push(ProxyClient { address, format: "json", header: "Accept: */*".to_owned() });
+            clients.push(ProxyClient { address, health, format: "json", header: "Accept: */*".to_owned() });
         }
         cluster.start_nodes();
         for client in &clients {
-            let serves = || ask(client.address, &client.header, "GET", "/", "").is_ok_and(|answer| answer.0 != 503);
-            wait_until("the proxy to serve", PATIENCE, serves);
+            wait_until("the proxy to serve", PATIENCE, || client.is_serving());
         }
         clients
+    }
+
+    pub fn is_serving(&self) -> bool {
+        ask(self.address, &self.header, "GET", "/", "").is_ok_and(|answer| answer.0 != 503)
     }
 
     pub fn in_format(&self, format: &'static str) -> ProxyClient {
@@ -78,6 +84,12 @@ impl ProxyClient {
     pub fn code(&self, method: &str, path: &str, body: &str) -> u64 {
         let (status, answer) = self.ask(method, path, body);
         answer["error_code"].as_u64().unwrap_or(status.into())
+    }
+
+    /// The samples of the proxy's metrics, without the prefix of their names.
+    pub fn metrics(&self) -> Vec<String> {
+        let text = crate::cluster::metrics::get(self.health, "/metrics");
+        text.lines().filter_map(|line| line.strip_prefix("raftsman_http_proxy_")).map(str::to_owned).collect()
     }
 
     pub fn cluster_id(&self) -> String {

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 
 use super::rig::{ProxyClient, records, values};
 
-fn start(more: &[(&str, &str)]) -> (ProxyClient, ProcessCluster) {
+pub fn start(more: &[(&str, &str)]) -> (ProxyClient, ProcessCluster) {
     let settings = [("group.initial.rebalance.delay.ms", "0"), ("offsets.topic.num.partitions", "1")];
     let mut cluster = ProcessCluster::prepare(&ClusterOptions::new(1, &[&settings, more].concat()));
     (ProxyClient::start(&mut cluster).remove(0), cluster)
@@ -22,6 +22,7 @@ fn records_are_written_and_read_over_http() {
     a_refused_request_writes_nothing(&proxy);
     a_stream_is_answered_while_it_is_sent(&proxy);
     no_record_fails_because_of_its_neighbors(&proxy);
+    all_of_that_is_counted(&proxy);
     no_record_is_skipped(&proxy);
     members_share_partitions_and_find_new_topics(&proxy);
 }
@@ -108,6 +109,21 @@ fn no_record_fails_because_of_its_neighbors(proxy: &ProxyClient) {
     assert_eq!(lines.as_str().map(|text| text.matches(r#""error_code":422"#).count()), Some(5), "{lines}");
     let instance = proxy.subscriber("strict", "strict");
     assert_eq!(values(&proxy.read(&instance, 10_000, 105)), Vec::from_iter(0..105));
+}
+
+fn all_of_that_is_counted(proxy: &ProxyClient) {
+    let metrics = proxy.metrics();
+    for sample in [
+        r#"requests_total{status="403"} 3"#,
+        r#"records_failed_total{error_code="413"} 2"#,
+        r#"records_failed_total{error_code="422"} 5"#,
+        "records_written_total 119",
+        "records_read_total 119",
+        "consumers 2",
+    ] {
+        assert!(metrics.iter().any(|line| line == sample), "{sample}: {metrics:#?}");
+    }
+    wait_until("the memory to be returned", PATIENCE, || proxy.metrics().iter().any(|it| it == "buffered_bytes 0"));
 }
 
 fn no_record_is_skipped(proxy: &ProxyClient) {

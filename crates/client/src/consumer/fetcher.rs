@@ -162,8 +162,9 @@ impl Fetcher {
         }
     }
 
-    /// Adds partitions. Answers that are under way are dropped, and asked for again.
-    fn add(&mut self, added: Vec<(TopicPartition, StartAt)>) {
+    /// Adds partitions, or starts them over. Answers that are under way are dropped, and asked for
+    /// again.
+    pub fn add(&mut self, added: Vec<(TopicPartition, StartAt)>) {
         self.generation += 1;
         self.assigned.extend(added.into_iter().map(|(at, start)| (at.clone(), AssignedPartition::new(at, start))));
     }

@@ -10,6 +10,7 @@ mod controller;
 mod documentation;
 mod page;
 mod process;
+mod proxy;
 mod quotas;
 mod registry;
 mod table;
@@ -26,6 +27,7 @@ use raftsman_net::{NetworkMetrics, ServerTls};
 use self::broker::Groups;
 use self::page::Page;
 use self::table::{BUILD_INFO, CERTIFICATE_EXPIRY, NODE_READY, PANICS, REFUSALS};
+use crate::proxy::ProxyMetrics;
 
 /// The content type of [`text`].
 pub(crate) const CONTENT_TYPE: &str = "text/plain; version=0.0.4; charset=utf-8";
@@ -43,6 +45,7 @@ pub struct Measured {
     /// The listeners with TLS, by name.
     pub certificates: Vec<(String, Arc<ServerTls>)>,
     pub controller: Option<ControllerMetrics>,
+    pub proxy: Option<ProxyMetrics>,
 }
 
 /// All metrics of the node, in Prometheus' text format. `None` after a panic, or if the node stops.
@@ -60,7 +63,7 @@ pub(crate) async fn text(node: Measured, is_ready: bool, refusals: u64) -> Optio
         }
     };
     let (groups, controller) = tokio::join!(groups, controller);
-    let Measured { started, broker, networks, certificates, .. } = node;
+    let Measured { started, broker, networks, certificates, proxy, .. } = node;
     // Replicas may be locked while they write, so this must not run on the thread of the
     // supervisor.
     let write = move || {
@@ -81,6 +84,9 @@ pub(crate) async fn text(node: Measured, is_ready: bool, refusals: u64) -> Optio
             clients::write(&mut page, &broker.client_metrics);
             quotas::write(&mut page, &broker.quotas);
             registry::write(&mut page, &broker.schemas);
+        }
+        if let Some(metrics) = proxy {
+            proxy::write(&mut page, &metrics);
         }
         if let Some(controller) = controller {
             controller::write(&mut page, &controller);
@@ -108,6 +114,7 @@ mod tests {
             networks: Vec::new(),
             certificates: Vec::new(),
             controller: None,
+            proxy: None,
         };
         let text = text(node, false, 0).await.unwrap();
         assert!(text.lines().any(|line| line == "raftsman_node_ready 0"), "{text}");

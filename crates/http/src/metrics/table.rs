@@ -208,6 +208,20 @@ metrics! {
         REGISTRY_REQUESTS = Counter "raftsman_schema_registry_requests_total" ["status"]
             "HTTP requests that this broker's registry has answered. Status 409 is an incompatible schema.";
     }
+    "The HTTP proxy" {
+        PROXY_REQUESTS = Counter "raftsman_http_proxy_requests_total" ["status"]
+            "HTTP requests that this broker's proxy has answered. Only brokers with `http.proxy.listener` have these metrics.";
+        PROXY_WRITTEN = Counter "raftsman_http_proxy_records_written_total" []
+            "Records that brokers have acknowledged.";
+        PROXY_FAILED = Counter "raftsman_http_proxy_records_failed_total" ["error_code"]
+            "Records that were answered with an error of their own, for which the request's status may be 200.";
+        PROXY_READ = Counter "raftsman_http_proxy_records_read_total" []
+            "Records in answers to consumer instances.";
+        PROXY_CONSUMERS = Gauge "raftsman_http_proxy_consumers" []
+            "Consumer instances, of at most `http.proxy.consumers.max`.";
+        PROXY_MEMORY = Gauge "raftsman_http_proxy_buffered_bytes" []
+            "Memory of bodies and of unacknowledged records. At 192 MiB requests get status 429.";
+    }
     "Controllers" {
         ACTIVE_CONTROLLER = Gauge "kafka_controller_kafkacontroller_activecontrollercount" []
             "1 on the active controller, 0 on the others. The sum has to be 1.";

@@ -41,6 +41,22 @@ impl Failure {
         Failure { code, message: message[..message.floor_char_boundary(MESSAGE_BYTES_MAX)].to_owned() }
     }
 
+    /// Cuts the message, so that it takes at most this many bytes in JSON.
+    pub fn within(mut self, mut bytes: usize) -> Failure {
+        let exceeds = |&(_, letter): &(usize, char)| {
+            let size = match letter {
+                ..' ' => 6,
+                '"' | '\\' => 2,
+                _ => letter.len_utf8(),
+            };
+            bytes.checked_sub(size).map(|left| bytes = left).is_none()
+        };
+        if let Some((end, _)) = self.message.char_indices().find(exceeds) {
+            self.message.truncate(end);
+        }
+        self
+    }
+
     pub fn status(&self) -> StatusCode {
         let status = if self.code < 1_000 { self.code } else { self.code / 100 };
         StatusCode::from_u16(status).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR)

@@ -15,6 +15,7 @@ mod fields;
 pub mod json;
 mod media;
 pub(crate) mod metadata;
+mod metrics;
 pub(crate) mod produce;
 mod users;
 
@@ -27,7 +28,9 @@ use raftsman_broker::config::BrokerConfig;
 use raftsman_broker::schemas::SchemaService;
 
 use self::consume::Instances;
+pub use self::metrics::ProxyMetrics;
 use self::users::Users;
+pub(crate) use self::users::charged_bytes;
 use crate::passwords::BasicLogins;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -51,6 +54,7 @@ pub(crate) struct Proxy {
     logins: Option<BasicLogins>,
     users: Users,
     instances: Instances,
+    pub metrics: ProxyMetrics,
 }
 
 impl Proxy {
@@ -65,7 +69,13 @@ impl Proxy {
             logins: needs_login.then(|| BasicLogins::new(broker)),
             users: Users::default(),
             instances: Instances::default(),
+            metrics: ProxyMetrics::default(),
         }
+    }
+
+    /// Ends the consumer instances. The broker has to run until this returns.
+    pub async fn stop(&self) {
+        self.instances.stop().await;
     }
 
     /// Closes the connections of users who have left. It never returns.

@@ -19,8 +19,13 @@ const USER_BYTES: usize = 48 << 20;
 /// How long a request waits for memory. It is short, because requests that each hold a part may be
 /// waiting for each other.
 const ROOM_TIMEOUT: Duration = Duration::from_secs(1);
+const ROOM_BYTES: usize = 192 << 20;
 /// A permit for each byte of all users.
-static ROOM: Semaphore = Semaphore::const_new(192 << 20);
+static ROOM: Semaphore = Semaphore::const_new(ROOM_BYTES);
+
+pub(crate) fn charged_bytes() -> usize {
+    ROOM_BYTES - ROOM.available_permits()
+}
 
 pub(super) struct User {
     pub client: Client,
@@ -61,12 +66,16 @@ impl Users {
 pub(super) struct Charge(Option<(OwnedSemaphorePermit, SemaphorePermit<'static>)>);
 
 impl Charge {
+    pub fn bytes(&self) -> usize {
+        self.0.as_ref().map_or(0, |(own, _)| own.num_permits())
+    }
+
     pub async fn add(&mut self, user: &User, bytes: usize) -> Result<(), Failure> {
         self.add_within(ROOM_TIMEOUT, user, bytes).await
     }
 
     pub async fn add_within(&mut self, patience: Duration, user: &User, bytes: usize) -> Result<(), Failure> {
-        if self.0.as_ref().map_or(0, |(own, _)| own.num_permits()) + bytes > USER_BYTES {
+        if self.bytes() + bytes > USER_BYTES {
             return Err(Failure::new(
                 413,
                 format!("the request needs more than {USER_BYTES} bytes: send less at once"),
@@ -89,7 +98,8 @@ impl Charge {
     }
 
     /// Keeps as much of the charge as an answer takes, until that is sent.
-    pub fn into_answer(mut self, text: String) -> Bytes {
+    pub fn into_answer(mut self, mut text: String) -> Bytes {
+        text.shrink_to_fit();
         self.shrink_to(text.len());
         Bytes::from_owner(ChargedText { text, _charge: self })
     }

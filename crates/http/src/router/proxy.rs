@@ -92,8 +92,9 @@ pub(super) async fn serve(
     request: Request,
 ) -> Response {
     let (head, body) = request.into_parts();
-    let media_type = media_type_of_answer(&head);
+    let (media_type, metrics) = (media_type_of_answer(&head), proxy.metrics.clone());
     let mut response = async { dispatch(Call::admit(proxy, caller, head).await?, body).await }.await.into_response();
+    metrics.update(|figures| *figures.answers.entry(response.status().as_u16()).or_default() += 1);
     let headers = response.headers_mut();
     headers.entry(CONTENT_TYPE).or_insert(media_type);
     headers.insert(X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));

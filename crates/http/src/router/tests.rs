@@ -220,6 +220,7 @@ fn node(authorizer: Authorizer, token: Option<&str>) -> NodeHandles {
         networks: Vec::new(),
         certificates: Vec::new(),
         controller: None,
+        proxy: None,
     };
     NodeHandles { status, measured, authorizer, metrics_token: token.map(BearerToken::new) }
 }

@@ -18,12 +18,32 @@ use crate::proxy::media::DataFormat;
 const UPKEEP_INTERVAL: Duration = Duration::from_millis(500);
 /// How long a new subscription waits for its partitions, and an instance that ends for its group.
 const GROUP_TIMEOUT: Duration = Duration::from_secs(10);
+/// How long a broker that stops waits for the groups of its instances.
+const STOP_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The creator, the group and the name. So no user can find another one's instance.
 type Key = (Principal, String, String);
 
 #[derive(Default)]
-pub(in crate::proxy) struct Instances(Mutex<HashMap<Key, Arc<Instance>>>);
+pub(in crate::proxy) struct Instances {
+    all: Mutex<HashMap<Key, Arc<Instance>>>,
+    /// Each instance's task has a receiver.
+    is_stopping: watch::Sender<bool>,
+}
+
+impl Instances {
+    /// Lets all instances commit and leave their groups, and refuses new ones.
+    pub async fn stop(&self) {
+        self.is_stopping.send_replace(true);
+        if timeout(STOP_TIMEOUT, self.is_stopping.closed()).await.is_err() {
+            tracing::warn!(
+                "{} consumer instances of the HTTP proxy did not reach their groups' coordinators in time: their \
+                 partitions move later, and their last records are read again",
+                self.is_stopping.receiver_count()
+            );
+        }
+    }
+}
 
 pub(super) struct Instance {
     pub format: DataFormat,
@@ -63,7 +83,11 @@ impl Instance {
 
     pub fn start(self: Arc<Self>, creator: Call, name: &str) -> Result<(), Failure> {
         let (proxy, key) = (creator.proxy.clone(), key(&creator, name));
-        let mut all = proxy.instances.0.lock();
+        let mut is_stopping = proxy.instances.is_stopping.subscribe();
+        if *is_stopping.borrow() {
+            return Err(Failure::new(503, "this broker is stopping: create the instance at another one"));
+        }
+        let mut all = proxy.instances.all.lock();
         if all.contains_key(&key) {
             return Err(Failure::new(40902, format!("the consumer instance {name} exists already")));
         }
@@ -76,16 +100,18 @@ impl Instance {
             ));
         }
         all.insert(key.clone(), self.clone());
+        proxy.metrics.update(|figures| figures.consumers += 1);
         tokio::spawn(async move {
-            let outcome = contain_future("a consumer of the HTTP proxy", self.run(&creator)).await;
-            creator.proxy.instances.0.lock().remove(&key);
+            let outcome = contain_future("a consumer of the HTTP proxy", self.run(&creator, &mut is_stopping)).await;
+            creator.proxy.instances.all.lock().remove(&key);
+            creator.proxy.metrics.update(|figures| figures.consumers -= 1);
             self.ended.send_replace(Some(outcome.unwrap_or_else(|it| Err(Failure::new(500, it.to_string())))));
         });
         Ok(())
     }
 
     pub fn find(call: &Call) -> Result<Arc<Instance>, Failure> {
-        call.proxy.instances.0.lock().get(&key(call, call.parameter("instance"))).cloned().ok_or_else(not_found)
+        call.proxy.instances.all.lock().get(&key(call, call.parameter("instance"))).cloned().ok_or_else(not_found)
     }
 
     pub async fn lock(&self) -> Result<MutexGuard<'_, Session>, Failure> {
@@ -122,10 +148,11 @@ impl Instance {
         outcome.unwrap_or_else(|| Err(not_found()))
     }
 
-    async fn run(&self, creator: &Call) -> Result<(), Failure> {
+    async fn run(&self, creator: &Call, is_stopping: &mut watch::Receiver<bool>) -> Result<(), Failure> {
         let is_deleted = tokio::select! {
             () = self.deleted.notified() => true,
             () = self.wait_until_idle(creator.proxy.options.consumer_idle) => false,
+            _ = is_stopping.wait_for(|is_stopping| *is_stopping) => false,
             () = self.keep_up(creator) => false,
         };
         let leave = async {

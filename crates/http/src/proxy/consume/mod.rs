@@ -84,7 +84,7 @@ fn new_session(call: &Call, settings: Field<'_>) -> Result<Session, Failure> {
         ..ConsumerOptions::default()
     };
     let options = ClientOptions { metadata_max_age: Duration::from_secs(2), ..ClientOptions::default() };
-    Ok(Session::new(call.new_client(options)?, group, consumer))
+    Ok(Session::new(call.new_client(options)?, call.proxy.metadata.clone(), group, consumer))
 }
 
 pub(crate) async fn delete(call: Call, _: Body) -> Answer {

@@ -47,6 +47,12 @@ impl Positions {
         &self.read
     }
 
+    /// Whether a connection still has a part of the last answer to take.
+    pub fn is_sending(&mut self) -> bool {
+        self.read();
+        self.sending.as_ref().is_some_and(|(_, receipt)| Arc::strong_count(&receipt.0) > 1)
+    }
+
     pub fn begin_answer(&mut self, after: Offsets) -> Receipt {
         self.sending.insert((after, Receipt::default())).1.clone()
     }
@@ -64,6 +70,13 @@ impl Positions {
         self.settle();
         self.read.remove(at);
         self.confirmed.remove(at);
+    }
+
+    /// The partition's log is a new one, for which the group has no offset.
+    pub fn start_over(&mut self, at: &TopicPartition) {
+        self.forget(at);
+        self.committed.remove(at);
+        self.note_starts([(at.clone(), 0)].into());
     }
 
     pub fn confirm(&mut self) {
@@ -105,10 +118,13 @@ mod tests {
         let mut positions = Positions::default();
         positions.note_starts(offsets(&[5]));
         let late = positions.begin_answer(offsets(&[9]));
+        assert!(positions.is_sending());
         positions.confirm();
         positions.settle();
         late.mark_sent();
         assert_eq!(*positions.read(), offsets(&[5]));
+        drop(positions.begin_answer(offsets(&[8])));
+        assert!(!positions.is_sending());
         positions.begin_answer(offsets(&[7])).mark_sent();
         assert_eq!((positions.read().clone(), positions.uncommitted()), (offsets(&[7]), offsets(&[5])));
         positions.confirm();

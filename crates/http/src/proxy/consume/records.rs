@@ -23,7 +23,7 @@ use super::session::Session;
 use crate::console::query::Query;
 use crate::console::schemas::{Decoder, Reading, Schemas};
 use crate::proxy::answer::{Answer, Failure, admit};
-use crate::proxy::call::Call;
+use crate::proxy::call::{Call, PATIENCE};
 use crate::proxy::json::RawJson;
 use crate::proxy::media::{DataFormat, MediaType};
 
@@ -52,7 +52,7 @@ pub(crate) async fn records(call: Call, _: Body) -> Answer {
     let timeout = number("timeout")?.map_or(instance.read_timeout, Duration::from_millis);
     let deadline = Instant::now() + timeout.clamp(LINGER, TIMEOUT_MAX);
     let room = number("max_bytes")?.filter(|bytes| *bytes > 0).map_or(DATA_BYTES_MAX, |it| it.min(DATA_BYTES_MAX));
-    let mut page = Page { call: &call, format, json: String::new(), room: room as usize };
+    let new_page = || Page { call: &call, format, json: String::new(), count: 0, room: room as usize };
     let mut is_first_turn = true;
     while Instant::now() < deadline
         && let Some(mut session) = instance.lock_until(deadline).await?
@@ -60,13 +60,23 @@ pub(crate) async fn records(call: Call, _: Body) -> Answer {
         if std::mem::take(&mut is_first_turn) {
             session.positions.confirm();
         }
-        session.begin_read()?;
-        if session.is_joining() {
+        // Until another read's answer is sent or dropped, it is open where this one begins.
+        let waits = session.positions.is_sending() && session.answered_at.elapsed() < PATIENCE;
+        if !waits {
+            session.begin_read()?;
+        }
+        if waits || session.is_joining() {
             drop(session);
             sleep(LINGER).await;
             continue;
         }
-        page.fill(&mut session, deadline.min(Instant::now() + TURN)).await?;
+        let mut page = new_page();
+        let filled = page.fill(&mut session, deadline.min(Instant::now() + TURN)).await;
+        if session.follow_topics() {
+            continue;
+        }
+        filled?;
+        session.answered_at = Instant::now();
         let after = session.fetcher.positions();
         let receipt = session.positions.begin_answer(after);
         if !page.json.is_empty() {
@@ -75,7 +85,7 @@ pub(crate) async fn records(call: Call, _: Body) -> Answer {
         // Positions also move without records: over aborted transactions, and out of a deleted range.
         receipt.mark_sent();
     }
-    page.into_answer(Receipt::default())
+    new_page().into_answer(Receipt::default())
 }
 
 /// An answer while it is put together.
@@ -84,6 +94,7 @@ struct Page<'a> {
     format: DataFormat,
     /// The records, with commas between them.
     json: String,
+    count: u64,
     /// The bytes of keys and values that still fit.
     room: usize,
 }
@@ -128,7 +139,7 @@ impl Page<'_> {
                 Err(failure) if is_first => return Err(failure),
                 Err(_) => return Ok(index),
             }
-            self.room = self.room.saturating_sub(size);
+            (self.room, self.count) = (self.room.saturating_sub(size), self.count + 1);
             tokio::task::consume_budget().await;
         }
         Ok(records.len())
@@ -138,6 +149,7 @@ impl Page<'_> {
     fn into_answer(self, receipt: Receipt) -> Answer {
         let mut rest = admit(format!("[{}]", self.json))?;
         let headers = [(CONTENT_TYPE, self.format.media_type()), (CONTENT_LENGTH, rest.len().to_string())];
+        self.call.proxy.metrics.update(|figures| figures.records_read += self.count);
         let chunks = std::iter::from_fn(move || {
             let chunk = rest.split_to(rest.len().min(CHUNK_BYTES));
             if rest.is_empty() {

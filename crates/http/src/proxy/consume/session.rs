@@ -1,13 +1,14 @@
 //! An instance's partitions and its membership in the group. Each method may be cancelled at any
 //! point: the fetcher is moved back to the positions before it is used.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use raftsman_broker::cluster::MetadataCache;
 use raftsman_client::{Client, ConsumerOptions, ConsumerRecord, Fetcher, GroupOptions, Membership, StartAt};
 use raftsman_metadata::{NamePattern, Operation};
-use raftsman_types::{TopicPartition, is_internal_topic};
+use raftsman_types::{TopicId, TopicPartition, is_internal_topic};
 use tokio::time::Instant;
 
 use super::positions::{Offsets, Positions};
@@ -28,6 +29,7 @@ struct Subscription {
 
 pub(super) struct Session {
     client: Client,
+    metadata: MetadataCache,
     group: GroupOptions,
     /// Where a partition without a committed offset starts.
     reset: Option<StartAt>,
@@ -35,24 +37,30 @@ pub(super) struct Session {
     subscription: Option<Subscription>,
     commit_at: Instant,
     pub partitions: BTreeSet<TopicPartition>,
+    /// The topics that the positions belong to. A deleted one has no id.
+    topic_ids: BTreeMap<Arc<str>, Option<TopicId>>,
     pub positions: Positions,
+    pub answered_at: Instant,
     pub fetcher: Fetcher,
     /// What went wrong between requests. The next read reports it.
     pub failure: Option<Failure>,
 }
 
 impl Session {
-    pub fn new(client: Client, group: GroupOptions, options: ConsumerOptions) -> Session {
+    pub fn new(client: Client, metadata: MetadataCache, group: GroupOptions, options: ConsumerOptions) -> Session {
         Session {
             reset: options.offset_reset.start(),
             membership: Membership::new(client.clone(), group.clone()),
             subscription: None,
             commit_at: Instant::now(),
             partitions: BTreeSet::new(),
+            topic_ids: BTreeMap::new(),
             positions: Positions::default(),
+            answered_at: Instant::now(),
             fetcher: Fetcher::new(client.clone(), options),
             failure: None,
             client,
+            metadata,
             group,
         }
     }
@@ -94,6 +102,7 @@ impl Session {
         let committed = self.auto_commit().await;
         (self.subscription, self.failure, self.positions) = (None, None, Positions::default());
         self.partitions.clear();
+        self.topic_ids.clear();
         self.fetcher.assign(Vec::new());
         std::mem::replace(&mut self.membership, Membership::new(self.client.clone(), self.group.clone())).leave().await;
         committed
@@ -110,19 +119,48 @@ impl Session {
     }
 
     async fn take_partitions(&mut self, partitions: BTreeSet<TopicPartition>) -> Result<(), Failure> {
+        self.follow_topics();
+        let image = self.metadata.load();
+        let id = |topic: &Arc<str>| self.topic_ids.get(topic).copied().unwrap_or(image.topic_ids.get(topic).copied());
+        let topic_ids = partitions.iter().map(|at| (at.topic.clone(), id(&at.topic))).collect();
+        drop(image);
         let committed = self.membership.fetch_offsets(&Vec::from_iter(partitions.clone())).await?;
         self.positions.reassign(|at| partitions.contains(at), committed);
         let read = self.positions.read();
         let start = |at| read.get(at).copied().map(StartAt::Offset).or(self.reset);
         self.fetcher.assign(partitions.iter().filter_map(|at| Some((at.clone(), start(at)?))).collect());
-        self.partitions = partitions;
+        (self.partitions, self.topic_ids) = (partitions, topic_ids);
         Ok(())
+    }
+
+    /// Moves to offset 0 of topics that were deleted or created again, and returns whether there
+    /// were any. Whatever `auto.offset.reset` says, none of their records is older than the
+    /// assignment.
+    pub fn follow_topics(&mut self) -> bool {
+        let (image, mut changed) = (self.metadata.load(), BTreeSet::new());
+        for (topic, known) in &mut self.topic_ids {
+            let id = image.topic_ids.get(topic).copied();
+            if std::mem::replace(known, id) != id {
+                changed.insert(topic.clone());
+                // The new topic may have other partitions.
+                self.subscription.iter_mut().for_each(|subscription| subscription.is_joined &= id.is_none());
+            }
+        }
+        if changed.is_empty() {
+            return false;
+        }
+        for at in self.partitions.iter().filter(|at| changed.contains(&at.topic)) {
+            self.positions.start_over(at);
+            self.fetcher.add(vec![(at.clone(), StartAt::Offset(0))]);
+        }
+        true
     }
 
     pub async fn seek(&mut self, starts: Vec<(TopicPartition, StartAt)>) -> Result<(), Failure> {
         if let Some((at, _)) = starts.iter().find(|(at, _)| !self.partitions.contains(at)) {
             return Err(Failure::new(ILLEGAL_STATE, format!("partition {at} is not assigned to this instance")));
         }
+        self.follow_topics();
         for (at, start) in starts {
             self.positions.forget(&at);
             self.fetcher.seek(at, start);
@@ -154,6 +192,7 @@ impl Session {
         if self.subscription.is_none() && self.partitions.is_empty() {
             return Err(Failure::new(ILLEGAL_STATE, "post a subscription or assignments first"));
         }
+        self.follow_topics();
         let started: BTreeSet<_> = self.fetcher.partitions().collect();
         if let Some(at) = self.partitions.iter().find(|at| !started.contains(at)) {
             let why = "has no committed offset, and auto.offset.reset is none: post a position";
@@ -176,6 +215,7 @@ impl Session {
 
     /// Commits these offsets, or else all that was read.
     pub async fn commit(&mut self, offsets: Option<Offsets>) -> Result<(), Failure> {
+        self.follow_topics();
         let offsets = offsets.unwrap_or_else(|| self.positions.read().clone());
         let why = "nothing was committed: the group is rebalancing, or has members and this instance is none of them";
         if self.try_commit(offsets).await? { Ok(()) } else { Err(Failure::new(ILLEGAL_STATE, why)) }
@@ -184,6 +224,7 @@ impl Session {
     /// If the group has changed meanwhile, the partitions' next readers repeat the records.
     async fn auto_commit(&mut self) -> Result<(), Failure> {
         self.commit_at = Instant::now() + self.group.auto_commit_interval;
+        self.follow_topics();
         if self.group.auto_commit {
             self.try_commit(self.positions.uncommitted()).await?;
         }

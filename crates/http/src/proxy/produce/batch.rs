@@ -3,13 +3,14 @@
 use axum::body::Body;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
-use raftsman_client::{Acked, ClientError, ProducerRecord};
+use raftsman_client::{Acked, ProducerRecord};
 use raftsman_schemas::registry::wire::Part;
 use serde_json::json;
 use tokio::time::Instant;
 
 use super::encoder::{Choice, Encoder};
-use super::{BODY_BYTES, Placement, find_topic, headers, memory_of};
+use super::{ANSWER_FIELDS_BYTES, BODY_BYTES, Placement, find_topic, headers, memory_of};
+use crate::proxy::ProxyMetrics;
 use crate::proxy::answer::{Answer, Failure};
 use crate::proxy::call::{Call, PATIENCE};
 use crate::proxy::fields::Field;
@@ -17,6 +18,10 @@ use crate::proxy::media::{DataFormat, format_of_body};
 use crate::proxy::users::{Charge, User};
 
 const RECORDS_MAX: usize = 50_000;
+/// An answer has this many bytes for each record, which [`memory_of`] includes, and `TEXTS_BYTES`
+/// more. So the first errors have their whole texts, and those of many more are cut.
+const OUTCOME_BYTES: usize = 256;
+const TEXTS_BYTES: usize = 16 << 10;
 
 pub(crate) async fn produce(call: Call, body: Body) -> Answer {
     let (user, in_path) = (call.user()?, call.partition()?);
@@ -25,7 +30,7 @@ pub(crate) async fn produce(call: Call, body: Body) -> Answer {
     let names = ["records", "key_schema", "key_schema_id", "value_schema", "value_schema_id"];
     let [list, key_schema, key_id, value_schema, value_id] = Field::of_body(&body)?.fields(names)?;
     let count = list.items("a record", RECORDS_MAX)?.len();
-    charge.add(&user, count * size_of::<[Field<'_>; 4]>()).await?;
+    charge.add(&user, TEXTS_BYTES + count * size_of::<[Field<'_>; 4]>()).await?;
     let given = list.items("a record", RECORDS_MAX)?.into_iter();
     let given = given.map(|it| it.fields(["key", "value", "partition", "headers"])).collect::<Result<Vec<_>, _>>()?;
     if given.is_empty() {
@@ -56,8 +61,9 @@ pub(crate) async fn produce(call: Call, body: Body) -> Answer {
         records.push(placed);
     }
     drop(body);
-    let written = tokio::spawn(async move { answer(write(&user, records).await, [keys, values], charge) });
-    written.await.map_err(|error| Failure::new(500, error.to_string()))
+    let metrics = call.proxy.metrics.clone();
+    let written = async move { write(&user, records, &metrics).await.into_answer([keys, values], charge) };
+    tokio::spawn(written).await.map_err(|error| Failure::new(500, error.to_string()))
 }
 
 fn choose(part: Part, is_used: bool, format: DataFormat, text: Field<'_>, id: Field<'_>) -> Result<Choice, Failure> {
@@ -72,29 +78,73 @@ fn choose(part: Part, is_used: bool, format: DataFormat, text: Field<'_>, id: Fi
     }
 }
 
-async fn write(user: &User, records: Vec<(i32, ProducerRecord)>) -> Vec<Result<Acked, ClientError>> {
-    let (deadline, mut deliveries, mut outcomes) = (Instant::now() + PATIENCE, Vec::new(), Vec::new());
+async fn write(user: &User, records: Vec<(i32, ProducerRecord)>, metrics: &ProxyMetrics) -> Outcomes {
+    let (deadline, mut deliveries, mut outcomes) = (Instant::now() + PATIENCE, Vec::new(), Outcomes::default());
     for (partition, record) in records {
         deliveries.push(user.producer.send_until(record, partition, deadline).await);
     }
     for delivery in deliveries {
-        outcomes.push(async { delivery?.await }.await);
+        let outcome = async { delivery?.await }.await.map_err(Failure::from);
+        metrics.count_record(outcome.as_ref().err().map(|failure| failure.code));
+        outcomes.add(outcome);
     }
     outcomes
 }
 
-/// The status is 200 if any record was written, so that clients do not repeat those.
-fn answer(outcomes: Vec<Result<Acked, ClientError>>, encoders: [Encoder; 2], charge: Charge) -> Response {
-    let status = match outcomes.first() {
-        Some(Err(error)) if outcomes.iter().all(Result::is_err) => Failure::from(error.clone()).status(),
-        _ => StatusCode::OK,
-    };
-    let offsets = outcomes.into_iter().map(|outcome| match outcome.map_err(Failure::from) {
-        Ok(it) => json!({ "partition": it.partition, "offset": it.offset, "error_code": null, "error": null }),
-        Err(it) => json!({ "partition": null, "offset": null, "error_code": it.code, "error": it.message }),
-    });
-    let offsets = offsets.map(|offset| offset.to_string()).collect::<Vec<_>>().join(",");
-    let [key_id, value_id] = encoders.map(|encoder| json!(encoder.schema.map(|(version, _)| version.id)));
-    let body = format!(r#"{{"offsets":[{offsets}],"key_schema_id":{key_id},"value_schema_id":{value_id}}}"#);
-    (status, Body::from(charge.into_answer(body))).into_response()
+/// The list `offsets` of an answer.
+#[derive(Default)]
+struct Outcomes {
+    json: String,
+    count: usize,
+    /// 200 if any record was written, so that clients do not repeat those. Else that of the first.
+    status: StatusCode,
+}
+
+impl Outcomes {
+    fn add(&mut self, outcome: Result<Acked, Failure>) {
+        self.count += 1;
+        self.status = match &outcome {
+            Ok(_) => StatusCode::OK,
+            Err(failure) if self.count == 1 => failure.status(),
+            Err(_) => self.status,
+        };
+        let room = (TEXTS_BYTES + self.count * OUTCOME_BYTES).saturating_sub(self.json.len() + ANSWER_FIELDS_BYTES);
+        let entry = match outcome.map_err(|failure| failure.within(room)) {
+            Ok(it) => json!({ "partition": it.partition, "offset": it.offset, "error_code": null, "error": null }),
+            Err(it) => json!({ "partition": null, "offset": null, "error_code": it.code, "error": it.message }),
+        };
+        self.json.extend([if self.count == 1 { "" } else { "," }, &entry.to_string()]);
+    }
+
+    fn into_answer(mut self, encoders: [Encoder; 2], charge: Charge) -> Response {
+        let [key_id, value_id] = encoders.map(|encoder| json!(encoder.schema.map(|(version, _)| version.id)));
+        self.json.insert_str(0, r#"{"offsets":["#);
+        self.json += &format!(r#"],"key_schema_id":{key_id},"value_schema_id":{value_id}}}"#);
+        (self.status, Body::from(charge.into_answer(self.json))).into_response()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::Value;
+
+    use super::*;
+
+    #[test]
+    fn the_texts_of_errors_stay_within_what_their_records_were_charged() {
+        let (mut outcomes, text) = (Outcomes::default(), "ö\"\u{1}".repeat(400));
+        (0..1_000).for_each(|_| outcomes.add(Err(Failure::new(50003, &text))));
+        let record = ProducerRecord {
+            topic: "t".into(),
+            partition: None,
+            timestamp_ms: None,
+            key: None,
+            value: None,
+            headers: Vec::new(),
+        };
+        assert!(outcomes.json.len() <= TEXTS_BYTES + 1_000 * memory_of(&record), "{}", outcomes.json.len());
+        let list: Value = format!("[{}]", outcomes.json).parse().unwrap();
+        assert_eq!((&list[0]["error"], outcomes.status.as_u16()), (&json!(text), 500));
+        assert!(list[999]["error"].as_str().is_some_and(|cut| cut.len() > 50 && text.starts_with(cut)));
+    }
 }

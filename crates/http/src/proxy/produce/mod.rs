@@ -22,6 +22,8 @@ use super::metadata::partition_of;
 /// The limit for a request of version 2, and for one record of version 3.
 const BODY_BYTES: usize = 8 << 20;
 const HEADERS_MAX: usize = 1_000;
+/// What the answer for a record takes beside the text of its error.
+const ANSWER_FIELDS_BYTES: usize = 80;
 
 /// The topic in the path. As for any producer, it is created if `auto.create.topics.enable` and the
 /// caller's rights allow that.

@@ -16,7 +16,8 @@ use tokio::sync::mpsc;
 use tokio::time::Instant;
 
 use super::encoder::{Choice, Encoder};
-use super::{BODY_BYTES, Placement, find_topic, headers, memory_of};
+use super::{ANSWER_FIELDS_BYTES, BODY_BYTES, Placement, find_topic, headers, memory_of};
+use crate::proxy::ProxyMetrics;
 use crate::proxy::answer::{Answer, Failure};
 use crate::proxy::call::{BODY_TIMEOUT, Call, PATIENCE, next_chunk};
 use crate::proxy::clusters::cluster_id;
@@ -30,6 +31,8 @@ const IDLE_TIMEOUT: Duration = Duration::from_secs(300);
 const IN_FLIGHT: usize = 256;
 /// Many clients read no answer before they have sent their whole body.
 const UNREAD_LINES: usize = 20_000;
+/// What each object is charged for its answer.
+const LINE_BYTES: usize = 768;
 /// How long a stream keeps its schemas and partitions before it looks them up again.
 const REFRESH: Duration = Duration::from_secs(1);
 const STRATEGIES: [(&str, Strategy); 3] = [
@@ -49,9 +52,12 @@ pub(crate) async fn produce(call: Call, body: Body) -> Answer {
     // The body is read before the answer begins, because that sends `100 Continue`.
     let first = objects.next(&user).await?.ok_or_else(|| Failure::new(422, "the body has no record"))?;
     let placement = Placement::new(find_topic(&call).await?);
+    let metrics = call.proxy.metrics.clone();
     let mut writer = Writer { call, user, placement, encoders: [None, None], refreshed: Instant::now() };
     let ((sent, settling), (lines, mut unread)) = (mpsc::channel(IN_FLIGHT), mpsc::channel(UNREAD_LINES));
-    tokio::spawn(async move { tokio::join!(writer.write_all(first, objects, sent), answer_all(settling, lines)) });
+    tokio::spawn(
+        async move { tokio::join!(writer.write_all(first, objects, sent), answer_all(settling, lines, metrics)) },
+    );
     let lines =
         futures::stream::poll_fn(move |context| unread.poll_recv(context).map(|next| next.map(Ok::<_, Infallible>)));
     Ok(Response::new(Body::from_stream(lines)))
@@ -59,7 +65,7 @@ pub(crate) async fn produce(call: Call, body: Body) -> Answer {
 
 /// Answers records in their order. If the client is gone or does not read, no more are taken, and
 /// those under way are still waited for.
-async fn answer_all(mut settling: mpsc::Receiver<(Sent, Charge)>, lines: mpsc::Sender<Bytes>) {
+async fn answer_all(mut settling: mpsc::Receiver<(Sent, Charge)>, lines: mpsc::Sender<Bytes>, metrics: ProxyMetrics) {
     let mut is_read = true;
     while let Some((sent, charge)) = settling.recv().await {
         let settled = async {
@@ -67,7 +73,10 @@ async fn answer_all(mut settling: mpsc::Receiver<(Sent, Charge)>, lines: mpsc::S
             answer["offset"] = delivery.await?.offset.into();
             Ok(answer)
         };
-        let line = format!("{}\r\n", settled.await.unwrap_or_else(|failure: Failure| failure.to_json()));
+        let settled: Result<Value, Failure> = settled.await;
+        metrics.count_record(settled.as_ref().err().map(|failure| failure.code));
+        let room = charge.bytes().max(LINE_BYTES) - ANSWER_FIELDS_BYTES;
+        let line = format!("{}\r\n", settled.unwrap_or_else(|failure| failure.within(room).to_json()));
         if is_read && lines.send_timeout(charge.into_answer(line), BODY_TIMEOUT).await.is_err() {
             is_read = false;
             settling.close();
@@ -93,7 +102,7 @@ impl Objects {
                 return Err(Failure::new(413, format!("a record may have at most {BODY_BYTES} bytes of JSON")));
             }
             // The answer to a short, invalid object takes memory, too.
-            charge.add_within(PATIENCE, user, piece.len() + end.map_or(0, |_| 256)).await?;
+            charge.add_within(PATIENCE, user, piece.len() + end.map_or(0, |_| LINE_BYTES)).await?;
             object.extend_from_slice(&piece);
             if end.is_some() {
                 return Ok(Some((object, charge)));
