@@ -8,10 +8,11 @@ use std::time::Duration;
 use raftsman_client::{
     Client, ClientOptions, Consumer, ConsumerOptions, Delivery, Producer, ProducerOptions, ProducerRecord, StartAt,
 };
-use raftsman_testkit::{ClusterOptions, Need, ProcessCluster, require};
+use raftsman_testkit::{ClusterOptions, Need, ProcessCluster, require, wait_until};
 use raftsman_types::TopicPartition;
 
 use crate::cluster::metrics::get;
+use crate::cluster::undelete::{check, deleted, write};
 
 const PATIENCE: Duration = Duration::from_secs(60);
 const RECORDS: usize = 200;
@@ -118,6 +119,31 @@ fn a_node_with_a_full_disk_refuses_records_until_there_is_space() {
     cluster.wait_until_listening();
     assert_eq!(runtime.block_on(read(&client, RECORDS)), numbers);
     assert!(get(health_address, "/metrics").contains(&full(1)), "the disk is checked before the first write");
+}
+
+#[test]
+#[ignore = "needs root"]
+fn the_oldest_deleted_topic_makes_room_before_a_record_is_refused() {
+    require(&[Need::Root]);
+    let folder = tempfile::tempdir().expect("a temporary folder can be made");
+    let disk = SmallDisk::mount(&folder.path().join("disk"), 64);
+    let data = disk.0.join("data").display().to_string();
+    let mut cluster = ProcessCluster::start(&ClusterOptions::new(1, &[("log.dirs", &data)]));
+    let tools = cluster.tools();
+    for (topic, records) in [("first", 200), ("second", 20)] {
+        tools.create_topic(topic, 1, 1);
+        write(&tools, topic, 0..records, RECORD_BYTES);
+        tools.delete_topic(topic);
+    }
+    tools.create_topic("orders", 1, 1);
+    disk.fill(6 << 20);
+    write(&tools, "orders", 0..80, RECORD_BYTES);
+    assert_eq!(cluster.node(1).lines_with(&["the disk is full"]), Vec::<String>::new());
+    wait_until("the loss is known", PATIENCE, || deleted(&tools).contains("gone in"));
+    let refused = tools.run("topics", &["undelete", "first"]).expect_err("its files are gone");
+    assert!(refused.contains("when a disk needs the room"), "{refused}");
+    tools.run("topics", &["undelete", "second"]).expect("the newer one is kept");
+    check(&tools, "second", 20);
 }
 
 /// Reads at least this number of records and returns the numbers in their values.

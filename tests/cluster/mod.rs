@@ -2,6 +2,7 @@
 //! starts that must fail, killed nodes, failed and lost disks, and metrics.
 
 mod all_killed;
+mod backup;
 mod bad_input;
 mod bad_start;
 mod balance;
@@ -23,6 +24,7 @@ mod schemas;
 mod takeover;
 mod tools;
 mod transactions;
+mod undelete;
 mod voters;
 mod wiped;
 pub mod wire;

@@ -32,6 +32,10 @@ pub enum Command {
     Health(crate::health::HealthArguments),
     /// Spread replicas evenly over the brokers, or empty a broker that is to leave.
     Balance(crate::balance::BalanceArguments),
+    /// List deleted topics, and bring one back.
+    Topics(crate::deleted_topics::Arguments),
+    /// Bring a cluster or a topic back from the backups in a bucket.
+    Restore(crate::restore::RestoreArguments),
     /// Check, compare, register, list and show schemas in Avro, Protobuf or JSON Schema.
     Schemas(crate::schemas::SchemasArguments),
     /// What the pods of the Helm chart run.

@@ -17,6 +17,7 @@ mod console_share_consumer;
 mod consumer_groups;
 mod delegation_tokens;
 mod delete_records;
+mod deleted_topics;
 mod demo;
 mod departure;
 mod dump_log;
@@ -36,6 +37,7 @@ mod metadata_quorum;
 mod output;
 mod performance;
 mod reassign_partitions;
+mod restore;
 mod schema_registry;
 mod schemas;
 mod secure;
@@ -92,6 +94,8 @@ fn run(Arguments { log_level, command }: Arguments) -> Result<ExitCode, Failure>
         Command::Takeover(command) => takeover::run(&command, log_level),
         Command::Health(command) => health::run(&command),
         Command::Balance(command) => balance::run(&command),
+        Command::Topics(command) => deleted_topics::run(&command),
+        Command::Restore(command) => restore::run(&command),
         Command::Schemas(command) => Ok(schemas::run(&command)),
         Command::Kubernetes(command) => kubernetes::run(&command, log_level),
         Command::KafkaTopics(command) => topics::run(&command),

@@ -13,6 +13,7 @@ use crate::chaos::workload::impatient;
 const TOPIC_RESOURCE: i8 = 2;
 /// The feature that enables records which released versions cannot replay.
 const RECORDS: &str = "raftsman.metadata.version";
+const LEVEL: i16 = 2;
 const RETENTION: [&str; 2] = ["retention.ms", "7654321"];
 
 impl Nemesis<'_> {
@@ -34,7 +35,7 @@ impl Nemesis<'_> {
             self.finalize(&upgraded, is_last)?;
             for (asked, address) in servers {
                 self.administer(&address, &format!("upgraded-{id}-asked-{asked}"))?;
-                self.wait_for_level(&address, i16::from(is_last))?;
+                self.wait_for_level(&address, if is_last { LEVEL } else { 0 })?;
             }
         }
         Ok(format!("upgraded {ids:?}"))
@@ -44,7 +45,7 @@ impl Nemesis<'_> {
     /// allowed.
     fn finalize(&self, server: &str, is_allowed: bool) -> Result<(), String> {
         let client = self.cluster.access().at(server).client(impatient()).map_err(|error| error.to_string())?;
-        let update = [FeatureUpdate { name: RECORDS.to_owned(), level: 1, upgrade: FeatureUpgrade::Upgrade }];
+        let update = [FeatureUpdate { name: RECORDS.to_owned(), level: LEVEL, upgrade: FeatureUpgrade::Upgrade }];
         let what = format!("{server} to finalize {RECORDS}");
         if is_allowed {
             return self.persist(&what, None, async || client.update_features(&update, false).await);

@@ -20,7 +20,7 @@ use crate::api::registry::Registry;
 use crate::api::{BrokerState, FetchSessions, own_topic_creator, topic_creator};
 use crate::cluster::{
     ControllerClient, MetadataCache, MetadataCredentials, MetadataSubscriber, MetadataWatch, ProducerIds, Publisher,
-    Registration, Session, SessionObserver, Standing, Status, kernel_boot_id,
+    Registration, Session, SessionObserver, Standing, Status, kernel_boot_id, report_removals,
 };
 use crate::config::BrokerConfig;
 use crate::coordinator::{CoordinatorService, ShareStateService, TransactionService};
@@ -185,6 +185,7 @@ fn open_replicas(
         producer_id_check_interval: config.producer_id_check_interval,
         producer_id_expiration_ms: config.producer_id_expiration_ms,
         batch_bytes_max: config.network.socket_request_max_bytes,
+        remote: config.remote.clone(),
         ..ReplicaConfig::new(config.node_id)
     };
     Ok(ReplicaManager::open(replica_config, directories, Arc::new(controller.clone()), runtime.clone())?)
@@ -296,6 +297,8 @@ fn follow_metadata(state: &Arc<BrokerState>, lifecycle: &Runtime) -> Result<std:
 fn join_cluster(state: &Arc<BrokerState>, lifecycle: &Runtime, wants_shutdown: watch::Receiver<bool>) {
     let controller = state.controller.clone();
     lifecycle.spawn(async move { controller.report_directories().await });
+    let shared = state.clone();
+    lifecycle.spawn(async move { report_removals(&shared.replicas, &shared.controller, &shared.metadata).await });
     let session = Session {
         client: state.controller.clone(),
         standing: state.standing.clone(),

@@ -15,6 +15,7 @@ mod credentials;
 mod image;
 mod publisher;
 mod registration;
+mod removals;
 mod session;
 mod standing;
 #[cfg(test)]
@@ -29,6 +30,7 @@ pub use image::MetadataCache;
 pub use publisher::MetadataSubscriber;
 pub(crate) use publisher::Publisher;
 pub(crate) use registration::Registration;
+pub(crate) use removals::report_removals;
 pub(crate) use session::{Session, SessionObserver};
 pub use standing::{Standing, Status};
 pub(crate) use watch::MetadataWatch;

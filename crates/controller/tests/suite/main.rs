@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used, reason = "tests may panic")]
 
 mod acls;
+mod deleted_topics;
 mod features;
 mod invalid_requests;
 mod properties;

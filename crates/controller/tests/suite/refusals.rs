@@ -8,8 +8,8 @@ use std::cell::RefCell;
 
 use bytes::Bytes;
 use raftsman_controller::decide::{ClusterSettings, KafkaRequest, KafkaResponse, Reply, Request};
-use raftsman_metadata::Operation::{self, Alter, AlterConfigs, Create, Delete, Describe, DescribeConfigs};
-use raftsman_metadata::{Authorizer, AuthorizerSettings, Resource, features};
+use raftsman_metadata::Operation::{self, Alter, AlterConfigs, Create, Delete, Describe, DescribeConfigs, Read};
+use raftsman_metadata::{Authorizer, AuthorizerSettings, Resource, RestoredTopic, TopicSource, features};
 use raftsman_protocol::messages::alter_partition_reassignments::{
     AlterPartitionReassignmentsRequest, ReassignablePartition, ReassignableTopic,
 };
@@ -24,9 +24,10 @@ use raftsman_protocol::messages::unregister_controller::UnregisterControllerRequ
 use raftsman_protocol::messages::update_features::{FeatureUpdateKey, UpdateFeaturesRequest};
 use raftsman_protocol::messages::{alter_configs, incremental_alter_configs};
 use raftsman_protocol::{ApiKey, Writer};
-use raftsman_types::Uuid;
+use raftsman_types::{TopicId, Uuid};
 
 use crate::acls::{of_topic, reading};
+use crate::deleted_topics::{delete, with_source};
 use crate::support::users::{alter_users, create_token, expire_token, renew_token, with_tokens};
 use crate::support::{World, alter_quotas, new_topic};
 use crate::users::issue;
@@ -126,6 +127,23 @@ macro_rules! table {
         let request = $world.forwarded($version, KafkaRequest::$api(request));
         check(&mut $world, &$rights, &request, |response| matches!(response, KafkaResponse::$api($r) if $is_refusal));
     )+};
+}
+
+#[test]
+fn topics_that_do_not_begin_empty() {
+    let mut world = world();
+    let deleted = TopicSource::Deleted(world.at("orders", 0).topic_id);
+    delete(&mut world, "orders");
+    let restored = RestoredTopic { topic_id: TopicId(Uuid([1; 16])), next_producer_id: 0, partitions: Vec::new() };
+    let create =
+        |name, source| CreateTopicsRequest { topics: vec![with_source(name, 1, &[], source)], ..Default::default() };
+    let restored = TopicSource::Backup(restored);
+    table! { world;
+        [(Create, C), (Create, T)], CreateTopics 7 create("orders", &deleted) => |r| r.topics[0].error_code == 29;
+        [(Delete, C), (Delete, T)], CreateTopics 7 create("orders", &deleted) => |r| r.topics[0].error_code == 29;
+        [(Read, T)], CreateTopics 7 create("missing", &deleted) => |r| r.topics[0].error_code == 29;
+        [(Alter, C)], CreateTopics 7 create("missing", &restored) => |r| r.topics[0].error_code == 31;
+    }
 }
 
 #[test]

@@ -10,7 +10,7 @@ use crate::support::{World, directory, new_topic, registration, text};
 use raftsman_controller::decide::{
     AssignDirectories, ClusterSettings, DirectoryAssignment, KafkaRequest, ProposedMove, Request,
 };
-use raftsman_metadata::Durability;
+use raftsman_metadata::{Durability, MetadataImage};
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::alter_configs::{self as replacing, AlterConfigsRequest};
 use raftsman_protocol::messages::alter_partition_reassignments::{
@@ -29,21 +29,21 @@ use raftsman_protocol::messages::unregister_broker::UnregisterBrokerRequest;
 use raftsman_protocol::messages::update_features::{FeatureUpdateKey, UpdateFeaturesRequest};
 use raftsman_types::{BrokerEpoch, BrokerId};
 
-fn numbers(text: &str) -> Vec<i32> {
+pub(crate) fn numbers(text: &str) -> Vec<i32> {
     text.split(',').filter(|part| !part.is_empty()).map(|part| part.parse().expect("a number")).collect()
 }
 
-fn number(text: &str) -> i32 {
+pub(crate) fn number(text: &str) -> i32 {
     text.parse().expect("a number")
 }
 
 /// `topic-partition`.
-fn topic_partition(text: &str) -> (&str, i32) {
+pub(crate) fn topic_partition(text: &str) -> (&str, i32) {
     let (topic, partition) = text.rsplit_once('-').expect("topic-partition");
     (topic, number(partition))
 }
 
-fn pairs<'a>(words: &'a [&'a str]) -> Vec<(&'a str, &'a str)> {
+pub(crate) fn pairs<'a>(words: &'a [&'a str]) -> Vec<(&'a str, &'a str)> {
     words.iter().filter_map(|word| word.split_once('=')).collect()
 }
 
@@ -265,7 +265,7 @@ fn request(world: &World, line: &str) -> Request {
         "elect" => elect(world, &words),
         "features" => features(world, &words),
         "move" | "cancel" => reassign(world, &words),
-        other => panic!("unknown step {other}"),
+        _ => crate::deleted_topics::request(world, &words),
     }
 }
 
@@ -282,6 +282,10 @@ fn perform(world: &mut World, line: &str, written: &mut String) {
         }
         "just-back" => {
             world.just_back = numbers(words.get(1).unwrap_or(&"")).into_iter().map(BrokerId).collect();
+            return;
+        }
+        "wait" => {
+            world.wall_time.0 += i64::from(number(words[1]));
             return;
         }
         "show" => {
@@ -301,6 +305,7 @@ fn perform(world: &mut World, line: &str, written: &mut String) {
             written.push_str(&format!("+ {}\n", text::record(&world.image, record)));
         }
     }
+    assert_eq!(MetadataImage::from_snapshot(world.image.version, world.image.to_records()), world.image, "{line}");
     for line in text::reply(&outcome.reply) {
         written.push_str(&format!("= {line}\n"));
     }

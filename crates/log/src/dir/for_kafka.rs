@@ -35,9 +35,7 @@ impl LogDirectory {
         self.replay_journal(&self.partitions()?)?;
         self.clear_replicas_without_id()?;
         // Kafka cannot parse the shortened names of deleted replicas of topics with long names.
-        for retired in self.retired_partitions()? {
-            self.remove_retired(&retired, usize::MAX)?;
-        }
+        self.remove_all_retired()?;
         self.hide_strays()?;
         self.recover_logs()?;
         self.replicas_and_copies()?.iter().try_for_each(|replica| self.unseal_snapshots(&replica.path))

@@ -4,6 +4,7 @@
 mod checkpoints;
 mod clean_shutdown;
 mod for_kafka;
+mod kept;
 mod meta_properties;
 mod partitions;
 mod replaying;
@@ -11,6 +12,7 @@ mod survey;
 mod syncing;
 
 pub use clean_shutdown::CleanShutdown;
+pub use kept::KeptPartition;
 pub use meta_properties::{Handover, MetaProperties};
 pub use partitions::PartitionDirectory;
 pub use replaying::Replayed;

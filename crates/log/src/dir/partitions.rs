@@ -9,7 +9,7 @@ use crate::error::{IoContext, LogError};
 use crate::fs::DirectoryEntry;
 use crate::log::read_topic_id;
 
-const DELETE_SUFFIX: &str = "-delete";
+pub(super) const DELETE_SUFFIX: &str = "-delete";
 pub(super) const STRAY_SUFFIX: &str = "-stray";
 const FUTURE_SUFFIX: &str = "-future";
 /// The longest name that common file systems allow.
@@ -110,12 +110,7 @@ impl LogDirectory {
         let name_of = |path: &Path| path.file_name().and_then(|name| name.to_str()).unwrap_or_default().to_owned();
         let partition_of = |name: &str| parse_name(name).or_else(|| future_of(name));
         let partitions: Vec<_> = directories.iter().filter_map(|path| partition_of(&name_of(path))).collect();
-        match self.forget_offsets(&partitions) {
-            // The next checkpoint leaves the lines out. Until then the note in a new log's directory
-            // overrules them.
-            Err(error) if error.is_out_of_space() => tracing::debug!("offsets of partitions stay for now: {error}"),
-            forgotten => forgotten?,
-        }
+        self.forget_offsets_if_there_is_room(&partitions)?;
         let mut renamed = Vec::with_capacity(directories.len());
         for directory in directories {
             let name = name_of(directory);
@@ -129,9 +124,19 @@ impl LogDirectory {
         Ok(renamed)
     }
 
+    pub(super) fn forget_offsets_if_there_is_room(&self, partitions: &[TopicPartition]) -> Result<(), DirectoryError> {
+        match self.forget_offsets(partitions) {
+            // The next checkpoint leaves the lines out. Until then the note in a new log's directory
+            // overrules them.
+            Err(error) if error.is_out_of_space() => tracing::debug!("offsets of partitions stay for now: {error}"),
+            forgotten => forgotten?,
+        }
+        Ok(())
+    }
+
     /// A path of the form `<name>.<id><suffix>` that does not exist. Kafka uses a random id. It only
     /// has to differ from those of existing directories.
-    fn free_path(&self, name: &str, topic_id: TopicId, suffix: &str) -> Result<PathBuf, DirectoryError> {
+    pub(super) fn free_path(&self, name: &str, topic_id: TopicId, suffix: &str) -> Result<PathBuf, DirectoryError> {
         let mut unique = u128::from_be_bytes(topic_id.0.0);
         loop {
             let ending = ending(unique, suffix);
@@ -144,7 +149,7 @@ impl LogDirectory {
         }
     }
 
-    /// The directories of deleted partitions that still have to be removed.
+    /// The directories of deleted partitions that still have to be removed, and of kept ones.
     pub fn retired_partitions(&self) -> Result<Vec<PathBuf>, DirectoryError> {
         let entries = self.fs.list(&self.path).context("list", &self.path)?;
         let retired = entries.into_iter().filter(|entry| entry.is_directory && entry.name.ends_with(DELETE_SUFFIX));

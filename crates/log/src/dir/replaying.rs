@@ -79,9 +79,7 @@ impl LogDirectory {
 
     /// Frees what a node would otherwise free only once its logs are open.
     fn make_room(&self, content: &JournalContent) -> Result<(), DirectoryError> {
-        for retired in self.retired_partitions()? {
-            self.remove_retired(&retired, usize::MAX)?;
-        }
+        self.remove_all_retired()?;
         Ok(content.trim_files(&*self.fs)?)
     }
 }

@@ -6,7 +6,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use parking_lot::Mutex;
-use raftsman_types::{TopicIdPartition, TopicPartition};
+use raftsman_metadata::{MetadataImage, PartitionImage, RecoveryState};
+use raftsman_types::{BrokerId, TopicIdPartition, TopicPartition};
 
 use crate::partition::directory::Directory;
 use crate::requests::absence::Absence;
@@ -33,6 +34,8 @@ pub(crate) struct AbsentReplicas {
     pub directory_unknown: Mutex<BTreeSet<TopicIdPartition>>,
     /// Replicas that are not created because they may be in a failed directory.
     pub in_failed_directory: Mutex<BTreeSet<TopicIdPartition>>,
+    /// Replicas of deleted or undeleted topics whose files are gone.
+    pub files_lost: Mutex<BTreeSet<TopicIdPartition>>,
     pub missing: Mutex<MissingReplicas>,
     pub is_missing_some: AtomicBool,
 }
@@ -45,6 +48,17 @@ pub struct MissingReplicas {
     /// Nothing shows that they ever existed. No record was acknowledged while the metadata counted
     /// on them.
     pub never_made: BTreeSet<TopicIdPartition>,
+}
+
+/// Whether the metadata takes it for granted that a broker has a partition's files from before its
+/// deletion, or has copied them since. An unclean election does not.
+pub(crate) fn relies_on_old_files(
+    image: &MetadataImage,
+    at: TopicIdPartition,
+    state: &PartitionImage,
+    me: BrokerId,
+) -> bool {
+    image.is_undeleted(at) && state.recovery_state == RecoveryState::Recovered && state.holders().contains(&me)
 }
 
 impl AbsentReplicas {
@@ -61,6 +75,7 @@ impl AbsentReplicas {
     pub fn forget(&self, at: TopicIdPartition) {
         self.directory_unknown.lock().remove(&at);
         self.in_failed_directory.lock().remove(&at);
+        self.files_lost.lock().remove(&at);
     }
 
     /// Clears the missing replicas after a new registration. The image with that registration will

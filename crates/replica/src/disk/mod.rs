@@ -1,6 +1,7 @@
 //! The parts of a log directory that know no replica.
 
 pub(crate) mod flush_queue;
+pub(crate) mod kept;
 pub(crate) mod log_memory;
 pub(crate) mod retired;
 pub(crate) mod space;

@@ -15,6 +15,8 @@ const FILES_AT_ONCE: usize = 32;
 pub(crate) struct RetiredReplicas {
     /// The directories, with the time of their removal.
     waiting: Mutex<BTreeSet<(MonotonicTime, PathBuf)>>,
+    /// Held while files are removed, because a thread that needs their room removes them, too.
+    removing: Mutex<()>,
 }
 
 impl RetiredReplicas {
@@ -27,9 +29,11 @@ impl RetiredReplicas {
         self.waiting.lock().first().map(|(due, _)| *due)
     }
 
-    /// Removes some files of the next replica. Returns false if none is due.
-    pub fn remove_some(&self, files: &LogDirectory, now: MonotonicTime) -> bool {
-        let Some(next) = self.waiting.lock().first().filter(|(due, _)| *due <= now).cloned() else { return false };
+    /// Removes some files of the next replica. Returns false if none is due. Without `now`, all are.
+    pub fn remove_some(&self, files: &LogDirectory, now: Option<MonotonicTime>) -> bool {
+        let _removing = self.removing.lock();
+        let is_due = |due: MonotonicTime| now.is_none_or(|now| due <= now);
+        let Some(next) = self.waiting.lock().first().filter(|(due, _)| is_due(*due)).cloned() else { return false };
         let is_done = files.remove_retired(&next.1, FILES_AT_ONCE).unwrap_or_else(|error| {
             tracing::warn!(path = %next.1.display(), "cannot remove a deleted replica, the next start tries again: {error}");
             true

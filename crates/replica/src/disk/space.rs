@@ -8,6 +8,9 @@ const RESERVE_PART: u64 = 20;
 /// The most bytes to write before the next check, even on an empty disk: other programs may fill
 /// it, too.
 const CHECK_EVERY_BYTES: u64 = 64 << 20;
+/// Room is made when less than the volume's size divided by this is left beside the reserve, or on a
+/// large volume less than what is written between two checks.
+const MARGIN_PART: u64 = 100;
 
 /// Stands for "not checked yet". No volume is this large.
 const UNKNOWN: u64 = u64::MAX;
@@ -50,10 +53,11 @@ impl DiskSpace {
         }
     }
 
-    /// Counts a write of this many bytes, checks the volume if that is due, and returns the level.
-    pub fn before_write(&self, bytes: usize, fs: &dyn FileSystem, directory: &Path) -> SpaceLevel {
-        let left = self.until_check.fetch_sub(i64::try_from(bytes).unwrap_or(i64::MAX), Ordering::Relaxed);
-        if left < i64::try_from(bytes).unwrap_or(i64::MAX) { self.check(fs, directory) } else { self.last_level() }
+    /// Counts a write of this many bytes, and returns the level. `None` if the volume has to be
+    /// checked first.
+    pub fn before_write(&self, bytes: usize) -> Option<SpaceLevel> {
+        let bytes = i64::try_from(bytes).unwrap_or(i64::MAX);
+        (self.until_check.fetch_sub(bytes, Ordering::Relaxed) >= bytes).then(|| self.last_level())
     }
 
     /// The result of the last check.
@@ -79,15 +83,30 @@ impl DiskSpace {
 
     /// Checks the volume. If its free space cannot be read, the last result stays: a write that
     /// fails will show that the disk is full.
-    pub fn check(&self, fs: &dyn FileSystem, directory: &Path) -> SpaceLevel {
-        let space = match fs.space(directory) {
-            Ok(space) => space,
-            Err(error) => {
-                tracing::warn!(directory = %directory.display(), "cannot read the free disk space: {error}");
-                return self.last_level();
+    ///
+    /// While a write of `bytes` would come close to the reserve, `make_room` is called until it returns
+    /// false.
+    pub fn check(
+        &self,
+        fs: &dyn FileSystem,
+        directory: &Path,
+        bytes: usize,
+        make_room: &dyn Fn() -> bool,
+    ) -> SpaceLevel {
+        let (space, reserve) = loop {
+            let space = match fs.space(directory) {
+                Ok(space) => space,
+                Err(error) => {
+                    tracing::warn!(directory = %directory.display(), "cannot read the free disk space: {error}");
+                    return self.last_level();
+                }
+            };
+            let reserve = self.reserve_bytes.min(space.total / RESERVE_PART);
+            let margin = (reserve / 10).max((space.total / MARGIN_PART).min(CHECK_EVERY_BYTES));
+            if space.free >= reserve + margin + bytes as u64 || !make_room() {
+                break (space, reserve);
             }
         };
-        let reserve = self.reserve_bytes.min(space.total / RESERVE_PART);
         // Slightly more than the reserve has to be free before clients may write again. Otherwise
         // writes would be accepted and refused in turns.
         let needed = if self.last_level() == SpaceLevel::Sufficient { reserve } else { reserve + reserve / 10 };
@@ -134,15 +153,18 @@ mod tests {
         fs.set_capacity(Some(100_000));
         let file = fs.open(Path::new("/f"), OpenMode::Create).unwrap();
         let disk_space = DiskSpace::new(4_000);
+        let write = |bytes| {
+            disk_space.before_write(bytes).unwrap_or_else(|| disk_space.check(&fs, directory, bytes, &|| false))
+        };
         let at = |used: u64| {
             file.set_length(used).unwrap();
-            disk_space.before_write(1, &fs, directory)
+            write(1)
         };
         assert_eq!(at(10), SpaceLevel::Sufficient);
         // The first check allowed some more writes. These use them up.
-        disk_space.before_write(60_000, &fs, directory);
+        write(60_000);
         assert_eq!(at(96_000), SpaceLevel::Sufficient);
-        disk_space.before_write(60_000, &fs, directory);
+        write(60_000);
         assert_eq!(at(96_001), SpaceLevel::Reserve);
         assert_eq!(at(98_001), SpaceLevel::Exhausted);
         assert_eq!(at(96_000), SpaceLevel::Reserve, "slightly more than the reserve has to be free");
@@ -158,12 +180,12 @@ mod tests {
         fs.set_capacity(Some(1_000));
         let file = fs.open(Path::new("/f"), OpenMode::Create).unwrap();
         file.set_length(950).unwrap();
-        assert_eq!(DiskSpace::new(1 << 30).check(&fs, directory), SpaceLevel::Sufficient);
+        assert_eq!(DiskSpace::new(1 << 30).check(&fs, directory, 0, &|| false), SpaceLevel::Sufficient);
         file.set_length(951).unwrap();
-        assert_eq!(DiskSpace::new(1 << 30).check(&fs, directory), SpaceLevel::Reserve);
+        assert_eq!(DiskSpace::new(1 << 30).check(&fs, directory, 0, &|| false), SpaceLevel::Reserve);
         file.set_length(1_000).unwrap();
         assert_eq!(
-            DiskSpace::new(0).check(&fs, directory),
+            DiskSpace::new(0).check(&fs, directory, 0, &|| false),
             SpaceLevel::Sufficient,
             "without a reserve a failed write tells"
         );

@@ -11,6 +11,7 @@ use raftsman_types::{DirectoryId, Offset, TopicPartition};
 
 use crate::AppendError;
 use crate::disk::flush_queue::FlushQueue;
+use crate::disk::kept::KeptReplicas;
 use crate::disk::retired::RetiredReplicas;
 use crate::disk::space::{DiskSpace, SpaceLevel};
 use crate::disk::turn_schedule::TurnSchedule;
@@ -38,6 +39,7 @@ pub(crate) struct Directory {
     pub unopened: Mutex<BTreeMap<TopicPartition, Offset>>,
     /// Deleted replicas whose files still exist.
     pub retired: RetiredReplicas,
+    pub kept: KeptReplicas,
     /// The number of replicas and copies in it.
     pub replicas: AtomicUsize,
     space: DiskSpace,
@@ -76,6 +78,7 @@ impl Directory {
             checkpoint_queued: AtomicBool::new(false),
             unopened: Mutex::default(),
             retired: RetiredReplicas::default(),
+            kept: KeptReplicas::default(),
             replicas: AtomicUsize::new(0),
             space: DiskSpace::new(reserve_bytes),
             open_files_log: Mutex::new(LogInterval::starting_now(OPEN_FILES_LOG_INTERVAL)),
@@ -104,7 +107,7 @@ impl Directory {
     /// itself. Call it before each write.
     pub fn has_space(&self, bytes: usize, for_client: bool) -> bool {
         let needed = if for_client { SpaceLevel::Sufficient } else { SpaceLevel::Reserve };
-        self.space.before_write(bytes, &**self.files.file_system(), &self.path) >= needed
+        self.space.before_write(bytes).unwrap_or_else(|| self.check_space_for(bytes)) >= needed
     }
 
     /// Whether clients' writes were refused at the last check.
@@ -126,7 +129,13 @@ impl Directory {
     }
 
     pub fn check_space(&self) {
-        self.space.check(&**self.files.file_system(), &self.path);
+        self.check_space_for(0);
+    }
+
+    /// Deleted replicas are removed, on this thread, rather than that a write is refused.
+    fn check_space_for(&self, bytes: usize) -> SpaceLevel {
+        let make_room = || !self.is_offline() && self.kept.make_room(&self.files, &self.retired);
+        self.space.check(&**self.files.file_system(), &self.path, bytes, &make_room)
     }
 
     /// Records that a write failed because the disk is full. Nothing was left half-written, and the

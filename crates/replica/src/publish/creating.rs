@@ -25,7 +25,7 @@ impl ReplicaManager {
         image: &MetadataImage,
     ) -> Option<Arc<Partition>> {
         let core = &self.inner.core;
-        if self.must_not_create(at, state) || !self.discard_damaged(at, state) {
+        if self.must_not_create(at, state, image) || !self.discard_damaged(at, state) {
             return None;
         }
         let name = TopicPartition { topic: Arc::clone(&topic.name), partition: at.partition };
@@ -116,7 +116,7 @@ impl ReplicaManager {
     /// Frees the path of a new replica if a directory of that name is left from another topic.
     /// Either that topic was deleted while this broker was away, or the directory has a damaged
     /// topic id. Returns whether the path is free.
-    fn free_path(&self, directory: &Arc<Directory>, path: &Path, at: TopicIdPartition) -> bool {
+    pub(super) fn free_path(&self, directory: &Arc<Directory>, path: &Path, at: TopicIdPartition) -> bool {
         if !directory.files.file_system().exists(path).unwrap_or(true) {
             return true;
         }

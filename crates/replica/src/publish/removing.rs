@@ -17,6 +17,9 @@ use crate::partition::directory::Directory;
 impl ReplicaManager {
     pub(super) fn delete_with_topics(&self, delta: &MetadataDelta, image: &MetadataImage) {
         let deleted = || delta.partitions.iter().filter(|change| change.after.is_none());
+        // A partition that the image still has came back under another name.
+        let may_return = |at: &TopicIdPartition| image.deleted_partition(*at).or(image.partition(*at)).is_some();
+        self.keep(deleted().map(|change| change.at).filter(may_return), image);
         self.delete(deleted().map(|change| change.at), "their topics were deleted");
         deleted().for_each(|change| self.metrics().forget_if_deleted(&change.topic, image));
     }
@@ -51,7 +54,7 @@ impl ReplicaManager {
     }
 
     /// Closes those of these replicas that are on this broker, and returns them.
-    fn end(&self, replicas: impl Iterator<Item = TopicIdPartition>) -> Vec<Arc<Partition>> {
+    pub(super) fn end(&self, replicas: impl Iterator<Item = TopicIdPartition>) -> Vec<Arc<Partition>> {
         let end = |at| {
             self.inner.end_move(at);
             let partition = self.inner.partitions.write().remove(&at)?;
@@ -67,6 +70,12 @@ impl ReplicaManager {
     /// have been damaged on the disk. Such a replica is renamed and kept, as in Kafka.
     pub(super) fn remove_strays(&self, image: &MetadataImage) {
         let core = &self.inner.core;
+        let is_renamed = |at: &TopicIdPartition| {
+            let topic = image.topic(at.topic_id).filter(|topic| topic.partition(at.partition).is_some());
+            topic.zip(self.partition(*at)).is_some_and(|(topic, replica)| topic.name != replica.topic)
+        };
+        let may_return = |at: &TopicIdPartition| image.deleted_partition(*at).is_some() || is_renamed(at);
+        self.keep(self.partitions().into_iter().filter(may_return), image);
         let (known, strays): (Vec<_>, _) = self.partitions().into_iter().partition(|at| image.partition(*at).is_some());
         self.set_strays_aside(strays);
         self.delete_moved(known.into_iter(), image);

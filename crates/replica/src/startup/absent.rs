@@ -17,7 +17,7 @@ use raftsman_metadata::{MetadataImage, PartitionImage};
 use raftsman_types::{DirectoryId, TopicIdPartition, TopicPartition};
 
 use crate::ReplicaManager;
-use crate::bookkeeping::absent::MissingReplicas;
+use crate::bookkeeping::absent::{MissingReplicas, relies_on_old_files};
 use crate::disk::recorded_directory;
 use crate::incidents::Incident;
 
@@ -50,7 +50,10 @@ impl ReplicaManager {
         let is_taken = |name: &TopicPartition| directory_names.contains(OsStr::new(&name.to_string()));
         for at in self.assigned(image) {
             let Some((topic, state)) = image.topic(at.topic_id).zip(image.partition(at)) else { continue };
-            if self.inner.partitions.read().contains_key(&at) || self.inner.damaged.lock().contains_key(&at) {
+            if self.inner.partitions.read().contains_key(&at)
+                || self.inner.damaged.lock().contains_key(&at)
+                || self.is_kept(at)
+            {
                 continue;
             }
             if let ReplicaLocation::FailedDirectory = self.location_of(at, state, at_start) {
@@ -59,9 +62,10 @@ impl ReplicaManager {
             }
             let name = TopicPartition { topic: topic.name.clone(), partition: at.partition };
             let is_counted_on = state.leader == Some(me) || state.isr.contains(&me) || state.elr.contains(&me);
-            if absent.incomplete.contains(&name) {
+            let has_existed = image.is_undeleted(at);
+            if absent.incomplete.contains(&name) && !has_existed {
                 continue;
-            } else if absent.gone.contains(&name) || is_taken(&name) {
+            } else if has_existed || absent.gone.contains(&name) || is_taken(&name) {
                 if is_counted_on || state.last_known_leader == Some(me) {
                     self.inner.core.incident(Incident::Lost, || name.to_string());
                     missing.gone.insert(at);
@@ -96,13 +100,21 @@ impl ReplicaManager {
     /// Whether a missing replica must not be created. It may be in a failed directory, and is then
     /// marked as offline. Or the metadata counts on it for records that a new replica would not
     /// have.
-    pub(crate) fn must_not_create(&self, at: TopicIdPartition, state: &PartitionImage) -> bool {
-        if let ReplicaLocation::FailedDirectory = self.location_of(at, state, false) {
+    pub(crate) fn must_not_create(&self, at: TopicIdPartition, state: &PartitionImage, image: &MetadataImage) -> bool {
+        if self.may_be_in_failed_directory(at, state) {
             self.inner.absent.in_failed_directory.lock().insert(at);
+            return true;
+        }
+        if relies_on_old_files(image, at, state, self.inner.core.me()) {
+            self.inner.absent.files_lost.lock().insert(at);
             return true;
         }
         let missing = self.inner.absent.missing.lock();
         missing.gone.contains(&at) || missing.never_made.contains(&at)
+    }
+
+    pub(crate) fn may_be_in_failed_directory(&self, at: TopicIdPartition, state: &PartitionImage) -> bool {
+        matches!(self.location_of(at, state, false), ReplicaLocation::FailedDirectory)
     }
 
     /// Reports a replica that cannot be created because its log directory, or every one, has failed

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
-use raftsman_log::dir::{CleanShutdown, DirectoryError, LogDirectory, PartitionDirectory};
+use raftsman_log::dir::{CleanShutdown, DirectoryError, KeptPartition, LogDirectory, PartitionDirectory};
 use raftsman_log::{FlushTicket, LogError};
 use raftsman_types::{BrokerEpoch, Offset, TopicIdPartition, TopicPartition};
 
@@ -202,8 +202,13 @@ impl OpenedDirectory {
         let copies = files.future_partitions()?;
         let config = &core.config;
         let directory = Arc::new(Directory::new(id, files, config.reserved_bytes, config.disk_patience));
+        for path in retired {
+            match KeptPartition::of_path(&path) {
+                Some(kept) => directory.kept.add(kept),
+                None => directory.retired.add(path, core.now()),
+            }
+        }
         directory.check_space();
-        retired.into_iter().for_each(|path| directory.retired.add(path, core.now()));
         let progress = OpeningProgress::begin(found.len(), began);
         let opening = Opening { core, directory: &directory, checkpoints: &checkpoints, memory, progress: &progress };
         self.replicas = opening.open_all(&found, threads, together);

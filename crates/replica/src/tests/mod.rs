@@ -18,5 +18,6 @@ mod returning;
 mod running_directories;
 mod set_aside;
 mod throttled;
+mod tiering;
 mod transactions;
 mod unread;

@@ -160,6 +160,38 @@ fn an_entry_survives_the_way_through_bytes() {
 }
 
 #[test]
+fn remote_logs_and_deleted_topics_survive_conversion() {
+    use raftsman_metadata::{RemoteLog, RemoteLogChange, RemoteLogRequest, RemoteLogUse};
+    let topic_id = TopicId(Uuid([5; 16]));
+    let at = raftsman_types::TopicIdPartition { topic_id, partition: 2 };
+    let (last_epoch, manifest) = (LeaderEpoch(4), Some("m".into()));
+    let usage = RemoteLogUse::Restoring;
+    let log = RemoteLog { version: 1, usage, start: 2, end: 3, last_epoch, bytes: 5, max_timestamp: -1, manifest };
+    for record in [
+        MetadataRecord::SetRemoteLog { at, log: None },
+        MetadataRecord::SetRemoteLog { at, log: Some(Arc::default()) },
+        MetadataRecord::SetRemoteLog {
+            at,
+            log: Some(Arc::new(RemoteLog { usage: RemoteLogUse::Tiered, ..log.clone() })),
+        },
+        MetadataRecord::KeepTopic { topic_id, deleted_at: WallTime(1), expires_at: WallTime(i64::MAX) },
+        MetadataRecord::DropHolder { at, broker: BrokerId(3) },
+        MetadataRecord::ForgetTopic { topic_id },
+        MetadataRecord::MarkUndeleted { topic_id, partitions: 3 },
+        MetadataRecord::SetAbandonedFolder { topic_id, deleted_at: Some(WallTime(0)) },
+        MetadataRecord::SetAbandonedFolder { topic_id, deleted_at: None },
+    ] {
+        let decoded = pb::Record::decode(&*pb::Record::from(&record).encode_to_vec()).unwrap();
+        assert_eq!(MetadataRecord::try_from(decoded), Ok(record));
+    }
+    let replace = |log| RemoteLogChange::Replace { based_on: 7, log };
+    for change in [replace(None), replace(Some(log)), RemoteLogChange::AdvanceStart(0)] {
+        let request = RemoteLogRequest { at, leader_epoch: LeaderEpoch(9), change };
+        assert_eq!(RemoteLogRequest::try_from(&crate::controller::RemoteLogChange::from(&request)), Ok(request));
+    }
+}
+
+#[test]
 fn records_of_a_newer_release_are_named() {
     let known = pb::Record::from(&MetadataRecord::Activate { controller: BrokerId(1), epoch: None });
     let newer_layout = pb::Record { record_version: 2, ..known.clone() };

@@ -4,7 +4,7 @@
 use std::collections::{BTreeSet, HashSet};
 use std::sync::Arc;
 
-use raftsman_metadata::{ConfigResource, ConfigResourceType, ConfigSource, MetadataImage, ResolvedConfig};
+use raftsman_metadata::{ConfigResource, ConfigResourceType, ConfigSource, MetadataImage, ResolvedConfig, TopicSource};
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::describe_configs::{
     DescribeConfigsRequest, DescribeConfigsResource, DescribeConfigsResourceResult as Entry, DescribeConfigsResponse,
@@ -92,6 +92,9 @@ impl<S: Node> Description<'_, S> {
                 self.authorize(Resource::Cluster)?;
                 self.client_metrics(name)
             }
+            None if self.resource.resource_type == TopicSource::DELETED_TOPICS_RESOURCE_TYPE => {
+                Ok(self.deleted_topics())
+            }
             None => Err(invalid(format!("Unsupported resource type: {}", self.resource.resource_type))),
         }
     }
@@ -116,6 +119,20 @@ impl<S: Node> Description<'_, S> {
             }
             None => self.image.listed_topic_keys(name).map(|key| self.topic_entry(name, key)).collect(),
         })
+    }
+
+    /// The deleted topics that can be brought back, for `raftsman topics`: by id, each with its name,
+    /// its numbers of partitions and of lost ones, and the times of its deletion and expiry.
+    fn deleted_topics(&self) -> Vec<Entry> {
+        let may_describe = |name| self.ctx.permits(Operation::DescribeConfigs, Resource::Topic(name));
+        let visible = self.image.deleted_topics.values().filter(|deleted| may_describe(&deleted.topic.name));
+        let entries = visible.map(|deleted| {
+            let (topic, lost) = (&deleted.topic, deleted.lost_partitions().count());
+            let (deleted_ms, expires_ms) = (deleted.deleted_at.0, deleted.expires_at.0);
+            let value = format!("{} {} {lost} {deleted_ms} {expires_ms}", topic.name, topic.partitions.len());
+            Entry { name: topic.id.to_string().into(), value: Some(value.into()), read_only: true, ..Entry::default() }
+        });
+        entries.collect()
     }
 
     fn topic_entry(&self, topic: &str, key: &'static ConfigKey) -> Entry {

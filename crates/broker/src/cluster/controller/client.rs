@@ -144,10 +144,7 @@ impl ControllerClient {
     }
 
     /// Reports what is gone of deleted topics. Fills in the sender. Repetitions have no effect.
-    ///
-    /// # Errors
-    /// [`ControllerError`] if no active controller accepted it within five seconds.
-    pub async fn report_removals(&self, request: ReportRemovalsRequest) -> Result<(), ControllerError> {
+    pub(crate) async fn report_removals(&self, request: ReportRemovalsRequest) -> Result<(), ControllerError> {
         let request = ReportRemovalsRequest { sender: Some(self.sender()), ..request };
         let reply = self
             .call(REQUEST_TIMEOUT, Repeat::Harmless, move |mut rpc| {

@@ -91,7 +91,12 @@ fn undelete(
         let message = "Bringing a topic back needs the right to delete it and, for another name, to read it.";
         return Err(refusal(ErrorCode::TopicAuthorizationFailed, message));
     }
-    check_name(draft.image(), name)?;
+    check_name(draft.image(), name).map_err(|error| match error.code {
+        ErrorCode::TopicAlreadyExists => {
+            refusal(error.code, format!("{} Choose another name with --as.", error.message))
+        }
+        _ => error,
+    })?;
     deleted::check_holders(call.situation, &kept)?;
     let partitions = kept.topic.partitions.len();
     check_limits(partitions, 1, *room)?;

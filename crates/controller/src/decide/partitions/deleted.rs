@@ -97,8 +97,8 @@ pub(in crate::decide) fn check_holders(situation: &Situation<'_>, deleted: &Dele
     if let Some(first) = deleted.lost_partitions().next() {
         let (lost, all) = (deleted.lost_partitions().count(), deleted.topic.partitions.len());
         let message = format!(
-            "Topic '{name}' cannot be brought back: of {lost} of its {all} partitions, such as {name}-{first}, no broker \
-             has all records any more. Brokers give up the files of deleted topics when a disk needs the room. If there \
+            "Topic '{name}' cannot be brought back: no broker has all records of {name}-{first} any more (partitions \
+             lost: {lost} of {all}). Brokers give up the files of deleted topics when a disk needs the room. If there \
              is a backup, use raftsman restore."
         );
         return Err(refusal(ErrorCode::InvalidRequest, message));

@@ -77,6 +77,23 @@ pub fn record(image: &MetadataImage, record: &MetadataRecord) -> String {
         MetadataRecord::StartControlledShutdown { broker, .. } => format!("StartControlledShutdown {broker}"),
         MetadataRecord::CreateTopic { name, .. } => format!("CreateTopic {name}"),
         MetadataRecord::DeleteTopic { .. } => "DeleteTopic".to_owned(),
+        MetadataRecord::KeepTopic { deleted_at, expires_at, .. } => {
+            format!("KeepTopic for {} ms", expires_at.0 - deleted_at.0)
+        }
+        MetadataRecord::DropHolder { at, broker } => format!("DropHolder {broker} of partition {}", at.partition),
+        MetadataRecord::ForgetTopic { .. } => "ForgetTopic".to_owned(),
+        MetadataRecord::MarkUndeleted { partitions, .. } => format!("MarkUndeleted {partitions} partitions"),
+        MetadataRecord::SetAbandonedFolder { deleted_at, .. } => format!("SetAbandonedFolder {deleted_at:?}"),
+        MetadataRecord::SetRemoteLog { at, log } => {
+            let log =
+                log.as_ref().map(|log| format!("version {} {:?} {}..{}", log.version, log.usage, log.start, log.end));
+            format!(
+                "SetRemoteLog {}-{} {}",
+                topic_name(image, at.topic_id),
+                at.partition,
+                log.as_deref().unwrap_or("none")
+            )
+        }
         MetadataRecord::CreatePartition { topic_id, partition, state: image_state } => {
             format!("CreatePartition {}-{partition} {}", topic_name(image, *topic_id), state(image_state))
         }
@@ -103,7 +120,8 @@ pub fn reply(reply: &Reply) -> Vec<String> {
         }
         Reply::Done(Ok(())) => vec!["done".to_owned()],
         Reply::RegisterBroker(Err(e)) | Reply::AllocateProducerIds(Err(e)) | Reply::Done(Err(e)) => vec![error(e)],
-        Reply::AlterPartition(Err(e)) | Reply::Forwarded(Err(e)) => vec![error(e)],
+        Reply::AlterPartition(Err(e)) | Reply::AlterRemoteLogs(Err(e)) | Reply::Forwarded(Err(e)) => vec![error(e)],
+        Reply::AlterRemoteLogs(Ok(results)) => results.iter().map(ToString::to_string).collect(),
         Reply::AlterPartition(Ok(results)) => results
             .iter()
             .map(|r| format!("{} now {}", r.error, r.state.as_deref().map_or("-".to_owned(), state)))

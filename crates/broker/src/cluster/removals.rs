@@ -1,0 +1,47 @@
+//! Tells the controller what is gone of deleted topics: replicas from the disks, and folders from the
+//! bucket. A report that fails is made again, because its cause stays in the metadata.
+
+use std::time::Duration;
+
+use raftsman_metadata::MetadataImage;
+use raftsman_replica::ReplicaManager;
+use raftsman_rpc::controller::{LostReplica, ReportRemovalsRequest};
+use raftsman_rpc::id_bytes;
+
+use super::{ControllerClient, MetadataCache};
+
+const DISK_INTERVAL: Duration = Duration::from_millis(250);
+const BUCKET_INTERVAL: Duration = Duration::from_secs(2);
+/// The most replicas of one report.
+const REPLICAS_AT_ONCE: usize = 10_000;
+
+/// Returns when the metadata is gone. Sleeps while there are no deleted or undeleted topics.
+pub(crate) async fn report_removals(replicas: &ReplicaManager, controller: &ControllerClient, cache: &MetadataCache) {
+    let of_disks = async {
+        let mut images = cache.subscribe();
+        let may_lose = |image: &MetadataImage| !image.deleted_topics.is_empty() || !image.undeleted.is_empty();
+        while images.wait_for(|image| may_lose(image)).await.is_ok() {
+            let lost = replicas.lost_replicas().into_iter().take(REPLICAS_AT_ONCE);
+            let lost = lost.map(|(at, epoch)| LostReplica { at: Some(at.into()), partition_epoch: epoch.0 });
+            report(controller, ReportRemovalsRequest { lost: lost.collect(), ..Default::default() }).await;
+            tokio::time::sleep(DISK_INTERVAL).await;
+        }
+    };
+    let of_bucket = async {
+        let mut images = cache.subscribe();
+        while images.wait_for(|image| !image.abandoned_folders.is_empty()).await.is_ok() {
+            let emptied = replicas.empty_abandoned_folders().await.iter().map(|id| id_bytes(id.0)).collect();
+            report(controller, ReportRemovalsRequest { emptied, ..Default::default() }).await;
+            tokio::time::sleep(BUCKET_INTERVAL).await;
+        }
+    };
+    tokio::join!(of_disks, of_bucket);
+}
+
+async fn report(controller: &ControllerClient, request: ReportRemovalsRequest) {
+    if request != ReportRemovalsRequest::default()
+        && let Err(error) = controller.report_removals(request).await
+    {
+        tracing::debug!("the controller was not told what is gone of deleted topics: {error}");
+    }
+}

@@ -1,0 +1,163 @@
+//! `raftsman topics`: lists deleted topics and brings them back.
+
+use std::process::ExitCode;
+use std::time::{Duration, SystemTime};
+
+use clap::{Args, Subcommand};
+use raftsman_client::{Client, NewTopic};
+use raftsman_metadata::TopicSource;
+use raftsman_protocol::messages::describe_configs::{
+    DescribeConfigsRequest, DescribeConfigsResource, DescribeConfigsResourceResult,
+};
+use raftsman_types::{TopicId, TopicPartition, Uuid};
+
+use crate::failure::Failure;
+use crate::kafka::{ConnectionArguments, Table, TableStyle, describe_unserved};
+use crate::output::say;
+
+const DESCRIBE_CONFIGS_VERSION: i16 = 4;
+/// How long the brokers may take to open the replicas.
+const PATIENCE: Duration = Duration::from_secs(30);
+
+#[derive(Debug, Args)]
+#[command(after_help = "kafka-topics creates, describes and deletes topics.")]
+pub struct Arguments {
+    #[command(flatten)]
+    connection: ConnectionArguments,
+    #[command(subcommand)]
+    action: Action,
+}
+
+#[derive(Debug, Subcommand)]
+enum Action {
+    /// List the deleted topics that can be brought back.
+    Deleted,
+    /// Bring a deleted topic back, with its records and settings.
+    Undelete {
+        /// The name that the topic had.
+        name: String,
+        /// Give it this name, for example because the old one is in use again.
+        #[arg(long = "as", value_name = "NEW_NAME")]
+        new_name: Option<String>,
+        /// Which one, if several deleted topics had the name.
+        #[arg(long, value_name = "ID", allow_hyphen_values = true)]
+        topic_id: Option<String>,
+    },
+}
+
+struct DeletedTopic {
+    id: TopicId,
+    name: String,
+    partitions: i32,
+    /// The number of partitions whose records no broker has in full.
+    lost: i32,
+    deleted_ms: i64,
+    expires_ms: i64,
+}
+
+pub fn run(arguments: &Arguments) -> Result<ExitCode, Failure> {
+    arguments.connection.bootstrap_server()?;
+    arguments.connection.run("admin", async |client| {
+        let deleted = deleted_topics(&client).await?;
+        match &arguments.action {
+            Action::Deleted if deleted.is_empty() => say!("There is no deleted topic that can be brought back."),
+            Action::Deleted => table(deleted.iter()).print(),
+            Action::Undelete { name, new_name, topic_id } => {
+                let topic = choose(&deleted, name, topic_id.as_deref())?;
+                undelete(&client, topic, new_name.as_ref().unwrap_or(name)).await?;
+            }
+        }
+        Ok(ExitCode::SUCCESS)
+    })
+}
+
+/// The deleted topics that the user may see, the last deletion first.
+async fn deleted_topics(client: &Client) -> Result<Vec<DeletedTopic>, Failure> {
+    let resource_type = TopicSource::DELETED_TOPICS_RESOURCE_TYPE;
+    let resources = vec![DescribeConfigsResource { resource_type, ..Default::default() }];
+    let request = DescribeConfigsRequest { resources, ..Default::default() };
+    let answer = client.any_connection().await?.request(&request, DESCRIBE_CONFIGS_VERSION).await?;
+    let result = answer.results.first().filter(|result| result.error_code == 0);
+    let topics: Option<Vec<_>> = result.and_then(|result| result.configs.iter().map(parse).collect());
+    let unsupported = "the broker keeps no deleted topics: it is Apache Kafka, or another release of Raftsman";
+    let mut topics = topics.ok_or_else(|| Failure::Said(unsupported.to_owned()))?;
+    topics.sort_by_key(|topic| std::cmp::Reverse(topic.deleted_ms));
+    Ok(topics)
+}
+
+fn parse(entry: &DescribeConfigsResourceResult) -> Option<DeletedTopic> {
+    let mut words = entry.value.as_ref()?.split(' ');
+    Some(DeletedTopic {
+        id: TopicId(entry.name.parse::<Uuid>().ok()?),
+        name: words.next()?.to_owned(),
+        partitions: words.next()?.parse().ok()?,
+        lost: words.next()?.parse().ok()?,
+        deleted_ms: words.next()?.parse().ok()?,
+        expires_ms: words.next()?.parse().ok()?,
+    })
+}
+
+fn table<'a>(topics: impl Iterator<Item = &'a DeletedTopic>) -> Table {
+    let since_1970 = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
+    let now_ms = i64::try_from(since_1970.as_millis()).unwrap_or(i64::MAX);
+    let titles = ["TOPIC", "TOPIC-ID", "PARTITIONS", "DELETED", "KEPT-FOR", "RECORDS"];
+    let mut table = Table::new(TableStyle::Blanks, &titles.map(|title| (title, 0)));
+    for topic in topics {
+        table.push([
+            topic.name.clone(),
+            topic.id.to_string(),
+            topic.partitions.to_string(),
+            format!("{} ago", span(now_ms.saturating_sub(topic.deleted_ms))),
+            span(topic.expires_ms.saturating_sub(now_ms)),
+            if topic.lost == 0 {
+                "complete".to_owned()
+            } else {
+                format!("gone in {} of {} partitions", topic.lost, topic.partitions)
+            },
+        ]);
+    }
+    table
+}
+
+fn span(ms: i64) -> String {
+    match ms.max(0) / 1000 {
+        seconds @ ..120 => format!("{seconds} s"),
+        seconds @ ..7200 => format!("{} min", seconds / 60),
+        seconds => format!("{} h", seconds / 3600),
+    }
+}
+
+/// Never guesses among several: the last one may be an empty topic that a client created by asking
+/// for the name.
+fn choose<'a>(deleted: &'a [DeletedTopic], name: &str, id: Option<&str>) -> Result<&'a DeletedTopic, Failure> {
+    let is_meant = |topic: &&DeletedTopic| topic.name == name && id.is_none_or(|id| topic.id.to_string() == id);
+    match deleted.iter().filter(is_meant).collect::<Vec<_>>()[..] {
+        [only] => Ok(only),
+        [] => Err(Failure::Said(format!(
+            "no deleted topic {name}{} can be brought back; `raftsman topics deleted` lists those that can. They are kept \
+             for deleted.topic.retention.ms, once raftsman.metadata.version is 2. If there is a backup, use raftsman restore",
+            id.map(|id| format!(" with the id {id}")).unwrap_or_default()
+        ))),
+        ref several => {
+            let lines = table(several.iter().copied()).lines().join("\n");
+            Err(Failure::Said(format!(
+                "several deleted topics had the name {name}: choose one with --topic-id\n{lines}"
+            )))
+        }
+    }
+}
+
+async fn undelete(client: &Client, topic: &DeletedTopic, name: &str) -> Result<(), Failure> {
+    let configs = TopicSource::Deleted(topic.id).to_entries().into_iter().collect();
+    client.create_topic(&NewTopic { name: name.to_owned(), configs, ..NewTopic::default() }, false).await?;
+    // A broker may have given up its files a moment ago. It then never serves an empty partition.
+    let partitions = (0..topic.partitions).map(|partition| TopicPartition { topic: name.into(), partition });
+    if let Some(unserved) = describe_unserved(&client.unserved_partitions(partitions, PATIENCE).await) {
+        return Err(Failure::Said(format!(
+            "topic {name} exists again, but no broker serves {unserved}. Those that stay without a leader have lost their \
+             records: kafka-topics --describe --unavailable-partitions shows them"
+        )));
+    }
+    say!("Topic {name} is back, with {} partitions. Its consumer groups have no committed offsets.", topic.partitions);
+    Ok(())
+}

@@ -1,0 +1,107 @@
+//! Replicas of deleted topics that can be brought back.
+//!
+//! A folder's name has all that the checkpoint files knew about it, so one rename keeps a replica,
+//! also on a full disk. The name has the form of a deleted replica's: Kafka and earlier releases
+//! remove such a folder, and so does everything here that removes all retired partitions.
+
+use std::path::{Path, PathBuf};
+
+use raftsman_types::{Offset, TopicId, TopicIdPartition, TopicPartition, Uuid, WallTime};
+
+use super::partitions::DELETE_SUFFIX;
+use super::{DirectoryError, LogDirectory};
+use crate::error::IoContext;
+
+const PREFIX: &str = "kept_";
+
+/// A replica that was closed and synced.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct KeptPartition {
+    pub at: TopicIdPartition,
+    pub deleted_at: WallTime,
+    pub log_start_offset: Offset,
+    pub high_watermark: Offset,
+    pub log_end_offset: Offset,
+}
+
+impl KeptPartition {
+    fn name(&self) -> String {
+        let KeptPartition { at, deleted_at, log_start_offset: start, high_watermark, log_end_offset: end } = self;
+        let id = u128::from_be_bytes(at.topic_id.0.0);
+        format!("{PREFIX}{id:032x}-{}.{}_{start}_{high_watermark}_{end}{DELETE_SUFFIX}", at.partition, deleted_at.0)
+    }
+
+    /// What a folder's name says, if it is that of a kept replica.
+    pub fn of_path(path: &Path) -> Option<KeptPartition> {
+        let name = path.file_name()?.to_str()?.strip_prefix(PREFIX)?.strip_suffix(DELETE_SUFFIX)?;
+        let (partition, numbers) = name.split_once('.')?;
+        let (id, partition) = partition.split_once('-')?;
+        let topic_id = TopicId(Uuid(u128::from_str_radix(id, 16).ok()?.to_be_bytes()));
+        let numbers: Vec<i64> = numbers.split('_').map(|number| number.parse().ok()).collect::<Option<_>>()?;
+        let [deleted_at, log_start_offset, high_watermark, log_end_offset] = numbers.try_into().ok()?;
+        let at = TopicIdPartition { topic_id, partition: partition.parse().ok()? };
+        Some(KeptPartition { at, deleted_at: WallTime(deleted_at), log_start_offset, high_watermark, log_end_offset })
+    }
+}
+
+impl LogDirectory {
+    pub fn kept_path(&self, kept: &KeptPartition) -> PathBuf {
+        self.path.join(kept.name())
+    }
+
+    /// Renames the folders of these partitions durably, and removes them from the checkpoint files.
+    /// [`retired_partitions`](LogDirectory::retired_partitions) lists them from then on.
+    pub fn keep_partitions(&self, partitions: &[(TopicPartition, KeptPartition)]) -> Result<(), DirectoryError> {
+        for (name, kept) in partitions {
+            let path = self.partition_path(&name.topic, name.partition);
+            self.fs.rename(&path, &self.kept_path(kept)).context("rename", &path)?;
+        }
+        self.sync_names()?;
+        // Not before: a folder that keeps its name through a crash needs its log start offset.
+        self.forget_offsets_if_there_is_room(&partitions.iter().map(|(name, _)| name.clone()).collect::<Vec<_>>())
+    }
+
+    /// Gives kept partitions these names durably. Their log start offsets are checkpointed first, so
+    /// that no crash brings deleted records back.
+    pub fn revive_partitions(&self, partitions: &[(TopicPartition, KeptPartition)]) -> Result<(), DirectoryError> {
+        let mut starts = self.read_log_start_offsets()?;
+        starts.extend(partitions.iter().map(|(name, kept)| (name.clone(), kept.log_start_offset)));
+        match self.write_log_start_offsets(&starts) {
+            Err(error) if error.is_out_of_space() => {
+                tracing::debug!("log starts wait for the next checkpoint: {error}")
+            }
+            written => written?,
+        }
+        for (name, kept) in partitions {
+            let path = self.kept_path(kept);
+            self.fs.rename(&path, &self.partition_path(&name.topic, name.partition)).context("rename", &path)?;
+        }
+        self.sync_names()
+    }
+
+    /// Makes ordinary retired partitions of kept ones, durably, so that a crash while their files are
+    /// removed does not leave a part that looks whole. Returns the new paths of those that exist.
+    pub fn give_up_partitions(&self, partitions: &[KeptPartition]) -> Result<Vec<PathBuf>, DirectoryError> {
+        let mut retired = Vec::with_capacity(partitions.len());
+        for kept in partitions {
+            let path = self.kept_path(kept);
+            if self.fs.exists(&path).context("check", &path)? {
+                let aside =
+                    self.free_path(&format!("{PREFIX}-{}", kept.at.partition), kept.at.topic_id, DELETE_SUFFIX)?;
+                self.fs.rename(&path, &aside).context("rename", &path)?;
+                retired.push(aside);
+            }
+        }
+        self.sync_names()?;
+        Ok(retired)
+    }
+
+    /// Removes all deleted partitions at once, also the kept ones.
+    pub(super) fn remove_all_retired(&self) -> Result<(), DirectoryError> {
+        let kept: Vec<_> = self.retired_partitions()?.iter().filter_map(|path| KeptPartition::of_path(path)).collect();
+        if !kept.is_empty() {
+            self.give_up_partitions(&kept)?;
+        }
+        self.retired_partitions()?.iter().try_for_each(|retired| self.remove_retired(retired, usize::MAX).map(drop))
+    }
+}

@@ -1,0 +1,82 @@
+//! The replicas of deleted topics that a log directory keeps, so that the topics can be brought back.
+
+use std::collections::BTreeMap;
+
+use parking_lot::Mutex;
+use raftsman_log::dir::{KeptPartition, LogDirectory};
+use raftsman_types::{MonotonicTime, TopicId, TopicIdPartition};
+
+use super::retired::RetiredReplicas;
+
+#[derive(Default)]
+pub(crate) struct KeptReplicas {
+    /// Locked while a topic is given up, so that no thread finds the disk full meanwhile.
+    replicas: Mutex<BTreeMap<TopicIdPartition, KeptPartition>>,
+    /// Replicas that were given up for their room, which the controller has to learn.
+    given_up: Mutex<Vec<TopicIdPartition>>,
+}
+
+impl KeptReplicas {
+    pub fn add(&self, kept: KeptPartition) {
+        self.replicas.lock().insert(kept.at, kept);
+    }
+
+    pub fn has(&self, at: TopicIdPartition) -> bool {
+        self.replicas.lock().contains_key(&at)
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.replicas.lock().is_empty()
+    }
+
+    /// Removes a replica from the list. The caller has to rename its folder.
+    pub fn take(&self, at: TopicIdPartition) -> Option<KeptPartition> {
+        self.replicas.lock().remove(&at)
+    }
+
+    /// The kept replicas of one topic, or of all.
+    pub fn list(&self, topic: Option<TopicId>) -> Vec<TopicIdPartition> {
+        let replicas = self.replicas.lock();
+        topic.map_or_else(|| replicas.keys().copied().collect(), |topic_id| of_topic(&replicas, topic_id))
+    }
+
+    pub fn take_given_up(&self) -> Vec<TopicIdPartition> {
+        std::mem::take(&mut self.given_up.lock())
+    }
+
+    /// Frees some of the room that deleted replicas take: first that of retired ones, then that of the
+    /// topic that was deleted first. Returns false if there is nothing left to remove.
+    pub fn make_room(&self, files: &LogDirectory, retired: &RetiredReplicas) -> bool {
+        let mut replicas = self.replicas.lock();
+        if retired.remove_some(files, None) {
+            return true;
+        }
+        let Some(oldest) = replicas.values().min_by_key(|kept| kept.deleted_at) else { return false };
+        let topic_id = oldest.at.topic_id;
+        let topic: Vec<_> = of_topic(&replicas, topic_id).iter().filter_map(|at| replicas.remove(at)).collect();
+        tracing::warn!(
+            directory = %files.path().display(),
+            %topic_id,
+            replicas = topic.len(),
+            "the disk needs the room of a deleted topic's files: only other brokers can bring these replicas back"
+        );
+        give_up(files, retired, &topic);
+        self.given_up.lock().extend(topic.iter().map(|kept| kept.at));
+        true
+    }
+}
+
+fn of_topic(replicas: &BTreeMap<TopicIdPartition, KeptPartition>, topic_id: TopicId) -> Vec<TopicIdPartition> {
+    let of = |partition| TopicIdPartition { topic_id, partition };
+    replicas.range(of(i32::MIN)..=of(i32::MAX)).map(|(at, _)| *at).collect()
+}
+
+/// Has the files of replicas removed that were taken from the list.
+pub(crate) fn give_up(files: &LogDirectory, retired: &RetiredReplicas, replicas: &[KeptPartition]) {
+    let paths = files.give_up_partitions(replicas).unwrap_or_else(|error| {
+        // A full disk may have no room even for a name.
+        tracing::warn!("the files of a deleted topic are removed without being renamed: {error}");
+        replicas.iter().map(|kept| files.kept_path(kept)).collect()
+    });
+    paths.into_iter().for_each(|path| retired.add(path, MonotonicTime::default()));
+}

@@ -1,0 +1,29 @@
+//! Completes the files of a replica that has ended, so that its topic can be brought back.
+
+use raftsman_log::dir::KeptPartition;
+use raftsman_log::{FlushTicket, LogError};
+use raftsman_types::WallTime;
+
+use super::Partition;
+
+impl Partition {
+    /// Writes out what is only in memory or in the journal. Pass the ticket to
+    /// [`complete_close`](Partition::complete_close) after its sync.
+    pub fn begin_keeping(&self) -> Result<Option<FlushTicket>, LogError> {
+        let mut state = self.state.lock();
+        state.log.begin_close()?;
+        Ok(state.log.begin_flush())
+    }
+
+    pub fn as_kept(&self, deleted_at: WallTime) -> KeptPartition {
+        let mut state = self.state.lock();
+        state.log.release_files();
+        KeptPartition {
+            at: self.at,
+            deleted_at,
+            log_start_offset: state.log.log_start_offset(),
+            high_watermark: state.high_watermark,
+            log_end_offset: state.log.log_end_offset(),
+        }
+    }
+}

@@ -1,0 +1,48 @@
+//! Empties the folders in the bucket of topics that are gone for good. Only a folder that the metadata
+//! names as abandoned is touched: an unknown topic id is never a reason to delete.
+
+use raftsman_tiering::{Bucket, BucketError, Folder};
+use raftsman_types::TopicId;
+
+use crate::ReplicaManager;
+
+/// The most folders of one call, so that the controller soon learns of the first ones.
+const FOLDERS_AT_ONCE: usize = 100;
+/// The most objects of one deletion, which has a deadline.
+const OBJECTS_AT_ONCE: usize = 1000;
+
+impl ReplicaManager {
+    /// Empties abandoned folders whose delay is over, if this is the live broker with the lowest id.
+    /// Returns the topics whose folders are empty now. A failure is logged and ends the call.
+    pub async fn empty_abandoned_folders(&self) -> Vec<TopicId> {
+        let (core, image) = (&self.inner.core, self.inner.core.image());
+        let is_in_charge = image.brokers.keys().find(|id| image.is_active(**id)) == Some(&core.me());
+        let (Some(remote), Some(cluster_id), true) = (&core.config.remote, &image.cluster_id, is_in_charge) else {
+            return Vec::new();
+        };
+        let delay_ms = i64::try_from(remote.delete_delay.as_millis()).unwrap_or(i64::MAX);
+        let until = core.wall_time().0.saturating_sub(delay_ms);
+        let due = image.abandoned_folders.iter().filter(|(_, deleted_at)| deleted_at.0 <= until);
+        let due: Vec<TopicId> = due.map(|(topic_id, _)| *topic_id).take(FOLDERS_AT_ONCE).collect();
+        let mut emptied = Vec::new();
+        for topic_id in due {
+            match empty(&*remote.bucket, &Folder::path_of_topic(cluster_id, topic_id)).await {
+                Ok(objects) => tracing::info!(%topic_id, objects, "removed a deleted topic from the bucket"),
+                Err(error) => {
+                    tracing::warn!(%topic_id, "a deleted topic stays in the bucket until the next try: {error}");
+                    break;
+                }
+            }
+            emptied.push(topic_id);
+        }
+        emptied
+    }
+}
+
+async fn empty(bucket: &dyn Bucket, folder: &str) -> Result<usize, BucketError> {
+    let keys = bucket.list(folder).await?;
+    for some in keys.chunks(OBJECTS_AT_ONCE) {
+        bucket.delete(some.to_vec()).await?;
+    }
+    Ok(keys.len())
+}

@@ -1,0 +1,191 @@
+//! Keeps the replicas of deleted topics, and opens them again when a topic is brought back.
+//!
+//! The metadata names the brokers that hold all records of a deleted partition. A holder without the
+//! files reports that. If the topic comes back first, it does not create an empty replica while the
+//! metadata relies on it.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use raftsman_log::dir::KeptPartition;
+use raftsman_log::{FlushTicket, Log, LogError};
+use raftsman_metadata::MetadataImage;
+use raftsman_types::{Offset, PartitionEpoch, TopicId, TopicIdPartition, TopicPartition};
+
+use crate::ReplicaManager;
+use crate::bookkeeping::absent::relies_on_old_files;
+use crate::disk::kept::give_up;
+use crate::disk::log_sync_error;
+use crate::incidents::Incident;
+use crate::partition::Partition;
+use crate::partition::directory::Directory;
+use crate::settings::TopicSettings;
+
+impl ReplicaManager {
+    /// The replicas of deleted or undeleted topics that the metadata relies on and whose files are
+    /// gone, each with its partition's epoch. The controller has to learn of them.
+    pub fn lost_replicas(&self) -> Vec<(TopicIdPartition, PartitionEpoch)> {
+        let mut lost = self.inner.absent.files_lost.lock();
+        lost.extend(self.inner.directories.iter().flat_map(|directory| directory.kept.take_given_up()));
+        let (image, me) = (self.inner.core.image(), self.inner.core.me());
+        let relied_on = |at: &TopicIdPartition| {
+            let deleted = image.deleted_partition(*at).filter(|state| state.holders().contains(&me));
+            let live = image.partition(*at).filter(|state| relies_on_old_files(&image, *at, state, me));
+            let state = deleted.or(live).filter(|_| self.partition(*at).is_none())?;
+            Some((*at, state.partition_epoch))
+        };
+        let relied_on: Vec<_> = lost.iter().filter_map(relied_on).collect();
+        *lost = relied_on.iter().map(|(at, _)| *at).collect();
+        relied_on
+    }
+
+    pub(crate) fn is_kept(&self, at: TopicIdPartition) -> bool {
+        self.inner.directories.iter().any(|directory| directory.kept.has(at))
+    }
+
+    /// Closes replicas and renames their folders. Those whose files cannot be completed for lack of
+    /// space or file descriptors are deleted.
+    pub(super) fn keep(&self, replicas: impl Iterator<Item = TopicIdPartition>, image: &MetadataImage) {
+        let (core, ended) = (&self.inner.core, self.end(replicas.inspect(|at| self.inner.absent.forget(*at))));
+        ended.iter().for_each(|replica| {
+            replica.incident(Incident::Deleted("their topics were deleted; the files are kept for a while"))
+        });
+        // The folders in a failed directory keep their names until the next start.
+        for directory in self.inner.directories.iter().filter(|directory| !directory.is_offline()) {
+            let here: Vec<_> = ended.iter().filter(|replica| Arc::ptr_eq(replica.directory(), directory)).collect();
+            let (mut whole, mut incomplete) = (Vec::new(), Vec::new());
+            for (replica, closed) in
+                here.chunks(directory.flushed_together_max()).flat_map(|some| close(directory, some))
+            {
+                let deleted_at = image.deleted_topics.get(&replica.at.topic_id).map(|deleted| deleted.deleted_at);
+                let name = TopicPartition { topic: Arc::clone(&replica.topic), partition: replica.at.partition };
+                match closed {
+                    Ok(()) => whole.push((name, replica.as_kept(deleted_at.unwrap_or_else(|| core.wall_time())))),
+                    Err(error) => {
+                        tracing::warn!(partition = %name, "the files of a deleted replica cannot be kept: {error}");
+                        directory.log_failed(core, &error);
+                        incomplete.push(replica.path());
+                    }
+                }
+            }
+            if !incomplete.is_empty() && !directory.is_offline() {
+                directory.retire(core, &incomplete, Duration::ZERO);
+            }
+            if !whole.is_empty() && !directory.is_offline() {
+                match directory.files.keep_partitions(&whole) {
+                    Ok(()) => whole.iter().for_each(|(_, kept)| directory.kept.add(*kept)),
+                    Err(error) => directory.fail(core, &error),
+                }
+            }
+        }
+    }
+
+    /// Opens the kept replicas among these partitions that the image assigns to this broker.
+    pub(super) fn revive(&self, partitions: &BTreeSet<TopicIdPartition>, image: &MetadataImage) {
+        let core = &self.inner.core;
+        for directory in self.inner.directories.iter().filter(|d| !d.is_offline() && !d.kept.is_empty()) {
+            let revived: Vec<_> = partitions.iter().filter_map(|at| self.take_kept(directory, *at, image)).collect();
+            if revived.is_empty() {
+                continue;
+            }
+            if let Err(error) = directory.files.revive_partitions(&revived) {
+                directory.fail(core, &error);
+                continue;
+            }
+            revived.into_iter().for_each(|(name, kept)| self.reopen(directory, name, &kept, image));
+            // The files lost the replicas' lines, even if their offsets are those of the last checkpoint.
+            *directory.checkpointed.lock() = None;
+            directory.queue_checkpoint(core);
+        }
+    }
+
+    /// Takes a replica from those that a directory keeps, if it is wanted and its path is free.
+    fn take_kept(
+        &self,
+        directory: &Arc<Directory>,
+        at: TopicIdPartition,
+        image: &MetadataImage,
+    ) -> Option<(TopicPartition, KeptPartition)> {
+        let topic = image.topic(at.topic_id).filter(|_| directory.kept.has(at) && self.partition(at).is_none())?;
+        topic.partition(at.partition).filter(|state| state.has_replica(self.inner.core.me()))?;
+        let (files, name) = (&directory.files, TopicPartition { topic: topic.name.clone(), partition: at.partition });
+        let exists = |path| files.file_system().exists(path).unwrap_or(true);
+        let path = files.partition_path(&name.topic, name.partition);
+        // What `free_path` leaves is a folder without a topic id.
+        let is_free = self.free_path(directory, &path, at)
+            && (!exists(&path) || directory.set_strays_aside(&self.inner.core, std::slice::from_ref(&path)));
+        let kept = is_free.then(|| directory.kept.take(at))??;
+        // Somebody may have removed the folder by hand.
+        exists(&files.kept_path(&kept)).then_some((name, kept))
+    }
+
+    fn reopen(&self, directory: &Arc<Directory>, name: TopicPartition, kept: &KeptPartition, image: &MetadataImage) {
+        let (core, at) = (&self.inner.core, kept.at);
+        let settings = TopicSettings::of(&name.topic, image, &core.config);
+        let (fs, path) = (directory.files.file_system(), directory.files.partition_path(&name.topic, name.partition));
+        let open = || {
+            directory.files.journal().forget(at, Offset::MAX)?;
+            let (config, end, now) = (settings.log.clone(), kept.log_end_offset, core.wall_time());
+            let (mut log, _) = Log::open(Arc::clone(fs), path.clone(), at.topic_id, config, true, end, now)?;
+            log.advance_log_start_offset(kept.log_start_offset, now)?;
+            Ok(log)
+        };
+        let damage = match open() {
+            Ok(mut log)
+                if (log.log_start_offset(), log.log_end_offset()) == (kept.log_start_offset, kept.log_end_offset) =>
+            {
+                self.inner.memory.grant(&mut log);
+                let (core, directory, high_watermark) = (Arc::clone(core), Arc::clone(directory), kept.high_watermark);
+                let partition = Partition::new(core, at, name.topic, directory, log, high_watermark, settings);
+                self.inner.partitions.write().insert(at, partition);
+                return;
+            }
+            Ok(_) => "some of its segments are missing".to_owned(),
+            Err(LogError::Storage(error)) => return directory.fail(core, &error),
+            Err(error) => error.to_string(),
+        };
+        tracing::error!(partition = %name, "the kept replica is damaged and will be copied from its leader: {damage}");
+        directory.set_strays_aside(core, &[path]);
+    }
+
+    /// Compares what is kept of one topic, or of all, with an image that has this broker's
+    /// registration: gives up what cannot come back, and notes what should be here and is not.
+    pub(super) fn compare_kept(&self, topic: Option<TopicId>, image: &MetadataImage) {
+        let me = self.inner.core.me();
+        let is_needed = |at: &TopicIdPartition| {
+            let state = image.deleted_partition(*at).or(image.partition(*at));
+            state.is_some_and(|state| state.has_replica(me)) && self.partition(*at).is_none()
+        };
+        for directory in self.inner.directories.iter().filter(|directory| !directory.is_offline()) {
+            let over = directory.kept.list(topic).into_iter().filter(|at| !is_needed(at));
+            let over: Vec<_> = over.filter_map(|at| directory.kept.take(at)).collect();
+            if !over.is_empty() {
+                give_up(&directory.files, &directory.retired, &over);
+                self.inner.core.housekeeping.wake();
+            }
+        }
+        let ids = topic.map_or_else(|| image.deleted_topics.keys().copied().collect(), |topic_id| vec![topic_id]);
+        for deleted in ids.iter().filter_map(|topic_id| image.deleted_topics.get(topic_id)) {
+            for (partition, state) in deleted.topic.partitions.iter().filter(|(_, it)| it.holders().contains(&me)) {
+                let at = TopicIdPartition { topic_id: deleted.topic.id, partition: *partition };
+                if !self.is_kept(at) && !self.may_be_in_failed_directory(at, state) {
+                    self.inner.absent.files_lost.lock().insert(at);
+                }
+            }
+        }
+    }
+}
+
+/// Syncs the files of replicas together. Returns the outcome for each.
+fn close<'a>(
+    directory: &Directory,
+    replicas: &[&'a Arc<Partition>],
+) -> Vec<(&'a Arc<Partition>, Result<(), LogError>)> {
+    let begun: Vec<_> = replicas.iter().map(|replica| (*replica, replica.begin_keeping())).collect();
+    let tickets: Vec<&FlushTicket> = begun.iter().filter_map(|(_, ticket)| ticket.as_ref().ok()?.as_ref()).collect();
+    directory.files.begin_syncs(&tickets, &|| ());
+    tickets.iter().for_each(|ticket| log_sync_error(ticket.sync()));
+    let complete = |replica: &Partition, ticket: Option<_>| ticket.map_or(Ok(()), |it| replica.complete_close(it));
+    begun.into_iter().map(|(replica, ticket)| (replica, ticket.and_then(|ticket| complete(replica, ticket)))).collect()
+}

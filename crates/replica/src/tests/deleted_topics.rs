@@ -1,0 +1,203 @@
+//! The replica of a deleted topic is kept, comes back, or is given up.
+
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, LazyLock};
+
+use raftsman_log::dir::LogDirectory;
+use raftsman_log::fs::{FileSystem, OpenMode};
+use raftsman_metadata::{MetadataImage, MetadataRecord, PartitionImage};
+use raftsman_tiering::{Bucket, MemoryBucket};
+use raftsman_types::{BrokerId, TopicId, TopicIdPartition, Uuid, WallTime};
+
+use super::cluster::{AT, Cluster, batch};
+use super::moving_directories::broker::{A, Broker, create_topic};
+use crate::{Acks, AppendOrigin, Clock, RemoteConfig, SystemClock};
+
+const OTHER: TopicIdPartition = TopicIdPartition { topic_id: TopicId(Uuid([8; 16])), partition: 0 };
+const THIRD: TopicIdPartition = TopicIdPartition { topic_id: TopicId(Uuid([6; 16])), partition: 0 };
+
+fn delete(image: &mut MetadataImage, topic_id: TopicId) {
+    let deleted_at = WallTime(image.version as i64);
+    image.replay_record(&MetadataRecord::KeepTopic { topic_id, deleted_at, expires_at: WallTime(i64::MAX) });
+    image.replay_record(&MetadataRecord::DeleteTopic { topic_id });
+}
+
+fn undelete(image: &mut MetadataImage, name: &str) {
+    let deleted = image.deleted_topics.remove(&AT.topic_id).unwrap();
+    let next = |state: &Arc<PartitionImage>| {
+        Arc::new(PartitionImage { leader_epoch: state.leader_epoch.next(), ..PartitionImage::clone(state) })
+    };
+    deleted.to_records(name.into(), next).for_each(|record| image.replay_record(&record));
+    image.replay_record(&MetadataRecord::MarkUndeleted { topic_id: AT.topic_id, partitions: 1 });
+}
+
+fn folders(broker: &Broker) -> Vec<String> {
+    let entries = broker.fs.list(Path::new("/a")).unwrap().into_iter();
+    entries.filter(|entry| entry.is_directory).map(|entry| entry.name).collect()
+}
+
+fn kept_folder(broker: &Broker) -> PathBuf {
+    Path::new("/a").join(folders(broker).iter().find(|name| name.starts_with("kept_")).unwrap())
+}
+
+fn lost(broker: &Broker) -> Vec<TopicIdPartition> {
+    broker.replicas.manager().lost_replicas().into_iter().map(|(at, _)| at).collect()
+}
+
+/// A broker whose first record is deleted, and whose last ones are only in the journal.
+fn with_records() -> Broker {
+    let mut broker = Broker::start();
+    (0..7).for_each(|n| broker.produce(&n.to_string()));
+    broker.replicas.manager().delete_records(AT, 1).unwrap();
+    broker.acked.remove(0);
+    broker.settle();
+    broker
+}
+
+#[test]
+fn every_record_comes_back_whenever_the_power_fails() {
+    for cuts in 0..8 {
+        let mut broker = with_records();
+        broker.change(|image| delete(image, AT.topic_id));
+        assert!(!folders(&broker).iter().any(|name| name.starts_with("orders")), "{:?}", folders(&broker));
+        if cuts & 1 != 0 {
+            broker.restart(true);
+        }
+        assert_eq!(lost(&broker), []);
+        broker.change(|image| undelete(image, "orders"));
+        if cuts & 2 != 0 {
+            broker.restart(true);
+        }
+        assert_eq!(broker.values(), broker.acked, "{cuts}");
+        broker.produce("later");
+        if cuts & 4 != 0 {
+            broker.restart(true);
+        }
+        broker.check(&cuts.to_string(), "/a");
+    }
+}
+
+#[test]
+fn a_broker_that_misses_the_deletion_keeps_the_replica_or_renames_it() {
+    for (is_down, misses_both) in [(true, false), (true, true), (false, true)] {
+        let mut broker = with_records();
+        let missed = |image: &mut MetadataImage| {
+            delete(image, AT.topic_id);
+            if misses_both {
+                undelete(image, "old");
+            }
+        };
+        if is_down {
+            missed(&mut broker.image);
+            broker.restart(true);
+        } else {
+            broker.change(missed);
+        }
+        broker.change(|image| create_topic(image, OTHER, "orders", A));
+        if !misses_both {
+            broker.change(|image| undelete(image, "old"));
+        }
+        broker.settle();
+        assert_eq!(broker.values(), broker.acked, "{is_down} {misses_both}");
+        assert_eq!(folders(&broker), ["old-0", "orders-0"]);
+    }
+}
+
+#[test]
+fn the_files_go_when_the_time_is_over_also_while_the_broker_is_down() {
+    for is_down in [false, true] {
+        let mut broker = with_records();
+        broker.change(|image| delete(image, AT.topic_id));
+        broker.settle();
+        assert_eq!(folders(&broker).len(), 1);
+        let forget = |image: &mut MetadataImage| drop(image.deleted_topics.remove(&AT.topic_id));
+        if is_down {
+            forget(&mut broker.image);
+            broker.restart(false);
+        } else {
+            broker.change(forget);
+        }
+        broker.settle();
+        assert_eq!(folders(&broker), [""; 0]);
+    }
+}
+
+#[test]
+fn a_replica_without_all_its_files_is_reported_and_never_leads_empty() {
+    let damages: [fn(&Broker, &Path); 3] = [
+        |broker, kept| broker.fs.rename(kept, Path::new("/a/gone")).unwrap(),
+        |broker, kept| broker.fs.remove_file(&kept.join("00000000000000000000.log")).unwrap(),
+        |broker, kept| {
+            broker.fs.open(&kept.join("00000000000000000000.log"), OpenMode::Create).unwrap().set_length(100).unwrap()
+        },
+    ];
+    for damage in damages {
+        let mut broker = with_records();
+        broker.change(|image| delete(image, AT.topic_id));
+        damage(&broker, &kept_folder(&broker));
+        broker.change(|image| undelete(image, "orders"));
+        assert!(broker.replicas.manager().partition(AT).is_none());
+        assert_eq!(lost(&broker), [AT]);
+        broker.restart(false);
+        assert!(broker.replicas.manager().missing().gone.contains(&AT));
+        assert!(broker.replicas.manager().partition(AT).is_none());
+    }
+}
+
+#[test]
+fn the_oldest_topic_is_given_up_before_a_write_is_refused() {
+    let mut broker = Broker::start();
+    broker.fs.set_capacity(Some(8 << 20));
+    broker.change(|image| {
+        [(OTHER, "other"), (THIRD, "third")].iter().for_each(|(at, name)| create_topic(image, *at, name, A))
+    });
+    let value = "v".repeat(100 << 10);
+    let write = |broker: &mut Broker, at| {
+        let appended = broker.replicas.manager().append(at, batch(&[&value]), Acks::Leader, AppendOrigin::Client);
+        broker.settle();
+        appended.is_ok()
+    };
+    for at in [OTHER, THIRD] {
+        assert!((0..25).all(|_| write(&mut broker, at)));
+        broker.change(|image| delete(image, at.topic_id));
+    }
+    for expected in [&[OTHER][..], &[THIRD, OTHER]] {
+        let before = lost(&broker).len();
+        assert!(write(&mut broker, AT) && lost(&broker).len() == before, "it is not given up early");
+        while lost(&broker).len() == before {
+            assert!(write(&mut broker, AT), "a write is refused while a deleted topic takes room");
+        }
+        assert_eq!(lost(&broker), expected);
+    }
+    // The report does not depend on the process that gave the files up.
+    broker.restart(false);
+    assert_eq!(lost(&broker), [THIRD, OTHER]);
+    broker.change(|image| image.replay_record(&MetadataRecord::DropHolder { at: OTHER, broker: BrokerId(1) }));
+    assert_eq!(lost(&broker), [THIRD]);
+}
+
+#[test]
+fn the_way_back_to_kafka_removes_kept_replicas() {
+    let mut broker = with_records();
+    broker.change(|image| delete(image, AT.topic_id));
+    broker.fs.kill();
+    LogDirectory::open(Arc::new(broker.fs.clone()), "/a").unwrap().prepare_for_kafka().unwrap();
+    assert_eq!(folders(&broker), [""; 0]);
+}
+
+#[test]
+fn the_lowest_live_broker_empties_abandoned_folders_after_the_delay_and_no_others() {
+    static BUCKET: LazyLock<Arc<MemoryBucket>> = LazyLock::new(Arc::default);
+    let cluster = Cluster::configured(2, 1, |config| config.remote = Some(RemoteConfig::new(BUCKET.clone())));
+    let (long_ago, now) = (WallTime(0), SystemClock::start().wall());
+    cluster.controller.change(|image| {
+        image.cluster_id = Some("c".into());
+        image.abandoned_folders.extend([(OTHER.topic_id, long_ago), (THIRD.topic_id, now)]);
+    });
+    let unknown = TopicId(Uuid([3; 16]));
+    let keys = [OTHER.topic_id, THIRD.topic_id, unknown].map(|id| format!("c/{id}/0/a.log"));
+    keys.iter().for_each(|key| cluster.block_on(1, BUCKET.put(key, Vec::new())).unwrap());
+    assert_eq!(cluster.block_on(2, cluster.manager(2).empty_abandoned_folders()), []);
+    assert_eq!(cluster.block_on(1, cluster.manager(1).empty_abandoned_folders()), [OTHER.topic_id]);
+    assert_eq!(keys.map(|key| BUCKET.objects().contains_key(&key)), [false, true, true]);
+}

@@ -1,0 +1,153 @@
+//! `raftsman topics undelete`, with brokers that are killed, down, or have lost the files.
+
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use raftsman_client::{Consumer, ConsumerOptions, Producer, ProducerOptions, ProducerRecord, StartAt};
+use raftsman_testkit::{ClusterOptions, ProcessCluster, Tools, wait_until};
+use raftsman_types::TopicPartition;
+
+const PATIENCE: Duration = Duration::from_secs(60);
+
+/// Writes records of this size, each with its number at the start.
+pub(super) fn write(tools: &Tools, topic: &str, numbers: std::ops::Range<i64>, bytes: usize) {
+    let written = tools.ask(async |client| {
+        let (producer, mut deliveries) = (Producer::new(client.clone(), ProducerOptions::default()), Vec::new());
+        for number in numbers {
+            let mut value = number.to_string().into_bytes();
+            value.resize(bytes, b' ');
+            let record = ProducerRecord { topic: topic.into(), value: Some(value.into()), ..Default::default() };
+            deliveries.push(producer.send(record).await?);
+        }
+        for delivery in deliveries {
+            delivery.await?;
+        }
+        Ok(())
+    });
+    written.expect("all records are acknowledged");
+}
+
+/// Checks that the first records of a topic are those of [`write`], each at its number.
+pub(super) fn check(tools: &Tools, topic: &str, count: i64) {
+    let read = tools.ask(async |client| {
+        let mut consumer = Consumer::new(client.clone(), ConsumerOptions::default());
+        consumer.assign(vec![(TopicPartition { topic: topic.into(), partition: 0 }, StartAt::Earliest)]).await?;
+        let (mut found, deadline) = (Vec::new(), tokio::time::Instant::now() + PATIENCE);
+        while found.len() < count as usize && tokio::time::Instant::now() < deadline {
+            for record in consumer.poll(Duration::from_secs(1)).await? {
+                let value = String::from_utf8_lossy(&record.value.unwrap_or_default()).trim_end().to_owned();
+                found.push((record.offset, value));
+            }
+        }
+        Ok(found)
+    });
+    assert_eq!(read.expect("the topic can be read"), (0..count).map(|n| (n, n.to_string())).collect::<Vec<_>>());
+}
+
+/// Deletes a topic, and waits until every running broker knows that it can be brought back.
+fn delete(cluster: &mut ProcessCluster, topic: &str, running: &[i32]) {
+    cluster.tools().delete_topic(topic);
+    for id in running {
+        let data = cluster.node(*id).data();
+        wait_until("the folder is renamed", PATIENCE, || !data.join(format!("{topic}-0")).exists());
+    }
+    wait_until("the topic is listed", PATIENCE, || deleted(&cluster.tools()).contains(topic));
+}
+
+pub(super) fn deleted(tools: &Tools) -> String {
+    tools.run("topics", &["deleted"]).unwrap_or_else(|error| error)
+}
+
+fn kept(data: &Path) -> Vec<PathBuf> {
+    let entries = std::fs::read_dir(data).expect("the log directory is there").map(|entry| entry.expect("an entry"));
+    entries.filter(|entry| entry.file_name().to_string_lossy().starts_with("kept_")).map(|entry| entry.path()).collect()
+}
+
+fn remove_kept(cluster: &mut ProcessCluster, id: i32) {
+    let folders = kept(&cluster.node(id).data());
+    assert_eq!(folders.len(), 1);
+    std::fs::remove_dir_all(&folders[0]).expect("the folder can be removed");
+}
+
+#[test]
+fn a_topic_comes_back_after_kills_beside_a_new_one_of_its_name() {
+    let mut cluster = ProcessCluster::start(&ClusterOptions::new(3, &[]));
+    let tools = cluster.tools();
+    let create = "--create --topic orders --partitions 1 --replication-factor 3 --config retention.ms=123456789";
+    tools.run("kafka-topics", &create.split(' ').collect::<Vec<_>>()).expect("the topic is created");
+    write(&tools, "orders", 0..100, 10);
+    cluster.kill_and_wait_until_missed(3, "orders");
+    write(&tools, "orders", 100..200, 10);
+    delete(&mut cluster, "orders", &[1, 2]);
+    let listed = deleted(&tools);
+    assert!(listed.contains("complete"), "{listed}");
+
+    [1, 2].into_iter().for_each(|id| cluster.node(id).kill());
+    cluster.start_nodes();
+    tools.create_topic("orders", 1, 3);
+    write(&tools, "orders", 0..5, 10);
+    let refused = tools.run("topics", &["undelete", "orders"]).expect_err("the name is in use");
+    assert!(refused.contains("--as"), "{refused}");
+    assert_eq!(kept(&cluster.node(3).data()).len(), 1, "the broker that was down keeps its files, too");
+    tools.run("topics", &["undelete", "orders", "--as", "old"]).expect("the topic comes back");
+
+    cluster.kill_all_at_once();
+    cluster.start_nodes();
+    tools.wait_until_in_sync("old", 3);
+    write(&tools, "old", 200..210, 10);
+    check(&tools, "old", 210);
+    check(&tools, "orders", 5);
+    let described = tools.run("kafka-topics", &["--describe", "--topic", "old"]).expect("it exists");
+    let id = listed.lines().last().and_then(|row| row.split_whitespace().nth(1)).expect("the row has an id");
+    assert!(described.contains(id) && described.contains("retention.ms=123456789"), "{described}");
+    assert!(deleted(&tools).contains("no deleted topic"));
+}
+
+#[test]
+fn a_leader_that_has_lost_its_files_unnoticed_does_not_lead() {
+    let mut cluster = ProcessCluster::start(&ClusterOptions::new(3, &[]));
+    let tools = cluster.tools();
+    tools.create_topic("orders", 1, 3);
+    write(&tools, "orders", 0..100, 10);
+    let leader = tools.leader("orders", 0);
+    delete(&mut cluster, "orders", &[1, 2, 3]);
+    remove_kept(&mut cluster, leader);
+    remove_kept(&mut cluster, leader % 3 + 1);
+    tools.run("topics", &["undelete", "orders"]).expect("one broker has the files");
+    check(&tools, "orders", 100);
+    tools.wait_until_in_sync("orders", 3);
+}
+
+#[test]
+fn the_tool_says_so_when_the_files_are_gone() {
+    let mut cluster = ProcessCluster::start(&ClusterOptions::new(1, &[]));
+    let tools = cluster.tools();
+    tools.create_topic("orders", 1, 1);
+    write(&tools, "orders", 0..10, 10);
+    delete(&mut cluster, "orders", &[1]);
+    cluster.node(1).kill();
+    remove_kept(&mut cluster, 1);
+    cluster.start_nodes();
+    wait_until("the loss is known", PATIENCE, || deleted(&tools).contains("gone in 1 of 1 partitions"));
+    let refused = tools.run("topics", &["undelete", "orders"]).expect_err("nobody has the files");
+    assert!(refused.contains("no broker has all records"), "{refused}");
+    assert_eq!(tools.run("kafka-topics", &["--list"]).expect("topics are listed").trim(), "");
+
+    tools.create_topic("orders", 1, 1);
+    delete(&mut cluster, "orders", &[1]);
+    let refused = tools.run("topics", &["undelete", "orders"]).expect_err("there are two");
+    assert!(refused.contains("--topic-id"), "{refused}");
+}
+
+#[test]
+fn the_files_go_when_the_time_is_over() {
+    let mut cluster = ProcessCluster::start(&ClusterOptions::new(1, &[("deleted.topic.retention.ms", "500")]));
+    let (tools, data) = (cluster.tools(), cluster.node(1).data());
+    tools.create_topic("orders", 1, 1);
+    write(&tools, "orders", 0..10, 10);
+    tools.delete_topic("orders");
+    assert!(!data.join("orders-0").exists());
+    wait_until("the files are gone", PATIENCE, || kept(&data).is_empty());
+    let refused = tools.run("topics", &["undelete", "orders"]).expect_err("its time is over");
+    assert!(refused.contains("deleted.topic.retention.ms"), "{refused}");
+}
