@@ -62,8 +62,10 @@ fn one(scenario: &Scenario, shows: bool) -> bool {
     }
     let report = run(scenario, shows);
     println!("{scenario}");
-    let RunReport { trace_hash, events, faults, acked, read, violation } = report;
-    println!("{events} events, {faults} faults, {acked} records acknowledged, {read} read, trace {trace_hash:016x}");
+    let RunReport { trace_hash, events, faults, acked, read, blocks_read, violation } = report;
+    println!(
+        "{events} events, {faults} faults, {acked} records acknowledged, {read} read, {blocks_read} blocks from the bucket, trace {trace_hash:016x}"
+    );
     if let Some(violation) = &violation {
         println!("{violation}");
     }

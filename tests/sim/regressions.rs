@@ -33,7 +33,12 @@ fn before_directories(seed: u64) -> Scenario {
 
 /// The scenario that the seed gave before the simulator had share groups.
 fn before_share_groups(seed: u64) -> Scenario {
-    Scenario { share_groups: 0, ..Scenario::from_seed(seed) }
+    Scenario { share_groups: 0, ..before_buckets(seed) }
+}
+
+/// The scenario that the seed gave before the simulator had a bucket.
+fn before_buckets(seed: u64) -> Scenario {
+    Scenario { tiered: false, backups: false, ..Scenario::from_seed(seed) }
 }
 
 fn run_well(scenario: &Scenario) {

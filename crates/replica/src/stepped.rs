@@ -16,7 +16,9 @@
 //!   next request;
 //! - [`wanted_streams`](SteppedReplicas::wanted_streams), [`dial`](SteppedReplicas::dial) and
 //!   [`FollowerStream`] replace the task that keeps a stream to each leader, and
-//!   [`accept`](SteppedReplicas::accept) and [`AcceptedStream`] the gRPC service.
+//!   [`accept`](SteppedReplicas::accept) and [`AcceptedStream`] the gRPC service;
+//! - [`bucket_work`](SteppedReplicas::bucket_work) and
+//!   [`remote_log_commits`](SteppedReplicas::remote_log_commits) replace the task for the bucket.
 
 use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
@@ -24,8 +26,9 @@ use std::task::{Context, Poll, Waker};
 use bytes::Bytes;
 use raftsman_log::dir::LogDirectory;
 use raftsman_log::{ReadError, Stopped, Throttler};
+use raftsman_metadata::RemoteLogRequest;
 use raftsman_rpc::replica as pb;
-use raftsman_types::{BrokerEpoch, BrokerId, LeaderEpoch, MonotonicTime, Offset, TopicIdPartition};
+use raftsman_types::{BrokerEpoch, BrokerId, ErrorCode, LeaderEpoch, MonotonicTime, Offset, TopicIdPartition};
 use tokio::sync::oneshot;
 use tonic::Status;
 
@@ -35,13 +38,14 @@ use crate::background::housekeeping::Housekeeping;
 use crate::background::write_behind::WriteBehind;
 use crate::manager::Drivers;
 use crate::partition::isr_queue::IsrBatch;
+use crate::partition::remote::{CommitBatch, Remote};
 use crate::partition::{CompactionRun, Partition};
 pub use crate::partition::{LeaderInspection, ReplicaInspection};
 use crate::requests::waiters::CommitOutcome;
 use crate::streams::follower_connection::{FollowerConnection, FollowerFrames};
 use crate::streams::leader_connection::{LeaderConnection, LeaderFrames};
 use crate::{
-    AppendError, Clock, ControllerLink, DeleteRecordsError, HeartbeatAnswer, IsrChange, IsrChangeFailure,
+    AppendError, BoxFuture, Clock, ControllerLink, DeleteRecordsError, HeartbeatAnswer, IsrChange, IsrChangeFailure,
     IsrChangeResult, OpenError, RecordsDeleted, ReplicaConfig, ReplicaManager, TransactionMarker,
 };
 
@@ -83,7 +87,10 @@ impl CommitWait {
 /// A wait until no live replica has the deleted records any more.
 pub struct DeletionWait {
     partition: Arc<Partition>,
-    before: Offset,
+    deleted: RecordsDeleted,
+    /// Set until the metadata has the new start of a tiered log.
+    moving: Option<BoxFuture<'static, Result<Option<Offset>, DeleteRecordsError>>>,
+    tiered_start: Option<Offset>,
     receiver: Option<oneshot::Receiver<CommitOutcome>>,
 }
 
@@ -94,8 +101,14 @@ impl DeletionWait {
     /// # Errors
     /// As for [`ReplicaManager::deleted`].
     pub fn state(&mut self) -> Option<Result<Offset, DeleteRecordsError>> {
+        if let Err(error) = self.wait_for_replicas() {
+            return Some(Err(error));
+        }
         match self.receiver.as_mut().map(oneshot::Receiver::try_recv) {
-            None | Some(Ok(Ok(()))) => Some(Ok(self.low_watermark().unwrap_or(self.before).max(self.before))),
+            None if self.moving.is_some() => None,
+            None | Some(Ok(Ok(()))) => {
+                Some(Ok(self.tiered_start.or(self.low_watermark()).unwrap_or(0).max(self.deleted.before)))
+            }
             Some(Ok(Err(error))) => Some(Err(error.into())),
             Some(Err(oneshot::error::TryRecvError::Empty)) => None,
             Some(Err(oneshot::error::TryRecvError::Closed)) => Some(Err(DeleteRecordsError::NotLeaderOrFollower)),
@@ -106,6 +119,20 @@ impl DeletionWait {
     /// records.
     pub fn low_watermark(&self) -> Option<Offset> {
         self.partition.low_watermark()
+    }
+
+    /// Whether the result is the start of a tiered log, which says nothing about the replicas.
+    pub fn is_tiered(&self) -> bool {
+        self.tiered_start.is_some()
+    }
+
+    /// Starts to wait for the replicas, once the start has moved.
+    fn wait_for_replicas(&mut self) -> Result<(), DeleteRecordsError> {
+        let Some(moving) = &mut self.moving else { return Ok(()) };
+        let Poll::Ready(moved) = moving.as_mut().poll(&mut Context::from_waker(Waker::noop())) else { return Ok(()) };
+        (self.moving, self.tiered_start) = (None, moved?);
+        self.receiver = self.partition.wait_for_deletion(self.deleted)?.err();
+        Ok(())
     }
 }
 
@@ -189,8 +216,10 @@ impl SteppedReplicas {
         deleted: RecordsDeleted,
     ) -> Result<DeletionWait, DeleteRecordsError> {
         let partition = self.manager.partition(at).ok_or(DeleteRecordsError::NotLeaderOrFollower)?;
-        let receiver = partition.wait_for_deletion(deleted)?.err();
-        Ok(DeletionWait { partition, before: deleted.before, receiver })
+        let leader = Arc::clone(&partition);
+        let moving = Box::pin(async move { leader.remote_start_moved(deleted).await });
+        let mut wait = DeletionWait { partition, deleted, moving: Some(moving), tiered_start: None, receiver: None };
+        wait.wait_for_replicas().map(|()| wait)
     }
 
     /// The state of a replica; `None` if there is none here.
@@ -277,6 +306,19 @@ impl SteppedReplicas {
         self.manager.core().isr_queue.take().map(IsrRequest)
     }
 
+    /// The copiers and the loads from the bucket that are due. They need no runtime, and wait only for
+    /// the bucket, for each other and for metadata.
+    pub fn bucket_work(&self) -> Vec<BoxFuture<'static, ()>> {
+        let core = self.manager.core();
+        core.remote.as_ref().map(|remote| remote.take_work(core)).unwrap_or_default()
+    }
+
+    /// The next requests for the controller, if any leader wants to change its remote log.
+    pub fn remote_log_commits(&self) -> Vec<RemoteLogCommit> {
+        let Some(remote) = &self.manager.core().remote else { return Vec::new() };
+        remote.commits.take().into_iter().map(|batch| RemoteLogCommit(batch, Arc::clone(remote))).collect()
+    }
+
     /// The streams that should be open. When one breaks, its task dials again after a pause.
     pub fn wanted_streams(&self) -> Vec<WantedStream> {
         let streams = self.manager.inner.streams.lock();
@@ -339,6 +381,20 @@ impl IsrRequest {
     /// Reports the answer to the leaders.
     pub fn answered(self, answer: Result<Vec<IsrChangeResult>, IsrChangeFailure>) {
         self.0.answered(answer);
+    }
+}
+
+/// A request of this broker's leaders to change their remote logs.
+pub struct RemoteLogCommit(CommitBatch, Arc<Remote>);
+
+impl RemoteLogCommit {
+    pub fn requests(&self) -> Vec<RemoteLogRequest> {
+        self.0.requests()
+    }
+
+    /// Queues again what the controller has not taken. Returns whether it has taken anything.
+    pub fn answered(self, answer: &Result<Vec<ErrorCode>, IsrChangeFailure>) -> bool {
+        self.0.answered(&self.1, answer)
     }
 }
 

@@ -17,6 +17,7 @@ use super::environment::network::FIRST_PORT;
 use super::environment::time::{NodeClock, SimTime};
 use super::raft::{RaftMessage, RaftOutput, RaftStanding, SimRaft};
 
+pub(crate) const CLUSTER_ID: &str = "simulated";
 /// How many applied entries are kept for watchers that are a little behind.
 const TAIL_MAX: usize = 200;
 /// A controller steps aside when its store has not answered for this long. It is twice the longest
@@ -75,7 +76,7 @@ impl ControllerProcess {
     pub fn start(setup: ControllerSetup, raft: Box<dyn SimRaft>, env: &mut Environment) -> ControllerProcess {
         let config = ActorConfig {
             node_id: BrokerId(setup.node),
-            cluster_id: "simulated".into(),
+            cluster_id: CLUSTER_ID.into(),
             settings: setup.settings.clone(),
             authorizer: raftsman_metadata::Authorizer::NONE,
             session_timeout: setup.session_timeout,

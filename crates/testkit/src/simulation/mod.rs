@@ -5,10 +5,10 @@
 //! work of tasks, threads and sockets is done here, one step at a time. Only Raft is a stand-in,
 //! behind `raft::SimRaft`.
 //!
-//! Reading order: `world` (the loop, machines and faults), `environment` (time, events and the
-//! network), `broker` and `controller` (the shell around the product's code), `client`, then
-//! `invariants` and `history` (what must hold). `docs/testing.md` says how to run, replay and
-//! shrink.
+//! Reading order: `world` (the loop, machines and faults), `environment` (time, events, the
+//! network and the bucket), `broker` and `controller` (the shell around the product's code),
+//! `client`, then `invariants` and `history` (what must hold). `docs/testing.md` says how to run,
+//! replay and shrink.
 
 mod broker;
 mod client;

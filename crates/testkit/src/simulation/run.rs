@@ -12,6 +12,8 @@ pub struct RunReport {
     pub acked: u64,
     /// Records that consumers read.
     pub read: u64,
+    /// Blocks of records that brokers read from the bucket for consumers.
+    pub blocks_read: u64,
     /// The first rule that was broken, if one was.
     pub violation: Option<Violation>,
 }
@@ -35,6 +37,7 @@ pub fn run(scenario: &Scenario, shows: bool) -> RunReport {
         faults: world.faults_struck,
         acked,
         read,
+        blocks_read: world.env.bucket.blocks_read,
         violation,
     }
 }

@@ -52,6 +52,9 @@ fn candidates(scenario: &Scenario) -> Vec<Scenario> {
     less(&|s| s.moves = false);
     less(&|s| s.directories = false);
     less(&|s| s.throttles = false);
+    less(&|s| s.tiered = false);
+    less(&|s| s.backups = false);
+    less(&|s| s.bucket_fails = false);
     less(&|s| s.unclean = false);
     less(&|s| s.outlives_controllers = false);
     less(&|s| s.producers = s.producers.saturating_sub(1).max(1));

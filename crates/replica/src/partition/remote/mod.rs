@@ -19,6 +19,7 @@ use raftsman_types::{BrokerId, LeaderEpoch, Offset};
 use tokio::sync::{Notify, Semaphore, oneshot};
 
 use self::cache::Cache;
+pub(crate) use self::commits::CommitBatch;
 use self::commits::CommitQueue;
 pub(super) use self::copying::CopierSlot;
 use super::{Availability, Partition, ReplicaState, Role};

@@ -17,7 +17,9 @@ pub(super) enum AskPurpose {
     Register,
     AlterPartition,
     Places,
-    Unregister,
+    RemoteLogs,
+    /// Nothing waits for the reply.
+    Ignored,
     /// The transaction coordinator needs an unused producer id.
     ProducerId(u64),
     /// A client's request. The reply goes back on the client's connection.
@@ -205,7 +207,8 @@ impl BrokerProcess {
             AskPurpose::Register => self.registration_answered(answer, env),
             AskPurpose::AlterPartition => self.isr_answered(answer),
             AskPurpose::Places => self.directories_reported(answer),
-            AskPurpose::Unregister => {}
+            AskPurpose::RemoteLogs => self.remote_logs_answered(answer, env),
+            AskPurpose::Ignored => {}
             AskPurpose::ProducerId(call) => self.producer_id_given(call, answer),
             AskPurpose::Forwarded { connection, correlation } => self.forwarded(connection, correlation, answer, env),
         }

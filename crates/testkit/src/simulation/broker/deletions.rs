@@ -20,6 +20,7 @@ struct PendingDeletion {
     connection: ConnectionId,
     correlation: u64,
     at: TopicIdPartition,
+    before: Offset,
     wait: DeletionWait,
     /// The replicas that were live when the deletion began.
     live: Vec<LiveReplica>,
@@ -50,16 +51,16 @@ impl BrokerProcess {
         offset: Offset,
     ) -> Option<ClientResponse> {
         match self.begin_deletion(at, offset) {
-            Ok(wait) => {
+            Ok((before, wait)) => {
                 let live = live_replicas(&self.published, at);
-                self.deletions.waiting.push(PendingDeletion { connection, correlation, at, wait, live });
+                self.deletions.waiting.push(PendingDeletion { connection, correlation, at, before, wait, live });
                 None
             }
             Err(error) => Some(ClientResponse::RecordsDeleted(Err(error))),
         }
     }
 
-    fn begin_deletion(&mut self, at: TopicIdPartition, offset: Offset) -> Result<DeletionWait, ErrorCode> {
+    fn begin_deletion(&mut self, at: TopicIdPartition, offset: Offset) -> Result<(Offset, DeletionWait), ErrorCode> {
         let code = |error: DeleteRecordsError| error.error_code();
         let high_watermark = self.replicas.inspect(at).map_or(0, |replica| replica.high_watermark);
         let deleted = self.replicas.manager().delete_records(at, offset);
@@ -72,7 +73,8 @@ impl BrokerProcess {
             }
             Err(_) => {}
         }
-        self.replicas.wait_for_deletion(at, deleted.map_err(code)?).map_err(code)
+        let deleted = deleted.map_err(code)?;
+        Ok((deleted.before, self.replicas.wait_for_deletion(at, deleted).map_err(code)?))
     }
 
     pub(super) fn answer_deletions(&mut self, env: &mut Environment) {
@@ -81,6 +83,7 @@ impl BrokerProcess {
         waiting.retain_mut(|pending| {
             let Some(result) = pending.wait.state() else { return true };
             if let Ok(low_watermark) = result {
+                let low_watermark = if pending.wait.is_tiered() { pending.before } else { low_watermark };
                 // A broker that has just returned may still have the deleted records, so it is left
                 // out.
                 let now = live_replicas(image, pending.at);

@@ -2,6 +2,7 @@
 //! threads do around them in a real process.
 
 mod asks;
+mod bucket;
 mod deletions;
 mod directories;
 mod groups;
@@ -31,6 +32,8 @@ use raftsman_replica::{Clock, OpenError, RefusedBatches, ReplicaConfig};
 use raftsman_types::{BrokerId, Caller, DirectoryId, IncarnationId, MonotonicTime, TopicIdPartition};
 
 use self::asks::{AskPurpose, Asks};
+pub(crate) use self::bucket::BucketSettings;
+use self::bucket::BucketWork;
 use self::deletions::Deletions;
 use self::groups::GroupCoordinator;
 use self::joins::Joins;
@@ -71,9 +74,28 @@ pub(crate) struct BrokerSetup {
     pub living: bool,
     /// Set if the broker has two log directories. Moves between them start until this time.
     pub moves_until: Option<SimTime>,
+    pub bucket: Option<BucketSettings>,
 }
 
 impl BrokerSetup {
+    fn replica_config(&self, bucket: &BucketWork) -> ReplicaConfig {
+        ReplicaConfig {
+            session_timeout: self.session_timeout,
+            replica_lag_time_max: self.replica_lag_time_max,
+            checkpoint_interval: if self.living { Duration::from_millis(300) } else { Duration::from_secs(2) },
+            retention_check_interval: if self.living { Duration::from_millis(700) } else { Duration::from_secs(7) },
+            tail_cache_bytes: 1 << 20,
+            // More threads would make runs nondeterministic.
+            recovery_threads: 1,
+            frame_bytes: 2000,
+            // One journal is often full, one seldom, and one node has none.
+            journal_bytes: [0, 64 << 10, 512 << 10][self.node as usize % 3],
+            credit_bytes: 4000,
+            remote: self.bucket.map(|settings| bucket.config(settings)),
+            ..ReplicaConfig::new(BrokerId(self.node))
+        }
+    }
+
     /// Random numbers for one of the broker's coordinators.
     fn rng(&self, coordinator: u8) -> StdRng {
         let mut seed = [coordinator; 32];
@@ -107,6 +129,7 @@ pub(crate) struct BrokerProcess {
     /// Requests that are held after a pause, until the broker knows whether it still leads.
     held: Vec<(ConnectionId, u64, ClientRequest)>,
     deletions: Deletions,
+    bucket: BucketWork,
     groups: GroupCoordinator,
     transactions: TransactionCoordinator,
     share_states: ShareStates,
@@ -126,20 +149,8 @@ impl BrokerProcess {
     pub fn start(setup: BrokerSetup, disk: &MemoryFs, env: &mut Environment) -> Result<BrokerProcess, OpenError> {
         let (directories, files): (Vec<_>, Vec<_>) = directories::open(&setup, disk)?.into_iter().unzip();
         let link = Arc::new(ControllerOutbox::default());
-        let config = ReplicaConfig {
-            session_timeout: setup.session_timeout,
-            replica_lag_time_max: setup.replica_lag_time_max,
-            checkpoint_interval: if setup.living { Duration::from_millis(300) } else { Duration::from_secs(2) },
-            retention_check_interval: if setup.living { Duration::from_millis(700) } else { Duration::from_secs(7) },
-            tail_cache_bytes: 1 << 20,
-            // More threads would make runs nondeterministic.
-            recovery_threads: 1,
-            frame_bytes: 2000,
-            // One journal is often full, one seldom, and one node has none.
-            journal_bytes: [0, 64 << 10, 512 << 10][setup.node as usize % 3],
-            credit_bytes: 4000,
-            ..ReplicaConfig::new(BrokerId(setup.node))
-        };
+        let bucket = BucketWork::new(&setup);
+        let config = setup.replica_config(&bucket);
         let clock: Arc<dyn Clock> = Arc::clone(&setup.clock) as Arc<dyn Clock>;
         let replicas = SteppedReplicas::open(config, files, Arc::clone(&link) as Arc<_>, clock)?;
         let lifecycle = Lifecycle::new(replicas.manager().clean_shutdown_epoch(), replicas.manager().damaged());
@@ -167,6 +178,7 @@ impl BrokerProcess {
             refused: BTreeMap::new(),
             held: Vec::new(),
             deletions: Deletions::default(),
+            bucket,
             groups,
             transactions,
             share_states,
@@ -209,7 +221,7 @@ impl BrokerProcess {
         let request = KafkaRequest::UnregisterBroker(UnregisterBrokerRequest { broker_id: broker.0 });
         let (sender, caller) = (self.sender(), Caller::NODE);
         let request = Request::Forwarded(Box::new(Forwarded { sender, caller, version: 0, request }));
-        self.ask(request, AskPurpose::Unregister, (UNREGISTER_TIMEOUT, false), env);
+        self.ask(request, AskPurpose::Ignored, (UNREGISTER_TIMEOUT, false), env);
     }
 
     /// Stops cleanly: flushes everything and marks the directories as clean.
@@ -264,6 +276,7 @@ impl BrokerProcess {
             NodeTimer::ShareStates => self.share_states_are_due(),
             NodeTimer::PeerGivenUp(connection) => self.end_peer(connection, None, env),
             NodeTimer::JoinAgain(join) => self.ask_to_join(join, env),
+            NodeTimer::CommitAgain => self.bucket.pause_is_over(),
             _ => {}
         }
         self.drain_soon(env);
@@ -350,6 +363,7 @@ impl BrokerProcess {
         }
         self.take_up_requests(env);
         self.ask_for_isr(env);
+        self.tend_bucket(env);
         self.send_reports(env);
         self.tend_streams(env);
         self.answer_produces(env);

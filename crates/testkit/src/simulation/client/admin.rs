@@ -19,7 +19,7 @@ use crate::simulation::environment::event::{
     ClientRequest, ClientResponse, ClientTimer, ConnectionId, EndEvent, Event,
 };
 use crate::simulation::scenario::Scenario;
-use crate::simulation::scenario::topics::TopicPlan;
+use crate::simulation::scenario::topics::{Tiering, TopicPlan};
 
 const TIMEOUT: Duration = Duration::from_millis(6000);
 const PARTITIONS_MAX: usize = 5;
@@ -117,6 +117,9 @@ impl Admin {
         let missing: Vec<TopicPlan> = missing.take(self.creates_at_once).cloned().collect();
         let request = match missing.first() {
             Some(_) if !self.connections.view.brokers.is_empty() => create(missing, self.written),
+            None if self.topics[0].tiering == Tiering::Switched && !context.faults_over && context.env.one_in(3) => {
+                configure(TOPIC, &self.topics[0].name, "remote.storage.enable", &context.env.one_in(2).to_string())
+            }
             None if self.churns && !context.faults_over && context.env.one_in(3) => match self.churn(context) {
                 Some(request) => request,
                 None => return,

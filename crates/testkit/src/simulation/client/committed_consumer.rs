@@ -3,11 +3,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use raftsman_coordinator::runtime::TransactionEnd;
-use raftsman_types::{Offset, TopicIdPartition};
+use raftsman_records::split_batches;
+use raftsman_types::{ErrorCode, Offset, TopicIdPartition};
 
 use super::ClientContext;
 use super::connections::{ClientConnections, ConnectionOutcome};
 use super::isolation::committed;
+use super::rewinds::Rewinds;
 use crate::simulation::environment::event::{
     ClientRequest, ClientResponse, ClientTimer, ConnectionId, EndEvent, Event, FetchedData,
 };
@@ -23,12 +25,17 @@ pub(crate) struct CommittedConsumer {
     connections: ClientConnections,
     positions: BTreeMap<TopicIdPartition, Offset>,
     asked: BTreeMap<u64, TopicIdPartition>,
+    rewinds: Option<Rewinds>,
 }
 
 impl CommittedConsumer {
     pub fn new(id: i32, brokers: i32, topic: Arc<str>) -> CommittedConsumer {
         let connections = ClientConnections::new(id, brokers);
-        CommittedConsumer { id, topic, connections, positions: BTreeMap::new(), asked: BTreeMap::new() }
+        CommittedConsumer { id, topic, connections, positions: BTreeMap::new(), asked: BTreeMap::new(), rewinds: None }
+    }
+
+    pub fn rewinding(self) -> CommittedConsumer {
+        CommittedConsumer { rewinds: Some(Rewinds::default()), ..self }
     }
 
     /// Whether it has read every committed record.
@@ -39,6 +46,7 @@ impl CommittedConsumer {
         topic.partitions.keys().all(|partition| {
             let at = TopicIdPartition { topic_id: topic.id, partition: *partition };
             self.positions.get(&at).copied().unwrap_or(0) >= observer.truth.partition(at).end()
+                && self.rewinds.as_ref().is_none_or(|rewinds| rewinds.is_over(at))
         })
     }
 
@@ -68,6 +76,11 @@ impl CommittedConsumer {
                 let Some(at) = self.asked.remove(&correlation) else { return Ok(()) };
                 match response {
                     ClientResponse::Fetched(Ok(data)) => self.read(at, &data, context)?,
+                    ClientResponse::Fetched(Err(ErrorCode::OffsetOutOfRange)) if self.rewinds.is_some() => {
+                        let what =
+                            format!("{at}: consumer {} at {:?} is out of range", self.id, self.positions.get(&at));
+                        return Err(Violation::new("ConsistentRead", what));
+                    }
                     _ => self.connections.refresh(context.env),
                 }
             }
@@ -83,6 +96,9 @@ impl CommittedConsumer {
             if self.asked.values().any(|asked| *asked == at) {
                 continue;
             }
+            if let Some(rewinds) = &mut self.rewinds {
+                rewinds.rewind(at, self.positions.entry(at).or_insert(0), context);
+            }
             let offset = self.positions.get(&at).copied().unwrap_or(0);
             let leader_epoch = context.env.one_in(2).then_some(epoch);
             let request = ClientRequest::Fetch { at, offset, leader_epoch, committed_only: true };
@@ -95,6 +111,11 @@ impl CommittedConsumer {
     /// Checks that the fetch has all records of committed transactions, and no others.
     fn read(&mut self, at: TopicIdPartition, data: &FetchedData, context: &mut ClientContext<'_>) -> Checked {
         let position = self.positions.entry(at).or_insert(0);
+        let first = data.chunks.iter().flat_map(|chunk| split_batches(chunk.clone(), false)).flatten().next();
+        if let Some(base) = first.map(|batch| batch.base_offset()).filter(|base| base > position) {
+            let what = format!("{at}: consumer {} gets {base} after {position} is due", self.id);
+            return Err(Violation::new("ConsistentRead", what));
+        }
         let read = committed(data, *position);
         let seen = read.records.iter().map(|record| (record.offset, TransactionEnd::Committed));
         let left_out = read.left_out.iter().map(|offset| (*offset, TransactionEnd::Aborted));

@@ -7,6 +7,7 @@ use raftsman_types::{ErrorCode, LeaderEpoch, Offset, TopicIdPartition};
 
 use super::ClientContext;
 use super::connections::{ClientConnections, ConnectionOutcome};
+use super::rewinds::Rewinds;
 use crate::simulation::environment::event::{
     ClientRequest, ClientResponse, ClientTimer, ConnectionId, EndEvent, Event, FetchedData,
 };
@@ -22,6 +23,7 @@ pub(crate) struct Consumer {
     connections: ClientConnections,
     positions: BTreeMap<TopicIdPartition, Offset>,
     asked: BTreeMap<u64, TopicIdPartition>,
+    rewinds: Option<Rewinds>,
     /// Partitions whose offset was out of range. It looks up their start, as with
     /// `auto.offset.reset=earliest`.
     lost_place: BTreeSet<TopicIdPartition>,
@@ -30,7 +32,19 @@ pub(crate) struct Consumer {
 impl Consumer {
     pub fn new(id: i32, brokers: i32, topic: Arc<str>) -> Consumer {
         let (positions, asked, lost_place) = (BTreeMap::new(), BTreeMap::new(), BTreeSet::new());
-        Consumer { id, topic, connections: ClientConnections::new(id, brokers), positions, asked, lost_place }
+        Consumer {
+            id,
+            topic,
+            connections: ClientConnections::new(id, brokers),
+            positions,
+            asked,
+            lost_place,
+            rewinds: None,
+        }
+    }
+
+    pub fn rewinding(self) -> Consumer {
+        Consumer { rewinds: Some(Rewinds::default()), ..self }
     }
 
     /// Whether it has read every record that the topic has now.
@@ -40,6 +54,7 @@ impl Consumer {
         topic.partitions.keys().all(|partition| {
             let at = TopicIdPartition { topic_id: topic.id, partition: *partition };
             self.positions.get(&at).copied().unwrap_or(0) >= observer.truth.partition(at).end()
+                && self.rewinds.as_ref().is_none_or(|rewinds| rewinds.is_over(at))
         })
     }
 
@@ -90,7 +105,7 @@ impl Consumer {
                     }
                     Err(ErrorCode::OffsetOutOfRange) => {
                         let position = self.positions.get(&at).copied().unwrap_or(0);
-                        if position < context.observer.log_starts.furthest(at) {
+                        if position < context.observer.furthest_start(at) {
                             self.lost_place.insert(at);
                             self.fetch(context);
                             return Ok(());
@@ -116,6 +131,9 @@ impl Consumer {
             };
             if self.asked.values().any(|asked| *asked == at) {
                 continue;
+            }
+            if let Some(rewinds) = &mut self.rewinds {
+                rewinds.rewind(at, self.positions.entry(at).or_insert(0), context);
             }
             let offset = self.positions.get(&at).copied().unwrap_or(0);
             let leader_epoch: Option<LeaderEpoch> = context.env.one_in(2).then_some(epoch);

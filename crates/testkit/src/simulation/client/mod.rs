@@ -8,6 +8,7 @@ mod deleter;
 mod isolation;
 mod member;
 mod producer;
+mod rewinds;
 mod share_member;
 mod transactional;
 

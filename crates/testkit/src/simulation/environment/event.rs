@@ -15,6 +15,7 @@ use raftsman_protocol::messages::offset_commit::OffsetCommitRequest;
 use raftsman_rpc::replica as pb;
 use raftsman_types::{BrokerId, ErrorCode, LeaderEpoch, Offset, TopicId, TopicIdPartition};
 
+use super::bucket::BucketEvent;
 use crate::simulation::raft::RaftMessage;
 
 /// The process at one end of a connection.
@@ -72,6 +73,7 @@ pub(crate) enum Event {
         client: i32,
         what: ClientTimer,
     },
+    Bucket(BucketEvent),
     /// A fault begins or ends.
     Nemesis(NemesisEvent),
 }
@@ -134,6 +136,10 @@ pub(crate) enum NodeTimer {
     PeerGivenUp(ConnectionId),
     /// Retries a request to verify or add a transaction's partition.
     JoinAgain(u64),
+    /// The bucket has answered a request.
+    BucketAnswered,
+    /// The pause after a refused change of remote logs is over.
+    CommitAgain,
 }
 
 impl NodeTimer {

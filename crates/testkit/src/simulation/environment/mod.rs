@@ -1,5 +1,6 @@
-//! What surrounds the simulated processes: time, random numbers, events and the network.
+//! What surrounds the simulated processes: time, random numbers, events, the network and the bucket.
 
+pub(crate) mod bucket;
 pub(crate) mod cuts;
 pub(crate) mod event;
 pub(crate) mod network;
@@ -12,19 +13,21 @@ use std::time::Duration;
 use rand::rngs::StdRng;
 use rand::{Rng, RngExt, SeedableRng};
 
+use self::bucket::SimBucket;
 use self::event::Event;
 use self::network::Network;
 use self::schedule::Schedule;
 use self::time::{SharedTime, SimTime};
 use self::trace::Trace;
 
-/// What all parts of a simulation share: the time, the random generator, the scheduled events and
-/// the network.
+/// What all parts of a simulation share: the time, the random generator, the scheduled events,
+/// the network and the bucket.
 #[derive(Debug)]
 pub(crate) struct Environment {
     pub present: SharedTime,
     pub rng: StdRng,
     pub network: Network,
+    pub bucket: SimBucket,
     pub trace: Trace,
     schedule: Schedule<Event>,
     next_number: u64,
@@ -36,6 +39,7 @@ impl Environment {
             present: SharedTime::default(),
             rng: StdRng::seed_from_u64(seed),
             network: Network::default(),
+            bucket: SimBucket::default(),
             trace,
             schedule: Schedule::default(),
             next_number: 1,

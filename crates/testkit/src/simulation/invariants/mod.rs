@@ -13,6 +13,7 @@ pub(crate) use coordinators::share_states::SHARE_STATE_TOPIC;
 pub(crate) use coordinators::transactions::TRANSACTIONS_TOPIC;
 pub(crate) use logs::log_starts::DeletionEvent;
 pub(crate) use logs::one_leader::ONE_LEADER;
+pub(crate) use logs::remote_logs::BUCKET_RULES;
 pub(crate) use logs::truth::known_by;
 pub(crate) use metadata::image_rules::is_leaderless_for_good;
 pub(crate) use observer::Observer;

@@ -4,7 +4,9 @@ use bytes::Bytes;
 use raftsman_broker::coordinator::stepped::{SteppedGroups, SteppedShareStates, SteppedTransactions};
 use raftsman_metadata::{Durability, MetadataImage};
 use raftsman_records::split_batches;
+use raftsman_replica::Isolation;
 use raftsman_replica::stepped::{LeaderInspection, ReplicaInspection, SteppedReplicas};
+use raftsman_tiering::MemoryBucket;
 use raftsman_types::{BrokerEpoch, LeaderEpoch, Offset, TopicId, TopicIdPartition};
 
 use super::coordinators::groups::{GroupTruth, OFFSETS_TOPIC};
@@ -14,6 +16,7 @@ use super::logs::compaction::{KeyedRecord, records_of};
 use super::logs::log_matching::LogMatching;
 use super::logs::log_starts::{DeletionEvent, LogStarts};
 use super::logs::one_leader::OneLeader;
+use super::logs::remote_logs::{self, RemoteLogs};
 use super::logs::transactions::{LoggedMarker, TransactionTruth};
 use super::logs::truth::{BatchMark, Truth};
 use super::logs::{candidate_completeness, compaction, leader_completeness, offsets_in_order, quorum_superset};
@@ -21,11 +24,14 @@ use super::metadata::election_safety::ElectionSafety;
 use super::metadata::image_rules;
 use super::metadata::metadata_log_matching::MetadataLogMatching;
 use super::violation::{Checked, Violation};
+use crate::simulation::environment::bucket::BucketRequest;
 use crate::simulation::environment::time::SimTime;
 use crate::simulation::raft::RaftStanding;
-use crate::simulation::scenario::topics::{Cleanup, TopicPlan};
+use crate::simulation::scenario::topics::{Cleanup, Tiering, TopicPlan};
 
 const READ_BYTES: usize = 1 << 20;
+/// The timestamp that asks ListOffsets for the log start.
+const EARLIEST: i64 = -2;
 
 /// A replica as it was at its last inspection.
 #[derive(Debug)]
@@ -45,9 +51,10 @@ pub(crate) struct Observer {
     pub coordinators: CoordinatorTruth,
     pub share_states: ShareStateTruth,
     pub log_starts: LogStarts,
-    /// The cleanup of topics that do not keep all records: by name, and by id once they exist.
-    plans: BTreeMap<String, Cleanup>,
-    cleanup: BTreeMap<TopicId, Cleanup>,
+    pub remote_logs: RemoteLogs,
+    /// Which records the topics keep, and where: by name, and by id once they exist.
+    plans: BTreeMap<String, (Cleanup, Tiering)>,
+    kinds: BTreeMap<TopicId, (Cleanup, Tiering)>,
     replicas: BTreeMap<(i32, TopicIdPartition), SeenReplica>,
     /// The version of the image that each running controller has.
     versions: BTreeMap<i32, u64>,
@@ -66,12 +73,34 @@ pub(crate) struct Observer {
 impl Observer {
     /// Registers the topics that clients are going to create.
     pub fn expect_topics<'a>(&mut self, plans: impl Iterator<Item = &'a TopicPlan>) {
-        self.plans.extend(plans.map(|plan| (plan.name.to_string(), plan.cleanup)));
+        self.plans.extend(plans.map(|plan| (plan.name.to_string(), (plan.cleanup, plan.tiering))));
     }
 
     /// Which records the partition's topic keeps.
     pub fn cleanup(&self, at: TopicIdPartition) -> Cleanup {
-        self.cleanup.get(&at.topic_id).copied().unwrap_or(Cleanup::All)
+        self.kinds.get(&at.topic_id).map_or(Cleanup::All, |(cleanup, _)| *cleanup)
+    }
+
+    fn tiering(&self, at: TopicIdPartition) -> Tiering {
+        self.kinds.get(&at.topic_id).map_or(Tiering::Never, |(_, tiering)| *tiering)
+    }
+
+    /// The highest start that a partition has had for clients. Lower offsets may be out of range.
+    pub fn furthest_start(&self, at: TopicIdPartition) -> Offset {
+        let local = if self.tiering(at) == Tiering::Always { 0 } else { self.log_starts.furthest(at) };
+        local.max(self.remote_logs.start(at))
+    }
+
+    /// Checks a request to the bucket that takes effect now.
+    pub fn bucket_asked(&mut self, request: &BucketRequest) -> Checked {
+        self.metadata.newest().map_or(Ok(()), |image| self.remote_logs.request_arrived(request, image))
+    }
+
+    /// Notes the keys that the bucket has listed for a running broker.
+    pub fn bucket_listed(&mut self, node: i32, keys: &[String]) {
+        if let Some(image) = self.metadata.newest() {
+            self.remote_logs.listed(node, keys, image);
+        }
     }
 
     /// Forgets a node's state, so that its next process is not compared with the last.
@@ -112,16 +141,23 @@ impl Observer {
 
     /// Checks a controller after a step. Each version of its image is checked once, because it
     /// cannot change while the process runs.
-    pub fn controller_stepped(&mut self, node: i32, standing: RaftStanding, image: &MetadataImage) -> Checked {
+    pub fn controller_stepped(
+        &mut self,
+        node: i32,
+        standing: RaftStanding,
+        image: &MetadataImage,
+        bucket: &MemoryBucket,
+    ) -> Checked {
         self.elections.check(node, standing)?;
         if image.version == 0 || self.versions.insert(node, image.version) == Some(image.version) {
             return Ok(());
         }
         for topic in image.topics.values() {
-            let planned = || self.plans.get(&*topic.name).copied().unwrap_or(Cleanup::All);
-            self.cleanup.entry(topic.id).or_insert_with(planned);
+            let planned = || self.plans.get(&*topic.name).copied().unwrap_or((Cleanup::All, Tiering::Never));
+            self.kinds.entry(topic.id).or_insert_with(planned);
         }
         if let Some(before) = self.metadata.check(node, image)? {
+            self.check_remote_logs(&before, image, bucket)?;
             image_rules::check(&before, image)?;
             let ats: Vec<TopicIdPartition> = self.truth.partitions().map(|(at, _)| *at).collect();
             for at in ats {
@@ -129,6 +165,42 @@ impl Observer {
             }
         }
         Ok(())
+    }
+
+    fn check_remote_logs(&mut self, before: &MetadataImage, now: &MetadataImage, bucket: &MemoryBucket) -> Checked {
+        let pieces = self.remote_logs.metadata_changed((before, now), bucket)?;
+        pieces.iter().try_for_each(|piece| piece.check(self))?;
+        for (at, log) in now.remote_logs.iter().filter(|(at, log)| before.remote_logs.get(*at) != Some(*log)) {
+            remote_logs::check_coverage(*at, log, bucket)?;
+            if self.tiering(*at) != Tiering::Switched {
+                self.log_starts.check_reason("the bucket", *at, self.cleanup(*at), log.start)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Checks where a replica starts, and what it tells clients about that.
+    fn check_start(
+        &mut self,
+        node: i32,
+        at: TopicIdPartition,
+        now: &ReplicaInspection,
+        replicas: &SteppedReplicas,
+    ) -> Checked {
+        let tiering = self.tiering(at);
+        let cleanup = if tiering == Tiering::Never { self.cleanup(at) } else { Cleanup::Newest };
+        self.log_starts.check(node, at, cleanup, now)?;
+        if tiering != Tiering::Always {
+            return Ok(());
+        }
+        self.remote_logs.check_local_start(node, at, now.log_start_offset)?;
+        let newest = self.metadata.newest().and_then(|image| image.partition(at));
+        let is_newest =
+            newest.zip(now.leader.as_ref()).is_some_and(|(state, own)| state.leader_epoch == own.leader_epoch);
+        match is_newest.then(|| replicas.manager().list_offset(at, EARLIEST, Isolation::ReadUncommitted, None)) {
+            Some(Ok(start)) => self.remote_logs.check_shown_start(at, start.offset),
+            _ => Ok(()),
+        }
     }
 
     /// Checks a broker's replicas after a step.
@@ -150,7 +222,7 @@ impl Observer {
                 continue;
             }
             offsets_in_order::check(node, at, before.map(|seen| &seen.inspection), &now)?;
-            self.log_starts.check(node, at, self.cleanup.get(&at.topic_id).copied().unwrap_or(Cleanup::All), &now)?;
+            self.check_start(node, at, &now, replicas)?;
             self.replica_changed(node, at, now, replicas)?;
         }
         Ok(())
@@ -278,7 +350,9 @@ impl Observer {
         // Records below the log start are never served.
         let from = from.max(seen.inspection.log_start_offset);
         match self.cleanup(at) {
-            Cleanup::Keys => compaction::check(node, at, (&seen.batches, &seen.held), truth, (from, upto)),
+            Cleanup::Keys => {
+                compaction::check(format_args!("broker {node}"), at, (&seen.batches, &seen.held), truth, (from, upto))
+            }
             _ => leader_completeness::agree(rule, node, at, &seen.batches, truth, from, upto),
         }
     }
@@ -293,6 +367,9 @@ impl Observer {
     /// Checks a leader's answer that records are deleted on all live replicas.
     pub fn deletion_done(&mut self, news: &DeletionEvent) -> Checked {
         let DeletionEvent::Done { at, low_watermark, live } = news else { return Ok(()) };
+        if self.tiering(*at) == Tiering::Always {
+            self.remote_logs.check_deleted(*at, *low_watermark)?;
+        }
         let seen = |node: &i32| Some((*node, self.replicas.get(&(*node, *at))?.inspection.log_start_offset));
         let starts: Vec<(i32, Offset)> = live.iter().filter_map(seen).collect();
         self.log_starts.deleted(*at, *low_watermark, &starts)
@@ -333,9 +410,7 @@ fn read(
             if batch.last_offset() < next {
                 continue;
             }
-            let header = batch.header();
-            let epoch = header.partition_leader_epoch.0;
-            marks.push(BatchMark { base: batch.base_offset(), last: batch.last_offset(), epoch, crc: header.crc });
+            marks.push(BatchMark::of(&batch));
             next = batch.last_offset() + 1;
         }
         chunks.extend(read);

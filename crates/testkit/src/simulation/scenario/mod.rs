@@ -50,8 +50,14 @@ pub struct Scenario {
     pub living: bool,
     /// Whether changing sets of replicas are throttled.
     pub throttles: bool,
-    /// Whether unclean elections are allowed. They may lose acknowledged records, so only the rule
-    /// of one leader is checked.
+    /// Whether the first topic, and those of groups and transactions, are tiered.
+    pub tiered: bool,
+    /// Whether all topics are backed up to the bucket.
+    pub backups: bool,
+    /// Whether the bucket is sometimes slow, failing or down.
+    pub bucket_fails: bool,
+    /// Whether unclean elections are allowed. They may lose acknowledged records, so only the rules
+    /// of one leader and of the bucket's objects are checked.
     pub unclean: bool,
     /// Whether the run ends with a controller outage, during which leaders must still accept
     /// records.
@@ -85,6 +91,7 @@ impl Scenario {
         let mut newest = StdRng::seed_from_u64(seed ^ 0x5eed_0000_0000_0004);
         let mut transactions = StdRng::seed_from_u64(seed ^ 0x5eed_0000_0000_0005);
         let mut shares = StdRng::seed_from_u64(seed ^ 0x5eed_0000_0000_0008);
+        let mut bucket = StdRng::seed_from_u64(seed ^ 0x5eed_0000_0000_0009);
         let controller_share = newest.random_range(0..10);
         faults.extend(Fault::CONTROLLER_FAULTS.iter().filter(|_| newest.random_range(0..10) < controller_share));
         let unclean = newest.random_range(0..16) == 0;
@@ -101,6 +108,9 @@ impl Scenario {
             reshapes: later.random_range(0..4) == 0,
             living: later.random_range(0..3) == 0,
             throttles: latest.random_range(0..4) == 0,
+            tiered: bucket.random_range(0..4) == 0,
+            backups: bucket.random_range(0..8) == 0,
+            bucket_fails: bucket.random_range(0..4) > 0,
             unclean,
             outlives_controllers: !unclean && newest.random_range(0..4) == 0,
             brokers: if rng.random_range(0..4) == 0 { 5 } else { 3 },
@@ -138,7 +148,7 @@ impl fmt::Display for Scenario {
         write!(
             f,
             "seed={} brokers={} controllers={} topics={} partitions={} producers={} consumers={} groups={} members={} transactional={} copiers={} share_groups={} reshapes={} living={} throttles={} unclean={} outlives_controllers={} administers={} moves={} directories={} written={} \
-             stormy_ms={} fault_interval_ms={} faults_max={} faults={}",
+             tiered={} backups={} bucket_fails={} stormy_ms={} fault_interval_ms={} faults_max={} faults={}",
             self.seed,
             self.brokers,
             self.controllers,
@@ -160,6 +170,9 @@ impl fmt::Display for Scenario {
             self.moves,
             self.directories,
             self.written,
+            self.tiered,
+            self.backups,
+            self.bucket_fails,
             self.stormy.as_millis(),
             self.fault_interval.as_millis(),
             self.faults_max,
@@ -202,6 +215,9 @@ impl FromStr for Scenario {
                 "moves" => scenario.moves = parse(key, value)?,
                 "directories" => scenario.directories = parse(key, value)?,
                 "written" => scenario.written = parse(key, value)?,
+                "tiered" => scenario.tiered = parse(key, value)?,
+                "backups" => scenario.backups = parse(key, value)?,
+                "bucket_fails" => scenario.bucket_fails = parse(key, value)?,
                 "stormy_ms" => scenario.stormy = Duration::from_millis(parse(key, value)?),
                 "fault_interval_ms" => scenario.fault_interval = Duration::from_millis(parse(key, value)?),
                 "faults_max" => scenario.faults_max = parse(key, value)?,
@@ -245,6 +261,9 @@ mod tests {
             directories: true,
             living: true,
             throttles: true,
+            tiered: true,
+            backups: true,
+            bucket_fails: true,
             unclean: true,
             outlives_controllers: true,
             written: true,

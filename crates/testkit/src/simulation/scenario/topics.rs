@@ -10,6 +10,7 @@ pub(crate) struct TopicPlan {
     /// Its `min.insync.replicas` in the beginning.
     pub min_insync: i32,
     pub cleanup: Cleanup,
+    pub tiering: Tiering,
     /// Its other settings.
     pub settings: Vec<(Arc<str>, Arc<str>)>,
 }
@@ -25,11 +26,27 @@ pub(crate) enum Cleanup {
     Keys,
 }
 
+/// When a topic has `remote.storage.enable`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Tiering {
+    Never,
+    Always,
+    /// It is switched off and on, which deletes the records that only the bucket has.
+    Switched,
+}
+
 impl TopicPlan {
     /// A topic with large segments that keeps all records.
     pub fn new(name: impl Into<Arc<str>>, partitions: i32, min_insync: i32) -> TopicPlan {
         let settings = vec![("segment.bytes".into(), "1048576".into())];
-        TopicPlan { name: name.into(), partitions, min_insync, cleanup: Cleanup::All, settings }
+        TopicPlan {
+            name: name.into(),
+            partitions,
+            min_insync,
+            cleanup: Cleanup::All,
+            tiering: Tiering::Never,
+            settings,
+        }
     }
 
     /// Gives the topic small segments, and the settings for `cleanup`.
@@ -55,6 +72,25 @@ impl TopicPlan {
             }
         }
         self
+    }
+
+    /// Gives the topic small segments that soon leave the disks. Its cleanup must not be compaction.
+    pub fn tiered(self, tiering: Tiering, env: &mut Environment) -> TopicPlan {
+        let cleanup = self.cleanup;
+        let mut plan = TopicPlan { cleanup, tiering, ..self.living(Cleanup::All, env) };
+        plan.set("remote.storage.enable", true);
+        plan.set("remote.log.delete.on.disable", true);
+        // So the last records are copied, too.
+        plan.set("segment.ms", env.between(500, 2000));
+        let (unit, local, whole) = match env.one_in(3) {
+            true => ("ms", env.between(100, 1500), env.between(2000, 8000)),
+            false => ("bytes", env.between(0, 1500), env.between(1500, 15_000)),
+        };
+        plan.set(&format!("local.retention.{unit}"), local);
+        if cleanup == Cleanup::Newest {
+            plan.set(&format!("retention.{unit}"), whole);
+        }
+        plan
     }
 
     fn set(&mut self, key: &str, value: impl ToString) {

@@ -1,5 +1,6 @@
 //! The main loop, with the machines, the faults and the phases of a run.
 
+mod bucket;
 mod controller_faults;
 mod final_outage;
 mod membership;
@@ -18,16 +19,17 @@ use raftsman_replica::Acks;
 
 use self::final_outage::FinalOutage;
 use self::node::SimNode;
+use super::broker::BucketSettings;
 use super::client::{Admin, Client, ClientContext, Consumer, Deleter, Member, MemberSetup, Producer, ProducerSetup};
 use super::environment::Environment;
 use super::environment::event::{ClientTimer, ConnectionId, EndEvent, Endpoint, Event, NemesisEvent, NodeTimer};
 use super::environment::time::SimTime;
 use super::environment::trace::Trace;
 use super::history::RunHistory;
-use super::invariants::{Checked, OFFSETS_TOPIC, ONE_LEADER, Observer, Violation};
+use super::invariants::{BUCKET_RULES, Checked, OFFSETS_TOPIC, ONE_LEADER, Observer, Violation};
 use super::raft::RaftMessage;
 use super::scenario::Scenario;
-use super::scenario::topics::{Cleanup, TopicPlan};
+use super::scenario::topics::{Cleanup, Tiering, TopicPlan};
 
 /// How long the cluster may take to settle after the last fault.
 const SETTLE_MAX: Duration = Duration::from_secs(60);
@@ -55,6 +57,8 @@ pub(crate) struct World {
     pub failing_disks: BTreeMap<i32, u64>,
     /// Nodes whose log directory was wiped, and that had not recovered at the last check.
     pub wiped: BTreeSet<i32>,
+    /// Set if the brokers have a bucket.
+    pub bucket_settings: Option<BucketSettings>,
 }
 
 impl World {
@@ -74,8 +78,10 @@ impl World {
             unregistering: BTreeMap::new(),
             failing_disks: BTreeMap::new(),
             wiped: BTreeSet::new(),
+            bucket_settings: None,
             scenario,
         };
+        world.add_bucket();
         for id in 1..=world.scenario.brokers {
             world.add_node(id, id <= world.scenario.controllers);
             let wait = world.env.millis(0, 300);
@@ -93,6 +99,12 @@ impl World {
         let plan = |n| {
             let min_insync = if self.env.one_in(4) { least } else { 2 };
             let plan = TopicPlan::new(format!("t{n}"), self.scenario.partitions, min_insync);
+            if self.scenario.tiered && n == 0 {
+                let cleanup = if self.env.one_in(3) { Cleanup::Newest } else { Cleanup::All };
+                let switches = self.scenario.administers && self.env.one_in(2);
+                let tiering = if switches { Tiering::Switched } else { Tiering::Always };
+                return TopicPlan { cleanup, ..plan }.tiered(tiering, &mut self.env);
+            }
             if !self.scenario.living {
                 return plan;
             }
@@ -122,6 +134,13 @@ impl World {
             next += 1;
             self.clients.insert(next, Client::Deleter(Deleter::new(next, brokers, &topics)));
         }
+        if self.scenario.tiered {
+            next += 1;
+            let consumer = Consumer::new(next, brokers, Arc::clone(&topics[0].name)).rewinding();
+            self.clients.insert(next, Client::Consumer(consumer));
+            next += 1;
+            self.add_producer_of(next, &topics[..1]);
+        }
         next = self.add_groups(next, &kept);
         next = self.add_transactional(next);
         next = self.add_share_groups(next, &queues);
@@ -139,7 +158,8 @@ impl World {
         }
         let mut offsets = TopicPlan::new(OFFSETS_TOPIC, self.env.between(1, 3) as i32, 2);
         let own = (0..groups).map(|n| TopicPlan::new(format!("g{n}"), self.env.between(1, 4) as i32, 2));
-        let own: Vec<TopicPlan> = own.collect();
+        let mut own: Vec<TopicPlan> = own.collect();
+        own = own.into_iter().map(|plan| self.perhaps_tiered(plan)).collect();
         if self.scenario.living {
             offsets = offsets.living(Cleanup::Keys, &mut self.env);
         }
@@ -242,10 +262,11 @@ impl World {
         Err(Violation::new("liveness: everything comes to rest", "nothing is left to happen"))
     }
 
-    /// With unclean elections, ignores every violation but that of a replaced leader that goes on
-    /// serving.
+    /// With unclean elections, ignores every violation but those of a replaced leader that goes on
+    /// serving, and of the bucket's objects.
     fn excuse(&self, violation: Violation) -> Checked {
-        if self.scenario.unclean && violation.rule != ONE_LEADER { Ok(()) } else { Err(violation) }
+        let always_holds = violation.rule == ONE_LEADER || BUCKET_RULES.contains(&violation.rule);
+        if self.scenario.unclean && !always_holds { Ok(()) } else { Err(violation) }
     }
 
     /// Ends the phase with faults, and repairs everything.
@@ -256,6 +277,7 @@ impl World {
         self.env.network.cuts.mend_all();
         self.network_well();
         self.resume_controllers();
+        self.mend_bucket();
         let nodes: Vec<i32> = self.nodes.keys().copied().collect();
         for node in nodes {
             self.stall(node, false);
@@ -314,6 +336,7 @@ impl World {
                     self.clients.insert(client, of_it);
                 }
             }
+            Event::Bucket(event) => return self.bucket_event(event),
             Event::Nemesis(event) => {
                 self.nemesis(event);
                 let nodes: Vec<i32> = self.nodes.keys().copied().collect();
@@ -419,7 +442,7 @@ impl World {
     fn check_controller(&mut self, id: i32) -> Checked {
         let process = self.nodes.get(&id).and_then(|node| node.process.as_ref());
         let Some(controller) = process.and_then(|process| process.controller.as_ref()) else { return Ok(()) };
-        self.observer.controller_stepped(id, controller.standing(), controller.image())
+        self.observer.controller_stepped(id, controller.standing(), controller.image(), &self.env.bucket.objects)
     }
 
     /// Checks the invariants on a node's broker after a step.

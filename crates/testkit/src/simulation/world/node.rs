@@ -14,7 +14,7 @@ use crate::simulation::controller::{ControllerProcess, ControllerSetup};
 use crate::simulation::environment::event::{Endpoint, Event, NemesisEvent};
 use crate::simulation::environment::time::{NodeClock, SimTime};
 use crate::simulation::raft::StandInRaft;
-use crate::simulation::scenario::SESSION_TIMEOUT;
+use crate::simulation::scenario::{SESSION_TIMEOUT, Scenario};
 
 const LAG_TIME_MAX: Duration = Duration::from_millis(2500);
 const SYNC_US_MAX: u64 = 4000;
@@ -101,7 +101,8 @@ impl World {
             controllers: controllers.clone(),
             durability: Durability::Flushed,
             sync_us_max: SYNC_US_MAX,
-            living: self.scenario.living,
+            living: self.scenario.living || self.scenario.tiered,
+            bucket: self.bucket_settings,
             moves_until: self.scenario.directories.then(|| SimTime::default() + self.scenario.stormy),
         };
         node.log_disk.set_now(node.clock.wall());
@@ -113,20 +114,13 @@ impl World {
             let now = node.clock.monotonic();
             let raft = StandInRaft::open(id, &controllers, &node.metadata_disk, now, raft_seed, entries_per_snapshot);
             let Ok(raft) = raft else { return self.failed_to_start(id) };
-            let settings = ClusterSettings {
-                default_replication_factor: 3,
-                min_insync_replicas: Some(2),
-                leader_rebalance_delay: Duration::from_millis(1500),
-                unclean_leader_election: self.scenario.unclean,
-                ..ClusterSettings::default()
-            };
             let setup = ControllerSetup {
                 node: id,
                 life,
                 clock: Arc::clone(&node.clock),
                 seed,
                 session_timeout: SESSION_TIMEOUT,
-                settings,
+                settings: cluster_settings(&self.scenario),
                 sync_us_max: SYNC_US_MAX,
             };
             controller = Some(ControllerProcess::start(setup, Box::new(raft), &mut self.env));
@@ -353,6 +347,17 @@ impl World {
         self.env.network.lost_one_in = 0;
         self.env.network.repeated_one_in = 0;
         self.env.network.delay_us_max = 2000;
+    }
+}
+
+fn cluster_settings(scenario: &Scenario) -> ClusterSettings {
+    ClusterSettings {
+        default_replication_factor: 3,
+        min_insync_replicas: Some(2),
+        leader_rebalance_delay: Duration::from_millis(1500),
+        unclean_leader_election: scenario.unclean,
+        file: [("remote.log.storage.system.enable".into(), scenario.tiered.to_string().into())].into(),
+        ..ClusterSettings::default()
     }
 }
 

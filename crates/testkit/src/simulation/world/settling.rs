@@ -26,7 +26,7 @@ impl World {
         {
             return Some(format!("broker {id} still moves replicas between log directories"));
         }
-        if let Some(why) = self.unsettled_partition(&image) {
+        if let Some(why) = self.unsettled_partition(&image).or_else(|| self.unsettled_bucket(&image)) {
             return Some(why);
         }
         if self.scenario.unclean {
@@ -79,7 +79,7 @@ impl World {
         None
     }
 
-    fn log_end(&self, broker: Option<BrokerId>, at: TopicIdPartition) -> Offset {
+    pub(super) fn log_end(&self, broker: Option<BrokerId>, at: TopicIdPartition) -> Offset {
         let process = broker.and_then(|id| self.nodes.get(&id.0)?.process.as_ref());
         process.and_then(|process| process.broker.replicas().inspect(at)).map_or(0, |replica| replica.log_end_offset)
     }

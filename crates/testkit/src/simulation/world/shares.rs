@@ -24,6 +24,7 @@ impl World {
         }
         let own = (0..groups).map(|n| TopicPlan::new(format!("q{n}"), self.env.between(1, 3) as i32, 2));
         let mut topics: Vec<TopicPlan> = own.collect();
+        topics = topics.into_iter().map(|plan| self.perhaps_tiered(plan)).collect();
         let mut states = TopicPlan::new(SHARE_STATE_TOPIC, self.env.between(1, 4) as i32, 2);
         if self.scenario.living {
             states = states.living(Cleanup::Keys, &mut self.env);

@@ -29,7 +29,8 @@ impl World {
         if self.scenario.living {
             states = states.living(Cleanup::Keys, &mut self.env);
         }
-        let mut topics = vec![TopicPlan::new(TOPIC, self.env.between(1, 5) as i32, 2), states];
+        let written = TopicPlan::new(TOPIC, self.env.between(1, 5) as i32, 2);
+        let mut topics = vec![self.perhaps_tiered(written), states];
         if self.scenario.copiers > 0 {
             topics.push(TopicPlan::new(COPIES, self.env.between(1, 4) as i32, 2));
         }
@@ -69,6 +70,11 @@ impl World {
         for topic in written {
             next += 1;
             let consumer = CommittedConsumer::new(next, self.scenario.brokers, topic);
+            self.clients.insert(next, Client::CommittedConsumer(consumer));
+        }
+        if self.scenario.tiered {
+            next += 1;
+            let consumer = CommittedConsumer::new(next, self.scenario.brokers, topic).rewinding();
             self.clients.insert(next, Client::CommittedConsumer(consumer));
         }
         next

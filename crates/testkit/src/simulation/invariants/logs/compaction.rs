@@ -1,4 +1,5 @@
 use std::collections::BTreeMap;
+use std::fmt::Display;
 
 use bytes::Bytes;
 use raftsman_records::{Record, split_batches};
@@ -38,16 +39,16 @@ pub(crate) fn records_of(at: TopicIdPartition, chunks: &[Bytes]) -> Result<BTree
     Ok(records)
 }
 
-/// Checks a range of a compacted replica. It must hold only committed records, unchanged, and may
+/// Checks a range of a compacted log. It must hold only committed records, unchanged, and may
 /// lack only tombstones and records that a newer one of their key replaces.
 pub(crate) fn check(
-    node: i32,
+    holder: impl Display,
     at: TopicIdPartition,
     (batches, held): (&[BatchMark], &BTreeMap<Offset, KeyedRecord>),
     truth: &PartitionTruth,
     (from, upto): (Offset, Offset),
 ) -> Checked {
-    let broken = |what: String| Err(Violation::new(RULE, format!("{at}: broker {node} {what}")));
+    let broken = |what: String| Err(Violation::new(RULE, format!("{at}: {holder} {what}")));
     let first = batches.partition_point(|batch| batch.last < from);
     for own in batches[first..].iter().take_while(|batch| batch.base < upto) {
         let committed = truth.batches_from(own.base).first();

@@ -1,4 +1,5 @@
 use std::collections::BTreeMap;
+use std::fmt::Display;
 
 use raftsman_replica::stepped::ReplicaInspection;
 use raftsman_types::{Offset, TopicIdPartition};
@@ -61,6 +62,16 @@ impl LogStarts {
         self.furthest.get(&at).copied().unwrap_or_default()
     }
 
+    /// Checks that only retention or a request has moved a start.
+    pub fn check_reason(&self, of: impl Display, at: TopicIdPartition, cleanup: Cleanup, start: Offset) -> Checked {
+        let asked = self.asked.get(&at).copied().unwrap_or_default();
+        if cleanup != Cleanup::Newest && start > asked {
+            let what = format!("{at}: {of} starts at {start}; records were deleted below {asked}");
+            return Err(Violation::new("nothing goes that nobody deleted", what));
+        }
+        Ok(())
+    }
+
     pub(crate) fn check(
         &mut self,
         node: i32,
@@ -71,11 +82,7 @@ impl LogStarts {
         let start = now.log_start_offset;
         let furthest = self.furthest.entry(at).or_default();
         *furthest = start.max(*furthest);
-        let asked = self.asked.get(&at).copied().unwrap_or_default();
-        if cleanup != Cleanup::Newest && start > asked {
-            let what = format!("{at}: broker {node} starts at {start}; records were deleted below {asked}");
-            return Err(Violation::new("nothing goes that nobody deleted", what));
-        }
+        self.check_reason(format_args!("broker {node}"), at, cleanup, start)?;
         let floor = self.floors.get(&(node, at)).copied().unwrap_or_default();
         if start < floor && now.log_end_offset > start {
             let what = format!("{at}: broker {node} starts at {start}; records below {floor} were said to be deleted");

@@ -9,5 +9,6 @@ mod marker_epochs;
 pub(super) mod offsets_in_order;
 pub(super) mod one_leader;
 pub(super) mod quorum_superset;
+pub(super) mod remote_logs;
 pub(super) mod transactions;
 pub(super) mod truth;

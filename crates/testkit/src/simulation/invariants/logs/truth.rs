@@ -2,7 +2,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use raftsman_coordinator::runtime::TransactionEnd;
-use raftsman_records::{Record, split_batches};
+use raftsman_records::{Record, RecordBatch, split_batches};
 use raftsman_types::{Offset, ProducerId, TopicIdPartition};
 
 use super::compaction::KeyedRecord;
@@ -16,6 +16,13 @@ pub(crate) struct BatchMark {
     pub last: i64,
     pub epoch: i32,
     pub crc: u32,
+}
+
+impl BatchMark {
+    pub fn of(batch: &RecordBatch) -> BatchMark {
+        let (epoch, crc) = (batch.header().partition_leader_epoch.0, batch.header().crc);
+        BatchMark { base: batch.base_offset(), last: batch.last_offset(), epoch, crc }
+    }
 }
 
 /// Every record that was ever committed, which means that some leader's high watermark has passed
