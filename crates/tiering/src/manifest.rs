@@ -139,8 +139,13 @@ impl Manifest {
 
     /// Adds a piece at the end, with the leader epochs of its batches.
     pub(crate) fn push(&mut self, piece: Piece, epochs: Vec<EpochStart>) {
-        self.pieces.push(piece);
-        self.epochs.extend(epochs);
+        self.append(Manifest { pieces: vec![piece], epochs, retired: Vec::new() });
+    }
+
+    /// Adds the pieces of another manifest at the end.
+    pub(crate) fn append(&mut self, later: Manifest) {
+        self.pieces.extend(later.pieces);
+        self.epochs.extend(later.epochs);
         self.epochs.dedup_by_key(|entry| entry.epoch);
     }
 

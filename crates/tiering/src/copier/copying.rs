@@ -43,12 +43,14 @@ impl<L: Leader> Round<'_, L> {
         let is_whole = !self.local.continues_remote || ((is_behind || is_bloated) && upto >= self.log.end);
         let from = if is_whole { start } else { start.max(self.log.next_offset()) };
         if is_whole || from < upto {
-            let mut manifest = self.take_manifest().await?;
+            let (mut manifest, mut copied) = (self.take_manifest().await?, Manifest::default());
+            let (end, outcome) = self.upload(&mut copied, from, upto, usize::MAX).await;
+            outcome?;
+            // The old pieces were in use throughout the upload, so their delay begins only now.
             if is_whole {
                 manifest.retire_all(self.retirement_time());
             }
-            let (end, outcome) = self.upload(&mut manifest, from, upto, usize::MAX).await;
-            outcome?;
+            manifest.append(copied);
             while manifest.pieces.first().is_some_and(|first| first.end <= start) {
                 manifest.retire_first(self.retirement_time());
             }
