@@ -18,7 +18,7 @@ mod log_dirs;
 pub mod metrics;
 mod mistakes;
 mod operations;
-mod proxy;
+pub mod proxy;
 pub mod registry;
 mod schemas;
 mod takeover;

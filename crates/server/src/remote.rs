@@ -25,6 +25,13 @@ pub(crate) fn remote_config(config: &ServerConfig) -> Result<Option<RemoteConfig
             format!("{} needs a bucket: set this to true, and {}", node::BACKUP_INTERVAL_MS, node::REMOTE_STORAGE_URL);
         return Err(ConfigError::Missing { key: node::REMOTE_LOG_STORAGE_SYSTEM_ENABLE.name(), why });
     }
+    if !is_enabled && settings.is_given(node::REMOTE_STORAGE_URL) {
+        tracing::warn!(
+            "{} has no effect without {}=true",
+            node::REMOTE_STORAGE_URL,
+            node::REMOTE_LOG_STORAGE_SYSTEM_ENABLE
+        );
+    }
     if !is_enabled || !config.roles.broker {
         return Ok(None);
     }

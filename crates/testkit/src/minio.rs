@@ -1,7 +1,9 @@
 use std::fs::File;
 use std::net::{Ipv4Addr, SocketAddr};
+use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
 
+use raftsman_tls::{Authority, days_from_now};
 use rustix::process::Signal;
 use tempfile::TempDir;
 
@@ -37,7 +39,7 @@ impl Minio {
         [
             ("remote.log.storage.system.enable", "true".to_owned()),
             ("remote.storage.url", format!("s3://{}/cluster", Minio::BUCKET)),
-            ("remote.storage.endpoint", format!("http://{}", self.address)),
+            ("remote.storage.endpoint", self.endpoint()),
             ("remote.storage.credentials", "static".to_owned()),
             ("remote.storage.access.key.id", Minio::KEY_ID.to_owned()),
             ("remote.storage.secret.key", Minio::SECRET_KEY.to_owned()),
@@ -48,6 +50,31 @@ impl Minio {
 
     pub fn address(&self) -> SocketAddr {
         self.address
+    }
+
+    /// Restarts the server with TLS, and returns the file with its authority's certificate.
+    pub fn switch_to_tls(&mut self) -> PathBuf {
+        let authority = Authority::create("minio", days_from_now(1)).expect("an authority can be made");
+        let issued = authority.issue("store", &[&self.address.ip().to_string()], days_from_now(1));
+        let (issued, folder) = (issued.expect("a certificate can be made"), self.folder.path().join("certs"));
+        std::fs::create_dir_all(&folder).expect("the folder can be made");
+        for (path, text) in [
+            (folder.join("public.crt"), issued.certificate_pem),
+            (folder.join("private.key"), issued.key_pem),
+            (self.authority_file(), authority.certificate_pem().to_owned()),
+        ] {
+            std::fs::write(path, text).expect("the file can be written");
+        }
+        self.restart();
+        self.authority_file()
+    }
+
+    fn authority_file(&self) -> PathBuf {
+        self.folder.path().join("authority.pem")
+    }
+
+    fn endpoint(&self) -> String {
+        format!("{}://{}", if self.authority_file().exists() { "https" } else { "http" }, self.address)
     }
 
     /// Requests get no answer until [`Minio::resume`].
@@ -77,6 +104,7 @@ impl Minio {
         let mut command = Command::new(installed_clients().join("minio/bin/minio"));
         command.args(["server", "--quiet", "--address", &self.address.to_string()]);
         command.args(["--console-address", &console.to_string()]).arg(self.folder.path().join("data"));
+        command.arg("--certs-dir").arg(self.folder.path().join("certs"));
         command.env_clear().env("HOME", self.folder.path()).envs([
             ("MINIO_ROOT_USER", Minio::KEY_ID),
             ("MINIO_ROOT_PASSWORD", Minio::SECRET_KEY),
@@ -84,12 +112,14 @@ impl Minio {
             ("MINIO_UPDATE", "off"),
         ]);
         command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(log);
+        let health = format!("{}/minio/health/cluster", self.endpoint());
+        let authority = self.authority_file().display().to_string();
+        let trust = if health.starts_with("https") { vec!["--cacert", &authority] } else { Vec::new() };
         let process = self.process.insert(command.spawn().expect("MinIO can be started"));
-        let health = format!("http://{}/minio/health/cluster", self.address);
         wait_until("MinIO to serve requests", PATIENCE, || {
             let ended = process.try_wait().expect("a child can be asked");
             assert!(ended.is_none(), "MinIO has ended: {}", std::fs::read_to_string(&log_path).unwrap_or_default());
-            curl(&[&health])
+            curl(&[&trust[..], &[&health]].concat())
         });
     }
 

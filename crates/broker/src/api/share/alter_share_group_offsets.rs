@@ -10,7 +10,7 @@ use raftsman_types::{ErrorCode, Uuid};
 
 use super::offsets::{ask, topics_of};
 use crate::api::authorize::{Operation, Resource, refusable};
-use crate::api::{Close, Context};
+use crate::api::{Close, Context, internal_topics};
 
 refusable!(AlterShareGroupOffsetsRequest, Group(group_id), AlterShareGroupOffsetsResponse {});
 
@@ -35,6 +35,8 @@ pub async fn handle(
         Ok(_) => return Ok(refuse(ErrorCode::NonEmptyGroup)),
         Err(error) => return Ok(refuse(error)),
     };
+    // No member may have joined any share group yet.
+    internal_topics::create_share_state_topic(ctx).await;
     let mut responses = Vec::new();
     for (topic, id) in topics {
         let mut partitions = Vec::new();

@@ -1,0 +1,195 @@
+//! Finds the backup that the arguments mean, and reads records from it.
+
+use std::fmt;
+
+use chrono::{DateTime, SecondsFormat};
+use raftsman_bucket::ObjectBucket;
+use raftsman_metadata::{MetadataImage, RemoteLog, StaticSettings};
+use raftsman_records::{BatchError, Record, split_batches};
+use raftsman_server::backup::{Snapshot, SnapshotName, last_of_earlier_lives};
+use raftsman_tiering::{Aborted, BucketError, Folder, StoredLog};
+use raftsman_types::TopicIdPartition;
+
+use super::RestoreArguments;
+use crate::failure::Failure;
+use crate::kafka::{Table, TableStyle};
+use crate::output::say;
+
+pub(super) struct Backup<'a> {
+    pub bucket: &'a ObjectBucket,
+    pub cluster_id: String,
+    name: SnapshotName,
+    pub image: MetadataImage,
+    pub topic_defaults: StaticSettings,
+}
+
+impl fmt::Display for Backup<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "the backup of {} of cluster {}", time_of(self.name), self.cluster_id)
+    }
+}
+
+/// In the form that `--as-of` takes.
+fn time_of(name: SnapshotName) -> String {
+    DateTime::from_timestamp_millis(name.taken_at.0).unwrap_or_default().to_rfc3339_opts(SecondsFormat::Millis, true)
+}
+
+/// The clusters that have backups, with those up to `--as-of`.
+async fn find(
+    bucket: &ObjectBucket,
+    arguments: &RestoreArguments,
+) -> Result<Vec<(String, Vec<SnapshotName>)>, Failure> {
+    let clusters = match &arguments.cluster_id {
+        Some(id) => vec![id.clone()],
+        None => bucket.folders().await?,
+    };
+    let (mut found, mut oldest) = (Vec::new(), None);
+    for cluster_id in clusters {
+        let mut names = SnapshotName::list(bucket, &cluster_id).await?;
+        oldest = oldest.into_iter().chain(names.first().copied()).min();
+        names.retain(|name| arguments.as_of.is_none_or(|time| name.taken_at.0 <= time));
+        if !names.is_empty() {
+            found.push((cluster_id, names));
+        }
+    }
+    let url = bucket.url();
+    match oldest {
+        _ if !found.is_empty() => Ok(found),
+        Some(oldest) => {
+            Err(Failure::Said(format!("{url} has no backup that old: the oldest is of {}", time_of(oldest))))
+        }
+        None => Err(Failure::Said(format!(
+            "{url} has no backups{}: --from must be the remote.storage.url of a cluster with backup.interval.ms",
+            arguments.cluster_id.as_ref().map(|id| format!(" of cluster {id}")).unwrap_or_default()
+        ))),
+    }
+}
+
+pub(super) async fn list(bucket: &ObjectBucket, arguments: &RestoreArguments) -> Result<(), Failure> {
+    for (cluster_id, names) in find(bucket, arguments).await? {
+        say!("Backups of cluster {cluster_id}:");
+        let lost: Vec<SnapshotName> = last_of_earlier_lives(&names).collect();
+        for name in &names {
+            let note = if lost.contains(name) { " (the last before the cluster was formed again)" } else { "" };
+            say!("  {}{note}", time_of(*name));
+        }
+        let Some(backup) = Backup::last(bucket, &cluster_id, &names, arguments.topic.as_deref()).await? else {
+            continue;
+        };
+        say!("Topics in {backup}:");
+        let mut table =
+            Table::new(TableStyle::Blanks, &[("TOPIC", 30), ("PARTITIONS", 0), ("OFFSETS", 12), ("BYTES", 0)]);
+        for (name, id) in &backup.image.topic_ids {
+            let logs: Vec<&RemoteLog> = backup.image.remote_logs_of(*id).map(|(_, log)| &**log).collect();
+            let partitions = backup.image.topic(*id).map_or(0, |topic| topic.partitions.len());
+            let offsets: i64 = logs.iter().map(|log| log.next_offset() - log.start).sum();
+            let bytes: u64 = logs.iter().map(|log| log.bytes).sum();
+            table.push([name.to_string(), partitions.to_string(), offsets.to_string(), bytes.to_string()]);
+        }
+        table.print();
+    }
+    Ok(())
+}
+
+impl<'a> Backup<'a> {
+    pub(super) async fn choose(
+        bucket: &'a ObjectBucket,
+        arguments: &RestoreArguments,
+        target_id: &str,
+    ) -> Result<Backup<'a>, Failure> {
+        let (mut clusters, topic) = (find(bucket, arguments).await?, arguments.topic.as_deref());
+        // A new cluster makes backups of its own into the same bucket.
+        if topic.is_none() && clusters.len() > 1 {
+            clusters.retain(|(id, _)| id != target_id);
+        }
+        if let ([(_, names)], None, None) = (&clusters[..], topic, arguments.as_of)
+            && let (Some(lost), Some(newest)) = (last_of_earlier_lives(names).last(), names.last())
+        {
+            return Err(Failure::Usage(format!(
+                "the cluster was formed again with the same id. For its last backup before that, add --as-of {}; for the \
+                 newest, --as-of {}",
+                time_of(lost),
+                time_of(*newest)
+            )));
+        }
+        let mut backups = Vec::new();
+        for (cluster_id, names) in &clusters {
+            backups.extend(Backup::last(bucket, cluster_id, names, topic).await?);
+        }
+        if backups.len() > 1 {
+            let named = Vec::from_iter(backups.iter().map(Backup::to_string)).join(", ");
+            return Err(Failure::Usage(format!(
+                "several clusters have backups ({named}): choose one with --cluster-id"
+            )));
+        }
+        backups.pop().ok_or_else(|| {
+            Failure::Said(format!("no backup has the topic {}: --list shows what there is", topic.unwrap_or_default()))
+        })
+    }
+
+    /// The last of these backups that has the topic.
+    async fn last(
+        bucket: &'a ObjectBucket,
+        cluster_id: &str,
+        names: &[SnapshotName],
+        topic: Option<&str>,
+    ) -> Result<Option<Backup<'a>>, Failure> {
+        for name in names.iter().rev() {
+            let Snapshot { image, topic_defaults } = match Snapshot::load(bucket, cluster_id, *name).await {
+                Ok(snapshot) => snapshot,
+                // It has expired since the listing.
+                Err(BucketError::NotFound(_)) => continue,
+                Err(error @ BucketError::Damaged { .. }) => {
+                    return Err(Failure::Said(format!(
+                        "{error}; --as-of with a time before {} skips it",
+                        time_of(*name)
+                    )));
+                }
+                Err(error) => return Err(error.into()),
+            };
+            if topic.is_none_or(|topic| image.topic_by_name(topic).is_some()) {
+                return Ok(Some(Backup {
+                    bucket,
+                    cluster_id: cluster_id.to_owned(),
+                    name: *name,
+                    image,
+                    topic_defaults,
+                }));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Visits the committed records of a topic, those of each partition in order. A topic that the
+    /// backup lacks has none.
+    pub(super) async fn read(
+        &self,
+        topic: &str,
+        mut visit: impl FnMut(Record) -> Result<(), String>,
+    ) -> Result<(), Failure> {
+        let Some(&topic_id) = self.image.topic_ids.get(topic) else { return Ok(()) };
+        for (partition, log) in self.image.remote_logs_of(topic_id) {
+            let folder = Folder::new(&self.cluster_id, TopicIdPartition { topic_id, partition });
+            let stored = StoredLog::open(self.bucket, folder, log).await?;
+            for piece in stored.pieces() {
+                let content = stored.read(piece).await?;
+                let unreadable =
+                    |why: String| Failure::Said(format!("{topic}-{partition} in the backup cannot be read: {why}"));
+                for batch in split_batches(content.batches, false) {
+                    let batch = batch.map_err(|error| unreadable(error.to_string()))?;
+                    let has_it = |aborted: &Aborted| {
+                        aborted.producer_id == batch.header().producer_id.0
+                            && (aborted.first_offset..=aborted.last_offset).contains(&batch.base_offset())
+                    };
+                    if batch.is_control() || (batch.is_transactional() && content.aborted.iter().any(has_it)) {
+                        continue;
+                    }
+                    let mut records =
+                        batch.records().map(|record| record.map_err(|error: BatchError| error.to_string()));
+                    records.try_for_each(|record| visit(record?)).map_err(unreadable)?;
+                }
+            }
+        }
+        Ok(())
+    }
+}

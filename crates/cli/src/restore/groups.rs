@@ -1,0 +1,163 @@
+//! Reads the groups' offsets from the backup's coordinator topics, and commits them in the cluster.
+
+use std::collections::BTreeMap;
+
+use bytes::Bytes;
+use futures::{StreamExt, stream};
+use raftsman_client::{Client, ClientError, Offsets};
+use raftsman_metadata::MetadataImage;
+use raftsman_protocol::messages::offset_commit_record::{OffsetCommitKey, OffsetCommitValue};
+use raftsman_protocol::messages::share_state_records::{ShareSnapshotKey, ShareSnapshotValue, ShareUpdateValue};
+use raftsman_protocol::{DecodeError, Message, Reader};
+use raftsman_records::Record;
+use raftsman_types::{ErrorCode, Offset, TopicId, TopicPartition};
+
+use super::Restore;
+use super::plan::Plan;
+use crate::failure::Failure;
+use crate::output::{count, say};
+
+const GROUPS_AT_ONCE: usize = 16;
+
+#[derive(Debug, Clone, Copy)]
+enum Kind {
+    /// Also the groups of Kafka Streams.
+    Consumer,
+    Share,
+}
+
+/// A group, the old id of a topic, and a partition.
+type Position = (String, TopicId, i32);
+
+pub(super) async fn restore_groups(restore: &Restore<'_>, restored: &[Plan]) {
+    for (kind, what) in [(Kind::Consumer, "consumer group"), (Kind::Share, "share group")] {
+        let groups = match offsets_in_backup(restore, restored, kind).await {
+            Ok(groups) => groups,
+            Err(error) => {
+                restore.problem(format_args!("The offsets of {what}s were not restored: {error}"));
+                continue;
+            }
+        };
+        let commits = stream::iter(groups).map(|(group, offsets)| async move {
+            let error = match commit(&restore.client, kind, &group, offsets).await {
+                Ok(is_changed) => return is_changed,
+                Err(error) => error,
+            };
+            match error.code() {
+                // The members read the topic of the old name.
+                Some(ErrorCode::UnknownMemberId | ErrorCode::NonEmptyGroup) if restore.arguments.new_name.is_some() => {
+                    say!("The {what} {group} has members, so it gets no offsets for the new name");
+                }
+                Some(ErrorCode::UnknownMemberId | ErrorCode::NonEmptyGroup) => restore.problem(format_args!(
+                    "The {what} {group} has members, so its offsets were not restored: stop them, and run this again"
+                )),
+                _ => restore.problem(format_args!("The offsets of the {what} {group} were not restored: {error}")),
+            }
+            false
+        });
+        let changed = commits.buffer_unordered(GROUPS_AT_ONCE).collect::<Vec<bool>>().await;
+        if !changed.is_empty() {
+            let restored = changed.iter().filter(|is_changed| **is_changed).count();
+            say!("Offsets of {restored} of {} restored; those that the cluster has stay", count(changed.len(), what));
+        }
+    }
+}
+
+/// By group, under the topics' new names, and no further than the restored records.
+async fn offsets_in_backup(
+    restore: &Restore<'_>,
+    restored: &[Plan],
+    kind: Kind,
+) -> Result<BTreeMap<String, Offsets>, Failure> {
+    let plans: BTreeMap<TopicId, &Plan> = restored.iter().map(|plan| (plan.old_id, plan)).collect();
+    let mut positions: BTreeMap<Position, Offset> = BTreeMap::new();
+    let replay = |record: Record| {
+        let change = match kind {
+            Kind::Consumer => committed_offset(&restore.backup.image, record),
+            Kind::Share => start_offset(record),
+        };
+        match change.map_err(|error| error.to_string())?.filter(|((_, id, _), _)| plans.contains_key(id)) {
+            Some((position, Some(offset))) if offset >= 0 => positions.insert(position, offset),
+            Some((position, _)) => positions.remove(&position),
+            None => None,
+        };
+        Ok(())
+    };
+    let topic = match kind {
+        Kind::Consumer => "__consumer_offsets",
+        Kind::Share => "__share_group_state",
+    };
+    restore.backup.read(topic, replay).await?;
+    let mut groups: BTreeMap<String, Offsets> = BTreeMap::new();
+    for ((group, topic_id, partition), offset) in positions {
+        let plan = plans[&topic_id];
+        let Some(restored) = usize::try_from(partition).ok().and_then(|index| plan.partitions.get(index)) else {
+            continue;
+        };
+        let end = restored.log.as_ref().map_or(0, |log| log.next_offset());
+        groups
+            .entry(group)
+            .or_default()
+            .insert(TopicPartition { topic: plan.name.as_str().into(), partition }, offset.min(end));
+    }
+    Ok(groups)
+}
+
+/// What a record changes: nothing, or an offset, which it may remove.
+type Change = Result<Option<(Position, Option<Offset>)>, DecodeError>;
+
+fn committed_offset(image: &MetadataImage, record: Record) -> Change {
+    let mut key = Reader::new(record.key.unwrap_or_default());
+    let version @ 0..=1 = key.i16()? else { return Ok(None) };
+    let key = OffsetCommitKey::decode(&mut key, version)?;
+    let Some(&topic_id) = image.topic_ids.get(&*key.topic) else { return Ok(None) };
+    let value = record.value.map(versioned::<OffsetCommitValue>).transpose()?;
+    // An offset with another id is that of an earlier topic of the same name.
+    let value = value.filter(|value| value.topic_id.is_zero() || value.topic_id == topic_id.0);
+    Ok(Some(((key.group.to_string(), topic_id, key.partition), value.map(|value| value.offset))))
+}
+
+fn start_offset(record: Record) -> Change {
+    const SNAPSHOT: i16 = 0;
+    let mut key = Reader::new(record.key.unwrap_or_default());
+    // The keys of snapshots and of updates have the same fields.
+    let (kind, key) = (key.i16()?, ShareSnapshotKey::decode(&mut key, SNAPSHOT)?);
+    let position = (key.group_id.to_string(), TopicId(key.topic_id), key.partition);
+    Ok(match record.value {
+        None => Some((position, None)),
+        Some(value) if kind == SNAPSHOT => Some((position, Some(versioned::<ShareSnapshotValue>(value)?.start_offset))),
+        Some(value) => {
+            let start = versioned::<ShareUpdateValue>(value)?.start_offset;
+            (start >= 0).then_some((position, Some(start)))
+        }
+    })
+}
+
+fn versioned<M: Message>(bytes: Bytes) -> Result<M, DecodeError> {
+    let mut reader = Reader::new(bytes);
+    let version = reader.i16()?;
+    M::decode(&mut reader, version)
+}
+
+/// Leaves out the partitions for which the group has an offset, so that a second run never moves
+/// it back. Returns whether any were left.
+async fn commit(client: &Client, kind: Kind, group: &str, mut offsets: Offsets) -> Result<bool, ClientError> {
+    let present: Result<Vec<TopicPartition>, ClientError> = match kind {
+        Kind::Consumer => client.committed_offsets(group).await.map(|present| present.into_keys().collect()),
+        Kind::Share => client
+            .share_offsets(group)
+            .await
+            .map(|present| present.into_iter().filter_map(|(at, offset)| offset.start.map(|_| at)).collect()),
+    };
+    match present {
+        Ok(present) => present.iter().for_each(|at| _ = offsets.remove(at)),
+        Err(error) if error.code() == Some(ErrorCode::GroupIdNotFound) => {}
+        Err(error) => return Err(error),
+    }
+    match kind {
+        _ if offsets.is_empty() => return Ok(false),
+        Kind::Consumer => client.alter_offsets(group, &offsets).await?,
+        Kind::Share => client.alter_share_offsets(group, &offsets).await?,
+    }
+    Ok(true)
+}

@@ -1,0 +1,205 @@
+//! `raftsman restore`: brings a cluster or a topic back from the backups in a bucket.
+//!
+//! Every step adds only what the cluster lacks, so running the command again resumes it.
+//!
+//! Reading order: `backup` (which one, and what is in it), `plan` (the topic to create), `topics`,
+//! then `groups`, `schemas` and `settings`.
+
+mod backup;
+mod groups;
+mod plan;
+mod schemas;
+mod settings;
+mod topics;
+
+use std::cell::Cell;
+use std::collections::BTreeMap;
+use std::fmt::Display;
+use std::path::{Path, PathBuf};
+use std::process::ExitCode;
+
+use clap::Args;
+use raftsman_bucket::{BucketConfig, InvalidBucket, ObjectBucket};
+use raftsman_client::{Client, ConfigResource, ResourceKind};
+use raftsman_metadata::StaticSettings;
+use raftsman_server::config::resolve_placeholders;
+use raftsman_settings::node;
+use raftsman_tiering::BucketError;
+use raftsman_types::is_internal_topic;
+
+use crate::failure::Failure;
+use crate::kafka::{ConnectionArguments, block_on, key_value, parse_datetime, read_values};
+use crate::output::{complain, count, say};
+use backup::Backup;
+
+/// `raftsman restore`.
+#[derive(Debug, Args)]
+#[command(after_help = "No existing topic is touched. If the command is interrupted or fails in part, run it again.")]
+pub struct RestoreArguments {
+    #[command(flatten)]
+    connection: ConnectionArguments,
+    /// The bucket with the backups: the remote.storage.url of the cluster that made them.
+    #[arg(long, value_name = "URL")]
+    from: String,
+    /// A file with the settings remote.storage.* for the cluster's bucket, such as a broker's own.
+    #[arg(long, value_name = "FILE")]
+    bucket_config: Option<PathBuf>,
+    /// The same for the bucket of --from, if that needs other settings.
+    #[arg(long, value_name = "FILE")]
+    from_config: Option<PathBuf>,
+    /// Whose backups to take, if the bucket has those of several clusters.
+    #[arg(long, value_name = "ID")]
+    cluster_id: Option<String>,
+    /// Restore only this topic, from the last backup that has it.
+    #[arg(long)]
+    topic: Option<String>,
+    /// Give the topic this name.
+    #[arg(long = "as", value_name = "NAME", requires = "topic")]
+    new_name: Option<String>,
+    /// Take no backup from after this time, such as 2026-05-17T08:30:00 (UTC unless it has a zone).
+    #[arg(long, value_name = "TIME", value_parser = time)]
+    as_of: Option<i64>,
+    /// A setting for the restored topics, such as retention.ms=-1. May be repeated.
+    #[arg(long = "config", value_name = "KEY=VALUE", value_parser = key_value)]
+    configs: Vec<(String, String)>,
+    /// Only show the backups, and the topics in the last of them.
+    #[arg(long)]
+    list: bool,
+}
+
+fn time(text: &str) -> Result<i64, &'static str> {
+    parse_datetime(text).ok_or("expected a time like 2026-05-17T08:30:00")
+}
+
+impl From<BucketError> for Failure {
+    fn from(error: BucketError) -> Failure {
+        Failure::Said(error.to_string())
+    }
+}
+
+impl From<InvalidBucket> for Failure {
+    fn from(error: InvalidBucket) -> Failure {
+        Failure::Usage(format!("{error} (the bucket's settings come from --bucket-config FILE)"))
+    }
+}
+
+/// A restore under way.
+struct Restore<'a> {
+    arguments: &'a RestoreArguments,
+    backup: Backup<'a>,
+    client: Client,
+    target: Target,
+    problems: Cell<usize>,
+}
+
+/// The cluster that is restored into.
+struct Target {
+    cluster_id: String,
+    brokers: usize,
+    /// The settings in force on one of its brokers.
+    settings: StaticSettings,
+    bucket: ObjectBucket,
+}
+
+impl Restore<'_> {
+    /// Reports something that did not come back. The other steps go on.
+    fn problem(&self, text: impl Display) {
+        self.problems.set(self.problems.get() + 1);
+        complain!("{text}");
+    }
+}
+
+pub fn run(arguments: &RestoreArguments) -> Result<ExitCode, Failure> {
+    if let Some(name) =
+        [&arguments.topic, &arguments.new_name].into_iter().flatten().find(|name| is_internal_topic(name))
+    {
+        return Err(Failure::Usage(format!(
+            "{name} is not restored as a topic: groups' offsets come back with their topics"
+        )));
+    }
+    let settings = bucket_settings(arguments.from_config.as_deref().or(arguments.bucket_config.as_deref()))?;
+    let source = open(&settings, &arguments.from)?;
+    if arguments.list {
+        return block_on(backup::list(&source, arguments)).map(|()| ExitCode::SUCCESS);
+    }
+    arguments.connection.run("restore", async |client| {
+        let target = target(&client, arguments).await?;
+        let backup = Backup::choose(&source, arguments, &target.cluster_id).await?;
+        say!("Restoring from {backup} into cluster {}.", target.cluster_id);
+        restore(&Restore { arguments, backup, client, target, problems: Cell::new(0) }).await
+    })
+}
+
+async fn restore(restore: &Restore<'_>) -> Result<ExitCode, Failure> {
+    let is_whole = restore.arguments.topic.is_none();
+    if is_whole {
+        settings::restore_settings(restore).await;
+    }
+    let restored = topics::restore_topics(restore).await?;
+    if let Err(error) = schemas::check_schemas(restore, &restored).await {
+        restore.problem(format_args!("The schemas could not be checked: {error}"));
+    }
+    groups::restore_groups(restore, &restored).await;
+    // These come last, because they may take away this client's rights or slow it down.
+    if is_whole {
+        settings::restore_access(restore).await;
+    }
+    match restore.problems.get() {
+        0 => {
+            say!("Restored {}.", count(restored.len(), "topic"));
+            Ok(ExitCode::SUCCESS)
+        }
+        problems => Err(Failure::Said(format!(
+            "Restored {}, with {} named above. Running the command again adds only what is missing.",
+            count(restored.len(), "topic"),
+            count(problems, "problem")
+        ))),
+    }
+}
+
+/// Only the bucket's settings are resolved, so a broker's file can be used on another machine.
+fn bucket_settings(file: Option<&Path>) -> Result<BTreeMap<String, String>, Failure> {
+    let mut values = read_values(file, &[])?;
+    values.retain(|key, _| {
+        ["remote.storage.", "rsm.config.", "config.providers"].iter().any(|start| key.starts_with(start))
+    });
+    resolve_placeholders(&mut values).map_err(Failure::Usage)?;
+    Ok(values)
+}
+
+fn open(settings: &BTreeMap<String, String>, url: &str) -> Result<ObjectBucket, Failure> {
+    let config = BucketConfig::read(&|name| settings.get(name).cloned(), Some(url))?;
+    Ok(ObjectBucket::open(&config, &|name| std::env::var(name).ok())?)
+}
+
+async fn target(client: &Client, arguments: &RestoreArguments) -> Result<Target, Failure> {
+    let cluster = client.describe_cluster().await?;
+    let live: Vec<i32> =
+        cluster.brokers.iter().filter(|broker| !broker.is_fenced).map(|broker| broker.node_id).collect();
+    let broker = live.first().ok_or_else(|| Failure::Said("the cluster has no live broker".to_owned()))?;
+    let entries =
+        client.describe_configs(&ConfigResource { kind: ResourceKind::Broker, name: broker.to_string() }).await?;
+    let settings: StaticSettings = entries.into_iter().filter_map(|entry| Some((entry.name, entry.value?))).collect();
+    let enable = node::REMOTE_LOG_STORAGE_SYSTEM_ENABLE;
+    let of_cluster = BucketConfig::url_in(&|name| settings.get(name).cloned())?;
+    let Some(of_cluster) = of_cluster.filter(|_| enable.set_in(&settings) == Some(true)) else {
+        let url = node::REMOTE_STORAGE_URL;
+        return Err(Failure::Said(format!(
+            "the cluster has no bucket to restore into: start its nodes with {enable}=true and {url}"
+        )));
+    };
+    let own = bucket_settings(arguments.bucket_config.as_deref())?;
+    // A shared folder may be mounted at another path here.
+    let is_folder = |url: &String| url.starts_with("file://");
+    let url = match BucketConfig::url_in(&|name| own.get(name).cloned())? {
+        Some(url) if url == of_cluster || (is_folder(&url) && is_folder(&of_cluster)) => url,
+        None => of_cluster,
+        Some(url) => {
+            return Err(Failure::Usage(format!(
+                "--bucket-config is for {url}, but the cluster's bucket is {of_cluster}; the settings for --from belong in \
+                 --from-config"
+            )));
+        }
+    };
+    Ok(Target { cluster_id: cluster.cluster_id, brokers: live.len(), bucket: open(&own, &url)?, settings })
+}

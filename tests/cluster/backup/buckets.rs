@@ -1,0 +1,179 @@
+//! Every kind of bucket keeps the same contract.
+
+use std::io::{BufRead, BufReader, Write};
+use std::net::TcpListener;
+use std::sync::mpsc::{Receiver, channel};
+
+use bytes::Bytes;
+use raftsman_bucket::{BucketConfig, InvalidBucket, ObjectBucket};
+use raftsman_testkit::Minio;
+use raftsman_tiering::{Bucket, BucketError, MemoryBucket};
+use tokio::runtime::Runtime;
+
+/// `settings` and `variables` are `KEY=VALUE` with blanks between. A key that begins with a dot
+/// follows `remote.storage`, and the last of two equal keys counts.
+fn open(settings: &str, variables: &str) -> Result<ObjectBucket, InvalidBucket> {
+    let find = |text: &str, name: &str| {
+        let mut pairs = text.split_whitespace().rev().filter_map(|pair| pair.split_once('='));
+        pairs.find(|(key, _)| *key == name || format!("remote.storage{key}") == name).map(|(_, value)| value.to_owned())
+    };
+    ObjectBucket::open(&BucketConfig::read(&|name| find(settings, name), None)?, &|name| find(variables, name))
+}
+
+async fn keeps_the_contract(bucket: &dyn Bucket) {
+    let list = async |folder| {
+        let mut keys = bucket.list(folder).await.expect("a folder can be listed");
+        keys.sort();
+        keys
+    };
+    let keys = ["c/t-_/0/a.log", "c/t-_/0/b.meta", "c/t-_/1/a.log", "c/t-_/10/a.log"];
+    assert_eq!(list("c").await, [""; 0]);
+    assert_eq!(bucket.get(keys[0], None).await, Err(BucketError::NotFound(keys[0].to_owned())));
+    assert_eq!(bucket.get(keys[0], Some(0..1)).await, Err(BucketError::NotFound(keys[0].to_owned())));
+    let large = Bytes::from_iter((0..3_000_000u32).map(|number| (number % 251) as u8));
+    let contents = [vec!["head".into(), large.clone()], Vec::new(), vec!["one".into()], vec!["ten".into()]];
+    for (key, parts) in keys.iter().zip(&contents) {
+        bucket.put(key, parts.clone()).await.expect("an object can be written");
+        assert!(bucket.get(key, None).await == Ok(parts.concat().into()), "{key}");
+    }
+    assert!(bucket.get(keys[0], Some(1_000_004..3_000_004)).await == Ok(large.slice(1_000_000..)));
+    assert_eq!(bucket.get(keys[2], Some(1..2)).await, Ok("n".into()));
+    assert_eq!(list("c").await, keys);
+    assert_eq!(list("c/t-_/1").await, [keys[2]]);
+    assert_eq!(bucket.delete(Vec::new()).await, Ok(()));
+    assert_eq!(bucket.delete(vec!["c/never/there".to_owned(), keys[0].to_owned()]).await, Ok(()));
+    assert_eq!(list("c").await, keys[1..]);
+    assert_eq!(bucket.delete(keys.map(str::to_owned).into()).await, Ok(()));
+    assert_eq!(list("c").await, [""; 0]);
+}
+
+fn failure<T: std::fmt::Debug>(outcome: Result<T, BucketError>) -> String {
+    match outcome {
+        Err(BucketError::Failed(why)) => why,
+        other => panic!("the request should have failed: {other:?}"),
+    }
+}
+
+#[tokio::test]
+async fn a_bucket_in_memory_keeps_the_contract() {
+    keeps_the_contract(&MemoryBucket::default()).await;
+}
+
+#[tokio::test]
+async fn a_folder_keeps_the_contract_and_is_never_created() {
+    let folder = tempfile::tempdir().unwrap();
+    let root = folder.path().join("shared");
+    let bucket = open(&format!(".url=file://{}", root.display()), "").unwrap();
+    assert!(failure(bucket.put("a/b", Vec::new()).await).contains("create or mount it"));
+    assert!(failure(bucket.get("a/b", None).await).contains("create or mount it"));
+    std::fs::create_dir(&root).unwrap();
+    keeps_the_contract(&bucket).await;
+    assert_eq!(root.read_dir().unwrap().count(), 0, "empty folders go");
+    failure(bucket.put("../outside", Vec::new()).await);
+    bucket.put("short", vec!["one".into()]).await.unwrap();
+    assert!(matches!(bucket.get("short", Some(1..4)).await, Err(BucketError::Damaged { .. })));
+}
+
+#[test]
+#[ignore = "needs MinIO"]
+fn s3_keeps_the_contract_and_trouble_is_never_a_missing_object() {
+    let (mut minio, runtime) = (Minio::start(), Runtime::new().unwrap());
+    let settings: String = minio.settings().iter().map(|(key, value)| format!("{key}={value} ")).collect();
+    let bucket = open(&settings, "").unwrap();
+    runtime.block_on(keeps_the_contract(&bucket));
+    runtime.block_on(bucket.put("a/b", vec!["kept".into()])).unwrap();
+    assert_eq!(runtime.block_on(bucket.folders()).unwrap(), ["a"]);
+    let get = |bucket: &ObjectBucket| runtime.block_on(bucket.get("a/b", None));
+    let of_aiven = format!(
+        "rsm.config.key.prefix=cluster/ rsm.config.storage.s3.bucket.name={} rsm.config.storage.s3.endpoint.url=http://{} \
+         rsm.config.storage.aws.access.key.id={} rsm.config.storage.aws.secret.access.key={}",
+        Minio::BUCKET,
+        minio.address(),
+        Minio::KEY_ID,
+        Minio::SECRET_KEY
+    );
+    assert_eq!(get(&open(&of_aiven, "").unwrap()), Ok("kept".into()));
+    let refused = failure(get(&open(&format!("{settings} .secret.key=wrong"), "").unwrap()));
+    assert!(refused.contains("403") && !refused.contains(Minio::KEY_ID), "{refused}");
+    assert!(failure(get(&open(&format!("{settings} .url=s3://absent"), "").unwrap())).contains("NoSuchBucket"));
+    minio.stop();
+    assert!(failure(get(&bucket)).contains("refused"));
+    minio.restart();
+    assert_eq!(get(&bucket), Ok("kept".into()));
+
+    let authority = minio.switch_to_tls();
+    let encrypted = format!("{settings} .endpoint=https://{}", minio.address());
+    assert!(failure(get(&open(&encrypted, "").unwrap())).contains("UnknownIssuer"));
+    assert_eq!(
+        get(&open(&format!("{encrypted} .ca.location={}", authority.display()), "").unwrap()),
+        Ok("kept".into())
+    );
+}
+
+/// A store that refuses every request, and quotes it. Returns its URL and the requests' heads.
+fn refusing_store() -> (String, Receiver<String>) {
+    let listener = TcpListener::bind("127.0.0.1:0").expect("a port is free");
+    let (url, (sender, heads)) = (format!("http://{}", listener.local_addr().expect("it is bound")), channel());
+    std::thread::spawn(move || -> std::io::Result<()> {
+        loop {
+            let (mut stream, mut head) = (BufReader::new(listener.accept()?.0), String::new());
+            while stream.read_line(&mut head)? > 2 {}
+            sender.send(head.clone()).map_err(std::io::Error::other)?;
+            write!(
+                stream.get_mut(),
+                "HTTP/1.1 403 No\r\nconnection: close\r\ncontent-length: {}\r\n\r\n{head}",
+                head.len()
+            )?;
+        }
+    });
+    (url, heads)
+}
+
+#[tokio::test]
+async fn requests_have_the_chosen_credentials_and_messages_have_none() {
+    let (url, heads) = refusing_store();
+    let variables = "AWS_ACCESS_KEY_ID=OF-VARIABLE AWS_SECRET_ACCESS_KEY=zzz AWS_SESSION_TOKEN=PASSING";
+    for (settings, path, secret) in [
+        (".url=s3://b/p .access.key.id=OF-FILE .secret.key=zzz", "GET /b/p/a/k ", "OF-FILE"),
+        (".url=s3://b .credentials=environment", "GET /b/a/k ", "OF-VARIABLE"),
+        (".url=s3://b .credentials=environment", "GET /b/a/k ", "PASSING"),
+        (".url=az://b/p .account=me .token=sv=1&sig=SIGNED", "GET /b/p/a/k?", "SIGNED"),
+    ] {
+        let bucket = open(&format!("{settings} .endpoint={url}"), variables).unwrap();
+        let (why, head) = (failure(bucket.get("a/k", None).await), heads.try_recv().unwrap());
+        assert!(head.starts_with(path) && head.contains(secret), "{head}");
+        assert!(why.contains("403") && !why.contains(secret), "{why}");
+    }
+}
+
+/// Opening makes no request, and none of these gets that far.
+#[test]
+fn settings_that_leave_the_credentials_open_are_refused() {
+    for (settings, expected) in [
+        ("", "remote.storage.url is not set"),
+        (".url=https://user:pw@host/b", "belongs in remote.storage.endpoint"),
+        (".url=file://relative", "file:///PATH"),
+        (".url=s3://b/../c", "s3://BUCKET/PREFIX"),
+        (".url=s3://b rsm.config.storage.s3.bucket.name=c", "are both set and differ"),
+        (".url=file:///b rsm.config.encryption.enabled=true", "promises encryption"),
+        (".url=s3://b .endpoint=minio:9000", "must be a URL"),
+        (".url=s3://b .region=r", "there are no credentials"),
+        (".url=s3://b .access.key.id=a .secret.key=b", "remote.storage.region is not set"),
+        (".url=s3://b .region=r .credentials=static", "remote.storage.access.key.id is not set"),
+        (".url=s3://b .region=r .access.key.id=a", "remote.storage.secret.key is not set"),
+        (".url=s3://b .region=r .credentials=environment .secret.key=b", "would not use the key"),
+        (".url=s3://b .region=r .credentials=environment", "AWS_ACCESS_KEY_ID is not set"),
+        (".url=s3://b .region=r .credentials=web-identity", "AWS_WEB_IDENTITY_TOKEN_FILE is not set"),
+        (".url=s3://b .region=r .credentials=container", "AWS_CONTAINER_CREDENTIALS_FULL_URI is not set"),
+        (".url=s3://b .region=r .access.key.id=a .secret.key=b .ca.location=/absent", "/absent cannot be read"),
+        (".url=gs://b", "there are no credentials"),
+        (".url=gs://b .credentials=static", "remote.storage.secret.key is not set"),
+        (".url=gs://b .credentials=environment", "GOOGLE_APPLICATION_CREDENTIALS is not set"),
+        (".url=gs://b .secret.key=nonsense", "are unusable"),
+        (".url=az://b .secret.key=a2V5", "remote.storage.account is not set"),
+        (".url=az://b .account=me .credentials=environment", "AZURE_CLIENT_ID is not set"),
+    ] {
+        let refusal = open(settings, "").unwrap_err().to_string();
+        assert!(refusal.contains(expected) && !refusal.contains("pw"), "{settings}: {refusal}");
+    }
+}

@@ -1,0 +1,65 @@
+//! Which settings of the bucket a node starts with, and which it takes while it runs.
+
+use raftsman_testkit::{ClusterOptions, ProcessCluster};
+
+const ENABLE: &str = "remote.log.storage.system.enable";
+
+#[test]
+fn missing_settings_end_the_start_and_a_dead_bucket_does_not() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut cluster = ProcessCluster::prepare(&ClusterOptions::new(1, &[]));
+    let absent = format!("file://{}/absent", folder.path().display());
+    for (key, value, expected) in [
+        ("backup.interval.ms", "3600000", "backup.interval.ms needs a bucket"),
+        (ENABLE, "true", "less than remote.delete.delay.ms (3600000)"),
+        ("backup.interval.ms", "200", "remote.storage.url is not set"),
+    ] {
+        cluster.node(1).set(key, value);
+        let printed = cluster.node(1).start_in_vain();
+        assert!(printed.contains(expected), "{printed}");
+    }
+    cluster.node(1).set("remote.storage.url", &absent);
+    cluster.start_nodes();
+    cluster.node(1).wait_for_line(&["backups of the metadata fail", "create or mount it"]);
+    std::fs::create_dir(folder.path().join("absent")).unwrap();
+    cluster.node(1).wait_for_line(&["backups of the metadata succeed again"]);
+
+    let tools = cluster.tools();
+    for setting in ["remote.storage.url=file:///tmp", "rsm.config.storage.s3.endpoint.url=http://localhost"] {
+        let altered = tools.run("kafka-configs", &["--alter", "--broker", "1", "--add-config", setting]);
+        assert!(altered.unwrap_err().contains("Cannot update these configs dynamically"), "{setting}");
+    }
+    tools.run("kafka-topics", &["--create", "--topic", "old", "--config", "remote.storage.enable=true"]).unwrap();
+    cluster.node(1).kill();
+    cluster.node(1).unset(ENABLE);
+    cluster.node(1).unset("backup.interval.ms");
+    let printed = cluster.node(1).start_in_vain();
+    assert!(printed.contains("before disabling tiered storage cluster-wide: old is one"), "{printed}");
+}
+
+#[test]
+fn settings_of_tiered_topics_are_checked_as_in_kafka() {
+    let folder = tempfile::tempdir().unwrap();
+    let url = format!("file://{}", folder.path().display());
+    let cluster = ProcessCluster::start(&ClusterOptions::new(1, &[(ENABLE, "true"), ("remote.storage.url", &url)]));
+    let tools = cluster.tools();
+    tools.create_topic("t", 1, 1);
+    for (settings, refusal) in [
+        ("local.retention.ms=-1,retention.ms=9", ""),
+        ("remote.storage.enable=true", "local.retention.ms: Value must not be -1 as retention.ms value is set as 9."),
+        ("remote.storage.enable=true,local.retention.ms=5", ""),
+        ("retention.ms=4", "Value must not be more than retention.ms property value: 4"),
+        ("retention.bytes=4,local.retention.bytes=5", "Value must not be more than retention.bytes property value: 4"),
+        ("remote.copy.lag.ms=6", "Value must not exceed local.retention.ms (effective value: 5)"),
+        ("cleanup.policy=[compact,delete]", "only supports topics with cleanup.policy=delete"),
+        ("remote.log.copy.disable=true", "`local.retention.ms` and `retention.ms` must be set to the identical value"),
+        ("remote.log.copy.disable=true,local.retention.ms=-2", ""),
+        ("remote.storage.enable=false", "It is invalid to disable remote storage without deleting remote data."),
+        ("remote.storage.enable=false,remote.log.delete.on.disable=true", ""),
+    ] {
+        match tools.run("kafka-configs", &["--alter", "--topic", "t", "--add-config", settings]) {
+            Ok(_) => assert_eq!(refusal, "", "{settings}"),
+            Err(printed) => assert!(!refusal.is_empty() && printed.contains(refusal), "{printed}"),
+        }
+    }
+}
