@@ -151,3 +151,40 @@ fn the_files_go_when_the_time_is_over() {
     let refused = tools.run("topics", &["undelete", "orders"]).expect_err("its time is over");
     assert!(refused.contains("deleted.topic.retention.ms"), "{refused}");
 }
+
+#[test]
+fn a_tiered_topic_comes_back_and_its_objects_go_once_it_cannot() {
+    let bucket = tempfile::tempdir().expect("a temporary folder can be made");
+    let url = format!("file://{}", bucket.path().display());
+    let settings = [
+        ("remote.log.storage.system.enable", "true"),
+        ("remote.storage.url", url.as_str()),
+        ("remote.log.manager.task.interval.ms", "100"),
+        ("log.retention.check.interval.ms", "100"),
+        ("remote.delete.delay.ms", "0"),
+    ];
+    let mut cluster = ProcessCluster::start(&ClusterOptions::new(1, &settings));
+    let (tools, data) = (cluster.tools(), cluster.node(1).data());
+    let create = "--create --topic orders --config remote.storage.enable=true --config segment.bytes=1048576 \
+                  --config local.retention.bytes=1";
+    tools.run("kafka-topics", &create.split(' ').collect::<Vec<_>>()).expect("the topic is created");
+    write(&tools, "orders", 0..30, 100_000);
+    let first_segment = data.join("orders-0/00000000000000000000.log");
+    wait_until("the first records are only in the bucket", PATIENCE, || !first_segment.exists());
+    delete(&mut cluster, "orders", &[1]);
+    cluster.node(1).kill();
+    cluster.node(1).set("deleted.topic.retention.ms", "0");
+    cluster.start_nodes();
+    tools.run("topics", &["undelete", "orders", "--as", "old"]).expect("the topic comes back");
+    check(&tools, "old", 30);
+
+    assert!(has_files(bucket.path()));
+    tools.delete_topic("old");
+    wait_until("the bucket is empty", PATIENCE, || !has_files(bucket.path()));
+    cluster.node(1).wait_for_line(&["removed a deleted topic from the bucket"]);
+}
+
+fn has_files(path: &Path) -> bool {
+    let entries = std::fs::read_dir(path).into_iter().flatten().flatten();
+    entries.map(|entry| entry.path()).any(|path| path.is_file() || has_files(&path))
+}

@@ -78,23 +78,29 @@ impl MetadataRecord {
             | Self::ForgetTopic { topic_id: _ }
             | Self::MarkUndeleted { topic_id: _, partitions: _ }
             | Self::SetAbandonedFolder { topic_id: _, deleted_at: _ } => 2,
-            Self::RegisterBroker(registration) => {
-                let BrokerRegistration {
-                    id: _, broker_epoch: _, incarnation: _, listeners, inter_broker_listener: _, rack: _,
-                    directories: _, offline_directories: _, features: _, boot_id: _, log_durability: _, is_cordoned: _,
-                    state: BrokerState::Fenced | BrokerState::Unfenced | BrokerState::ControlledShutdown,
-                } = &**registration;
-                listeners.iter().map(|Listener { name: _, host: _, port: _, security_protocol: _ }| 0).max().unwrap_or(0)
-            }
-            Self::CreatePartition { topic_id: _, partition: _, state } => {
-                let PartitionImage {
-                    replicas: _, directories: _, adding_replicas: _, removing_replicas: _, isr: _, elr: _,
-                    last_known_leader: _, leader: _, leader_epoch: _, partition_epoch: _,
-                    recovery_state: RecoveryState::Recovered | RecoveryState::Recovering,
-                    durability: Durability::Written | Durability::Flushed,
-                } = **state;
-                0
-            }
+            Self::RegisterBroker(registration) => registration_level(registration),
+            Self::CreatePartition { topic_id: _, partition: _, state } => partition_level(state),
         }
     }
+}
+
+#[rustfmt::skip]
+fn registration_level(registration: &BrokerRegistration) -> i16 {
+    let BrokerRegistration {
+        id: _, broker_epoch: _, incarnation: _, listeners, inter_broker_listener: _, rack: _,
+        directories: _, offline_directories: _, features: _, boot_id: _, log_durability: _, is_cordoned: _,
+        state: BrokerState::Fenced | BrokerState::Unfenced | BrokerState::ControlledShutdown,
+    } = registration;
+    listeners.iter().map(|Listener { name: _, host: _, port: _, security_protocol: _ }| 0).max().unwrap_or(0)
+}
+
+#[rustfmt::skip]
+fn partition_level(state: &PartitionImage) -> i16 {
+    let PartitionImage {
+        replicas: _, directories: _, adding_replicas: _, removing_replicas: _, isr: _, elr: _,
+        last_known_leader: _, leader: _, leader_epoch: _, partition_epoch: _,
+        recovery_state: RecoveryState::Recovered | RecoveryState::Recovering,
+        durability: Durability::Written | Durability::Flushed,
+    } = state;
+    0
 }

@@ -113,10 +113,6 @@ impl ReplicaManager {
         missing.gone.contains(&at) || missing.never_made.contains(&at)
     }
 
-    pub(crate) fn may_be_in_failed_directory(&self, at: TopicIdPartition, state: &PartitionImage) -> bool {
-        matches!(self.location_of(at, state, false), ReplicaLocation::FailedDirectory)
-    }
-
     /// Reports a replica that cannot be created because its log directory, or every one, has failed
     /// since this broker registered. The controller may have chosen this broker as leader before it
     /// knew of the failure. Without the report the partition would have no leader until this broker
@@ -132,6 +128,10 @@ impl ReplicaManager {
         if failed.id == recorded || directories.iter().all(|directory| directory.is_offline()) {
             core.link.replica_is_in(at, failed.id, DirectoryId::ZERO);
         }
+    }
+
+    pub(crate) fn may_be_in_failed_directory(&self, at: TopicIdPartition, state: &PartitionImage) -> bool {
+        matches!(self.location_of(at, state, false), ReplicaLocation::FailedDirectory)
     }
 
     /// Where a replica may be. If the metadata names no directory, a replica that is missing

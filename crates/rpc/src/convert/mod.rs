@@ -6,6 +6,7 @@ mod acl;
 mod caller;
 mod change;
 mod configs;
+mod deleted_topic;
 mod entry;
 mod partition;
 mod quota;

@@ -1,11 +1,16 @@
 use std::sync::Arc;
 
-use raftsman_metadata::{BrokerRegistration, KafkaOrigin, MetadataRecord, PartitionChange, RemoteLog};
-use raftsman_types::{BrokerEpoch, BrokerId, TopicIdPartition, WallTime};
+use raftsman_metadata::{BrokerRegistration, KafkaOrigin, MetadataRecord, PartitionChange};
+use raftsman_types::{BrokerEpoch, BrokerId, TopicIdPartition};
 
 use super::acl::{acl_from_pb, acl_to_pb};
-use super::configs::resource_from_pb;
+use super::configs::{config_from_pb, config_to_pb};
+use super::deleted_topic::{
+    folder_from_pb, folder_to_pb, holder_from_pb, holder_to_pb, keep_from_pb, keep_to_pb, undeleted_from_pb,
+    undeleted_to_pb,
+};
 use super::quota::{quota_from_pb, quota_to_pb};
+use super::remote_log::{remote_log_from_pb, remote_log_to_pb};
 use super::users::{digest_from_pb, scram_from_pb, scram_to_pb, token_from_pb, token_to_pb};
 use super::{
     ConvertError, RECORD_VERSION, at_from_pb, features_from_pb, features_to_pb, id_bytes, id_from_bytes, narrow,
@@ -108,33 +113,14 @@ fn kind_to_pb(record: &MetadataRecord) -> Kind {
             Kind::RemoveDelegationToken(pb::RemoveDelegationToken { digest: digest.to_vec().into() })
         }
         MetadataRecord::ChangePartition(change) => Kind::ChangePartition(change.into()),
-        MetadataRecord::SetRemoteLog { at, log } => {
-            Kind::SetRemoteLog(pb::SetRemoteLog { at: Some((*at).into()), log: log.as_deref().map(Into::into) })
-        }
-        MetadataRecord::KeepTopic { topic_id, deleted_at, expires_at } => {
-            let (topic_id, deleted_ms, expires_ms) = (id_bytes(topic_id.0), deleted_at.0, expires_at.0);
-            Kind::KeepTopic(pb::KeepTopic { topic_id, deleted_ms, expires_ms })
-        }
-        MetadataRecord::DropHolder { at, broker } => {
-            Kind::DropHolder(pb::DropHolder { at: Some((*at).into()), broker: broker.0 })
-        }
-        MetadataRecord::ForgetTopic { topic_id } => {
-            Kind::ForgetTopic(pb::ForgetTopic { topic_id: id_bytes(topic_id.0) })
-        }
-        MetadataRecord::MarkUndeleted { topic_id, partitions } => {
-            Kind::MarkUndeleted(pb::MarkUndeleted { topic_id: id_bytes(topic_id.0), partitions: *partitions })
-        }
-        MetadataRecord::SetAbandonedFolder { topic_id, deleted_at } => {
-            let (topic_id, deleted_ms) = (id_bytes(topic_id.0), deleted_at.map(|at| at.0));
-            Kind::SetAbandonedFolder(pb::SetAbandonedFolder { topic_id, deleted_ms })
-        }
+        MetadataRecord::SetRemoteLog { at, log } => remote_log_to_pb(*at, log.as_deref()),
+        MetadataRecord::KeepTopic { topic_id, deleted_at: from, expires_at: to } => keep_to_pb(*topic_id, *from, *to),
+        MetadataRecord::DropHolder { at, broker } => holder_to_pb(*at, *broker),
+        MetadataRecord::ForgetTopic { topic_id: id } => Kind::ForgetTopic(pb::ForgetTopic { topic_id: id_bytes(id.0) }),
+        MetadataRecord::MarkUndeleted { topic_id, partitions } => undeleted_to_pb(*topic_id, *partitions),
+        MetadataRecord::SetAbandonedFolder { topic_id, deleted_at } => folder_to_pb(*topic_id, *deleted_at),
         MetadataRecord::SetQuota { entity, kind, value } => Kind::SetQuota(quota_to_pb(entity, *kind, *value)),
-        MetadataRecord::SetConfig { resource, key, value } => Kind::SetConfig(pb::SetConfig {
-            resource_type: resource.resource_type.code().into(),
-            resource_name: resource.name.to_string(),
-            key: key.to_string(),
-            value: value.as_ref().map(|v| v.to_string()),
-        }),
+        MetadataRecord::SetConfig { resource, key, value } => Kind::SetConfig(config_to_pb(resource, key, value)),
         MetadataRecord::AllocateProducerIds { broker, broker_epoch, next_producer_id } => {
             let (broker, broker_epoch, next_producer_id) = (broker.0, broker_epoch.0, *next_producer_id);
             Kind::AllocateProducerIds(pb::ProducerIdBlock { broker, broker_epoch, next_producer_id })
@@ -213,35 +199,14 @@ fn kind_from_pb(kind: &Kind) -> Result<MetadataRecord, ConvertError> {
         Kind::SetDelegationToken(r) => MetadataRecord::SetDelegationToken(Arc::new(token_from_pb(r)?)),
         Kind::RemoveDelegationToken(r) => MetadataRecord::RemoveDelegationToken { digest: digest_from_pb(&r.digest)? },
         Kind::ChangePartition(r) => MetadataRecord::ChangePartition(PartitionChange::try_from(r)?),
-        Kind::SetRemoteLog(r) => MetadataRecord::SetRemoteLog {
-            at: at_from_pb("set_remote_log.at", r.at.as_ref())?,
-            log: r.log.as_ref().map(RemoteLog::try_from).transpose()?.map(Arc::new),
-        },
-        Kind::KeepTopic(r) => MetadataRecord::KeepTopic {
-            topic_id: topic_id("keep_topic.topic_id", &r.topic_id)?,
-            deleted_at: WallTime(r.deleted_ms),
-            expires_at: WallTime(r.expires_ms),
-        },
-        Kind::DropHolder(r) => {
-            MetadataRecord::DropHolder { at: at_from_pb("drop_holder.at", r.at.as_ref())?, broker: BrokerId(r.broker) }
-        }
-        Kind::ForgetTopic(r) => {
-            MetadataRecord::ForgetTopic { topic_id: topic_id("forget_topic.topic_id", &r.topic_id)? }
-        }
-        Kind::MarkUndeleted(r) => MetadataRecord::MarkUndeleted {
-            topic_id: topic_id("mark_undeleted.topic_id", &r.topic_id)?,
-            partitions: r.partitions,
-        },
-        Kind::SetAbandonedFolder(r) => MetadataRecord::SetAbandonedFolder {
-            topic_id: topic_id("set_abandoned_folder.topic_id", &r.topic_id)?,
-            deleted_at: r.deleted_ms.map(WallTime),
-        },
+        Kind::SetRemoteLog(r) => remote_log_from_pb(r)?,
+        Kind::KeepTopic(r) => keep_from_pb(r)?,
+        Kind::DropHolder(r) => holder_from_pb(r)?,
+        Kind::ForgetTopic(r) => MetadataRecord::ForgetTopic { topic_id: topic_id("topic_id", &r.topic_id)? },
+        Kind::MarkUndeleted(r) => undeleted_from_pb(r)?,
+        Kind::SetAbandonedFolder(r) => folder_from_pb(r)?,
         Kind::SetQuota(r) => quota_from_pb(r)?,
-        Kind::SetConfig(r) => MetadataRecord::SetConfig {
-            resource: resource_from_pb(r.resource_type, &r.resource_name)?,
-            key: text(&r.key),
-            value: r.value.as_deref().map(text),
-        },
+        Kind::SetConfig(r) => config_from_pb(r)?,
         Kind::AllocateProducerIds(r) => MetadataRecord::AllocateProducerIds {
             broker: BrokerId(r.broker),
             broker_epoch: BrokerEpoch(r.broker_epoch),

@@ -1,9 +1,23 @@
-use raftsman_metadata::{RemoteLog, RemoteLogChange, RemoteLogRequest, RemoteLogUse};
-use raftsman_types::LeaderEpoch;
+use std::sync::Arc;
+
+use raftsman_metadata::{MetadataRecord, RemoteLog, RemoteLogChange, RemoteLogRequest, RemoteLogUse};
+use raftsman_types::{LeaderEpoch, TopicIdPartition};
 
 use super::{ConvertError, at_from_pb, text};
 use crate::controller::remote_log_change::Change;
+use crate::metadata::record::Record as Kind;
 use crate::{controller, metadata as pb};
+
+pub(super) fn remote_log_to_pb(at: TopicIdPartition, log: Option<&RemoteLog>) -> Kind {
+    Kind::SetRemoteLog(pb::SetRemoteLog { at: Some(at.into()), log: log.map(Into::into) })
+}
+
+pub(super) fn remote_log_from_pb(record: &pb::SetRemoteLog) -> Result<MetadataRecord, ConvertError> {
+    Ok(MetadataRecord::SetRemoteLog {
+        at: at_from_pb("set_remote_log.at", record.at.as_ref())?,
+        log: record.log.as_ref().map(RemoteLog::try_from).transpose()?.map(Arc::new),
+    })
+}
 
 impl From<&RemoteLog> for pb::RemoteLog {
     fn from(log: &RemoteLog) -> pb::RemoteLog {
