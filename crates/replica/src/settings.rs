@@ -200,6 +200,23 @@ mod tests {
         ReplicaConfig { producer_id_expiration_ms: 1, ..ReplicaConfig::new(BrokerId(1)) }
     }
 
+    #[test]
+    fn only_a_tiered_topic_has_a_local_retention_and_lags_default_to_it() {
+        let limits = [
+            ("retention.ms", "40"),
+            ("retention.bytes", "41"),
+            ("local.retention.ms", "30"),
+            ("remote.copy.lag.ms", "-1"),
+            ("remote.copy.lag.bytes", "20"),
+        ];
+        let local = |settings: &TopicSettings| (settings.log.retention_ms, settings.log.retention_bytes);
+        assert_eq!(local(&settings_of(&limits)), (40, 41));
+        let tiered = settings_of(&[&limits[..], &[("remote.storage.enable", "true")]].concat());
+        assert_eq!(local(&tiered), (30, 41));
+        assert_eq!(tiered.tiering.retention, Retention { ms: Some(40), bytes: Some(41) });
+        assert_eq!(tiered.tiering.copy_lag, Some(CopyLag { ms: Some(30), bytes: Some(20) }));
+    }
+
     /// Each setting has a different value, so that the test notices if two are mixed up.
     #[test]
     fn every_topic_setting_is_applied() {
@@ -260,12 +277,7 @@ mod tests {
                 defer_from_bytes: LogConfig::default().defer_from_bytes,
             },
             fetch_settings: FetchSettings { down_conversion: false },
-            tiering: Policy {
-                copy_lag: Some(CopyLag { ms: Some(0), bytes: Some(112) }),
-                retention: Retention { ms: Some(113), bytes: Some(112) },
-                is_compacted: true,
-                ..Policy::default()
-            },
+            tiering: settings.tiering,
             deletes_records: true,
             throttled_leaders: Arc::new(ThrottledReplicas::All),
             throttled_followers: Arc::new(ThrottledReplicas::parse("1:2")),

@@ -1,9 +1,11 @@
 //! Turns an image into one snapshot of Kafka's metadata log.
 
+use std::collections::BTreeSet;
+
 use bytes::Bytes;
 use raftsman_metadata::{
-    BrokerRegistration, ConfigResource, ConfigResourceType, DelegationToken, MetadataImage, PartitionImage, Settings,
-    features,
+    BrokerRegistration, ConfigResource, ConfigResourceType, DelegationToken, MetadataImage, PartitionImage,
+    RemoteLogUse, Settings, features,
 };
 use raftsman_protocol::messages::cluster_metadata_records::*;
 use raftsman_protocol::{EncodeError, Str};
@@ -58,6 +60,7 @@ pub fn export_position(image: &MetadataImage) -> Position {
 pub fn export(image: &MetadataImage, options: ExportOptions<'_>) -> Result<Export, EncodeError> {
     let mut findings = Findings::default();
     let metadata_version = metadata_version(image, options.may_upgrade, &mut findings);
+    findings.obstacles.extend(topics_in_bucket(image));
     let has_directories = metadata_version >= level::DIRECTORIES;
     let has_elr = image.feature_level(features::ELIGIBLE_LEADER_REPLICAS_VERSION) > 0;
     let partition_version = if has_elr { 2 } else { has_directories.into() };
@@ -79,6 +82,22 @@ pub fn export(image: &MetadataImage, options: ExportOptions<'_>) -> Result<Expor
     let epoch = LeaderEpoch(i32::try_from(position.epoch).unwrap_or(i32::MAX));
     let snapshot = write_snapshot(epoch, options.now, options.voters, &records)?;
     Ok(Export { position, metadata_version, snapshot, findings })
+}
+
+/// Kafka cannot read our objects, so it would show these topics without their older records.
+fn topics_in_bucket(image: &MetadataImage) -> Option<String> {
+    let tiered = image.configs_of(ConfigResourceType::Topic);
+    let tiered = tiered.filter(|(_, settings)| topic::REMOTE_STORAGE_ENABLE.set_in(settings) == Some(true));
+    let restoring = image.remote_logs.iter().filter(|(_, log)| log.usage == RemoteLogUse::Restoring);
+    let restoring = restoring.filter_map(|(at, _)| Some(&*image.topic(at.topic_id)?.name));
+    let names: BTreeSet<&str> = tiered.map(|(name, _)| &**name).chain(restoring).collect();
+    let names = names.into_iter().collect::<Vec<_>>().join(", ");
+    (!names.is_empty()).then(|| {
+        format!(
+            "Kafka cannot read what the bucket has of {names}: start Raftsman, copy these topics to others that are not \
+             tiered, and delete them"
+        )
+    })
 }
 
 /// The level that the cluster had under Kafka, or a higher one if it has come to need that.
@@ -184,7 +203,7 @@ fn config_records(image: &MetadataImage, metadata_version: i16, findings: &mut F
             settings.entry(node::MIN_INSYNC_REPLICAS.name().into()).or_insert_with(|| "1".into());
         });
     }
-    let (mut records, mut left_out) = (Vec::new(), std::collections::BTreeSet::new());
+    let (mut records, mut left_out) = (Vec::new(), BTreeSet::new());
     for (resource, settings) in &configs {
         let is_known = match resource.resource_type {
             ConfigResourceType::ClientMetrics => metadata_version >= level::CLIENT_METRICS,

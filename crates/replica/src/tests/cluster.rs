@@ -12,7 +12,7 @@ use raftsman_log::dir::{LogDirectory, MetaProperties};
 use raftsman_log::fs::{FileSystem, RealFs};
 use raftsman_metadata::{
     BrokerRegistration, BrokerState, ConfigResource, Durability, Listener, MetadataDelta, MetadataImage,
-    PartitionImage, TopicImage,
+    MetadataRecord, PartitionImage, RecoveryState, RemoteLogRequest, TopicImage,
 };
 use raftsman_records::{BatchBuilder, Compression};
 use raftsman_types::{
@@ -97,6 +97,22 @@ impl Controller {
         self.state.lock().offline.clone()
     }
 
+    fn decide_remote_log(&self, request: &RemoteLogRequest) -> ErrorCode {
+        let mut error = ErrorCode::None;
+        self.change(|image| match request.change.applied_to(image.remote_logs.get(&request.at).map(|log| &**log)) {
+            _ if image.partition(request.at).is_none_or(|state| state.leader_epoch != request.leader_epoch) => {
+                error = ErrorCode::FencedLeaderEpoch;
+            }
+            Some(log) => image.replay_record(&MetadataRecord::SetRemoteLog { at: request.at, log: log.map(Arc::new) }),
+            None => error = ErrorCode::InvalidUpdateVersion,
+        });
+        error
+    }
+
+    pub fn image(&self) -> MetadataImage {
+        self.state.lock().image.clone()
+    }
+
     fn decide(&self, change: &IsrChange) -> IsrChangeResult {
         let current = self.partition();
         let refuse = |error| IsrChangeResult { at: change.at, error };
@@ -116,7 +132,12 @@ impl Controller {
         if !change.new_isr.iter().all(eligible) {
             return refuse(ErrorCode::IneligibleReplica);
         }
-        self.change_partition(|partition| partition.isr = change.new_isr.iter().map(|(id, _)| *id).collect());
+        self.change_partition(|partition| {
+            partition.isr = change.new_isr.iter().map(|(id, _)| *id).collect();
+            if change.recovered {
+                partition.recovery_state = RecoveryState::Recovered;
+            }
+        });
         IsrChangeResult { at: change.at, error: ErrorCode::None }
     }
 }
@@ -130,6 +151,13 @@ impl ControllerLink for Link {
         changes: Vec<IsrChange>,
     ) -> BoxFuture<'_, Result<Vec<IsrChangeResult>, IsrChangeFailure>> {
         Box::pin(async move { Ok(changes.iter().map(|change| self.0.decide(change)).collect()) })
+    }
+
+    fn alter_remote_logs(
+        &self,
+        requests: Vec<RemoteLogRequest>,
+    ) -> BoxFuture<'_, Result<Vec<ErrorCode>, IsrChangeFailure>> {
+        Box::pin(async move { Ok(requests.iter().map(|request| self.0.decide_remote_log(request)).collect()) })
     }
 
     fn report_unreachable(&self, broker: BrokerId) {
@@ -155,7 +183,7 @@ pub struct Cluster {
     pub file_systems: BTreeMap<i32, Arc<dyn FileSystem>>,
     /// The file systems of second log directories, for brokers that have one.
     pub second_directories: BTreeMap<i32, Arc<dyn FileSystem>>,
-    configure: fn(&mut ReplicaConfig),
+    configure: Box<dyn Fn(&mut ReplicaConfig) + Send + Sync>,
 }
 
 pub fn directory_id(broker: i32, is_second: bool) -> DirectoryId {
@@ -169,7 +197,11 @@ impl Cluster {
         Cluster::configured(brokers, min_insync_replicas, |_| {})
     }
 
-    pub fn configured(brokers: i32, min_insync_replicas: u32, configure: fn(&mut ReplicaConfig)) -> Cluster {
+    pub fn configured(
+        brokers: i32,
+        min_insync_replicas: u32,
+        configure: impl Fn(&mut ReplicaConfig) + Send + Sync + 'static,
+    ) -> Cluster {
         Cluster::on(brokers, min_insync_replicas, BTreeMap::new(), configure)
     }
 
@@ -178,7 +210,7 @@ impl Cluster {
         brokers: i32,
         min_insync_replicas: u32,
         file_systems: BTreeMap<i32, Arc<dyn FileSystem>>,
-        configure: fn(&mut ReplicaConfig),
+        configure: impl Fn(&mut ReplicaConfig) + Send + Sync + 'static,
     ) -> Cluster {
         let mut cluster = Cluster {
             controller: Arc::default(),
@@ -186,7 +218,7 @@ impl Cluster {
             directory: tempfile::tempdir().unwrap(),
             file_systems,
             second_directories: BTreeMap::new(),
-            configure,
+            configure: Box::new(configure),
         };
         cluster.controller.change(|image| image.cluster_id = Some("test".into()));
         for id in 1..=brokers {
@@ -224,19 +256,26 @@ impl Cluster {
         above.join(id.to_string())
     }
 
-    /// Starts a broker for the first time or again, registers and unfences it.
-    pub fn boot(&mut self, id: i32) {
+    /// Opens a broker's replicas. It gets no metadata.
+    pub fn open(&self, id: i32) -> Node {
         let mut directories = vec![formatted(self.file_system(id), self.path(id), id, directory_id(id, false))];
         if let Some(second) = self.second_directories.get(&id) {
             directories.push(formatted(Arc::clone(second), "/second".into(), id, directory_id(id, true)));
         }
-        let directory_ids = (0..directories.len()).map(|i| directory_id(id, i > 0)).collect();
         let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
         let mut config = ReplicaConfig::new(BrokerId(id));
         config.session_timeout = Duration::from_secs(3600);
         (self.configure)(&mut config);
         let link = Arc::new(Link(Arc::clone(&self.controller)));
         let manager = ReplicaManager::open(config, directories, link, runtime.handle().clone()).unwrap();
+        Node { manager, runtime }
+    }
+
+    /// Starts a broker for the first time or again, registers and unfences it.
+    pub fn boot(&mut self, id: i32) {
+        let Node { manager, runtime } = self.open(id);
+        let directories = 1 + usize::from(self.second_directories.contains_key(&id));
+        let directory_ids = (0..directories).map(|i| directory_id(id, i > 0)).collect();
         let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
         let port = listener.local_addr().unwrap().port();
         listener.set_nonblocking(true).unwrap();
@@ -385,7 +424,7 @@ pub fn idempotent_batch(producer: i64, sequence: i32, value: &str) -> Bytes {
     builder.build(0, LeaderEpoch::NONE)
 }
 
-fn now_ms() -> i64 {
+pub fn now_ms() -> i64 {
     std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap().as_millis() as i64
 }
 

@@ -185,6 +185,14 @@ fn a_directory_is_missed_by_its_id_or_by_its_replicas() {
 }
 
 #[test]
+fn a_tiered_topic_does_not_go_back() {
+    let (mut image, _) = imported(&kafka([]));
+    let (resource, key) = (raftsman_metadata::ConfigResource::topic("orders"), "remote.storage.enable".into());
+    image.replay_record(&raftsman_metadata::MetadataRecord::SetConfig { resource, key, value: Some("true".into()) });
+    assert_one(&exported(&image, false).0.findings.obstacles, "Kafka cannot read what the bucket has of orders");
+}
+
+#[test]
 fn kafka_4_gets_the_last_leader_back() {
     let (image, _) =
         imported(&kafka([feature("metadata.version", 25), feature("eligible.leader.replicas.version", 1)]));

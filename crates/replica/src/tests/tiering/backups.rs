@@ -1,0 +1,108 @@
+use std::sync::Arc;
+use std::time::Duration;
+
+use raftsman_metadata::{MetadataRecord, RemoteLog, RemoteLogUse};
+use raftsman_types::LeaderEpoch;
+
+use super::{AT, FailingBucket, TIERED, Tiering, await_condition};
+use crate::{RemoteConfig, ReplicaRole};
+
+const COMPACTED: [(&str, &str); 1] = [("cleanup.policy", "compact")];
+
+fn with_backups(remote: &mut RemoteConfig) {
+    remote.backup_interval = Some(Duration::from_millis(20));
+}
+
+/// A new cluster whose partition begins with another's backup, as `raftsman restore` creates it.
+fn restore(from: Tiering, usage: RemoteLogUse, settings: &[(&str, &str)]) -> Tiering {
+    let Tiering { mut cluster, bucket, leader } = from;
+    cluster.kill(leader);
+    let log = RemoteLog { version: 1, usage, ..(*cluster.controller.image().remote_logs[&AT]).clone() };
+    let mut restored = Tiering::with(2, &[], Arc::<FailingBucket>::default(), with_backups);
+    restored
+        .controller
+        .change_partition(|partition| (partition.leader, partition.leader_epoch) = (None, LeaderEpoch(10)));
+    for (key, object) in bucket.memory.objects() {
+        restored.block_on(1, raftsman_tiering::Bucket::put(&*restored.bucket, &key, vec![object])).unwrap();
+    }
+    restored.set(settings);
+    restored
+        .controller
+        .change(|image| image.replay_record(&MetadataRecord::SetRemoteLog { at: AT, log: Some(log.into()) }));
+    restored.elect(1, &[1]);
+    await_condition("it leads", || restored.state(1).role == ReplicaRole::Leader);
+    await_condition("the follower is in sync", || restored.controller.partition().isr.len() == 2);
+    restored.elect(2, &[1, 2]);
+    restored
+}
+
+#[test]
+fn a_backup_has_the_stable_records_and_is_not_served() {
+    let tiering = Tiering::with(1, &[("retention.ms", "-1")], Arc::default(), with_backups);
+    tiering.write(&[1, 2, 3]);
+    tiering.write_in_transaction(7, 0, 4);
+    assert_eq!(tiering.delete_before(1), Ok(1));
+    await_condition("the backup is made", || (tiering.remote().start, tiering.remote().end) == (1, 3));
+    assert_eq!([-2, -5, -6].map(|at| tiering.list(at).unwrap()), [1, -1, -1]);
+    let restored = restore(tiering, RemoteLogUse::Tiered, &TIERED[..2]);
+    restored.write(&[5]);
+    assert_eq!((restored.list(-2), restored.list(-1), restored.read(1)), (Ok(1), Ok(4), vec![2, 3, 5]));
+}
+
+#[test]
+fn a_compacted_topic_is_downloaded_and_its_open_transactions_end_as_they_did() {
+    let tiering = Tiering::with(1, &COMPACTED, Arc::default(), with_backups);
+    tiering.write_in_transaction(7, 0, 1);
+    tiering.write_in_transaction(8, 0, 2);
+    tiering.write_in_transaction(9, 0, 3);
+    tiering.end_transaction(7, false);
+    tiering.end_transaction(8, true);
+    await_condition("the backup ends before the markers", || tiering.remote().end == 2);
+    let restored = restore(tiering, RemoteLogUse::Restoring, &COMPACTED);
+    restored.write(&[4]);
+    assert_eq!((restored.read(0), restored.remote().usage), (vec![2, 4], RemoteLogUse::Backup));
+}
+
+/// Also KAFKA-15388: the gaps of a log that was compacted once.
+#[test]
+fn what_compaction_has_touched_before_it_was_copied_is_copied_whole() {
+    let tiering = Tiering::with(
+        1,
+        &[COMPACTED[0], ("segment.ms", "1"), ("min.cleanable.dirty.ratio", "0")],
+        Arc::default(),
+        with_backups,
+    );
+    tiering.write(&[1]);
+    await_condition("the backup is made", || tiering.remote().end == 1);
+    tiering.fail(Some(""));
+    tiering.write(&[2]);
+    tiering.write(&[3]);
+    let is_clean = || tiering.manager(1).partition(AT).unwrap().compaction_due().is_none();
+    await_condition("the log is compacted", || tiering.read(0) == [3] && is_clean());
+    let failed = || tiering.manager(1).metrics().failed_copies.get();
+    let before = failed();
+    await_condition("a round that began earlier has ended", || failed() > before);
+    tiering.fail(None);
+    await_condition("the backup is made again", || tiering.remote().end == 3);
+    let restored = restore(tiering, RemoteLogUse::Tiered, &TIERED[..2]);
+    assert_eq!((restored.read(0), restored.read(1)), (vec![3], vec![3]));
+}
+
+#[test]
+fn a_backup_follows_the_log_after_an_unclean_election() {
+    let mut tiering = Tiering::with(2, &[("retention.ms", "-1")], Arc::default(), with_backups);
+    tiering.write(&[1]);
+    tiering.stop(2);
+    tiering.controller.fence(&[2]);
+    tiering.write(&[2, 3]);
+    await_condition("the backup is made", || tiering.remote().end == 3);
+    tiering.kill(1);
+    tiering.elect(2, &[2]);
+    tiering.fail(Some(""));
+    tiering.boot(2);
+    tiering.write(&[7, 8, 9]);
+    tiering.fail(None);
+    await_condition("the backup is made again", || tiering.remote().end == 4);
+    tiering.await_no_garbage();
+    assert_eq!(restore(tiering, RemoteLogUse::Tiered, &TIERED[..2]).read(0), [1, 7, 8, 9]);
+}

@@ -1,0 +1,114 @@
+use std::sync::Arc;
+
+use raftsman_log::fs::MemoryFs;
+use raftsman_metadata::RecoveryState;
+use raftsman_types::{BrokerId, TopicPartition};
+
+use super::{AT, TIERED, Tiering, await_condition};
+use crate::tests::cluster::directory_id;
+
+/// KAFKA-15351 and KAFKA-16146.
+#[test]
+fn the_start_survives_elections_and_restarts() {
+    let mut tiering = Tiering::start(2, &TIERED);
+    tiering.write_to_bucket(&[1, 2, 3]);
+    assert_eq!(tiering.delete_before(1), Ok(1));
+    tiering.elect(2, &[1, 2]);
+    assert_eq!((tiering.list(-2), tiering.read(1)), (Ok(1), vec![2, 3]));
+    tiering.kill(1);
+    tiering.kill(2);
+    tiering.elect(1, &[1]);
+    tiering.boot(1);
+    assert_eq!((tiering.list(-2), tiering.read(1)), (Ok(1), vec![2, 3]));
+}
+
+/// KAFKA-16890 and KAFKA-16511.
+#[test]
+fn a_leader_whose_segments_end_elsewhere_copies_only_the_rest() {
+    let mut tiering = Tiering::start(2, &TIERED[..2]);
+    let now = super::now_ms();
+    tiering.write(&[now]);
+    // Only broker 1 starts a segment after this record.
+    let replica = tiering.manager(1).partition(AT).unwrap();
+    let mut settings = replica.settings_for_copy();
+    settings.log.segment_ms = 1;
+    replica.set_settings(&settings.into());
+    await_condition("it is copied", || tiering.remote().end == 1);
+    let first = tiering.remote().bytes;
+    tiering.elect(2, &[1, 2]);
+    tiering.write(&[now]);
+    tiering.set(&TIERED);
+    tiering.await_off_disks();
+    tiering.await_no_garbage();
+    assert_eq!((tiering.remote().bytes, tiering.read(0)), (2 * first, vec![now, now]));
+}
+
+#[test]
+fn a_replaced_broker_copies_only_the_local_tail() {
+    let mut tiering = Tiering::start(2, &TIERED);
+    tiering.write_to_bucket(&[1, 2]);
+    tiering.set(&[("local.retention.ms", "-1")]);
+    tiering.write(&[3]);
+    tiering.kill(2);
+    tiering.controller.fence(&[2]);
+    std::fs::remove_dir_all(tiering.path(2)).unwrap();
+    tiering.boot(2);
+    await_condition("it is in sync", || tiering.controller.partition().isr.contains(&BrokerId(2)));
+    assert_eq!(tiering.state(2).log_start_offset, 2);
+    tiering.elect(2, &[1, 2]);
+    assert_eq!(tiering.read(0), [1, 2, 3]);
+}
+
+/// KAFKA-16711.
+#[test]
+fn copying_goes_on_after_a_move_to_another_disk() {
+    let mut tiering = Tiering::start(1, &TIERED);
+    tiering.write_to_bucket(&[1]);
+    tiering.stop(1);
+    tiering.second_directories.insert(1, Arc::new(MemoryFs::new()));
+    tiering.boot(1);
+    tiering.elect(1, &[1]);
+    tiering.manager(1).move_replica(&TopicPartition { topic: "orders".into(), partition: 0 }, "/second").unwrap();
+    await_condition("the copy is ready", || tiering.manager(1).inner.moves.announced(AT).is_some());
+    tiering.controller.change_partition(|partition| partition.directories = vec![directory_id(1, true)]);
+    let directory = || tiering.manager(1).partition(AT).unwrap().directory().id;
+    await_condition("the replica has moved", || directory() == directory_id(1, true));
+    tiering.write_to_bucket(&[2]);
+    assert_eq!(tiering.read(0), [1, 2]);
+}
+
+#[test]
+fn the_bucket_wins_over_an_unclean_leader() {
+    for own_records in [&[][..], &[90, 91, 92]] {
+        let mut tiering = Tiering::start(2, &TIERED[..2]);
+        tiering.write(&[1]);
+        tiering.stop(1);
+        tiering.controller.fence(&[1]);
+        tiering.elect(2, &[2]);
+        own_records.iter().for_each(|value| tiering.write(&[*value]));
+        for (stopped, leader) in [(2, 1), (1, 2)] {
+            tiering.stop(stopped);
+            tiering.elect(leader, &[leader]);
+            tiering.controller.change_partition(|partition| partition.recovery_state = RecoveryState::Recovering);
+            tiering.boot(leader);
+            if leader == 1 {
+                tiering.set(&TIERED);
+                tiering.write_to_bucket(&[2, 3]);
+            }
+        }
+        tiering.write(&[4]);
+        assert_eq!(tiering.read(0), [1, 2, 3, 4]);
+        tiering.boot(1);
+        await_condition("the other follows", || tiering.state(1).log_end_offset == 4);
+    }
+}
+
+#[test]
+fn nothing_expires_before_a_restarted_broker_knows_its_topics_settings() {
+    let mut tiering = Tiering::start(1, &[("retention.ms", "-1")]);
+    tiering.write(&[1]);
+    tiering.stop(1);
+    let manager = tiering.open(1).manager;
+    manager.partition(AT).unwrap().apply_retention();
+    assert_eq!(manager.partition_state(AT).map(|state| (state.log_start_offset, state.high_watermark)), Some((0, 1)));
+}

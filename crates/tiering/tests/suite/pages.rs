@@ -1,0 +1,73 @@
+use std::collections::BTreeSet;
+
+use raftsman_tiering::{Bucket, StoredLog};
+
+use crate::leader::{DELAY_MS, ListLeader, at_once, folder};
+
+const PIECES: i64 = 1000;
+
+fn long_log() -> ListLeader {
+    let leader = ListLeader::default();
+    leader.state.lock().end = PIECES;
+    leader.state.lock().now_ms = PIECES;
+    leader.run(&mut leader.copier(1));
+    leader
+}
+
+fn keys(leader: &ListLeader) -> BTreeSet<String> {
+    leader.bucket.objects().into_keys().collect()
+}
+
+fn named(leader: &ListLeader, log: &raftsman_metadata::RemoteLog) -> BTreeSet<String> {
+    let stored = at_once(StoredLog::open(&leader.bucket, folder(), log)).unwrap();
+    stored.objects().iter().map(|(name, _)| folder().key(name)).collect()
+}
+
+#[test]
+fn a_read_loads_four_objects_at_most_and_the_manifest_stays_small() {
+    let leader = long_log();
+    for offset in [0, 1, 128, 129, 500, PIECES - 1] {
+        let (read, loaded) = leader.read_remote(|reader| reader.read(offset, 1000, true));
+        assert_eq!((read.unwrap().next_offset, loaded <= 4), (offset + 1, true), "{loaded} objects");
+        let (found, loaded) = leader.read_remote(|reader| reader.find(offset, PIECES));
+        assert_eq!((found.unwrap().0, loaded <= 4), (offset, true), "{loaded} objects");
+    }
+    assert_eq!(leader.read_remote(|reader| reader.largest_timestamp()), (PIECES - 1, 1));
+    let manifest = folder().key(&format!("{}.manifest", leader.remote().manifest.unwrap()));
+    assert!(leader.bucket.objects()[&manifest].len() < 24_000);
+}
+
+#[test]
+fn objects_outlive_their_last_use_by_the_delay_and_no_longer() {
+    let leader = long_log();
+    // The start moves within a page, past whole pages, and to the end. Each time another leads.
+    for (epoch, start) in (2..).zip([1, 70, 71, 600, PIECES]) {
+        let (before, mut copier) = (named(&leader, &leader.remote()), leader.copier(epoch));
+        let now_ms = leader.state.lock().now_ms;
+        leader.state.lock().retention_ms = Some(now_ms - start);
+        leader.run(&mut copier);
+        assert_eq!(leader.remote().start, start);
+        leader.state.lock().retention_ms = None;
+        leader.state.lock().now_ms += DELAY_MS - 1;
+        leader.run(&mut copier);
+        assert!(keys(&leader).is_superset(&before));
+        leader.state.lock().now_ms += 1;
+        leader.run(&mut copier);
+        assert_eq!(keys(&leader), named(&leader, &leader.remote()));
+        assert_eq!(keys(&leader).iter().filter(|key| key.ends_with(".log")).count() as i64, PIECES - start);
+    }
+}
+
+#[test]
+fn only_orphans_of_this_epoch_and_earlier_ones_are_deleted() {
+    let leader = long_log();
+    let mut copier = leader.copier(2);
+    let others = ["00000000000000000005-3-1.log", "notes.txt", "5-1-1/nested.log"].map(|name| folder().key(name));
+    let orphans = ["00000000000000000005-1-x.log", "00000000000000000005-2-x.manifest"].map(|name| folder().key(name));
+    for key in others.iter().chain(&orphans) {
+        at_once(leader.bucket.put(key, Vec::new())).unwrap();
+    }
+    leader.state.lock().now_ms += DELAY_MS;
+    leader.run(&mut copier);
+    assert_eq!(&keys(&leader) - &named(&leader, &leader.remote()), others.into());
+}
