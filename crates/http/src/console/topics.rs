@@ -2,9 +2,9 @@
 
 use axum::extract::State;
 use raftsman_client::{ByPartition, ConfigEntry, ConfigSource, ListedOffset, OffsetAt};
-use raftsman_metadata::{ConfigResource, MetadataImage, TopicImage};
+use raftsman_metadata::{ConfigResource, MetadataImage, RemoteLog, RemoteLogUse, TopicImage};
 use raftsman_settings::{ConfigKey, TopicConfig};
-use raftsman_types::{BrokerId, TopicPartition, is_internal_topic};
+use raftsman_types::{BrokerId, TopicIdPartition, TopicPartition, is_internal_topic};
 use serde_json::{Value, json};
 
 use super::Shared;
@@ -40,12 +40,15 @@ fn summary(image: &MetadataImage, topic: &TopicImage, disks: &Disks) -> Value {
         moving += usize::from(partition.is_moving);
     }
     let bytes = topic.partitions.keys().filter_map(|index| disks.bytes(&at(topic, *index)));
+    let remote = || topic.partitions.keys().filter_map(|index| remote_log(image, topic, *index));
     json!({
         "name": &*topic.name,
         "isInternal": is_internal_topic(&topic.name),
         "partitions": topic.partitions.len(),
         "replicas": topic.partitions.values().map(|p| p.replicas.len().saturating_sub(p.adding_replicas.len())).max(),
         "bytes": bytes.reduce(|all, more| all + more),
+        "bucketBytes": remote().map(|log| log.bytes).reduce(u64::saturating_add),
+        "isTiered": remote().any(|log| log.usage == RemoteLogUse::Tiered),
         "underReplicated": under_replicated,
         "readOnly": read_only,
         "leaderless": leaderless,
@@ -58,14 +61,21 @@ fn at(topic: &TopicImage, partition: i32) -> TopicPartition {
     TopicPartition { topic: topic.name.clone(), partition }
 }
 
+fn remote_log<'a>(image: &'a MetadataImage, topic: &TopicImage, partition: i32) -> Option<&'a RemoteLog> {
+    image.remote_logs.get(&TopicIdPartition { topic_id: topic.id, partition }).map(|log| &**log)
+}
+
 /// One topic with its partitions.
 pub(crate) async fn topic(State(console): State<Shared>, visitor: Visitor, query: Query) -> Answer {
     let image = console.metadata.load();
     let topic = find(&image, query.need("name")?)?;
     let led = topic.partitions.iter().filter(|(_, partition)| partition.leader.is_some());
     let asked: Vec<TopicPartition> = led.take(PARTITIONS).map(|(index, _)| at(topic, *index)).collect();
-    let (first, last, disks) = tokio::join!(
+    let is_tiered = |index| remote_log(&image, topic, index).is_some_and(|log| log.usage == RemoteLogUse::Tiered);
+    let tiered: Vec<TopicPartition> = asked.iter().filter(|at| is_tiered(at.partition)).cloned().collect();
+    let (first, first_local, last, disks) = tokio::join!(
         visitor.client.list_offsets(asked.clone(), OffsetAt::Earliest),
+        visitor.client.list_offsets(tiered, OffsetAt::EarliestLocal),
         visitor.client.list_offsets(asked, OffsetAt::Latest),
         visitor.disks(),
     );
@@ -73,6 +83,7 @@ pub(crate) async fn topic(State(console): State<Shared>, visitor: Visitor, query
         offsets.get(at).and_then(|found| found.as_ref().ok()).and_then(|found| *found).map(|found| found.offset)
     };
     let ids = |brokers: &[BrokerId]| brokers.iter().map(|id| id.0).collect::<Vec<_>>();
+    let in_bucket = |log: &RemoteLog| json!({ "first": log.start, "end": log.next_offset(), "bytes": log.bytes });
     let partitions = topic.partitions.iter().map(|(index, partition)| {
         let (at, health) = (at(topic, *index), PartitionHealth::of(&image, topic, partition));
         json!({
@@ -86,6 +97,8 @@ pub(crate) async fn topic(State(console): State<Shared>, visitor: Visitor, query
             "isReadOnly": health.is_read_only,
             "first": offset(&first, &at),
             "end": offset(&last, &at),
+            "firstLocal": offset(if is_tiered(*index) { &first_local } else { &first }, &at),
+            "bucket": remote_log(&image, topic, *index).map(in_bucket),
             "bytes": disks.bytes(&at),
             "sizes": disks.replicas(&at).iter().map(|r| json!([r.broker, r.bytes, r.lag])).collect::<Vec<_>>(),
         })

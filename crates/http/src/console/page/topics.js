@@ -29,7 +29,7 @@ export function topics(page) {
     const inner = answer.topics.filter(topic => topic.isInternal).length;
     const fitting = answer.topics.filter(topic => (internal || needle || !topic.isInternal) && topic.name.toLowerCase().includes(needle));
     const all = sorted(fitting, page, 'name', { name: topic => topic.name, partitions: topic => topic.partitions,
-      size: topic => topic.bytes, state: topic => severity(topic) });
+      size: topic => topic.bytes, bucket: topic => topic.bucketBytes, state: topic => severity(topic) });
     return [
       h('header.headline.row', {}, h('h1', {}, 'Topics'), h('p', {}, `${plural(answer.topics.length - inner, 'topic')}`)),
       stale(page),
@@ -61,18 +61,24 @@ function health(topic) {
 
 function topicTable(page, rows) {
   const largest = Math.max(...rows.map(topic => topic.bytes ?? 0));
+  const hasBucket = rows.some(topic => topic.bucketBytes !== null);
   const row = topic => h('tr', { 'data-key': topic.name, 'data-row': true },
     h('th', { scope: 'row' }, h('a.mono.whole', { href: link('topics', topic.name) }, topic.name)),
     h('td.num', { 'data-label': 'partitions' }, number(topic.partitions)),
     h('td.num.wide', { 'data-label': 'replicas' }, `× ${topic.replicas}`),
     h('td.num.size', {}, bar(topic.bytes ?? 0, largest, 'plain'), h('span', {}, bytes(topic.bytes))),
+    hasBucket && h('td.num.wide', {}, bytes(topic.bucketBytes)),
     h('td', {}, health(topic)));
   return h('table.topics', {}, h('thead', {}, h('tr', {}, sortable(page, 'name', 'Name', { class: 'grow' }), sortable(page, 'partitions', 'Partitions', { class: 'num' }, true),
-    h('th.num.wide', { scope: 'col' }, 'Replicas'), sortable(page, 'size', 'Size', { class: 'num' }, true), sortable(page, 'state', 'State', {}, true))),
+    h('th.num.wide', { scope: 'col' }, 'Replicas'), sortable(page, 'size', hasBucket ? 'On disk' : 'Size', { class: 'num' }, true),
+    hasBucket && sortable(page, 'bucket', 'In the bucket', { class: 'num wide' }, true), sortable(page, 'state', 'State', {}, true))),
   h('tbody', {}, rows.map(row)));
 }
 
 const total = (state, offset) => state.partitionList.reduce((sum, partition) => sum + (partition[offset] ?? 0), 0);
+
+const sizes = state => state.bucketBytes === null ? [bytes(state.bytes)]
+  : [`${bytes(state.bytes)} on disk`, `${bytes(state.bucketBytes)} ${state.isTiered ? 'in the bucket' : 'backed up'}`];
 
 const TABS = { records: 'Records', partitions: 'Partitions', settings: 'Settings', groups: 'Groups', acls: 'ACLs' };
 
@@ -93,7 +99,7 @@ export function topic(page, name, chosen = 'records') {
     if (!tab) return trouble({ status: 404, message: `Topics have no tab “${chosen}”` });
     if (page.failure?.status === 404) return trouble(page.failure);
     const parts = state && [plural(state.partitions, 'partition'), plural(state.replicas, 'replica'), `about ${plural(total(state, 'end') - total(state, 'first'), 'record')}`,
-      rate > 0 && `${rate < 10 ? rate.toFixed(1) : number(Math.round(rate))} more each second`, bytes(state.bytes)];
+      rate > 0 && `${rate < 10 ? rate.toFixed(1) : number(Math.round(rate))} more each second`, ...sizes(state)];
     return [
       h('header.headline.topic', {},
         h('p.crumb', {}, h('a', { href: '#/topics' }, 'Topics')),
@@ -125,11 +131,28 @@ function partitionsTab(page) {
       h('td.num.wide', {}, number(partition.end)),
       h('td.num', { 'data-label': 'records' }, partition.end === null ? '–' : number(partition.end - partition.first)),
       h('td.num.size', {}, bar(partition.bytes ?? 0, largest, 'plain'), h('span', {}, bytes(partition.bytes))));
-    return h('section', {}, stale(page), h('table.partitions', {}, h('thead', {}, h('tr', {},
+    return [h('section', {}, stale(page), h('table.partitions', {}, h('thead', {}, h('tr', {},
       sortable(page, 'index', 'Partition', { class: 'num' }), h('th.grow', { scope: 'col' }, 'Replicas'), h('th.num.wide', { scope: 'col' }, 'First offset'),
-      h('th.num.wide', { scope: 'col' }, 'End'), sortable(page, 'records', 'Records', { class: 'num' }, true), sortable(page, 'size', 'Size', { class: 'num' }, true))),
-    h('tbody', {}, rows.map(row))));
+      h('th.num.wide', { scope: 'col' }, 'End'), sortable(page, 'records', 'Records', { class: 'num' }, true), sortable(page, 'size', state.isTiered ? 'On disk' : 'Size', { class: 'num' }, true))),
+    h('tbody', {}, rows.map(row)))), state.bucketBytes !== null && bucketSection(state, rows)];
   };
+}
+
+const offsets = (first, end) => first === null || end === null ? '–' : first < end ? `${number(first)} to ${number(end - 1)}` : 'none';
+
+function bucketSection(state, rows) {
+  const cells = ({ first, end, firstLocal, bucket }) => ({
+    'Offsets in the bucket': bucket ? offsets(bucket.first, bucket.end) : 'none',
+    'Offsets on disk': offsets(firstLocal, end),
+    'Records not copied': end === null ? '–' : number(Math.max(0, end - Math.max(first, bucket?.end ?? 0))),
+    'In the bucket': bytes(bucket?.bytes ?? 0),
+  });
+  const row = partition => h('tr', { 'data-key': partition.index },
+    h('th.num', { scope: 'row', 'data-label': 'Partition' }, partition.index),
+    Object.entries(cells(partition)).map(([label, text]) => h('td.num', { 'data-label': label.toLowerCase() }, text)));
+  return h('section', {}, h('h2', {}, state.isTiered ? 'Tiered storage' : 'Backup'),
+    h('table', {}, h('thead', {}, h('tr', {}, ['Partition', ...Object.keys(cells(rows[0]))].map(label => h('th.num', { scope: 'col' }, label)))),
+      h('tbody', {}, rows.map(row))));
 }
 
 function settingsTab(page, name) {

@@ -191,13 +191,16 @@ async fn scans(client: &Client, partitions: Vec<TopicPartition>, start: &Start) 
             (Some(Err(error)), _) | (_, Some(Err(error))) => return unreadable(at, start, error.to_string()),
             _ => return unreadable(at, start, "its leader does not answer".to_owned()),
         };
-        // No record from that time on: only newer ones.
-        let at_time = || wanted.as_ref().and_then(|found| found.get(&at)?.as_ref().ok()?.map(|found| found.offset));
         let position = match start {
             Start::Newest | Start::Next => end,
             Start::Oldest => first,
             Start::Offset(offset) => *offset,
-            Start::Time(_) => at_time().unwrap_or(end),
+            Start::Time(_) => match wanted.as_ref().and_then(|found| found.get(&at)) {
+                Some(Ok(Some(found))) => found.offset,
+                Some(Err(error)) => return unreadable(at, start, error.to_string()),
+                // No record from that time on: only newer ones.
+                _ => end,
+            },
             Start::Cursor(direction, positions) => {
                 positions.get(&at.partition).copied().unwrap_or(if *direction == Direction::Back { end } else { first })
             }

@@ -1,7 +1,15 @@
 //! Reads records together with what became of their transactions.
 
+use std::time::Duration;
+
 use raftsman_client::{Client, ClientError, ConsumerRecord, ReadRecords, ReadRequest};
 use raftsman_types::TopicPartition;
+use tokio::time::{Instant, sleep};
+
+/// How long a read waits for records that the leader loads from the bucket, and how often it asks.
+/// A request that waited at the leader would hold up all others on its connection.
+const LOADING_MAX: Duration = Duration::from_secs(10);
+const LOADING_PAUSE: Duration = Duration::from_millis(20);
 
 /// Where records come from: the cluster, or a test.
 pub(super) trait Read {
@@ -34,13 +42,13 @@ pub(super) struct Piece {
 /// Only a `read_committed` request is told of aborted transactions, so any other takes two.
 pub(super) async fn piece(read: &impl Read, at: &TopicPartition, request: ReadRequest) -> Result<Piece, ClientError> {
     // This one is first, or a record that is compacted between the two would count as aborted.
-    let committed = read.read(at, ReadRequest { read_committed: true, ..request }).await?;
+    let committed = loaded(read, at, ReadRequest { read_committed: true, ..request }, LOADING_MAX).await?;
     if request.read_committed {
         let records = committed.records.into_iter().map(|record| (record, Status::Committed)).collect();
         return Ok(Piece { records, next: committed.next, end: committed.end });
     }
     let offsets: Vec<i64> = committed.records.into_iter().map(|record| record.offset).collect();
-    let all = read.read(at, request).await?;
+    let all = loaded(read, at, request, LOADING_MAX).await?;
     let mut piece = Piece { records: Vec::new(), next: all.next, end: all.end };
     for record in all.records {
         let status = match record.offset {
@@ -55,9 +63,28 @@ pub(super) async fn piece(read: &impl Read, at: &TopicPartition, request: ReadRe
     Ok(piece)
 }
 
+/// Repeats a read that comes back empty before the end: the leader is loading from the bucket.
+async fn loaded(
+    read: &impl Read,
+    at: &TopicPartition,
+    request: ReadRequest,
+    at_most: Duration,
+) -> Result<ReadRecords, ClientError> {
+    let deadline = Instant::now() + at_most;
+    while Instant::now() < deadline {
+        let part = read.read(at, request).await?;
+        if part.next > request.from || request.from >= part.end {
+            return Ok(part);
+        }
+        sleep(LOADING_PAUSE).await;
+    }
+    let what = format!("the bucket has not delivered offset {} of {at}; try again later", request.from);
+    Err(ClientError::TimedOut { ms: at_most.as_millis(), what })
+}
+
 #[cfg(test)]
 mod tests {
-    use std::time::Duration;
+    use std::cell::Cell;
 
     use super::Status::*;
     use super::*;
@@ -74,6 +101,29 @@ mod tests {
             let records = offsets.map(|offset| ConsumerRecord { offset, ..record(None, b"") }).collect();
             Ok(ReadRecords { records, next, end })
         }
+    }
+
+    /// Gives this many empty answers first.
+    struct Loading(Cell<usize>);
+
+    impl Read for Loading {
+        async fn read(&self, at: &TopicPartition, request: ReadRequest) -> Result<ReadRecords, ClientError> {
+            match self.0.replace(self.0.get().saturating_sub(1)) {
+                0 => Fake(3).read(at, request).await,
+                _ => Ok(ReadRecords { records: Vec::new(), next: request.from, end: 3 }),
+            }
+        }
+    }
+
+    #[tokio::test]
+    async fn records_that_are_being_loaded_do_not_pass_for_the_end() {
+        let at = TopicPartition { topic: "t".into(), partition: 0 };
+        let from = |from| ReadRequest { from, max_bytes: 1, max_wait: Duration::ZERO, read_committed: true };
+        assert_eq!(piece(&Loading(Cell::new(3)), &at, from(0)).await.unwrap().records.len(), 2);
+        let hanging = Loading(Cell::new(usize::MAX));
+        assert!(piece(&hanging, &at, from(3)).await.unwrap().records.is_empty());
+        let error = loaded(&hanging, &at, from(0), 2 * LOADING_PAUSE).await.unwrap_err();
+        assert!(error.to_string().contains("the bucket has not delivered offset 0 of t-0"), "{error}");
     }
 
     #[tokio::test]
