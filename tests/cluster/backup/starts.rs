@@ -1,6 +1,8 @@
 //! Which settings of the bucket a node starts with, and which it takes while it runs.
 
-use raftsman_testkit::{ClusterOptions, ProcessCluster};
+use raftsman_testkit::{ClusterOptions, PATIENCE, ProcessCluster, wait_until, wait_until_some};
+
+use crate::cluster::metrics::ask;
 
 const ENABLE: &str = "remote.log.storage.system.enable";
 
@@ -19,10 +21,25 @@ fn missing_settings_end_the_start_and_a_dead_bucket_does_not() {
         assert!(printed.contains(expected), "{printed}");
     }
     cluster.node(1).set("remote.storage.url", &absent);
+    cluster.node(1).set("remote.delete.delay.ms", "500");
+    let health = cluster.node(1).free_address();
+    cluster.node(1).set("health.listener", &health.to_string());
     cluster.start_nodes();
+    let age = || -> f64 {
+        let page = ask(health, "/metrics");
+        page.lines().find_map(|line| line.strip_prefix("raftsman_backup_age_seconds ")?.parse().ok()).unwrap()
+    };
+    wait_until("the missing backup to show", PATIENCE, || age() > 1.0);
     cluster.node(1).wait_for_line(&["backups of the metadata fail", "create or mount it"]);
     std::fs::create_dir(folder.path().join("absent")).unwrap();
     cluster.node(1).wait_for_line(&["backups of the metadata succeed again"]);
+    wait_until("a recent backup", PATIENCE, || age() < 1.0);
+    let of_cluster = folder.path().join("absent").read_dir().unwrap().next().unwrap().unwrap().path();
+    let first = wait_until_some("a snapshot", PATIENCE, || {
+        let mut files = of_cluster.join("backups").read_dir().ok()?.flatten().map(|entry| entry.path());
+        files.find(|path| path.extension().is_some_and(|ending| ending == "snapshot"))
+    });
+    wait_until("the snapshot to expire", PATIENCE, || !first.exists());
 
     let tools = cluster.tools();
     for setting in ["remote.storage.url=file:///tmp", "rsm.config.storage.s3.endpoint.url=http://localhost"] {
