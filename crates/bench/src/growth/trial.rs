@@ -29,7 +29,7 @@ const IN_FLIGHT: usize = 64;
 /// Each coordinator has one shard, so that all that exists is next to what is measured. Logs are
 /// not flushed, because that constant cost would hide others. No member's session ends.
 const SETTINGS: &[(&str, &str)] = &[
-    ("durability", "written"),
+    ("log.durability", "written"),
     ("offsets.topic.num.partitions", "1"),
     ("transaction.state.log.num.partitions", "1"),
     ("share.coordinator.state.topic.num.partitions", "1"),

@@ -28,6 +28,6 @@ pub fn run(parts: &[String]) -> Result {
 
 /// One node that is not started yet. Like Kafka it does not flush, so that the disk hides nothing.
 fn prepare_node(program: Option<PathBuf>) -> ProcessCluster {
-    let options = ClusterOptions::new(1, &[("durability", "written")]);
+    let options = ClusterOptions::new(1, &[("log.durability", "written")]);
     ProcessCluster::prepare(&ClusterOptions { program, ends_with_thread: true, ..options })
 }
