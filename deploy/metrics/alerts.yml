@@ -71,6 +71,29 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "A transaction on {{ $labels.instance }} does not end: read_committed consumers wait for it"
+      - alert: RaftsmanBackupOld
+        expr: raftsman_backup_age_seconds > 2 * raftsman_backup_interval_seconds
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The last backup is {{ $value | humanizeDuration }} old: the log of {{ $labels.instance }} says why"
+      - alert: RaftsmanBucketFails
+        expr: increase(kafka_server_brokertopicmetrics_remotecopyerrors_total[5m]) + increase(kafka_server_brokertopicmetrics_remotefetcherrors_total[5m]) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} keeps failing to write to the bucket or to read from it: its log has the reason"
+      - alert: RaftsmanCopyingLags  # A busy topic always has some lag, so this looks for one that stands still or grows.
+        expr: min_over_time(kafka_server_brokertopicmetrics_remotecopylagbytes[15m]) > 0 >= max_over_time(kafka_server_brokertopicmetrics_remotecopylagbytes[15m] offset 15m)
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value | humanize }}B of {{ $labels.topic }} on {{ $labels.instance }} wait for the bucket, and cannot leave the disks"
+      - alert: RaftsmanTransactionHoldsUpCopying  # transaction.max.timeout.ms is 900 seconds
+        expr: raftsman_remote_copy_waits_for_transaction == 1 and changes(raftsman_remote_end_offset[20m]) == 0
+        for: 20m
+        labels: {severity: warning}
+        annotations:
+          summary: "An open transaction keeps {{ $labels.topic }}-{{ $labels.partition }} from being copied: see kafka-transactions find-hanging"
       - alert: RaftsmanFilesRunOut
         expr: process_open_fds{job="raftsman"} / process_max_fds > 0.9
         for: 5m

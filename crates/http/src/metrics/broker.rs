@@ -109,6 +109,7 @@ fn replicas(page: &mut Page, replicas: &ReplicaManager) {
     add(&LOG_START, |replica| Some(replica.log_start_offset));
     add(&LOG_END, |replica| Some(replica.log_end_offset));
     add(&TOPIC_OFFSET, |replica| replica.led_until);
+    super::remote::write(page, replicas, &measured);
     replicas.visit_flushes(|directory, times| {
         page.histogram(&FLUSH_TIME, [directory.display().to_string().as_str().into()], times);
     });

@@ -3,6 +3,7 @@
 //!
 //! Reading order: `table` (all metrics), [`text`], `page` (the format).
 
+mod backup;
 mod broker;
 mod clients;
 mod controller;
@@ -13,10 +14,12 @@ mod process;
 mod proxy;
 mod quotas;
 mod registry;
+mod remote;
 mod table;
 pub(crate) mod token;
 
 use std::sync::Arc;
+use std::sync::atomic::AtomicI64;
 use std::time::{Duration, SystemTime};
 
 use raftsman_broker::api::BrokerState;
@@ -40,6 +43,8 @@ const GROUPS_TIMEOUT: Duration = Duration::from_secs(1);
 #[derive(Clone)]
 pub struct Measured {
     pub started: SystemTime,
+    /// When the last backup was taken, in ms since 1970; 0 if this node does not take them.
+    pub last_backup_ms: Arc<AtomicI64>,
     pub broker: Option<Arc<BrokerState>>,
     pub networks: Vec<Arc<NetworkMetrics>>,
     /// The listeners with TLS, by name.
@@ -63,7 +68,7 @@ pub(crate) async fn text(node: Measured, is_ready: bool, refusals: u64) -> Optio
         }
     };
     let (groups, controller) = tokio::join!(groups, controller);
-    let Measured { started, broker, networks, certificates, proxy, .. } = node;
+    let Measured { started, broker, networks, certificates, proxy, last_backup_ms, .. } = node;
     // Replicas may be locked while they write, so this must not run on the thread of the
     // supervisor.
     let write = move || {
@@ -82,6 +87,7 @@ pub(crate) async fn text(node: Measured, is_ready: bool, refusals: u64) -> Optio
             let none = Groups { lags: Vec::new(), counts: Default::default() };
             broker::write(&mut page, &broker, &groups.unwrap_or(none));
             clients::write(&mut page, &broker.client_metrics);
+            backup::write(&mut page, broker.config.remote.as_ref(), &last_backup_ms);
             quotas::write(&mut page, &broker.quotas);
             registry::write(&mut page, &broker.schemas);
         }
@@ -110,6 +116,7 @@ mod tests {
     async fn a_node_without_broker_and_controller_reports_itself() {
         let node = Measured {
             started: SystemTime::now(),
+            last_backup_ms: Arc::default(),
             broker: None,
             networks: Vec::new(),
             certificates: Vec::new(),

@@ -154,7 +154,7 @@ metrics! {
         LOG_SIZE = Gauge "kafka_log_log_size" ["topic", "partition"]
             "Bytes of the replica on this broker.";
         LOG_START = Gauge "kafka_log_log_logstartoffset" ["topic", "partition"]
-            "The replica's first offset.";
+            "The replica's first offset. In a tiered topic it may be in the bucket.";
         LOG_END = Gauge "kafka_log_log_logendoffset" ["topic", "partition"]
             "The offset that the replica's next record gets.";
         TOPIC_OFFSET = Gauge "kafka_topic_partition_current_offset" ["topic", "partition"]
@@ -167,6 +167,42 @@ metrics! {
             "1 if its disk has no more free space than log.dirs.reserved.bytes: Produce to the replicas in it is refused.";
         DIRECTORY_FREE = Gauge "raftsman_log_directory_free_bytes" ["directory"]
             "Bytes that were free on the log directory's disk when it was last checked.";
+    }
+    "Backups" {
+        BACKUP_AGE = Gauge "raftsman_backup_age_seconds" []
+            "Time since the last snapshot of the metadata, or since this broker began to take them; 0 on the other brokers.";
+        BACKUP_INTERVAL = Gauge "raftsman_backup_interval_seconds" []
+            "`backup.interval.ms` in seconds; 0 without backups.";
+    }
+    "The bucket" {
+        REMOTE_SIZE = Gauge "kafka_server_brokertopicmetrics_remotelogsizebytes" ["topic"]
+            "Bytes of records in the bucket, tiered or as a backup, of the partitions that this broker leads. Only brokers with a bucket have these metrics.";
+        REMOTE_UNCOPIED = Gauge "raftsman_remote_uncopied_bytes" ["topic"]
+            "Bytes of these partitions that only the disks have.";
+        REMOTE_LAG_BYTES = Gauge "kafka_server_brokertopicmetrics_remotecopylagbytes" ["topic"]
+            "Of those, bytes in closed segments of a tiered topic that are due for copying. Also measured while the bucket is down.";
+        REMOTE_LAG_SEGMENTS = Gauge "kafka_server_brokertopicmetrics_remotecopylagsegments" ["topic"]
+            "The number of these segments.";
+        REMOTE_WAITS = Gauge "raftsman_remote_copy_waits_for_transaction" ["topic", "partition"]
+            "1 while an open transaction keeps such a segment from being copied. This and the next two come from a tiered partition's leader.";
+        LOCAL_START = Gauge "raftsman_remote_local_start_offset" ["topic", "partition"]
+            "The first offset on the leader's disk. Older records are read from the bucket.";
+        REMOTE_END = Gauge "raftsman_remote_end_offset" ["topic", "partition"]
+            "The first offset that is not copied yet.";
+        REMOTE_COPY_BYTES = Counter "kafka_server_brokertopicmetrics_remotecopybytes_total" []
+            "Bytes that this broker's partitions have uploaded.";
+        REMOTE_COPY_REQUESTS = Counter "kafka_server_brokertopicmetrics_remotecopyrequests_total" []
+            "Requests to the bucket for copying, expiring and deleting.";
+        REMOTE_COPY_ERRORS = Counter "kafka_server_brokertopicmetrics_remotecopyerrors_total" []
+            "Times that this work has failed for a partition. It is repeated, and the log has the reason.";
+        REMOTE_FETCH_BYTES = Counter "kafka_server_brokertopicmetrics_remotefetchbytes_total" []
+            "Bytes that this broker has downloaded for consumers.";
+        REMOTE_FETCH_REQUESTS = Counter "kafka_server_brokertopicmetrics_remotefetchrequests_total" []
+            "Requests to the bucket for consumers.";
+        REMOTE_FETCH_ERRORS = Counter "kafka_server_brokertopicmetrics_remotefetcherrors_total" []
+            "Of those, requests that the bucket refused or did not answer.";
+        REMOTE_CACHE = Gauge "raftsman_remote_cache_bytes" []
+            "Memory for what was read from the bucket or is being read, of at most `remote.cache.bytes`.";
     }
     "Consumer groups" {
         GROUPS = Gauge "kafka_coordinator_group_groupmetadatamanager_numgroups" ["type", "state"]

@@ -216,6 +216,7 @@ fn node(authorizer: Authorizer, token: Option<&str>) -> NodeHandles {
     let (_, status) = watch::channel(Status { is_ready: true, ..Status::default() });
     let measured = Measured {
         started: SystemTime::now(),
+        last_backup_ms: Default::default(),
         broker: None,
         networks: Vec::new(),
         certificates: Vec::new(),
