@@ -3,3 +3,4 @@
 
 mod regressions;
 mod seeds;
+mod tiering;
