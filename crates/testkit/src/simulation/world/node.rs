@@ -356,7 +356,7 @@ fn cluster_settings(scenario: &Scenario) -> ClusterSettings {
         min_insync_replicas: Some(2),
         leader_rebalance_delay: Duration::from_millis(1500),
         unclean_leader_election: scenario.unclean,
-        file: [("remote.log.storage.system.enable".into(), scenario.tiered.to_string().into())].into(),
+        file: [("remote.log.storage.system.enable".into(), scenario.tiered.to_string())].into(),
         ..ClusterSettings::default()
     }
 }
