@@ -136,7 +136,10 @@ fn the_oldest_deleted_topic_makes_room_before_a_record_is_refused() {
         tools.delete_topic(topic);
     }
     tools.create_topic("orders", 1, 1);
+    // A running node may notice another program's writes only when one of its own fails.
+    cluster.node(1).kill();
     disk.fill(6 << 20);
+    cluster.start_nodes();
     write(&tools, "orders", 0..80, RECORD_BYTES);
     assert_eq!(cluster.node(1).lines_with(&["the disk is full"]), Vec::<String>::new());
     wait_until("the loss is known", PATIENCE, || deleted(&tools).contains("gone in"));
