@@ -9,7 +9,7 @@ use std::process::{Command, Stdio};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use raftsman_client::{
-    Client, ClientOptions, Consumer, ConsumerOptions, Producer, ProducerOptions, ProducerRecord, StartAt,
+    Client, ClientOptions, Consumer, ConsumerOptions, NewTopic, Producer, ProducerOptions, ProducerRecord, StartAt,
 };
 use raftsman_testkit::{ClusterOptions, PATIENCE, ProcessCluster, wait_until, wait_until_some};
 use raftsman_types::TopicPartition;
@@ -31,7 +31,11 @@ type Series = BTreeMap<String, BTreeSet<String>>;
 
 #[test]
 fn metrics_show_the_backlog_and_answer_the_dashboard_and_the_alerts() {
-    let mut cluster = ProcessCluster::prepare(&ClusterOptions { nodes: 2, ..Default::default() });
+    let bucket = tempfile::tempdir().expect("a temporary folder can be made");
+    let url = format!("file://{}", bucket.path().display());
+    let settings =
+        [("remote.log.storage.system.enable", "true"), ("remote.storage.url", &url), ("backup.interval.ms", "500")];
+    let mut cluster = ProcessCluster::prepare(&ClusterOptions::new(2, &settings));
     let mut addresses = Vec::new();
     for node in &mut cluster.nodes {
         let address = node.free_address();
@@ -43,9 +47,13 @@ fn metrics_show_the_backlog_and_answer_the_dashboard_and_the_alerts() {
     cluster.wait_until_complete();
     // Each partition is on one node, so the group's coordinator has to ask the other one.
     cluster.tools().create_topic("orders", PARTITIONS as usize, 1);
-    cluster.tools().create_topic("copied", 1, 2);
+    let configs = [("remote.storage.enable".to_owned(), "true".to_owned())].into();
+    cluster.tools().create(&NewTopic { name: "copied".to_owned(), configs, ..NewTopic::default() });
     Runtime::new().expect("a runtime").block_on(use_cluster(&cluster.bootstrap_servers()));
 
+    wait_until("the tiered topic's metrics", PATIENCE, || {
+        addresses.iter().any(|address| get(*address, "/metrics").contains("\nraftsman_remote_end_offset{"))
+    });
     let pages = wait_until_some("the lag in every partition", PATIENCE, || {
         let pages: Vec<String> = addresses.iter().map(|address| get(*address, "/metrics")).collect();
         let ages = |page: &String| page.matches("\nkafka_consumergroup_lag_seconds{consumergroup=\"readers\"").count();
