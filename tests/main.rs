@@ -13,3 +13,4 @@ mod released;
 mod security;
 mod sim;
 mod takeover;
+mod tiering;

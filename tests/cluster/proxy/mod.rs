@@ -2,6 +2,6 @@
 
 mod consumers;
 mod kills;
-mod rig;
+pub mod rig;
 mod rights;
 mod serving;

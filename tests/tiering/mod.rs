@@ -1,0 +1,61 @@
+//! Tiered storage on real processes. Each scenario runs with a folder as its bucket, and with
+//! MinIO. Comments name the tickets of other brokers whose faults an assertion would show.
+
+mod consumers;
+mod expiry;
+mod failover;
+mod outage;
+mod records;
+mod rig;
+
+use raftsman_testkit::{Need, require};
+
+use self::outage::Outage;
+use self::rig::{Rig, Store};
+
+#[test]
+fn a_log_in_a_folder_outlives_its_brokers() {
+    failover::run(Store::folder());
+}
+
+#[test]
+#[ignore = "needs MinIO"]
+fn a_log_in_minio_outlives_its_brokers() {
+    failover::run(Store::minio());
+}
+
+#[test]
+fn records_leave_a_folder_when_they_should() {
+    expiry::run(Store::folder());
+}
+
+#[test]
+#[ignore = "needs MinIO"]
+fn records_leave_minio_when_they_should() {
+    expiry::run(Store::minio());
+}
+
+#[test]
+fn every_kind_of_consumer_reads_from_a_folder() {
+    consumers::run(Store::folder());
+}
+
+#[test]
+#[ignore = "needs MinIO and kcat"]
+fn every_kind_of_consumer_reads_from_minio() {
+    require(&[Need::Kcat]);
+    consumers::kcat_reads_committed(&consumers::run(Store::minio()));
+}
+
+#[test]
+fn a_missing_folder_holds_up_only_its_readers() {
+    outage::run(&mut Rig::start(Store::folder(), 1, |_| {}), Outage::Down);
+}
+
+#[test]
+#[ignore = "needs MinIO"]
+fn minio_that_hangs_or_is_down_holds_up_only_its_readers() {
+    let mut rig = Rig::start(Store::minio(), 1, |_| {});
+    outage::run(&mut rig, Outage::Hanging);
+    outage::run(&mut rig, Outage::Down);
+}
