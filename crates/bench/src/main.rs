@@ -31,6 +31,7 @@ mod stalls;
 mod startup;
 mod steady;
 mod takeover;
+mod tiering;
 mod transactions;
 mod validation;
 mod versus;
@@ -125,6 +126,8 @@ enum Alone {
     },
     /// Time from the start on the directories of a stopped Apache Kafka to the first acknowledgement
     Takeover(takeover::Options),
+    /// Reading from the bucket, latency while copying, replacing a node, and memory, against MinIO
+    Tiering(tiering::Options),
     /// Lookups by id and loading of the schema registry, next to another registry
     Registry(registry::Options),
     /// What checking schemas adds to the CPU time of a Produce
@@ -181,6 +184,7 @@ fn run_alone(benchmark: Alone) -> Result {
         Alone::Replicas { replicas, threads, directory } => replicas::run(replicas, threads, &directory),
         Alone::Rolling { partitions, records_a_second } => rolling::run(partitions, records_a_second),
         Alone::Takeover(options) => takeover::run(&options),
+        Alone::Tiering(options) => tiering::run(&options),
         Alone::Registry(options) => registry::run(&options),
         Alone::Validation { rounds } => validation::run(rounds),
         Alone::Plans { brokers, partitions } => plans::run(brokers, partitions),
