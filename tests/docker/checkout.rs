@@ -2,7 +2,7 @@ use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
-use raftsman_testkit::{installed_clients, repository};
+use raftsman_testkit::{installed_clients, raftsman_binary, repository};
 use tempfile::TempDir;
 
 use crate::compat::clients::succeed;
@@ -18,7 +18,8 @@ const REMOVE: &str =
 /// may have it. Its containers, volumes and image are removed on drop.
 pub struct Checkout {
     folder: TempDir,
-    builder: String,
+    /// The image that compiles the program. Without one, images get the program under test.
+    builder: Option<String>,
     /// Cleans up when its input is closed, which also happens if the test is killed.
     cleaner: Option<Child>,
 }
@@ -26,13 +27,10 @@ pub struct Checkout {
 impl Checkout {
     pub fn new() -> Checkout {
         let folder = tempfile::tempdir().expect("a temporary folder can be made");
-        let mut checkout = Checkout { folder, builder: String::new(), cleaner: None };
+        let mut checkout = Checkout { folder, builder: None, cleaner: None };
         let mut cleaner = checkout.shell(&format!("cat; {REMOVE}; bash \"$0\" docker-stop"));
         cleaner.arg(repository().join("tests/compat/install.sh")).stdin(Stdio::piped()).process_group(0);
         checkout.cleaner = Some(cleaner.spawn().expect("bash can be started"));
-        let mut make_builder = Command::new("bash");
-        make_builder.arg(repository().join("tests/docker/builder.sh"));
-        checkout.builder = succeed(make_builder).trim().to_owned();
         let mut list = Command::new("git");
         list.current_dir(repository()).args(["ls-files", "--cached", "--others", "--exclude-standard"]);
         for name in succeed(list).lines() {
@@ -43,6 +41,25 @@ impl Checkout {
         }
         checkout.remove_everything();
         checkout
+    }
+
+    /// A checkout in which Compose builds the image from the sources.
+    pub fn with_builder() -> Checkout {
+        let (mut checkout, mut make_builder) = (Checkout::new(), Command::new("bash"));
+        make_builder.arg(repository().join("tests/docker/builder.sh"));
+        checkout.builder = Some(succeed(make_builder).trim().to_owned());
+        checkout
+    }
+
+    /// Makes the image of the program under test, unless Compose is to build one. Returns how many
+    /// images Compose then has to build.
+    pub fn prepare_image(&self) -> usize {
+        if self.builder.is_none() {
+            let mut make_image = self.shell("bash \"$0\" \"$1\" $RAFTSMAN_IMAGE");
+            make_image.arg(repository().join("tests/docker/image.sh")).arg(raftsman_binary());
+            succeed(make_image);
+        }
+        usize::from(self.builder.is_some())
     }
 
     pub fn path(&self) -> &Path {
@@ -61,10 +78,8 @@ impl Checkout {
         let mut shell = Command::new("bash");
         shell.args(["-c", script]).current_dir(self.path());
         shell.env("DOCKER_CONFIG", installed_clients().join("docker-config")).env("DOCKER_BUILDKIT", "1");
-        shell
-            .env("COMPOSE_PROJECT_NAME", PROJECT)
-            .env("RAFTSMAN_IMAGE", PROJECT)
-            .env("RAFTSMAN_BUILDER", &self.builder);
+        shell.env("COMPOSE_PROJECT_NAME", PROJECT).env("RAFTSMAN_IMAGE", PROJECT);
+        shell.env("RAFTSMAN_BUILDER", self.builder.as_deref().unwrap_or("scratch"));
         // A node of another test may have the console's usual port.
         shell.envs(["CONSOLE_PORT", "REGISTRY_PORT", "REGISTRY_PORT_2", "REGISTRY_PORT_3"].map(|port| (port, "0")));
         shell

@@ -1,5 +1,6 @@
-//! `docker compose up` on a fresh checkout, with `deploy/Dockerfile` and a builder image that
-//! `builder.sh` makes on this machine. It is one test, because the nodes have fixed ports.
+//! `docker compose up` on a fresh checkout: with an image of the program under test, and in a long
+//! run with `deploy/Dockerfile` and a builder image that `builder.sh` makes on this machine. Each is
+//! one test, because the nodes have fixed ports.
 //! [`start`] tries the image's scripts without Docker.
 
 mod checkout;
@@ -21,40 +22,55 @@ const UP: &str = "docker compose up";
 
 #[test]
 #[ignore = "needs Docker and Python"]
-fn compose_builds_a_cluster_that_loses_nothing_with_a_container() {
+fn compose_runs_a_cluster_that_loses_nothing_with_a_container() {
+    require_docker();
+    run_clusters(&Checkout::new());
+}
+
+#[test]
+#[ignore = "long: compiles the program in Docker"]
+fn compose_builds_the_image_once_from_the_sources() {
+    require_docker();
+    let checkout = Checkout::with_builder();
+    checkout.write("target/large", "must not be sent to Docker");
+    run_clusters(&checkout);
+    dependencies_are_built_once(&checkout);
+}
+
+fn require_docker() {
     if BOOTSTRAP.split(',').any(|address| TcpListener::bind(address).is_err()) {
         skip(&format!("one of {BOOTSTRAP} is in use: stop the cluster that runs there"));
     }
     require(&[Need::Python, Need::Docker]);
-    let checkout = Checkout::new();
-    checkout.write("target/large", "must not be sent to Docker");
+}
 
-    up(&checkout, "docker compose");
-    follow_the_readme(&checkout);
+fn run_clusters(checkout: &Checkout) {
+    up(checkout, "docker compose");
+    follow_the_readme(checkout);
     checkout.run("docker compose start");
-    librdkafka_loses_nothing(&checkout);
-    check_logs(&checkout, "docker compose");
+    librdkafka_loses_nothing(checkout);
+    check_logs(checkout, "docker compose");
     checkout.remove_everything();
 
-    up(&checkout, "docker-compose");
+    up(checkout, "docker-compose");
     Tools::at(BOOTSTRAP).create_topic("payments", 3, 3);
     let load = Load::start(BOOTSTRAP, LoadOptions::new("payments", 3));
     load.wait_for_acks(100, PATIENCE);
     checkout.run(&format!("docker-compose kill node{}", Tools::at(BOOTSTRAP).leader("payments", 0)));
     load.wait_for_acks(500, PATIENCE);
     load.stop_and_check();
-    check_logs(&checkout, "docker-compose");
+    check_logs(checkout, "docker-compose");
     checkout.remove_everything();
 
-    the_closed_cluster_serves_only_its_administrator(&checkout);
-    dependencies_are_built_once(&checkout);
+    the_closed_cluster_serves_only_its_administrator(checkout);
 }
 
 /// Builds the image and starts the nodes. All must become healthy, and the console must answer.
 fn up(checkout: &Checkout, compose: &str) {
+    let to_build = checkout.prepare_image();
     let printed = checkout.run(&format!("{compose} up --detach 2>&1"));
     let is_new_image = |line: &&str| line.contains("naming to ") && line.ends_with(" done");
-    assert_eq!(printed.lines().filter(is_new_image).count(), 1, "{printed}");
+    assert_eq!(printed.lines().filter(is_new_image).count(), to_build, "{printed}");
     wait_until_healthy(checkout, compose);
     let console = checkout.run(&format!("{compose} port node1 7092")).trim().parse().expect("an address");
     let page = ask(console, "/");
@@ -95,6 +111,7 @@ fn librdkafka_loses_nothing(checkout: &Checkout) {
 /// Follows `docs/security/tls.md`.
 fn the_closed_cluster_serves_only_its_administrator(checkout: &Checkout) {
     let compose = "docker compose --file docker-compose.secure.yml";
+    checkout.prepare_image();
     checkout.run(&format!(
         "{compose} up --detach && {compose} exec -T node1 cat /secure/admin.properties >admin.properties"
     ));

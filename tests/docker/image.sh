@@ -1,0 +1,14 @@
+#!/usr/bin/env bash
+# Makes an image as the last stage of deploy/Dockerfile does, from a program that is already built. Needs a static busybox.
+# usage: image.sh PROGRAM NAME
+set -euo pipefail
+deploy=$(cd "$(dirname "$0")/../../deploy" && pwd)
+context=$(mktemp -d)
+trap 'rm -r "$context"' EXIT
+strip -o "$context/stripped" "$1"
+cd "$context"
+sh "$deploy/image/assemble.sh" stripped "$(command -v busybox)" image
+# Unlike a release, a debug build is not linked statically.
+for library in $(ldd stripped | grep -o '/[^ ]*'); do install -D "$library" "image$library"; done
+sed -n '/^FROM scratch/,$p' "$deploy/Dockerfile" | sed 's,--from=build /image,image,' >Dockerfile
+docker build --quiet --tag "$2" .
