@@ -222,6 +222,7 @@ fn a_deleted_topic_comes_back_as_of_a_time() {
     assert_eq!(committed(&tools, "readers"), offsets("orders", &[3]));
     restore(&["--as-of", &earlier, "--as", "earlier"]).unwrap();
     assert_eq!(values("earlier"), ["a", "b"]);
+    assert!(restore(&["--as", "earlier"]).unwrap_err().contains("earlier exists and is left alone"));
     // The id of a deleted topic cannot be used again.
     tools.delete_topic("earlier");
     restore(&["--as-of", &earlier, "--as", "earlier"]).unwrap();

@@ -1,10 +1,10 @@
 //! Reads the groups' offsets from the backup's coordinator topics, and commits them in the cluster.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use futures::{StreamExt, stream};
-use raftsman_client::{Client, ClientError, Offsets};
+use raftsman_client::{Client, ClientError, OffsetAt, Offsets};
 use raftsman_metadata::MetadataImage;
 use raftsman_protocol::messages::offset_commit_record::{OffsetCommitKey, OffsetCommitValue};
 use raftsman_protocol::messages::share_state_records::{ShareSnapshotKey, ShareSnapshotValue, ShareUpdateValue};
@@ -99,6 +99,15 @@ async fn offsets_in_backup(
             .entry(group)
             .or_default()
             .insert(TopicPartition { topic: plan.name.as_str().into(), partition }, offset.min(end));
+    }
+    // An earlier run may have restored the topic from an earlier backup.
+    let partitions: BTreeSet<TopicPartition> = groups.values().flat_map(|offsets| offsets.keys().cloned()).collect();
+    let mut ends = BTreeMap::new();
+    for (at, end) in restore.client.list_offsets(partitions, OffsetAt::Latest).await {
+        ends.extend(end?.map(|end| (at, end.offset)));
+    }
+    for (at, offset) in groups.values_mut().flatten() {
+        *offset = ends.get(at).map_or(*offset, |end| (*end).min(*offset));
     }
     Ok(groups)
 }

@@ -191,7 +191,12 @@ async fn target(client: &Client, arguments: &RestoreArguments) -> Result<Target,
     let own = bucket_settings(arguments.bucket_config.as_deref())?;
     // A shared folder may be mounted at another path here.
     let is_folder = |url: &String| url.starts_with("file://");
+    let is_here = |url: &String| url.strip_prefix("file://").is_some_and(|path| Path::new(path).is_dir());
     let url = match BucketConfig::url_in(&|name| own.get(name).cloned())? {
+        // This is the old cluster's file.
+        Some(url) if is_folder(&url) && url == arguments.from.trim_end_matches('/') && is_here(&of_cluster) => {
+            of_cluster
+        }
         Some(url) if url == of_cluster || (is_folder(&url) && is_folder(&of_cluster)) => url,
         None => of_cluster,
         Some(url) => {

@@ -65,10 +65,10 @@ impl Plan {
     }
 
     /// The ids that the topic may get, the same in every run. A later one is taken if the topic was
-    /// restored before and deleted again.
-    pub(super) fn ids(&self, cluster_id: &str) -> impl Iterator<Item = TopicId> {
+    /// restored before and deleted again. A restore as of another time is another topic.
+    pub(super) fn ids(&self, cluster_id: &str, as_of: Option<i64>) -> impl Iterator<Item = TopicId> {
         const MOST: usize = 32;
-        let stem = format!("{cluster_id}/{}/{}", self.old_id, self.name);
+        let stem = format!("{cluster_id}/{}/{}/{}", self.old_id, self.name, as_of.unwrap_or(-1));
         (0..MOST).map(move |attempt| {
             let hash = digest(&SHA256, format!("{stem}/{attempt}").as_bytes());
             TopicId(Uuid::from_random(std::array::from_fn(|index| hash.as_ref()[index])))

@@ -78,7 +78,7 @@ async fn plans(restore: &Restore<'_>, existing: &Metadata) -> Result<Vec<Plan>, 
         let plan = Plan::new((&backup.image, old), name, (&backup.topic_defaults, &target.settings), overrides);
         let plan = plan.map_err(|error| Failure::Said(format!("the settings of {old_name} are unusable: {error}")))?;
         match existing.topics.get(name) {
-            Some(other) if !plan.ids(&target.cluster_id).any(|id| id == other.id) => {
+            Some(other) if !plan.ids(&target.cluster_id, arguments.as_of).any(|id| id == other.id) => {
                 let text = format!(
                     "{name} exists and is left alone: --topic {old_name} --as NAME restores it beside that one"
                 );
@@ -90,6 +90,9 @@ async fn plans(restore: &Restore<'_>, existing: &Metadata) -> Result<Vec<Plan>, 
                 }
             }
             _ => plans.push(plan),
+        }
+        if arguments.topic.is_some() && existing.topics.get(old_name).is_some_and(|live| live.id == old.id) {
+            say!("This is the {old_name} that exists now. For an earlier topic of that name, add --as-of TIME.");
         }
     }
     Ok(plans)
@@ -105,10 +108,11 @@ async fn restore_topic(
     if existing.topics.contains_key(name.as_str()) {
         progress.add(plan.bytes());
         wait_until_served(restore, plan).await?;
-        say!("{name}: was restored before");
+        say!("{name}: was restored before, and stays as it is");
         return Ok(());
     }
     let topic_id = free_id(restore, plan).await?;
+    say!("{name}: copying to {}/", Folder::path_of_topic(&restore.target.cluster_id, topic_id));
     copy(restore, plan, topic_id, progress).await?;
     restore.client.create_topic(&plan.request(topic_id, brokers), false).await?;
     wait_until_served(restore, plan).await?;
@@ -125,7 +129,7 @@ async fn restore_topic(
 
 /// Also learns, before anything is copied, whether the cluster would refuse the topic.
 async fn free_id(restore: &Restore<'_>, plan: &Plan) -> Result<TopicId, Failure> {
-    for id in plan.ids(&restore.target.cluster_id) {
+    for id in plan.ids(&restore.target.cluster_id, restore.arguments.as_of) {
         match restore.client.create_topic(&plan.request(id, restore.target.brokers), true).await {
             Ok(()) => return Ok(id),
             // The refusal of an id names it.
@@ -184,7 +188,8 @@ async fn wait_until_served(restore: &Restore<'_>, plan: &Plan) -> Result<(), Fai
     let patience = SERVING_PATIENCE + Duration::from_secs(plan.bytes() >> 20);
     let not_served = |why: String| {
         Failure::Said(format!(
-            "it was created, but is not served; the brokers' logs say why, and they go on trying: {why}"
+            "it was created, but is not served; the brokers' logs say why, and they go on trying. If the objects went to \
+             another bucket than the cluster's, delete the topic and run this again: {why}"
         ))
     };
     let unserved = restore.client.unserved_partitions((0..).take(plan.partitions.len()).map(at), patience).await;
@@ -200,7 +205,8 @@ async fn wait_until_served(restore: &Restore<'_>, plan: &Plan) -> Result<(), Fai
                 Ok(_) => return Ok(()),
                 Err(error) if error.code() == Some(ErrorCode::OffsetOutOfRange) => {
                     say!(
-                        "{}: retention has removed its oldest records; --config retention.ms=-1 keeps them",
+                        "{}: retention has removed its oldest records; to keep them, delete the topic and restore it with \
+                         --config retention.ms=-1",
                         plan.name
                     );
                     return Ok(());

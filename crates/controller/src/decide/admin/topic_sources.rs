@@ -8,11 +8,12 @@ use raftsman_metadata::{
 };
 use raftsman_protocol::messages::create_topics::CreatableTopic;
 use raftsman_settings::topic::REMOTE_STORAGE_ENABLE;
-use raftsman_types::{ErrorCode, TopicId, TopicIdPartition};
+use raftsman_types::{ErrorCode, TopicId, TopicIdPartition, is_internal_topic};
 use rand::Rng;
 
 use super::allowance::Allowance;
 use super::call::Call;
+use super::configs::check_tiering;
 use super::create_topics::{Plan, add_topic, check_name, plan};
 use crate::decide::brokers::producer_ids::raise_to;
 use crate::decide::context::{Draft, RequestError, refusal};
@@ -91,12 +92,16 @@ fn undelete(
         let message = "Bringing a topic back needs the right to delete it and, for another name, to read it.";
         return Err(refusal(ErrorCode::TopicAuthorizationFailed, message));
     }
+    if name != &*kept.topic.name && is_internal_topic(name) {
+        return Err(invalid(format!("{name} is the name of an internal topic. Choose another.")));
+    }
     check_name(draft.image(), name).map_err(|error| match error.code {
         ErrorCode::TopicAlreadyExists => {
             refusal(error.code, format!("{} Choose another name with --as.", error.message))
         }
         _ => error,
     })?;
+    check_tiering(call.situation, draft.image(), &Settings::new(), &kept.settings)?;
     deleted::check_holders(call.situation, &kept)?;
     let partitions = kept.topic.partitions.len();
     check_limits(partitions, 1, *room)?;
