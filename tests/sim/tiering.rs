@@ -58,6 +58,13 @@ fn a_replaced_backup_of_a_compacted_log_stays_for_the_whole_delay() {
     check_all([backed_up(49)]);
 }
 
+/// A restarted broker got a topic's settings before it learned of a partition that was added later.
+/// That replica kept the default settings, and as the leader it ended the tiering of its log.
+#[test]
+fn a_replica_of_an_added_partition_has_its_topics_settings_after_a_restart() {
+    check(&backed_up(51));
+}
+
 #[test]
 #[ignore = "long: more of the same"]
 fn more_seeds_with_transactions_break_no_rule() {

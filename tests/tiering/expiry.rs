@@ -48,7 +48,7 @@ fn write_pieces(rig: &Rig, numbers: Range<i64>) -> Vec<Row> {
     rows
 }
 
-/// The first offset of the piece that has this one. A piece may have several segments.
+/// The first offset of the piece that has this one.
 fn piece_with(rig: &Rig, offset: i64) -> i64 {
     let objects = rig.objects(&rig.folder(TOPIC));
     let names = objects.iter().filter_map(|key| key.strip_suffix(".log")?.rsplit('/').next());

@@ -7,6 +7,7 @@ mod failover;
 mod outage;
 mod records;
 mod rig;
+mod switching;
 
 use raftsman_testkit::{Need, require};
 

@@ -19,5 +19,5 @@ pub mod schemas;
 pub mod share;
 pub mod telemetry;
 
-pub use broker::{BoundListener, Broker, BrokerHandle, Health, StartError};
+pub use broker::{BoundListener, Broker, BrokerHandle, Health, StartError, metadata_is_current};
 pub use config::BrokerConfig;

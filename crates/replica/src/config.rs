@@ -72,7 +72,7 @@ pub struct ReplicaConfig {
     pub remote: Option<RemoteConfig>,
 }
 
-/// Settings of tiered storage and backups.
+/// Settings of tiered storage and backups. Values that are altered at run time come first.
 #[derive(Debug, Clone)]
 pub struct RemoteConfig {
     pub bucket: Arc<dyn Bucket>,
@@ -88,9 +88,9 @@ pub struct RemoteConfig {
     pub cache_bytes: usize,
     /// How long ListOffsets waits for the bucket (`remote.list.offsets.request.timeout.ms`).
     pub lookup_timeout: Duration,
-    /// `remote.log.manager.copy.max.bytes.per.second`, unless it is altered at run time.
+    /// `remote.log.manager.copy.max.bytes.per.second`.
     pub copy_bytes_per_second: i64,
-    /// `remote.log.manager.fetch.max.bytes.per.second`, unless it is altered at run time.
+    /// `remote.log.manager.fetch.max.bytes.per.second`.
     pub fetch_bytes_per_second: i64,
 }
 

@@ -3,10 +3,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftsman_broker::BrokerHandle;
 use raftsman_broker::config::RemoteConfig;
+use raftsman_broker::{BrokerHandle, metadata_is_current};
 use raftsman_bucket::{BucketConfig, InvalidBucket, ObjectBucket};
-use raftsman_metadata::{ConfigResourceType, MetadataImage};
+use raftsman_metadata::{ConfigResourceType, MetadataImage, StaticSettings};
 use raftsman_settings::{Setting, node, topic};
 
 use crate::config::{ConfigError, ServerConfig};
@@ -35,6 +35,11 @@ pub(crate) fn remote_config(config: &ServerConfig) -> Result<Option<RemoteConfig
     if !is_enabled || !config.roles.broker {
         return Ok(None);
     }
+    if names_no_bucket(config) && backup_interval.is_none() {
+        let (enable, url) = (node::REMOTE_LOG_STORAGE_SYSTEM_ENABLE, node::REMOTE_STORAGE_URL);
+        tracing::warn!("{enable} has no effect without {url}: Kafka's plugins for tiered storage are not loaded");
+        return Ok(None);
+    }
     let delete_delay = millis(node::REMOTE_DELETE_DELAY_MS)?;
     if backup_interval.is_some_and(|interval| interval >= delete_delay) {
         let (delay, ms) = (node::REMOTE_DELETE_DELAY_MS, delete_delay.as_millis());
@@ -58,22 +63,34 @@ pub(crate) fn remote_config(config: &ServerConfig) -> Result<Option<RemoteConfig
     }))
 }
 
+/// The settings of the node's file for its controller, which allows tiered topics only if the node's
+/// own broker could serve them.
+pub(crate) fn file_for_controller(config: &ServerConfig) -> StaticSettings {
+    let mut file = config.settings.given();
+    if config.roles.broker && names_no_bucket(config) {
+        file.remove(node::REMOTE_LOG_STORAGE_SYSTEM_ENABLE.name());
+    }
+    file
+}
+
+fn names_no_bucket(config: &ServerConfig) -> bool {
+    matches!(BucketConfig::url_in(&|name| config.settings.as_written(name).map(str::to_owned)), Ok(None))
+}
+
 /// Returns only if the broker has no bucket and its metadata has a tiered topic, whose older records
 /// it could not serve.
 pub(crate) async fn lacks_bucket(broker: &BrokerHandle) -> String {
-    let mut images = broker.state().metadata.subscribe();
-    while broker.state().config.remote.is_none() {
-        let tiered = tiered_topic(&images.borrow_and_update());
-        if let Some(name) = tiered {
-            return format!(
-                "You have to delete all topics with the property remote.storage.enable=true before disabling tiered \
-                 storage cluster-wide: {name} is one. Set {}=true and the bucket's settings on this broker",
-                node::REMOTE_LOG_STORAGE_SYSTEM_ENABLE
-            );
-        }
-        if images.changed().await.is_err() {
-            break;
-        }
+    let state = broker.state();
+    // Earlier images may have topics that were deleted since.
+    if state.config.remote.is_none()
+        && metadata_is_current(state).wait_for(|is_current| *is_current).await.is_ok()
+        && let Some(name) = tiered_topic(&state.metadata.load())
+    {
+        return format!(
+            "You have to delete all topics with the property remote.storage.enable=true before disabling tiered \
+             storage cluster-wide: {name} is one. Set {}=true and the bucket's settings on this broker",
+            node::REMOTE_LOG_STORAGE_SYSTEM_ENABLE
+        );
     }
     std::future::pending().await
 }

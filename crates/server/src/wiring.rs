@@ -150,7 +150,7 @@ pub(crate) fn controller_config(
                 expiry_time_ms: settings.number(node::DELEGATION_TOKEN_EXPIRY_TIME_MS)?,
                 expiry_check_interval: interval(settings, node::DELEGATION_TOKEN_EXPIRY_CHECK_INTERVAL_MS),
             },
-            file: settings.given(),
+            file: crate::remote::file_for_controller(config),
         },
         authorizer: security.authorizer.clone(),
         raft: RaftTimings::with_fetch_timeout(settings.number(node::CONTROLLER_QUORUM_FETCH_TIMEOUT_MS)?),

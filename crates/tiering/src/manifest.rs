@@ -9,7 +9,7 @@ const FORMAT: [u8; 4] = *b"RSM1";
 /// The pieces in one page. A manifest has at most about three times as many besides its pages.
 pub(crate) const PAGE_PIECES: usize = 128;
 
-/// The objects of one partition. A *page* has the same format, with pieces only.
+/// The objects of one partition. A *page* has the same format, with only pieces or only retired objects.
 #[derive(Clone, PartialEq, prost::Message)]
 pub struct Manifest {
     /// Pieces and pages, ordered by offset. Their ranges do not overlap.
@@ -17,7 +17,7 @@ pub struct Manifest {
     pub(crate) pieces: Vec<Piece>,
     #[prost(message, repeated, tag = "2")]
     pub(crate) epochs: Vec<EpochStart>,
-    /// What earlier manifests listed and may not be deleted yet, ordered by time.
+    /// What earlier manifests listed and may not be deleted yet.
     #[prost(message, repeated, tag = "3")]
     pub(crate) retired: Vec<Retired>,
 }
@@ -57,9 +57,9 @@ pub(crate) struct Retired {
     /// The name of an object, with its suffix.
     #[prost(string, tag = "1")]
     pub object: String,
-    /// Whether the object is a page whose pieces are retired with it.
+    /// Whether the object is a page, and all that it lists is retired with it.
     #[prost(bool, tag = "2")]
-    pub with_pieces: bool,
+    pub with_contents: bool,
     #[prost(int64, tag = "3")]
     pub at_ms: i64,
 }
@@ -152,7 +152,7 @@ impl Manifest {
     /// Retires the first piece or page.
     pub(crate) fn retire_first(&mut self, now: WallTime) {
         let piece = self.pieces.remove(0);
-        let retired = |object| Retired { object, with_pieces: piece.is_page, at_ms: now.0 };
+        let retired = |object| Retired { object, with_contents: piece.is_page, at_ms: now.0 };
         self.retired.extend(piece.objects().into_iter().map(retired));
         let start = self.pieces.first().map(|first| first.start);
         let current = |start| self.epochs.partition_point(|entry| entry.start <= start).saturating_sub(1);
@@ -168,7 +168,7 @@ impl Manifest {
 
     /// Retires a manifest or a page, but not what it lists.
     pub(crate) fn retire_manifest(&mut self, name: &str, now: WallTime) {
-        self.retired.push(Retired { object: manifest_object(name), with_pieces: false, at_ms: now.0 });
+        self.retired.push(Retired { object: manifest_object(name), with_contents: false, at_ms: now.0 });
     }
 
     /// Replaces the first entry, which is this page, by its pieces.
@@ -192,5 +192,17 @@ impl Manifest {
         let entry = Piece { name: name.clone(), start, end, bytes, max_timestamp, newest_ms, is_page: true };
         self.pieces.insert(first, entry);
         Some((name, page))
+    }
+
+    /// Moves the retired objects to a page of their own, if they are too many. Otherwise each of the
+    /// manifests that are kept for the delay would list all the others.
+    pub(crate) fn fold_retired(&mut self, name: impl FnOnce() -> String) -> Option<(String, Manifest)> {
+        if self.retired.iter().filter(|retired| !retired.with_contents).count() < PAGE_PIECES {
+            return None;
+        }
+        let retired: Vec<Retired> = self.retired.extract_if(.., |retired| !retired.with_contents).collect();
+        let (name, at_ms) = (name(), retired.iter().map(|retired| retired.at_ms).max()?);
+        self.retired.push(Retired { object: manifest_object(&name), with_contents: true, at_ms });
+        Some((name, Manifest { retired, ..Manifest::default() }))
     }
 }

@@ -46,12 +46,36 @@ fn missing_settings_end_the_start_and_a_dead_bucket_does_not() {
         let altered = tools.run("kafka-configs", &["--alter", "--broker", "1", "--add-config", setting]);
         assert!(altered.unwrap_err().contains("Cannot update these configs dynamically"), "{setting}");
     }
+    let limits = "remote.log.manager.copier.thread.pool.size=6,remote.list.offsets.request.timeout.ms=1000";
+    tools.run("kafka-configs", &["--alter", "--broker", "1", "--add-config", limits]).unwrap();
     tools.run("kafka-topics", &["--create", "--topic", "old", "--config", "remote.storage.enable=true"]).unwrap();
     cluster.node(1).kill();
     cluster.node(1).unset(ENABLE);
     cluster.node(1).unset("backup.interval.ms");
     let printed = cluster.node(1).start_in_vain();
     assert!(printed.contains("before disabling tiered storage cluster-wide: old is one"), "{printed}");
+
+    cluster.node(1).set(ENABLE, "true");
+    cluster.start_nodes();
+    tools.run("kafka-topics", &["--delete", "--topic", "old"]).unwrap();
+    cluster.node(1).kill();
+    cluster.node(1).unset(ENABLE);
+    cluster.start_nodes();
+    let refusal = tools.run("topics", &["undelete", "old"]).unwrap_err();
+    assert!(refusal.contains("Tiered Storage functionality is disabled"), "{refusal}");
+    let refusal = tools.run("topics", &["undelete", "old", "--as", "__transaction_state"]).unwrap_err();
+    assert!(refusal.contains("internal topic"), "{refusal}");
+}
+
+/// Released versions start with such a file.
+#[test]
+fn a_file_that_names_only_kafkas_plugin_starts_without_tiered_storage() {
+    let settings = [(ENABLE, "true"), ("remote.log.storage.manager.class.name", "org.example.Store")];
+    let mut cluster = ProcessCluster::start(&ClusterOptions::new(1, &settings));
+    cluster.node(1).wait_for_line(&["has no effect without remote.storage.url"]);
+    let create = ["--create", "--topic", "t", "--config", "remote.storage.enable=true"];
+    let refusal = cluster.tools().run("kafka-topics", &create).unwrap_err();
+    assert!(refusal.contains("Tiered Storage functionality is disabled"), "{refusal}");
 }
 
 #[test]

@@ -12,6 +12,7 @@ use raftsman_log::dir::{DirectoryError, LogDirectory};
 use raftsman_net::listener::ListeningSocket;
 
 pub use handle::{BrokerHandle, Health};
+pub use start::metadata_is_current;
 
 use crate::config::BrokerConfig;
 use raftsman_replica::OpenError;

@@ -224,7 +224,7 @@ fn acceptors(
 
 /// Becomes true when the broker's metadata has its own registration, and so every user that was
 /// created before its start. Must be called within a runtime.
-fn metadata_is_current(state: &BrokerState) -> watch::Receiver<bool> {
+pub fn metadata_is_current(state: &BrokerState) -> watch::Receiver<bool> {
     let (set_current, is_current) = watch::channel(false);
     let (mut images, standing) = (state.metadata.subscribe(), state.standing.clone());
     tokio::spawn(async move {

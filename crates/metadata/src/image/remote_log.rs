@@ -29,7 +29,8 @@ pub struct RemoteLog {
     pub last_epoch: LeaderEpoch,
     /// The size of the copied batches.
     pub bytes: u64,
-    /// The largest timestamp of a copied record; -1 if there is none.
+    /// No copied record has a later timestamp. A piece without timestamps counts with the time of its
+    /// copy. -1 if nothing is copied.
     pub max_timestamp: i64,
     /// `None` while nothing is copied.
     pub manifest: Option<Arc<str>>,

@@ -10,6 +10,9 @@ use tokio::time::{Instant, timeout_at};
 use crate::partition::Partition;
 use crate::{FetchError, ListedOffset, OffsetReader, ReplicaManager};
 
+/// The longest wait for the bucket, whatever a setting says.
+const BUCKET_PATIENCE_MAX: Duration = Duration::from_secs(3600);
+
 impl ReplicaManager {
     /// Completes when all records that producers were told are written have been committed, when
     /// that will not happen, or at the deadline.
@@ -41,8 +44,9 @@ impl ReplicaManager {
 
     /// Until when a request that begins now waits for the bucket, if its client has this timeout.
     pub fn bucket_deadline(&self, timeout: Option<Duration>) -> Instant {
-        let configured = self.inner.core.remote.as_ref().map(|remote| remote.config.lookup_timeout);
-        Instant::now() + timeout.or(configured).unwrap_or_default()
+        let core = &self.inner.core;
+        let configured = || core.remote.as_ref().map(|remote| remote.lookup_timeout(&core.image(), core.me()));
+        Instant::now() + timeout.or_else(configured).unwrap_or_default().min(BUCKET_PATIENCE_MAX)
     }
 
     /// Like [`listed`](ReplicaManager::listed), with a deadline for the bucket.

@@ -47,6 +47,15 @@ impl ReplicaManager {
                 affected.extend(replicas.iter().map(|replica| replica.at));
             }
         }
+        // A restarted broker may get a topic's settings before it learns of a partition that was
+        // added later, and whose replica it has.
+        for change in delta.partitions.iter().filter(|change| before.partition(change.at).is_none()) {
+            let replica = self.inner.partitions.read().get(&change.at).cloned();
+            if let Some(replica) = replica {
+                let topic = &replica.topic;
+                replica.set_settings(of_topics.entry(Arc::clone(topic)).or_insert_with(|| of(topic)));
+            }
+        }
     }
 
     /// Applies the broker-wide settings (throttles, cordons), and returns the replicas whose own
@@ -69,7 +78,7 @@ impl ReplicaManager {
         }
         core.throttle.set_rates(image, core.me(), core.now());
         if let Some(remote) = &core.remote {
-            remote.set_rates(image, core.me());
+            remote.set_limits(image, core.me());
         }
         self.apply_cordons(image);
         let is_of_replicas =

@@ -6,8 +6,10 @@ use crate::manifest::Manifest;
 use crate::piece::{Description, describe};
 use crate::policy::millis;
 
-/// The most pieces in one commit, so that a backlog does not keep retention waiting.
-const PIECES_PER_COMMIT: usize = 8;
+/// A backlog is committed after this many pieces or this time, so that disks are freed meanwhile and
+/// retention has its turn.
+const COMMIT_AFTER_PIECES: usize = 8;
+const COMMIT_AFTER_MS: i64 = 2000;
 
 /// A compacted log is copied whole again when its backup is twice its size and this much more.
 const COMPACTED_SLACK_BYTES: u64 = 1 << 20;
@@ -44,7 +46,7 @@ impl<L: Leader> Round<'_, L> {
         let from = if is_whole { start } else { start.max(self.log.next_offset()) };
         if is_whole || from < upto {
             let (mut manifest, mut copied) = (self.take_manifest().await?, Manifest::default());
-            let (end, outcome) = self.upload(&mut copied, from, upto, usize::MAX).await;
+            let (end, outcome) = self.upload(&mut copied, from, upto, false).await;
             outcome?;
             // The old pieces were in use throughout the upload, so their delay begins only now.
             if is_whole {
@@ -81,7 +83,7 @@ impl<L: Leader> Round<'_, L> {
         let mut progress = Progress::Done;
         if from < upto {
             let mut manifest = self.take_manifest().await?;
-            let (end, outcome) = self.upload(&mut manifest, from, upto, PIECES_PER_COMMIT).await;
+            let (end, outcome) = self.upload(&mut manifest, from, upto, true).await;
             if end > from {
                 self.commit_manifest(manifest, RemoteLog { end, ..self.log.clone() }).await?;
             }
@@ -99,23 +101,32 @@ impl<L: Leader> Round<'_, L> {
         manifest: &mut Manifest,
         mut from: Offset,
         upto: Offset,
-        pieces_max: usize,
+        may_pause: bool,
     ) -> (Offset, Result<Progress, CopyError>) {
-        for _ in 0..pieces_max {
-            if from >= upto {
-                return (from, Ok(Progress::Done));
+        let (began, mut pieces) = (self.leader.now(), 0);
+        while from < upto {
+            let is_late = pieces > 0 && self.leader.now().0.saturating_sub(began.0) >= COMMIT_AFTER_MS;
+            if may_pause && (pieces == COMMIT_AFTER_PIECES || is_late) {
+                return (from, Ok(Progress::More));
             }
-            match self.upload_piece(from, upto).await {
+            // A piece expires as a whole, so it spans no more than a segment does.
+            let segment_end =
+                self.local.uncopied.iter().map(|span| span.end).find(|end| (from + 1..upto).contains(end));
+            let uploaded = match self.upload_piece(from, segment_end.unwrap_or(upto)).await {
+                Ok(None) if segment_end.is_some() => self.upload_piece(from, upto).await,
+                uploaded => uploaded,
+            };
+            match uploaded {
                 Ok(Some(Description { piece, epochs, .. })) => {
-                    from = piece.end;
+                    (from, pieces) = (piece.end, pieces + 1);
                     manifest.push(piece, epochs);
                 }
                 // Compaction has left nothing in the rest of the range.
-                Ok(None) => return (from, Ok(Progress::Done)),
+                Ok(None) => break,
                 Err(error) => return (from, Err(self.failed(error))),
             }
         }
-        (from, Ok(Progress::More))
+        (from, Ok(Progress::Done))
     }
 
     async fn upload_piece(&self, from: Offset, upto: Offset) -> Result<Option<Description>, CopyError> {

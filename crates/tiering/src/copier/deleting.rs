@@ -32,8 +32,8 @@ impl<L: Leader> Round<'_, L> {
         let due = self.copier.deleted_through_ms.saturating_add(1)..=through_ms;
         let retired = self.manifest().await?.retired.iter();
         let due: Vec<Retired> = retired.filter(|retired| due.contains(&retired.at_ms)).cloned().collect();
-        // A page goes after its pieces, because only the page names them.
-        for page in due.iter().filter(|retired| retired.with_pieces) {
+        // A page goes after what it lists, because nothing else names that.
+        for page in due.iter().filter(|retired| retired.with_contents) {
             self.delete(self.objects_in_retired_page(&page.object).await?).await?;
         }
         self.delete(due.into_iter().map(|retired| retired.object).collect()).await?;
@@ -59,7 +59,7 @@ impl<L: Leader> Round<'_, L> {
             }
         }
         for retired in manifest.retired {
-            if retired.with_pieces {
+            if retired.with_contents {
                 keep(self.objects_in_retired_page(&retired.object).await?);
             }
             keep(vec![retired.object]);
@@ -77,7 +77,10 @@ impl<L: Leader> Round<'_, L> {
 
     async fn objects_in_retired_page(&self, object: &str) -> Result<Vec<String>, CopyError> {
         match load_page(self.leader.bucket(), self.key(object)).await {
-            Ok(page) => Ok(page.pieces.iter().flat_map(Piece::objects).collect()),
+            Ok(page) => {
+                let retired = page.retired.into_iter().map(|retired| retired.object);
+                Ok(page.pieces.iter().flat_map(Piece::objects).chain(retired).collect())
+            }
             Err(BucketError::NotFound(_)) => Ok(Vec::new()),
             Err(error) => Err(error.into()),
         }

@@ -15,8 +15,8 @@ use raftsman_types::{LeaderEpoch, Offset, WallTime};
 pub use self::leader::{Batches, CopyError, Leader, LocalLog};
 use crate::manifest::{Manifest, manifest_object, new_name};
 use crate::object::load_manifest;
-use crate::policy::Span;
-use crate::{Folder, StoredLog};
+use crate::policy::{Span, millis};
+use crate::{BucketError, Folder, StoredLog};
 
 /// What the leader of one partition remembers between rounds, for one leader epoch. Its size does
 /// not depend on the log's.
@@ -90,13 +90,11 @@ impl Copier {
                 return Ok(Progress::Done);
             }
             // The metadata knows of a folder before it has objects, so that they go with the topic.
-            let (start, last_epoch) = (local.start, LeaderEpoch::NONE);
-            let log = RemoteLog { usage, start, end: start, last_epoch, max_timestamp: -1, ..RemoteLog::default() };
-            leader.commit(RemoteLogChange::Replace { based_on: 0, log: Some(log) }).await?;
+            leader.commit(RemoteLogChange::Replace { based_on: 0, log: Some(empty_log(usage, local.start)) }).await?;
             return Ok(Progress::More);
         };
         let mut round = Round { copier: self, leader, local, log, manifest: None };
-        match round.log.usage {
+        let outcome = match round.log.usage {
             RemoteLogUse::Restoring => round.download().await,
             // The backup of a compacted log is replaced in one step.
             RemoteLogUse::Backup if !round.local.continues_remote && !round.local.policy.is_compacted => {
@@ -105,8 +103,16 @@ impl Copier {
             current if current != usage => round.change_usage(usage).await,
             _ if !is_wanted => round.dissolve().await,
             _ => round.maintain().await,
+        };
+        if let Err(CopyError::Bucket(BucketError::NotFound(_) | BucketError::Damaged { .. })) = outcome {
+            round.abandon_manifest().await?;
         }
+        outcome
     }
+}
+
+fn empty_log(usage: RemoteLogUse, start: Offset) -> RemoteLog {
+    RemoteLog { usage, start, end: start, last_epoch: LeaderEpoch::NONE, max_timestamp: -1, ..RemoteLog::default() }
 }
 
 impl<L: Leader> Round<'_, L> {
@@ -129,7 +135,8 @@ impl<L: Leader> Round<'_, L> {
 
     async fn expire_and_copy(&mut self) -> Result<Progress, CopyError> {
         let start = self.local.start.max(self.log.start);
-        self.expire_pieces(self.log.start).await?;
+        // While the bucket has no record, clients take the local start for the log's.
+        self.expire_pieces(if self.log.start < self.log.end { self.log.start } else { start }).await?;
         self.copy_tiered(start).await
     }
 
@@ -148,6 +155,23 @@ impl<L: Leader> Round<'_, L> {
         self.commit_manifest(manifest, RemoteLog { start, end: start, ..self.log.clone() }).await?;
         (self.copier.backed_up, self.copier.backup) = (None, None);
         Ok(Progress::More)
+    }
+
+    /// Begins again without a manifest that is lost or damaged, unless clients may still ask for its
+    /// records. Its objects become orphans.
+    async fn abandon_manifest(&mut self) -> Result<(), CopyError> {
+        let RemoteLog { usage, start, end, .. } = self.log;
+        let start = match usage {
+            RemoteLogUse::Backup => self.local.start,
+            RemoteLogUse::Tiered if start >= end => start,
+            _ => return Ok(()),
+        };
+        self.commit(empty_log(usage, start)).await?;
+        // Earlier backups may name some of them.
+        let unused_at = self.leader.now().0.saturating_add(millis(self.local.policy.delete_delay));
+        (self.copier.has_orphans_since, self.copier.backed_up, self.copier.backup) =
+            (Some(WallTime(unused_at)), None, None);
+        Ok(())
     }
 
     /// Empties the folder of a partition that is neither tiered nor backed up any more.
@@ -217,6 +241,9 @@ impl<L: Leader> Round<'_, L> {
             manifest.retire_manifest(previous, self.retirement_time());
         }
         while let Some((name, page)) = manifest.fold(|offset| self.new_name(offset)) {
+            self.put(&manifest_object(&name), vec![page.encode()]).await?;
+        }
+        if let Some((name, page)) = manifest.fold_retired(|| self.new_name(log.end)) {
             self.put(&manifest_object(&name), vec![page.encode()]).await?;
         }
         let name = self.new_name(log.end);

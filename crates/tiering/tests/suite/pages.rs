@@ -19,7 +19,7 @@ fn keys(leader: &ListLeader) -> BTreeSet<String> {
 }
 
 fn named(leader: &ListLeader, log: &raftsman_metadata::RemoteLog) -> BTreeSet<String> {
-    let stored = at_once(StoredLog::open(&leader.bucket, folder(), log)).unwrap();
+    let stored = at_once(StoredLog::open(&leader.bucket, folder(), log)).expect("the manifests are there");
     stored.objects().iter().map(|(name, _)| folder().key(name)).collect()
 }
 
@@ -56,6 +56,20 @@ fn objects_outlive_their_last_use_by_the_delay_and_no_longer() {
         assert_eq!(keys(&leader), named(&leader, &leader.remote()));
         assert_eq!(keys(&leader).iter().filter(|key| key.ends_with(".log")).count() as i64, PIECES - start);
     }
+}
+
+#[test]
+fn manifests_that_wait_for_their_deletion_do_not_all_list_each_other() {
+    let leader = ListLeader::default();
+    let mut copier = leader.copier(1);
+    for end in 1..=PIECES {
+        leader.state.lock().end = end;
+        leader.run(&mut copier);
+    }
+    assert!(leader.bucket.objects().values().all(|object| object.len() < 20_000));
+    leader.state.lock().now_ms += DELAY_MS;
+    leader.run(&mut copier);
+    assert_eq!(keys(&leader), named(&leader, &leader.remote()));
 }
 
 #[test]

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use raftsman_protocol::messages::list_offsets::{
-    ListOffsetsPartition, ListOffsetsPartitionResponse, ListOffsetsRequest, ListOffsetsResponse,
+    ListOffsetsPartition, ListOffsetsPartitionResponse, ListOffsetsRequest, ListOffsetsResponse, ListOffsetsTopic,
     ListOffsetsTopicResponse,
 };
 use raftsman_types::{ErrorCode, LeaderEpoch, Offset, TopicIdPartition};
@@ -79,14 +79,18 @@ pub async fn handle(ctx: &Context, request: ListOffsetsRequest, version: i16) ->
     let timeout = (request.timeout_ms > 0).then(|| Duration::from_millis(request.timeout_ms as u64));
     let bucket_deadline = ctx.state.replicas.bucket_deadline(timeout);
     let terms = ListParameters { reader, version, deadline: Instant::now() + COMMIT_PATIENCE, bucket_deadline };
-    let mut topics = Vec::with_capacity(request.topics.len());
-    for topic in request.topics {
-        let mut partitions = Vec::with_capacity(topic.partitions.len());
-        for asked in topic.partitions.chunks(LOOKUPS_AT_ONCE) {
-            partitions.extend(join_all(asked.iter().map(|asked| answer(ctx, &topic.name, asked, terms))).await);
-        }
-        topics.push(ListOffsetsTopicResponse { partitions, name: topic.name });
+    let asked = request.topics.iter().flat_map(|topic| topic.partitions.iter().map(|asked| (&topic.name, asked)));
+    let asked: Vec<_> = asked.collect();
+    let mut answers = Vec::with_capacity(asked.len());
+    for some in asked.chunks(LOOKUPS_AT_ONCE) {
+        answers.extend(join_all(some.iter().map(|(topic, asked)| answer(ctx, topic, asked, terms))).await);
     }
+    let mut answers = answers.into_iter();
+    let of_topic = |topic: &ListOffsetsTopic| {
+        let partitions = answers.by_ref().take(topic.partitions.len()).collect();
+        ListOffsetsTopicResponse { partitions, name: topic.name.clone() }
+    };
+    let topics: Vec<ListOffsetsTopicResponse> = request.topics.iter().map(of_topic).collect();
     let codes = topics.iter().flat_map(|topic| &topic.partitions).map(|partition| partition.error_code);
     await_metadata(ctx, codes.map(ErrorCode::from_code)).await;
     Ok(ListOffsetsResponse { topics, ..Default::default() })

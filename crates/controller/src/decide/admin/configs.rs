@@ -5,15 +5,15 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use raftsman_metadata::{
-    ConfigResource, ConfigResourceType, MetadataImage, MetadataRecord, Operation, PartitionImage, Resource, Settings,
-    TopicImage, features,
+    ConfigResource, ConfigResourceType, MetadataImage, MetadataRecord, Operation, PartitionImage, RemoteLog,
+    RemoteLogUse, Resource, Settings, TopicImage, features,
 };
 use raftsman_protocol::Str;
 use raftsman_settings::{
     BrokerConfigScope, ConfigKey, DynamicBrokerConfig, GroupSettings, InvalidConfig, MetricsSubscription, TopicConfig,
     node, topic,
 };
-use raftsman_types::{BrokerId, ErrorCode};
+use raftsman_types::{BrokerId, ErrorCode, TopicIdPartition};
 
 use super::call::Call;
 use super::thread_counts::check_thread_count;
@@ -385,6 +385,10 @@ fn carry_out(situation: &Situation<'_>, draft: &mut Draft, resource: &ConfigReso
         settings.iter().for_each(|setting| after.replay_record(setting));
         record_durability(draft, resource, &after);
     }
+    let is_tiered = |settings: &Settings| topic::REMOTE_STORAGE_ENABLE.set_in(settings) == Some(true);
+    if is_tiered(after) && !is_tiered(&before) {
+        disown_remote_logs(draft, resource);
+    }
     settings.into_iter().for_each(|setting| draft.push(setting));
     if changed(&[topic::UNCLEAN_LEADER_ELECTION_ENABLE.name()]) {
         let leaderless = concerned(draft.image(), resource, |p| p.leader.is_none());
@@ -402,6 +406,19 @@ fn concerned(
     match resource.resource_type {
         ConfigResourceType::Topic => partitions_of(image.topic_by_name(&resource.name), condition),
         _ => partitions_where(image, condition),
+    }
+}
+
+/// A leader may not have noticed yet that tiering was off. Its remote log must not bring back what
+/// was deleted meanwhile, so it becomes a backup, and the leader's pending change no longer applies.
+fn disown_remote_logs(draft: &mut Draft, resource: &ConfigResource) {
+    for (topic, partition) in concerned(draft.image(), resource, |_| true) {
+        let at = TopicIdPartition { topic_id: topic.id, partition };
+        if let Some(log) = draft.image().remote_logs.get(&at).filter(|log| log.usage != RemoteLogUse::Restoring) {
+            let log = RemoteLog { usage: RemoteLogUse::Backup, version: log.version + 1, ..(**log).clone() };
+            draft.push(MetadataRecord::SetRemoteLog { at, log: Some(Arc::new(log)) });
+            draft.may_split();
+        }
     }
 }
 

@@ -4,7 +4,10 @@
 use std::cmp::Ordering;
 use std::sync::Arc;
 
-use raftsman_metadata::{MetadataImage, MetadataRecord, RemoteLogRequest, features};
+use raftsman_metadata::{
+    ConfigResource, MetadataImage, MetadataRecord, RemoteLog, RemoteLogRequest, RemoteLogUse, features,
+};
+use raftsman_settings::topic::REMOTE_STORAGE_ENABLE;
 use raftsman_types::{BrokerId, ErrorCode};
 
 use crate::decide::context::{BrokerReference, Decision, Draft, RequestError, Situation, check_sender};
@@ -56,5 +59,48 @@ fn alter_one(
     if after.as_ref().is_some_and(|log| !log.is_valid()) {
         return Err(ErrorCode::InvalidRequest);
     }
+    // Only the bucket has these records, so no mistake of a broker may give them up.
+    let is_tiered = |log: Option<&RemoteLog>| log.is_some_and(|log| log.usage == RemoteLogUse::Tiered);
+    let settings = image.configs.get(&ConfigResource::topic(topic.name.clone()));
+    let stays_tiered = settings.and_then(|settings| REMOTE_STORAGE_ENABLE.set_in(&**settings)) == Some(true);
+    if stays_tiered && is_tiered(before) && !is_tiered(after.as_ref()) {
+        return Err(ErrorCode::InvalidRequest);
+    }
     Ok((after.as_ref() != before).then(|| MetadataRecord::SetRemoteLog { at: wanted.at, log: after.map(Arc::new) }))
+}
+
+#[cfg(test)]
+mod tests {
+    use raftsman_metadata::{PartitionImage, RemoteLogChange};
+    use raftsman_types::{DirectoryId, LeaderEpoch, TopicId, TopicIdPartition};
+
+    use super::*;
+
+    #[test]
+    fn a_tiered_log_is_given_up_only_when_its_topic_is_no_longer_tiered() {
+        let (leader, topic_id) = (BrokerId(1), TopicId::default());
+        let at = TopicIdPartition { topic_id, partition: 0 };
+        let (replicas, directories) = (vec![leader], vec![DirectoryId::ZERO]);
+        let state =
+            PartitionImage { isr: replicas.clone(), replicas, directories, leader: Some(leader), ..Default::default() };
+        let log = RemoteLog { version: 1, usage: RemoteLogUse::Tiered, ..RemoteLog::default() };
+        let set = |value: &str| MetadataRecord::SetConfig {
+            resource: ConfigResource::topic("t"),
+            key: REMOTE_STORAGE_ENABLE.name().into(),
+            value: Some(value.into()),
+        };
+        let records = [
+            MetadataRecord::SetFeatureLevel { name: features::RAFTSMAN_METADATA_VERSION.into(), level: 2 },
+            MetadataRecord::CreateTopic { name: "t".into(), topic_id },
+            MetadataRecord::CreatePartition { topic_id, partition: 0, state: state.into() },
+            MetadataRecord::SetRemoteLog { at, log: Some(log.into()) },
+            set("true"),
+        ];
+        let mut image = MetadataImage::from_snapshot(1, records);
+        let change = RemoteLogChange::Replace { based_on: 1, log: None };
+        let request = RemoteLogRequest { at, leader_epoch: LeaderEpoch::default(), change };
+        assert_eq!(alter_one(&image, leader, &request), Err(ErrorCode::InvalidRequest));
+        image.replay_record(&set("false"));
+        assert_eq!(alter_one(&image, leader, &request), Ok(Some(MetadataRecord::SetRemoteLog { at, log: None })));
+    }
 }

@@ -167,7 +167,8 @@ impl Leader for CopyingLeader {
     }
 
     async fn turn(&self) -> Result<OwnedSemaphorePermit, CopyError> {
-        Ok(self.remote.copying.permit(&self.remote.turns).await?)
+        let turns = Arc::clone(&self.remote.turns.lock().1);
+        Ok(self.remote.copying.permit(&turns).await?)
     }
 
     async fn local_log(&self) -> Result<LocalLog, CopyError> {

@@ -10,6 +10,7 @@ mod copying;
 mod reading;
 
 use std::sync::{Arc, Weak};
+use std::time::Duration;
 
 use parking_lot::Mutex;
 use raftsman_log::LogError;
@@ -36,8 +37,8 @@ pub(crate) struct Remote {
     pub config: RemoteConfig,
     pub copying: MeteredBucket,
     pub reading: MeteredBucket,
-    /// One permit for each piece that may be in memory.
-    turns: Arc<Semaphore>,
+    /// How many pieces may be in memory, and a permit for each.
+    turns: Mutex<(usize, Arc<Semaphore>)>,
     pub cache: Cache,
     pub commits: CommitQueue,
     due_copiers: Mutex<Vec<Weak<Partition>>>,
@@ -62,7 +63,7 @@ impl Remote {
         Remote {
             copying: metered(config.copy_bytes_per_second),
             reading: metered(config.fetch_bytes_per_second),
-            turns: Arc::new(Semaphore::new(config.uploads.max(1))),
+            turns: Mutex::new(turns(config.uploads)),
             cache: Cache::new(config.cache_bytes),
             commits: CommitQueue::default(),
             due_copiers: Mutex::default(),
@@ -71,12 +72,24 @@ impl Remote {
         }
     }
 
-    /// Applies this broker's quotas from the metadata.
-    pub fn set_rates(&self, image: &MetadataImage, broker: BrokerId) {
+    /// Applies this broker's limits from the metadata.
+    pub fn set_limits(&self, image: &MetadataImage, broker: BrokerId) {
         let copy = image.broker_setting(broker, node::REMOTE_LOG_MANAGER_COPY_MAX_BYTES_PER_SECOND);
         let fetch = image.broker_setting(broker, node::REMOTE_LOG_MANAGER_FETCH_MAX_BYTES_PER_SECOND);
         self.copying.set_rate(copy.unwrap_or(self.config.copy_bytes_per_second));
         self.reading.set_rate(fetch.unwrap_or(self.config.fetch_bytes_per_second));
+        let uploads = image.broker_setting(broker, node::REMOTE_LOG_MANAGER_COPIER_THREAD_POOL_SIZE);
+        let uploads = uploads.map_or(self.config.uploads, |uploads| uploads.unsigned_abs() as usize);
+        let mut current = self.turns.lock();
+        if current.0 != uploads {
+            *current = turns(uploads);
+        }
+    }
+
+    /// How long ListOffsets waits for the bucket, unless its client says otherwise.
+    pub fn lookup_timeout(&self, image: &MetadataImage, broker: BrokerId) -> Duration {
+        let altered = image.broker_setting(broker, node::REMOTE_LIST_OFFSETS_REQUEST_TIMEOUT_MS);
+        altered.map_or(self.config.lookup_timeout, |ms| Duration::from_millis(ms.unsigned_abs()))
     }
 
     /// The copiers that are due, and the loads that the cache has room for. They run side by side.
@@ -91,6 +104,10 @@ impl Remote {
         }
         work
     }
+}
+
+fn turns(count: usize) -> (usize, Arc<Semaphore>) {
+    (count, Arc::new(Semaphore::new(count.max(1))))
 }
 
 impl RemoteState {

@@ -1,5 +1,6 @@
 //! Serves the remote part of a tiered log from the cache.
 
+use std::collections::BTreeMap;
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
@@ -7,7 +8,7 @@ use std::time::Duration;
 use raftsman_log::AbortedTransaction;
 use raftsman_metadata::RemoteLog;
 use raftsman_net::panics::contain;
-use raftsman_tiering::{Address, BucketError, FoundRecord, Reader, Unread};
+use raftsman_tiering::{Address, BucketError, Object, Reader, Unread};
 use raftsman_types::{LeaderEpoch, Offset, ProducerId};
 
 use super::cache::KEPT_IN_USE;
@@ -88,9 +89,24 @@ impl Partition {
             let wanted = if timestamp == MAX_TIMESTAMP { reader.largest_timestamp()? } else { timestamp };
             if wanted < least { Ok(None) } else { reader.find(wanted, local_start) }
         };
-        let listed =
-            |(offset, timestamp_ms, leader_epoch): FoundRecord| ListedOffset { offset, timestamp_ms, leader_epoch };
-        Ok(self.read_remote(log, find).await?.map(listed))
+        // The search keeps its few objects, so that the cache need not have them all at once.
+        let mut objects = BTreeMap::new();
+        loop {
+            let (log, had) = (Arc::clone(&log), objects.clone());
+            let search = move || find(&Reader { log: &log, objects: &|address| had.get(address).cloned() });
+            let attempt = blocking(move || contain("a search in the bucket", search)).await;
+            match attempt.ok_or(FetchError::NotLeaderOrFollower)?.map_err(|_| FetchError::Panicked)? {
+                Ok(None) => return Ok(None),
+                Ok(Some((offset, timestamp_ms, leader_epoch))) => {
+                    return Ok(Some(ListedOffset { offset, timestamp_ms, leader_epoch }));
+                }
+                Err(Unread::Missing(address)) => {
+                    let object = self.await_object(&address).await?;
+                    objects.insert(address, object);
+                }
+                Err(Unread::Undecodable) => return Err(FetchError::Damaged),
+            }
+        }
     }
 
     /// Like [`offset_for_leader_epoch`](Self::offset_for_leader_epoch), also for epochs that only
@@ -107,32 +123,26 @@ impl Partition {
             state.tiered().filter(|log| is_remote && epoch < log.last_epoch && log.start < log.end).cloned()
         };
         let Some(log) = log else { return Ok(local) };
-        Ok(self.read_remote(log, move |reader| reader.epoch_end(epoch)).await?.or(local))
+        let mut manifest = None;
+        loop {
+            let end = Reader { log: &log, objects: &|_| manifest.clone() }.epoch_end(epoch);
+            match end {
+                Ok(end) => return Ok(end.or(local)),
+                Err(Unread::Missing(address)) => manifest = Some(self.await_object(&address).await?),
+                Err(Unread::Undecodable) => return Err(FetchError::Damaged),
+            }
+        }
     }
 
-    /// Repeats a read until it has all its objects.
-    async fn read_remote<T: Send + 'static>(
-        self: &Arc<Self>,
-        log: Arc<RemoteLog>,
-        read: impl Fn(&Reader<'_>) -> Result<T, Unread> + Copy + Send + 'static,
-    ) -> Result<T, FetchError> {
+    /// Waits until the cache has an object.
+    async fn await_object(self: &Arc<Self>, address: &Address) -> Result<Object, FetchError> {
         let remote = self.core.remote.as_ref().ok_or(FetchError::Bucket)?;
         loop {
-            let (shared, log, at, now) = (Arc::clone(remote), Arc::clone(&log), self.at, self.core.now());
-            let objects = move |address: &Address| shared.cache.get(at, address, now);
-            let attempt =
-                blocking(move || contain("a search in the bucket", || read(&Reader { log: &log, objects: &objects })));
-            let missing = match attempt.await.ok_or(FetchError::NotLeaderOrFollower)? {
-                Ok(Ok(result)) => return Ok(result),
-                Ok(Err(Unread::Missing(address))) => address,
-                Ok(Err(Unread::Undecodable)) => return Err(FetchError::Damaged),
-                Err(_) => return Err(FetchError::Panicked),
-            };
-            loop {
-                let loaded = pin!(remote.cache.loaded.notified());
-                if remote.cache.request(self, &missing, false, self.core.now())? {
-                    break;
-                }
+            let (loaded, now) = (pin!(remote.cache.loaded.notified()), self.core.now());
+            if let Some(object) = remote.cache.get(self.at, address, now) {
+                return Ok(object);
+            }
+            if !remote.cache.request(self, address, false, now)? {
                 remote.work.notify_one();
                 let _either = tokio::time::timeout(ASK_AGAIN, loaded).await;
             }

@@ -1,3 +1,5 @@
+use raftsman_tiering::Bucket;
+
 use super::{AT, TIERED, Tiering, await_condition, now_ms, read_at};
 use crate::FetchError;
 
@@ -86,6 +88,19 @@ fn failed_uploads_neither_count_nor_stay() {
         tiering.await_no_garbage();
     }
     assert_eq!(tiering.read(0), [1, 2, 3]);
+}
+
+#[test]
+fn copying_goes_on_when_the_records_of_a_lost_manifest_are_deleted() {
+    let tiering = Tiering::start(1, &TIERED);
+    tiering.write_to_bucket(&[1]);
+    tiering.block_on(1, tiering.bucket.delete(tiering.bucket.memory.objects().into_keys().collect())).unwrap();
+    tiering.write(&[2]);
+    await_condition("copying fails", || tiering.manager(1).metrics().failed_copies.get() > 1);
+    assert_eq!((tiering.list(-2), tiering.fetch(read_at(0))), (Ok(0), Err(FetchError::Bucket)));
+    assert_eq!(tiering.delete_before(1), Ok(1));
+    tiering.await_off_disks();
+    assert_eq!(tiering.read(1), [2]);
 }
 
 #[test]

@@ -47,7 +47,7 @@ settings! {
     REMOTE_LOG_MANAGER_THREAD_POOL_SIZE: i32 = "remote.log.manager.thread.pool.size", int(1), "2", AtStart, Idle;
         "Older name of remote.log.manager.follower.thread.pool.size."
     REMOTE_LOG_MANAGER_COPIER_THREAD_POOL_SIZE: i32 = "remote.log.manager.copier.thread.pool.size",
-        int(1), "10", NotYet, Live;
+        int(1), "10", Running, Live;
         "Uploads to the bucket that a broker has under way at a time."
     REMOTE_LOG_MANAGER_EXPIRATION_THREAD_POOL_SIZE: i32 = "remote.log.manager.expiration.thread.pool.size",
         int(1), "10", NotYet, Idle;
@@ -86,7 +86,7 @@ settings! {
     REMOTE_FETCH_MAX_WAIT_MS: i32 = "remote.fetch.max.wait.ms", int(1), "500", NotYet, Idle;
         "How long a Fetch waits for remote storage."
     REMOTE_LIST_OFFSETS_REQUEST_TIMEOUT_MS: i64 = "remote.list.offsets.request.timeout.ms",
-        long(1), "30000", NotYet, Live;
+        long(1), "30000", Running, Live;
         "How long a ListOffsets waits for remote storage."
     FOLLOWER_FETCH_LAST_TIERED_OFFSET_ENABLE: bool = "follower.fetch.last.tiered.offset.enable",
         BOOLEAN, "false", NotYet, Idle;
