@@ -206,6 +206,9 @@ pub fn refuse(error: &clap::Error, words: &[OsString]) -> ExitCode {
     if let Some(tip) = forgotten_flag(error, &name) {
         complain!("{tip}");
     }
+    if name == "topics" && error.kind() == ErrorKind::UnknownArgument {
+        complain!("This command is only for deleted topics; did you mean kafka-topics?");
+    }
     match error.exit_code() {
         0 => ExitCode::SUCCESS,
         _ if name.starts_with("kafka-") || name == "dump-log" => ExitCode::FAILURE,

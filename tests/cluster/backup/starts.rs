@@ -73,8 +73,9 @@ fn a_file_that_names_only_kafkas_plugin_starts_without_tiered_storage() {
     let settings = [(ENABLE, "true"), ("remote.log.storage.manager.class.name", "org.example.Store")];
     let mut cluster = ProcessCluster::start(&ClusterOptions::new(1, &settings));
     cluster.node(1).wait_for_line(&["has no effect without remote.storage.url"]);
-    let create = ["--create", "--topic", "t", "--config", "remote.storage.enable=true"];
-    let refusal = cluster.tools().run("kafka-topics", &create).unwrap_err();
+    cluster.tools().create_topic("t", 1, 1);
+    let alter = ["--alter", "--topic", "t", "--add-config", "remote.storage.enable=true"];
+    let refusal = cluster.tools().run("kafka-configs", &alter).unwrap_err();
     assert!(refusal.contains("Tiered Storage functionality is disabled"), "{refusal}");
 }
 
