@@ -109,7 +109,8 @@ impl Reading {
         self.log_start = fetched.log_start_offset;
         if fetched.bytes() == 0 {
             let was_limited = self.step().is_some_and(|(_, at_least_one)| !at_least_one);
-            self.stop = Some(if was_limited && self.next < end && !fetched.is_pending { Stop::Full } else { Stop::End });
+            self.stop =
+                Some(if was_limited && self.next < end && !fetched.is_pending { Stop::Full } else { Stop::End });
             return Ok(());
         }
         if self.bytes + fetched.bytes() > self.max_bytes && !self.takes_any_size() {
@@ -194,7 +195,9 @@ impl Driver {
                     (reading.log_start, reading.stop) = (start, Some(Stop::Unreadable));
                 }
                 // The records before a damaged batch are delivered. A later fetch reports the error.
-                Err(FetchError::Damaged | FetchError::Bucket) if !reading.found.is_empty() => reading.stop = Some(Stop::Unreadable),
+                Err(FetchError::Damaged | FetchError::Bucket) if !reading.found.is_empty() => {
+                    reading.stop = Some(Stop::Unreadable)
+                }
                 Err(error) => return Err(error.error_code()),
             }
         }
