@@ -14,7 +14,7 @@ use crate::piece::{Aborted, Block, PieceIndex};
 use crate::{Address, Object};
 
 /// How many blocks are loaded before a sequential reader asks for them.
-const BLOCKS_AHEAD: usize = 4;
+const BLOCKS_AHEAD: usize = 10;
 
 pub struct Reader<'a> {
     pub log: &'a RemoteLog,
@@ -64,24 +64,25 @@ impl Reader<'_> {
         })
     }
 
-    /// What a reader that goes on through a range needs next, as far as that can be told now.
+    /// What a reader that goes on through a range needs next, as far as that can be told now. The
+    /// index of one more piece is included, so that its blocks will not have to wait for it.
     pub fn ahead(&self, range: Range<Offset>) -> Vec<Address> {
         let mut ahead = Vec::new();
         let visited = self.visit_pieces(range.start, |piece| piece.start < range.end, &mut |piece| {
+            let room = BLOCKS_AHEAD.saturating_sub(ahead.len());
             match self.index(piece) {
                 Ok(index) => {
                     let blocks = index.blocks_from(range.start);
                     let wanted = blocks.partition_point(|block| block.end < range.end) + 1;
-                    ahead.extend(blocks.iter().take(wanted).map(|block| Address::of_block(piece, block)));
+                    ahead.extend(blocks.iter().take(wanted.min(room)).map(|block| Address::of_block(piece, block)));
                 }
                 Err(_) => ahead.push(Address::of_index(piece)),
             }
-            Ok(if ahead.len() > BLOCKS_AHEAD { ControlFlow::Break(()) } else { ControlFlow::Continue(()) })
+            Ok(if room == 0 { ControlFlow::Break(()) } else { ControlFlow::Continue(()) })
         });
         if let Err(Unread::Missing(page)) = visited {
             ahead.push(page);
         }
-        ahead.truncate(BLOCKS_AHEAD + 1);
         ahead
     }
 

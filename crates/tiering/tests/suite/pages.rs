@@ -1,6 +1,6 @@
 use std::collections::BTreeSet;
 
-use raftsman_tiering::{Bucket, StoredLog};
+use raftsman_tiering::{Bucket, StoredLog, Unread};
 
 use crate::leader::{DELAY_MS, ListLeader, at_once, folder};
 
@@ -35,6 +35,20 @@ fn a_read_loads_four_objects_at_most_and_the_manifest_stays_small() {
     assert_eq!(leader.read_remote(|reader| reader.largest_timestamp()), (PIECES - 1, 1));
     let manifest = folder().key(&format!("{}.manifest", leader.remote().manifest.unwrap()));
     assert!(leader.bucket.objects()[&manifest].len() < 24_000);
+}
+
+#[test]
+fn ten_blocks_and_the_next_index_are_loaded_ahead_also_from_the_next_page() {
+    let leader = long_log();
+    // The manifest, pages, and an index for each piece.
+    for (range, blocks, small_objects) in [(0..PIECES, 10, 2 + 11), (125..PIECES, 10, 3 + 11), (0..3, 3, 2 + 3)] {
+        let read = leader.read_remote(|reader| {
+            let ahead = reader.ahead(range.clone());
+            let missing = ahead.iter().find(|address| address.block_bytes().is_none());
+            missing.cloned().map_or(Ok(ahead.len()), |address| Err(Unread::Missing(address)))
+        });
+        assert_eq!(read, (blocks, small_objects), "{range:?}");
+    }
 }
 
 #[test]
