@@ -3,6 +3,7 @@
 
 use std::ops::{ControlFlow, Range};
 use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::Bytes;
 use raftsman_metadata::RemoteLog;
@@ -13,8 +14,10 @@ use crate::manifest::{Manifest, Piece};
 use crate::piece::{Aborted, Block, PieceIndex};
 use crate::{Address, Object};
 
-/// How many blocks are loaded before a sequential reader asks for them.
-const BLOCKS_AHEAD: usize = 10;
+/// A sequential reader gets the blocks loaded ahead that it will read within this time. More could
+/// leave the cache before they are read.
+const TIME_AHEAD: Duration = Duration::from_secs(2);
+const BLOCKS_AHEAD_MAX: u128 = 10;
 
 pub struct Reader<'a> {
     pub log: &'a RemoteLog,
@@ -64,12 +67,14 @@ impl Reader<'_> {
         })
     }
 
-    /// What a reader that goes on through a range needs next, as far as that can be told now. The
-    /// index of one more piece is included, so that its blocks will not have to wait for it.
-    pub fn ahead(&self, range: Range<Offset>) -> Vec<Address> {
+    /// What a reader that goes on through a range needs next, as far as that can be told now. `pace`
+    /// is the time that it took for its last block. The index of one more piece is included, so that
+    /// its blocks will not have to wait for it.
+    pub fn ahead(&self, range: Range<Offset>, pace: Duration) -> Vec<Address> {
+        let count = (TIME_AHEAD.as_millis() / pace.as_millis().max(1)).clamp(1, BLOCKS_AHEAD_MAX) as usize;
         let mut ahead = Vec::new();
         let visited = self.visit_pieces(range.start, |piece| piece.start < range.end, &mut |piece| {
-            let room = BLOCKS_AHEAD.saturating_sub(ahead.len());
+            let room = count.saturating_sub(ahead.len());
             match self.index(piece) {
                 Ok(index) => {
                     let blocks = index.blocks_from(range.start);

@@ -1,4 +1,5 @@
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use raftsman_tiering::{Bucket, StoredLog, Unread};
 
@@ -38,16 +39,23 @@ fn a_read_loads_four_objects_at_most_and_the_manifest_stays_small() {
 }
 
 #[test]
-fn ten_blocks_and_the_next_index_are_loaded_ahead_also_from_the_next_page() {
+fn a_faster_reader_gets_more_blocks_loaded_ahead_and_each_the_next_index() {
     let leader = long_log();
     // The manifest, pages, and an index for each piece.
-    for (range, blocks, small_objects) in [(0..PIECES, 10, 2 + 11), (125..PIECES, 10, 3 + 11), (0..3, 3, 2 + 3)] {
+    let cases = [
+        (0..PIECES, 0, 10, 2 + 11),
+        (0..PIECES, 500, 4, 2 + 5),
+        (0..PIECES, u64::MAX, 1, 2 + 2),
+        (125..PIECES, 0, 10, 3 + 11),
+        (0..3, 0, 3, 2 + 3),
+    ];
+    for (range, pace_ms, blocks, small_objects) in cases {
         let read = leader.read_remote(|reader| {
-            let ahead = reader.ahead(range.clone());
+            let ahead = reader.ahead(range.clone(), Duration::from_millis(pace_ms));
             let missing = ahead.iter().find(|address| address.block_bytes().is_none());
             missing.cloned().map_or(Ok(ahead.len()), |address| Err(Unread::Missing(address)))
         });
-        assert_eq!(read, (blocks, small_objects), "{range:?}");
+        assert_eq!(read, (blocks, small_objects), "{range:?}, {pace_ms} ms");
     }
 }
 

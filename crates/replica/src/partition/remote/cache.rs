@@ -59,7 +59,7 @@ enum Entry {
 }
 
 struct Stored {
-    /// An error is reported once. The next request loads again.
+    /// An error is reported at most once. The next request loads again.
     object: Result<Object, FetchError>,
     bytes: usize,
     last_use: u64,
@@ -109,12 +109,13 @@ impl Cache {
         now: MonotonicTime,
     ) -> Result<bool, FetchError> {
         let (key, mut shelf) = ((partition.at, address.clone()), self.shelf(address).lock());
-        match shelf.entries.get_mut(&key) {
-            Some(Entry::Stored(Stored { object: Err(error), .. })) if !ahead => {
-                let error = *error;
-                shelf.remove(&key);
+        if let Some(&Entry::Stored(Stored { object: Err(error), .. })) = shelf.entries.get(&key) {
+            shelf.remove(&key);
+            if !ahead {
                 return Err(error);
             }
+        }
+        match shelf.entries.get_mut(&key) {
             Some(Entry::Stored(_)) => return Ok(true),
             Some(Entry::Loading) => {}
             Some(Entry::Waiting { asked, is_ahead, .. }) => (*asked, *is_ahead) = (now, *is_ahead && ahead),

@@ -16,7 +16,7 @@ use parking_lot::Mutex;
 use raftsman_log::LogError;
 use raftsman_metadata::{MetadataImage, RemoteLog, RemoteLogUse};
 use raftsman_settings::node;
-use raftsman_types::{BrokerId, LeaderEpoch, Offset};
+use raftsman_types::{BrokerId, LeaderEpoch, MonotonicTime, Offset};
 use tokio::sync::{Notify, Semaphore, oneshot};
 
 use self::cache::Cache;
@@ -55,6 +55,8 @@ pub(super) struct RemoteState {
     is_restoring: bool,
     /// Dropped when the remote log, the role or the settings change.
     waiters: Vec<oneshot::Sender<()>>,
+    /// When a consumer last reached the end of a block.
+    block_finished: Option<MonotonicTime>,
 }
 
 impl Remote {

@@ -48,7 +48,9 @@ impl Partition {
         };
         if let Some(finished) = &batches.finished {
             remote.cache.get(self.at, finished, now);
-            for address in reader.ahead(batches.next_offset..local_start) {
+            let previous = self.state.lock().remote.block_finished.replace(now);
+            let pace = previous.map_or(Duration::MAX, |previous| now.since(previous));
+            for address in reader.ahead(batches.next_offset..local_start, pace) {
                 remote.cache.request(self, &address, true, now)?;
             }
             remote.work.notify_one();

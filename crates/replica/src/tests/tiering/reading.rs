@@ -97,6 +97,20 @@ fn a_dead_bucket_keeps_the_tail_readable_and_makes_no_consumer_jump() {
 }
 
 #[test]
+fn a_failed_load_ahead_is_repeated_and_not_reported() {
+    let tiering = Tiering::start(1, &TIERED);
+    tiering.write_to_bucket(&[1]);
+    tiering.write_to_bucket(&[2]);
+    // A search loads the first block, and nothing ahead.
+    assert_eq!(tiering.list(1), Ok(0));
+    tiering.fail(Some(".log"));
+    await_condition("the next block is tried twice", || {
+        assert_eq!(tiering.fetch(read_at(0)).unwrap().next_offset, 1);
+        tiering.manager(1).measure_bucket().unwrap().reading.failed_requests.get() > 1
+    });
+}
+
+#[test]
 fn a_damaged_object_is_never_served() {
     let tiering = Tiering::start(1, &TIERED);
     tiering.write_to_bucket(&[1]);
