@@ -11,7 +11,9 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use raftsman_client::{
     Client, ClientOptions, Consumer, ConsumerOptions, NewTopic, Producer, ProducerOptions, ProducerRecord, StartAt,
 };
-use raftsman_testkit::{ClusterOptions, PATIENCE, ProcessCluster, wait_until, wait_until_some};
+use raftsman_testkit::{
+    ClusterOptions, Need, PATIENCE, ProcessCluster, installed_clients, require, wait_until, wait_until_some,
+};
 use raftsman_types::TopicPartition;
 use tokio::runtime::Runtime;
 
@@ -31,6 +33,30 @@ type Series = BTreeMap<String, BTreeSet<String>>;
 
 #[test]
 fn metrics_show_the_backlog_and_answer_the_dashboard_and_the_alerts() {
+    let pages = pages_of_a_used_cluster();
+    check_backlog(&pages);
+    let series = series_of(&pages);
+    for expression in expressions() {
+        check_expression(&expression, &series);
+    }
+}
+
+#[test]
+#[ignore = "needs Prometheus and Docker"]
+fn prometheus_accepts_the_metrics_the_alerts_and_its_settings() {
+    require(&[Need::Prometheus, Need::Docker]);
+    let promtool = installed_clients().join("prometheus/debian/usr/bin/promtool").display().to_string();
+    for page in pages_of_a_used_cluster() {
+        // promtool wants labels in snake case. This one has the name of Kafka's tag.
+        check_with(&promtool, &["check", "metrics"], &page.replace("ackType=", "ack_type="));
+    }
+    check_with(&promtool, &["check", "config", &file("prometheus.yml").display().to_string()], "");
+    let compose = file("../../docker-compose.yml").display().to_string();
+    check_with("docker-compose", &["--file", &compose, "--profile", "metrics", "config", "--quiet"], "");
+}
+
+/// The answer of each node to `/metrics`.
+fn pages_of_a_used_cluster() -> Vec<String> {
     let bucket = tempfile::tempdir().expect("a temporary folder can be made");
     let url = format!("file://{}", bucket.path().display());
     let settings =
@@ -62,18 +88,8 @@ fn metrics_show_the_backlog_and_answer_the_dashboard_and_the_alerts() {
         let is_calm = sum(&pages, ACTIVE_CONTROLLERS) == 1.0 && sum(&pages, UNDER_REPLICATED) == 0.0;
         (is_calm && pages.iter().map(ages).sum::<usize>() == PARTITIONS as usize).then_some(pages)
     });
-    check_backlog(&pages);
     wait_until("the node to be ready", PATIENCE, || ask(addresses[0], "/ready").ends_with("\r\n\r\nready\n"));
-    let series = series_of(&pages);
-    for expression in expressions() {
-        check_expression(&expression, &series);
-    }
-    for page in &pages {
-        check_with("promtool", &["check", "metrics"], page);
-    }
-    check_with("promtool", &["check", "config", &file("prometheus.yml").display().to_string()], "");
-    let compose = file("../../docker-compose.yml").display().to_string();
-    check_with("docker-compose", &["--file", &compose, "--profile", "metrics", "config", "--quiet"], "");
+    pages
 }
 
 /// Writes records that are an hour old, commits offsets in the middle of them, and uses everything
@@ -207,10 +223,10 @@ fn check_expression(expression: &str, series: &Series) {
     }
 }
 
-/// Passes the input to a checking program, if that is installed.
+/// Passes the input to a checking program.
 fn check_with(program: &str, arguments: &[&str], input: &str) {
     let started = Command::new(program).args(arguments).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn();
-    let Ok(mut checking) = started else { return eprintln!("{program} is not installed: not asked") };
+    let mut checking = started.expect("it is installed");
     // The HTTP header is not part of the metrics.
     let body = input.split_once("\r\n\r\n").map_or(input, |(_, body)| body);
     checking.stdin.take().expect("a pipe").write_all(body.as_bytes()).expect("it reads");

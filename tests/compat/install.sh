@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Provides what tests need besides Rust: clients with pinned versions in target/compat, and Debian's packages if it runs as root.
 # usage: install.sh python | java | jdk | kcat | go | chromium | linters | faketime | root | namespaces | history | docker | docker-stop
-#                   | helm | kubernetes | minio
+#                   | helm | kubernetes | minio | prometheus
 # Prints nothing if everything is there. Fails with the reason if this machine cannot have it.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
@@ -30,6 +30,17 @@ conda_install() {
   command -v micromamba >/dev/null || lack "$1 comes from conda-forge: install micromamba"
   micromamba create --quiet --yes --prefix "$target/$1" --channel conda-forge "${@:2}" >&2
   touch "$stamp"
+}
+
+# apt_unpack FOLDER PACKAGE...: for packages that would start a daemon, or replace Docker's, if they were installed.
+apt_unpack() {
+  [ -e "$target/$1/debian" ] && return
+  mkdir -p "$target/$1"
+  cd "$(mktemp -d "$target/$1/download.XXXX")"
+  { apt-get download "${@:2}" || { apt-get update && apt-get download "${@:2}"; }; } >"$target/apt.log" 2>&1 \
+    || lack "downloading ${*:2} failed, see $target/apt.log"
+  for package in *.deb; do dpkg-deb --extract "$package" . && rm "$package"; done
+  mv "$PWD" ../debian
 }
 
 case $1 in
@@ -119,18 +130,15 @@ case $1 in
     command -v curl >/dev/null || apt_install curl
     conda_install minio minio-server=2025.01.20.14.49.07
     ;;
+  prometheus)
+    # Since Debian 13 it is a package of its own.
+    if apt-cache show promtool 2>/dev/null | grep -q .; then apt_unpack prometheus promtool; else apt_unpack prometheus prometheus; fi
+    ;;
   kubernetes)
     command -v curl >/dev/null || apt_install curl
     command -v openssl >/dev/null || apt_install openssl
     conda_install kubernetes kubernetes-{server,node,client}=1.34.3 etcd coredns
-    # These are only unpacked: installed, they would start a daemon or replace Docker's.
-    [ -e "$target/kubernetes/debian" ] && exit 0
-    packages=(containerd runc containernetworking-plugins busybox-static)
-    cd "$(mktemp -d "$target/kubernetes/download.XXXX")"
-    { apt-get download "${packages[@]}" || { apt-get update && apt-get download "${packages[@]}"; }; } >"$target/apt.log" 2>&1 \
-      || lack "downloading ${packages[*]} failed, see $target/apt.log"
-    for package in *.deb; do dpkg-deb --extract "$package" . && rm "$package"; done
-    mv "$PWD" ../debian
+    apt_unpack kubernetes containerd runc containernetworking-plugins busybox-static
     ;;
   docker-stop)
     # Ends only a daemon that this script started.

@@ -23,6 +23,7 @@ fn pods_are_upgraded_deleted_scaled_and_reinstalled_without_a_loss() {
         an_update_waits_for_replication(&tools);
         the_new_values_are_in_force(&tools);
         let pod = format!("pod/kafka-{}", tools.leader("orders", 0));
+        check_pods();
         run(&format!("kubectl delete {pod} && kubectl wait --for create {pod}"));
         run(&format!("kubectl wait --for condition=Ready {pod} --timeout 2m"));
         load.wait_for_acks(100, PATIENCE);
@@ -54,6 +55,7 @@ fn an_update_waits_for_replication(tools: &Tools) {
     let before = of_pods(".metadata.uid");
     let values = "config.num.partitions=7,registry.enabled=true,restProxy.enabled=true,console.expose=true,\
                   external.enabled=true,rackLabel=topology.kubernetes.io/zone";
+    check_pods();
     run(&format!("helm upgrade kafka \"$CHART\" --reuse-values --set {values}"));
     let ready = "curl --silent --max-time 2 kafka-2.kafka-nodes.default.svc.cluster.local:8080/ready || true; sleep 1";
     // More answers than `dnsCacheSeconds` and a probe take.

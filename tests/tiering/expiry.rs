@@ -137,7 +137,11 @@ fn once_compacted(rig: &Rig) {
     let mut rows =
         rig.write_records(0..120, |number| ProducerRecord { key: Some(key(number).into()), ..record(&at, number) });
     rows.retain(|(_, number)| *number % 40 == 3 || *number >= 90);
-    wait_until("compaction", PATIENCE, || rig.read_through(rig.consumer(&at, StartAt::Earliest), 119) == rows);
+    wait_until("compaction", PATIENCE, || {
+        let read = rig.read_through(rig.consumer(&at, StartAt::Earliest), 119);
+        assert!(rows.iter().all(|row| read.contains(row)), "a key's newest record is lost: {read:?}");
+        read == rows
+    });
     for (key, value) in
         [("cleanup.policy", "delete"), ("remote.storage.enable", "true"), ("local.retention.bytes", "1")]
     {

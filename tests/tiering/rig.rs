@@ -193,10 +193,14 @@ impl Rig {
         let (at, folder) = (at(topic), self.folder(topic));
         wait_until(&format!("{topic} to be copied"), PATIENCE, || self.of_topic(LAG, topic) == 0);
         wait_until_some(&format!("the bucket to have only the log of {topic}"), PATIENCE, || {
+            let copied = self.offset(&at, OffsetAt::LatestTiered);
             let batches = self.batches(&folder)?;
+            let is_kept = |offset: &i64| batches.iter().any(|it| (it.base_offset..it.next_offset()).contains(offset));
+            let lost = (self.offset(&at, OffsetAt::Earliest)?..=copied.unwrap_or(-1)).find(|offset| !is_kept(offset));
+            assert_eq!(lost, None, "the bucket lacks an offset of {topic}");
             let bytes: usize = batches.iter().map(BatchHeader::size_in_bytes).sum();
             let is_tidy = batches.windows(2).all(|pair| pair[0].next_offset() == pair[1].base_offset)
-                && batches.last().map(|last| last.next_offset() - 1) == self.offset(&at, OffsetAt::LatestTiered)
+                && batches.last().map(|last| last.next_offset() - 1) == copied
                 && bytes as i64 == self.of_topic(SIZE, topic);
             is_tidy.then_some(batches)
         })

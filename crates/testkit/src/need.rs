@@ -35,6 +35,8 @@ pub enum Need {
     Kubernetes,
     /// An S3 server, for [`Minio`](crate::Minio).
     Minio,
+    /// For `promtool`.
+    Prometheus,
 }
 
 impl Need {
@@ -65,6 +67,7 @@ impl Need {
             Need::Helm => "helm",
             Need::Kubernetes => "kubernetes",
             Need::Minio => "minio",
+            Need::Prometheus => "prometheus",
         };
         let output = Command::new("bash").arg(repository().join("tests/compat/install.sh")).arg(name).output();
         let output = output.map_err(|error| format!("bash cannot be started: {error}"))?;

@@ -7,8 +7,8 @@ use raftsman_client::{
     TransactionOptions, TransactionalProducer,
 };
 use raftsman_testkit::{
-    ClusterOptions, Minio, PATIENCE, ProcessCluster, RunningCommand, Tools, raftsman_binary, read_committed_log,
-    wait_until, wait_until_some,
+    ClusterOptions, Minio, PATIENCE, ProcessCluster, RunningCommand, Tools, crash_in, raftsman_binary,
+    read_committed_log, wait_until, wait_until_some,
 };
 use raftsman_types::TopicPartition;
 use rustix::fs::{CWD, Mode, mkfifoat};
@@ -77,6 +77,7 @@ fn wait_for_backup(bucket: &[&str], topics: &[(&str, i64)]) -> String {
     wait_until_some("a backup of all that was written", PATIENCE, || {
         let listed =
             Command::new(raftsman_binary()).args(["restore", "--list"]).args(bucket).output().expect("it starts");
+        assert_eq!(crash_in(&String::from_utf8_lossy(&listed.stderr)), None);
         let listed = String::from_utf8_lossy(&listed.stdout);
         let rows: Vec<Vec<&str>> = listed.lines().map(|line| line.split_whitespace().collect()).collect();
         let has =

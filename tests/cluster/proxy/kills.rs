@@ -1,7 +1,7 @@
 //! The proxy while the broker behind it is killed.
 
 use raftsman_client::NewTopic;
-use raftsman_testkit::{ClusterOptions, ProcessCluster};
+use raftsman_testkit::{ClusterOptions, PATIENCE, ProcessCluster, wait_until};
 use serde_json::{Value, json};
 
 use super::rig::ProxyClient;
@@ -32,18 +32,27 @@ fn a_killed_leader_and_coordinator_loses_and_repeats_no_record() {
         let answer = proxy.post("/topics/orders", &json!({ "records": records }));
         assert!((0..3).all(|index| answer["offsets"][index]["offset"] == offset), "{offset}: {answer}");
     };
-    let read = std::thread::scope(|scope| {
+    // Records are checked as they come, so that a skipped one does not look like a timeout.
+    let mut next = [0; 3];
+    let mut read_until = |count: u64| {
+        wait_until("the records", PATIENCE, || {
+            for record in proxy.read(&instance, 20, 0) {
+                let next = &mut next[record["partition"].as_u64().expect("a number") as usize];
+                assert_eq!(record["value"], *next, "{record}");
+                *next += 1;
+            }
+            next.iter().sum::<u64>() >= count
+        });
+    };
+    std::thread::scope(|scope| {
         scope.spawn(|| (0..100).for_each(write));
-        let mut read = proxy.read(&instance, 20, 10);
+        read_until(10);
         cluster.node(victim).kill();
-        read.extend(proxy.read(&instance, 20, 300 - read.len()));
-        read
+        read_until(300);
     });
     proxy.succeed("POST", &format!("{instance}/offsets"), "");
     let committed = proxy.get(&format!("{instance}/offsets"));
     for partition in 0..3 {
-        let values = read.iter().filter(|record| record["partition"] == partition).map(|it| it["value"].clone());
-        assert_eq!(Vec::from_iter(values), Vec::from_iter(0..100));
         assert_eq!(committed["offsets"][partition]["offset"], 100);
     }
 }
