@@ -8,7 +8,9 @@ mod start;
 
 use std::net::TcpListener;
 
-use raftsman_testkit::{Load, LoadOptions, Need, PATIENCE, Tools, crash_in, report_crash, require, skip, wait_until};
+use raftsman_testkit::{
+    Load, LoadOptions, Need, PATIENCE, Tools, crash_in, report_crash, require, skip, try_wait_until,
+};
 
 use crate::cluster::metrics::ask;
 use crate::compat::clients::python;
@@ -79,7 +81,11 @@ fn up(checkout: &Checkout, compose: &str) {
 
 fn wait_until_healthy(checkout: &Checkout, compose: &str) {
     let states = format!("docker inspect --format '{{{{.State.Health.Status}}}}' $({compose} ps --quiet)");
-    wait_until("three healthy containers", PATIENCE, || checkout.run(&states) == "healthy\n".repeat(3));
+    let is_healthy = || checkout.run(&states) == "healthy\n".repeat(3);
+    if let Err(timed_out) = try_wait_until("three healthy containers", PATIENCE, is_healthy) {
+        let checks = checkout.run(&format!("docker inspect --format '{{{{json .State}}}}' $({compose} ps --quiet)"));
+        panic!("{timed_out}\n{checks}");
+    }
 }
 
 fn follow_the_readme(checkout: &Checkout) {

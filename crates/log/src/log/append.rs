@@ -41,8 +41,8 @@ impl Log {
     ///
     /// The bytes are copied at most once, into a buffer in which offsets and epoch are set. That
     /// buffer is written in one call (at the next flush, see [`Log::defer_writes`]) and shared with
-    /// the tail cache and the caller. If `batches` is the only reference to its buffer, nothing is
-    /// copied.
+    /// the tail cache and the caller. If `batches` is the only reference to its buffer and fills
+    /// most of it, nothing is copied.
     ///
     /// A repeat of one of a producer's last five batches is not an error: see `duplicate_of`.
     ///
@@ -97,7 +97,8 @@ impl Log {
     }
 
     /// Appends batches that were replicated from another log. Their offsets must continue this log,
-    /// and their leader epochs are recorded.
+    /// and their leader epochs are recorded. The log keeps `batches` in memory and counts only their
+    /// length, so they must not be a small part of a larger buffer.
     ///
     /// # Errors
     /// As for [`Log::append_as_leader`]; `UnexpectedOffset` for batches that do not continue the
@@ -361,11 +362,7 @@ fn check_batches(bytes: Bytes, check_crc: bool) -> Result<CheckedBatches, Append
 impl CheckedBatches {
     /// Sets offsets, leader epoch and append time in the bytes and in the headers.
     fn assign(&mut self, first_offset: Offset, leader_epoch: LeaderEpoch, log_append_time: Option<i64>) {
-        let bytes = std::mem::take(&mut self.bytes);
-        let mut buffer = match bytes.try_into_mut() {
-            Ok(own) => own,
-            Err(shared) => BytesMut::from(&shared[..]),
-        };
+        let mut buffer = own_buffer(std::mem::take(&mut self.bytes));
         let mut rest = &mut buffer[..];
         let mut offset = first_offset;
         for header in &mut self.headers {
@@ -381,5 +378,17 @@ impl CheckedBatches {
             rest = behind;
         }
         self.bytes = buffer.freeze();
+    }
+}
+
+/// The bytes in a buffer of their own, which is less than three times as large. The tail cache
+/// counts only their length, so a small batch must not keep its whole request in memory.
+fn own_buffer(bytes: Bytes) -> BytesMut {
+    match bytes.try_into_mut() {
+        Ok(mut own) => {
+            let has_room_for_twice = own.try_reclaim(own.len());
+            if has_room_for_twice { BytesMut::from(&own[..]) } else { own }
+        }
+        Err(shared) => BytesMut::from(&shared[..]),
     }
 }

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use bytes::Bytes;
 use raftsman_log::fs::{Fault, FaultPlan, FaultTarget};
 use raftsman_log::{CacheBudget, LogConfig};
 use raftsman_types::Offset;
@@ -83,6 +84,17 @@ fn an_unshared_batch_is_not_copied() {
     let data = rig.log.read(0, 1 << 20, Offset::MAX, true).expect("readable");
     assert_eq!(data.chunks[0].as_ptr(), at, "the tail cache returns the same buffer");
     rig.log.flush(NOW).expect("flushed");
+}
+
+#[test]
+fn a_small_batch_does_not_keep_its_request_in_memory() {
+    for (before, behind) in [(1 << 20, 0), (0, 1 << 20), (1000, 1000)] {
+        let (mut rig, batch) = (cached(1 << 20), batch(3, 0));
+        let request = Bytes::from([&vec![0; before][..], &batch, &vec![0; behind]].concat());
+        let (memory, last_reference) = (request.as_ptr_range(), request.slice(before..before + batch.len()));
+        drop(request);
+        assert!(!memory.contains(&rig.append(last_reference, 0).bytes.as_ptr()), "{before} and {behind}");
+    }
 }
 
 #[test]
