@@ -47,6 +47,9 @@ pub struct ReplicaConfig {
     /// Bytes of records that each leader may send to this follower before the follower has
     /// processed them.
     pub credit_bytes: u32,
+    /// Bytes of old records that this leader sends ahead of the acks of a follower that catches up
+    /// (`replica.fetch.max.bytes`).
+    pub catch_up_bytes: usize,
     /// The most bytes of records in one replication frame. 64 to 256 KiB give the highest
     /// throughput.
     pub frame_bytes: usize,
@@ -129,6 +132,7 @@ impl ReplicaConfig {
             producer_id_expiration_ms: 86_400_000,
             producer_id_check_interval: Duration::from_secs(600),
             credit_bytes: 4 << 20,
+            catch_up_bytes: 1 << 20,
             frame_bytes: 128 << 10,
             batch_bytes_max: 104_857_600,
             reconnect_backoff_max: Duration::from_millis(50),

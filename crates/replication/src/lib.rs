@@ -10,12 +10,13 @@
 //!
 //! Reading order: [`epochs`] (do two logs agree?), [`isr`] (which replicas count),
 //! [`high_watermark`], then [`leader`] and [`follower`]. [`CatchUpQuota`] and [`Allowances`]
-//! throttle replicas that catch up (KIP-73).
+//! throttle replicas that catch up (KIP-73), and [`CatchUpWindow`] keeps them from delaying others.
 
 #![allow(missing_docs, reason = "an item whose name says it all has no comment")]
 
 mod allowances;
 pub mod catch_up_quota;
+mod catch_up_window;
 mod compaction_guard;
 pub mod contact;
 pub mod epochs;
@@ -27,6 +28,7 @@ mod position;
 
 pub use allowances::Allowances;
 pub use catch_up_quota::CatchUpQuota;
+pub use catch_up_window::CatchUpWindow;
 pub use compaction_guard::CompactionGuard;
 pub use contact::ControllerContact;
 pub use follower::{Follower, FollowerEffect, FollowerEvent};

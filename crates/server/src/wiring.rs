@@ -76,6 +76,7 @@ pub(crate) fn broker_config(
         fetch_sessions_max: settings.number(node::MAX_INCREMENTAL_FETCH_SESSION_CACHE_SLOTS)?,
         quota_window: quota_window(settings, node::QUOTA_WINDOW_NUM, node::QUOTA_WINDOW_SIZE_SECONDS)?,
         recovery_threads: settings.number(node::NUM_RECOVERY_THREADS_PER_DATA_DIR)?,
+        catch_up_bytes: settings.number(node::REPLICA_FETCH_MAX_BYTES)?,
         log_retention_check_interval: interval(settings, node::LOG_RETENTION_CHECK_INTERVAL_MS),
         producer_id_check_interval: interval(settings, node::PRODUCER_ID_EXPIRATION_CHECK_INTERVAL_MS),
         high_watermark_checkpoint_interval: interval(settings, node::REPLICA_HIGH_WATERMARK_CHECKPOINT_INTERVAL_MS),

@@ -180,6 +180,7 @@ fn open_replicas(
         cleaner: config.cleaner,
         checkpoint_interval: config.high_watermark_checkpoint_interval,
         recovery_threads: config.recovery_threads,
+        catch_up_bytes: config.catch_up_bytes,
         mover_threads: config.mover_threads,
         retention_check_interval: config.log_retention_check_interval,
         producer_id_check_interval: config.producer_id_check_interval,

@@ -92,6 +92,8 @@ pub struct BrokerConfig {
     pub quota_window: Window,
     /// `num.recovery.threads.per.data.dir`.
     pub recovery_threads: usize,
+    /// Old records on their way to a follower that catches up (`replica.fetch.max.bytes`).
+    pub catch_up_bytes: usize,
     /// `log.retention.check.interval.ms`.
     pub log_retention_check_interval: Duration,
     /// `producer.id.expiration.check.interval.ms`.
@@ -166,6 +168,7 @@ impl BrokerConfig {
             fetch_sessions_max: 1000,
             quota_window: Window::default(),
             recovery_threads: 2,
+            catch_up_bytes: 1 << 20,
             log_retention_check_interval: Duration::from_secs(300),
             producer_id_check_interval: Duration::from_secs(600),
             high_watermark_checkpoint_interval: Duration::from_secs(5),

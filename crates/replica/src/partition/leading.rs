@@ -4,8 +4,8 @@ use std::sync::atomic::Ordering;
 use bytes::Bytes;
 use raftsman_log::Log;
 use raftsman_replication::{
-    FollowerTrouble, IsrAnswer, IsrProposal, Leader, LeaderEffect, LeaderEvent, LeaderSettings, LeadershipView,
-    SubscribeRequest, SubscriptionKey,
+    Durability, FollowerTrouble, IsrAnswer, IsrProposal, Leader, LeaderEffect, LeaderEvent, LeaderSettings,
+    LeadershipView, SubscribeRequest, SubscriptionKey,
 };
 use raftsman_rpc::replica as pb;
 use raftsman_types::{BrokerId, ErrorCode, LeaderEpoch, Offset, PartitionEpoch};
@@ -126,17 +126,17 @@ impl Partition {
         self.step_leader(&mut state, LeaderEvent::Subscribed { request, log_start_offset, epoch_end });
     }
 
-    /// Handles a follower's report of its written and flushed offsets.
-    pub fn acked(self: &Arc<Self>, key: SubscriptionKey, ack: &pb::Ack) {
+    /// Handles a follower's report of its written and flushed offsets. Returns the one that counts
+    /// for this partition's durability.
+    pub fn acked(self: &Arc<Self>, key: SubscriptionKey, ack: &pb::Ack) -> Offset {
+        let &pb::Ack { written_offset, flushed_offset, log_start_offset, .. } = ack;
         let mut state = self.state.lock();
         if matches!(state.role, Role::Leader(_)) {
-            let event = LeaderEvent::Acked {
-                key,
-                written_offset: ack.written_offset,
-                flushed_offset: ack.flushed_offset,
-                log_start_offset: ack.log_start_offset,
-            };
-            self.step_leader(&mut state, event);
+            self.step_leader(&mut state, LeaderEvent::Acked { key, written_offset, flushed_offset, log_start_offset });
+        }
+        match state.durability() {
+            Durability::Written => written_offset,
+            Durability::Flushed => flushed_offset,
         }
     }
 

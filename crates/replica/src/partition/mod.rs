@@ -27,6 +27,7 @@ mod measuring;
 mod moving;
 mod reading;
 pub(crate) mod remote;
+mod send_state;
 pub(crate) mod send_stream;
 mod sending;
 mod serving;

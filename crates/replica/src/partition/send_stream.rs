@@ -1,4 +1,3 @@
-use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::task::{Context, Poll};
@@ -14,6 +13,7 @@ use raftsman_types::{BrokerEpoch, BrokerId, ErrorCode, LeaderEpoch, MonotonicTim
 
 use crate::contact::heartbeats::{from_micros, micros};
 use crate::partition::core::Core;
+use crate::partition::send_state::{ReadySubscription, SendStreamState, Subscription};
 use crate::partition::{COLD_READS_MAX, FollowerRead, Partition, SendDelay};
 use crate::wakes::wake_soon;
 
@@ -45,50 +45,6 @@ pub(crate) struct SendStream {
     probed: AtomicU64,
 }
 
-#[derive(Default)]
-struct SendStreamState {
-    subscriptions: BTreeMap<u32, Subscription>,
-    /// Subscriptions with records to send, in order.
-    ready: VecDeque<u32>,
-    /// Subscriptions with records to send that wait for a quota. They are checked again at the next
-    /// tick, because settings, the ISR and the quota may have changed by then.
-    throttled: Vec<u32>,
-    /// Bytes that the followers' own quotas allow, for throttled subscriptions.
-    allowances: BTreeMap<u32, u64>,
-    answers: VecDeque<pb::SubscriptionState>,
-    /// The bytes of producer states in `answers`.
-    answer_bytes: usize,
-    /// Subscriptions whose followers do not know the current high watermark.
-    stale: Vec<u32>,
-    /// Whether to send those high watermarks now, even without other data.
-    tell_stale: bool,
-    /// Bytes of records that the follower can still receive.
-    credit: i64,
-    /// Whether the next frame asks the follower if it still follows.
-    probe_requested: bool,
-    closed: bool,
-}
-
-struct Subscription {
-    partition: Arc<Partition>,
-    next_offset: Offset,
-    /// Whether the subscription is in `ready` or will return there, once its next records are in
-    /// memory or a quota allows them.
-    ready: bool,
-    /// How many times the next records had to be loaded from the disk.
-    cold_reads: usize,
-    stale: bool,
-}
-
-/// The subscription whose records are sent next.
-struct ReadySubscription {
-    subscription: u32,
-    partition: Arc<Partition>,
-    from: Offset,
-    cold_reads: usize,
-    allowance: Option<u64>,
-}
-
 /// The bytes of producer states in an answer.
 fn producers_in(answer: &pb::SubscriptionState) -> usize {
     if let Some(Answer::Refused(refused)) = &answer.state { refused.producers.len() } else { 0 }
@@ -101,7 +57,7 @@ impl SendStream {
             follower,
             broker_epoch,
             stream,
-            state: Mutex::default(),
+            state: Mutex::new(SendStreamState::new(core.config.catch_up_bytes)),
             waker: AtomicWaker::new(),
             housekeeping_queued: AtomicBool::new(false),
             probed: AtomicU64::new(0),
@@ -125,7 +81,8 @@ impl SendStream {
         // The follower may have all records already, but may have missed that the high watermark
         // rose.
         let partition = Arc::clone(partition);
-        let accepted = Subscription { partition, next_offset: from, ready: true, cold_reads: 0, stale: true };
+        let accepted =
+            Subscription { partition, next_offset: from, ready: true, is_behind: true, cold_reads: 0, stale: true };
         state.subscriptions.insert(subscription, accepted);
         state.ready.push_back(subscription);
         state.stale.push(subscription);
@@ -204,17 +161,30 @@ impl SendStream {
         self.state.lock().subscriptions.get(&subscription).map(|s| Arc::clone(&s.partition))
     }
 
-    /// Queues a subscription because its partition's log has grown.
-    pub fn has_data(self: &Arc<Self>, subscription: u32) {
+    /// Queues a subscription because its partition's log has grown by `bytes`.
+    pub fn has_data(self: &Arc<Self>, subscription: u32, bytes: usize) {
         let mut state = self.state.lock();
         let Some(entry) = state.subscriptions.get_mut(&subscription) else { return };
-        if std::mem::replace(&mut entry.ready, true) {
+        let (is_behind, was_ready) = (entry.is_behind, std::mem::replace(&mut entry.ready, true));
+        state.catch_up.appended(bytes, is_behind);
+        if was_ready {
             return;
         }
         state.ready.push_back(subscription);
         drop(state);
         let stream = Arc::clone(self);
         wake_soon(move || stream.waker.wake());
+    }
+
+    /// Notes that the follower has the records below `offset`, which makes room for old records.
+    pub fn acked(&self, subscription: u32, offset: Offset) {
+        let mut state = self.state.lock();
+        state.catch_up.acked(subscription, offset);
+        let can_go_on = state.catch_up.has_waiting() && state.catch_up.is_open();
+        drop(state);
+        if can_go_on {
+            self.waker.wake();
+        }
     }
 
     /// Notes that the partition's high watermark has risen. The next data carries it to the
@@ -237,11 +207,13 @@ impl SendStream {
         }
     }
 
-    /// Sends high watermarks that the followers do not know yet, and checks throttled subscriptions
+    /// Sends high watermarks that the followers do not know yet, and checks waiting subscriptions
     /// again.
     pub fn tick(&self) {
         self.housekeeping_queued.store(false, Ordering::Release);
         let mut state = self.state.lock();
+        let SendStreamState { ready, catch_up, .. } = &mut *state;
+        ready.extend(catch_up.tick(self.core.now()));
         state.tell_stale = true;
         state.requeue_throttled();
         drop(state);
@@ -283,7 +255,7 @@ impl SendStream {
         let mut state = self.state.lock();
         // The credit is capped, whatever the follower sends.
         state.credit = (state.credit + i64::from(bytes)).min(i64::from(u32::MAX));
-        let blocked = !state.ready.is_empty();
+        let blocked = !state.ready.is_empty() || state.catch_up.has_waiting();
         drop(state);
         if blocked {
             self.waker.wake();
@@ -312,6 +284,9 @@ impl SendStream {
         }
         self.take_data(&mut frame, frame_bytes);
         self.take_stale(&mut frame);
+        if self.state.lock().catch_up.has_waiting() {
+            self.ask_for_tick();
+        }
         let is_empty = frame.data.is_empty() && frame.states.is_empty() && frame.probe == 0;
         if is_empty { Poll::Pending } else { Poll::Ready(Some(frame)) }
     }
@@ -334,11 +309,12 @@ impl SendStream {
     fn take_data(self: &Arc<Self>, frame: &mut pb::LeaderFrame, frame_bytes: usize) {
         let mut bytes = 0;
         while bytes < frame_bytes && frame.data.len() < PIECES_MAX {
-            let Some(ready) = self.next_ready() else { break };
+            let Some(ready) = self.state.lock().next_ready() else { break };
             let (subscription, key) = (ready.subscription, self.key(ready.subscription));
             let max_bytes = frame_bytes - bytes;
             let may_wait = ready.cold_reads >= COLD_READS_MAX;
-            let read = FollowerRead { key, from: ready.from, max_bytes, may_wait, allowance: ready.allowance };
+            let ReadySubscription { from, allowance, may_catch_up, .. } = ready;
+            let read = FollowerRead { key, from, max_bytes, may_wait, allowance, may_catch_up };
             let piece = match ready.partition.read_for_follower(&read) {
                 Ok(Some(piece)) => piece,
                 Ok(None) => continue,
@@ -350,9 +326,13 @@ impl SendStream {
                     self.wait_for_quota(subscription);
                     continue;
                 }
+                Err(SendDelay::WindowFull) => {
+                    self.wait_for_window(subscription);
+                    continue;
+                }
             };
             bytes += piece.records.len();
-            self.sent(subscription, piece.records.len(), piece.next_offset, piece.more);
+            self.state.lock().sent(subscription, &piece, || self.core.now());
             frame.data.push(pb::Data {
                 subscription,
                 previous_offset: piece.previous_offset,
@@ -368,10 +348,7 @@ impl SendStream {
     /// Loads a subscription's next records from the disk. That happens on a blocking thread,
     /// because this one serves other subscriptions.
     fn read_from_disk(self: &Arc<Self>, subscription: u32, cold: ColdRead) {
-        let is_in_line = |entry: &mut Subscription| std::mem::replace(&mut entry.ready, true);
-        // `ready` keeps appends from queueing the subscription while it waits. If `ready` is
-        // already set, an append has queued it since its turn began.
-        if self.state.lock().subscriptions.get_mut(&subscription).is_none_or(is_in_line) {
+        if !self.state.lock().hold(subscription) {
             return;
         }
         let send_stream = Arc::clone(self);
@@ -386,45 +363,20 @@ impl SendStream {
         });
     }
 
-    /// Parks a subscription until its quota is checked again. If records were appended since its
-    /// turn began, it is already queued and must not be queued twice.
+    /// Parks a subscription until its quota is checked again.
     fn wait_for_quota(self: &Arc<Self>, subscription: u32) {
         let mut state = self.state.lock();
-        let Some(entry) = state.subscriptions.get_mut(&subscription) else { return };
-        if !std::mem::replace(&mut entry.ready, true) {
+        if state.hold(subscription) {
             state.throttled.push(subscription);
             drop(state);
             self.ask_for_tick();
         }
     }
 
-    fn next_ready(&self) -> Option<ReadySubscription> {
+    fn wait_for_window(&self, subscription: u32) {
         let mut state = self.state.lock();
-        while state.credit > 0 {
-            let subscription = state.ready.pop_front()?;
-            if let Some(entry) = state.subscriptions.get_mut(&subscription) {
-                // Records appended from now on queue it again.
-                entry.ready = false;
-                let partition = Arc::clone(&entry.partition);
-                let (from, cold_reads) = (entry.next_offset, entry.cold_reads);
-                let allowance = state.allowances.get(&subscription).copied();
-                return Some(ReadySubscription { subscription, partition, from, cold_reads, allowance });
-            }
-        }
-        None
-    }
-
-    fn sent(&self, subscription: u32, bytes: usize, next_offset: Offset, more: bool) {
-        let mut state = self.state.lock();
-        state.credit -= bytes as i64;
-        if let Some(allowance) = state.allowances.get_mut(&subscription) {
-            *allowance = allowance.saturating_sub(bytes as u64);
-        }
-        let Some(entry) = state.subscriptions.get_mut(&subscription) else { return };
-        (entry.next_offset, entry.cold_reads) = (next_offset, 0);
-        entry.stale = false;
-        if more && !std::mem::replace(&mut entry.ready, true) {
-            state.ready.push_back(subscription);
+        if state.hold(subscription) {
+            state.catch_up.wait(subscription);
         }
     }
 
@@ -447,19 +399,5 @@ impl SendStream {
             let answer = Answer::Watermarks(partition.watermarks());
             frame.states.push(pb::SubscriptionState { subscription, state: Some(answer) });
         }
-    }
-}
-
-impl SendStreamState {
-    fn forget(&mut self, subscription: u32) {
-        self.subscriptions.remove(&subscription);
-        self.allowances.remove(&subscription);
-    }
-
-    /// Queues the subscriptions that waited for a quota. Returns whether there were any.
-    fn requeue_throttled(&mut self) -> bool {
-        let any = !self.throttled.is_empty();
-        self.ready.extend(self.throttled.drain(..));
-        any
     }
 }

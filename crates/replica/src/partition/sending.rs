@@ -20,6 +20,8 @@ pub(crate) struct FollowerRead {
     pub may_wait: bool,
     /// The bytes that the follower's own quota allows; `None` if it has none.
     pub allowance: Option<u64>,
+    /// Whether records may be sent that no client waits for.
+    pub may_catch_up: bool,
 }
 
 pub(crate) struct FollowerRecords {
@@ -31,6 +33,8 @@ pub(crate) struct FollowerRecords {
     pub log_start_offset: Offset,
     pub replicated_offset: Offset,
     pub more: bool,
+    /// Whether no client waits for the follower to have these records.
+    pub can_wait: bool,
 }
 
 /// Why records cannot be sent now, although the log has more.
@@ -39,6 +43,8 @@ pub(crate) enum SendDelay {
     Cold(ColdRead),
     /// The quota of the follower or of this broker is used up.
     Throttled,
+    /// The follower has not acknowledged enough of the old records that it was sent.
+    WindowFull,
 }
 
 /// How much may be sent to a follower now.
@@ -46,6 +52,7 @@ struct SendLimit {
     max_bytes: usize,
     /// Whether the bytes count against this broker's quota.
     counts: bool,
+    can_wait: bool,
 }
 
 impl Partition {
@@ -86,6 +93,7 @@ impl Partition {
                     log_start_offset: state.log.log_start_offset(),
                     replicated_offset: leader.machine.replicated_offset(),
                     more: read.next_offset < end,
+                    can_wait: limit.can_wait,
                     records,
                 }))
             }
@@ -110,7 +118,12 @@ impl Partition {
         let now = self.core.now();
         if leader.machine.waits_for(read.key.broker, now) {
             // Acks depend on this follower.
-            return Ok(SendLimit { max_bytes: usize::MAX, counts: false });
+            return Ok(SendLimit { max_bytes: usize::MAX, counts: false, can_wait: false });
+        }
+        // With too few replicas in sync, producers are refused until a follower has caught up.
+        let can_wait = leader.machine.check_append().is_ok();
+        if can_wait && !read.may_catch_up {
+            return Err(SendDelay::WindowFull);
         }
         let of_follower = read.allowance.map_or(usize::MAX, |bytes| usize::try_from(bytes).unwrap_or(usize::MAX));
         let counts = self.core.throttle.is_set(ThrottledSide::Leader)
@@ -121,7 +134,7 @@ impl Partition {
         };
         match own.min(of_follower) {
             0 => Err(SendDelay::Throttled),
-            max_bytes => Ok(SendLimit { max_bytes, counts }),
+            max_bytes => Ok(SendLimit { max_bytes, counts, can_wait }),
         }
     }
 

@@ -52,7 +52,8 @@ impl LeaderConnection {
         }
         for ack in frame.acks {
             if let Some(partition) = send_stream.partition(ack.subscription) {
-                partition.acked(send_stream.key(ack.subscription), &ack);
+                let counted = partition.acked(send_stream.key(ack.subscription), &ack);
+                send_stream.acked(ack.subscription, counted);
             }
         }
         send_stream.allow(frame.allowances);

@@ -1,3 +1,4 @@
+mod catching_up;
 mod cleaning;
 mod cluster;
 mod cold_reads;

@@ -91,6 +91,7 @@ impl BrokerSetup {
             // One journal is often full, one seldom, and one node has none.
             journal_bytes: [0, 64 << 10, 512 << 10][self.node as usize % 3],
             credit_bytes: 4000,
+            catch_up_bytes: 1000,
             remote: self.bucket.map(|settings| bucket.config(settings)),
             ..ReplicaConfig::new(BrokerId(self.node))
         }

@@ -20,6 +20,8 @@ const RESPONSE_LIMIT_FROM: i16 = 3;
 const STORAGE_ERROR_FROM: i16 = 6;
 /// From this version on clients read from followers (KIP-392).
 const FOLLOWERS_FROM: i16 = 11;
+/// After this many bytes a fetch lets the other connections of its thread go first.
+const BYTES_IN_A_ROW: usize = 512 << 10;
 
 /// The parameters that apply to all partitions of a request.
 #[derive(Clone, Copy)]
@@ -113,7 +115,12 @@ async fn read_due(
     // A later pass has to replace all answers of the one before.
     let may_stop = terms.is_incremental && answers.is_empty();
     let (mut unfinished, mut is_full) = (Vec::new(), false);
+    let mut bytes_at_last_pause = 0;
     while !is_full && let Some(number) = session.partitions.next_due() {
+        if pass.bytes >= bytes_at_last_pause + BYTES_IN_A_ROW {
+            bytes_at_last_pause = pass.bytes;
+            tokio::task::yield_now().await;
+        }
         let Some(wanted) = session.partitions.get(number) else { continue };
         let partition = &wanted.partition;
         let at = resolve(ctx, &wanted.topic, partition.partition);

@@ -1,0 +1,133 @@
+//! What a leader has to send to one follower, and in which order.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::sync::Arc;
+
+use raftsman_replication::CatchUpWindow;
+use raftsman_rpc::replica as pb;
+use raftsman_types::{MonotonicTime, Offset};
+
+use super::Partition;
+use super::sending::FollowerRecords;
+
+pub(super) struct SendStreamState {
+    pub subscriptions: BTreeMap<u32, Subscription>,
+    /// Subscriptions with records to send, in order.
+    pub ready: VecDeque<u32>,
+    /// Subscriptions with records to send that wait for a quota. They are checked again at the next
+    /// tick, because settings, the ISR and the quota may have changed by then.
+    pub throttled: Vec<u32>,
+    /// Subscriptions with old records to send wait here.
+    pub catch_up: CatchUpWindow,
+    /// Bytes that the followers' own quotas allow, for throttled subscriptions.
+    pub allowances: BTreeMap<u32, u64>,
+    pub answers: VecDeque<pb::SubscriptionState>,
+    /// The bytes of producer states in `answers`.
+    pub answer_bytes: usize,
+    /// Subscriptions whose followers do not know the current high watermark.
+    pub stale: Vec<u32>,
+    /// Whether to send those high watermarks now, even without other data.
+    pub tell_stale: bool,
+    /// Bytes of records that the follower can still receive.
+    pub credit: i64,
+    /// Whether the next frame asks the follower if it still follows.
+    pub probe_requested: bool,
+    pub closed: bool,
+}
+
+pub(super) struct Subscription {
+    pub partition: Arc<Partition>,
+    pub next_offset: Offset,
+    /// Whether the subscription is in `ready` or will return there, once its next records are in
+    /// memory, or a quota or the catch-up window allows them.
+    pub ready: bool,
+    /// Whether the next records may be old ones that no ack waits for.
+    pub is_behind: bool,
+    /// How many times the next records had to be loaded from the disk.
+    pub cold_reads: usize,
+    pub stale: bool,
+}
+
+/// The subscription whose records are sent next.
+pub(super) struct ReadySubscription {
+    pub subscription: u32,
+    pub partition: Arc<Partition>,
+    pub from: Offset,
+    pub cold_reads: usize,
+    pub allowance: Option<u64>,
+    pub may_catch_up: bool,
+}
+
+impl SendStreamState {
+    pub fn new(catch_up_bytes: usize) -> SendStreamState {
+        SendStreamState {
+            subscriptions: BTreeMap::new(),
+            ready: VecDeque::new(),
+            throttled: Vec::new(),
+            catch_up: CatchUpWindow::new(catch_up_bytes),
+            allowances: BTreeMap::new(),
+            answers: VecDeque::new(),
+            answer_bytes: 0,
+            stale: Vec::new(),
+            tell_stale: false,
+            credit: 0,
+            probe_requested: false,
+            closed: false,
+        }
+    }
+
+    /// New records go before old ones.
+    pub fn next_ready(&mut self) -> Option<ReadySubscription> {
+        while self.credit > 0 {
+            let subscription = self.ready.pop_front().or_else(|| self.catch_up.next_waiting())?;
+            if let Some(entry) = self.subscriptions.get_mut(&subscription) {
+                // Records appended from now on queue it again.
+                entry.ready = false;
+                return Some(ReadySubscription {
+                    subscription,
+                    partition: Arc::clone(&entry.partition),
+                    from: entry.next_offset,
+                    cold_reads: entry.cold_reads,
+                    allowance: self.allowances.get(&subscription).copied(),
+                    may_catch_up: !entry.is_behind || self.catch_up.is_open(),
+                });
+            }
+        }
+        None
+    }
+
+    pub fn sent(&mut self, subscription: u32, piece: &FollowerRecords, now: impl FnOnce() -> MonotonicTime) {
+        let bytes = piece.records.len();
+        self.credit -= bytes as i64;
+        if let Some(allowance) = self.allowances.get_mut(&subscription) {
+            *allowance = allowance.saturating_sub(bytes as u64);
+        }
+        let Some(entry) = self.subscriptions.get_mut(&subscription) else { return };
+        if entry.is_behind && piece.can_wait {
+            self.catch_up.sent(subscription, piece.next_offset, bytes, now());
+        }
+        (entry.next_offset, entry.cold_reads, entry.stale) = (piece.next_offset, 0, false);
+        entry.is_behind = piece.more && piece.can_wait;
+        if piece.more && !std::mem::replace(&mut entry.ready, true) {
+            if entry.is_behind { self.catch_up.wait(subscription) } else { self.ready.push_back(subscription) }
+        }
+    }
+
+    /// Marks a subscription that has to wait as queued. Returns false if it is over, or if an append
+    /// has queued it since its turn began: it must not be queued twice.
+    pub fn hold(&mut self, subscription: u32) -> bool {
+        self.subscriptions.get_mut(&subscription).is_some_and(|entry| !std::mem::replace(&mut entry.ready, true))
+    }
+
+    pub fn forget(&mut self, subscription: u32) {
+        self.subscriptions.remove(&subscription);
+        self.allowances.remove(&subscription);
+    }
+
+    /// Queues the subscriptions that waited for a quota. Returns whether there were any.
+    pub fn requeue_throttled(&mut self) -> bool {
+        let any = !self.throttled.is_empty();
+        self.ready.extend(self.throttled.drain(..));
+        any
+    }
+}

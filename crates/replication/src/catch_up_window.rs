@@ -1,0 +1,185 @@
+//! Keeps a follower that catches up from delaying the partitions in which it is in sync.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::time::Duration;
+
+use raftsman_types::{MonotonicTime, Offset};
+
+/// Records count for at most this long, so that a slow or lost ack cannot stop the others.
+const COUNTED_FOR: Duration = Duration::from_millis(100);
+/// After this many windows without a new record, nobody seems to wait for the follower.
+const WINDOWS_UNTIL_QUIET: usize = 64;
+/// How many windows of new records may be sent on top of the window at once.
+const WINDOWS_EARNED_MAX: usize = 8;
+
+/// Limits the old records that one follower has been sent and has not acknowledged.
+///
+/// New records share the stream and the follower's flushes with them. Without a limit they would
+/// queue behind as much as the follower's memory holds. What is appended to a log that is behind
+/// is sent on top of the window, so that the follower catches up however much clients write.
+#[derive(Debug)]
+pub struct CatchUpWindow {
+    size: usize,
+    /// The bytes and the time of each piece, by its subscription and the offset at which it ends.
+    unacked: BTreeMap<(u32, Offset), (usize, MonotonicTime)>,
+    unacked_bytes: usize,
+    earned_bytes: usize,
+    /// Bytes sent since the last append to any of the follower's partitions.
+    quiet_bytes: usize,
+    /// The subscriptions that wait for room, in order.
+    waiting: VecDeque<u32>,
+    /// The subscription that was served last, and its bytes in a row. Serving one for a whole window
+    /// leaves the follower few files to sync.
+    turn: (u32, usize),
+}
+
+impl CatchUpWindow {
+    pub fn new(bytes: usize) -> CatchUpWindow {
+        CatchUpWindow {
+            size: bytes.max(1),
+            unacked: BTreeMap::new(),
+            unacked_bytes: 0,
+            earned_bytes: 0,
+            quiet_bytes: 0,
+            waiting: VecDeque::new(),
+            turn: (0, 0),
+        }
+    }
+
+    /// Whether another piece may be sent. It may be larger than the room that is left.
+    pub fn is_open(&self) -> bool {
+        self.unacked_bytes < self.size || self.earned_bytes > 0 || self.quiet_bytes / WINDOWS_UNTIL_QUIET >= self.size
+    }
+
+    /// Notes an append to one of the follower's partitions, in which the follower `is_behind` or not.
+    pub fn appended(&mut self, bytes: usize, is_behind: bool) {
+        self.quiet_bytes = 0;
+        if is_behind {
+            self.earned_bytes = (self.earned_bytes + bytes).min(self.size.saturating_mul(WINDOWS_EARNED_MAX));
+        }
+    }
+
+    /// Counts a piece of old records that ends before `next_offset`.
+    pub fn sent(&mut self, subscription: u32, next_offset: Offset, bytes: usize, now: MonotonicTime) {
+        self.quiet_bytes = self.quiet_bytes.saturating_add(bytes);
+        self.turn = (subscription, bytes + if self.turn.0 == subscription { self.turn.1 } else { 0 });
+        let earned = self.earned_bytes.min(bytes);
+        self.earned_bytes -= earned;
+        if bytes > earned {
+            self.unacked.entry((subscription, next_offset)).or_insert((0, now)).0 += bytes - earned;
+            self.unacked_bytes += bytes - earned;
+        }
+    }
+
+    /// Makes room because the follower has the records below `offset`.
+    pub fn acked(&mut self, subscription: u32, offset: Offset) {
+        let acked = self.unacked.extract_if((subscription, Offset::MIN)..=(subscription, offset), |_, _| true);
+        self.unacked_bytes -= acked.map(|(_, (bytes, _))| bytes).sum::<usize>();
+    }
+
+    /// Queues a subscription that has more old records.
+    pub fn wait(&mut self, subscription: u32) {
+        match self.turn {
+            (last, bytes) if last == subscription && (1..self.size).contains(&bytes) => {
+                self.waiting.push_front(subscription)
+            }
+            _ => self.waiting.push_back(subscription),
+        }
+    }
+
+    /// The subscription to serve next, if there is room.
+    pub fn next_waiting(&mut self) -> Option<u32> {
+        if self.is_open() { self.waiting.pop_front() } else { None }
+    }
+
+    pub fn has_waiting(&self) -> bool {
+        !self.waiting.is_empty()
+    }
+
+    /// Stops counting pieces that were sent long ago. Returns all waiting subscriptions, because
+    /// acks may depend on some of them by now.
+    pub fn tick(&mut self, now: MonotonicTime) -> impl Iterator<Item = u32> + '_ {
+        let expired = self.unacked.extract_if(.., |_, (_, sent)| now.since(*sent) >= COUNTED_FOR);
+        self.unacked_bytes -= expired.map(|(_, (bytes, _))| bytes).sum::<usize>();
+        self.waiting.drain(..)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn at(ms: u64) -> MonotonicTime {
+        MonotonicTime::from_millis(ms)
+    }
+
+    /// Sends pieces of 100 bytes, one offset each, until the window closes. Returns their number.
+    fn fill(window: &mut CatchUpWindow, from: Offset) -> i64 {
+        let mut pieces = 0;
+        while window.is_open() && pieces < 1000 {
+            pieces += 1;
+            window.sent(1, from + pieces, 100, at(0));
+        }
+        pieces
+    }
+
+    #[test]
+    fn only_acks_of_the_same_subscription_make_room() {
+        let mut window = CatchUpWindow::new(1000);
+        assert_eq!(fill(&mut window, 0), 10);
+        window.acked(0, 10);
+        window.acked(2, 10);
+        window.acked(1, Offset::MIN);
+        assert!(!window.is_open());
+        window.acked(1, 3);
+        assert_eq!(fill(&mut window, 10), 3);
+    }
+
+    #[test]
+    fn records_appended_to_a_log_that_is_behind_come_on_top() {
+        let mut window = CatchUpWindow::new(1000);
+        window.appended(700, false);
+        window.appended(500, true);
+        assert_eq!(fill(&mut window, 0), 15);
+        window.appended(1 << 30, true);
+        assert_eq!(fill(&mut window, 15), 80);
+    }
+
+    #[test]
+    fn a_missing_ack_holds_its_room_only_for_a_moment() {
+        let mut window = CatchUpWindow::new(1000);
+        fill(&mut window, 0);
+        window.wait(7);
+        assert_eq!(window.next_waiting(), None);
+        assert_eq!(Vec::from_iter(window.tick(at(99))), [7]);
+        assert!(!window.is_open() && !window.has_waiting());
+        assert_eq!(window.tick(at(100)).count(), 0);
+        assert_eq!(fill(&mut window, 10), 10);
+    }
+
+    #[test]
+    fn without_new_records_there_is_no_limit_until_the_next_one() {
+        let mut window = CatchUpWindow::new(1000);
+        for round in 0..63 {
+            assert_eq!(fill(&mut window, round * 10), 10);
+            window.acked(1, round * 10 + 10);
+        }
+        assert_eq!(fill(&mut window, 630), 1000);
+        window.appended(1, false);
+        assert!(!window.is_open());
+    }
+
+    #[test]
+    fn each_subscription_is_served_for_a_window_in_turn() {
+        let (mut window, mut served) = (CatchUpWindow::new(300), Vec::new());
+        [1, 2].into_iter().for_each(|subscription| window.wait(subscription));
+        for offset in 0..8 {
+            let subscription = window.next_waiting().unwrap();
+            window.sent(subscription, offset, 100, at(0));
+            window.acked(subscription, offset);
+            window.wait(subscription);
+            served.push(subscription);
+        }
+        assert_eq!(served, [1, 1, 1, 2, 2, 2, 1, 1]);
+    }
+}
