@@ -8,6 +8,9 @@ use raftsman_types::Offset;
 /// Most reads begin in the last few appends. A binary search would touch memory that no processor's
 /// cache has any more.
 const NEWEST_TRIED: usize = 8;
+/// The memory that an append takes besides its bytes: its entry, its reference count, and the
+/// allocator's headers.
+const OVERHEAD_BYTES: usize = 112;
 
 /// Memory limit shared by all logs of a broker, for their tail caches or for their deferred writes.
 #[derive(Debug)]
@@ -116,24 +119,26 @@ impl TailCache {
     }
 
     pub(crate) fn clear(&mut self) {
-        self.release(self.bytes);
-        self.appends = VecDeque::new();
+        std::mem::take(&mut self.appends).into_iter().for_each(|append| self.release(append.bytes.len()));
     }
 
     fn pop_front(&mut self) {
         if let Some(first) = self.appends.pop_front() {
             self.release(first.bytes.len());
         }
+        if self.appends.len() < self.appends.capacity() / 4 {
+            self.appends.shrink_to(2 * self.appends.len().max(NEWEST_TRIED));
+        }
     }
 
     fn charge(&self, bytes: usize) -> bool {
-        self.budget.as_ref().is_none_or(|budget| budget.try_charge(bytes))
+        self.budget.as_ref().is_none_or(|budget| budget.try_charge(bytes + OVERHEAD_BYTES))
     }
 
     fn release(&mut self, bytes: usize) {
         self.bytes -= bytes;
         if let Some(budget) = &self.budget {
-            budget.release(bytes);
+            budget.release(bytes + OVERHEAD_BYTES);
         }
     }
 }

@@ -7,10 +7,12 @@ use raftsman_types::{MonotonicTime, Offset};
 
 /// Records count for at most this long, so that a slow or lost ack cannot stop the others.
 const COUNTED_FOR: Duration = Duration::from_millis(100);
-/// After this many windows without a new record, nobody seems to wait for the follower.
-const WINDOWS_UNTIL_QUIET: usize = 64;
-/// How many windows of new records may be sent on top of the window at once.
-const WINDOWS_EARNED_MAX: usize = 8;
+/// After this many old bytes without a new record, nobody seems to wait for the follower.
+const QUIET_FROM_BYTES: usize = 64 << 20;
+/// The most bytes that may be sent on top of the window at once.
+const EARNED_BYTES_MAX: usize = 8 << 20;
+/// How many waiting subscriptions a tick returns. New records queue behind them.
+const CHECKED_PER_TICK: usize = 256;
 
 /// Limits the old records that one follower has been sent and has not acknowledged.
 ///
@@ -48,14 +50,14 @@ impl CatchUpWindow {
 
     /// Whether another piece may be sent. It may be larger than the room that is left.
     pub fn is_open(&self) -> bool {
-        self.unacked_bytes < self.size || self.earned_bytes > 0 || self.quiet_bytes / WINDOWS_UNTIL_QUIET >= self.size
+        self.unacked_bytes < self.size || self.earned_bytes > 0 || self.quiet_bytes >= QUIET_FROM_BYTES
     }
 
     /// Notes an append to one of the follower's partitions, in which the follower `is_behind` or not.
     pub fn appended(&mut self, bytes: usize, is_behind: bool) {
         self.quiet_bytes = 0;
         if is_behind {
-            self.earned_bytes = (self.earned_bytes + bytes).min(self.size.saturating_mul(WINDOWS_EARNED_MAX));
+            self.earned_bytes = (self.earned_bytes + bytes).min(EARNED_BYTES_MAX);
         }
     }
 
@@ -92,16 +94,27 @@ impl CatchUpWindow {
         if self.is_open() { self.waiting.pop_front() } else { None }
     }
 
+    /// Takes a subscription out of the queue. Returns whether it was there.
+    pub fn stop_waiting(&mut self, subscription: u32) -> bool {
+        let position = self.waiting.iter().rposition(|waiting| *waiting == subscription);
+        position.and_then(|position| self.waiting.remove(position)).is_some()
+    }
+
     pub fn has_waiting(&self) -> bool {
         !self.waiting.is_empty()
     }
 
-    /// Stops counting pieces that were sent long ago. Returns all waiting subscriptions, because
-    /// acks may depend on some of them by now.
+    /// Whether [`next_waiting`](Self::next_waiting) has a subscription.
+    pub fn can_go_on(&self) -> bool {
+        self.has_waiting() && self.is_open()
+    }
+
+    /// Stops counting pieces that were sent long ago. Returns the first waiting subscriptions, to be
+    /// checked again: producers may need their follower by now.
     pub fn tick(&mut self, now: MonotonicTime) -> impl Iterator<Item = u32> + '_ {
         let expired = self.unacked.extract_if(.., |_, (_, sent)| now.since(*sent) >= COUNTED_FOR);
         self.unacked_bytes -= expired.map(|(_, (bytes, _))| bytes).sum::<usize>();
-        self.waiting.drain(..)
+        self.waiting.drain(..self.waiting.len().min(CHECKED_PER_TICK))
     }
 }
 
@@ -142,7 +155,8 @@ mod tests {
         window.appended(500, true);
         assert_eq!(fill(&mut window, 0), 15);
         window.appended(1 << 30, true);
-        assert_eq!(fill(&mut window, 15), 80);
+        window.sent(1, 16, EARNED_BYTES_MAX - 200, at(0));
+        assert_eq!(fill(&mut window, 16), 2);
     }
 
     #[test]
@@ -160,13 +174,21 @@ mod tests {
     #[test]
     fn without_new_records_there_is_no_limit_until_the_next_one() {
         let mut window = CatchUpWindow::new(1000);
-        for round in 0..63 {
-            assert_eq!(fill(&mut window, round * 10), 10);
-            window.acked(1, round * 10 + 10);
-        }
-        assert_eq!(fill(&mut window, 630), 1000);
+        window.sent(1, 1, QUIET_FROM_BYTES - 1, at(0));
+        assert!(!window.is_open());
+        window.sent(1, 2, 1, at(0));
+        assert_eq!(fill(&mut window, 2), 1000);
         window.appended(1, false);
         assert!(!window.is_open());
+    }
+
+    #[test]
+    fn a_tick_returns_only_a_part_of_a_long_queue() {
+        let mut window = CatchUpWindow::new(1000);
+        (0..1000).for_each(|subscription| window.wait(subscription));
+        assert!(window.stop_waiting(256) && !window.stop_waiting(256));
+        assert!(window.tick(at(0)).eq(0..256));
+        assert_eq!(window.next_waiting(), Some(257));
     }
 
     #[test]

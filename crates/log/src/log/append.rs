@@ -97,15 +97,14 @@ impl Log {
     }
 
     /// Appends batches that were replicated from another log. Their offsets must continue this log,
-    /// and their leader epochs are recorded. The log keeps `batches` in memory and counts only their
-    /// length, so they must not be a small part of a larger buffer.
+    /// and their leader epochs are recorded.
     ///
     /// # Errors
     /// As for [`Log::append_as_leader`]; `UnexpectedOffset` for batches that do not continue the
     /// log, `Batch` for damaged ones.
     pub fn append_as_follower(&mut self, batches: Bytes, now: WallTime) -> Result<AppendInfo, AppendError> {
         self.check_online()?;
-        let checked = check_batches(batches, true)?;
+        let checked = check_batches(own_buffer(batches).freeze(), true)?;
         let start = self.log_start_offset;
         if self.begins_before_empty_log(&checked) {
             self.restart_with_producers(checked.headers[0].base_offset)?;
@@ -382,7 +381,7 @@ impl CheckedBatches {
 }
 
 /// The bytes in a buffer of their own, which is less than three times as large. The tail cache
-/// counts only their length, so a small batch must not keep its whole request in memory.
+/// counts only their length, so a small batch must not keep its whole request or frame in memory.
 fn own_buffer(bytes: Bytes) -> BytesMut {
     match bytes.try_into_mut() {
         Ok(mut own) => {

@@ -243,7 +243,9 @@ impl Log {
                 problem = Some(check.truncated(position + good as u64, block.len() - good));
             }
             let (taken, done) = reading.take(&block.slice(..good));
-            reading.push(block.slice(..taken));
+            // Memory limits count what is returned, so a small part must not keep the whole block.
+            let is_small_part = taken < block.len() / 2;
+            reading.push(if is_small_part { Bytes::copy_from_slice(&block[..taken]) } else { block.slice(..taken) });
             position += taken as u64;
             wanted = reading.remaining_bytes;
             if let Some(problem) = problem.filter(|_| taken == good && !done) {

@@ -113,6 +113,15 @@ impl SendStreamState {
         }
     }
 
+    /// Lets a subscription pass the catch-up window. Returns whether it has waited there.
+    pub fn hurry(&mut self, subscription: u32) -> bool {
+        let Some(entry) = self.subscriptions.get_mut(&subscription) else { return false };
+        entry.is_behind = false;
+        let has_waited = entry.ready && self.catch_up.stop_waiting(subscription);
+        self.ready.extend(has_waited.then_some(subscription));
+        has_waited
+    }
+
     /// Marks a subscription that has to wait as queued. Returns false if it is over, or if an append
     /// has queued it since its turn began: it must not be queued twice.
     pub fn hold(&mut self, subscription: u32) -> bool {

@@ -167,22 +167,29 @@ impl SendStream {
         let Some(entry) = state.subscriptions.get_mut(&subscription) else { return };
         let (is_behind, was_ready) = (entry.is_behind, std::mem::replace(&mut entry.ready, true));
         state.catch_up.appended(bytes, is_behind);
-        if was_ready {
+        if !was_ready {
+            state.ready.push_back(subscription);
+        } else if !state.catch_up.can_go_on() {
             return;
         }
-        state.ready.push_back(subscription);
         drop(state);
         let stream = Arc::clone(self);
         wake_soon(move || stream.waker.wake());
     }
 
-    /// Notes that the follower has the records below `offset`, which makes room for old records.
-    pub fn acked(&self, subscription: u32, offset: Offset) {
+    /// Passes an ack on to its partition. It makes room for old records, and it may bring the
+    /// follower so near that producers wait for it from now on.
+    pub fn acked(&self, ack: &pb::Ack) {
+        let subscription = ack.subscription;
+        let Some(partition) = self.partition(subscription) else { return };
+        let counted = partition.acked(self.key(subscription), ack);
         let mut state = self.state.lock();
-        state.catch_up.acked(subscription, offset);
-        let can_go_on = state.catch_up.has_waiting() && state.catch_up.is_open();
+        state.catch_up.acked(subscription, counted);
+        let is_behind = state.subscriptions.get(&subscription).is_some_and(|entry| entry.is_behind);
+        let can_go_on = state.catch_up.can_go_on();
         drop(state);
-        if can_go_on {
+        let is_urgent = is_behind && partition.waits_for(self.follower) && self.state.lock().hurry(subscription);
+        if can_go_on || is_urgent {
             self.waker.wake();
         }
     }

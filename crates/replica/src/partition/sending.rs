@@ -5,7 +5,7 @@ use raftsman_log::ColdRead;
 use raftsman_metadata::ThrottledSide;
 use raftsman_replication::SubscriptionKey;
 use raftsman_rpc::replica as pb;
-use raftsman_types::{LeaderEpoch, Offset};
+use raftsman_types::{BrokerId, LeaderEpoch, Offset};
 
 use super::leading::producers_for;
 use super::{LeaderRole, Partition, Role};
@@ -136,6 +136,11 @@ impl Partition {
             0 => Err(SendDelay::Throttled),
             max_bytes => Ok(SendLimit { max_bytes, counts, can_wait }),
         }
+    }
+
+    /// Whether acks depend on a follower.
+    pub fn waits_for(&self, follower: BrokerId) -> bool {
+        matches!(&self.state.lock().role, Role::Leader(leader) if leader.machine.waits_for(follower, self.core.now()))
     }
 
     /// The high watermark and the log start, for a follower that has all records.

@@ -3,7 +3,6 @@ use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
-use bytes::Bytes;
 use raftsman_replication::FollowerEvent;
 use raftsman_rpc::replica as pb;
 use raftsman_types::{MonotonicTime, TopicIdPartition};
@@ -15,8 +14,6 @@ use crate::wakes::HeldWakes;
 
 /// The interval between checks of followers that wait for time to pass.
 const RETRY_TICK: Duration = Duration::from_millis(10);
-/// Fewer records than this are always copied: small frames share the connection's read buffer.
-const SHARED_BYTES_MIN: usize = 32 << 10;
 
 /// A follower's end of one connection to a leader, without the transport: frames go in and come
 /// out.
@@ -75,11 +72,11 @@ impl FollowerConnection {
                 self.retry_if_waiting(&partition, waits);
             }
         }
-        let bytes = frame.data.iter().map(|data| data.records.len()).sum();
-        let _held = HeldWakes::begin();
-        for mut data in frame.data {
-            if let Some(partition) = self.stream.records_received(data.subscription, data.records.len()) {
-                data.records = records_to_keep(data.records, bytes);
+        let (mut bytes, _held) = (0, HeldWakes::begin());
+        for data in frame.data {
+            let (subscription, length) = (data.subscription, data.records.len());
+            bytes += length;
+            if let Some(partition) = self.stream.records_received(subscription, length) {
                 let waits = partition.data(&self.stream, data);
                 self.retry_if_waiting(&partition, waits);
             }
@@ -131,12 +128,6 @@ impl FollowerConnection {
     }
 }
 
-/// The records of one partition, copied unless they are most of their frame. A log keeps its newest
-/// records in memory, and those of a quiet partition would keep a whole frame each.
-fn records_to_keep(records: Bytes, frame_bytes: usize) -> Bytes {
-    if records.len() >= SHARED_BYTES_MIN.max(frame_bytes / 2) { records } else { Bytes::copy_from_slice(&records) }
-}
-
 /// The frames that a follower sends on one connection.
 pub(crate) struct FollowerFrames {
     stream: Arc<FetchStream>,
@@ -147,22 +138,5 @@ impl FollowerFrames {
     /// The next frame, once there is something to send; `None` when the connection must be closed.
     pub fn poll_frame(&self, cx: &mut Context<'_>) -> Poll<Option<pb::FollowerFrame>> {
         self.stream.poll_frame(self.generation, cx)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_records_that_are_most_of_a_large_frame_keep_it_in_memory() {
-        for (records, frame_bytes, keeps) in
-            [(100, 100, false), (100, 1 << 20, false), (64 << 10, 1 << 20, false), (900 << 10, 1 << 20, true)]
-        {
-            let frame = Bytes::from(vec![7; frame_bytes]);
-            let kept = records_to_keep(frame.slice(..records), frame_bytes);
-            assert_eq!(kept, frame[..records]);
-            assert_eq!(!frame.is_unique(), keeps, "{records} of {frame_bytes}");
-        }
     }
 }

@@ -50,12 +50,7 @@ impl LeaderConnection {
                 partition.follower_disk_full(send_stream.key(subscription));
             }
         }
-        for ack in frame.acks {
-            if let Some(partition) = send_stream.partition(ack.subscription) {
-                let counted = partition.acked(send_stream.key(ack.subscription), &ack);
-                send_stream.acked(ack.subscription, counted);
-            }
-        }
+        frame.acks.iter().for_each(|ack| send_stream.acked(ack));
         send_stream.allow(frame.allowances);
         if frame.credit_bytes > 0 {
             send_stream.add_credit(frame.credit_bytes);

@@ -1,6 +1,8 @@
 //! What a leader sends to a follower that is behind. The tests play that follower.
 
-use std::task::{Context, Poll, Waker};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::task::{Context, Poll, Wake, Waker};
 use std::time::Instant;
 
 use raftsman_records::split_batches;
@@ -19,6 +21,16 @@ struct Follower {
     connection: LeaderConnection,
     frames: LeaderFrames,
     log_end_offset: Offset,
+    woken: Arc<Woken>,
+}
+
+/// Whether the leader has asked for the next frame to be taken.
+struct Woken(AtomicBool);
+
+impl Wake for Woken {
+    fn wake(self: Arc<Self>) {
+        self.0.store(true, Ordering::SeqCst);
+    }
 }
 
 impl Follower {
@@ -49,13 +61,17 @@ impl Follower {
         }];
         let first = pb::FollowerFrame { hello: Some(hello), subscribe, credit_bytes: 1 << 20, ..Default::default() };
         let connection = LeaderConnection::open(cluster.manager(1), first).unwrap();
-        (cluster, Follower { frames: connection.frames(), connection, log_end_offset: 0 })
+        let woken = Arc::new(Woken(AtomicBool::new(true)));
+        (cluster, Follower { frames: connection.frames(), connection, log_end_offset: 0, woken })
     }
 
     /// Takes all that the leader sends now, and returns the number of batches.
     fn receive(&mut self) -> Offset {
-        let before = self.log_end_offset;
-        while let Poll::Ready(Some(frame)) = self.frames.poll_frame(&mut Context::from_waker(Waker::noop())) {
+        if !self.woken.0.swap(false, Ordering::SeqCst) {
+            return 0;
+        }
+        let (before, waker) = (self.log_end_offset, Waker::from(Arc::clone(&self.woken)));
+        while let Poll::Ready(Some(frame)) = self.frames.poll_frame(&mut Context::from_waker(&waker)) {
             for batch in frame.data.into_iter().flat_map(|data| split_batches(data.records, false)) {
                 assert_eq!(batch.unwrap().base_offset(), self.log_end_offset);
                 self.log_end_offset += 1;
@@ -99,8 +115,18 @@ fn a_follower_gets_as_much_more_as_clients_write() {
     for round in 1..=5 {
         cluster.produce(1, Acks::All, &[&"x".repeat(5000)]).unwrap();
         follower.receive();
-        assert!(follower.log_end_offset >= round * 5, "round {round}: {}", follower.log_end_offset);
+        assert!(follower.log_end_offset >= round * 4, "round {round}: {}", follower.log_end_offset);
     }
+}
+
+#[test]
+fn a_follower_that_producers_wait_for_gets_the_rest_with_its_next_ack() {
+    let (cluster, mut follower) = Follower::behind(2);
+    follower.receive();
+    cluster.controller.change_partition(|partition| partition.isr.push(BrokerId(3)));
+    follower.ack(0);
+    follower.receive();
+    assert_eq!(follower.log_end_offset, MISSED_BATCHES);
 }
 
 #[test]

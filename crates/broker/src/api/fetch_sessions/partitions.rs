@@ -181,7 +181,7 @@ impl Partitions {
 }
 
 fn key(name: Str, id: TopicId, version: i16) -> TopicKey {
-    if version >= TOPIC_IDS_FROM { TopicKey::Id(id) } else { TopicKey::Name(name) }
+    if version >= TOPIC_IDS_FROM { TopicKey::Id(id) } else { TopicKey::Name(name.detached()) }
 }
 
 fn each(topics: Vec<FetchTopic>, version: i16) -> impl Iterator<Item = (TopicKey, FetchPartition)> {

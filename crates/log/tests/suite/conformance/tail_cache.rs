@@ -7,7 +7,7 @@ use raftsman_log::fs::{Fault, FaultPlan, FaultTarget};
 use raftsman_log::{CacheBudget, LogConfig};
 use raftsman_types::Offset;
 
-use super::rig::{NOW, Rig, batch};
+use super::rig::{NOW, Rig, batch, stored_batch};
 
 fn cached(tail_cache_bytes: usize) -> Rig {
     Rig::new(LogConfig { tail_cache_bytes, ..LogConfig::default() })
@@ -64,7 +64,7 @@ fn logs_share_one_budget_and_give_it_back() {
     drop(second);
     assert_eq!(budget.used_bytes(), 0);
     first.append_batches(1, 3);
-    assert_eq!(budget.used_bytes(), size);
+    assert!((size + 1..size + 200).contains(&budget.used_bytes()), "a batch costs more than its bytes");
     first.log.truncate_to(30).expect("truncated");
     assert_eq!(budget.used_bytes(), 0);
 }
@@ -95,6 +95,24 @@ fn a_small_batch_does_not_keep_its_request_in_memory() {
         drop(request);
         assert!(!memory.contains(&rig.append(last_reference, 0).bytes.as_ptr()), "{before} and {behind}");
     }
+}
+
+#[test]
+fn a_follower_does_not_keep_the_leaders_frame_in_memory() {
+    let (mut rig, batch) = (cached(1 << 20), stored_batch(3, 0, 0));
+    let frame = Bytes::from([&batch[..], &[0; 100]].concat());
+    rig.log.append_as_follower(frame.slice(..batch.len()), NOW).expect("appended");
+    assert!(frame.is_unique());
+    assert!(is_in_memory(&mut rig, 0));
+}
+
+#[test]
+fn a_short_read_does_not_keep_all_that_was_read_from_the_file() {
+    let mut rig = cached(0);
+    rig.append_batches(100, 3);
+    let mut data = rig.log.read(0, 1 << 20, 3, true).expect("readable");
+    let chunk = data.chunks.remove(0).try_into_mut().expect("a buffer of its own");
+    assert_eq!(chunk.capacity(), batch(3, 0).len());
 }
 
 #[test]

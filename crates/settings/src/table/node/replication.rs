@@ -14,7 +14,7 @@ settings! {
     REPLICA_FETCH_BACKOFF_MS: i32 = "replica.fetch.backoff.ms", int(0), "1000", AtStart, Idle;
         "Pause of a follower after a failed fetch."
     REPLICA_FETCH_MAX_BYTES: i32 = "replica.fetch.max.bytes", int(0), "1048576", AtStart, Live;
-        "Old records that a leader sends to a follower that catches up before it waits for their flush, while clients write. More is faster and delays clients more."
+        "Old records that a leader sends to a follower that catches up before it waits for an acknowledgement, while clients write. More is faster and delays clients more."
     REPLICA_FETCH_MIN_BYTES: i32 = "replica.fetch.min.bytes", INT, "1", AtStart, Idle;
         "Bytes that a leader waits for before it answers a follower."
     REPLICA_FETCH_RESPONSE_MAX_BYTES: i32 = "replica.fetch.response.max.bytes", int(0), "10485760", AtStart, Idle;
