@@ -2,13 +2,45 @@
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use std::time::Duration;
 
 use raftsman_log::dir::{DirectoryError, LogDirectory};
-use raftsman_types::TopicPartition;
+use raftsman_types::{MonotonicTime, TopicPartition};
 
 use crate::partition::Partition;
 use crate::partition::core::Core;
 use crate::partition::directory::{CheckpointedOffsets, Directory};
+
+/// The pause between two early checkpoints, for each replica of the broker. It is some fifty times
+/// the CPU time that a checkpoint takes.
+const PAUSE_PER_REPLICA: Duration = Duration::from_micros(250);
+
+/// When checkpoints are written before their interval is over, because replicas have got their first
+/// records. A checkpoint visits all replicas, so the more there are, the rarer it is.
+pub(crate) struct EarlyCheckpoint {
+    is_requested: bool,
+    not_before: MonotonicTime,
+}
+
+impl EarlyCheckpoint {
+    pub fn new(now: MonotonicTime) -> EarlyCheckpoint {
+        EarlyCheckpoint { is_requested: false, not_before: now }
+    }
+
+    pub fn request(&mut self) {
+        self.is_requested = true;
+    }
+
+    pub fn due_at(&self) -> Option<MonotonicTime> {
+        self.is_requested.then_some(self.not_before)
+    }
+
+    /// Notes that the checkpoints of all directories were written, early or not.
+    pub fn written(&mut self, now: MonotonicTime, replicas: usize) {
+        self.is_requested = false;
+        self.not_before = now + PAUSE_PER_REPLICA * u32::try_from(replicas).unwrap_or(u32::MAX);
+    }
+}
 
 /// Writes the checkpoint files of a directory, if its replicas' offsets have changed.
 pub(crate) fn write_checkpoints(directory: &Arc<Directory>, replicas: &[Arc<Partition>], core: &Core) {

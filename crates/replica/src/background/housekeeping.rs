@@ -8,7 +8,7 @@ use raftsman_replication::FollowerConfirmation;
 use raftsman_types::MonotonicTime;
 
 use crate::ReplicaManager;
-use crate::background::checkpoints::write_checkpoints;
+use crate::background::checkpoints::{EarlyCheckpoint, write_checkpoints};
 use crate::manager::Replicas;
 use crate::partition::core::{Core, HousekeepingWork};
 use crate::partition::fetch_stream::FetchStream;
@@ -21,6 +21,7 @@ const REMOVAL_TIME: Duration = Duration::from_millis(25);
 
 pub(crate) struct Housekeeping {
     checkpoint_at: MonotonicTime,
+    early_checkpoint: EarlyCheckpoint,
     retention_at: MonotonicTime,
     expiration_at: MonotonicTime,
     /// When the leaders' copiers run next, if this broker has a bucket.
@@ -38,6 +39,7 @@ impl Housekeeping {
         let now = core.now();
         Housekeeping {
             checkpoint_at: now + core.config.checkpoint_interval,
+            early_checkpoint: EarlyCheckpoint::new(now),
             retention_at: now + core.config.retention_check_interval,
             expiration_at: now + core.config.producer_id_check_interval,
             copy_at: next_copy(core),
@@ -50,7 +52,8 @@ impl Housekeeping {
     /// When to wake even if no work is queued.
     pub fn next_deadline(&self, core: &Core) -> MonotonicTime {
         let due = self.checkpoint_at.min(self.retention_at).min(self.expiration_at);
-        let due = [self.removal_at, self.copy_at, core.incidents.next_due()].into_iter().flatten().fold(due, Ord::min);
+        let others = [self.early_checkpoint.due_at(), self.removal_at, self.copy_at, core.incidents.next_due()];
+        let due = others.into_iter().flatten().fold(due, Ord::min);
         due.min(core.contact.next_pause_check(core.now()))
     }
 
@@ -80,15 +83,23 @@ impl Housekeeping {
                 write_checkpoints(&directory, &replicas, core);
             }
         }
+        if work.has_first_flush {
+            self.early_checkpoint.request();
+        }
         let now = core.now();
+        let mut writes_checkpoints = self.early_checkpoint.due_at().is_some_and(|due| now >= due);
         if now >= self.checkpoint_at {
             self.checkpoint_at = now + core.config.checkpoint_interval;
             inner.directories.iter().for_each(|directory| directory.check_space());
             if core.activity.take() {
                 inner.replicas().iter().for_each(|replica| replica.flush_or_release());
-                let replicas = inner.replicas_and_copies();
-                inner.directories.iter().for_each(|directory| write_checkpoints(directory, &replicas, core));
+                writes_checkpoints = true;
             }
+        }
+        if writes_checkpoints {
+            let replicas = inner.replicas_and_copies();
+            inner.directories.iter().for_each(|directory| write_checkpoints(directory, &replicas, core));
+            self.early_checkpoint.written(now, replicas.len());
         }
         self.remove_retired(inner);
         if now >= self.retention_at {

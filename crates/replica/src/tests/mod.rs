@@ -1,4 +1,5 @@
 mod catching_up;
+mod checkpoints;
 mod cleaning;
 mod cluster;
 mod cold_reads;

@@ -1,0 +1,40 @@
+//! When a replica's first records show in the checkpoint files.
+
+use raftsman_log::fs::{FileSystem, OpenMode};
+use raftsman_types::{TopicId, TopicIdPartition, Uuid};
+
+use super::cluster::batch;
+use super::moving_directories::broker::{A, Broker, create_topic};
+use crate::{Acks, AppendOrigin};
+
+fn topic(number: u128) -> TopicIdPartition {
+    TopicIdPartition { topic_id: TopicId(Uuid((number + 100).to_be_bytes())), partition: 0 }
+}
+
+/// Writes a topic's first record, and returns the ticks of 100 ms until the checkpoint has it.
+fn ticks_until_checkpointed(broker: &mut Broker, number: u128) -> usize {
+    broker.replicas.manager().append(topic(number), batch(&["a"]), Acks::All, AppendOrigin::Client).unwrap();
+    let is_checkpointed = |_: &usize| {
+        broker.settle();
+        let path = "/a/recovery-point-offset-checkpoint".as_ref();
+        broker.fs.open(path, OpenMode::Read).is_ok_and(|file| {
+            let mut bytes = vec![0; file.length().unwrap() as usize];
+            file.read_at(&mut bytes, 0).unwrap();
+            String::from_utf8(bytes).unwrap().contains(&format!("\nt{number} 0 1\n"))
+        })
+    };
+    (0..100).find(is_checkpointed).expect("it is checkpointed")
+}
+
+#[test]
+fn the_more_replicas_there_are_the_rarer_are_checkpoints_for_first_records() {
+    for (topics, ticks) in [(10, 1), (2_000, 5)] {
+        let mut broker = Broker::start();
+        broker.change(|image| {
+            (0..topics).for_each(|number| create_topic(image, topic(number), &format!("t{number}"), A))
+        });
+        broker.settle();
+        assert_eq!(ticks_until_checkpointed(&mut broker, 0), 1, "the first among {topics}");
+        assert_eq!(ticks_until_checkpointed(&mut broker, 1), ticks, "the second among {topics}");
+    }
+}
