@@ -292,6 +292,10 @@ impl SegmentFile {
         self.slot.get().is_some_and(|slot| slot.lock().file.is_some())
     }
 
+    pub(crate) fn is_unsynced(&self) -> bool {
+        self.slot.get().is_some_and(|slot| slot.is_unsynced.load(Ordering::Relaxed))
+    }
+
     /// Call this before writing, while holding the file.
     pub(crate) fn written(&self) {
         if let Some(slot) = self.slot.get() {

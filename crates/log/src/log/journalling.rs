@@ -63,7 +63,9 @@ impl Log {
         let ((journal, at), active) = (self.journal.as_ref()?, self.segments.last()?);
         let position = active.durable_size();
         let bytes = active.size - position;
-        if bytes > JOURNALLED_BYTES_MAX || self.flushed_offset < active.base_offset || self.wants_files_flushed() {
+        // Deferred batches keep no file open, so syncing them would only open another one.
+        let has_file_to_free = self.wants_files_flushed() && active.has_unsynced_file();
+        if bytes > JOURNALLED_BYTES_MAX || self.flushed_offset < active.base_offset || has_file_to_free {
             return None;
         }
         // If the batches cannot be read, the flush of the file shows what is wrong.

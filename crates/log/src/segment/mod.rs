@@ -382,6 +382,11 @@ impl Segment {
         self.file.is_open()
     }
 
+    /// Whether the file is open, and cannot be closed without a sync.
+    pub(crate) fn has_unsynced_file(&self) -> bool {
+        self.file.is_unsynced()
+    }
+
     pub(crate) fn close_file(&mut self) {
         self.file.close();
     }

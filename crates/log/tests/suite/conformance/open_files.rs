@@ -4,9 +4,10 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use raftsman_log::dir::{LogDirectory, MetaProperties};
 use raftsman_log::fs::{BoundedFs, Fault, FaultPlan, FaultTarget, FileSystem, MemoryFs};
-use raftsman_log::{AppendError, Log, LogConfig, LogError, OpenFiles};
-use raftsman_types::{LeaderEpoch, Offset};
+use raftsman_log::{AppendError, GroupTicket, Log, LogConfig, LogError, OpenFiles};
+use raftsman_types::{BrokerId, LeaderEpoch, Offset, TopicIdPartition};
 
 use super::rig::{NOW, Rig, TOPIC_ID, batch, producer_batch, read_all, small_segments, stored_batch};
 
@@ -49,6 +50,32 @@ impl Many {
 
 fn no_tail_cache() -> LogConfig {
     LogConfig { tail_cache_bytes: 0, ..LogConfig::default() }
+}
+
+#[test]
+fn while_files_are_short_only_logs_with_an_unsynced_file_bypass_the_journal() {
+    let mut many = Many::new(LIMIT, LIMIT, &LogConfig::default());
+    let directory = LogDirectory::open(Arc::new(many.memory.clone()), "/data").expect("opened");
+    let identity = MetaProperties {
+        cluster_id: Some("c".to_owned()),
+        node_id: BrokerId(1),
+        directory_id: None,
+        has_joined: true,
+        handover: None,
+    };
+    directory.write_meta_properties(&identity).expect("formatted");
+    directory.journal().turn(128 << 10).expect("created");
+    for i in 0..LIMIT {
+        many.append(i).expect("appended");
+        let log = &mut many.logs[i];
+        log.flush(NOW).expect("flushed");
+        log.set_journal(Arc::clone(directory.journal()), TopicIdPartition { topic_id: TOPIC_ID, partition: i as i32 });
+        log.defer_writes(i == 0);
+        many.append(i).expect("appended");
+    }
+    assert!(many.files.wants_flush());
+    assert!(matches!(many.logs[0].begin_group_flush(), Some(GroupTicket::Journal(_))));
+    assert!(matches!(many.logs[1].begin_group_flush(), Some(GroupTicket::Files(_))));
 }
 
 #[test]
