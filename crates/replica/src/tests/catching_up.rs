@@ -5,6 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::{Context, Poll, Wake, Waker};
 use std::time::Instant;
 
+use raftsman_metadata::ConfigResource;
 use raftsman_records::split_batches;
 use raftsman_rpc::replica as pb;
 use raftsman_types::{BrokerId, Offset};
@@ -106,6 +107,17 @@ fn each_flush_makes_room_at_once() {
     while follower.log_end_offset < MISSED_BATCHES {
         assert!(follower.receive() > 0, "at offset {}", follower.log_end_offset);
         follower.ack(follower.log_end_offset);
+    }
+}
+
+#[test]
+fn each_write_makes_room_at_once_if_the_topic_is_not_flushed() {
+    let (cluster, mut follower) = Follower::behind(2);
+    let settings = Arc::new([("durability".into(), "written".into())].into());
+    cluster.controller.change(|image| drop(image.configs.insert(ConfigResource::topic("orders"), settings)));
+    while follower.log_end_offset < MISSED_BATCHES {
+        assert!(follower.receive() > 0, "at offset {}", follower.log_end_offset);
+        follower.ack(0);
     }
 }
 

@@ -1,5 +1,6 @@
 //! Fetch sessions (KIP-227) as clients use them.
 
+use futures::FutureExt;
 use raftsman_metadata::QuotaKind;
 use raftsman_protocol::messages::fetch::{FetchPartition, FetchRequest, FetchResponse, FetchTopic, ForgottenTopic};
 use raftsman_records::Compression;
@@ -88,6 +89,23 @@ async fn a_full_answer_leaves_the_other_partitions_for_their_turn() {
     reader.epoch += 1;
     let response = sole.broker.ask(&FetchRequest { max_bytes: 1, ..reader.request() }, VERSION).await.unwrap();
     assert_eq!(response.responses[1].partitions[0].error_code, ErrorCode::OffsetOutOfRange.code());
+}
+
+#[tokio::test]
+async fn a_fetch_lets_other_connections_go_first_after_it_has_read_much() {
+    for (value_bytes, yields) in [(100 << 10, false), (600 << 10, true)] {
+        let sole = with_two_topics();
+        sole.produce(batch(Compression::None, &[&"x".repeat(value_bytes)]), 13).await;
+        sole.committed().await;
+        let mut start = Box::pin(Reader::start(&sole));
+        let at_once = start.as_mut().now_or_never();
+        assert_eq!(at_once.is_none(), yields, "{value_bytes} bytes");
+        let (_, response) = match at_once {
+            Some(started) => started,
+            None => start.await,
+        };
+        assert_eq!(told(&response), [(AT.topic_id, true), (QUIET, false)]);
+    }
 }
 
 #[tokio::test]
