@@ -30,6 +30,8 @@ pub struct CatchUpWindow {
     quiet_bytes: usize,
     /// The subscriptions that wait for room, in order.
     waiting: VecDeque<u32>,
+    /// Whether the next tick returns all of them.
+    checks_all: bool,
     /// The subscription that was served last, and its bytes in a row. Serving one for a whole window
     /// leaves the follower few files to sync.
     turn: (u32, usize),
@@ -44,6 +46,7 @@ impl CatchUpWindow {
             earned_bytes: 0,
             quiet_bytes: 0,
             waiting: VecDeque::new(),
+            checks_all: false,
             turn: (0, 0),
         }
     }
@@ -100,6 +103,11 @@ impl CatchUpWindow {
         position.and_then(|position| self.waiting.remove(position)).is_some()
     }
 
+    /// Has the next tick return the whole queue, because producers need the follower somewhere.
+    pub fn check_all(&mut self) {
+        self.checks_all = self.has_waiting();
+    }
+
     pub fn has_waiting(&self) -> bool {
         !self.waiting.is_empty()
     }
@@ -114,7 +122,8 @@ impl CatchUpWindow {
     pub fn tick(&mut self, now: MonotonicTime) -> impl Iterator<Item = u32> + '_ {
         let expired = self.unacked.extract_if(.., |_, (_, sent)| now.since(*sent) >= COUNTED_FOR);
         self.unacked_bytes -= expired.map(|(_, (bytes, _))| bytes).sum::<usize>();
-        self.waiting.drain(..self.waiting.len().min(CHECKED_PER_TICK))
+        let checked = if std::mem::take(&mut self.checks_all) { usize::MAX } else { CHECKED_PER_TICK };
+        self.waiting.drain(..self.waiting.len().min(checked))
     }
 }
 
@@ -183,12 +192,16 @@ mod tests {
     }
 
     #[test]
-    fn a_tick_returns_only_a_part_of_a_long_queue() {
+    fn a_tick_returns_only_a_part_of_a_long_queue_unless_all_is_to_be_checked() {
         let mut window = CatchUpWindow::new(1000);
         (0..1000).for_each(|subscription| window.wait(subscription));
         assert!(window.stop_waiting(256) && !window.stop_waiting(256));
         assert!(window.tick(at(0)).eq(0..256));
         assert_eq!(window.next_waiting(), Some(257));
+        window.check_all();
+        assert!(window.tick(at(0)).eq(258..1000));
+        (0..1000).for_each(|subscription| window.wait(subscription));
+        assert_eq!(window.tick(at(0)).count(), 256);
     }
 
     #[test]

@@ -7,38 +7,43 @@ use std::time::Duration;
 use raftsman_log::dir::{DirectoryError, LogDirectory};
 use raftsman_types::{MonotonicTime, TopicPartition};
 
+use crate::manager::Replicas;
 use crate::partition::Partition;
 use crate::partition::core::Core;
 use crate::partition::directory::{CheckpointedOffsets, Directory};
 
-/// The pause between two early checkpoints, for each replica of the broker. It is some fifty times
-/// the CPU time that a checkpoint takes.
-const PAUSE_PER_REPLICA: Duration = Duration::from_micros(250);
+/// The pause between two early checkpoints, for each replica of the broker.
+const PAUSE_PER_REPLICA: Duration = Duration::from_micros(100);
 
-/// When checkpoints are written before their interval is over, because replicas have got their first
-/// records. A checkpoint visits all replicas, so the more there are, the rarer it is.
-pub(crate) struct EarlyCheckpoint {
-    is_requested: bool,
+/// Writes checkpoints before their interval is over, because replicas have got their first records.
+/// A checkpoint visits all replicas, so the more there are, the rarer it is.
+pub(crate) struct EarlyCheckpoints {
+    directories: Vec<Arc<Directory>>,
     not_before: MonotonicTime,
 }
 
-impl EarlyCheckpoint {
-    pub fn new(now: MonotonicTime) -> EarlyCheckpoint {
-        EarlyCheckpoint { is_requested: false, not_before: now }
+impl EarlyCheckpoints {
+    pub fn new(now: MonotonicTime) -> EarlyCheckpoints {
+        EarlyCheckpoints { directories: Vec::new(), not_before: now }
     }
 
-    pub fn request(&mut self) {
-        self.is_requested = true;
+    pub fn request(&mut self, directory: Arc<Directory>) {
+        if !self.directories.iter().any(|known| Arc::ptr_eq(known, &directory)) {
+            self.directories.push(directory);
+        }
     }
 
     pub fn due_at(&self) -> Option<MonotonicTime> {
-        self.is_requested.then_some(self.not_before)
+        (!self.directories.is_empty()).then_some(self.not_before)
     }
 
-    /// Notes that the checkpoints of all directories were written, early or not.
-    pub fn written(&mut self, now: MonotonicTime, replicas: usize) {
-        self.is_requested = false;
-        self.not_before = now + PAUSE_PER_REPLICA * u32::try_from(replicas).unwrap_or(u32::MAX);
+    pub fn write_due(&mut self, inner: &Replicas) {
+        let now = inner.core.now();
+        if self.due_at().is_some_and(|due| due <= now) {
+            let replicas = inner.replicas_and_copies();
+            self.directories.drain(..).for_each(|directory| write_checkpoints(&directory, &replicas, &inner.core));
+            self.not_before = now + PAUSE_PER_REPLICA * u32::try_from(replicas.len()).unwrap_or(u32::MAX);
+        }
     }
 }
 

@@ -8,7 +8,7 @@ use raftsman_replication::FollowerConfirmation;
 use raftsman_types::MonotonicTime;
 
 use crate::ReplicaManager;
-use crate::background::checkpoints::{EarlyCheckpoint, write_checkpoints};
+use crate::background::checkpoints::{EarlyCheckpoints, write_checkpoints};
 use crate::manager::Replicas;
 use crate::partition::core::{Core, HousekeepingWork};
 use crate::partition::fetch_stream::FetchStream;
@@ -21,7 +21,7 @@ const REMOVAL_TIME: Duration = Duration::from_millis(25);
 
 pub(crate) struct Housekeeping {
     checkpoint_at: MonotonicTime,
-    early_checkpoint: EarlyCheckpoint,
+    early_checkpoints: EarlyCheckpoints,
     retention_at: MonotonicTime,
     expiration_at: MonotonicTime,
     /// When the leaders' copiers run next, if this broker has a bucket.
@@ -39,7 +39,7 @@ impl Housekeeping {
         let now = core.now();
         Housekeeping {
             checkpoint_at: now + core.config.checkpoint_interval,
-            early_checkpoint: EarlyCheckpoint::new(now),
+            early_checkpoints: EarlyCheckpoints::new(now),
             retention_at: now + core.config.retention_check_interval,
             expiration_at: now + core.config.producer_id_check_interval,
             copy_at: next_copy(core),
@@ -52,7 +52,7 @@ impl Housekeeping {
     /// When to wake even if no work is queued.
     pub fn next_deadline(&self, core: &Core) -> MonotonicTime {
         let due = self.checkpoint_at.min(self.retention_at).min(self.expiration_at);
-        let others = [self.early_checkpoint.due_at(), self.removal_at, self.copy_at, core.incidents.next_due()];
+        let others = [self.early_checkpoints.due_at(), self.removal_at, self.copy_at, core.incidents.next_due()];
         let due = others.into_iter().flatten().fold(due, Ord::min);
         due.min(core.contact.next_pause_check(core.now()))
     }
@@ -83,23 +83,17 @@ impl Housekeeping {
                 write_checkpoints(&directory, &replicas, core);
             }
         }
-        if work.has_first_flush {
-            self.early_checkpoint.request();
-        }
+        work.first_flushes.into_iter().for_each(|directory| self.early_checkpoints.request(directory));
+        self.early_checkpoints.write_due(inner);
         let now = core.now();
-        let mut writes_checkpoints = self.early_checkpoint.due_at().is_some_and(|due| now >= due);
         if now >= self.checkpoint_at {
             self.checkpoint_at = now + core.config.checkpoint_interval;
             inner.directories.iter().for_each(|directory| directory.check_space());
             if core.activity.take() {
                 inner.replicas().iter().for_each(|replica| replica.flush_or_release());
-                writes_checkpoints = true;
+                let replicas = inner.replicas_and_copies();
+                inner.directories.iter().for_each(|directory| write_checkpoints(directory, &replicas, core));
             }
-        }
-        if writes_checkpoints {
-            let replicas = inner.replicas_and_copies();
-            inner.directories.iter().for_each(|directory| write_checkpoints(directory, &replicas, core));
-            self.early_checkpoint.written(now, replicas.len());
         }
         self.remove_retired(inner);
         if now >= self.retention_at {

@@ -168,8 +168,8 @@ pub(crate) struct HousekeepingWork {
     pub streams: Vec<Arc<FetchStream>>,
     /// Log directories whose checkpoint files have to be written.
     pub checkpoints: Vec<Arc<Directory>>,
-    /// Whether a replica has flushed its first records, which no checkpoint file shows yet.
-    pub has_first_flush: bool,
+    /// The log directory of each replica that has flushed its first records.
+    pub first_flushes: Vec<Arc<Directory>>,
     /// Log directories that failed and whose partitions have to go offline.
     pub failed: Vec<Arc<Directory>>,
     /// Whether the thread has to compute again when its next work is due.
@@ -194,8 +194,8 @@ impl HousekeepingQueue {
         self.add(|work| work.checkpoints.push(directory));
     }
 
-    pub fn first_flush(&self) {
-        self.add(|work| work.has_first_flush = true);
+    pub fn first_flush(&self, directory: Arc<Directory>) {
+        self.add(|work| work.first_flushes.push(directory));
     }
 
     pub fn wake(&self) {
@@ -259,7 +259,8 @@ impl HousekeepingWork {
 
     fn is_empty(&self) -> bool {
         let no_ticks = self.leaders.is_empty() && self.send_streams.is_empty() && self.streams.is_empty();
-        no_ticks && self.checkpoints.is_empty() && !self.has_first_flush && !self.is_woken && !self.is_urgent()
+        let no_checkpoints = self.checkpoints.is_empty() && self.first_flushes.is_empty();
+        no_ticks && no_checkpoints && !self.is_woken && !self.is_urgent()
     }
 
     fn is_urgent(&self) -> bool {

@@ -158,7 +158,7 @@ impl Partition {
         if was_empty && state.log.recovery_point() > 0 {
             // From now on the checkpoint proves that the replica existed, in case its files are
             // lost.
-            self.core.housekeeping.first_flush();
+            self.core.housekeeping.first_flush(Arc::clone(directory));
         }
         // A ticket from before a truncation flushes nothing, so records may still wait for a flush.
         let left = flushed_offset < state.log.log_end_offset() && state.wants_flush(self.core.wall_time());

@@ -237,7 +237,10 @@ impl Partition {
                     }
                 }
                 LeaderEffect::LowWatermarkMoved { to } => state.deletions.committed(to),
-                LeaderEffect::TooFewInSync => self.commits.lock().fail(&AppendError::NotEnoughReplicasAfterAppend),
+                LeaderEffect::TooFewInSync => {
+                    self.commits.lock().fail(&AppendError::NotEnoughReplicasAfterAppend);
+                    leader.subscribers.iter().for_each(|(_, send_stream)| send_stream.check_waiting());
+                }
                 LeaderEffect::AlterPartition(proposal) => {
                     // Acks depend on the proposed replicas from now on, so they are no longer
                     // throttled.

@@ -234,6 +234,12 @@ impl SendStream {
         }
     }
 
+    /// Has the next tick check all subscriptions that wait for the catch-up window, because one of
+    /// their partitions may refuse producers now.
+    pub fn check_waiting(&self) {
+        self.state.lock().catch_up.check_all();
+    }
+
     /// Called before a throttled follower subscribes. It is sent nothing until its quota allows it.
     pub fn begin_throttled(&self, subscription: u32) {
         self.state.lock().allowances.insert(subscription, 0);

@@ -1,10 +1,13 @@
 //! When a replica's first records show in the checkpoint files.
 
+use std::time::Duration;
+
 use raftsman_log::fs::{FileSystem, OpenMode};
 use raftsman_types::{TopicId, TopicIdPartition, Uuid};
 
-use super::cluster::batch;
+use super::cluster::{AT, batch};
 use super::moving_directories::broker::{A, Broker, create_topic};
+use crate::background::housekeeping::Housekeeping;
 use crate::{Acks, AppendOrigin};
 
 fn topic(number: u128) -> TopicIdPartition {
@@ -28,7 +31,7 @@ fn ticks_until_checkpointed(broker: &mut Broker, number: u128) -> usize {
 
 #[test]
 fn the_more_replicas_there_are_the_rarer_are_checkpoints_for_first_records() {
-    for (topics, ticks) in [(10, 1), (2_000, 5)] {
+    for (topics, ticks) in [(10, 1), (2_950, 2)] {
         let mut broker = Broker::start();
         broker.change(|image| {
             (0..topics).for_each(|number| create_topic(image, topic(number), &format!("t{number}"), A))
@@ -37,4 +40,18 @@ fn the_more_replicas_there_are_the_rarer_are_checkpoints_for_first_records() {
         assert_eq!(ticks_until_checkpointed(&mut broker, 0), 1, "the first among {topics}");
         assert_eq!(ticks_until_checkpointed(&mut broker, 1), ticks, "the second among {topics}");
     }
+}
+
+#[test]
+fn housekeeping_wakes_for_a_checkpoint_that_had_to_wait() {
+    let broker = Broker::start();
+    let manager = broker.replicas.manager();
+    let (core, directory) = (manager.core(), manager.partition(AT).unwrap().directory().clone());
+    let mut housekeeping = Housekeeping::new(core);
+    let wakes_soon = [(); 2].map(|()| {
+        core.housekeeping.first_flush(directory.clone());
+        housekeeping.run(&manager.inner, core.housekeeping.take());
+        housekeeping.next_deadline(core).since(core.now()) < Duration::from_millis(1)
+    });
+    assert_eq!(wakes_soon, [false, true]);
 }
