@@ -3,7 +3,9 @@
 use std::time::Duration;
 
 use raftsman_client::ProducerOptions;
-use raftsman_testkit::{Access, ClusterOptions, Load, LoadOptions, PATIENCE, ProcessCluster, ProcessNode, Protection};
+use raftsman_testkit::{Access, Load, LoadOptions, PATIENCE, ProcessCluster, ProcessNode, Protection};
+
+use crate::cluster::registry::rig::{JSON, RegistryCluster, ask};
 
 const TOPIC: &str = "orders";
 const PREVIOUS: &str = "previous.security.protocol.map";
@@ -13,7 +15,9 @@ const LOG_ONLY: &str = "authorizer.log.only";
 
 #[test]
 fn an_open_cluster_is_closed_under_load_and_no_record_fails() {
-    let mut cluster = ProcessCluster::start(&ClusterOptions::default());
+    let registry = RegistryCluster::start(3, &[]);
+    let (registry_address, mut cluster) = (registry.address(1), registry.cluster);
+    let status_without_login = || ask(registry_address, JSON, "GET", "/subjects", "").expect("it answers").0;
     let open = cluster.access();
     for topic in [TOPIC, "before"] {
         cluster.tools().create_topic(topic, 3, 3);
@@ -36,6 +40,7 @@ fn an_open_cluster_is_closed_under_load_and_no_record_fails() {
         cluster.tools().run("kafka-configs", &alter).expect("everybody may still set passwords");
     }
     roll(&mut cluster, &open_load, |node| node.unset(DIAL_PREVIOUS));
+    assert_eq!(status_without_login(), 200);
 
     cluster.administrator = administrator;
     let load = Load::start(&user, gentle(TOPIC));
@@ -47,6 +52,7 @@ fn an_open_cluster_is_closed_under_load_and_no_record_fails() {
     });
     let anonymous = raftsman_testkit::Tools::at(&open).ask(async |client| client.describe_cluster().await);
     anonymous.expect_err("the listener is closed");
+    assert_eq!(status_without_login(), 401);
 
     let is_logged =
         || cluster.nodes.iter().any(|node| !node.lines_with(&["kafka-acls", "User:alice", TOPIC]).is_empty());

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use raftsman_broker::config::SecurityProtocol;
-use raftsman_net::ClientAuth;
+use raftsman_net::{ClientAuth, PreviousProtocol};
 use raftsman_settings::{Setting, node};
 
 use super::input::{ConfigError, Settings, Warning};
@@ -50,6 +50,8 @@ pub(super) fn is_closed(settings: &Settings, listeners: &ListenerMap) -> Result<
 
 fn identifies_clients(settings: &Settings, listeners: &ListenerMap, name: &str) -> Result<bool, ConfigError> {
     Ok(match listeners.protocols.of(name) {
+        // While a cluster is being closed, its HTTP clients may be without a login, like the others.
+        _ if listeners.protocols.previous(name) == Some(PreviousProtocol::Plaintext) => false,
         Some(SecurityProtocol::Plaintext) => false,
         Some(SecurityProtocol::Ssl) => {
             tls_settings(settings, listeners, name, &BTreeMap::new())?.client_auth() == ClientAuth::Required

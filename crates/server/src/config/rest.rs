@@ -118,5 +118,10 @@ mod tests {
         assert_eq!(with(&[]), (true, 1));
         assert_eq!(with(&[("listener.name.registry.ssl.keystore.location", "node.pem")]), (true, 0));
         assert_eq!(with(&[("schema.registry.login.enable", "false")]), (false, 1));
+        let closing = [
+            ("listener.security.protocol.map", "SASL_PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT"),
+            ("previous.security.protocol.map", "SASL_PLAINTEXT:PLAINTEXT"),
+        ];
+        assert_eq!(with(&closing), (false, 0));
     }
 }
