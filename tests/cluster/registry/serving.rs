@@ -119,6 +119,7 @@ fn a_subject_has_the_rights_of_its_topic_at_every_node() {
         assert_eq!([status(&alice, "DELETE", "/subjects/orders-key"), status(&alice, "DELETE", "/config")], [403; 2]);
     }
     assert_eq!(registry.ask_with(1, &alice, "GET", "/subjects", "").1, json!(["orders-key", "orders-value"]));
+    registry.cluster.nodes[0].wait_for_line(&["refused", "User:alice", "kafka-acls", "Describe", "payroll"]);
 
     let tools = registry.cluster.tools();
     let change = ["--alter", "--entity-type", "users", "--entity-name", Protection::USER, "--add-config"];
@@ -126,5 +127,19 @@ fn a_subject_has_the_rights_of_its_topic_at_every_node() {
     wait_until("the password to end", PATIENCE, || registry.ask_with(1, &alice, "GET", "/subjects", "").0 == 401);
     registry.cluster.node(2).wait_for_line(&["User:alice", "Write", "payroll"]);
     let leader = tools.leader("_schemas", 0);
-    registry.cluster.node(leader).wait_for_line(&["audit: changed", "User:alice", "POST /subjects/orders-value"]);
+    registry.cluster.node(leader).wait_for_line(&["audit: changed", "User:alice", "orders-value/versions id=2"]);
+}
+
+#[test]
+fn what_changes_write_counts_towards_a_quota_and_lookups_go_on() {
+    let mut registry = RegistryCluster::start(1, &[]);
+    let quota = ["--alter", "--client", "raftsman-schema-registry", "--add-config", "producer_byte_rate=1000"];
+    registry.cluster.tools().run("kafka-configs", &quota).unwrap();
+    let large = json!({ "type": "record", "name": "r", "fields": [], "doc": "x".repeat(200_000) }).to_string();
+    let id = registry.register("large", "AVRO", &large);
+    let (status, refusal) = registry.ask(1, "POST", "/subjects/next/versions", &record_named("a"));
+    assert!(status == 429 && refusal.to_string().contains("producer_byte_rate"), "{status} {refusal}");
+    registry.cluster.node(1).wait_for_line(&["is throttled", "raftsman-schema-registry"]);
+    assert_eq!(registry.register("large", "AVRO", &large), id, "a known schema writes nothing");
+    assert_eq!(registry.ask(1, "GET", "/subjects", ""), (200, json!(["large"])));
 }

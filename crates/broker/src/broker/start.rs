@@ -97,15 +97,17 @@ pub(super) fn start(
     let transactions = TransactionService::new(&config, replicas.clone(), peers.clone(), groups, ids, tokio.clone());
     let dead_letters = DeadLetterTopics::new(&config, peers, create_topics);
     let share = ShareService::new(&config.share, replicas.clone(), share_states.clone(), dead_letters, tokio.clone());
+    let (quotas, create_topic) =
+        (Arc::new(ClientQuotas::new(metadata.clone(), config.quota_window)), own_topic_creator(&controller));
     let state = Arc::new(BrokerState {
-        schemas: SchemaService::new(&config, &metadata, &replicas, &controller, own_topic_creator(&controller), tokio),
+        schemas: SchemaService::new(&config, &metadata, &replicas, &controller, &quotas, create_topic, tokio),
         share_states,
         share,
         client_metrics: ClientMetrics::default(),
         fetch_sessions: FetchSessions::new(config.fetch_sessions_max),
         config: config.clone(),
         standing,
-        quotas: Arc::new(ClientQuotas::new(metadata.clone(), config.quota_window)),
+        quotas,
         metadata,
         producer_ids,
         controller,

@@ -36,6 +36,23 @@ impl ClientQuotas {
         quota.admit(self.now(), 1.0).map_err(|pause| self.paused(&quota, pause.min(CONNECTION_PAUSE_MAX)))
     }
 
+    /// Counts bytes that a client writes in another way than with Produce. Returns how long the
+    /// write has to wait for the client's earlier ones.
+    ///
+    /// # Errors
+    /// It would have to wait for longer than `patience`, and was not counted.
+    pub(crate) fn admit_write(&self, caller: &Caller, bytes: usize, patience: Duration) -> Result<Duration, Duration> {
+        let Some(quota) = self.of_caller(&self.metadata.load(), QuotaKind::Produce, caller) else {
+            return Ok(Duration::ZERO);
+        };
+        let pause = self.paused(&quota, quota.room(self.now()).err().unwrap_or_default());
+        if pause > patience {
+            return Err(pause);
+        }
+        quota.charge(self.now(), bytes as f64);
+        Ok(pause)
+    }
+
     pub(super) fn of_address(&self, address: IpAddr) -> Option<Quota> {
         self.metadata.quota_generation()?;
         self.meters.of_address(&self.metadata.load(), self.now(), address)

@@ -127,7 +127,8 @@ impl SchemaService {
         let verdict = if committed.is_ok() { "changed" } else { "may have changed" };
         crate::audit::write(&self.0.config.authorizer, caller, verdict, || {
             let RestRequest { method, path, query, .. } = request;
-            format!("schema registry: {method} {path}{}{query}", if query.is_empty() { "" } else { "?" })
+            let mark = if query.is_empty() { "" } else { "?" };
+            format!("schema registry: {method} {path}{mark}{query}{}", decision.response.summary())
         });
         committed.map(|()| decision.response).map_err(|error| ChangeError::Unknown(error.to_string()))
     }

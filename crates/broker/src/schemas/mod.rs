@@ -32,6 +32,7 @@ pub(crate) use topic::{SERVES_SCHEMAS, new_topic, protector};
 
 use crate::cluster::{ControllerClient, MetadataCache, Standing};
 use crate::config::BrokerConfig;
+use crate::quotas::ClientQuotas;
 
 /// How long a caller waits for a leader. It covers an election after a killed node.
 const PATIENCE: Duration = Duration::from_secs(10);
@@ -73,6 +74,7 @@ struct Shared {
     metadata: MetadataCache,
     replicas: ReplicaManager,
     controller: ControllerClient,
+    quotas: Arc<ClientQuotas>,
     create_topic: OwnTopicCreator,
     runtime: Handle,
     following: Once,
@@ -99,6 +101,7 @@ impl SchemaService {
         metadata: &MetadataCache,
         replicas: &ReplicaManager,
         controller: &ControllerClient,
+        quotas: &Arc<ClientQuotas>,
         create_topic: OwnTopicCreator,
         runtime: Handle,
     ) -> SchemaService {
@@ -109,6 +112,7 @@ impl SchemaService {
             metadata: metadata.clone(),
             replicas: replicas.clone(),
             controller: controller.clone(),
+            quotas: quotas.clone(),
             create_topic,
             runtime,
             following: Once::new(),

@@ -5,13 +5,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use raftsman_schemas::registry::{Decision, Registry, Request, Response, TOPIC, decide};
+use raftsman_metadata::Resource;
+use raftsman_schemas::registry::{Decision, Record, Registry, Request, Response, Right, TOPIC, decide};
 use raftsman_types::Caller;
 use tokio::sync::Semaphore;
-use tokio::time::{Instant, timeout, timeout_at};
+use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 use super::leader::ChangeError;
-use super::rights::Rights;
+use super::rights::{Rights, needed};
 use super::topic::{locate, new_topic};
 use super::{PATIENCE, RETRY, SchemaService, Unavailable};
 
@@ -19,6 +20,8 @@ use super::{PATIENCE, RETRY, SchemaService, Unavailable};
 const SMALL_BODY_BYTES: usize = 16 << 10;
 /// How long the answer to a committed change waits for this broker's copy.
 const READ_BACK: Duration = Duration::from_secs(1);
+/// The client id by which quotas know the registry's clients.
+const CLIENT_ID: &str = "raftsman-schema-registry";
 
 #[derive(Debug, Clone, Default)]
 pub struct RestRequest {
@@ -61,24 +64,53 @@ impl SchemaService {
                 }
             }
             let response = match request.parses() {
-                true => self.decide_on(threads, copy, caller, request.clone()).await?.response,
+                true => self.decide_on(threads, copy.clone(), caller, request.clone()).await?.response,
                 false => self.decide(&copy, caller, &request).response,
             };
             if !response.needs_fresh_state() {
+                self.report_hidden_id(&copy, caller, &request);
                 return Ok(response);
             }
         }
         // Most registrations repeat a known schema. They and refusals need no turn at the leader.
-        let decision = self.decide_on(threads, self.fresh().await?, caller, request).await?;
+        let fresh = self.fresh().await?;
+        self.report_hidden_id(&fresh, caller, &request);
+        let decision = self.decide_on(threads, fresh, caller, request).await?;
         if decision.records.is_empty() {
             return Ok(decision.response);
         }
+        self.await_quota(caller, &decision.records).await?;
         let response = self.write(caller, rest).await?;
         // So that the client's next request finds a deletion in this copy, too.
         if !matches!(timeout(READ_BACK, self.fresh()).await, Ok(Ok(_))) {
             tracing::debug!("a change of the schema registry is not read back yet");
         }
         Ok(response)
+    }
+
+    /// A schema that its caller may not read is answered as unknown. The operator learns of the
+    /// refusal from the log.
+    fn report_hidden_id(&self, registry: &Registry, caller: &Caller, request: &Request) {
+        let authorizer = &self.0.config.authorizer;
+        if authorizer.is_configured()
+            && let Some(subject) = request.subject_of_id(registry, |subject| self.may_read(caller, subject))
+        {
+            let (operation, topic) = needed(Right::Read, subject.as_str());
+            authorizer.is_authorized(&self.0.metadata.load(), caller, operation, Resource::Topic(topic));
+        }
+    }
+
+    /// What a change writes counts towards the caller's `producer_byte_rate`.
+    async fn await_quota(&self, caller: &Caller, records: &[Record]) -> Result<(), Response> {
+        let bytes =
+            records.iter().map(|record| record.key.len() + record.value.as_ref().map_or(0, |it| it.len())).sum();
+        let admitted = self.0.quotas.admit_write(&caller.with_client_id(Some(CLIENT_ID)), bytes, PATIENCE);
+        let pause = admitted.map_err(|pause| {
+            let (user, seconds) = (&caller.principal, pause.as_secs());
+            Response::error(429, 429, &format!("{user} exceeds its producer_byte_rate: try again in {seconds} s"))
+        })?;
+        sleep(pause).await;
+        Ok(())
     }
 
     /// Has the leader decide, and follows a change of leaders.

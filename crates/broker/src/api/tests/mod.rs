@@ -117,12 +117,14 @@ impl TestBroker {
         let share =
             ShareService::new(&config.share, replicas.clone(), share_states.clone(), dead_letters, Handle::current());
         let (config, create_topic) = (Arc::new(config), super::own_topic_creator(&controller));
+        let quotas = Arc::new(ClientQuotas::new(metadata.clone(), config.quota_window));
         let state = Arc::new(BrokerState {
             schemas: crate::schemas::SchemaService::new(
                 &config,
                 &metadata,
                 &replicas,
                 &controller,
+                &quotas,
                 create_topic,
                 Handle::current(),
             ),
@@ -130,7 +132,7 @@ impl TestBroker {
             share,
             client_metrics: ClientMetrics::default(),
             fetch_sessions: FetchSessions::new(config.fetch_sessions_max),
-            quotas: Arc::new(ClientQuotas::new(metadata.clone(), config.quota_window)),
+            quotas,
             config,
             standing,
             metadata,

@@ -186,6 +186,20 @@ impl Request {
         registry.guesses_context(SchemaId::Id(id), &self.subject)
     }
 
+    /// For a lookup by id or GUID, a subject that has the schema: one that passes `may_see` if there
+    /// is any.
+    pub fn subject_of_id<'a>(&self, registry: &'a Registry, may_see: impl Fn(&Subject) -> bool) -> Option<&'a Subject> {
+        let id = match self.operation {
+            Operation::Read(Read::ById { id, .. } | Read::SubjectsOfId { id, .. } | Read::VersionsOfId { id, .. }) => {
+                SchemaId::Id(id)
+            }
+            Operation::Read(Read::ByGuid { guid, .. } | Read::IdsOfGuid { guid }) => SchemaId::Guid(guid),
+            _ => return None,
+        };
+        let version = registry.find(id, &self.subject, may_see).or_else(|| registry.find(id, &self.subject, |_| true));
+        version.map(|version| &version.subject)
+    }
+
     /// Whether it can take long, because it parses or compares schemas.
     pub fn parses(&self) -> bool {
         match &self.operation {

@@ -1,7 +1,7 @@
 //! Responses, and the errors with their codes. Clients act on the codes, and some on a message, so
 //! the short ones are spelled as other registries spell them.
 
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::Right;
 use crate::InvalidSchema;
@@ -19,6 +19,14 @@ impl Response {
     /// out), 50003 (forwarding failed), 50004 (no leader).
     pub fn error(status: u16, error_code: u32, message: &str) -> Self {
         Self { status, body: json!({"error_code": error_code, "message": message}).to_string() }
+    }
+
+    /// What the answer to a change says has been set, such as ` mode="READONLY"`. It has no text
+    /// of a schema or a rule.
+    pub fn summary(&self) -> String {
+        let body: Value = serde_json::from_str(&self.body).unwrap_or_default();
+        let field = |name: &str| Some(format!(" {name}={}", body.get(name)?));
+        ["id", "mode", "compatibility"].into_iter().filter_map(field).collect()
     }
 
     /// Whether a state that is behind could be the reason. If so, catch up and ask again.
