@@ -7,7 +7,7 @@ use raftsman_client::{
     TransactionOptions, TransactionalProducer,
 };
 use raftsman_testkit::{
-    ClusterOptions, Minio, PATIENCE, ProcessCluster, RunningCommand, Tools, crash_in, raftsman_binary,
+    ClusterOptions, Minio, PATIENCE, ProcessCluster, ProcessNode, RunningCommand, Tools, crash_in, raftsman_binary,
     read_committed_log, wait_until, wait_until_some,
 };
 use raftsman_types::TopicPartition;
@@ -228,6 +228,35 @@ fn a_deleted_topic_comes_back_as_of_a_time() {
     tools.delete_topic("earlier");
     restore(&["--as-of", &earlier, "--as", "earlier"]).unwrap();
     assert_eq!(values("earlier"), ["a", "b"]);
+}
+
+#[test]
+fn records_that_acls_protect_go_into_an_open_cluster_only_on_request() {
+    let ((_from, from_url), (to, to_url)) = (folder_bucket(), folder_bucket());
+    let old = one_node(&from_url);
+    old.allow("ann", &["--operation", "Read", "--topic", "orders"]);
+    old.tools().create_topic("orders", 1, 1);
+    write(&old.tools(), "orders", 0, &["secret"]);
+    wait_for_backup(&["--from", &from_url], &[("orders", 1)]);
+    drop(old);
+
+    let mut new = one_node(&to_url);
+    let tools = new.tools();
+    let restore = |words: &[&str]| tools.run("restore", &[&["--from", &from_url], words].concat());
+    let only_logs: fn(&mut ProcessNode) = |node| node.set("authorizer.log.only", "true");
+    let has_none: fn(&mut ProcessNode) =
+        |node| ["authorizer.log.only", "authorizer.class.name", "super.users"].iter().for_each(|key| node.unset(key));
+    for open in [only_logs, has_none] {
+        new.node(1).stop(PATIENCE);
+        open(new.node(1));
+        new.start_nodes();
+        for words in [&[][..], &["--topic", "orders"]] {
+            assert!(restore(words).unwrap_err().contains("--into-open-cluster"), "{words:?}");
+        }
+    }
+    assert!(files_below(to.path(), ".log").is_empty());
+    assert!(restore(&["--into-open-cluster"]).unwrap().contains("The ACLs are left out"));
+    assert_eq!(read(&new, "orders", 1), [(0, 0, "secret".to_owned())]);
 }
 
 fn files_below(folder: &Path, ending: &str) -> Vec<PathBuf> {

@@ -62,6 +62,10 @@ pub struct RestoreArguments {
     /// A setting for the restored topics, such as retention.ms=-1. May be repeated.
     #[arg(long = "config", value_name = "KEY=VALUE", value_parser = key_value)]
     configs: Vec<(String, String)>,
+    /// Restore a backup that has ACLs although the cluster enforces none, so that all its clients
+    /// can read the records.
+    #[arg(long)]
+    into_open_cluster: bool,
     /// Only show the backups, and the topics in the last of them.
     #[arg(long)]
     list: bool,
@@ -101,6 +105,16 @@ struct Target {
     bucket: ObjectBucket,
 }
 
+impl Target {
+    fn has_authorizer(&self) -> bool {
+        node::AUTHORIZER_CLASS_NAME.set_in(&self.settings).is_some_and(|class| !class.is_empty())
+    }
+
+    fn enforces_acls(&self) -> bool {
+        self.has_authorizer() && node::AUTHORIZER_LOG_ONLY.set_in(&self.settings) != Some(true)
+    }
+}
+
 impl Restore<'_> {
     /// Reports something that did not come back. The other steps go on.
     fn problem(&self, text: impl Display) {
@@ -125,6 +139,14 @@ pub fn run(arguments: &RestoreArguments) -> Result<ExitCode, Failure> {
     arguments.connection.run("restore", async |client| {
         let target = target(&client, arguments).await?;
         let backup = Backup::choose(&source, arguments, &target.cluster_id).await?;
+        if !backup.image.acls.is_empty() && !target.enforces_acls() && !arguments.into_open_cluster {
+            return Err(Failure::Said(format!(
+                "ACLs protect the records of this backup, but the cluster enforces none, so all its clients could read \
+                 them. Start its nodes with {} and without {}, or add --into-open-cluster",
+                node::AUTHORIZER_CLASS_NAME,
+                node::AUTHORIZER_LOG_ONLY
+            )));
+        }
         say!("Restoring from {backup} into cluster {}.", target.cluster_id);
         restore(&Restore { arguments, backup, client, target, problems: Cell::new(0) }).await
     })

@@ -65,7 +65,9 @@ pub(super) async fn restore_access(restore: &Restore<'_>) {
     if let Err(error) = add_quotas(restore).await {
         restore.problem(format_args!("Quotas were not restored: {error}"));
     }
-    if let Err(error) = add_acls(restore).await {
+    if !image.acls.is_empty() && !restore.target.has_authorizer() {
+        say!("The ACLs are left out, because the cluster has no authorizer.");
+    } else if let Err(error) = add_acls(restore).await {
         restore.problem(format_args!("ACLs were not restored: {error}"));
     }
     let users: BTreeSet<&str> = image.scram_users.keys().map(|(user, _)| &**user).collect();
