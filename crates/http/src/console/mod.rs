@@ -126,14 +126,9 @@ impl Parts {
         if self.authorizer.is_authorized(&self.metadata.load(), caller, operation, resource) {
             return Ok(());
         }
-        let what = match resource {
-            Resource::Topic(name) => format!("topic {name:?}"),
-            Resource::Group(name) => format!("group {name:?}"),
-            _ => "the cluster".to_owned(),
-        };
         Err(Failure::new(
             StatusCode::FORBIDDEN,
-            format!("{} needs the right {operation:?} on {what}", caller.principal),
+            format!("{} needs the right {operation:?} on {resource}", caller.principal),
         ))
     }
 

@@ -78,7 +78,7 @@ impl Call {
         if self.proxy.config.authorizer.is_authorized(&self.proxy.metadata.load(), &self.caller, operation, resource) {
             return Ok(());
         }
-        Err(Failure::new(40301, format!("{} needs the right {operation:?} on {resource:?}", self.caller.principal)))
+        Err(Failure::new(40301, format!("{} needs the right {operation:?} on {resource}", self.caller.principal)))
     }
 
     /// The topics on which the caller has a right, by name. Refusals are not logged.

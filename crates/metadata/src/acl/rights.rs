@@ -1,5 +1,7 @@
 //! The terms of Kafka's ACLs, with their numbers in requests and records.
 
+use std::fmt;
+
 use raftsman_types::ErrorCode;
 
 /// Declares an enum whose variants have Kafka's numbers and names.
@@ -100,6 +102,20 @@ pub enum Resource<'a> {
 
 /// A right that a kind of request needs.
 pub type Right = (Operation, ResourceType);
+
+impl fmt::Display for Resource<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let kind = match self {
+            Resource::Cluster => return f.write_str("the cluster"),
+            Resource::Topic(_) => "topic",
+            Resource::Group(_) => "group",
+            Resource::TransactionalId(_) => "transactional id",
+            Resource::DelegationToken(_) => "delegation token",
+            Resource::User(_) => "user",
+        };
+        write!(f, "{kind} {:?}", self.name())
+    }
+}
 
 impl<'a> Resource<'a> {
     pub fn resource_type(self) -> ResourceType {

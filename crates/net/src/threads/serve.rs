@@ -79,7 +79,8 @@ impl ListenerState {
         match end {
             End::Client | End::Io(_) => tracing::debug!(%client, "disconnected"),
             End::Idle(_) | End::FirstRequest(_) => tracing::debug!(%client, "closed: {end}"),
-            _ if is_known && !matches!(end, End::Frame(FrameError::Tls)) => {
+            // A client that is turned away comes back at once, so those lines are limited.
+            _ if is_known && !matches!(end, End::Frame(FrameError::Tls) | End::Full | End::Silent(_)) => {
                 tracing::info!(%client, %listener, "closed a connection: {end}");
             }
             _ => {
