@@ -70,6 +70,6 @@ settings! {
         "Aiven's name of remote.storage.token."
     RSM_BACKEND_CLASS: String = "rsm.config.storage.backend.class", TEXT, none, AtStart, Idle WhereSet;
         "Class with which Aiven's plugin reaches the store. Here the store follows from the bucket's name."
-    RSM_ENCRYPTION_ENABLED: bool = "rsm.config.encryption.enabled", BOOLEAN, none, AtStart, Idle WhereSet;
+    RSM_ENCRYPTION_ENABLED: bool = "rsm.config.encryption.enabled", BOOLEAN, none, AtStart, Live WhereSet;
         "Makes Aiven's plugin encrypt objects. A broker with a bucket does not start if it is true."
 }
