@@ -48,7 +48,11 @@ impl Run {
     /// The cluster does not start.
     pub fn execute(self) -> Result<ChaosReport, String> {
         let runtime = Runtime::new().map_err(|error| error.to_string())?;
-        let options = ClusterOptions { settings: catalog::settings(self.workload), ..self.fault.cluster() };
+        let mut options = ClusterOptions { settings: catalog::settings(self.workload), ..self.fault.cluster() };
+        if self.fault == Fault::OpenFiles && catalog::has_many_clients(self.workload) {
+            // They have one address, and need more connections than its share of so few files.
+            options.settings.push(("max.connections.per.ip".to_owned(), "128".to_owned()));
+        }
         let mut cluster = ProcessCluster::prepare(&options);
         let clients = self.start(&mut cluster);
         let report = self.execute_on(&mut cluster, &clients, &runtime);

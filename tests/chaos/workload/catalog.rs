@@ -38,6 +38,10 @@ pub fn suits_released_programs(name: &str) -> bool {
     !["queue", "consumer-group", "mixed-group", "streams-group", "share-group"].contains(&name)
 }
 
+pub fn has_many_clients(name: &str) -> bool {
+    kinds_of_members(name).is_some() || name == "share-group"
+}
+
 /// How many partitions the topic of a workload has.
 pub fn partitions(name: &str) -> i32 {
     if kinds_of_members(name).is_some() { members::PARTITIONS } else { PARTITIONS }
