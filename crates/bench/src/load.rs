@@ -1,11 +1,12 @@
-//! Loads from librdkafka that write or read a number of records as fast as they can.
+//! Loads that write or read a number of records as fast as they can. The client is librdkafka,
+//! unless a method names Java.
 
 use std::process::Command;
 
-use raftsman_testkit::{Access, ProcessCluster, python};
+use raftsman_testkit::{Access, ProcessCluster, java, python};
 
 use crate::meter::{Cost, Meter};
-use crate::processes::{numbers, output};
+use crate::processes::{java_properties, numbers, output};
 use crate::report::Result;
 
 pub const RECORD_BYTES: u64 = 1024;
@@ -36,6 +37,19 @@ impl BulkLoad<'_> {
     /// Writes large batches, and reads them back.
     pub fn write_and_read(&self) -> Result<[Cost; 2]> {
         Ok([self.write_large_batches()?, self.run(python("bench/consume.py"), &[])?.0])
+    }
+
+    pub fn write_and_read_with_java(&self) -> Result<[Cost; 2]> {
+        let run = |way: &str| -> Result<Cost> {
+            // Only the optimizing compiler uses the processor's instructions for AES-GCM.
+            let mut client = java("bench", "Bulk", "-Xmx512m -XX:TieredStopAtLevel=4")?;
+            client.args([way, self.topic, &self.records.to_string(), &RECORD_BYTES.to_string()]);
+            client.arg(java_properties(self.access, &LARGE_BATCHES.join("\n")));
+            let meter = Meter::of_nodes(self.cluster);
+            let [seconds] = numbers(&output(&mut client)?)?;
+            Ok(Cost { seconds, ..meter.read() })
+        };
+        Ok([run("write")?, run("read")?])
     }
 
     /// Reads from the start. The client only gets the CPU time that other processes leave.

@@ -54,6 +54,29 @@ impl Cost {
     }
 }
 
+/// Measures the time in which a virtual machine had work, but its host ran something else. Latencies
+/// from such a time say little about the broker.
+pub struct StolenTime {
+    all_ticks: u64,
+    stolen_ticks: u64,
+}
+
+impl StolenTime {
+    pub fn begin() -> Result<StolenTime> {
+        let stat = fs::read_to_string("/proc/stat")?;
+        // The eighth time of all processors is the stolen one. Later ones repeat parts of others.
+        let ticks = stat.split_whitespace().skip(1).take(8).map(str::parse).collect::<Result<Vec<u64>, _>>()?;
+        Ok(StolenTime { all_ticks: ticks.iter().sum(), stolen_ticks: *ticks.get(7).ok_or("/proc/stat is too short")? })
+    }
+
+    /// Its share of all processors' time since the beginning.
+    pub fn percent(&self) -> Result<f64> {
+        let now = StolenTime::begin()?;
+        let all = now.all_ticks.saturating_sub(self.all_ticks).max(1);
+        Ok(now.stolen_ticks.saturating_sub(self.stolen_ticks) as f64 / all as f64 * 100.0)
+    }
+}
+
 /// The CPU time of each thread of a cluster's nodes, in nanoseconds. It is for short measurements:
 /// finer than a [`Meter`], but it misses threads that end meanwhile.
 pub struct ThreadTimes(HashMap<OsString, u64>);

@@ -4,7 +4,7 @@ use std::io::{BufRead, BufReader, Write};
 use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
 
-use raftsman_testkit::{ClusterOptions, ENDS_WITH_PARENT, ProcessCluster, apache_kafka};
+use raftsman_testkit::{Access, ClusterOptions, ENDS_WITH_PARENT, ProcessCluster, apache_kafka};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
 use crate::report::Result;
@@ -30,6 +30,11 @@ pub fn subcommand(name: &str) -> Result<Command> {
     let mut command = Command::new("env");
     command.args(ENDS_WITH_PARENT).arg(std::env::current_exe()?).arg(name);
     Ok(command)
+}
+
+/// The properties of a Java client, with further lines.
+pub fn java_properties(access: &Access, settings: &str) -> String {
+    format!("bootstrap.servers={}\n{}{settings}", access.servers, access.identity.properties())
 }
 
 /// Runs a command that must succeed, and returns its standard output.

@@ -26,11 +26,12 @@ const OPEN_PACKAGES: [&str; 8] = [
 ];
 
 /// A command that runs a class of a folder below `tests`, which is compiled first. It has the
-/// dependencies of the folder's `pom.xml`, or else those of Kafka Streams.
+/// dependencies of the folder's `pom.xml`, or else those of Kafka Streams. The JVM is set up to
+/// start quickly; its `options`, separated by spaces, can change that.
 ///
 /// # Errors
 /// A dependency cannot be fetched, or the class does not compile.
-pub fn java(folder: &str, class: &str, memory: &str) -> Result<Command, String> {
+pub fn java(folder: &str, class: &str, options: &str) -> Result<Command, String> {
     let _turn = take_turn()?;
     let has_pom = sources(folder).join("pom.xml").exists();
     let jars = jars(if has_pom { folder } else { "ecosystem/streams" }, None)?;
@@ -48,7 +49,7 @@ pub fn java(folder: &str, class: &str, memory: &str) -> Result<Command, String> 
     let mut command = Command::new("env");
     // Spark listens on the address of the machine's name otherwise.
     command.arg("SPARK_LOCAL_IP=127.0.0.1").args(ENDS_WITH_PARENT);
-    command.args(["java", memory, "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"]);
+    command.args(["java", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"]).args(options.split(' '));
     command.args(OPEN_PACKAGES.map(|package| format!("--add-opens=java.base/{package}=ALL-UNNAMED")));
     command.arg("-Dorg.slf4j.simpleLogger.defaultLogLevel=info");
     command.arg(format!("-Dlog4j2.configurationFile={}", sources("ecosystem/log4j2.properties").display()));

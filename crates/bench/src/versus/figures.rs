@@ -19,6 +19,7 @@ pub const CPU_PER_MILLION: &str = "brokers' CPU (s per million records)";
 pub const CPU_IDLE: &str = "CPU of a node (% of a core)";
 pub const DISK: &str = "disk bytes per byte and replica";
 pub const MEMORY: &str = "memory of a node (MiB)";
+pub const STOLEN: &str = "stolen by the hypervisor (%)";
 
 /// Raftsman's aims, each with its part, the end of its case, and its metric.
 const AIMS: [(&str, &str, &str, &str); 16] = [

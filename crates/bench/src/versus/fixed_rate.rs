@@ -6,11 +6,11 @@ use std::time::Duration;
 
 use raftsman_testkit::{Access, ProcessCluster, java};
 
-use super::figures::{ACK_P50, ACK_P99, ARRIVAL_P99, CPU_PER_GB, DISK, MEMORY, RATE};
+use super::figures::{ACK_P50, ACK_P99, ARRIVAL_P99, CPU_PER_GB, DISK, MEMORY, RATE, STOLEN};
 use super::turn::Turn;
 use super::{counted, given_or};
-use crate::meter::{Meter, memory_mib, sync_and_count_disk_bytes};
-use crate::processes::Dialogue;
+use crate::meter::{Meter, StolenTime, memory_mib, sync_and_count_disk_bytes};
+use crate::processes::{Dialogue, java_properties};
 use crate::report::{Result, median};
 use crate::setup::{add_tls_listeners, create_topic, grow_topic, wait_until_in_sync};
 
@@ -126,7 +126,7 @@ impl Load {
 
     pub fn start(&self) -> Result<Clients> {
         let Load { access, rate, record_bytes, settings } = self;
-        let properties = format!("bootstrap.servers={}\n{}{settings}", access.servers, access.identity.properties());
+        let properties = java_properties(access, settings);
         let mut command = java("bench", "FixedRate", "-Xmx512m")?;
         command.args([TOPIC, &rate.to_string(), &record_bytes.to_string(), &properties]);
         Ok(Clients(Dialogue::start(command)?))
@@ -163,6 +163,7 @@ pub struct Period {
     pub ack_p99_ms: f64,
     pub ack_max_ms: f64,
     arrival_p99_ms: f64,
+    pub stolen_percent: f64,
 }
 
 impl Clients {
@@ -175,9 +176,11 @@ impl Clients {
 
     pub fn write_during(&mut self, work: impl FnOnce() -> Result) -> Result<Period> {
         let [] = self.0.ask()?;
+        let stolen = StolenTime::begin()?;
         work()?;
+        let stolen_percent = stolen.percent()?;
         let [records, ack_p50_ms, ack_p99_ms, ack_max_ms, arrival_p99_ms] = self.0.ask()?;
-        Ok(Period { records, ack_p50_ms, ack_p99_ms, ack_max_ms, arrival_p99_ms })
+        Ok(Period { records, ack_p50_ms, ack_p99_ms, ack_max_ms, arrival_p99_ms, stolen_percent })
     }
 }
 
@@ -196,7 +199,7 @@ impl Measured {
         let mut all = vec![(ACK_P50, ack_p50_ms), (ACK_P99, ack_p99_ms), (ARRIVAL_P99, arrival_p99_ms)];
         all.push((CPU_PER_GB, self.cpu_per_gigabyte));
         all.extend(self.disk_per_byte.map(|ratio| (DISK, ratio)));
-        all.extend([(MEMORY, self.memory_mib), (RATE, self.rate)]);
+        all.extend([(MEMORY, self.memory_mib), (RATE, self.rate), (STOLEN, self.period.stolen_percent)]);
         all
     }
 }
