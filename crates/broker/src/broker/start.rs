@@ -77,13 +77,8 @@ pub(super) fn start(
     let config = Arc::new(config);
     let incarnation = IncarnationId(Uuid::from_random(rand::random()));
     let standing = Arc::new(Standing::new(config.node_id, incarnation, config.cluster_id.clone()));
-    let endpoints = config.controller_endpoints.clone();
-    let controller = ControllerClient::new(
-        lifecycle.handle().clone(),
-        standing.clone(),
-        endpoints,
-        config.controller_security.clone(),
-    );
+    let (endpoints, security) = (config.controller_endpoints.clone(), config.controller_security.clone());
+    let controller = ControllerClient::new(lifecycle.handle().clone(), standing.clone(), endpoints, security);
     let replicas = open_replicas(&config, directories, &controller, background.handle())?;
     let metadata = MetadataCache::default();
     let create_topics = topic_creator(controller.clone(), config.authorizer.clone(), metadata.clone());
@@ -97,8 +92,8 @@ pub(super) fn start(
     let transactions = TransactionService::new(&config, replicas.clone(), peers.clone(), groups, ids, tokio.clone());
     let dead_letters = DeadLetterTopics::new(&config, peers, create_topics);
     let share = ShareService::new(&config.share, replicas.clone(), share_states.clone(), dead_letters, tokio.clone());
-    let (quotas, create_topic) =
-        (Arc::new(ClientQuotas::new(metadata.clone(), config.quota_window)), own_topic_creator(&controller));
+    let quotas = Arc::new(ClientQuotas::new(metadata.clone(), config.quota_window));
+    let create_topic = own_topic_creator(&controller);
     let state = Arc::new(BrokerState {
         schemas: SchemaService::new(&config, &metadata, &replicas, &controller, &quotas, create_topic, tokio),
         share_states,
