@@ -117,8 +117,8 @@ impl CatchUpWindow {
         self.has_waiting() && self.is_open()
     }
 
-    /// Stops counting pieces that were sent long ago. Returns the first waiting subscriptions, to be
-    /// checked again: producers may need their follower by now.
+    /// Stops counting pieces that were sent long ago. Returns the first waiting subscriptions, or all
+    /// after [`check_all`](Self::check_all), because producers may need their follower by now.
     pub fn tick(&mut self, now: MonotonicTime) -> impl Iterator<Item = u32> + '_ {
         let expired = self.unacked.extract_if(.., |_, (_, sent)| now.since(*sent) >= COUNTED_FOR);
         self.unacked_bytes -= expired.map(|(_, (bytes, _))| bytes).sum::<usize>();

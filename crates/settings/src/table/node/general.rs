@@ -37,7 +37,8 @@ settings! {
          and no authorizer there is none unless this or console.login.enable is set."
     CONSOLE_LOGIN_ENABLE: bool = "console.login.enable", BOOLEAN, none, AtStart, Live WhereSet;
         "Whether visitors of the console need a user's password or a client certificate. Unless set, they do if a listener \
-         has SASL or requires certificates, except with SASL/PLAIN, no TLS and no authorizer."
+         has SASL or requires certificates, except with SASL/PLAIN, no TLS and no authorizer. A listener that \
+         still accepts PLAINTEXT as its previous protocol does not count."
     CONSOLE_HOST_NAMES: List = "console.host.names", LIST, "", AtStart, Live WhereSet;
         "Further names under which browsers may open the console, for example that of a proxy in front of it."
     CONSOLE_WRITE_ENABLE: bool = "console.write.enable", BOOLEAN, none, AtStart, Live WhereSet;
@@ -47,12 +48,14 @@ settings! {
         "host:port of a schema registry with Confluent's REST API, which keeps its data in _schemas. There is none unless set."
     SCHEMA_REGISTRY_LOGIN_ENABLE: bool = "schema.registry.login.enable", BOOLEAN, none, AtStart, Live WhereSet;
         "Whether clients of the schema registry need a user's password or a client certificate. Unless set, they do if a \
-         listener has SASL or requires certificates."
+         listener has SASL or requires certificates. A listener that still accepts \
+         PLAINTEXT as its previous protocol does not count."
     HTTP_PROXY_LISTENER: String = "http.proxy.listener", TEXT, none, AtStart, Live WhereSet;
         "host:port at which records are written and read over HTTP, as with Confluent's REST Proxy. There is none unless set."
     HTTP_PROXY_LOGIN_ENABLE: bool = "http.proxy.login.enable", BOOLEAN, none, AtStart, Live WhereSet;
         "Whether clients of the HTTP proxy need a user's password or a client certificate. Unless set, they do if a \
-         listener has SASL or requires certificates."
+         listener has SASL or requires certificates. A listener that still accepts \
+         PLAINTEXT as its previous protocol does not count."
     HTTP_PROXY_ADVERTISED_URL: String = "http.proxy.advertised.url", TEXT, none, AtStart, Live WhereSet;
         "The URL at which clients reach this broker's HTTP proxy, for a consumer's base_uri. That of the request unless set."
     HTTP_PROXY_CONSUMERS_MAX: i32 = "http.proxy.consumers.max", int(0), "256", AtStart, Live WhereSet;
