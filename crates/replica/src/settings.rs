@@ -1,3 +1,5 @@
+mod current;
+
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -11,6 +13,7 @@ use raftsman_settings::{SchemaValidation, ThrottledReplicas, TimestampType, Topi
 use raftsman_tiering::{CopyLag, Policy, Retention};
 use raftsman_types::{ErrorCode, WallTime};
 
+pub(crate) use self::current::{CurrentImage, DeletionPermit};
 use crate::{AppendError, FetchSettings, ReplicaConfig};
 
 /// A topic's settings, in the form that its replicas here need.
@@ -37,7 +40,7 @@ pub(crate) struct TopicSettings {
 impl TopicSettings {
     /// The settings that apply to a topic on this broker. An invalid value in the node's file is
     /// logged and replaced by the default, because a replica has to work in spite of it.
-    pub fn of(topic: &str, image: &MetadataImage, config: &ReplicaConfig) -> TopicSettings {
+    fn of(topic: &str, image: &MetadataImage, config: &ReplicaConfig) -> TopicSettings {
         let settings = image.topic_config(topic, Some(config.broker_id), &config.file).unwrap_or_else(|error| {
             tracing::error!(topic, "a setting is invalid, so Kafka's defaults apply to the topic: {error}");
             let defaults = TopicConfig::from_values(|key| key.default.unwrap_or_default().into());

@@ -281,7 +281,6 @@ async fn free_clients_of_stuck_writes(
 fn follow_metadata(state: &Arc<BrokerState>, lifecycle: &Runtime) -> Result<std::thread::JoinHandle<()>, StartError> {
     let controllers = state.controller.controllers().clone();
     let (watch, images) = MetadataWatch::new(controllers, state.standing.clone());
-    state.metadata.receive_from(images.clone());
     let standing = state.standing.clone();
     lifecycle.spawn(async move { standing.fail(watch.follow().await) });
     let subscribers: Vec<Arc<dyn MetadataSubscriber>> =
@@ -289,7 +288,8 @@ fn follow_metadata(state: &Arc<BrokerState>, lifecycle: &Runtime) -> Result<std:
     let publisher = Publisher::new(state.metadata.clone(), subscribers);
     let runtime = tokio::runtime::Builder::new_current_thread().build()?;
     let thread = std::thread::Builder::new().name("metadata".to_owned());
-    Ok(thread.spawn(move || runtime.block_on(publisher.run(images)))?)
+    let standing = state.standing.clone();
+    Ok(thread.spawn(move || runtime.block_on(publisher.run(standing, images)))?)
 }
 
 fn join_cluster(state: &Arc<BrokerState>, lifecycle: &Runtime, wants_shutdown: watch::Receiver<bool>) {

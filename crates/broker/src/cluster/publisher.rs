@@ -3,7 +3,7 @@ use std::sync::Arc;
 use raftsman_metadata::{MetadataDelta, MetadataImage};
 use tokio::sync::watch;
 
-use super::MetadataCache;
+use super::{MetadataCache, Standing};
 
 /// A part of the broker that reacts to changes of the metadata.
 pub trait MetadataSubscriber: Send + Sync {
@@ -27,7 +27,15 @@ impl Publisher {
 
     /// Publishes images until the sender is gone. This has its own thread, because opening and
     /// closing logs may take long. Images that arrive meanwhile are applied in one step.
-    pub(crate) async fn run(self, mut images: watch::Receiver<Arc<MetadataImage>>) {
+    ///
+    /// The first image is one with this process's registration. Earlier ones have settings, users and
+    /// ACLs that may have been replaced long ago.
+    pub(crate) async fn run(self, standing: Arc<Standing>, mut images: watch::Receiver<Arc<MetadataImage>>) {
+        if images.wait_for(|image| standing.is_registered_in(image)).await.is_err() {
+            return;
+        }
+        self.cache.receive_from(images.clone());
+        images.mark_changed();
         let mut applied = self.cache.load();
         while images.changed().await.is_ok() {
             let image = images.borrow_and_update().clone();
@@ -44,6 +52,8 @@ impl Publisher {
 #[cfg(test)]
 mod tests {
     use parking_lot::Mutex;
+    use raftsman_metadata::{BrokerRegistration, BrokerState, Durability};
+    use raftsman_types::{BrokerEpoch, BrokerId, IncarnationId, Uuid};
 
     use super::*;
 
@@ -58,24 +68,46 @@ mod tests {
         }
     }
 
-    fn image(version: u64) -> Arc<MetadataImage> {
-        Arc::new(MetadataImage { version, ..MetadataImage::default() })
+    const THIS_RUN: IncarnationId = IncarnationId(Uuid([1; 16]));
+
+    fn image(version: u64, incarnation: IncarnationId) -> Arc<MetadataImage> {
+        let registration = BrokerRegistration {
+            id: BrokerId(1),
+            broker_epoch: BrokerEpoch(1),
+            incarnation,
+            listeners: Vec::new(),
+            inter_broker_listener: "IN".into(),
+            rack: None,
+            directories: Vec::new(),
+            offline_directories: Vec::new(),
+            state: BrokerState::Fenced,
+            features: Vec::new(),
+            boot_id: "".into(),
+            log_durability: Durability::Flushed,
+            is_cordoned: false,
+        };
+        let mut image = MetadataImage { version, ..MetadataImage::default() };
+        image.brokers.insert(BrokerId(1), Arc::new(registration));
+        Arc::new(image)
     }
 
     #[tokio::test]
-    async fn the_cache_shows_an_image_last_of_all() {
+    async fn images_of_earlier_runs_are_skipped_and_the_cache_is_updated_last() {
         let cache = MetadataCache::default();
         let recorder = Arc::new(Recorder { cache: cache.clone(), seen: Mutex::default() });
         let publisher = Publisher::new(cache.clone(), vec![recorder.clone()]);
-        let (offered, images) = watch::channel(image(0));
-        let running = tokio::spawn(publisher.run(images));
-        offered.send_replace(image(1));
+        let (offered, images) = watch::channel(Arc::default());
+        let running = tokio::spawn(publisher.run(Arc::new(Standing::new(BrokerId(1), THIS_RUN, None)), images));
+        offered.send_replace(image(1, IncarnationId::ZERO));
+        tokio::task::yield_now().await;
+        assert_eq!((cache.load().version, cache.received().version), (0, 0));
+        offered.send_replace(image(2, THIS_RUN));
         let mut shown = cache.subscribe();
-        shown.wait_for(|image| image.version == 1).await.unwrap();
-        offered.send_replace(image(5));
+        shown.wait_for(|image| image.version == 2).await.unwrap();
+        offered.send_replace(image(5, THIS_RUN));
         shown.wait_for(|image| image.version == 5).await.unwrap();
         drop(offered);
         running.await.unwrap();
-        assert_eq!(*recorder.seen.lock(), [(1, 0), (5, 1)]);
+        assert_eq!(*recorder.seen.lock(), [(2, 0), (5, 2)]);
     }
 }

@@ -1,6 +1,7 @@
 use std::collections::BTreeSet;
 use std::sync::{Arc, OnceLock};
 
+use raftsman_metadata::MetadataImage;
 use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId, IncarnationId};
 use tokio::sync::watch;
 
@@ -67,6 +68,11 @@ impl Standing {
     /// Whether the broker has been unfenced since its start.
     pub fn is_admitted(&self) -> bool {
         self.status.borrow().admitted
+    }
+
+    /// Whether the image has a registration of this process.
+    pub(crate) fn is_registered_in(&self, image: &MetadataImage) -> bool {
+        image.broker(self.node_id).is_some_and(|broker| broker.incarnation == self.incarnation)
     }
 
     pub fn status(&self) -> Status {

@@ -18,6 +18,8 @@ use crate::partition::fetch_stream::FetchStream;
 pub(crate) const TICK: Duration = Duration::from_millis(100);
 /// How long files of deleted replicas are removed before other work has its turn.
 const REMOVAL_TIME: Duration = Duration::from_millis(25);
+/// The delay of a retention check that is due while no controller confirms the metadata.
+const RETENTION_RETRY: Duration = Duration::from_secs(1);
 
 pub(crate) struct Housekeeping {
     checkpoint_at: MonotonicTime,
@@ -96,7 +98,9 @@ impl Housekeeping {
             }
         }
         self.remove_retired(inner);
-        if now >= self.retention_at {
+        if now >= self.retention_at && core.deletion_permit().is_none() {
+            self.retention_at = now + core.config.retention_check_interval.min(RETENTION_RETRY);
+        } else if now >= self.retention_at {
             self.retention_at = now + core.config.retention_check_interval;
             for partition in inner.replicas() {
                 partition.apply_retention();
@@ -127,7 +131,7 @@ impl Housekeeping {
             true => "taking in new metadata lasts longer than a session",
             false => "no controller has answered within a session",
         };
-        tracing::warn!(broker = %core.me(), "{cause}: leaders here go on while all who could replace them follow");
+        tracing::warn!(broker = %core.me(), "{cause}: leaders here go on while all who could replace them follow; retention and compaction are paused");
     }
 
     /// Distributes the follower quota that has accrued among the streams with throttled

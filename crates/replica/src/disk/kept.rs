@@ -7,6 +7,7 @@ use raftsman_log::dir::{KeptPartition, LogDirectory};
 use raftsman_types::{MonotonicTime, TopicId, TopicIdPartition};
 
 use super::retired::RetiredReplicas;
+use crate::settings::DeletionPermit;
 
 #[derive(Default)]
 pub(crate) struct KeptReplicas {
@@ -46,12 +47,20 @@ impl KeptReplicas {
 
     /// Frees some of the room that deleted replicas take: first that of retired ones, then that of the
     /// topic that was deleted first. Returns false if there is nothing left to remove.
-    pub fn make_room(&self, files: &LogDirectory, retired: &RetiredReplicas) -> bool {
+    pub fn make_room(
+        &self,
+        files: &LogDirectory,
+        retired: &RetiredReplicas,
+        permit: impl FnOnce() -> Option<DeletionPermit>,
+    ) -> bool {
         let mut replicas = self.replicas.lock();
         if retired.remove_some(files, None) {
             return true;
         }
-        let Some(oldest) = replicas.values().min_by_key(|kept| kept.deleted_at) else { return false };
+        // A topic may have been undeleted while this broker was down or disconnected.
+        let Some(image) = permit() else { return false };
+        let deleted = replicas.values().filter(|kept| image.deleted_partition(kept.at).is_some());
+        let Some(oldest) = deleted.min_by_key(|kept| kept.deleted_at) else { return false };
         let topic_id = oldest.at.topic_id;
         let topic: Vec<_> = of_topic(&replicas, topic_id).iter().filter_map(|at| replicas.remove(at)).collect();
         tracing::warn!(

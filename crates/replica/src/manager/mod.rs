@@ -13,6 +13,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use parking_lot::{Mutex, RwLock};
+use raftsman_metadata::MetadataImage;
 use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId, LeaderEpoch, Offset, TopicIdPartition};
 use tokio::sync::watch;
 use tokio::time::Instant;
@@ -107,6 +108,8 @@ pub(crate) struct PublishState {
     /// Whether missing and stray replicas were looked for since this broker registered.
     pub disks_inspected: bool,
     pub was_ever_registered: bool,
+    /// The newest image, if it was not applied because it lacks this broker's registration.
+    pub held_back: Option<Arc<MetadataImage>>,
     pub shared: SharedPartitions,
     pub stopped: bool,
 }

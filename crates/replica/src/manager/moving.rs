@@ -158,7 +158,7 @@ impl Replicas {
             Ok((mut log, _)) => {
                 self.memory.grant(&mut log);
                 let topic = Arc::clone(&replica.topic);
-                Ok(Partition::new(Arc::clone(core), replica.at, topic, Arc::clone(to), log, 0, settings))
+                Ok(Partition::new(Arc::clone(core), replica.at, topic, Arc::clone(to), log, 0, Arc::new(settings)))
             }
             Err(error) if error.is_out_of_space() => Err(MoveReplicaError::Full(name())),
             Err(error) if error.is_out_of_files() => Err(MoveReplicaError::TooManyOpenFiles),

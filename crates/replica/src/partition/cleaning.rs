@@ -1,10 +1,11 @@
 use std::io::ErrorKind;
 use std::sync::Arc;
 
-use raftsman_log::{CleanedGroup, Compaction, CompactionError, CompactionLimits, LogError, Throttler};
+use raftsman_log::{CleanedGroup, Compaction, CompactionError, CompactionLimits, LogError, Stopped, Throttler};
 use raftsman_replication::SubscribeRequest;
 use raftsman_types::{LeaderEpoch, Offset};
 
+use super::cleanup::ActiveCompaction;
 use super::{Availability, Partition, ReplicaState, Role};
 
 /// A compaction of one replica. Between its steps the log can be used and changed. After a crash
@@ -18,17 +19,30 @@ pub(crate) struct CompactionRun {
 /// The last step that is done.
 enum CompactionStage {
     Chosen,
-    Begun(Box<Compaction>),
+    Begun(Box<ActiveCompaction>),
     /// The keys have been read, and every group compacted so far has replaced its segments.
-    Swapped(Box<Compaction>),
+    Swapped(Box<ActiveCompaction>),
     /// A compacted group is written beside the log.
-    Written(Box<Compaction>, CleanedGroup),
+    Written(Box<ActiveCompaction>, CleanedGroup),
     /// From this step on, recovery after a crash uses the group instead of the segments that it
     /// replaces.
-    Announced(Box<Compaction>, CleanedGroup),
+    Announced(Box<ActiveCompaction>, CleanedGroup),
     /// The file names that announce the swap are synced.
-    Synced(Box<Compaction>, CleanedGroup),
+    Synced(Box<ActiveCompaction>, CleanedGroup),
     Over,
+}
+
+/// Stops the I/O of a compaction whose topic is no longer compacted.
+struct WhileCompacted<'a> {
+    partition: &'a Partition,
+    throttler: &'a dyn Throttler,
+}
+
+impl Throttler for WhileCompacted<'_> {
+    fn maybe_throttle(&self, bytes: u64) -> Result<(), Stopped> {
+        let is_compacted = self.partition.settings.read().log.compact;
+        if is_compacted { self.throttler.maybe_throttle(bytes) } else { Err(Stopped) }
+    }
 }
 
 impl CompactionRun {
@@ -53,24 +67,25 @@ impl CompactionRun {
 
     fn after(&self, stage: CompactionStage, throttler: &dyn Throttler) -> Result<CompactionStage, CompactionError> {
         let partition = &self.partition;
+        let throttler = &WhileCompacted { partition, throttler };
         Ok(match stage {
             CompactionStage::Chosen => {
                 let begun = partition.begin_compaction(self.limits)?;
                 begun.map_or(CompactionStage::Over, |compaction| CompactionStage::Begun(Box::new(compaction)))
             }
             CompactionStage::Begun(mut compaction) => {
-                compaction.read_keys(throttler)?;
+                compaction.pass.read_keys(throttler)?;
                 CompactionStage::Swapped(compaction)
             }
-            CompactionStage::Swapped(mut compaction) => match compaction.next_group(throttler)? {
+            CompactionStage::Swapped(mut compaction) => match compaction.pass.next_group(throttler)? {
                 Some(group) => CompactionStage::Written(compaction, group),
                 None => {
-                    partition.compaction_finished(&compaction);
+                    partition.compaction_finished(&compaction.pass);
                     CompactionStage::Over
                 }
             },
             CompactionStage::Written(compaction, group) => {
-                partition.announce_swap(&group)?;
+                partition.announce_swap(&compaction, &group)?;
                 CompactionStage::Announced(compaction, group)
             }
             CompactionStage::Announced(compaction, group) => {
@@ -78,7 +93,7 @@ impl CompactionRun {
                 CompactionStage::Synced(compaction, group)
             }
             CompactionStage::Synced(compaction, group) => {
-                partition.swap(group)?;
+                partition.swap(&compaction, group)?;
                 CompactionStage::Swapped(compaction)
             }
             CompactionStage::Over => CompactionStage::Over,
@@ -105,18 +120,13 @@ impl Partition {
         }
     }
 
-    /// Starts a compaction of the committed part of the log. `None` if there is nothing to compact.
-    fn begin_compaction(&self, limits: CompactionLimits) -> Result<Option<Compaction>, CompactionError> {
+    fn begin_compaction(&self, limits: CompactionLimits) -> Result<Option<ActiveCompaction>, CompactionError> {
         let mut state = self.state.lock();
-        if state.availability != Availability::Online || state.is_copied {
+        if state.is_copied {
             return Err(CompactionError::Superseded);
         }
-        let (high_watermark, now) = (state.high_watermark, self.core.wall_time());
-        let replicated_offset = state.replicated_offset();
-        state.compaction_guard.set_replicated_offset(replicated_offset);
-        let begun = state.log.begin_compaction(high_watermark, limits, now);
-        let begun = begun.map_err(|error| self.handle_log_error(error))?;
-        Ok(begun.map(|compaction| compaction.keeping_deletions_from(replicated_offset)))
+        let cleanup = self.cleanup(&mut state).ok_or(CompactionError::Superseded)?;
+        cleanup.begin_compaction(limits).map_err(|error| self.handle_log_error(error))
     }
 
     /// Where a subscribing follower's last epoch ends in this log. `None` makes the follower start
@@ -141,19 +151,21 @@ impl Partition {
         state.log.known_end_offset_for(request.last_epoch)
     }
 
-    fn announce_swap(&self, group: &CleanedGroup) -> Result<(), CompactionError> {
+    fn announce_swap(&self, compaction: &ActiveCompaction, group: &CleanedGroup) -> Result<(), CompactionError> {
         let mut state = self.state.lock();
-        let announced = state.availability == Availability::Online
-            && !state.is_copied
-            && state.log.announce_swap(group).map_err(|error| self.handle_log_error(error))?;
-        if announced { Ok(()) } else { Err(CompactionError::Superseded) }
+        if !state.is_copied
+            && let Some(cleanup) = self.cleanup(&mut state)
+            && cleanup.announce_swap(compaction, group).map_err(|error| self.handle_log_error(error))?
+        {
+            return Ok(());
+        }
+        Err(CompactionError::Superseded)
     }
 
-    fn swap(self: &Arc<Self>, group: CleanedGroup) -> Result<(), CompactionError> {
+    fn swap(self: &Arc<Self>, compaction: &ActiveCompaction, group: CleanedGroup) -> Result<(), CompactionError> {
         let mut state = self.state.lock();
-        let now = self.core.wall_time();
-        if state.availability == Availability::Online
-            && state.log.swap(group, now).map_err(|error| self.handle_log_error(error))?
+        if let Some(cleanup) = self.cleanup(&mut state)
+            && cleanup.swap(compaction, group).map_err(|error| self.handle_log_error(error))?
         {
             state.swaps += 1;
             drop(state);

@@ -18,6 +18,7 @@ use crate::partition::follower_streams::FollowerStreams;
 use crate::partition::isr_queue::IsrQueue;
 use crate::partition::remote::Remote;
 use crate::partition::send_stream::SendStream;
+use crate::settings::{CurrentImage, DeletionPermit};
 use crate::throttle::Throttle;
 use crate::{Clock, ReplicaConfig};
 
@@ -34,8 +35,10 @@ pub(crate) struct Core {
     pub incidents: Incidents,
     pub activity: Activity,
     pub remote: Option<Arc<Remote>>,
-    /// The metadata image that was published last.
+    /// The metadata image that was applied last; empty until the first is current.
     image: RwLock<Arc<MetadataImage>>,
+    /// The same image, until the registration in it is replaced.
+    current: RwLock<Option<Arc<CurrentImage>>>,
     broker_epoch: AtomicI64,
     clock: Arc<dyn Clock>,
     next_id: AtomicU64,
@@ -57,6 +60,7 @@ impl Core {
             incidents: Incidents::default(),
             activity: Activity::default(),
             image: RwLock::default(),
+            current: RwLock::default(),
             broker_epoch: AtomicI64::new(BrokerEpoch::NONE.0),
             clock,
             next_id: AtomicU64::new(1),
@@ -79,8 +83,22 @@ impl Core {
         Arc::clone(&self.image.read())
     }
 
-    pub fn set_image(&self, image: &Arc<MetadataImage>) {
-        *self.image.write() = Arc::clone(image);
+    pub fn current_image(&self) -> Option<Arc<CurrentImage>> {
+        self.current.read().clone()
+    }
+
+    pub fn deletion_permit(&self) -> Option<DeletionPermit> {
+        self.current_image()?.confirm(&self.contact, self.now())
+    }
+
+    pub fn set_image(&self, image: &Arc<CurrentImage>) {
+        *self.image.write() = Arc::<MetadataImage>::clone(image);
+        *self.current.write() = Some(Arc::clone(image));
+    }
+
+    /// Marks the image as stale. Returns whether it was current.
+    pub fn invalidate_image(&self) -> bool {
+        self.current.write().take().is_some()
     }
 
     /// Whether the published metadata no longer has this partition.

@@ -4,6 +4,7 @@ use raftsman_replication::{FollowerEvent, LeaderEvent};
 use raftsman_types::{LeaderEpoch, Offset};
 use tokio::sync::oneshot;
 
+use super::cleanup::Cleanup;
 use super::{Availability, Partition, ReplicaState, Role};
 use crate::requests::waiters::CommitOutcome;
 use crate::{DeleteRecordsError, RecordsDeleted};
@@ -14,9 +15,6 @@ const HIGH_WATERMARK: Offset = -1;
 impl Partition {
     /// Moves the log start up to an offset, or to the high watermark if the offset is -1 (KIP-107).
     pub fn delete_records(self: &Arc<Self>, offset: Offset) -> Result<RecordsDeleted, DeleteRecordsError> {
-        if !self.settings.read().deletes_records {
-            return Err(DeleteRecordsError::PolicyViolation);
-        }
         let mut state = self.state.lock();
         let leader_epoch = match &state.role {
             // Deleted records stay deleted, even if another broker leads by now. So only a leader
@@ -24,6 +22,9 @@ impl Partition {
             Role::Leader(leader) if self.core.contact.is_live(self.core.now()) => leader.machine.leader_epoch(),
             _ => return Err(state.absence().into()),
         };
+        if !self.settings.read().deletes_records {
+            return Err(DeleteRecordsError::PolicyViolation);
+        }
         let high_watermark = state.high_watermark;
         let before = if offset == HIGH_WATERMARK { high_watermark } else { offset };
         if before < 0 || before > high_watermark {
@@ -46,23 +47,23 @@ impl Partition {
 
     /// Forgets producers that have been idle for `producer.id.expiration.ms`.
     pub fn expire_producers(&self) {
-        self.state.lock().log.expire_producers(self.core.wall_time());
+        if let Some(cleanup) = self.cleanup(&mut self.state.lock()) {
+            cleanup.expire_producers();
+        }
     }
 
     /// Rolls and deletes segments as the topic's settings say, but deletes only committed records,
     /// and of a tiered topic only those that the bucket has.
     pub fn apply_retention(self: &Arc<Self>) {
         let mut state = self.state.lock();
-        // Until it gets its first role, a replica may have the defaults instead of its topic's settings.
         if state.availability != Availability::Online || state.leader_epoch == LeaderEpoch::NONE {
             return;
         }
-        let (now, upto) = (self.core.wall_time(), state.deletable_upto());
         let start = state.log.log_start_offset();
-        let rolled = state.log.roll_if_due(now).map(drop);
+        let rolled = state.log.roll_if_due(self.core.wall_time()).map(drop);
         // Also done after an error: deleting segments frees the space that a new segment may have
         // lacked.
-        let deleted = state.log.delete_old_segments(upto, now).map(drop);
+        let deleted = self.cleanup(&mut state).map_or(Ok(()), Cleanup::delete_old_segments);
         for error in [rolled, deleted].into_iter().filter_map(Result::err) {
             self.directory().log_failed(&self.core, &error);
         }

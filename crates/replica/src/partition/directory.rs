@@ -1,7 +1,7 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use parking_lot::Mutex;
@@ -42,6 +42,7 @@ pub(crate) struct Directory {
     pub kept: KeptReplicas,
     /// The number of replicas and copies in it.
     pub replicas: AtomicUsize,
+    core: Weak<Core>,
     space: DiskSpace,
     /// Limits how often too many open files are logged.
     open_files_log: Mutex<LogInterval>,
@@ -65,22 +66,22 @@ pub(crate) struct CheckpointedOffsets {
 }
 
 impl Directory {
-    /// `disk_patience` is how long one step of a flush may take.
-    pub fn new(id: DirectoryId, files: LogDirectory, reserve_bytes: u64, disk_patience: Duration) -> Directory {
+    pub fn new(id: DirectoryId, files: LogDirectory, core: &Arc<Core>) -> Directory {
         Directory {
             id,
             path: files.path().to_owned(),
             files,
             flushes: FlushQueue::default(),
             turns: TurnSchedule::default(),
-            disk: DiskWatch::new(disk_patience),
+            disk: DiskWatch::new(core.config.disk_patience),
             checkpointed: Mutex::default(),
             checkpoint_queued: AtomicBool::new(false),
             unopened: Mutex::default(),
             retired: RetiredReplicas::default(),
             kept: KeptReplicas::default(),
             replicas: AtomicUsize::new(0),
-            space: DiskSpace::new(reserve_bytes),
+            core: Arc::downgrade(core),
+            space: DiskSpace::new(core.config.reserved_bytes),
             open_files_log: Mutex::new(LogInterval::starting_now(OPEN_FILES_LOG_INTERVAL)),
             offline: AtomicBool::new(false),
             cordoned: AtomicBool::new(false),
@@ -134,7 +135,8 @@ impl Directory {
 
     /// Deleted replicas are removed, on this thread, rather than that a write is refused.
     fn check_space_for(&self, bytes: usize) -> SpaceLevel {
-        let make_room = || !self.is_offline() && self.kept.make_room(&self.files, &self.retired);
+        let permit = || self.core.upgrade()?.deletion_permit();
+        let make_room = || !self.is_offline() && self.kept.make_room(&self.files, &self.retired, permit);
         self.space.check(&**self.files.file_system(), &self.path, bytes, &make_room)
     }
 

@@ -9,6 +9,7 @@ mod appender;
 mod appending;
 mod availability;
 mod cleaning;
+mod cleanup;
 mod comparing;
 pub(crate) mod core;
 mod current_directory;
@@ -148,7 +149,7 @@ impl Partition {
         directory: Arc<Directory>,
         mut log: Log,
         high_watermark: Offset,
-        settings: TopicSettings,
+        settings: Arc<TopicSettings>,
     ) -> Arc<Partition> {
         let high_watermark = high_watermark.clamp(log.log_start_offset(), log.log_end_offset());
         // The log start was just read from the disk. But a note in the log's directory may overrule
@@ -168,7 +169,7 @@ impl Partition {
             future_path: (!is_named).then(|| log.directory().to_owned()),
             traffic,
             core,
-            settings: RwLock::new(Arc::new(settings)),
+            settings: RwLock::new(settings),
             state: WatchedMutex::new(
                 ReplicaState {
                     compaction_guard: CompactionGuard::new(log.compacted_upto()),

@@ -15,7 +15,8 @@ impl ReplicaManager {
     /// Empties abandoned folders whose delay is over, if this is the live broker with the lowest id.
     /// Returns the topics whose folders are empty now. A failure is logged and ends the call.
     pub async fn empty_abandoned_folders(&self) -> Vec<TopicId> {
-        let (core, image) = (&self.inner.core, self.inner.core.image());
+        let core = &self.inner.core;
+        let Some(image) = core.deletion_permit() else { return Vec::new() };
         let is_in_charge = image.brokers.keys().find(|id| image.is_active(**id)) == Some(&core.me());
         let (Some(remote), Some(cluster_id), true) = (&core.config.remote, &image.cluster_id, is_in_charge) else {
             return Vec::new();

@@ -6,14 +6,14 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use raftsman_log::Log;
-use raftsman_metadata::{MetadataImage, PartitionImage, TopicImage};
+use raftsman_metadata::{PartitionImage, TopicImage};
 use raftsman_types::{Offset, TopicIdPartition, TopicPartition};
 
 use crate::ReplicaManager;
 use crate::disk::recorded_directory;
 use crate::partition::Partition;
 use crate::partition::directory::Directory;
-use crate::settings::TopicSettings;
+use crate::settings::CurrentImage;
 
 impl ReplicaManager {
     /// Creates a replica that is not on this broker yet.
@@ -22,7 +22,7 @@ impl ReplicaManager {
         at: TopicIdPartition,
         topic: &TopicImage,
         state: &PartitionImage,
-        image: &MetadataImage,
+        image: &CurrentImage,
     ) -> Option<Arc<Partition>> {
         let core = &self.inner.core;
         if self.must_not_create(at, state, image) || !self.discard_damaged(at, state) {
@@ -36,7 +36,7 @@ impl ReplicaManager {
             tracing::error!(topic = %topic.name, partition = at.partition, "cannot create the replica: no log directory is online");
             return None;
         };
-        let settings = TopicSettings::of(&topic.name, image, &core.config);
+        let settings = image.settings(at.topic_id, &core.config);
         let fs = Arc::clone(directory.files.file_system());
         let path = directory.files.partition_path(&topic.name, at.partition);
         if !self.free_path(&directory, &path, at) {
@@ -83,9 +83,9 @@ impl ReplicaManager {
             return;
         }
         let publishing = self.inner.publishing.lock();
-        if !publishing.stopped {
+        if let Some(image) = self.inner.core.current_image().filter(|_| !publishing.stopped) {
             let pending = std::mem::take(&mut *self.inner.pending_replicas.lock());
-            self.apply_states(&pending, &self.inner.core.image());
+            self.apply_states(&pending, &image);
         }
     }
 

@@ -10,7 +10,6 @@ use std::time::Duration;
 
 use raftsman_log::dir::KeptPartition;
 use raftsman_log::{FlushTicket, Log, LogError};
-use raftsman_metadata::MetadataImage;
 use raftsman_types::{Offset, PartitionEpoch, TopicId, TopicIdPartition, TopicPartition};
 
 use crate::ReplicaManager;
@@ -20,7 +19,7 @@ use crate::disk::log_sync_error;
 use crate::incidents::Incident;
 use crate::partition::Partition;
 use crate::partition::directory::Directory;
-use crate::settings::TopicSettings;
+use crate::settings::CurrentImage;
 
 impl ReplicaManager {
     /// The replicas of deleted or undeleted topics that the metadata relies on and whose files are
@@ -46,7 +45,7 @@ impl ReplicaManager {
 
     /// Closes replicas and renames their folders. Those whose files cannot be completed for lack of
     /// space or file descriptors are deleted.
-    pub(super) fn keep(&self, replicas: impl Iterator<Item = TopicIdPartition>, image: &MetadataImage) {
+    pub(super) fn keep(&self, replicas: impl Iterator<Item = TopicIdPartition>, image: &CurrentImage) {
         let (core, ended) = (&self.inner.core, self.end(replicas.inspect(|at| self.inner.absent.forget(*at))));
         ended.iter().for_each(|replica| {
             replica.incident(Incident::Deleted("their topics were deleted; the files are kept for a while"))
@@ -82,7 +81,7 @@ impl ReplicaManager {
     }
 
     /// Opens the kept replicas among these partitions that the image assigns to this broker.
-    pub(super) fn revive(&self, partitions: &BTreeSet<TopicIdPartition>, image: &MetadataImage) {
+    pub(super) fn revive(&self, partitions: &BTreeSet<TopicIdPartition>, image: &CurrentImage) {
         let core = &self.inner.core;
         for directory in self.inner.directories.iter().filter(|d| !d.is_offline() && !d.kept.is_empty()) {
             let revived: Vec<_> = partitions.iter().filter_map(|at| self.take_kept(directory, *at, image)).collect();
@@ -105,7 +104,7 @@ impl ReplicaManager {
         &self,
         directory: &Arc<Directory>,
         at: TopicIdPartition,
-        image: &MetadataImage,
+        image: &CurrentImage,
     ) -> Option<(TopicPartition, KeptPartition)> {
         let topic = image.topic(at.topic_id).filter(|_| directory.kept.has(at) && self.partition(at).is_none())?;
         topic.partition(at.partition).filter(|state| state.has_replica(self.inner.core.me()))?;
@@ -120,9 +119,9 @@ impl ReplicaManager {
         exists(&files.kept_path(&kept)).then_some((name, kept))
     }
 
-    fn reopen(&self, directory: &Arc<Directory>, name: TopicPartition, kept: &KeptPartition, image: &MetadataImage) {
+    fn reopen(&self, directory: &Arc<Directory>, name: TopicPartition, kept: &KeptPartition, image: &CurrentImage) {
         let (core, at) = (&self.inner.core, kept.at);
-        let settings = TopicSettings::of(&name.topic, image, &core.config);
+        let settings = image.settings(at.topic_id, &core.config);
         let (fs, path) = (directory.files.file_system(), directory.files.partition_path(&name.topic, name.partition));
         let open = || {
             directory.files.journal().forget(at, Offset::MAX)?;
@@ -151,7 +150,7 @@ impl ReplicaManager {
 
     /// Compares what is kept of one topic, or of all, with an image that has this broker's
     /// registration: gives up what cannot come back, and notes what should be here and is not.
-    pub(super) fn compare_kept(&self, topic: Option<TopicId>, image: &MetadataImage) {
+    pub(super) fn compare_kept(&self, topic: Option<TopicId>, image: &CurrentImage) {
         let me = self.inner.core.me();
         let is_needed = |at: &TopicIdPartition| {
             let state = image.deleted_partition(*at).or(image.partition(*at));

@@ -23,16 +23,47 @@ use crate::ReplicaManager;
 use crate::disk::recorded_directory;
 use crate::manager::PublishState;
 use crate::partition::fetch_stream::LeaderAddress;
+use crate::settings::CurrentImage;
 
 impl ReplicaManager {
     /// Applies a change of the metadata: replicas are created or deleted, and start to lead or to
     /// follow. Call it with every image, in order, on one thread. The first delta starts from the
-    /// empty image.
+    /// empty image. Images without this broker's latest registration are not applied.
     pub fn publish(&self, delta: &MetadataDelta, image: &Arc<MetadataImage>) {
         let mut publishing = self.inner.publishing.lock();
         if publishing.stopped {
             return;
         }
+        let delta = publishing.held_back.take().is_none().then_some(delta);
+        self.apply_if_current(&mut publishing, delta, image);
+    }
+
+    /// `delta` leads from the last applied image to this one, and is computed if it is `None`.
+    fn apply_if_current(
+        &self,
+        publishing: &mut PublishState,
+        delta: Option<&MetadataDelta>,
+        image: &Arc<MetadataImage>,
+    ) {
+        let core = &self.inner.core;
+        match (CurrentImage::new(image, &core.config, core.broker_epoch()), delta) {
+            (Some(current), Some(delta)) => self.apply(publishing, delta, &current),
+            (Some(current), None) => self.apply(publishing, &MetadataDelta::between(&core.image(), image), &current),
+            (None, _) => {
+                publishing.held_back = Some(Arc::clone(image));
+                self.end_registration();
+            }
+        }
+    }
+
+    /// Ends the roles and policies that belong to an earlier registration.
+    fn end_registration(&self) {
+        if self.inner.core.invalidate_image() {
+            self.inner.replicas().iter().for_each(|replica| replica.resign());
+        }
+    }
+
+    fn apply(&self, publishing: &mut PublishState, delta: &MetadataDelta, image: &Arc<CurrentImage>) {
         let (before, me) = (self.inner.core.image(), self.inner.core.me());
         self.inner.core.set_image(image);
         publishing.shared.update(delta, me);
@@ -50,16 +81,14 @@ impl ReplicaManager {
             affected.extend(publishing.shared.with(*broker).filter(|at| concerns_all || is_led(at)));
         }
         self.reconfigure(delta, &before, image, &mut affected);
-        self.inspect_disks_once(&mut publishing, image);
+        self.inspect_disks_once(publishing, image);
         // Creating thousands of replicas takes longer than a session. One that does not exist leads
         // nothing, so the controller's answers count before that.
         let (existing, new) = affected.into_iter().partition(|at| self.inner.partitions.read().contains_key(at));
         self.apply_states(&existing, image);
         self.inner.core.contact.metadata_applied(image.version);
         self.apply_states(&new, image);
-        if self.is_registered_in(image) {
-            delta.deleted_topics.iter().for_each(|topic_id| self.compare_kept(Some(*topic_id), image));
-        }
+        delta.deleted_topics.iter().for_each(|topic_id| self.compare_kept(Some(*topic_id), image));
         self.inner.awaited.update(delta, me);
     }
 
@@ -79,11 +108,10 @@ impl ReplicaManager {
         for stream in self.inner.streams.lock().values() {
             stream.restart();
         }
-        let image = self.inner.core.image();
-        let mut affected: BTreeSet<TopicIdPartition> = self.partitions().into_iter().collect();
-        affected.extend(self.assigned(&image));
-        self.inspect_disks_once(&mut publishing, &image);
-        self.apply_states(&affected, &image);
+        self.end_registration();
+        if let Some(image) = publishing.held_back.take() {
+            self.apply_if_current(&mut publishing, None, &image);
+        }
     }
 
     fn update_leader_addresses(&self, delta: &MetadataDelta, image: &MetadataImage) {
@@ -96,8 +124,8 @@ impl ReplicaManager {
     }
 
     /// Compares the disks with the first image that has this broker's current registration.
-    fn inspect_disks_once(&self, publishing: &mut PublishState, image: &MetadataImage) {
-        if !publishing.disks_inspected && self.is_registered_in(image) {
+    fn inspect_disks_once(&self, publishing: &mut PublishState, image: &CurrentImage) {
+        if !publishing.disks_inspected {
             publishing.disks_inspected = true;
             let (at_start, me) = (!std::mem::replace(&mut publishing.was_ever_registered, true), self.inner.core.me());
             if at_start {
@@ -108,13 +136,6 @@ impl ReplicaManager {
             self.remove_strays(image);
             self.compare_kept(None, image);
         }
-    }
-
-    /// Whether the image has this broker's current registration. An older image shows the roles of
-    /// this broker's previous run.
-    fn is_registered_in(&self, image: &MetadataImage) -> bool {
-        let core = &self.inner.core;
-        core.broker_epoch() != BrokerEpoch::NONE && image.broker_epoch(core.me()) == Some(core.broker_epoch())
     }
 
     /// Every partition of the image with a replica on this broker.
@@ -128,11 +149,9 @@ impl ReplicaManager {
         assigned
     }
 
-    fn apply_states(&self, affected: &BTreeSet<TopicIdPartition>, image: &MetadataImage) {
-        if self.is_registered_in(image) {
-            self.delete_moved(affected.iter().copied(), image);
-            self.revive(affected, image);
-        }
+    fn apply_states(&self, affected: &BTreeSet<TopicIdPartition>, image: &CurrentImage) {
+        self.delete_moved(affected.iter().copied(), image);
+        self.revive(affected, image);
         for at in affected {
             if let Some(topic) = image.topic(at.topic_id)
                 && let Some(state) = topic.partition(at.partition)
@@ -143,19 +162,10 @@ impl ReplicaManager {
     }
 
     /// Gives a replica its role in the image, and creates it if necessary.
-    fn apply_state(&self, at: TopicIdPartition, topic: &TopicImage, state: &PartitionImage, image: &MetadataImage) {
+    fn apply_state(&self, at: TopicIdPartition, topic: &TopicImage, state: &PartitionImage, image: &CurrentImage) {
         let core = &self.inner.core;
         let me = core.me();
         let existing = self.inner.partitions.read().get(&at).cloned();
-        // The image shows the roles of this broker's previous run, which must not be taken up
-        // again. Nothing is deleted either: a newer image may have assigned a replica to this
-        // broker.
-        if !self.is_registered_in(image) {
-            if let Some(partition) = existing {
-                partition.resign();
-            }
-            return;
-        }
         if !state.has_replica(me) {
             return;
         }

@@ -1,7 +1,6 @@
 //! Applies changed settings to the replicas that they concern.
 
-use std::cell::LazyCell;
-use std::collections::{BTreeSet, HashMap};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use raftsman_metadata::{ConfigResource, ConfigResourceType, MetadataDelta, MetadataImage};
@@ -10,7 +9,7 @@ use raftsman_types::TopicIdPartition;
 
 use crate::ReplicaManager;
 use crate::partition::Partition;
-use crate::settings::TopicSettings;
+use crate::settings::CurrentImage;
 
 /// The topic and broker settings that affect how replicas lead and follow.
 const OF_ROLES: [&str; 4] = [
@@ -27,34 +26,24 @@ impl ReplicaManager {
         &self,
         delta: &MetadataDelta,
         before: &MetadataImage,
-        image: &MetadataImage,
+        image: &CurrentImage,
         affected: &mut BTreeSet<TopicIdPartition>,
     ) {
-        let core = &self.inner.core;
-        let of = |topic: &str| Arc::new(TopicSettings::of(topic, image, &core.config));
-        // No topic has an empty name, so `of("")` gives the defaults.
-        let (defaults, mut of_topics) = (LazyCell::new(|| of("")), HashMap::new());
+        let update = |replica: &Arc<Partition>| {
+            replica.set_settings(&image.settings(replica.at.topic_id, &self.inner.core.config))
+        };
         for resource in &delta.configs {
             let changed = changed_keys(resource, before, image);
             let replicas = self.reconfigure_broker_or_topic(resource, &changed, image);
-            for replica in &replicas {
-                let has_own = |topic: &str| image.configs.contains_key(&ConfigResource::topic(topic));
-                let topic = &replica.topic;
-                let settings = || if has_own(topic) { of(topic) } else { Arc::clone(&defaults) };
-                replica.set_settings(of_topics.entry(Arc::clone(topic)).or_insert_with(settings));
-            }
+            replicas.iter().for_each(update);
             if changed.iter().any(|key| OF_ROLES.contains(key)) {
                 affected.extend(replicas.iter().map(|replica| replica.at));
             }
         }
-        // A restarted broker may get a topic's settings before it learns of a partition that was
-        // added later, and whose replica it has.
+        // Replicas that were opened at startup get their first settings here.
         for change in delta.partitions.iter().filter(|change| before.partition(change.at).is_none()) {
             let replica = self.inner.partitions.read().get(&change.at).cloned();
-            if let Some(replica) = replica {
-                let topic = &replica.topic;
-                replica.set_settings(of_topics.entry(Arc::clone(topic)).or_insert_with(|| of(topic)));
-            }
+            replica.iter().for_each(update);
         }
     }
 

@@ -6,16 +6,17 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftsman_metadata::{MetadataDelta, MetadataImage};
+use raftsman_metadata::MetadataDelta;
 use raftsman_types::{DirectoryId, TopicIdPartition};
 
 use crate::ReplicaManager;
 use crate::incidents::Incident;
 use crate::partition::Partition;
 use crate::partition::directory::Directory;
+use crate::settings::CurrentImage;
 
 impl ReplicaManager {
-    pub(super) fn delete_with_topics(&self, delta: &MetadataDelta, image: &MetadataImage) {
+    pub(super) fn delete_with_topics(&self, delta: &MetadataDelta, image: &CurrentImage) {
         let deleted = || delta.partitions.iter().filter(|change| change.after.is_none());
         // A partition that the image still has came back under another name.
         let may_return = |at: &TopicIdPartition| image.deleted_partition(*at).or(image.partition(*at)).is_some();
@@ -25,7 +26,7 @@ impl ReplicaManager {
     }
 
     /// Deletes those of these replicas that the image assigns to other brokers only.
-    pub(super) fn delete_moved(&self, replicas: impl Iterator<Item = TopicIdPartition>, image: &MetadataImage) {
+    pub(super) fn delete_moved(&self, replicas: impl Iterator<Item = TopicIdPartition>, image: &CurrentImage) {
         let me = self.inner.core.me();
         let moved = replicas.filter(|at| image.partition(*at).is_some_and(|state| !state.has_replica(me)));
         self.delete(moved, "they were moved to other brokers");
@@ -68,7 +69,7 @@ impl ReplicaManager {
     /// away, or they were moved to other brokers. Only an image with this broker's registration is
     /// certain to contain every topic that was ever here. If a topic is in no image, its id may
     /// have been damaged on the disk. Such a replica is renamed and kept, as in Kafka.
-    pub(super) fn remove_strays(&self, image: &MetadataImage) {
+    pub(super) fn remove_strays(&self, image: &CurrentImage) {
         let core = &self.inner.core;
         let is_renamed = |at: &TopicIdPartition| {
             let topic = image.topic(at.topic_id).filter(|topic| topic.partition(at.partition).is_some());

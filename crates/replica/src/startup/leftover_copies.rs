@@ -5,13 +5,14 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftsman_metadata::{MetadataImage, PartitionImage};
+use raftsman_metadata::PartitionImage;
 use raftsman_types::Offset;
 
 use crate::ReplicaManager;
 use crate::disk::recorded_directory;
 use crate::manager::Replicas;
 use crate::partition::Partition;
+use crate::settings::CurrentImage;
 
 impl ReplicaManager {
     /// Keeps the copies that were found when the replicas were opened. Their replicas are not
@@ -27,12 +28,12 @@ impl ReplicaManager {
 
     /// Continues, finishes or cancels the moves that the last run of this broker left. The first
     /// image with this broker's registration decides which.
-    pub(crate) fn resolve_copies(&self, image: &MetadataImage) {
+    pub(crate) fn resolve_copies(&self, image: &CurrentImage) {
         for copy in self.inner.moves.copies() {
             let replica = self.inner.partitions.read().get(&copy.at).cloned();
             let state = image.partition(copy.at).filter(|state| state.has_replica(self.inner.core.me()));
             match (replica, state) {
-                (Some(replica), Some(state)) => self.inner.resolve_copy(replica, copy, state),
+                (Some(replica), Some(state)) => self.inner.resolve_copy(replica, copy, state, image),
                 // The replica's directory has failed, or the replica is lost: see `adopt_copy`.
                 (None, Some(_)) => {}
                 (replica, None) => self.inner.discard(&copy, replica.as_deref()),
@@ -42,7 +43,13 @@ impl ReplicaManager {
 }
 
 impl Replicas {
-    fn resolve_copy(self: &Arc<Self>, replica: Arc<Partition>, copy: Arc<Partition>, state: &PartitionImage) {
+    fn resolve_copy(
+        self: &Arc<Self>,
+        replica: Arc<Partition>,
+        copy: Arc<Partition>,
+        state: &PartitionImage,
+        image: &CurrentImage,
+    ) {
         let Some(to) = self.directories.iter().position(|directory| Arc::ptr_eq(directory, copy.directory())) else {
             return;
         };
@@ -66,6 +73,7 @@ impl Replicas {
             "the replica is in two log directories: the other copy is removed"
         );
         self.moves.forget(&right);
+        right.set_settings(&image.settings(right.at.topic_id, &self.core.config));
         self.partitions.write().insert(right.at, Arc::clone(&right));
         self.discard(&wrong, Some(&right));
     }

@@ -55,6 +55,8 @@ pub(crate) struct Opening<'a> {
     pub checkpoints: &'a Checkpoints,
     pub memory: &'a LogMemory,
     pub progress: &'a OpeningProgress,
+    /// The topics' own settings come with the metadata. They do not affect recovery.
+    pub settings: Arc<TopicSettings>,
 }
 
 /// A replica that was found on the disk.
@@ -62,7 +64,6 @@ struct FoundReplica {
     at: TopicIdPartition,
     name: TopicPartition,
     path: PathBuf,
-    settings: TopicSettings,
 }
 
 impl Opening<'_> {
@@ -119,9 +120,7 @@ impl Opening<'_> {
     fn identify(&self, replica: &PartitionDirectory) -> Option<FoundReplica> {
         let at = TopicIdPartition { topic_id: replica.topic_id?, partition: replica.partition };
         let name = TopicPartition { topic: replica.topic.as_str().into(), partition: replica.partition };
-        // The topic's own settings are known only with the metadata. They do not affect recovery.
-        let settings = TopicSettings::of(&name.topic, &self.core.image(), &self.core.config);
-        Some(FoundReplica { at, name, path: replica.path.clone(), settings })
+        Some(FoundReplica { at, name, path: replica.path.clone() })
     }
 
     fn log_progress(&self, report: Option<ProgressReport>) {
@@ -140,7 +139,7 @@ impl Opening<'_> {
             fs: Arc::clone(self.directory.files.file_system()),
             directory: found.path.clone(),
             topic_id: found.at.topic_id,
-            config: Arc::new(found.settings.log.clone()),
+            config: Arc::new(self.settings.log.clone()),
             shutdown,
             recovery_point: self.checkpoints.recovery_points.get(&found.name).copied().unwrap_or(0),
             high_watermark: self.checkpoints.high_watermarks.get(&found.name).copied().unwrap_or(0),
@@ -184,7 +183,7 @@ impl Opening<'_> {
         self.memory.grant(&mut log);
         let high_watermark = log.known_high_watermark();
         let (core, directory) = (Arc::clone(self.core), Arc::clone(self.directory));
-        Partition::new(core, found.at, found.name.topic, directory, log, high_watermark, found.settings)
+        Partition::new(core, found.at, found.name.topic, directory, log, high_watermark, Arc::clone(&self.settings))
     }
 
     fn failed(&self, found: &FoundReplica, error: LogError) -> Option<OpenedReplica> {

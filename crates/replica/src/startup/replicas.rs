@@ -17,6 +17,7 @@ use crate::manager::Replicas;
 use crate::partition::Partition;
 use crate::partition::core::Core;
 use crate::partition::directory::Directory;
+use crate::settings::TopicSettings;
 use crate::startup::opening::{Checkpoints, OpenedReplica, Opening, opened_together};
 use crate::startup::parallel_map::parallel_map;
 use crate::startup::progress::OpeningProgress;
@@ -200,8 +201,7 @@ impl OpenedDirectory {
         self.find_gone(&files, &checkpoints, &found, &replayed.unmatched)?;
         let retired = files.retired_partitions()?;
         let copies = files.future_partitions()?;
-        let config = &core.config;
-        let directory = Arc::new(Directory::new(id, files, config.reserved_bytes, config.disk_patience));
+        let directory = Arc::new(Directory::new(id, files, core));
         for path in retired {
             match KeptPartition::of_path(&path) {
                 Some(kept) => directory.kept.add(kept),
@@ -210,7 +210,9 @@ impl OpenedDirectory {
         }
         directory.check_space();
         let progress = OpeningProgress::begin(found.len(), began);
-        let opening = Opening { core, directory: &directory, checkpoints: &checkpoints, memory, progress: &progress };
+        let settings = Arc::new(TopicSettings::without_policy(&core.config));
+        let opening =
+            Opening { core, directory: &directory, checkpoints: &checkpoints, memory, progress: &progress, settings };
         self.replicas = opening.open_all(&found, threads, together);
         self.copies = opening.open_copies(copies, threads, together);
         self.recovery_points = checkpoints.recovery_points;

@@ -19,6 +19,7 @@ mod restored;
 mod returning;
 mod running_directories;
 mod set_aside;
+mod stale_metadata;
 mod throttled;
 mod tiering;
 mod transactions;

@@ -93,7 +93,7 @@ impl Broker {
     }
 
     /// Registers in a new broker epoch. If there is a partition, it leads in a new leader epoch.
-    fn register(&mut self) {
+    pub(crate) fn register(&mut self) {
         let epoch = BrokerEpoch(self.image.version as i64 + 10);
         let directories = vec![A, B];
         self.change(|image| {
@@ -128,6 +128,18 @@ impl Broker {
 
     /// Kills the process or cuts the power, and starts the broker again.
     pub(crate) fn restart(&mut self, loses_power: bool) {
+        self.reopen(loses_power);
+        self.replay(&MetadataImage::default(), &self.image);
+        self.register();
+    }
+
+    /// Publishes an image from the metadata's history.
+    pub(crate) fn replay(&self, before: &MetadataImage, image: &MetadataImage) {
+        self.replicas.manager().publish(&MetadataDelta::between(before, image), &Arc::new(image.clone()));
+    }
+
+    /// Like [`restart`](Self::restart), but the broker gets no metadata.
+    pub(crate) fn reopen(&mut self, loses_power: bool) {
         // Nothing of the old process writes after this.
         if loses_power {
             self.fs.crash()
@@ -136,11 +148,6 @@ impl Broker {
         }
         self.link = Arc::default();
         self.replicas = open(&self.fs, &self.clock, &self.link);
-        let image = std::mem::take(&mut self.image);
-        let (delta, image) = (MetadataDelta::between(&MetadataImage::default(), &image), Arc::new(image));
-        self.replicas.manager().publish(&delta, &image);
-        self.image = (*image).clone();
-        self.register();
     }
 
     /// Does what other threads and the controller would do until now.

@@ -1,7 +1,7 @@
 use std::sync::Arc;
 
 use raftsman_log::fs::MemoryFs;
-use raftsman_metadata::{MetadataDelta, MetadataImage, RecoveryState};
+use raftsman_metadata::RecoveryState;
 use raftsman_types::{BrokerId, TopicPartition};
 
 use super::{AT, TIERED, Tiering, await_condition};
@@ -111,16 +111,4 @@ fn nothing_expires_before_a_restarted_broker_knows_its_topics_settings() {
     let manager = tiering.open(1).manager;
     manager.partition(AT).unwrap().apply_retention();
     assert_eq!(manager.partition_state(AT).map(|state| (state.log_start_offset, state.high_watermark)), Some((0, 1)));
-}
-
-/// The settings are in an earlier image than the partition, and do not change with it.
-#[test]
-fn a_restarted_replica_gets_its_settings_although_they_came_with_an_earlier_topic_of_that_name() {
-    let mut tiering = Tiering::start(1, &TIERED);
-    tiering.stop(1);
-    let (manager, image) = (tiering.open(1).manager, tiering.controller.image());
-    let earlier = MetadataImage { topics: Default::default(), topic_ids: Default::default(), ..image.clone() };
-    manager.publish(&MetadataDelta::between(&MetadataImage::default(), &earlier), &Arc::new(earlier.clone()));
-    manager.publish(&MetadataDelta::between(&earlier, &image), &Arc::new(image));
-    assert!(manager.partition(AT).unwrap().settings_for_copy().log.is_tiered);
 }

@@ -1,0 +1,78 @@
+//! The operations that remove data because a policy says so. They are reached only through
+//! [`Cleanup`], which looks the policy up while the replica is locked.
+
+use std::sync::Arc;
+
+use raftsman_log::{CleanedGroup, Compaction, CompactionLimits, LogError};
+use raftsman_types::{LeaderEpoch, WallTime};
+
+use super::{Availability, Partition, ReplicaState};
+use crate::settings::TopicSettings;
+
+/// A locked replica whose settings are those of confirmed metadata.
+pub(super) struct Cleanup<'a> {
+    state: &'a mut ReplicaState,
+    policy: Arc<TopicSettings>,
+    now: WallTime,
+}
+
+/// A compaction, and the policy under which it selects records.
+pub(super) struct ActiveCompaction {
+    pub pass: Compaction,
+    policy: Arc<TopicSettings>,
+}
+
+impl Partition {
+    /// `None` means that the replica has to keep everything for now.
+    pub(super) fn cleanup<'a>(&self, state: &'a mut ReplicaState) -> Option<Cleanup<'a>> {
+        if state.availability != Availability::Online || state.leader_epoch == LeaderEpoch::NONE {
+            return None;
+        }
+        let policy = self.core.deletion_permit()?.settings(self.at.topic_id, &self.core.config);
+        // The two differ while a change is being applied.
+        let applied = self.settings.read();
+        let is_applied = applied.log == policy.log && applied.tiering == policy.tiering;
+        is_applied.then(|| Cleanup { state, policy, now: self.core.wall_time() })
+    }
+}
+
+impl Cleanup<'_> {
+    pub fn expire_producers(self) {
+        self.state.log.expire_producers(self.now);
+    }
+
+    pub fn delete_old_segments(self) -> Result<(), LogError> {
+        let upto = self.state.deletable_upto();
+        self.state.log.delete_old_segments(upto, self.now).map(drop)
+    }
+
+    /// Starts a compaction of the committed part of the log. `None` if there is nothing to compact.
+    pub fn begin_compaction(self, limits: CompactionLimits) -> Result<Option<ActiveCompaction>, LogError> {
+        let Cleanup { state, policy, now } = self;
+        if !policy.log.compact {
+            return Ok(None);
+        }
+        let replicated_offset = state.replicated_offset();
+        state.compaction_guard.set_replicated_offset(replicated_offset);
+        let begun = state.log.begin_compaction(state.high_watermark, limits, now)?;
+        Ok(begun.map(|pass| ActiveCompaction { pass: pass.keeping_deletions_from(replicated_offset), policy }))
+    }
+
+    /// Returns false if the policy or the log has changed, which ends the compaction.
+    pub fn announce_swap(self, compaction: &ActiveCompaction, group: &CleanedGroup) -> Result<bool, LogError> {
+        Ok(self.allows(compaction) && self.state.log.announce_swap(group)?)
+    }
+
+    /// Returns false as [`announce_swap`](Self::announce_swap) does.
+    pub fn swap(self, compaction: &ActiveCompaction, group: CleanedGroup) -> Result<bool, LogError> {
+        Ok(self.allows(compaction) && self.state.log.swap(group, self.now)?)
+    }
+
+    /// Whether the present policy removes everything that the compaction does.
+    fn allows(&self, compaction: &ActiveCompaction) -> bool {
+        let (present, initial) = (&self.policy.log, &compaction.policy.log);
+        present.compact
+            && present.min_compaction_lag_ms <= initial.min_compaction_lag_ms
+            && present.delete_retention_ms <= initial.delete_retention_ms
+    }
+}

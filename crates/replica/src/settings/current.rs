@@ -1,0 +1,86 @@
+//! The only source of settings that delete, and the proof that they may be acted on.
+
+use std::collections::HashMap;
+use std::ops::Deref;
+use std::sync::Arc;
+
+use parking_lot::Mutex;
+use raftsman_log::LogConfig;
+use raftsman_metadata::{ConfigResource, MetadataImage, TopicImage};
+use raftsman_tiering::Policy;
+use raftsman_types::{BrokerEpoch, MonotonicTime, TopicId};
+
+use super::TopicSettings;
+use crate::ReplicaConfig;
+use crate::contact::heartbeats::Contact;
+
+/// A metadata image that has this broker's latest registration, and therefore every change that was
+/// committed before the broker started.
+pub(crate) struct CurrentImage {
+    image: Arc<MetadataImage>,
+    /// The settings resolved so far. Topics without overrides share the entry `None`.
+    resolved: Mutex<HashMap<Option<TopicId>, Arc<TopicSettings>>>,
+}
+
+/// A [`CurrentImage`] that the active controller has confirmed within the last session. Background
+/// work obtains one immediately before each deletion, and does not store it.
+pub(crate) struct DeletionPermit(Arc<CurrentImage>);
+
+impl CurrentImage {
+    /// `None` if the image does not have the registration with this epoch.
+    pub fn new(image: &Arc<MetadataImage>, config: &ReplicaConfig, epoch: BrokerEpoch) -> Option<Arc<CurrentImage>> {
+        let is_current = epoch != BrokerEpoch::NONE && image.broker_epoch(config.broker_id) == Some(epoch);
+        is_current.then(|| Arc::new(CurrentImage { image: Arc::clone(image), resolved: Mutex::default() }))
+    }
+
+    /// The settings of a topic. An unknown topic has no deletion policy.
+    pub fn settings(&self, topic_id: TopicId, config: &ReplicaConfig) -> Arc<TopicSettings> {
+        match self.image.topic(topic_id) {
+            Some(topic) => self.resolve(topic, config),
+            None => Arc::new(TopicSettings::without_policy(config)),
+        }
+    }
+
+    fn resolve(&self, topic: &TopicImage, config: &ReplicaConfig) -> Arc<TopicSettings> {
+        let key = self.image.configs.contains_key(&ConfigResource::topic(&*topic.name)).then_some(topic.id);
+        let resolve = || Arc::new(TopicSettings::of(&topic.name, &self.image, config));
+        Arc::clone(self.resolved.lock().entry(key).or_insert_with(resolve))
+    }
+
+    /// `None` while this broker is disconnected from the controllers or behind them, because a policy
+    /// may have changed meanwhile.
+    pub fn confirm(self: Arc<Self>, contact: &Contact, now: MonotonicTime) -> Option<DeletionPermit> {
+        contact.is_live(now).then_some(DeletionPermit(self))
+    }
+}
+
+impl Deref for CurrentImage {
+    type Target = Arc<MetadataImage>;
+
+    fn deref(&self) -> &Arc<MetadataImage> {
+        &self.image
+    }
+}
+
+impl Deref for DeletionPermit {
+    type Target = CurrentImage;
+
+    fn deref(&self) -> &CurrentImage {
+        &self.0
+    }
+}
+
+impl TopicSettings {
+    /// The settings of a replica whose topic is not known yet. They delete nothing.
+    pub fn without_policy(config: &ReplicaConfig) -> TopicSettings {
+        let defaults = TopicSettings::of("", &MetadataImage::default(), config);
+        let log = LogConfig {
+            retention_ms: -1,
+            retention_bytes: -1,
+            compact: false,
+            producer_id_expiration_ms: i64::MAX,
+            ..defaults.log
+        };
+        TopicSettings { log, tiering: Policy::default(), deletes_records: false, ..defaults }
+    }
+}
