@@ -3,7 +3,10 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use raftsman_client::{Consumer, ConsumerOptions, Producer, ProducerOptions, ProducerRecord, StartAt};
+use raftsman_client::{
+    Consumer, ConsumerOptions, Producer, ProducerOptions, ProducerRecord, StartAt, TransactionOptions,
+    TransactionalProducer,
+};
 use raftsman_testkit::{ClusterOptions, ProcessCluster, Tools, wait_until};
 use raftsman_types::TopicPartition;
 
@@ -29,8 +32,14 @@ pub(super) fn write(tools: &Tools, topic: &str, numbers: std::ops::Range<i64>, b
 
 /// Checks that the first records of a topic are those of [`write`], each at its number.
 pub(super) fn check(tools: &Tools, topic: &str, count: i64) {
+    assert_eq!(read(tools, topic, count), (0..count).map(|n| (n, n.to_string())).collect::<Vec<_>>());
+}
+
+/// The offsets and values of at least `count` committed records, if they arrive in time.
+fn read(tools: &Tools, topic: &str, count: i64) -> Vec<(i64, String)> {
     let read = tools.ask(async |client| {
-        let mut consumer = Consumer::new(client.clone(), ConsumerOptions::default());
+        let mut consumer =
+            Consumer::new(client.clone(), ConsumerOptions { read_committed: true, ..Default::default() });
         consumer.assign(vec![(TopicPartition { topic: topic.into(), partition: 0 }, StartAt::Earliest)]).await?;
         let (mut found, deadline) = (Vec::new(), tokio::time::Instant::now() + PATIENCE);
         while found.len() < count as usize && tokio::time::Instant::now() < deadline {
@@ -41,7 +50,7 @@ pub(super) fn check(tools: &Tools, topic: &str, count: i64) {
         }
         Ok(found)
     });
-    assert_eq!(read.expect("the topic can be read"), (0..count).map(|n| (n, n.to_string())).collect::<Vec<_>>());
+    read.expect("the topic can be read")
 }
 
 /// Deletes a topic, and waits until every running broker knows that it can be brought back.
@@ -101,6 +110,42 @@ fn a_topic_comes_back_after_kills_beside_a_new_one_of_its_name() {
     let id = listed.lines().last().and_then(|row| row.split_whitespace().nth(1)).expect("the row has an id");
     assert!(described.contains(id) && described.contains("retention.ms=123456789"), "{described}");
     assert!(deleted(&tools).contains("no deleted topic"));
+}
+
+/// Writes one record in a transaction, and calls `meanwhile` before the transaction ends.
+fn transact(tools: &Tools, id: &str, topic: &str, commits: bool, meanwhile: impl FnOnce() + Send) {
+    let ended = tools.ask(async |client| {
+        let options = TransactionOptions { transactional_id: id.into(), ..Default::default() };
+        let mut producer = TransactionalProducer::start(client.clone(), options).await?;
+        let mut transaction = producer.begin().await?;
+        let value = Some(format!("{id} {}", if commits { "committed" } else { "aborted" }).into());
+        transaction.send(ProducerRecord { topic: topic.into(), value, ..Default::default() }).await?.await?;
+        // The tools start runtimes of their own, which cannot be nested.
+        std::thread::scope(|scope| drop(scope.spawn(meanwhile)));
+        if commits { transaction.commit().await } else { transaction.abort().await }
+    });
+    ended.expect("the transaction ends");
+}
+
+#[test]
+fn transactions_that_end_while_the_topic_is_deleted_keep_their_outcomes() {
+    let mut cluster = ProcessCluster::start(&ClusterOptions::new(3, &[("transaction.state.log.num.partitions", "3")]));
+    let tools = cluster.tools();
+    tools.create_topic("orders", 1, 3);
+    let replace = || {
+        tools.delete_topic("orders");
+        tools.create_topic("orders", 1, 3);
+    };
+    transact(&tools, "a", "orders", true, || {
+        transact(&tools, "b", "orders", false, || transact(&tools, "c", "orders", true, replace));
+    });
+    cluster.kill_all_at_once();
+    cluster.start_nodes();
+    tools.run("topics", &["undelete", "orders", "--as", "old"]).expect("the topic comes back");
+    transact(&tools, "a", "old", false, || ());
+    transact(&tools, "b", "old", true, || ());
+    let values: Vec<_> = read(&tools, "old", 3).into_iter().map(|(_, value)| value).collect();
+    assert_eq!(values, ["a committed", "c committed", "b committed"]);
 }
 
 #[test]

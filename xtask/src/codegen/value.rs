@@ -6,14 +6,19 @@ use super::definition::name;
 use super::encode::differs;
 use super::schema::{Field, File, Kind, Struct, Type};
 
+/// Tags from this one on are Raftsman's own. They are left out, so that tools print what Kafka's do.
+const FIRST_OWN_TAG: u32 = 10_000;
+
 /// Implements `Data` for a stored message, and adds the same method to its parts. Other structs get
 /// nothing.
 pub fn source(s: &Struct, file: &File) -> String {
     let is_stored = |message: &super::schema::Message| message.name == s.message && message.kind == Kind::Data;
-    if !file.messages.iter().any(is_stored) {
+    let is_own = |field: &&Field| field.tag.is_some_and(|tag| tag >= FIRST_OWN_TAG);
+    let mut own_fields = file.structs.iter().flat_map(|outer| &outer.fields).filter(is_own);
+    if !file.messages.iter().any(is_stored) || own_fields.any(|field| field.ty.struct_name() == Some(&s.name)) {
         return String::new();
     }
-    let fields: String = s.fields.iter().map(|field| listed(field, s)).collect();
+    let fields: String = s.fields.iter().filter(|field| !is_own(field)).map(|field| listed(field, s)).collect();
     let body = format!("Value::of_fields([{fields}])\n");
     let implemented = if s.name == s.message { format!("Data for {}", s.name) } else { s.name.clone() };
     // A field may have the parameter's name.

@@ -98,7 +98,7 @@ impl Producer {
             transactional_id: self.transactional_id.clone().unwrap_or_default(),
             producer_id: self.id,
             producer_epoch: self.epoch,
-            topics: vec![AddPartitionsToTxnTopic { name: TOPIC.into(), partitions: vec![0] }],
+            topics: vec![AddPartitionsToTxnTopic { name: TOPIC.into(), partitions: vec![0], ..Default::default() }],
             ..Default::default()
         };
         trial.ask(&request, 3)?;

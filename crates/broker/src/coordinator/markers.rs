@@ -49,7 +49,11 @@ impl MarkerWriter {
             for (topic, index) in marker.partitions.iter().cloned() {
                 let found = image.topic_by_name(&topic).and_then(|topic| topic.partition(index));
                 match found.map(|found| found.leader) {
-                    // It was deleted, so there is nothing to end.
+                    // The coordinator defers the marker once it knows of the deletion.
+                    _ if marker.topic_ids.mismatches(&topic, &image) => {
+                        unled.push(((topic, index), ErrorCode::UnknownTopicId));
+                    }
+                    // There is no such partition, so there is nothing to end.
                     None => unled.push(((topic, index), ErrorCode::None)),
                     Some(None) => unled.push(((topic, index), ErrorCode::LeaderNotAvailable)),
                     Some(Some(leader)) => by_leader.entry(leader).or_default().push((topic, index)),
@@ -76,6 +80,9 @@ impl MarkerWriter {
     /// Appends when it is called, not when it is first polled.
     fn write_one(&self, marker: &Marker, (topic, partition): &Partition) -> BoxFuture<'static, Result<(), ErrorCode>> {
         let image = self.peers.image();
+        if marker.topic_ids.mismatches(topic, &image) {
+            return ready(Err(ErrorCode::UnknownTopicId)).boxed();
+        }
         let Some(topic) = image.topic_by_name(topic) else {
             return ready(Err(ErrorCode::UnknownTopicOrPartition)).boxed();
         };

@@ -302,6 +302,7 @@ fn changes_topics(delta: &MetadataDelta) -> bool {
     };
     delta.partitions.iter().any(has_other_replicas)
         || !delta.brokers.is_empty()
+        || !delta.deleted_topics.is_empty()
         || delta.configs.iter().any(|resource| counts(resource.resource_type))
 }
 

@@ -215,7 +215,7 @@ fn passes_after(image: &MetadataImage, partition: &Partition, error: ErrorCode) 
 }
 
 /// Whether the metadata has a partition. Only such partitions may join a transaction, so one that
-/// is missing later was deleted and needs no marker.
+/// is missing later was deleted.
 pub(crate) fn has_partition(image: &MetadataImage, (topic, index): &Partition) -> bool {
     image.topic_by_name(topic).is_some_and(|topic| topic.partition(*index).is_some())
 }
@@ -238,6 +238,7 @@ fn dial(producer_ids: Arc<NewProducerId>, markers: MarkerWriter) -> Arc<CallSend
                 coordinator_epoch: coordinator_epoch.0,
                 bumps_epoch: asked.bumps_epoch,
                 partitions: asked.partitions.clone(),
+                topic_ids: asked.topic_ids.clone(),
             };
             async move { CallResult::Markers(asked, markers.write(marker).await) }.boxed()
         }

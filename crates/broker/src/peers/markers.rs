@@ -4,7 +4,7 @@ use std::time::Duration;
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use raftsman_coordinator::runtime::{TransactionEnd, TransactionalProducer};
-use raftsman_coordinator::transactions::Partition;
+use raftsman_coordinator::transactions::{Partition, TopicIds};
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::write_txn_markers::{
     WritableTxnMarker, WritableTxnMarkerTopic, WriteTxnMarkersRequest, WriteTxnMarkersResponse,
@@ -30,6 +30,7 @@ pub(crate) struct Marker {
     /// Whether the epoch is higher than that of the transaction's records (`transaction.version` 2).
     pub bumps_epoch: bool,
     pub partitions: Vec<Partition>,
+    pub topic_ids: TopicIds,
 }
 
 impl BatchItem for Marker {
@@ -62,7 +63,11 @@ fn encoded(marker: &Marker) -> WritableTxnMarker {
         producer_epoch: marker.producer.epoch.0,
         transaction_result: marker.end == TransactionEnd::Committed,
         topics: topics
-            .map(|(name, partition_indexes)| WritableTxnMarkerTopic { name: name.clone(), partition_indexes })
+            .map(|(name, partition_indexes)| WritableTxnMarkerTopic {
+                name: name.clone(),
+                partition_indexes,
+                topic_id: marker.topic_ids.id_or_zero(name).0,
+            })
             .collect(),
         coordinator_epoch: marker.coordinator_epoch,
         transaction_version: if marker.bumps_epoch { 2 } else { 0 },
@@ -76,7 +81,11 @@ fn sorted(markers: &[Marker], response: &WriteTxnMarkersResponse) -> Vec<Vec<(Pa
         for topic in &marker.topics {
             for partition in &topic.partitions {
                 let key = (ProducerId(marker.producer_id), &topic.name, partition.partition_index);
-                results.insert(key, ErrorCode::from_code(partition.error_code));
+                // Markers for two topics of one name have the same key. Both are retried if one fails.
+                let result = results.entry(key).or_insert(ErrorCode::None);
+                if *result == ErrorCode::None {
+                    *result = ErrorCode::from_code(partition.error_code);
+                }
             }
         }
     }

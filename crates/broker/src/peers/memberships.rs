@@ -1,4 +1,4 @@
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures::FutureExt;
@@ -52,17 +52,23 @@ fn encoded(asked: &AddPartitions) -> AddPartitionsToTxnTransaction {
         producer_id: asked.producer.id.0,
         producer_epoch: asked.producer.epoch.0,
         verify_only: asked.verify_only,
-        topics: topics(&asked.partitions),
+        topics: topics(asked),
     }
 }
 
-fn topics(partitions: &BTreeSet<Partition>) -> Vec<AddPartitionsToTxnTopic> {
+fn topics(asked: &AddPartitions) -> Vec<AddPartitionsToTxnTopic> {
     let mut topics: BTreeMap<&Str, Vec<i32>> = BTreeMap::new();
-    for (topic, partition) in partitions {
+    for (topic, partition) in &asked.partitions {
         topics.entry(topic).or_default().push(*partition);
     }
     let topics = topics.into_iter();
-    topics.map(|(name, partitions)| AddPartitionsToTxnTopic { name: name.clone(), partitions }).collect()
+    topics
+        .map(|(name, partitions)| AddPartitionsToTxnTopic {
+            name: name.clone(),
+            partitions,
+            topic_id: asked.topic_ids.id_or_zero(name).0,
+        })
+        .collect()
 }
 
 /// Answers come in the order of the items. One that is missing or about something else says nothing.

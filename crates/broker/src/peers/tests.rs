@@ -123,6 +123,7 @@ fn marker(producer: i64) -> Marker {
         end: TransactionEnd::Committed,
         coordinator_epoch: 7,
         bumps_epoch: true,
+        topic_ids: Default::default(),
         partitions: vec![("orders".into(), 1), ("orders".into(), 4), ("sums".into(), 0)],
     }
 }

@@ -129,6 +129,7 @@ impl Client {
                 let topic = WritableTxnMarkerTopic {
                     name: Str::from(aborted.at.topic.clone()),
                     partition_indexes: vec![aborted.at.partition],
+                    ..Default::default()
                 };
                 let marker = WritableTxnMarker {
                     producer_id: aborted.producer_id,

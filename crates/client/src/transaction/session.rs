@@ -82,7 +82,8 @@ impl Session {
     /// Announces a partition that is about to be written to.
     pub async fn add_partition(&mut self, topic: &str, partition: i32) -> Result<(), ClientError> {
         let Identity { id, epoch } = self.identity.current();
-        let topic = AddPartitionsToTxnTopic { name: Str::copy_from(topic), partitions: vec![partition] };
+        let topic =
+            AddPartitionsToTxnTopic { name: Str::copy_from(topic), partitions: vec![partition], ..Default::default() };
         let request = AddPartitionsToTxnRequest {
             transactional_id: self.transactional_id.clone(),
             producer_id: id.0,

@@ -68,12 +68,14 @@ pub(super) struct MarkerProgress {
     pub again_at: Option<MonotonicTime>,
     /// The pause before that.
     pub pause: Duration,
+    /// Whether the first call is made only once the log has accepted the outcome.
+    pub awaits_record: bool,
 }
 
 impl MarkerProgress {
     /// The progress when it is unknown: all markers are requested again.
     pub fn lost(now: MonotonicTime) -> MarkerProgress {
-        MarkerProgress { left: None, again_at: Some(now), pause: Duration::ZERO }
+        MarkerProgress { left: None, again_at: Some(now), pause: Duration::ZERO, awaits_record: false }
     }
 
     fn is_complete(&self) -> bool {
@@ -149,7 +151,9 @@ impl Transactions {
         match record.value.as_ref().map(|transaction| transaction.status) {
             Some(Status::Ending(_)) => {
                 activity.times_out_at = None;
-                if let Some(markers) = &mut activity.markers {
+                if let Some(markers) = &mut activity.markers
+                    && std::mem::take(&mut markers.awaits_record)
+                {
                     markers.again_at = None;
                 }
             }

@@ -1,3 +1,6 @@
+use std::collections::BTreeSet;
+
+use raftsman_metadata::MetadataImage;
 use raftsman_types::{ErrorCode, WallTime};
 
 use super::decision::{Decided, Decision};
@@ -6,21 +9,48 @@ use crate::runtime::TransactionalProducer;
 
 /// Adds partitions to the producer's transaction, and opens one if there is none. With `verify_only` it only says which of
 /// them are in it.
-pub(super) fn decide_add_partitions(stored: Option<&Transaction>, request: &AddPartitions, now: WallTime) -> Decided {
+pub(super) fn decide_add_partitions(
+    stored: Option<&Transaction>,
+    request: &AddPartitions,
+    image: &MetadataImage,
+    now: WallTime,
+) -> Decided {
     let stored = stored.ok_or(ErrorCode::InvalidProducerIdMapping)?;
     check_producer(stored, request.producer)?;
     if matches!(stored.status, Status::Ending(_)) {
         return Ok(Decision::AwaitEnd);
     }
-    if request.verify_only {
-        return Ok(Decision::Reply(verified(stored, request)));
+    let mut new_topics = BTreeSet::new();
+    for partition @ (name, index) in &request.partitions {
+        if request.topic_ids.mismatches(name, image) {
+            return Err(ErrorCode::UnknownTopicOrPartition);
+        }
+        let Some(topic) = image.topic_by_name(name) else { continue };
+        if stored.has_deferred(topic.id, *index) {
+            return Ok(Decision::AwaitEnd);
+        }
+        let is_accepted =
+            !request.verify_only || stored.status == Status::Ongoing && stored.partitions.contains(partition);
+        if is_accepted && !stored.topic_ids.contains(&(name.clone(), topic.id)) {
+            new_topics.insert((name.detached(), topic.id));
+        }
     }
-    let added =
-        Reply::AddPartitions(request.partitions.iter().map(|partition| (partition.clone(), ErrorCode::None)).collect());
-    if stored.status == Status::Ongoing && request.partitions.is_subset(&stored.partitions) {
-        return Ok(Decision::Reply(added));
-    }
-    Ok(Decision::Write(stored.with_partitions(&request.partitions, request.bumps_epoch, now), added))
+    let reply = match request.verify_only {
+        true => verified(stored, request),
+        false => Reply::AddPartitions(
+            request.partitions.iter().map(|partition| (partition.clone(), ErrorCode::None)).collect(),
+        ),
+    };
+    let adds_nothing =
+        request.verify_only || stored.status == Status::Ongoing && request.partitions.is_subset(&stored.partitions);
+    let mut next = match adds_nothing {
+        true if new_topics.is_empty() => return Ok(Decision::Reply(reply)),
+        // The topic was replaced after the partition was added.
+        true => stored.clone(),
+        false => stored.with_partitions(&request.partitions, request.bumps_epoch, now),
+    };
+    next.topic_ids.extend(new_topics);
+    Ok(Decision::Write(next, reply))
 }
 
 fn verified(stored: &Transaction, request: &AddPartitions) -> Reply {

@@ -15,7 +15,7 @@ pub(super) enum Decision {
     Write(Transaction, Reply),
     /// The write ends the open transaction. Once it has ended, the request is decided again.
     EndFirst(Transaction),
-    /// The request is decided again once the transaction has ended.
+    /// The request is decided again once the markers that it waits for are written.
     AwaitEnd,
     /// There is nothing to commit yet. Kafka's client (4.x) can send a commit before its records.
     /// It sends the records when it is told to try again, and gives up at any other error.

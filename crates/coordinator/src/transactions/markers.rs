@@ -5,8 +5,9 @@ use raftsman_protocol::Str;
 use raftsman_types::ErrorCode;
 
 use super::activity::MarkerProgress;
+use super::deferred::RETRY_BACKOFF;
 use super::serve::Current;
-use super::{Call, Markers, Partition, Status, Transaction, Transactions, Turn};
+use super::{Call, Markers, Partition, Status, TopicIds, Transaction, Transactions, Turn};
 use crate::runtime::TransactionEnd;
 
 /// The first pause before markers are asked for again. It doubles each time.
@@ -17,7 +18,8 @@ impl Transactions {
     /// Requests the markers, once the log has the transaction's outcome.
     pub(super) fn ask_for_markers(&mut self, turn: &mut Turn<'_>, id: &Str, ending: &Transaction, end: TransactionEnd) {
         let again_at = Some(turn.now.monotonic + LONGEST_PAUSE);
-        self.activity(id).markers = Some(MarkerProgress { left: None, again_at, pause: FIRST_PAUSE });
+        self.activity(id).markers =
+            Some(MarkerProgress { left: None, again_at, pause: FIRST_PAUSE, awaits_record: true });
         turn.call_if_written(markers(id, ending, end, None));
     }
 
@@ -30,10 +32,18 @@ impl Transactions {
         end: TransactionEnd,
         left: Option<Vec<Partition>>,
     ) {
+        if ending.has_deleted_topic(&self.image) {
+            let mut next = ending.clone();
+            next.defer_markers(&self.image);
+            self.schedule_deferred(turn, id, &next);
+            self.store(turn, id, next);
+            self.activity(id).markers = Some(MarkerProgress::lost(turn.now.monotonic + RETRY_BACKOFF));
+            return;
+        }
         turn.call(markers(id, ending, end, left.as_ref()));
         let last_pause = self.activity(id).markers.as_ref().map(|markers| markers.pause);
         let pause = last_pause.map_or(FIRST_PAUSE, |pause| pause * 2).clamp(FIRST_PAUSE, LONGEST_PAUSE);
-        self.activity(id).markers = Some(MarkerProgress { left, again_at: None, pause });
+        self.activity(id).markers = Some(MarkerProgress { left, again_at: None, pause, awaits_record: false });
     }
 
     /// Handles the results of a call for markers, including failures to reach a leader.
@@ -84,12 +94,14 @@ fn markers(id: &Str, ending: &Transaction, end: TransactionEnd, left: Option<&Ve
         producer: ending.producer,
         end,
         partitions: left.cloned().unwrap_or_else(|| ending.partitions.iter().cloned().collect()),
+        topic_ids: TopicIds(ending.topic_ids.iter().cloned().collect()),
+        is_deferred: false,
         bumps_epoch: ending.bumps_epoch,
     })
 }
 
 /// Whether a partition needs no further marker.
-fn is_done(error: ErrorCode) -> bool {
+pub(super) fn is_done(error: ErrorCode) -> bool {
     match error {
         ErrorCode::None => true,
         // The producer has gone on there with a higher epoch, which ended the transaction.

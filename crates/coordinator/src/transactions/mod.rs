@@ -6,12 +6,13 @@
 //! whatever is left undone.
 //!
 //! Reading order: [`Request`], [`Call`], [`Transaction`], `serve`, the decisions, `markers`,
-//! `timers`.
+//! `timers`, `deferred`.
 
 mod activity;
 mod add_partitions;
 mod config;
 mod decision;
+mod deferred;
 mod end_transaction;
 mod init_producer_id;
 mod list;
@@ -26,7 +27,9 @@ mod timers;
 mod transaction;
 
 use std::collections::HashMap;
+use std::sync::Arc;
 
+use raftsman_metadata::MetadataImage;
 use raftsman_metadata::features::TRANSACTION_VERSION;
 use raftsman_protocol::Str;
 use rand::Rng;
@@ -36,14 +39,19 @@ use activity::Activity;
 pub use config::TransactionsConfig;
 use decision::UnusedIds;
 pub use record::Record;
-pub use request::{AddPartitions, Call, CallResult, Filter, ListedTransaction, Markers, Partition, Reply, Request};
-pub use transaction::{State, Status, Transaction};
+pub use request::{
+    AddPartitions, Call, CallResult, Filter, ListedTransaction, Markers, Partition, Reply, Request, TopicIds,
+};
+pub use transaction::{DeferredMarkers, State, Status, Transaction};
 
 /// The in-memory state of one partition's transactions.
 #[derive(Debug, Default)]
 pub struct Transactions {
     activities: HashMap<Str, Activity>,
     unused_ids: UnusedIds,
+    /// The number of unanswered calls for deferred markers, by transactional id.
+    deferred_calls: HashMap<Str, usize>,
+    image: Arc<MetadataImage>,
     /// See [`Record::omits_tags`].
     omits_tags: bool,
 }
@@ -57,6 +65,8 @@ pub enum Timer {
     Wake,
     /// Starts a search for unused transactional ids, from the id that the timer names.
     Expiry,
+    /// Sends the deferred markers of a transactional id.
+    DeferredMarkers,
 }
 
 impl Machine for Transactions {
@@ -87,12 +97,16 @@ impl Machine for Transactions {
             Input::Request(origin, request) => self.serve(turn, origin, request),
             Input::Timer(id, Timer::Wake) => self.wake(turn, &id),
             Input::Timer(first, Timer::Expiry) => self.expire(turn, &first),
+            Input::Timer(id, Timer::DeferredMarkers) => self.send_deferred(turn, &id),
             Input::CallResult(CallResult::ProducerId(id, outcome)) => self.producer_id_answered(turn, &id, outcome),
+            Input::CallResult(CallResult::Markers(asked, outcomes)) if asked.is_deferred => {
+                self.deferred_answered(turn, &asked, &outcomes);
+            }
             Input::CallResult(CallResult::Markers(asked, outcomes)) => self.markers_answered(turn, asked, &outcomes),
             Input::TopicsChanged(image) => {
                 self.omits_tags = !may_write_tags(image) && !image.features.contains_key(TRANSACTION_VERSION);
+                self.set_image(turn, image);
             }
-            // Where a topic is gone, its markers count as written.
             Input::TopicsDeleted(_) => {}
         }
     }

@@ -2,11 +2,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use bytes::Bytes;
-use raftsman_protocol::messages::transaction_log_record::{PartitionsSchema, TransactionLogKey, TransactionLogValue};
+use raftsman_protocol::messages::transaction_log_record::{
+    DeferredMarkersSchema, PartitionsSchema, TopicIdSchema, TransactionLogKey, TransactionLogValue,
+};
 use raftsman_protocol::{EncodeError, Message, Reader, Str};
-use raftsman_types::{ProducerEpoch, ProducerId};
+use raftsman_types::{ProducerEpoch, ProducerId, TopicId};
 
-use super::{Partition, Status, Transaction};
+use super::{DeferredMarkers, Partition, Status, Transaction};
 use crate::runtime::{self, RecordError, TransactionEnd, TransactionalProducer, read_versioned, versioned};
 
 const KEY: i16 = 0;
@@ -24,7 +26,7 @@ pub struct Record {
     /// What is stored of it from now on.
     pub value: Option<Arc<Transaction>>,
     /// Whether the value leaves out its tagged fields. The next coordinator then does not recognize
-    /// a client that repeats a request with its previous epoch, as in Kafka 3.
+    /// a client that repeats a request with its previous epoch, as in Kafka 3, and has no deferred markers.
     pub omits_tags: bool,
 }
 
@@ -50,6 +52,8 @@ impl runtime::Record for Record {
             }
             let is_plain = transaction.previous.is_none()
                 && transaction.next_producer_id.is_none()
+                && transaction.topic_ids.is_empty()
+                && transaction.deferred.is_empty()
                 && value.client_transaction_version == 0;
             versioned(&value, if is_plain { PLAIN_VALUE } else { TAGGED_VALUE })
         });
@@ -75,9 +79,18 @@ impl runtime::Record for Record {
 pub(super) fn record_bytes(id: &Str, transaction: &Transaction) -> usize {
     const FIXED: usize = 96;
     const PER_TOPIC: usize = 8;
+    const PER_TOPIC_ID: usize = 24;
+    const PER_DEFERRED: usize = 48;
     let topics: BTreeSet<&Str> = transaction.partitions.iter().map(|(topic, _)| topic).collect();
     let names: usize = topics.into_iter().map(|topic| topic.len() + PER_TOPIC).sum();
-    FIXED + id.len() + names + transaction.partitions.len() * size_of::<i32>()
+    let deferred_bytes = |partitions: usize| PER_DEFERRED + partitions * size_of::<i32>();
+    let deferred: usize = transaction.deferred.iter().map(|markers| deferred_bytes(markers.partitions.len())).sum();
+    // Each topic may be deleted before the transaction ends.
+    let id_bytes = |(name, _): &(Str, TopicId)| {
+        name.len() + PER_TOPIC_ID + deferred_bytes(transaction.partitions_of(name).count())
+    };
+    let ids: usize = transaction.topic_ids.iter().map(id_bytes).sum();
+    FIXED + id.len() + names + deferred + ids + transaction.partitions.len() * size_of::<i32>()
 }
 
 fn to_value(transaction: &Transaction) -> TransactionLogValue {
@@ -86,6 +99,7 @@ fn to_value(transaction: &Transaction) -> TransactionLogValue {
         topics.entry(topic).or_default().push(*partition);
     }
     let topic = |(topic, partition_ids): (&Str, Vec<i32>)| PartitionsSchema { topic: topic.clone(), partition_ids };
+    let topic_id = |(topic, id): &(Str, TopicId)| TopicIdSchema { topic: topic.clone(), topic_id: id.0 };
     let previous = transaction.previous.unwrap_or(TransactionalProducer::NONE);
     TransactionLogValue {
         producer_id: transaction.producer.id.0,
@@ -101,6 +115,32 @@ fn to_value(transaction: &Transaction) -> TransactionLogValue {
         transaction_start_timestamp_ms: transaction.started_ms,
         client_transaction_version: if transaction.bumps_epoch { EPOCH_BUMPING_CLIENT } else { 0 },
         last_producer_epoch: previous.epoch.0,
+        topic_ids: transaction.topic_ids.iter().map(topic_id).collect(),
+        deferred_markers: transaction.deferred.iter().map(deferred_to_value).collect(),
+    }
+}
+
+fn deferred_to_value(markers: &DeferredMarkers) -> DeferredMarkersSchema {
+    DeferredMarkersSchema {
+        topic_id: markers.topic_id.0,
+        partition_ids: markers.partitions.iter().copied().collect(),
+        producer_id: markers.producer.id.0,
+        producer_epoch: markers.producer.epoch.0,
+        committed: markers.end == TransactionEnd::Committed,
+        bumps_epoch: markers.bumps_epoch,
+    }
+}
+
+fn deferred_from_value(value: &DeferredMarkersSchema) -> DeferredMarkers {
+    DeferredMarkers {
+        topic_id: TopicId(value.topic_id),
+        partitions: value.partition_ids.iter().copied().collect(),
+        producer: TransactionalProducer {
+            id: ProducerId(value.producer_id),
+            epoch: ProducerEpoch(value.producer_epoch),
+        },
+        end: if value.committed { TransactionEnd::Committed } else { TransactionEnd::Aborted },
+        bumps_epoch: value.bumps_epoch,
     }
 }
 
@@ -110,6 +150,8 @@ fn without_tags(value: TransactionLogValue) -> TransactionLogValue {
         next_producer_id: ProducerId::NONE.0,
         client_transaction_version: 0,
         last_producer_epoch: ProducerEpoch::NONE.0,
+        topic_ids: Vec::new(),
+        deferred_markers: Vec::new(),
         ..value
     }
 }
@@ -127,6 +169,8 @@ fn from_value(value: TransactionLogValue) -> Result<Option<Transaction>, RecordE
         previous: previous(&value, producer, status),
         next_producer_id: (value.next_producer_id >= 0).then_some(ProducerId(value.next_producer_id)),
         partitions,
+        topic_ids: value.topic_ids.iter().map(|entry| (entry.topic.detached(), TopicId(entry.topic_id))).collect(),
+        deferred: value.deferred_markers.iter().map(deferred_from_value).collect(),
         timeout_ms: value.transaction_timeout_ms,
         started_ms: value.transaction_start_timestamp_ms,
         updated_ms: value.transaction_last_update_timestamp_ms,

@@ -1,15 +1,33 @@
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
+use raftsman_metadata::MetadataImage;
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::describe_transactions::TransactionState as DescribedTransaction;
 use raftsman_protocol::messages::end_txn::{EndTxnRequest, EndTxnResponse};
 use raftsman_protocol::messages::init_producer_id::{InitProducerIdRequest, InitProducerIdResponse};
-use raftsman_types::{ErrorCode, ProducerId};
+use raftsman_types::{ErrorCode, ProducerId, TopicId};
 
 use crate::runtime::{TransactionEnd, TransactionalProducer};
 
 /// A partition as transactions name it: topic and index.
 pub type Partition = (Str, i32);
+
+/// The topics that the sender of a request means by its topic names. The receiver's metadata may be
+/// older or newer, and have another topic under the same name.
+#[derive(Debug, Clone, Default, PartialEq)]
+pub struct TopicIds(pub BTreeMap<Str, TopicId>);
+
+impl TopicIds {
+    /// Whether the sender gave an id for this name, and the image has no such topic under the name.
+    pub fn mismatches(&self, name: &Str, image: &MetadataImage) -> bool {
+        self.0.get(name).is_some_and(|id| image.topic_by_name(name).is_none_or(|topic| topic.id != *id))
+    }
+
+    /// The id for a request to another broker; zero if there is none.
+    pub fn id_or_zero(&self, name: &Str) -> TopicId {
+        self.0.get(name).copied().unwrap_or(TopicId::ZERO)
+    }
+}
 
 /// A request about one transactional id. Requests that name several are split before they arrive
 /// here.
@@ -37,6 +55,7 @@ pub struct AddPartitions {
     pub producer: TransactionalProducer,
     /// The partitions. For offsets of a group, the group's partition of `__consumer_offsets`.
     pub partitions: BTreeSet<Partition>,
+    pub topic_ids: TopicIds,
     /// Only check that the transaction has the partitions, because the client has added them
     /// before.
     pub verify_only: bool,
@@ -96,6 +115,9 @@ pub struct Markers {
     pub end: TransactionEnd,
     /// The partitions with records of the transaction.
     pub partitions: Vec<Partition>,
+    pub topic_ids: TopicIds,
+    /// Whether these are [`DeferredMarkers`](super::DeferredMarkers).
+    pub is_deferred: bool,
     /// Whether the epoch is higher than that of the transaction's records (`transaction.version` 2).
     pub bumps_epoch: bool,
 }

@@ -128,7 +128,7 @@ impl Transactions {
         let (now, unused) = (turn.now.wall, &mut self.unused_ids);
         match request {
             Request::InitProducerId(request) => decide_init_producer_id(turn.config, stored, request, unused, now),
-            Request::AddPartitions(request) => decide_add_partitions(stored, request, now),
+            Request::AddPartitions(request) => decide_add_partitions(stored, request, &self.image, now),
             Request::EndTransaction(request) => decide_end_transaction(stored, request, origin.version, unused, now),
             Request::Describe(_) | Request::List(_) => Err(ErrorCode::InvalidRequest),
         }
@@ -141,7 +141,11 @@ impl Transactions {
     }
 
     /// Writes a transaction's next state, and starts what follows from it.
-    pub(super) fn write(&mut self, turn: &mut Turn<'_>, id: &Str, current: &mut Current, next: Transaction) {
+    pub(super) fn write(&mut self, turn: &mut Turn<'_>, id: &Str, current: &mut Current, mut next: Transaction) {
+        // Deferred markers outlast the producer.
+        next.deferred = current.as_ref().map(|stored| stored.deferred.clone()).unwrap_or_default();
+        next.defer_markers(&self.image);
+        self.schedule_deferred(turn, id, &next);
         let next = match next.status {
             // There is nothing to write markers for.
             Status::Ending(end) if next.partitions.is_empty() => next.ended(end, turn.now.wall),
@@ -155,9 +159,14 @@ impl Transactions {
             Status::Ending(end) => self.ask_for_markers(turn, id, &next, end),
             _ => {}
         }
+        *current = Some(self.store(turn, id, next));
+    }
+
+    /// Writes a transaction's record, and starts nothing.
+    pub(super) fn store(&self, turn: &mut Turn<'_>, id: &Str, next: Transaction) -> Arc<Transaction> {
         let next = Arc::new(next);
         turn.write(vec![Record { id: id.clone(), value: Some(Arc::clone(&next)), omits_tags: self.omits_tags }]);
-        *current = Some(next);
+        next
     }
 }
 

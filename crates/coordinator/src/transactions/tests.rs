@@ -70,10 +70,11 @@ fn add(stored: &Transaction, sender: TransactionalProducer, topic: &'static str,
         transactional_id: "t".into(),
         producer: sender,
         partitions: BTreeSet::from([(topic.into(), 0)]),
+        topic_ids: Default::default(),
         verify_only,
         bumps_epoch: true,
     };
-    decide_add_partitions(Some(stored), &request, NOW)
+    decide_add_partitions(Some(stored), &request, &Default::default(), NOW)
 }
 
 fn end(stored: &Transaction, sender: TransactionalProducer, committed: bool, version: i16) -> Decided {

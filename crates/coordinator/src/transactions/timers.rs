@@ -79,8 +79,11 @@ impl Transactions {
     /// Forgets transactional ids that have not been used for long.
     pub(super) fn expire(&mut self, turn: &mut Turn<'_>, first: &Str) {
         let (now, retention) = (turn.now.wall.0, turn.config.id_expiration_ms);
-        let is_expired =
-            |stored: &Transaction| !stored.status.is_open() && now.saturating_sub(stored.updated_ms) >= retention;
+        let is_expired = |stored: &Transaction| {
+            !stored.status.is_open()
+                && now.saturating_sub(stored.updated_ms) >= retention
+                && !stored.deferred.iter().any(|markers| markers.is_needed(&self.image))
+        };
         let expired = turn
             .state
             .range(first.clone()..)

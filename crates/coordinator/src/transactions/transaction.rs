@@ -1,7 +1,7 @@
 use std::collections::BTreeSet;
 
 use raftsman_protocol::Str;
-use raftsman_types::{ProducerEpoch, ProducerId, WallTime};
+use raftsman_types::{ProducerEpoch, ProducerId, TopicId, WallTime};
 
 use super::Partition;
 use crate::runtime::{TransactionEnd, TransactionalProducer};
@@ -23,6 +23,12 @@ pub struct Transaction {
     pub next_producer_id: Option<ProducerId>,
     /// The partitions in which the transaction has or may have records.
     pub partitions: BTreeSet<Partition>,
+    /// The topics of `partitions`. A name has several ids if the topic was replaced during the
+    /// transaction, and none in records of Kafka and of earlier releases.
+    pub topic_ids: BTreeSet<(Str, TopicId)>,
+    /// The markers that deleted topics lack, of this and of earlier transactions. At most one for
+    /// each partition.
+    pub deferred: Vec<DeferredMarkers>,
     /// The longest that a transaction of this client may be open, in milliseconds.
     pub timeout_ms: i32,
     /// When the last transaction was opened; -1 if this producer has had none.
@@ -31,6 +37,17 @@ pub struct Transaction {
     pub updated_ms: i64,
     /// Whether the client gets a new epoch for each transaction (`transaction.version` 2, KIP-890). Then markers have a
     /// higher epoch than the transaction's records.
+    pub bumps_epoch: bool,
+}
+
+/// The outcome of a transaction in a topic that was deleted before it got the markers.
+#[derive(Debug, Clone, PartialEq)]
+pub struct DeferredMarkers {
+    pub topic_id: TopicId,
+    pub partitions: BTreeSet<i32>,
+    pub producer: TransactionalProducer,
+    pub end: TransactionEnd,
+    /// See [`Transaction::bumps_epoch`].
     pub bumps_epoch: bool,
 }
 
@@ -80,6 +97,8 @@ impl Transaction {
             previous,
             next_producer_id: None,
             partitions: BTreeSet::new(),
+            topic_ids: BTreeSet::new(),
+            deferred: Vec::new(),
             timeout_ms,
             started_ms: -1,
             updated_ms: now.0,
@@ -103,6 +122,10 @@ impl Transaction {
     /// Whether the successor's epoch is the one reserved for fencing, which no client has.
     pub(super) fn is_only_fencing(&self) -> bool {
         self.successor().epoch > LAST_CLIENT_EPOCH
+    }
+
+    pub(super) fn partitions_of(&self, topic: &Str) -> impl Iterator<Item = i32> {
+        self.partitions.range((topic.clone(), i32::MIN)..=(topic.clone(), i32::MAX)).map(|(_, index)| *index)
     }
 
     /// The transaction with more partitions. If it is over, a new one starts.
@@ -156,6 +179,7 @@ impl Transaction {
             producer: self.successor(),
             next_producer_id: None,
             partitions: BTreeSet::new(),
+            topic_ids: BTreeSet::new(),
             updated_ms: now.0,
             ..self.clone()
         }

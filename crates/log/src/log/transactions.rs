@@ -102,6 +102,11 @@ impl Log {
         self.producers.has_open_transaction(producer_id, epoch)
     }
 
+    /// The first offset of the producer's open transaction.
+    pub fn transaction_start(&self, producer_id: ProducerId) -> Option<Offset> {
+        self.producers.get(producer_id).map(|entry| entry.transaction_start).filter(|start| *start >= 0)
+    }
+
     /// Whether the log has no batch of the producer in this epoch or a later one.
     pub fn is_first_of_epoch(&self, header: &BatchHeader) -> bool {
         self.producers.is_first_of_epoch(header)

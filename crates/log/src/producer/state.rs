@@ -98,7 +98,7 @@ impl ProducerState {
         ProducerState::of(self.entries().into_iter().rev().filter_map(earlier).take(limit).collect())
     }
 
-    pub(super) fn get(&self, id: ProducerId) -> Option<&ProducerEntry> {
+    pub(crate) fn get(&self, id: ProducerId) -> Option<&ProducerEntry> {
         self.producers.get(&id)
     }
 

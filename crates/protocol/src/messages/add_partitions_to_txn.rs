@@ -2,6 +2,8 @@
 
 //! Adds partitions to a transaction. Since 4 brokers verify with it that partitions belong to one (KIP-890).
 
+use raftsman_types::Uuid;
+
 use crate::message::{check_decode_version, check_encode_version};
 use crate::{ApiKey, DecodeError, EncodeError, Message, Reader, Request, Str, Writer};
 
@@ -136,14 +138,24 @@ pub struct AddPartitionsToTxnTopic {
     pub name: Str,
     /// Versions 0-5.
     pub partitions: Vec<i32>,
+    /// Version 5, tag 10000, dropped in others.
+    pub topic_id: Uuid,
 }
 
 impl AddPartitionsToTxnTopic {
     fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 3;
-        let value = Self { name: r.string(flexible)?, partitions: r.array(flexible, 4, Reader::i32)? };
+        let mut value =
+            Self { name: r.string(flexible)?, partitions: r.array(flexible, 4, Reader::i32)?, topic_id: Uuid::ZERO };
         if flexible {
-            r.skip_tagged_fields()?;
+            for _ in 0..r.tagged_field_count()? {
+                let (tag, end) = r.tagged_field()?;
+                match tag {
+                    10000 if version >= 5 => value.topic_id = r.uuid()?,
+                    _ => r.skip_tagged_field(end)?,
+                }
+                r.end_tagged_field(tag, end)?;
+            }
         }
         Ok(value)
     }
@@ -156,7 +168,14 @@ impl AddPartitionsToTxnTopic {
             Ok(())
         })?;
         if flexible {
-            w.uvarint(0);
+            let has_topic_id = version >= 5 && !self.topic_id.is_zero();
+            w.uvarint(u32::from(has_topic_id));
+            if has_topic_id {
+                w.tagged_field(10000, |w| {
+                    w.uuid(self.topic_id);
+                    Ok(())
+                })?;
+            }
         }
         Ok(())
     }

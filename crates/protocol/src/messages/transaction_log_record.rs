@@ -2,6 +2,8 @@
 
 //! Records of __transaction_state: a transactional id and where its transaction is. The key's version is its record type.
 
+use raftsman_types::Uuid;
+
 use crate::message::{check_decode_version, check_encode_version};
 use crate::{Data, DecodeError, EncodeError, Message, Reader, Str, Value, Writer};
 
@@ -61,6 +63,10 @@ pub struct TransactionLogValue {
     pub client_transaction_version: i16,
     /// Version 1, tag 4, default -1.
     pub last_producer_epoch: i16,
+    /// Version 1, tag 10000.
+    pub topic_ids: Vec<TopicIdSchema>,
+    /// Version 1, tag 10001.
+    pub deferred_markers: Vec<DeferredMarkersSchema>,
 }
 
 impl Default for TransactionLogValue {
@@ -78,6 +84,8 @@ impl Default for TransactionLogValue {
             transaction_start_timestamp_ms: 0,
             client_transaction_version: 0,
             last_producer_epoch: -1,
+            topic_ids: Vec::new(),
+            deferred_markers: Vec::new(),
         }
     }
 }
@@ -102,6 +110,8 @@ impl Message for TransactionLogValue {
             transaction_start_timestamp_ms: r.i64()?,
             client_transaction_version: 0,
             last_producer_epoch: -1,
+            topic_ids: Vec::new(),
+            deferred_markers: Vec::new(),
         };
         if flexible {
             for _ in 0..r.tagged_field_count()? {
@@ -112,6 +122,10 @@ impl Message for TransactionLogValue {
                     3 => value.next_producer_epoch = r.i16()?,
                     2 => value.client_transaction_version = r.i16()?,
                     4 => value.last_producer_epoch = r.i16()?,
+                    10000 => value.topic_ids = r.array(true, 18, |r| TopicIdSchema::decode(r, version))?,
+                    10001 => {
+                        value.deferred_markers = r.array(true, 30, |r| DeferredMarkersSchema::decode(r, version))?
+                    }
                     _ => r.skip_tagged_field(end)?,
                 }
                 r.end_tagged_field(tag, end)?;
@@ -148,18 +162,28 @@ impl Message for TransactionLogValue {
         if version < 1 && self.last_producer_epoch != -1 {
             return Err(EncodeError::UnsupportedField { field: "TransactionLogValue.last_producer_epoch", version });
         }
+        if version < 1 && !self.topic_ids.is_empty() {
+            return Err(EncodeError::UnsupportedField { field: "TransactionLogValue.topic_ids", version });
+        }
+        if version < 1 && !self.deferred_markers.is_empty() {
+            return Err(EncodeError::UnsupportedField { field: "TransactionLogValue.deferred_markers", version });
+        }
         if flexible {
             let has_previous_producer_id = self.previous_producer_id != -1;
             let has_next_producer_id = self.next_producer_id != -1;
             let has_client_transaction_version = self.client_transaction_version != 0;
             let has_next_producer_epoch = self.next_producer_epoch != -1;
             let has_last_producer_epoch = self.last_producer_epoch != -1;
+            let has_topic_ids = !self.topic_ids.is_empty();
+            let has_deferred_markers = !self.deferred_markers.is_empty();
             w.uvarint(
                 u32::from(has_previous_producer_id)
                     + u32::from(has_next_producer_id)
                     + u32::from(has_client_transaction_version)
                     + u32::from(has_next_producer_epoch)
-                    + u32::from(has_last_producer_epoch),
+                    + u32::from(has_last_producer_epoch)
+                    + u32::from(has_topic_ids)
+                    + u32::from(has_deferred_markers),
             );
             if has_previous_producer_id {
                 w.tagged_field(0, |w| {
@@ -190,6 +214,12 @@ impl Message for TransactionLogValue {
                     w.i16(self.last_producer_epoch);
                     Ok(())
                 })?;
+            }
+            if has_topic_ids {
+                w.tagged_field(10000, |w| w.array(&self.topic_ids, true, |w, value| value.encode(w, version)))?;
+            }
+            if has_deferred_markers {
+                w.tagged_field(10001, |w| w.array(&self.deferred_markers, true, |w, value| value.encode(w, version)))?;
             }
         }
         Ok(())
@@ -264,5 +294,75 @@ impl PartitionsSchema {
             Some(("topic", Value::from(&self.topic))),
             Some(("partitionIds", Value::List(self.partition_ids.iter().map(Value::from).collect()))),
         ])
+    }
+}
+
+/// Part of `TransactionLogValue`.
+#[derive(Debug, Clone, PartialEq, Default)]
+pub struct TopicIdSchema {
+    /// Version 1.
+    pub topic: Str,
+    /// Version 1.
+    pub topic_id: Uuid,
+}
+
+impl TopicIdSchema {
+    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        let value = Self { topic: r.string(true)?, topic_id: r.uuid()? };
+        r.skip_tagged_fields()?;
+        Ok(value)
+    }
+
+    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+        w.string(&self.topic, true)?;
+        w.uuid(self.topic_id);
+        w.uvarint(0);
+        Ok(())
+    }
+}
+
+/// Part of `TransactionLogValue`.
+#[derive(Debug, Clone, PartialEq, Default)]
+pub struct DeferredMarkersSchema {
+    /// Version 1.
+    pub topic_id: Uuid,
+    /// Version 1.
+    pub partition_ids: Vec<i32>,
+    /// Version 1.
+    pub producer_id: i64,
+    /// Version 1.
+    pub producer_epoch: i16,
+    /// Version 1.
+    pub committed: bool,
+    /// Version 1.
+    pub bumps_epoch: bool,
+}
+
+impl DeferredMarkersSchema {
+    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        let value = Self {
+            topic_id: r.uuid()?,
+            partition_ids: r.array(true, 4, Reader::i32)?,
+            producer_id: r.i64()?,
+            producer_epoch: r.i16()?,
+            committed: r.bool()?,
+            bumps_epoch: r.bool()?,
+        };
+        r.skip_tagged_fields()?;
+        Ok(value)
+    }
+
+    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+        w.uuid(self.topic_id);
+        w.array(&self.partition_ids, true, |w, value| {
+            w.i32(*value);
+            Ok(())
+        })?;
+        w.i64(self.producer_id);
+        w.i16(self.producer_epoch);
+        w.bool(self.committed);
+        w.bool(self.bumps_epoch);
+        w.uvarint(0);
+        Ok(())
     }
 }

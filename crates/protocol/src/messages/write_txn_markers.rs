@@ -2,6 +2,8 @@
 
 //! The transaction coordinator has markers written that end transactions.
 
+use raftsman_types::Uuid;
+
 use crate::message::{check_decode_version, check_encode_version};
 use crate::{ApiKey, DecodeError, EncodeError, Message, Reader, Request, Str, Writer};
 
@@ -102,14 +104,27 @@ pub struct WritableTxnMarkerTopic {
     pub name: Str,
     /// Versions 0-2.
     pub partition_indexes: Vec<i32>,
+    /// Version 2, tag 10000, dropped in others.
+    pub topic_id: Uuid,
 }
 
 impl WritableTxnMarkerTopic {
     fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 1;
-        let value = Self { name: r.string(flexible)?, partition_indexes: r.array(flexible, 4, Reader::i32)? };
+        let mut value = Self {
+            name: r.string(flexible)?,
+            partition_indexes: r.array(flexible, 4, Reader::i32)?,
+            topic_id: Uuid::ZERO,
+        };
         if flexible {
-            r.skip_tagged_fields()?;
+            for _ in 0..r.tagged_field_count()? {
+                let (tag, end) = r.tagged_field()?;
+                match tag {
+                    10000 if version >= 2 => value.topic_id = r.uuid()?,
+                    _ => r.skip_tagged_field(end)?,
+                }
+                r.end_tagged_field(tag, end)?;
+            }
         }
         Ok(value)
     }
@@ -122,7 +137,14 @@ impl WritableTxnMarkerTopic {
             Ok(())
         })?;
         if flexible {
-            w.uvarint(0);
+            let has_topic_id = version >= 2 && !self.topic_id.is_zero();
+            w.uvarint(u32::from(has_topic_id));
+            if has_topic_id {
+                w.tagged_field(10000, |w| {
+                    w.uuid(self.topic_id);
+                    Ok(())
+                })?;
+            }
         }
         Ok(())
     }

@@ -60,7 +60,12 @@ impl Partition {
     pub fn transaction_status(&self, id: ProducerId, epoch: ProducerEpoch) -> Result<TransactionStatus, AppendError> {
         let state = self.state.lock();
         let (leader_epoch, _) = self.writable_epoch(&state, Acks::Leader)?;
-        Ok(match state.log.has_open_transaction(id, epoch) {
+        // A transaction from before an undelete may have ended while the topic was deleted. The batch
+        // then belongs to a later one, and has to wait for the deferred marker.
+        let is_inherited = |start| state.log.epoch_of(start) != Some(leader_epoch);
+        let may_have_ended =
+            state.log.transaction_start(id).is_some_and(is_inherited) && self.core.image().is_undeleted(self.at);
+        Ok(match state.log.has_open_transaction(id, epoch) && !may_have_ended {
             true => TransactionStatus::Open,
             false => {
                 TransactionStatus::Unknown(TransactionGuard { leader_epoch, asked_at: state.log.log_end_offset() })

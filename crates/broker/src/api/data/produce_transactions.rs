@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use raftsman_coordinator::runtime::TransactionalProducer;
-use raftsman_coordinator::transactions::AddPartitions;
+use raftsman_coordinator::transactions::{AddPartitions, TopicIds};
 use raftsman_protocol::messages::produce::{PartitionProduceData, ProduceRequest};
 use raftsman_protocol::{Records, Str};
 use raftsman_records::{BATCH_HEADER_BYTES, BatchHeader};
@@ -78,13 +78,14 @@ impl Transactions {
                 .lock()
                 .as_ref()
                 .is_some_and(|known| known.0 == *id && known.1 == producer.id);
-        let mut partitions = BTreeSet::new();
+        let (mut partitions, mut topic_ids) = (BTreeSet::new(), TopicIds::default());
         for BatchInTransaction { at, topic, .. } in found {
             let status = match is_checked {
                 true => ctx.state.replicas.transaction_status(at, producer.id, producer.epoch),
                 false => Ok(TransactionStatus::Unchecked),
             };
             if matches!(status, Ok(TransactionStatus::Unknown(_))) || status.is_ok() && !is_confirmed {
+                topic_ids.0.insert(topic.clone(), at.topic_id);
                 partitions.insert((topic, at.partition));
             }
             self.by_partition.insert(at, status.map_err(|error| error.error_code()));
@@ -94,6 +95,7 @@ impl Transactions {
             transactional_id,
             producer,
             partitions,
+            topic_ids,
             verify_only: !bumps_epoch,
             bumps_epoch,
         });

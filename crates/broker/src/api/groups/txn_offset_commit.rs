@@ -78,6 +78,7 @@ async fn store(
         transactional_id,
         producer,
         partitions: [(OFFSETS_TOPIC.into(), partition)].into_iter().collect(),
+        topic_ids: Default::default(),
         verify_only: version < ADDS_FROM,
         bumps_epoch: version >= ADDS_FROM,
     };

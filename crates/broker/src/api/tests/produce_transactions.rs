@@ -60,7 +60,11 @@ async fn markers_end_transactions_and_each_partition_has_its_answer() {
         transaction_result: producer_id == 1,
         topics: topics
             .iter()
-            .map(|name| WritableTxnMarkerTopic { name: Str::copy_from(name), partition_indexes: vec![0] })
+            .map(|name| WritableTxnMarkerTopic {
+                name: Str::copy_from(name),
+                partition_indexes: vec![0],
+                ..Default::default()
+            })
             .collect(),
         coordinator_epoch,
         transaction_version: 2,

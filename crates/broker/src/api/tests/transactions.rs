@@ -39,6 +39,7 @@ fn partitions(topics: &[(&str, i32)]) -> Vec<AddPartitionsToTxnTopic> {
     let topic = |(name, partition): &(&str, i32)| AddPartitionsToTxnTopic {
         name: Str::copy_from(name),
         partitions: vec![*partition],
+        ..Default::default()
     };
     topics.iter().map(topic).collect()
 }

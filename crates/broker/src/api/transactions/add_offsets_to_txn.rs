@@ -50,6 +50,7 @@ async fn add(ctx: &Context, request: AddOffsetsToTxnRequest, version: i16) -> Re
             epoch: ProducerEpoch(request.producer_epoch),
         },
         partitions: [(OFFSETS_TOPIC.into(), partition)].into_iter().collect(),
+        topic_ids: Default::default(),
         verify_only: false,
         bumps_epoch: false,
     });

@@ -6,12 +6,12 @@
 
 use futures::future::join_all;
 use raftsman_coordinator::runtime::TransactionalProducer;
-use raftsman_coordinator::transactions::{AddPartitions, Partition, Reply, Request};
+use raftsman_coordinator::transactions::{AddPartitions, Partition, Reply, Request, TopicIds};
 use raftsman_protocol::messages::add_partitions_to_txn::{
     AddPartitionsToTxnPartitionResult, AddPartitionsToTxnRequest, AddPartitionsToTxnResponse, AddPartitionsToTxnResult,
     AddPartitionsToTxnTopic, AddPartitionsToTxnTopicResult, AddPartitionsToTxnTransaction,
 };
-use raftsman_types::{ErrorCode, ProducerEpoch, ProducerId, is_internal_topic};
+use raftsman_types::{ErrorCode, ProducerEpoch, ProducerId, TopicId, is_internal_topic};
 
 use super::errors::known_error;
 use crate::api::authorize::{Operation, Resource};
@@ -68,6 +68,7 @@ async fn add(
                     epoch: ProducerEpoch(transaction.producer_epoch),
                 },
                 partitions: partitions.into_iter().collect(),
+                topic_ids: topic_ids(ctx, &transaction.topics),
                 verify_only: transaction.verify_only,
                 bumps_epoch: version >= OF_BROKERS_FROM,
             });
@@ -82,6 +83,16 @@ async fn add(
         }
     };
     Ok(AddPartitionsToTxnResult { transactional_id, topic_results: by_topic(outcomes, version) })
+}
+
+/// Partition leaders send topic ids. For other senders, this broker's metadata resolves the names.
+fn topic_ids(ctx: &Context, topics: &[AddPartitionsToTxnTopic]) -> TopicIds {
+    let image = ctx.state.metadata.load();
+    let id_of = |topic: &AddPartitionsToTxnTopic| match image.topic_by_name(&topic.name) {
+        Some(known) if TopicId(topic.topic_id) == TopicId::ZERO => known.id,
+        _ => TopicId(topic.topic_id),
+    };
+    TopicIds(topics.iter().map(|topic| (topic.name.clone(), id_of(topic))).collect())
 }
 
 fn partitions_of(topic: &AddPartitionsToTxnTopic) -> impl Iterator<Item = Partition> {

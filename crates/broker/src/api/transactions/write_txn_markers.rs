@@ -3,12 +3,12 @@
 
 use futures::future::join_all;
 use raftsman_coordinator::runtime::{TransactionEnd, TransactionalProducer};
-use raftsman_coordinator::transactions::Partition;
+use raftsman_coordinator::transactions::{Partition, TopicIds};
 use raftsman_protocol::messages::write_txn_markers::{
     WritableTxnMarker, WritableTxnMarkerPartitionResult, WritableTxnMarkerResult, WritableTxnMarkerTopicResult,
     WriteTxnMarkersRequest, WriteTxnMarkersResponse,
 };
-use raftsman_types::{ErrorCode, ProducerEpoch, ProducerId};
+use raftsman_types::{ErrorCode, ProducerEpoch, ProducerId, TopicId};
 
 use crate::api::authorize::{Operation, Resource};
 use crate::api::{Close, Context};
@@ -40,6 +40,8 @@ pub async fn handle(
 }
 
 fn decoded(marker: WritableTxnMarker) -> Marker {
+    let ids = marker.topics.iter().map(|topic| (topic.name.clone(), TopicId(topic.topic_id)));
+    let topic_ids = TopicIds(ids.filter(|(_, id)| *id != TopicId::ZERO).collect());
     let partitions = marker.topics.into_iter().flat_map(|topic| {
         let name = topic.name;
         topic.partition_indexes.into_iter().map(move |partition| (name.clone(), partition))
@@ -53,6 +55,7 @@ fn decoded(marker: WritableTxnMarker) -> Marker {
         coordinator_epoch: marker.coordinator_epoch,
         bumps_epoch: marker.transaction_version >= BUMPS_EPOCH_FROM,
         partitions: partitions.collect(),
+        topic_ids,
     }
 }
 

@@ -14,6 +14,8 @@ fn open() -> Transaction {
         previous: None,
         next_producer_id: None,
         partitions: [("a".into(), 0), ("a".into(), 2)].into(),
+        topic_ids: BTreeSet::new(),
+        deferred: Vec::new(),
         timeout_ms: 60_000,
         started_ms: 1,
         updated_ms: 2,
@@ -25,6 +27,26 @@ fn open() -> Transaction {
 fn decode(value: &TransactionLogValue, version: i16) -> Result<Option<Arc<Transaction>>, RecordError> {
     let bytes = versioned(value, version).unwrap();
     Ok(Record::decode(Bytes::from_static(ID), Some(bytes))?.expect("a transaction").value)
+}
+
+#[test]
+fn topic_ids_and_deferred_markers_are_stored() {
+    let topic_id = TopicId(raftsman_types::Uuid([1; 16]));
+    let markers = |end, bumps_epoch| DeferredMarkers {
+        topic_id,
+        partitions: [0, 7].into(),
+        producer: producer(4, 9),
+        end,
+        bumps_epoch,
+    };
+    let deferred = vec![markers(TransactionEnd::Committed, false), markers(TransactionEnd::Aborted, true)];
+    for transaction in
+        [Transaction { topic_ids: [("a".into(), topic_id)].into(), ..open() }, Transaction { deferred, ..open() }]
+    {
+        let record = Record { id: "t".into(), value: Some(Arc::new(transaction)), omits_tags: false };
+        let (key, value) = record.encode().unwrap();
+        assert_eq!(Record::decode(key, value).unwrap(), Some(record));
+    }
 }
 
 #[test]

@@ -5,15 +5,17 @@ use std::collections::BTreeSet;
 
 use raftsman_coordinator::runtime::{TransactionEnd, TransactionalProducer};
 use raftsman_coordinator::transactions::{
-    AddPartitions, Call, CallResult, Filter, Markers, Partition, Record, Reply, Request, Status, Transaction,
+    AddPartitions, Call, CallResult, Filter, Markers, Partition, Record, Reply, Request, Status, TopicIds, Transaction,
     Transactions, TransactionsConfig,
 };
+use raftsman_metadata::{MetadataImage, MetadataRecord};
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::end_txn::EndTxnRequest;
 use raftsman_protocol::messages::init_producer_id::InitProducerIdRequest;
-use raftsman_types::{ErrorCode, ProducerEpoch, ProducerId};
+use raftsman_types::{ErrorCode, ProducerEpoch, ProducerId, TopicId, WallTime};
 
 use super::bench::{EPOCH_MS, Entry};
+use super::consumer::{change, id_of as uuid_of};
 use super::script::Line;
 use super::story::{Scripted, code};
 use super::{BenchOf, RequestOutcomeOf, SeenOf};
@@ -43,6 +45,9 @@ impl Scripted for Transactions {
             bench.reload();
             return Vec::new();
         }
+        if let Some(image) = change_topics(&bench.image, line) {
+            return bench.change_topics(image);
+        }
         let is_asked = |call: &Call| matches!(call, Call::ProducerId(_)) == (line.verb == "id");
         let oldest = bench.calls.iter().position(is_asked).unwrap_or_else(|| panic!("nothing waits for {}", line.verb));
         let answer = match (line.verb.as_str(), bench.calls.remove(oldest)) {
@@ -69,6 +74,26 @@ impl Scripted for Transactions {
     }
 }
 
+/// `topic a`, `delete a`, `forget a` and `undelete a as=b`. The last three take the topic's `id`.
+fn change_topics(image: &MetadataImage, line: &Line) -> Option<MetadataImage> {
+    if !matches!(line.verb.as_str(), "delete" | "forget" | "undelete") {
+        return change(image, line);
+    }
+    let (mut image, topic_id) = (image.clone(), TopicId(uuid_of(&line.subject)));
+    let deleted = image.deleted_topics.remove(&topic_id);
+    if line.verb == "delete" {
+        image.replay_record(&MetadataRecord::KeepTopic { topic_id, deleted_at: WallTime(0), expires_at: WallTime(0) });
+        image.replay_record(&MetadataRecord::DeleteTopic { topic_id });
+    } else if let Some(name) = line.text("as") {
+        image = change(
+            &image,
+            &Line::parse(&format!("topic {name} id={} partitions={}", line.subject, deleted?.topic.partitions.len())),
+        )?;
+        image.replay_record(&MetadataRecord::MarkUndeleted { topic_id, partitions: 1 });
+    }
+    Some(image)
+}
+
 /// A transactional id whose producer has had no transaction yet.
 pub fn stored(id: &Str, producer: TransactionalProducer) -> Record {
     let transaction = Transaction {
@@ -77,6 +102,8 @@ pub fn stored(id: &Str, producer: TransactionalProducer) -> Record {
         previous: None,
         next_producer_id: None,
         partitions: BTreeSet::new(),
+        topic_ids: BTreeSet::new(),
+        deferred: Vec::new(),
         timeout_ms: 60_000,
         started_ms: -1,
         updated_ms: EPOCH_MS,
@@ -111,6 +138,13 @@ pub fn request(line: &Line) -> Option<Request> {
             transactional_id: id,
             producer,
             partitions: line.text("partitions").iter().flat_map(|list| partitions(list)).collect(),
+            topic_ids: TopicIds(
+                line.text("topic")
+                    .zip(line.text("id"))
+                    .map(|(name, id)| (name, TopicId(uuid_of(&id))))
+                    .into_iter()
+                    .collect(),
+            ),
             verify_only: line.verb == "verify",
             bumps_epoch: line.number("v", 5) >= 5,
         }),
@@ -186,7 +220,11 @@ fn show_transaction(transaction: &Transaction) -> String {
     if transaction.status == Status::Empty {
         text += &format!(" timeout={}", transaction.timeout_ms);
     }
-    text + &show_partitions(&transaction.partitions)
+    text += &show_partitions(&transaction.partitions);
+    for markers in &transaction.deferred {
+        text += &format!(" deferred={:?}:{}:{:?}", markers.end, show_producer(markers.producer), markers.partitions);
+    }
+    text
 }
 
 fn show_call(call: &Call) -> String {

@@ -164,6 +164,7 @@ impl BrokerProcess {
             transactional_id: client.id.clone(),
             producer,
             partitions: [partition].into_iter().collect(),
+            topic_ids: Default::default(),
             verify_only: !client.bumps_epoch,
             bumps_epoch: client.bumps_epoch,
         };

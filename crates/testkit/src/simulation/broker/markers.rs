@@ -61,6 +61,9 @@ impl BrokerProcess {
         for (topic, index) in asked.partitions.iter().cloned() {
             let found = self.groups.told.topic_by_name(&topic).and_then(|topic| topic.partition(index));
             match found.map(|found| found.leader) {
+                _ if asked.topic_ids.mismatches(&topic, &self.groups.told) => {
+                    outcomes.push(((topic, index), ErrorCode::UnknownTopicId));
+                }
                 // The partition was deleted and needs no marker.
                 None => outcomes.push(((topic, index), ErrorCode::None)),
                 Some(None) => outcomes.push(((topic, index), ErrorCode::LeaderNotAvailable)),
@@ -121,6 +124,9 @@ impl BrokerProcess {
         (topic, partition): &Partition,
         coordinator_epoch: LeaderEpoch,
     ) -> Result<CommitWait, ErrorCode> {
+        if markers.topic_ids.mismatches(topic, &self.groups.told) {
+            return Err(ErrorCode::UnknownTopicId);
+        }
         let found = self.groups.told.topic_by_name(topic).ok_or(ErrorCode::UnknownTopicOrPartition)?;
         let at = TopicIdPartition { topic_id: found.id, partition: *partition };
         let Markers { producer, end, bumps_epoch, .. } = *markers;

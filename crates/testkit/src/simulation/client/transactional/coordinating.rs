@@ -59,6 +59,7 @@ impl Transactional {
                 transactional_id: self.setup.transactional_id.clone(),
                 producer,
                 partitions: missing.clone(),
+                topic_ids: Default::default(),
                 verify_only: false,
                 bumps_epoch: false,
             });

@@ -1,0 +1,137 @@
+//! Markers for topics that are deleted during a transaction and may be undeleted.
+//!
+//! The transaction completes without these markers. They stay in the record of the transactional id
+//! until the topic is undeleted and has them, or expires. Until then the partition cannot join
+//! another transaction of the producer, whose marker would decide the earlier records, too.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use raftsman_metadata::MetadataImage;
+use raftsman_protocol::Str;
+use raftsman_types::{ErrorCode, TopicId};
+
+use super::markers::is_done;
+use super::{Call, DeferredMarkers, Markers, Partition, Status, Timer, TopicIds, Transaction, Transactions, Turn};
+
+/// The backoff after a failed call or a refused record.
+pub(super) const RETRY_BACKOFF: Duration = Duration::from_millis(100);
+
+impl DeferredMarkers {
+    /// Whether the topic exists or can be undeleted.
+    pub(super) fn is_needed(&self, image: &MetadataImage) -> bool {
+        image.topic(self.topic_id).is_some() || image.deleted_topics.contains_key(&self.topic_id)
+    }
+
+    /// `None` while the topic is deleted.
+    fn call(&self, id: &Str, image: &MetadataImage) -> Option<Call> {
+        let name = Str::copy_from(&image.topic(self.topic_id)?.name);
+        Some(Call::Markers(Markers {
+            transactional_id: id.clone(),
+            producer: self.producer,
+            end: self.end,
+            partitions: self.partitions.iter().map(|index| (name.clone(), *index)).collect(),
+            topic_ids: TopicIds([(name, self.topic_id)].into()),
+            is_deferred: true,
+            bumps_epoch: self.bumps_epoch,
+        }))
+    }
+}
+
+impl Transaction {
+    pub(super) fn has_deferred(&self, topic_id: TopicId, index: i32) -> bool {
+        self.deferred.iter().any(|markers| markers.topic_id == topic_id && markers.partitions.contains(&index))
+    }
+
+    /// Whether one of the transaction's topics is deleted, or was undeleted under another name.
+    pub(super) fn has_deleted_topic(&self, image: &MetadataImage) -> bool {
+        self.topic_ids.iter().any(|(name, id)| image.topic_by_name(name).is_none_or(|topic| topic.id != *id))
+    }
+
+    /// Defers the markers of an ending transaction for the topics that have lost their names.
+    /// Afterwards each name has one id.
+    pub(super) fn defer_markers(&mut self, image: &MetadataImage) {
+        let Status::Ending(end) = self.status else { return };
+        let (producer, bumps_epoch) = (self.producer, self.bumps_epoch);
+        let mut deleted_names = BTreeSet::new();
+        for (name, topic_id) in std::mem::take(&mut self.topic_ids) {
+            let current = image.topic_by_name(&name).map(|topic| topic.id);
+            if current != Some(topic_id) {
+                let partitions =
+                    self.partitions_of(&name).filter(|index| !self.has_deferred(topic_id, *index)).collect();
+                self.deferred.push(DeferredMarkers { topic_id, partitions, producer, end, bumps_epoch });
+            }
+            match current {
+                // Without partition verification, a new topic of the name may have records, too.
+                Some(current) => self.topic_ids.insert((name, current)),
+                None => deleted_names.insert(name),
+            };
+        }
+        self.deferred.retain(|markers| !markers.partitions.is_empty() && markers.is_needed(image));
+        let mut partitions = std::mem::take(&mut self.partitions);
+        partitions.retain(|(name, index)| match image.topic_by_name(name) {
+            Some(topic) => !self.has_deferred(topic.id, *index),
+            None => !deleted_names.contains(name),
+        });
+        self.partitions = partitions;
+    }
+}
+
+impl Transactions {
+    pub(super) fn set_image(&mut self, turn: &mut Turn<'_>, image: &Arc<MetadataImage>) {
+        let before = std::mem::replace(&mut self.image, Arc::clone(image));
+        if before.undeleted != image.undeleted {
+            for (id, stored) in turn.state {
+                self.schedule_deferred(turn, id, stored);
+            }
+        }
+    }
+
+    /// Sets the timer if some deferred markers can be written. The calls get a turn of their own,
+    /// because the calls of a turn are dropped if the log refuses its records.
+    pub(super) fn schedule_deferred(&self, turn: &mut Turn<'_>, id: &Str, stored: &Transaction) {
+        if stored.deferred.iter().any(|markers| self.image.topic(markers.topic_id).is_some()) {
+            turn.deadlines.set(turn.now.monotonic, id, Timer::DeferredMarkers);
+        }
+    }
+
+    pub(super) fn send_deferred(&mut self, turn: &mut Turn<'_>, id: &Str) {
+        // A duplicate call could arrive during the producer's next transaction.
+        let Some(stored) = turn.state.get(id).filter(|_| !self.deferred_calls.contains_key(id)) else { return };
+        turn.judge_by([id.clone()]);
+        for call in stored.deferred.iter().filter_map(|markers| markers.call(id, &self.image)) {
+            *self.deferred_calls.entry(id.clone()).or_default() += 1;
+            turn.call(call);
+        }
+    }
+
+    /// Removes the markers that are committed, and resumes the requests that waited for them.
+    pub(super) fn deferred_answered(
+        &mut self,
+        turn: &mut Turn<'_>,
+        asked: &Markers,
+        outcomes: &[(Partition, ErrorCode)],
+    ) {
+        let id = &asked.transactional_id;
+        match self.deferred_calls.remove(id) {
+            Some(calls @ 2..) => drop(self.deferred_calls.insert(id.clone(), calls - 1)),
+            _ => turn.deadlines.set(turn.now.monotonic + RETRY_BACKOFF, id, Timer::DeferredMarkers),
+        }
+        let Some(stored) = turn.state.get(id) else { return };
+        let mut next = Transaction::clone(stored);
+        for ((name, index), _) in outcomes.iter().filter(|(_, error)| is_done(*error)) {
+            let topic_id = asked.topic_ids.id_or_zero(name);
+            for markers in next.deferred.iter_mut().filter(|markers| markers.topic_id == topic_id) {
+                markers.partitions.remove(index);
+            }
+        }
+        next.deferred.retain(|markers| !markers.partitions.is_empty());
+        if next.deferred != stored.deferred {
+            turn.judge_by([id.clone()]);
+            let mut current = Some(self.store(turn, id, next));
+            self.resume(turn, id, &mut current);
+            self.decided(turn, id);
+        }
+    }
+}
