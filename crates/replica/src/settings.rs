@@ -38,20 +38,19 @@ pub(crate) struct TopicSettings {
 }
 
 impl TopicSettings {
-    /// The settings that apply to a topic on this broker. An invalid value in the node's file is
-    /// logged and replaced by the default, because a replica has to work in spite of it.
+    /// The settings that apply to a topic on this broker. An invalid value is logged and never
+    /// causes a deletion.
     fn of(topic: &str, image: &MetadataImage, config: &ReplicaConfig) -> TopicSettings {
-        let settings = image.topic_config(topic, Some(config.broker_id), &config.file).unwrap_or_else(|error| {
-            tracing::error!(topic, "a setting is invalid, so Kafka's defaults apply to the topic: {error}");
-            let defaults = TopicConfig::from_values(|key| key.default.unwrap_or_default().into());
-            defaults.expect("the table's defaults are valid: it tests them")
-        });
+        let (settings, invalid) = image.topic_config_or_keep(topic, config.broker_id, &config.file);
+        if let Some(error) = &invalid {
+            tracing::warn!(topic, "records do not expire until this setting is corrected with kafka-configs: {error}");
+        }
         TopicSettings {
             max_decompressed_record_bytes: settings.max_decompressed_message_bytes.max(0) as usize,
             timestamp_before_max_ms: settings.message_timestamp_before_max_ms,
             timestamp_after_max_ms: settings.message_timestamp_after_max_ms,
             fetch_settings: FetchSettings { down_conversion: settings.message_downconversion_enable },
-            deletes_records: settings.cleanup_policy.delete || !settings.cleanup_policy.compact,
+            deletes_records: settings.cleanup_policy.delete || (!settings.cleanup_policy.compact && invalid.is_none()),
             tiering: tiering(&settings),
             schema_validation: image.schema_validation(topic),
             target_compression: target_compression(&settings),
@@ -101,7 +100,7 @@ impl TopicSettings {
 /// The value that was set at run time, otherwise the one from the broker's start.
 fn producer_id_expiration_ms(image: &MetadataImage, config: &ReplicaConfig) -> i64 {
     let altered = image.broker_setting(config.broker_id, node::PRODUCER_ID_EXPIRATION_MS);
-    altered.map_or(config.producer_id_expiration_ms, i64::from)
+    altered.map_or(config.producer_id_expiration_ms, |ms| if ms < 1 { i64::MAX } else { ms.into() })
 }
 
 fn target_compression(settings: &TopicConfig) -> TargetCompression {
@@ -126,7 +125,8 @@ fn retention(settings: &TopicConfig) -> (i64, i64) {
 /// Like [`retention`], for the local log.
 fn local_retention(settings: &TopicConfig) -> (i64, i64) {
     const AS_WHOLE: i64 = -2;
-    let local = |own, whole| if settings.remote_storage_enable && own != AS_WHOLE { own } else { whole };
+    let is_copied = settings.remote_storage_enable && !settings.remote_log_copy_disable;
+    let local = |own, whole| if is_copied && own != AS_WHOLE { own } else { whole };
     let (ms, bytes) = retention(settings);
     (local(settings.local_retention_ms, ms), local(settings.local_retention_bytes, bytes))
 }

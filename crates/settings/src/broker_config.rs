@@ -1,8 +1,8 @@
-use crate::listener;
 use crate::protection::MissingProtection;
 use crate::row::{ConfigKey, ConfigUpdate, InvalidConfig};
 use crate::syntax::Placeholder;
 use crate::topic_config::TopicConfig;
+use crate::{listener, retention};
 
 /// Whether a broker setting is altered for one broker or for all.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -55,7 +55,8 @@ impl DynamicBrokerConfig {
             ConfigUpdate::ClusterWide | ConfigUpdate::Running | ConfigUpdate::OnlyRunning => {
                 // If this is the default of a topic setting, the value must be allowed for topics.
                 let kind = TopicConfig::defaulted_by(name).map_or(key.kind, |topic_key| topic_key.kind);
-                kind.validate(name, value)
+                retention::check_default(name, value)?;
+                kind.validate(name, retention::normalized(name, value))
             }
         }
     }

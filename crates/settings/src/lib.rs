@@ -17,6 +17,7 @@ mod group_settings;
 pub mod listener;
 mod metrics_subscription;
 mod protection;
+pub mod retention;
 mod row;
 mod schema_validation;
 pub mod syntax;

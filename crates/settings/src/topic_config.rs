@@ -1,5 +1,6 @@
 use std::sync::Arc;
 
+use crate::retention;
 use crate::row::{ConfigKey, InvalidConfig, OfTopic, Setting};
 use crate::table::{TOPIC_KEYS, topic};
 use crate::value::{CleanupPolicy, Durability, ThrottledReplicas, TimestampType, Value};
@@ -66,7 +67,7 @@ impl TopicConfig {
     /// The setting is unknown, or the value is not allowed.
     pub fn validate(name: &str, value: &str) -> Result<(), InvalidConfig> {
         let key = Self::key(name).ok_or_else(|| InvalidConfig::UnknownTopicConfig(name.to_owned()))?;
-        key.validate(value)
+        key.validate(retention::normalized(name, value))
     }
 
     /// Checks that a topic's settings do not contradict each other. `value_of` returns the value of
@@ -161,19 +162,12 @@ impl<F: Fn(&ConfigKey) -> Arc<str>> Values<F> {
     fn check_local_limit(&self, whole: Limit, local: Limit, lag: Limit) -> Result<(), InvalidConfig> {
         const NO_LIMIT: i64 = -1;
         const AS_WHOLE: i64 = -2;
-        let invalid = |setting: Limit, value: i64, reason| {
-            Err(InvalidConfig::InvalidValue { name: setting.to_string(), value: value.to_string(), reason })
-        };
         let (of_whole, of_lag) = (self.get(whole)?, self.get(lag)?);
         let of_local = Some(self.get(local)?).filter(|value| *value != AS_WHOLE).unwrap_or(of_whole);
-        if of_whole != NO_LIMIT && of_local == NO_LIMIT {
-            return invalid(local, of_local, format!("Value must not be -1 as {whole} value is set as {of_whole}."));
-        }
-        if of_whole != NO_LIMIT && of_local > of_whole {
-            return invalid(local, of_local, format!("Value must not be more than {whole} property value: {of_whole}"));
-        }
+        retention::check_local((local.name(), of_local), (whole.name(), of_whole))?;
         if of_local != NO_LIMIT && of_lag > of_local {
-            return invalid(lag, of_lag, format!("Value must not exceed {local} (effective value: {of_local})"));
+            let reason = format!("Value must not exceed {local} (effective value: {of_local})");
+            return Err(InvalidConfig::InvalidValue { name: lag.to_string(), value: of_lag.to_string(), reason });
         }
         if of_local != of_whole && self.get(topic::REMOTE_LOG_COPY_DISABLE)? {
             return Err(InvalidConfig::Conflict(format!(

@@ -9,11 +9,12 @@ use raftsman_metadata::{
 };
 use raftsman_protocol::messages::cluster_metadata_records::*;
 use raftsman_protocol::{EncodeError, Str};
-use raftsman_settings::{SchemaValidation, node, topic};
+use raftsman_settings::{SchemaValidation, TopicConfig, node, topic};
 use raftsman_types::{BrokerId, LeaderEpoch, TopicId, WallTime};
 
 use crate::Findings;
 use crate::kraft::{KafkaRecord, Position, Voter, level, write_snapshot};
+use crate::topic_defaults::convert_for_kafka;
 
 /// How far the snapshot's epoch is above Kafka's last one. A voter that the takeover gave up may have
 /// been elected in epochs that left nothing in the others' logs.
@@ -210,16 +211,22 @@ fn config_records(image: &MetadataImage, metadata_version: i16, findings: &mut F
             ConfigResourceType::Group => metadata_version >= level::KAFKA_4,
             _ => true,
         };
-        for (key, value) in settings.iter() {
+        let mut settings = Settings::clone(settings);
+        if resource.resource_type == ConfigResourceType::Broker {
+            convert_for_kafka(&mut settings, findings);
+        }
+        for (key, value) in &settings {
             if !is_known || is_own(key) {
-                left_out.insert(key);
+                left_out.insert(key.clone());
                 continue;
             }
+            // Kafka cannot parse some spellings that are accepted here, such as `compact,`.
+            let canonical = TopicConfig::key(key).map(|known| known.kind.canonical(value));
             records.push(KafkaRecord::Config(ConfigRecord {
                 resource_type: resource.resource_type.code(),
                 resource_name: text(&resource.name),
                 name: text(key),
-                value: Some(text(value)),
+                value: Some(text(canonical.as_deref().unwrap_or(value))),
             }));
         }
     }

@@ -12,6 +12,7 @@ mod findings;
 mod import;
 pub mod kraft;
 mod node_check;
+mod topic_defaults;
 
 pub use export::{Export, ExportOptions, export, export_position};
 pub use findings::Findings;

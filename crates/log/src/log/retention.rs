@@ -52,7 +52,7 @@ impl Log {
     }
 
     /// Removes the oldest segments that exceed `retention.ms` or `retention.bytes`, but none that
-    /// reaches beyond `upto`, the high watermark. If even the active segment is too old, it is
+    /// reaches beyond `upto`, the high watermark. If even the active segment is due, it is
     /// rolled and removed. The caller checkpoints the new log start offset.
     ///
     /// # Errors
@@ -75,7 +75,9 @@ impl Log {
         let config = std::sync::Arc::clone(&self.config);
         let active = self.segments.last().expect("a log always has a segment");
         let is_due = active.has_span(now.0, active.lifetime_ms(&config), now)
-            || (config.is_tiered && active.size > 0 && self.is_too_old(active, now)?);
+            || (config.is_tiered
+                && active.size > 0
+                && (config.retention_bytes == 0 || self.is_too_old(active, now)?));
         if !is_due {
             return Ok(false);
         }
@@ -125,7 +127,7 @@ impl Log {
             let too_old = self.is_too_old(segment, now)?;
             // Like Kafka, keep at least `retention.bytes`: a segment is removed only if the others
             // are enough.
-            let too_much = retention_bytes >= 0 && size - segment.size >= retention_bytes as u64 && !is_active;
+            let too_much = retention_bytes >= 0 && size - segment.size >= retention_bytes as u64;
             if !too_old && !too_much {
                 break;
             }

@@ -1,7 +1,9 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use raftsman_settings::{ConfigKey, InvalidConfig, SchemaValidation, Synonym, TopicConfig, topic};
+use raftsman_settings::{
+    CleanupPolicy, ConfigKey, InvalidConfig, SchemaValidation, Synonym, TopicConfig, retention, topic,
+};
 use raftsman_types::BrokerId;
 
 use crate::features::RAFTSMAN_METADATA_VERSION;
@@ -50,8 +52,12 @@ pub struct ResolvedConfig {
 }
 
 impl ResolvedConfig {
-    /// The value in the unit of the topic setting.
+    /// The value in the unit of the topic setting. A default retention of 0, which earlier releases
+    /// accepted, is unlimited.
     pub fn topic_value(&self) -> Arc<str> {
+        if retention::check_default(&self.name, &self.value).is_err() {
+            return retention::UNLIMITED.into();
+        }
         self.synonym.and_then(|synonym| synonym.scaled(&self.value)).map_or_else(|| self.value.clone(), Into::into)
     }
 }
@@ -175,10 +181,69 @@ impl MetadataImage {
         })
     }
 
+    /// Checks that the default local retention does not exceed the default retention, for those of
+    /// the two limits (time and size) that have a broker setting for which `is_changed` holds.
+    ///
+    /// # Errors
+    /// The local retention is larger.
+    pub fn check_retention_defaults(
+        &self,
+        broker: Option<BrokerId>,
+        file: &StaticSettings,
+        is_changed: impl Fn(&str) -> bool,
+    ) -> Result<(), InvalidConfig> {
+        for pair in
+            [[topic::LOCAL_RETENTION_MS, topic::RETENTION_MS], [topic::LOCAL_RETENTION_BYTES, topic::RETENTION_BYTES]]
+        {
+            let defaults = pair.map(|setting| {
+                let value = setting.parse(&in_force(&self.inherited_layers(setting.key(), broker, file)))?;
+                Some((setting.key().synonyms.first()?.name, value))
+            });
+            if let [Some(local), Some(total)] = defaults
+                && pair.iter().flat_map(|setting| setting.key().synonyms).any(|synonym| is_changed(synonym.name))
+            {
+                retention::check_local(local, total)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Like [`MetadataImage::topic_config`], for a replica, which has to work with any stored
+    /// value. While a setting is invalid, the result deletes and compacts nothing, and the valid
+    /// settings stay in force. Also returns what the operator has to correct.
+    pub fn topic_config_or_keep(
+        &self,
+        topic: &str,
+        broker: BrokerId,
+        file: &StaticSettings,
+    ) -> (TopicConfig, Option<InvalidConfig>) {
+        let layers = |key: &ConfigKey| self.topic_setting_layers(topic, key, Some(broker), file);
+        let error = match self.topic_config(topic, Some(broker), file) {
+            Ok(config) => {
+                let first = layers(topic::RETENTION_MS.key()).into_iter().next();
+                return (config, first.and_then(|layer| retention::check_default(&layer.name, &layer.value).err()));
+            }
+            Err(error) => error,
+        };
+        let valid = TopicConfig::from_values(|key| match in_force(&layers(key)) {
+            value if key.kind.allows(&value) => value,
+            // Switching tiered storage off would delete the records in the bucket.
+            _ if key.name == topic::REMOTE_STORAGE_ENABLE.name() => "true".into(),
+            _ => key.default.unwrap_or_default().into(),
+        });
+        let keeping = TopicConfig {
+            cleanup_policy: CleanupPolicy { compact: false, delete: false },
+            local_retention_ms: -1,
+            local_retention_bytes: -1,
+            ..valid.expect("the table's defaults are valid: it tests them")
+        };
+        (keeping, Some(error))
+    }
+
     /// The settings in force for a topic on a broker.
     ///
     /// # Errors
-    /// A value in the file is not allowed. (Dynamic values were checked when they were set.)
+    /// A stored value is not allowed.
     pub fn topic_config(
         &self,
         topic: &str,

@@ -206,3 +206,35 @@ fn validation_of_schemas_needs_the_level_that_keeps_earlier_releases_out() {
     set(&mut image, ConfigResource::topic("t"), switch, "true");
     assert_eq!(listed(&image), 1);
 }
+
+#[test]
+fn a_stored_default_retention_of_zero_is_unlimited() {
+    for name in ["log.retention.ms", "log.retention.minutes", "log.retention.hours"] {
+        let mut image = MetadataImage::default();
+        set(&mut image, ConfigResource::cluster(), name, "00");
+        set(&mut image, ConfigResource::topic("own"), "retention.ms", "0");
+        let retention = |topic| {
+            let (config, invalid) = image.topic_config_or_keep(topic, BrokerId(1), &StaticSettings::new());
+            (config.retention_ms, invalid.is_some())
+        };
+        assert_eq!([retention("t"), retention("own")], [(-1, true), (0, false)], "{name}");
+    }
+}
+
+#[test]
+fn an_invalid_stored_value_stops_all_deletion() {
+    for (resource, name, value) in [
+        (ConfigResource::topic("t"), "retention.ms", "a year"),
+        (ConfigResource::topic("t"), "cleanup.policy", "Compact"),
+        (ConfigResource::topic("t"), "internal.segment.bytes", "x"),
+        (ConfigResource::cluster(), "log.cleaner.delete.retention.ms", "-1"),
+        (ConfigResource::broker(BrokerId(1)), "log.segment.bytes", "14"),
+    ] {
+        let mut image = MetadataImage::default();
+        set(&mut image, ConfigResource::topic("t"), "remote.storage.enable", "true");
+        set(&mut image, resource, name, value);
+        let (config, invalid) = image.topic_config_or_keep("t", BrokerId(1), &StaticSettings::new());
+        assert!(invalid.is_some() && config.remote_storage_enable, "{name}");
+        assert!(!config.cleanup_policy.delete && !config.cleanup_policy.compact, "{name}");
+    }
+}

@@ -5,12 +5,13 @@ use std::collections::BTreeMap;
 use raftsman_metadata::{ConfigResource, ConfigResourceType, MetadataRecord, StaticSettings};
 use raftsman_settings::{
     BrokerConfigScope, ConfigKey, DynamicBrokerConfig, GroupSettings, InvalidConfig, MetricsSubscription, TopicConfig,
-    topic,
+    retention, topic,
 };
 
 use super::Import;
 use crate::findings::listed;
 use crate::kraft::{KafkaMetadata, level};
+use crate::topic_defaults::is_ignored_by_kafka;
 
 /// Kafka 3 allows smaller values. Nothing is lost with the defaults.
 const SIZES: [&str; 2] = [topic::SEGMENT_BYTES.name(), topic::SEGMENT_INDEX_BYTES.name()];
@@ -52,7 +53,7 @@ impl Import {
                     false => fate(&resource, key, value),
                 };
                 if fate.as_ref().is_none_or(|(fate, _)| *fate == Fate::WithoutEffect) {
-                    let (key, value) = (key.as_str().into(), Some(value.as_str().into()));
+                    let (key, value) = (key.as_str().into(), Some(retention::normalized(key, value).into()));
                     self.add(MetadataRecord::SetConfig { resource: resource.clone(), key, value });
                 }
                 if let Some((fate, why)) = fate {
@@ -98,7 +99,7 @@ impl Import {
     }
 }
 
-/// The texts never have the value of a broker's setting, which may be a password.
+/// The texts never have a value that may be a password.
 fn fate(resource: &ConfigResource, key: &str, value: &str) -> Option<(Fate, String)> {
     let (known, checked) = match resource.resource_type {
         ConfigResourceType::Topic => (TopicConfig::key(key), TopicConfig::validate(key, value)),
@@ -122,15 +123,15 @@ fn fate(resource: &ConfigResource, key: &str, value: &str) -> Option<(Fate, Stri
 /// `check_node` makes sure that the file has the protective settings that are left out.
 fn fate_on_broker(resource: &ConfigResource, key: &str, value: &str) -> Option<(Fate, String)> {
     let scope = if resource.name.is_empty() { BrokerConfigScope::Cluster } else { BrokerConfigScope::Broker };
+    let deletes = TopicConfig::defaulted_by(key).is_some() && (key.contains("retention") || key.contains("clean"));
     match DynamicBrokerConfig::validate(key, value, scope) {
+        _ if is_ignored_by_kafka(key) => Some((Fate::LeftOut, "Kafka reads it only from its file".to_owned())),
         Ok(()) => {
             let known = ConfigKey::overridden(key).or_else(|| ConfigKey::of_node(key));
             known.is_none_or(|known| !known.has_effect).then(|| (Fate::WithoutEffect, String::new()))
         }
         Err(error @ InvalidConfig::MissingProtection { .. }) => Some((Fate::Refused, error.to_string())),
-        Err(InvalidConfig::InvalidValue { reason, .. }) if key.contains("retention") || key.contains("cleanup") => {
-            Some((Fate::Refused, reason))
-        }
+        Err(error) if deletes => Some((Fate::Refused, error.to_string())),
         Err(InvalidConfig::InvalidValue { reason, .. }) => Some((Fate::LeftOut, reason)),
         Err(_) => Some((Fate::LeftOut, "only server.properties can set it".to_owned())),
     }

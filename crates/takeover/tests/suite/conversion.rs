@@ -83,6 +83,7 @@ fn obstacles_name_their_remedies() {
         (feature("metadata.version", 34), "after 4.4"),
         (feature("metadata.version", 3), "before Kafka 3.3"),
         (feature("transaction.version", 3), "transaction.version=3 is not supported"),
+        (config(4, "", "log.retention.ms", "${env:RETENTION}"), "give the value itself"),
         (migrating, "finalize it"),
         (acl(99), "remove it with kafka-acls"),
         (KafkaRecord::Acl(AccessControlEntryRecord { host: "10.0.0.0/8".into(), ..denied }), "would match a network"),
@@ -100,6 +101,7 @@ fn settings_that_do_not_work_are_named_and_never_spoil_the_others() {
     for (record, words, is_kept) in [
         (config(2, "orders", "of.a.plugin", "1"), "of.a.plugin of topic orders is kept, but has no effect", true),
         (config(2, "orders", "segment.bytes", "1000"), "segment.bytes of topic orders is left out", false),
+        (config(4, "", "log.retention.hours", "1"), "Kafka reads it only from its file", false),
         (config(4, "", "log.segment.bytes", "1000"), "log.segment.bytes of all brokers is left out", false),
         (
             config(4, "1", "listener.name.a.plain.sasl.jaas.config", "hunter2"),
@@ -260,4 +262,24 @@ fn what_kafka_would_not_understand_needs_a_newer_one() {
     assert_one(&exported(&image, false).0.findings.obstacles, "group.version=1, which Kafka 3.9 lacks");
     let (export, kafka) = exported(&image, true);
     assert_eq!((export.findings.obstacles.len(), kafka.metadata_version(), kafka.features.len()), (0, 22, 2));
+}
+
+#[test]
+fn topic_defaults_keep_their_effect_under_kafka() {
+    for (stored, expected) in [
+        ("log.retention.hours=8760", "log.retention.ms=31536000000"),
+        ("log.retention.hours=1 log.retention.minutes=-1", "log.retention.ms=-1"),
+        ("log.retention.hours=1 log.retention.ms=5 log.local.retention.ms=6", "log.retention.ms=5"),
+        ("log.retention.ms=0", "log.retention.ms=-1"),
+        ("log.roll.hours=1", "log.roll.ms=3600000"),
+        ("log.cleanup.policy=compact,", "log.cleanup.policy=compact"),
+    ] {
+        let (mut image, _) = imported(&kafka([]));
+        for (key, value) in stored.split(' ').map(|pair| pair.split_once('=').unwrap()) {
+            let (resource, value) = (ConfigResource::broker(BrokerId(1)), Some(value.into()));
+            image.replay_record(&MetadataRecord::SetConfig { resource, key: key.into(), value });
+        }
+        let settings = exported(&image, false).1.configs.into_values().flatten();
+        assert_eq!(Vec::from_iter(settings.map(|(key, value)| format!("{key}={value}"))), [expected], "{stored}");
+    }
 }

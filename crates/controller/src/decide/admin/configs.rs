@@ -11,7 +11,7 @@ use raftsman_metadata::{
 use raftsman_protocol::Str;
 use raftsman_settings::{
     BrokerConfigScope, ConfigKey, DynamicBrokerConfig, GroupSettings, InvalidConfig, MetricsSubscription, TopicConfig,
-    node, topic,
+    node, retention, topic,
 };
 use raftsman_types::{BrokerId, ErrorCode, TopicIdPartition};
 
@@ -189,9 +189,15 @@ fn plan(
     }
     if resource.resource_type == ConfigResourceType::Topic {
         check_tiering(situation, image, &before, &after)?;
-        // Settings of brokers are not checked together. As in Kafka they may contradict each other
-        // until a topic uses them.
         image.check_topic_settings(&after, &situation.settings.file).map_err(|error| invalid(resource, &error))?;
+    }
+    if resource.resource_type == ConfigResourceType::Broker {
+        // As in Kafka, other broker settings may contradict each other until a topic uses them.
+        let mut altered = image.clone();
+        altered.configs.insert(resource.clone(), Arc::new(after.clone()));
+        let (broker, file) = (resource.name.parse().ok().map(BrokerId), &situation.settings.file);
+        let checked = altered.check_retention_defaults(broker, file, |name| before.get(name) != after.get(name));
+        checked.map_err(|error| invalid(resource, &error))?;
     }
     if resource.resource_type == ConfigResourceType::Group {
         GroupSettings::check_together(&after, &situation.settings.file).map_err(|error| invalid(resource, &error))?;
@@ -323,7 +329,7 @@ fn apply(
             let present = settings.get(key).or_else(inherited).map(|present| &**present);
             changed_list(present.or(known.default).unwrap_or_default(), value, kind).into()
         }
-        ChangeKind::Set | ChangeKind::Delete => value.into(),
+        ChangeKind::Set | ChangeKind::Delete => retention::normalized(key, value).into(),
     };
     validate(resource, key, &value)?;
     settings.insert(key.into(), value);

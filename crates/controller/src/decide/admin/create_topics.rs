@@ -9,7 +9,7 @@ use raftsman_protocol::Str;
 use raftsman_protocol::messages::create_topics::{
     CreatableTopic, CreatableTopicConfigs, CreatableTopicResult, CreateTopicsRequest, CreateTopicsResponse,
 };
-use raftsman_settings::{TopicConfig, topic};
+use raftsman_settings::{TopicConfig, retention, topic};
 use raftsman_types::{BrokerId, ErrorCode, TopicId, Uuid, validate_topic_name};
 use rand::Rng;
 
@@ -239,7 +239,7 @@ fn check_configs(
             return Err(invalid(format!("Null value not supported for topic configs: {key}")));
         };
         TopicConfig::validate(key, value).map_err(|error| invalid(error.to_string()))?;
-        if configs.insert(key.into(), value.into()).is_some() {
+        if configs.insert(key.into(), retention::normalized(key, value).into()).is_some() {
             return Err(refusal(ErrorCode::InvalidRequest, format!("Error due to duplicate config keys: {key}")));
         }
     }

@@ -187,3 +187,18 @@ fn deleted_records_stay_deleted_after_an_interrupted_reset() {
         }
     }
 }
+
+#[test]
+fn a_retention_of_zero_bytes_includes_the_active_segment() {
+    for is_tiered in [false, true] {
+        let mut rig = ten_batches_a_second_apart(LogConfig {
+            retention_ms: -1,
+            retention_bytes: 0,
+            is_tiered,
+            ..small_segments()
+        });
+        assert_eq!(rig.log.roll_if_due(NOW).expect("checked"), is_tiered, "only closed segments are copied");
+        rig.log.delete_old_segments(40, NOW).expect("deleted");
+        assert_eq!((rig.log.log_start_offset(), rig.log.size_in_bytes()), (40, 0));
+    }
+}

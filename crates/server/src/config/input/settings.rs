@@ -4,7 +4,9 @@ use std::path::Path;
 use raftsman_settings::listener::{self, NodeKey};
 use raftsman_settings::syntax::encoding::is_invisible;
 use raftsman_settings::syntax::{Placeholder, elements, environment, properties};
-use raftsman_settings::{ConfigKey, ConfigUpdate, Holds, List, MissingProtection, Setting, TopicConfig, Value, node};
+use raftsman_settings::{
+    ConfigKey, ConfigUpdate, Holds, List, MissingProtection, Setting, TopicConfig, Value, node, retention, topic,
+};
 
 use super::error::ConfigError;
 use super::jaas_file::JaasFile;
@@ -60,6 +62,7 @@ impl Settings {
         settings.resolve(&env)?;
         settings.check_protection()?;
         settings.check()?;
+        settings.check_retention()?;
         let mut warnings = settings.warnings();
         let jmx = env.keys().find(|name| environment::is_jmx_port(name));
         warnings.extend(jmx.map(|variable| settings.metrics_instead_of_jmx(variable)));
@@ -132,6 +135,17 @@ impl Settings {
             }
         }
         Ok(())
+    }
+
+    /// As in Kafka, only the retention time that takes precedence is checked.
+    fn check_retention(&self) -> Result<(), ConfigError> {
+        let mut given = topic::RETENTION_MS.key().synonyms.iter().filter_map(|it| self.given.get_key_value(it.name));
+        match given.find(|(_, (value, _))| !value.is_empty()) {
+            Some((key, (value, from))) if retention::check_default(key, value).is_err() => {
+                Err(self.bad(key, value, from.clone(), "1 or more, or -1 for unlimited retention".to_owned()))
+            }
+            _ => Ok(()),
+        }
     }
 
     fn warnings(&self) -> Vec<Warning> {

@@ -38,11 +38,11 @@ settings! {
     LOG_CLEANUP_POLICY: CleanupPolicy = "log.cleanup.policy", list_of(&["compact", "delete"]), "delete", Running, Live;
         "Default of the topics' cleanup.policy."
     LOG_RETENTION_HOURS: i32 = "log.retention.hours", INT, "168", Running, Live;
-        "Default of the topics' retention.ms, in hours."
+        "Default of the topics' retention.ms, in hours. Negative is unlimited; 0 is not allowed."
     LOG_RETENTION_MINUTES: i32 = "log.retention.minutes", INT, none, Running, Live;
-        "Default of the topics' retention.ms, in minutes. Goes before log.retention.hours."
+        "Default of the topics' retention.ms, in minutes. Overrides log.retention.hours; 0 is not allowed."
     LOG_RETENTION_MS: i64 = "log.retention.ms", LONG, none, Running, Live;
-        "Default of the topics' retention.ms. Goes before log.retention.minutes."
+        "Default of the topics' retention.ms. Overrides log.retention.minutes; 0 is not allowed."
     LOG_RETENTION_BYTES: i64 = "log.retention.bytes", LONG, "-1", Running, Live;
         "Default of the topics' retention.bytes."
     LOG_SEGMENT_BYTES: i32 = "log.segment.bytes", int(1_048_576), "1073741824", Running, Live;
