@@ -9,6 +9,7 @@ use raftsman_log::fs::{BoundedFs, RealFs};
 use raftsman_log::{LogError, OpenFiles};
 use raftsman_types::{BrokerId, DirectoryId, Uuid};
 
+use crate::links::{self, LinkError};
 use crate::network::{Machine, open_log_files};
 use crate::wiring::METADATA_DIRECTORY;
 
@@ -68,6 +69,8 @@ pub enum DirectoriesError {
         one = one.display(), other = other.display()
     )]
     Copied { one: PathBuf, other: PathBuf, id: DirectoryId },
+    #[error(transparent)]
+    Link(#[from] LinkError),
 }
 
 impl DirectoriesError {
@@ -83,7 +86,8 @@ impl DirectoriesError {
             DirectoriesError::Locked { .. }
             | DirectoriesError::WrongNode { .. }
             | DirectoriesError::TwoClusters { .. }
-            | DirectoriesError::Copied { .. } => false,
+            | DirectoriesError::Copied { .. }
+            | DirectoriesError::Link(_) => false,
         }
     }
 }
@@ -116,6 +120,7 @@ impl Directories {
         node_id: i32,
         mut random: impl FnMut() -> [u8; 16],
     ) -> Result<Directories, DirectoriesError> {
+        links::check(log_dirs.iter().map(PathBuf::as_path), metadata_log_dir)?;
         let mut directories = Directories { node_id, ..Directories::default() };
         let mut failures = Vec::new();
         let files = Arc::new(OpenFiles::new(open_log_files(Machine::detect())));

@@ -218,3 +218,15 @@ fn a_directory_with_unknown_owner_counts_as_failed_but_that_of_another_node_stop
     let error = Directories::prepare(&paths, None, 7, counting()).unwrap_err();
     assert!(matches!(error, DirectoriesError::WrongNode { .. }), "{error}");
 }
+
+#[test]
+fn a_dangling_metadata_link_and_a_replica_with_two_names_are_refused() {
+    let (_root, paths) = two();
+    let prepare = || Directories::prepare(&paths, Some(&paths[0]), 7, counting());
+    prepare().unwrap();
+    fs::create_dir(paths[1].join("t-0")).unwrap();
+    for (name, words) in [("t-0", "are the same folder"), (METADATA_DIRECTORY, "mount or restore the target")] {
+        std::os::unix::fs::symlink(paths[1].join(name), paths[0].join(name)).unwrap();
+        assert!(prepare().unwrap_err().to_string().contains(words), "{name}");
+    }
+}

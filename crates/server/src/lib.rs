@@ -16,6 +16,7 @@ mod directories_tests;
 mod health_endpoint;
 mod in_force;
 mod kafka_clients;
+mod links;
 pub mod logging;
 mod network;
 mod node_security;

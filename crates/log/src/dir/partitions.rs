@@ -6,7 +6,7 @@ use raftsman_types::{TopicId, TopicPartition, validate_topic_name};
 use super::{DirectoryError, LogDirectory};
 use crate::atomic_file::remove_if_there;
 use crate::error::{IoContext, LogError};
-use crate::fs::DirectoryEntry;
+use crate::fs::{DanglingLink, DirectoryEntry};
 use crate::log::read_topic_id;
 
 pub(super) const DELETE_SUFFIX: &str = "-delete";
@@ -35,7 +35,7 @@ impl LogDirectory {
 
     /// The copies that were being made here of partitions in other log directories, ordered by name.
     pub fn future_partitions(&self) -> Result<Vec<PartitionDirectory>, DirectoryError> {
-        self.partitions_named(|entry| future_of(&entry.name).filter(|_| entry.is_directory))
+        self.partitions_named(|entry| future_of(&entry.name).filter(|_| entry.may_be_directory()))
     }
 
     fn partitions_named(
@@ -152,7 +152,8 @@ impl LogDirectory {
     /// The directories of deleted partitions that still have to be removed, and of kept ones.
     pub fn retired_partitions(&self) -> Result<Vec<PathBuf>, DirectoryError> {
         let entries = self.fs.list(&self.path).context("list", &self.path)?;
-        let retired = entries.into_iter().filter(|entry| entry.is_directory && entry.name.ends_with(DELETE_SUFFIX));
+        let retired =
+            entries.into_iter().filter(|entry| entry.may_be_directory() && entry.name.ends_with(DELETE_SUFFIX));
         Ok(retired.map(|entry| self.path.join(entry.name)).collect())
     }
 
@@ -161,6 +162,10 @@ impl LogDirectory {
     pub fn remove_retired(&self, retired: &Path, files_max: usize) -> Result<bool, DirectoryError> {
         let entries = match self.fs.list(retired) {
             Err(error) if error.kind() == ErrorKind::NotFound => return Ok(true),
+            Err(error) if DanglingLink::is_cause_of(&error) => {
+                tracing::warn!("only the link to a deleted replica is removed, not its files: {error}");
+                Vec::new()
+            }
             listed => listed.context("list", retired)?,
         };
         let files: Vec<_> = entries.iter().filter(|entry| !entry.is_directory).collect();
@@ -178,7 +183,7 @@ impl LogDirectory {
 /// The partition that a directory belongs to. `None` for the metadata log of the controllers.
 pub(super) fn partition_of(entry: &DirectoryEntry) -> Option<TopicPartition> {
     let partition = parse_name(&entry.name)?;
-    (entry.is_directory && &*partition.topic != "__cluster_metadata").then_some(partition)
+    (entry.may_be_directory() && &*partition.topic != "__cluster_metadata").then_some(partition)
 }
 
 /// The end of a directory's name for a deleted, stray or future partition.

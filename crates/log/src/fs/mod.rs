@@ -4,6 +4,7 @@
 
 mod bounded;
 mod dont_cache;
+mod links;
 mod lock;
 mod memory;
 mod open_files;
@@ -11,6 +12,7 @@ mod real;
 mod volume;
 
 pub use bounded::BoundedFs;
+pub use links::{DanglingLink, Link};
 pub(crate) use lock::is_locked;
 pub use memory::{Fault, FaultPlan, FaultTarget, MemoryFs, Survival};
 pub use open_files::OpenFiles;
@@ -55,6 +57,14 @@ pub struct DirectoryEntry {
     pub is_directory: bool,
     /// Size in bytes; 0 for directories.
     pub length: u64,
+    /// Set for a symbolic link. The other fields describe its target, if that exists.
+    pub link: Option<Link>,
+}
+
+impl DirectoryEntry {
+    pub(crate) fn may_be_directory(&self) -> bool {
+        self.is_directory || self.link == Some(Link::Dangling)
+    }
 }
 
 /// An exclusive lock on a file, released when dropped.
@@ -103,12 +113,13 @@ pub trait FileSystem: Send + Sync + fmt::Debug {
     /// `NotFound` if it does not exist.
     fn remove_file(&self, path: &Path) -> io::Result<()>;
 
-    /// Removes a directory and everything in it.
+    /// Removes a directory and everything in it. Of a symbolic link, only the link is removed.
     fn remove_directory(&self, path: &Path) -> io::Result<()>;
 
     /// Makes the directory's entries (files created, renamed or removed) survive a power cut.
     fn sync_directory(&self, path: &Path) -> io::Result<()>;
 
+    /// Whether the name is taken, even if only by a dangling link.
     fn exists(&self, path: &Path) -> io::Result<bool>;
 
     /// When a file was last written.

@@ -12,8 +12,9 @@ use raftsman_types::WallTime;
 use rustix::io::{Errno, ReadWriteFlags};
 
 use super::dont_cache::DontCache;
+use super::links::{Link, check_link};
 use super::lock::RealLock;
-use super::volume::RealVolume;
+use super::volume::{Devices, RealVolume};
 use super::{DirectoryEntry, File, FileLock, FileSystem, OpenMode, Volume, VolumeSpace};
 
 /// The operating system's files. Each log directory has its own instance, because it remembers what
@@ -21,6 +22,7 @@ use super::{DirectoryEntry, File, FileLock, FileSystem, OpenMode, Volume, Volume
 #[derive(Debug, Clone, Default)]
 pub struct RealFs {
     dont_cache: Arc<DontCache>,
+    devices: Arc<Devices>,
 }
 
 /// Writes of at least this size ask the kernel not to keep their pages: readers use our own cache,
@@ -74,18 +76,21 @@ impl FileSystem for RealFs {
                 options.write(true).create(true).truncate(true);
             }
         }
-        let file = options.open(path)?;
+        let file = check_link(path, options.open(path))?;
+        if mode != OpenMode::Read {
+            self.devices.record(&file.metadata()?);
+        }
         let is_direct = mode == OpenMode::Direct && set_direct(&file, true);
         Ok(Arc::new(RealFile { file, is_direct, dont_cache: Arc::clone(&self.dont_cache) }))
     }
 
     fn create_directories(&self, path: &Path) -> io::Result<()> {
-        fs::create_dir_all(path)
+        check_link(path, fs::create_dir_all(path))
     }
 
     fn list(&self, path: &Path) -> io::Result<Vec<DirectoryEntry>> {
         let mut entries = Vec::new();
-        for entry in fs::read_dir(path)? {
+        for entry in check_link(path, fs::read_dir(path))? {
             let entry = entry?;
             let Ok(name) = entry.file_name().into_string() else { continue };
             let metadata = match entry.metadata() {
@@ -94,9 +99,16 @@ impl FileSystem for RealFs {
                 Err(error) if error.kind() == ErrorKind::NotFound => continue,
                 Err(error) => return Err(error),
             };
+            let (metadata, link) = match metadata.is_symlink().then(|| fs::metadata(entry.path())) {
+                None => (metadata, None),
+                Some(Ok(target)) => (target, Some(Link::Resolved)),
+                // Whoever opens the entry gets the error. An unrelated link must not fail the listing.
+                Some(Err(_)) => (metadata, Some(Link::Dangling)),
+            };
+            self.devices.record(&metadata);
             let is_directory = metadata.is_dir();
             let length = if is_directory { 0 } else { metadata.len() };
-            entries.push(DirectoryEntry { name, is_directory, length });
+            entries.push(DirectoryEntry { name, is_directory, length, link });
         }
         entries.sort();
         Ok(entries)
@@ -119,7 +131,10 @@ impl FileSystem for RealFs {
     }
 
     fn exists(&self, path: &Path) -> io::Result<bool> {
-        path.try_exists()
+        match path.symlink_metadata() {
+            Err(error) if error.kind() == ErrorKind::NotFound => Ok(false),
+            found => found.map(|_| true),
+        }
     }
 
     fn modified(&self, path: &Path) -> io::Result<WallTime> {
@@ -140,11 +155,12 @@ impl FileSystem for RealFs {
     }
 
     fn open_volume(&self, path: &Path) -> io::Result<Arc<dyn Volume>> {
-        Ok(Arc::new(RealVolume::open(path)?))
+        self.devices.record(&fs::metadata(path)?);
+        Ok(Arc::new(RealVolume::open(path, Arc::clone(&self.devices))?))
     }
 
     fn lock(&self, path: &Path) -> io::Result<Box<dyn FileLock>> {
-        Ok(Box::new(RealLock::take(path)?))
+        Ok(Box::new(check_link(path, RealLock::take(path))?))
     }
 }
 
@@ -297,7 +313,7 @@ mod tests {
             counted.fetch_add(1, Ordering::Relaxed);
             outcome(file, slices, offset)
         });
-        (RealFs { dont_cache: Arc::new(dont_cache) }, asked)
+        (RealFs { dont_cache: Arc::new(dont_cache), ..RealFs::new() }, asked)
     }
 
     #[test]

@@ -2,7 +2,10 @@ use std::fs;
 use std::io;
 #[cfg(not(target_os = "linux"))]
 use std::io::ErrorKind;
+use std::os::unix::fs::MetadataExt;
 use std::path::Path;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock};
 
 use super::Volume;
 
@@ -21,6 +24,22 @@ const RELIABLE_FROM: (u32, u32) = (5, 17);
 /// (`docs/performance.md`).
 const FILE_SYNCS_AT_ONCE: usize = 4;
 
+/// Notices that symbolic links or mounts spread a log directory over several volumes. A sync of the
+/// directory's own volume then misses some of its files.
+#[derive(Debug, Default)]
+pub(super) struct Devices {
+    first: OnceLock<u64>,
+    are_several: AtomicBool,
+}
+
+impl Devices {
+    pub(super) fn record(&self, file: &fs::Metadata) {
+        if *self.first.get_or_init(|| file.dev()) != file.dev() {
+            self.are_several.store(true, Ordering::Release);
+        }
+    }
+}
+
 /// The volume of a directory, through a handle on the directory.
 #[derive(Debug)]
 pub(super) struct RealVolume {
@@ -28,21 +47,23 @@ pub(super) struct RealVolume {
     directory: fs::File,
     #[cfg(target_os = "linux")]
     is_reliable: bool,
+    #[cfg(target_os = "linux")]
+    devices: Arc<Devices>,
 }
 
 impl RealVolume {
     #[cfg(target_os = "linux")]
-    pub(super) fn open(path: &Path) -> io::Result<RealVolume> {
+    pub(super) fn open(path: &Path, devices: Arc<Devices>) -> io::Result<RealVolume> {
         let directory = fs::File::open(path)?;
         let file_system = rustix::fs::fstatfs(&directory)?.f_type;
         // Without /proc the version is unknown.
         let release = fs::read_to_string("/proc/sys/kernel/osrelease").unwrap_or_default();
         let is_reliable = u32::try_from(file_system).is_ok_and(|number| is_reliable(number, kernel_version(&release)));
-        Ok(RealVolume { directory, is_reliable })
+        Ok(RealVolume { directory, is_reliable, devices })
     }
 
     #[cfg(not(target_os = "linux"))]
-    pub(super) fn open(path: &Path) -> io::Result<RealVolume> {
+    pub(super) fn open(path: &Path, _devices: Arc<Devices>) -> io::Result<RealVolume> {
         Ok(RealVolume { directory: fs::File::open(path)? })
     }
 }
@@ -50,7 +71,7 @@ impl RealVolume {
 impl Volume for RealVolume {
     #[cfg(target_os = "linux")]
     fn sync(&self) -> io::Result<()> {
-        if !self.is_reliable {
+        if !self.is_reliable || self.devices.are_several.load(Ordering::Acquire) {
             return Err(io::ErrorKind::Unsupported.into());
         }
         Ok(rustix::fs::syncfs(&self.directory)?)

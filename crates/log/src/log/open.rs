@@ -19,7 +19,7 @@ use crate::config::LogConfig;
 use crate::epoch_cache::EpochCache;
 use crate::epoch_file::EpochFile;
 use crate::error::{IoContext, LogError, StorageError};
-use crate::fs::{DirectoryEntry, FileSystem};
+use crate::fs::{DirectoryEntry, FileSystem, Link, OpenMode};
 use crate::segment::Segment;
 use crate::storage::LogStorage;
 
@@ -157,6 +157,7 @@ impl Log {
             }
             listed => listed.context("list", &storage.directory)?,
         };
+        let shutdown = check_links(&storage, &entries, shutdown)?;
         // Many small logs are opened at once, so files that the listing does not have are not
         // looked up.
         let mut caps = match entries.iter().any(|entry| entry.name == CAP_NAME) {
@@ -378,4 +379,20 @@ fn list_segments(
         }
     }
     Ok(segments)
+}
+
+/// Fails on a dangling link, which recovery would take for a damaged file. A linked file may be on
+/// another volume, so a sync of the log directory's volume does not count for this log.
+fn check_links(
+    storage: &LogStorage,
+    entries: &[DirectoryEntry],
+    shutdown: PreviousShutdown,
+) -> Result<PreviousShutdown, StorageError> {
+    let is_needed = |name: &str| [".log", "index", ".snapshot", ".swap"].iter().any(|suffix| name.ends_with(suffix));
+    for entry in entries.iter().filter(|entry| entry.link == Some(Link::Dangling) && is_needed(&entry.name)) {
+        let path = storage.directory.join(&entry.name);
+        storage.fs.open(&path, OpenMode::Read).context("open", &path)?;
+    }
+    let has_links = entries.iter().any(|entry| entry.link.is_some());
+    Ok(if has_links && shutdown == PreviousShutdown::UncleanSynced { PreviousShutdown::Unclean } else { shutdown })
 }

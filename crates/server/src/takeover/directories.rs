@@ -15,6 +15,7 @@ use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId, Uuid};
 
 use super::{TakeoverError, kafka_log};
 use crate::config::ServerConfig;
+use crate::links;
 use crate::wiring::METADATA_DIRECTORY;
 
 const CLEAN_SHUTDOWN: &str = ".kafka_cleanshutdown";
@@ -105,6 +106,7 @@ impl NodeDirectories {
     /// Another process uses one, or this user cannot write there.
     pub fn lock(config: &ServerConfig) -> Result<NodeDirectories, TakeoverError> {
         let before = NodeDirectories::read(config);
+        links::check(before.log_dirs(), Some(&config.metadata_log_dir)).map_err(TakeoverError::of)?;
         let existing = before.entries.iter().filter(|it| it.path.exists() || it.path == config.metadata_log_dir);
         let locks = existing.map(|Entry { path, .. }| match LogDirectory::open(Arc::new(RealFs::new()), path) {
             Ok(locked) => Ok(locked),
@@ -293,7 +295,7 @@ impl NodeDirectories {
         for path in self.paths().filter(|_| rustix::process::geteuid().is_root()) {
             let owner = fs::metadata(path).map_err(TakeoverError::at(path))?;
             if owner.uid() != 0 {
-                give_content(path, (owner.uid(), owner.gid())).map_err(TakeoverError::at(path))?;
+                give_content(path, (owner.uid(), owner.gid()), true).map_err(TakeoverError::at(path))?;
             }
         }
         Ok(())
@@ -304,15 +306,18 @@ impl NodeDirectories {
     }
 }
 
-/// Follows no link, and leaves files with several names alone: the owner may have made those.
-fn give_content(folder: &Path, (user, group): (u32, u32)) -> io::Result<()> {
+/// Leaves files with several names alone, because the owner may have made those links. For the same
+/// reason a symbolic link is followed only to a folder of the owner, and not into its subfolders.
+fn give_content(folder: &Path, (user, group): (u32, u32), is_recursive: bool) -> io::Result<()> {
     for entry in fs::read_dir(folder)? {
         let entry = entry?;
         let found = entry.metadata()?;
-        if found.is_dir() {
-            give_content(&entry.path(), (user, group))?;
+        let is_linked_folder = found.is_symlink()
+            && fs::metadata(entry.path()).is_ok_and(|target| target.is_dir() && target.uid() == user);
+        if is_recursive && (found.is_dir() || is_linked_folder) {
+            give_content(&entry.path(), (user, group), found.is_dir())?;
         }
-        if found.uid() == 0 && (found.is_dir() || found.nlink() == 1) {
+        if found.uid() == 0 && (if found.is_dir() { is_recursive } else { found.nlink() == 1 }) {
             lchown(entry.path(), Some(user), Some(group))?;
         }
     }

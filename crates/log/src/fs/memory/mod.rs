@@ -195,7 +195,7 @@ impl FileSystem for MemoryFs {
                 Some(Inode::File(content)) => (false, content.current.len() as u64),
                 _ => (true, 0),
             };
-            DirectoryEntry { name: name.clone(), is_directory, length }
+            DirectoryEntry { name: name.clone(), is_directory, length, link: None }
         });
         Ok(entries.collect())
     }

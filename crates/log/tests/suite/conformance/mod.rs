@@ -17,6 +17,7 @@ mod full_disk;
 mod indexes;
 mod journal;
 mod life;
+mod links;
 mod model;
 mod no_room;
 mod offline;

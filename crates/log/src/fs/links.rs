@@ -1,0 +1,41 @@
+//! Symbolic links are followed, as in Kafka. The target of a dangling link may be on a disk that is
+//! not mounted, so such a link is an error and never a missing file.
+
+use std::path::{Path, PathBuf};
+use std::{fs, io};
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Link {
+    Resolved,
+    /// The target is missing or inaccessible.
+    Dangling,
+}
+
+#[derive(Debug, thiserror::Error)]
+#[error(
+    "{} is a symbolic link to {}, which is missing or inaccessible: mount or restore the target, or remove the link",
+    link.display(), target.display()
+)]
+pub struct DanglingLink {
+    link: PathBuf,
+    target: PathBuf,
+}
+
+impl DanglingLink {
+    /// The dangling link that a path ends in or leads through.
+    pub fn on(path: &Path) -> Option<DanglingLink> {
+        let link = path.ancestors().take_while(|ancestor| !ancestor.exists()).last()?;
+        let target = fs::read_link(link).ok()?;
+        // Another thread may have renamed a valid link to this name in between.
+        (!link.exists()).then(|| DanglingLink { link: link.to_owned(), target })
+    }
+
+    pub(crate) fn is_cause_of(error: &io::Error) -> bool {
+        error.get_ref().is_some_and(|cause| cause.is::<DanglingLink>())
+    }
+}
+
+/// Replaces the error of an operation on `path` if a dangling link has caused it.
+pub(super) fn check_link<T>(path: &Path, result: io::Result<T>) -> io::Result<T> {
+    result.map_err(|error| DanglingLink::on(path).map_or(error, io::Error::other))
+}

@@ -1,0 +1,58 @@
+//! Symbolic links in the data directories with which a node must not start.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use raftsman_controller::METADATA_FOLDERS;
+use raftsman_log::fs::DanglingLink;
+
+use crate::wiring::METADATA_DIRECTORY;
+
+#[derive(Debug, thiserror::Error)]
+pub enum LinkError {
+    #[error("the metadata log cannot be opened: {0}")]
+    Metadata(DanglingLink),
+    #[error(
+        "{} and {} are the same folder, so deleting one replica would delete both: remove the extra symbolic link",
+        one.display(), other.display()
+    )]
+    SameReplica { one: PathBuf, other: PathBuf },
+}
+
+/// Skips directories that cannot be read: opening them reports the error.
+pub(crate) fn check<'a>(
+    log_dirs: impl Iterator<Item = &'a Path>,
+    metadata_log_dir: Option<&Path>,
+) -> Result<(), LinkError> {
+    if let Some(folder) = metadata_log_dir.map(|path| path.join(METADATA_DIRECTORY)) {
+        let folders = METADATA_FOLDERS.map(|name| folder.join(name));
+        let mut paths = folders.iter().flat_map(|folder| entries(folder)).chain(folders.clone());
+        if let Some(link) = paths.find_map(|path| DanglingLink::on(&path)) {
+            return Err(LinkError::Metadata(link));
+        }
+    }
+    let mut replicas = BTreeMap::new();
+    for other in log_dirs
+        .filter_map(|path| path.canonicalize().ok())
+        .flat_map(|path| entries(&path))
+        .filter(|path| is_replica(path))
+    {
+        let target = other.is_symlink().then(|| other.canonicalize().ok()).flatten().unwrap_or_else(|| other.clone());
+        if let Some(one) = replicas.insert(target, other.clone()).filter(|one| *one != other) {
+            return Err(LinkError::SameReplica { one, other });
+        }
+    }
+    Ok(())
+}
+
+fn entries(folder: &Path) -> Vec<PathBuf> {
+    fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path()).collect()
+}
+
+/// Whether this is the name of a current, future or deleted replica.
+fn is_replica(path: &Path) -> bool {
+    let parts = path.file_name().and_then(|name| name.to_str()?.rsplit_once('-'));
+    let is_suffix = |suffix: &str| suffix.parse::<i32>().is_ok() || ["future", "delete"].contains(&suffix);
+    parts.is_some_and(|(_, suffix)| is_suffix(suffix)) && !path.ends_with(METADATA_DIRECTORY)
+}
