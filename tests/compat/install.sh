@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Provides what tests need besides Rust: clients with pinned versions in target/compat, and Debian's packages if it runs as root.
 # usage: install.sh python | java | jdk | kcat | go | chromium | linters | faketime | root | namespaces | history | docker | docker-stop
-#                   | helm | kubernetes | minio | prometheus
+#                   | helm | kubernetes | minio | azurite | prometheus
 # Prints nothing if everything is there. Fails with the reason if this machine cannot have it.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
@@ -29,6 +29,15 @@ conda_install() {
   [ -e "$stamp" ] && return
   command -v micromamba >/dev/null || lack "$1 comes from conda-forge: install micromamba"
   micromamba create --quiet --yes --prefix "$target/$1" --channel conda-forge "${@:2}" >&2
+  touch "$stamp"
+}
+
+# npm_install FOLDER PACKAGE...
+npm_install() {
+  command -v npm >/dev/null || apt_install npm
+  stamp=$target/$1-$(sha256sum <<<"${*:2}" | cut -c1-12)
+  [ -e "$stamp" ] && return
+  npm install --silent --no-audit --no-fund --ignore-scripts --prefix "$target/$1" "${@:2}"
   touch "$stamp"
 }
 
@@ -78,12 +87,7 @@ case $1 in
     ;;
   linters)
     command -v shellcheck >/dev/null || apt_install shellcheck
-    command -v npm >/dev/null || apt_install npm
-    packages=(eslint@9.39.1 @eslint/js@9.39.1 globals@17.15.1 typescript@5.9.3 @types/node@20.9.5)
-    stamp=$target/linters-$(sha256sum <<<"${packages[*]}" | cut -c1-12)
-    [ -e "$stamp" ] && exit 0
-    npm install --silent --no-audit --no-fund --ignore-scripts --prefix "$target/linters" "${packages[@]}"
-    touch "$stamp"
+    npm_install linters eslint@9.39.1 @eslint/js@9.39.1 globals@17.15.1 typescript@5.9.3 @types/node@20.9.5
     ;;
   faketime)
     command -v faketime >/dev/null || apt_install faketime
@@ -129,6 +133,10 @@ case $1 in
   minio)
     command -v curl >/dev/null || apt_install curl
     conda_install minio minio-server=2025.01.20.14.49.07
+    ;;
+  azurite)
+    command -v curl >/dev/null || apt_install curl
+    npm_install azurite azurite@3.35.0
     ;;
   prometheus)
     # Since Debian 13 it is a package of its own.

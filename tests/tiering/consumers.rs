@@ -31,6 +31,10 @@ pub fn run(store: Store) -> Rig {
     let before = rig.metric(1, REQUESTS);
     let fetched = rig.fetch(&at("fetched"), &waiting_for(1, fetch_of(&[(&at("fetched"), 0)])));
     assert!(bytes_in(&fetched[0]) > 0 && rig.metric(1, REQUESTS) - before <= 3);
+    // A read from the bucket does not wait for `fetch.min.bytes`.
+    let unreachable_minimum =
+        FetchRequest { min_bytes: 1 << 20, max_wait_ms: i32::MAX, ..fetch_of(&[(&at("fetched"), 0)]) };
+    assert!(bytes_in(&rig.fetch(&at("fetched"), &unreachable_minimum)[0]) > 0);
     fetches_keep_their_limits(&rig);
     console(&rig);
 

@@ -1,6 +1,7 @@
 //! Tiered storage on real processes. Each scenario runs with a folder as its bucket, and with
 //! MinIO. Comments name the tickets of other brokers whose faults an assertion would show.
 
+pub mod azurite;
 mod consumers;
 mod expiry;
 mod failover;
@@ -34,6 +35,12 @@ fn records_leave_a_folder_when_they_should() {
 #[ignore = "needs MinIO"]
 fn records_leave_minio_when_they_should() {
     expiry::run(Store::minio());
+}
+
+#[test]
+#[ignore = "needs Azurite"]
+fn records_leave_azure_when_they_should() {
+    expiry::run(Store::Azurite(azurite::Azurite::start()));
 }
 
 #[test]

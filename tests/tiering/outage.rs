@@ -59,6 +59,7 @@ fn switch(store: &mut Store, outage: Outage, is_up: bool) {
         (Store::Minio(minio), Outage::Hanging, true) => minio.resume(),
         (Store::Minio(minio), Outage::Down, false) => minio.stop(),
         (Store::Minio(minio), Outage::Down, true) => minio.restart(),
+        (Store::Azurite(_), ..) => panic!("Azurite keeps its objects in memory, so it cannot be restarted"),
         (Store::Folder(parent), ..) => {
             let (there, away) = (Store::path(parent), parent.path().join("away"));
             let (from, to) = if is_up { (away, there) } else { (there, away) };

@@ -14,6 +14,7 @@ use serde_json::Value;
 use tempfile::TempDir;
 use tokio::runtime::Runtime;
 
+use super::azurite::Azurite;
 use super::records::{at, fetch_of};
 use crate::cluster::metrics::get;
 use crate::cluster::proxy::rig::ProxyClient;
@@ -41,6 +42,7 @@ pub enum Store {
     /// The bucket is [`Store::path`] in it.
     Folder(TempDir),
     Minio(Minio),
+    Azurite(Azurite),
 }
 
 impl Store {
@@ -61,6 +63,7 @@ impl Store {
     fn settings(&self) -> Vec<(String, String)> {
         match self {
             Store::Minio(minio) => minio.settings(),
+            Store::Azurite(azurite) => azurite.settings(),
             Store::Folder(parent) => vec![
                 ("remote.log.storage.system.enable".to_owned(), "true".to_owned()),
                 ("remote.storage.url".to_owned(), format!("file://{}", Store::path(parent).display())),

@@ -6,26 +6,29 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures::{FutureExt, StreamExt, TryStreamExt, stream};
-use object_store::local::LocalFileSystem;
 use object_store::path::Path;
 use object_store::{Error, ObjectStore, ObjectStoreExt};
 use raftsman_tiering::{Bucket, BucketError, BucketFuture};
 use tokio::runtime::{Handle, Runtime};
 
-use crate::clouds::{self, shown};
+use crate::clouds::{self, CloudStore, shown};
 use crate::config::Location;
+use crate::folder::Folder;
 use crate::{BucketConfig, InvalidBucket, Lookup};
 
-/// The time for a request without its bytes.
+/// Ends a request to a cloud that makes progress forever. `transport` ends those that stall.
+const CLOUD_DEADLINE: Duration = Duration::from_secs(4 * 3600);
+
+/// The time for a request to a folder, without its bytes.
 const DEADLINE: Duration = Duration::from_secs(20);
 
-/// A transfer that is slower than this is given up.
-const SLOWEST_BYTES_PER_SECOND: u64 = 512 << 10;
+/// A transfer to or from a folder that is slower than this is given up.
+const SLOWEST_BYTES_PER_SECOND: u64 = 32 << 10;
 
 /// The size that is assumed for an object that is read whole.
 const LARGE_OBJECT_BYTES: u64 = 32 << 20;
 
-/// The time for a whole listing or deletion, which takes a request for each thousand objects.
+/// The time for a whole listing or deletion in a folder.
 const MANY_OBJECTS_DEADLINE: Duration = Duration::from_secs(120);
 
 const THREADS: usize = 2;
@@ -48,22 +51,8 @@ pub struct ObjectBucket {
 
 #[derive(Clone)]
 enum Store {
-    Cloud(Arc<dyn ObjectStore>),
-    Folder(PathBuf),
-}
-
-impl Store {
-    /// A folder is never created, and is looked for at each request: if a shared disk is not
-    /// mounted, its objects must not count as missing, nor new ones go to the local disk.
-    async fn open(self) -> Result<Arc<dyn ObjectStore>, Error> {
-        let folder = match self {
-            Store::Cloud(store) => return Ok(store),
-            Store::Folder(folder) => folder,
-        };
-        let opened = tokio::task::spawn_blocking(move || LocalFileSystem::new_with_prefix(folder)).await?;
-        let missing = |error| Error::Generic { store: "folder", source: format!("create or mount it: {error}").into() };
-        Ok(Arc::new(opened.map_err(missing)?.with_fsync(true).with_automatic_cleanup(true)))
-    }
+    Cloud(CloudStore),
+    Folder(Folder),
 }
 
 impl ObjectBucket {
@@ -74,7 +63,7 @@ impl ObjectBucket {
     /// Credentials or certificates are missing or malformed.
     pub fn open(config: &BucketConfig, variables: Lookup<'_>) -> Result<ObjectBucket, InvalidBucket> {
         let (store, secrets) = match &config.location {
-            Location::Folder(folder) => (Store::Folder(folder.clone()), Vec::new()),
+            Location::Folder(folder) => (Store::Folder(Folder::new(folder.clone())), Vec::new()),
             Location::Cloud { cloud, name, prefix } => {
                 let (store, secrets) = clouds::store(config, variables, (*cloud, name, prefix))?;
                 (Store::Cloud(store), secrets)
@@ -96,6 +85,16 @@ impl ObjectBucket {
         })
     }
 
+    /// Records in a local file which folder is the bucket, so that an empty mount point is not taken
+    /// for it after a restart. Has no effect on other stores.
+    #[must_use]
+    pub fn with_state_file(mut self, path: PathBuf) -> ObjectBucket {
+        if let Store::Folder(folder) = &mut self.store {
+            folder.use_state_file(path);
+        }
+        self
+    }
+
     pub fn url(&self) -> &str {
         &self.url
     }
@@ -113,11 +112,21 @@ impl ObjectBucket {
     async fn run<T: Send + 'static, F: Future<Output = Result<T, Error>> + Send + 'static>(
         &self,
         (verb, key): (&str, &str),
-        deadline: Duration,
+        folder_deadline: Duration,
         request: impl FnOnce(Arc<dyn ObjectStore>) -> F + Send + 'static,
     ) -> Result<T, BucketError> {
-        let store = self.store.clone();
-        let request = async move { request(store.open().await?).await };
+        let (store, path) = (self.store.clone(), key.to_owned());
+        let deadline = if matches!(store, Store::Folder(_)) { folder_deadline } else { CLOUD_DEADLINE };
+        let request = async move {
+            match store {
+                Store::Cloud(cloud) => request(cloud.objects).await,
+                Store::Folder(folder) => {
+                    let outcome = request(Arc::new(folder.open(&path).await?)).await;
+                    // The disk may have been unmounted during the request.
+                    folder.open(&path).await.and(outcome)
+                }
+            }
+        };
         let (task, outcome) = async move { tokio::time::timeout(deadline, request).await }.remote_handle();
         self.handle.spawn(task);
         let reason = match outcome.await {
@@ -133,10 +142,15 @@ fn deadline_for(bytes: u64) -> Duration {
     DEADLINE + Duration::from_secs(bytes / SLOWEST_BYTES_PER_SECOND)
 }
 
-/// Stores answer for a bucket that does not exist with the same status as for an object.
-fn is_missing_object(error: &Error) -> bool {
-    let is_of_bucket = |text: String| text.contains("NoSuchBucket") || text.contains("ContainerNotFound");
-    matches!(error, Error::NotFound { .. }) && !is_of_bucket(error.to_string())
+async fn delete_all(store: &dyn ObjectStore, keys: Vec<String>) -> Result<(), Error> {
+    let mut outcomes = store.delete_stream(stream::iter(keys).map(|key| Ok(Path::parse(key)?)).boxed());
+    while let Some(outcome) = outcomes.next().await {
+        match outcome {
+            Ok(_) | Err(Error::NotFound { .. }) => {}
+            Err(error) => return Err(error),
+        }
+    }
+    Ok(())
 }
 
 impl Bucket for ObjectBucket {
@@ -152,12 +166,16 @@ impl Bucket for ObjectBucket {
         let get = |store: Arc<dyn ObjectStore>| async move {
             let path = path?;
             let read = match range {
-                Some(range) if range.is_empty() => store.head(&path).await.map(|_| Bytes::new()),
+                Some(range) if range.is_empty() => match store.head(&path).await {
+                    Ok(_) => Ok(Bytes::new()),
+                    // A response to HEAD has no body with the store's error code.
+                    Err(_) => store.get_range(&path, 0..1).await.map(|_| Bytes::new()),
+                },
                 Some(range) => store.get_range(&path, range).await,
                 None => async { store.get(&path).await?.bytes().await }.await,
             };
             match read {
-                Err(error) if is_missing_object(&error) => Ok(None),
+                Err(Error::NotFound { .. }) => Ok(None),
                 read => read.map(Some),
             }
         };
@@ -175,15 +193,16 @@ impl Bucket for ObjectBucket {
     fn delete(&self, keys: Vec<String>) -> BucketFuture<'_, ()> {
         Box::pin(async move {
             let Some(first) = keys.first().cloned() else { return Ok(()) };
+            let fallback = match &self.store {
+                Store::Cloud(cloud) => cloud.without_bulk_delete.clone(),
+                Store::Folder(_) => None,
+            };
             let delete = |store: Arc<dyn ObjectStore>| async move {
-                let paths = stream::iter(keys).map(|key| Ok(Path::parse(key)?));
-                let mut outcomes = store.delete_stream(paths.boxed());
-                while let Some(outcome) = outcomes.next().await {
-                    if let Some(error) = outcome.err().filter(|error| !is_missing_object(error)) {
-                        return Err(error);
-                    }
+                match (delete_all(&*store, keys.clone()).await, fallback) {
+                    // Stores refuse DeleteObjects with many different errors.
+                    (Err(_), Some(fallback)) => delete_all(&*fallback, keys).await,
+                    (outcome, _) => outcome,
                 }
-                Ok(())
             };
             self.run(("deleting", &first), MANY_OBJECTS_DEADLINE, delete).await
         })

@@ -21,17 +21,27 @@ fn retries() -> RetryConfig {
     RetryConfig { backoff: BackoffConfig::default(), max_retries: 2, retry_timeout: Duration::from_secs(10) }
 }
 
+#[derive(Clone)]
+pub(crate) struct CloudStore {
+    pub(crate) objects: Arc<dyn ObjectStore>,
+    /// The same S3 store, deleting with DeleteObject. Not every store has DeleteObjects.
+    pub(crate) without_bulk_delete: Option<Arc<dyn ObjectStore>>,
+}
+
 /// The store, and the secrets that no message may show.
 pub(crate) fn store(
     config: &BucketConfig,
     variables: Lookup<'_>,
     (cloud, name, prefix): (Cloud, &str, &str),
-) -> Result<(Arc<dyn ObjectStore>, Vec<String>), InvalidBucket> {
+) -> Result<(CloudStore, Vec<String>), InvalidBucket> {
     let secrets = [&config.key_id, &config.secret_key, &config.token].into_iter().flatten().cloned().collect();
     let sources = Sources { config, credentials: config.credentials()?, variables, secrets: RefCell::new(secrets) };
+    let mut without_bulk_delete = None;
     let store: object_store::Result<Box<dyn ObjectStore>> = match cloud {
         Cloud::S3 => {
-            sources.s3(name)?.with_retry(retries()).with_http_connector(Connector::new(config)?).build().map(boxed)
+            let builder = sources.s3(name)?.with_retry(retries()).with_http_connector(Connector::new(config)?);
+            without_bulk_delete = Some(builder.clone().with_disable_bulk_delete(true).build().map(boxed));
+            builder.build().map(boxed)
         }
         Cloud::Gcs => {
             sources.gcs(name)?.with_retry(retries()).with_http_connector(Connector::new(config)?).build().map(boxed)
@@ -44,8 +54,11 @@ pub(crate) fn store(
     let refused =
         |error| InvalidBucket(format!("the settings of {} are unusable: {}", config.url, shown(&error, &secrets)));
     let prefix = object_store::path::Path::parse(prefix).map_err(|error| refused(error.into()))?;
-    let store = store.map_err(refused)?;
-    Ok((Arc::new(PrefixStore::new(store, prefix)), secrets))
+    let prefixed =
+        |store: Box<dyn ObjectStore>| -> Arc<dyn ObjectStore> { Arc::new(PrefixStore::new(store, prefix.clone())) };
+    let objects = prefixed(store.map_err(refused)?);
+    let without_bulk_delete = without_bulk_delete.transpose().map_err(refused)?.map(prefixed);
+    Ok((CloudStore { objects, without_bulk_delete }, secrets))
 }
 
 fn boxed(store: impl ObjectStore) -> Box<dyn ObjectStore> {

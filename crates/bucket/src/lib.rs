@@ -3,12 +3,15 @@
 //! Credentials and proxies come only from where the settings say. Left to itself, the library asks
 //! the cloud's metadata service whenever a key is missing, so `clouds` never leaves it the choice.
 //!
-//! Reading order: `config` (the settings), `clouds` (a store from them), `bucket` (its requests).
+//! Reading order: `config` (the settings), `clouds` (a store from them), `bucket` (its requests),
+//! then `transport` and `folder` (how an outage is told from a missing object).
 
 mod bucket;
 mod clouds;
 mod config;
+mod folder;
 mod http;
+mod transport;
 
 pub use bucket::ObjectBucket;
 pub use config::{BucketConfig, InvalidBucket, Lookup};

@@ -49,6 +49,7 @@ pub(crate) fn remote_config(config: &ServerConfig) -> Result<Option<RemoteConfig
     let invalid = |error: InvalidBucket| ConfigError::Contradiction(error.to_string());
     let bucket = BucketConfig::read(&|name| settings.as_written(name).map(str::to_owned), None).map_err(invalid)?;
     let bucket = ObjectBucket::open(&bucket, &|name| std::env::var(name).ok()).map_err(invalid)?;
+    let bucket = bucket.with_state_file(config.log_dirs[0].join("raftsman-bucket-folder"));
     let cache_bytes: i64 = settings.number(node::REMOTE_CACHE_BYTES)?;
     Ok(Some(RemoteConfig {
         task_interval: millis(node::REMOTE_LOG_MANAGER_TASK_INTERVAL_MS)?,

@@ -35,6 +35,8 @@ pub enum Need {
     Kubernetes,
     /// An S3 server, for [`Minio`](crate::Minio).
     Minio,
+    /// Microsoft's emulator of Azure Blob Storage.
+    Azurite,
     /// For `promtool`.
     Prometheus,
 }
@@ -67,6 +69,7 @@ impl Need {
             Need::Helm => "helm",
             Need::Kubernetes => "kubernetes",
             Need::Minio => "minio",
+            Need::Azurite => "azurite",
             Need::Prometheus => "prometheus",
         };
         let output = Command::new("bash").arg(repository().join("tests/compat/install.sh")).arg(name).output();

@@ -1,14 +1,17 @@
 //! Every kind of bucket keeps the same contract.
 
-use std::io::{BufRead, BufReader, Write};
-use std::net::TcpListener;
+use std::io::{self, BufRead, BufReader, Read, Write};
+use std::net::{TcpListener, TcpStream};
 use std::sync::mpsc::{Receiver, channel};
+use std::time::Duration;
 
 use bytes::Bytes;
 use raftsman_bucket::{BucketConfig, InvalidBucket, ObjectBucket};
 use raftsman_testkit::Minio;
 use raftsman_tiering::{Bucket, BucketError, MemoryBucket};
 use tokio::runtime::Runtime;
+
+use crate::tiering::azurite::Azurite;
 
 /// `settings` and `variables` are `KEY=VALUE` with blanks between. A key that begins with a dot
 /// follows `remote.storage`, and the last of two equal keys counts.
@@ -30,6 +33,7 @@ async fn keeps_the_contract(bucket: &dyn Bucket) {
     assert_eq!(list("c").await, [""; 0]);
     assert_eq!(bucket.get(keys[0], None).await, Err(BucketError::NotFound(keys[0].to_owned())));
     assert_eq!(bucket.get(keys[0], Some(0..1)).await, Err(BucketError::NotFound(keys[0].to_owned())));
+    assert_eq!(bucket.get(keys[0], Some(0..0)).await, Err(BucketError::NotFound(keys[0].to_owned())));
     let large = Bytes::from_iter((0..3_000_000u32).map(|number| (number % 251) as u8));
     let contents = [vec!["head".into(), large.clone()], Vec::new(), vec!["one".into()], vec!["ten".into()]];
     for (key, parts) in keys.iter().zip(&contents) {
@@ -110,28 +114,113 @@ fn s3_keeps_the_contract_and_trouble_is_never_a_missing_object() {
     );
 }
 
-/// A store that refuses every request, and quotes it. Returns its URL and the requests' heads.
-fn refusing_store() -> (String, Receiver<String>) {
+#[tokio::test]
+#[ignore = "needs Azurite"]
+async fn azure_keeps_the_contract_and_a_missing_container_is_no_missing_object() {
+    let azurite = Azurite::start();
+    let settings: String = azurite.settings().iter().map(|(key, value)| format!("{key}={value} ")).collect();
+    keeps_the_contract(&open(&settings, "").unwrap()).await;
+    let absent = open(&format!("{settings} .url=az://absent"), "").unwrap();
+    assert!(failure(absent.get("a/b", None).await).contains("ContainerNotFound"));
+}
+
+async fn every_request_fails(bucket: &ObjectBucket) {
+    failure(bucket.get("a/b", None).await);
+    failure(bucket.put("a/b", Vec::new()).await);
+    failure(bucket.list("a").await);
+    failure(bucket.delete(vec!["a/b".to_owned()]).await);
+}
+
+#[tokio::test]
+async fn an_empty_mount_point_is_an_outage_also_after_a_restart() {
+    let folder = tempfile::tempdir().unwrap();
+    let [root, unmounted, state] = ["shared", "unmounted", "state"].map(|name| folder.path().join(name));
+    let start = || open(&format!(".url=file://{}", root.display()), "").unwrap().with_state_file(state.clone());
+    std::fs::create_dir(&root).unwrap();
+    let bucket = start();
+    bucket.put("a/b", vec!["kept".into()]).await.unwrap();
+    std::fs::rename(&root, &unmounted).unwrap();
+    std::fs::create_dir(&root).unwrap();
+    every_request_fails(&bucket).await;
+    every_request_fails(&start()).await;
+    std::fs::rename(&unmounted, &root).unwrap();
+    assert_eq!(bucket.get("a/b", None).await, Ok("kept".into()));
+}
+
+const S3: &str = ".url=s3://b .access.key.id=made-up .secret.key=made-up";
+
+/// A store that passes each request's head to `serve`. Returns its URL and the heads.
+fn mock_store(
+    serve: impl Fn(&str, &mut TcpStream) -> io::Result<()> + Copy + Send + 'static,
+) -> (String, Receiver<String>) {
     let listener = TcpListener::bind("127.0.0.1:0").expect("a port is free");
     let (url, (sender, heads)) = (format!("http://{}", listener.local_addr().expect("it is bound")), channel());
-    std::thread::spawn(move || -> std::io::Result<()> {
+    std::thread::spawn(move || -> io::Result<()> {
         loop {
             let (mut stream, mut head) = (BufReader::new(listener.accept()?.0), String::new());
             while stream.read_line(&mut head)? > 2 {}
-            sender.send(head.clone()).map_err(std::io::Error::other)?;
-            write!(
-                stream.get_mut(),
-                "HTTP/1.1 403 No\r\nconnection: close\r\ncontent-length: {}\r\n\r\n{head}",
-                head.len()
-            )?;
+            let length = head.lines().find_map(|line| line.strip_prefix("content-length: ")?.parse().ok());
+            stream.read_exact(&mut vec![0; length.unwrap_or(0)])?;
+            sender.send(head.clone()).map_err(io::Error::other)?;
+            std::thread::spawn(move || serve(&head, stream.get_mut()));
         }
     });
     (url, heads)
 }
 
+fn respond(stream: &mut TcpStream, status: u16, body: &str) -> io::Result<()> {
+    write!(
+        stream,
+        "HTTP/1.1 {status} X\r\nconnection: close\r\netag: 1\r\ncontent-length: {}\r\n\r\n{body}",
+        body.len()
+    )
+}
+
+#[tokio::test]
+async fn the_response_of_a_gateway_is_an_outage() {
+    for (status, body) in [(404, ""), (404, "no route to a backend"), (200, "<html><body>maintenance</body></html>")] {
+        let (url, _heads) = mock_store(move |_, stream| respond(stream, status, body));
+        for store in [S3, ".url=az://b .account=me .secret.key=a2V5"] {
+            every_request_fails(&open(&format!("{store} .endpoint={url}"), "").unwrap()).await;
+        }
+    }
+}
+
+#[tokio::test]
+async fn objects_are_deleted_singly_if_bulk_delete_is_refused() {
+    for refusal in [400, 404, 405, 501] {
+        let (url, heads) =
+            mock_store(move |head, stream| respond(stream, if head.starts_with("POST") { refusal } else { 204 }, ""));
+        let bucket = open(&format!("{S3} .endpoint={url}"), "").unwrap();
+        assert_eq!(bucket.delete(vec!["a/b".to_owned(), "a/c".to_owned()]).await, Ok(()));
+        assert_eq!(heads.try_iter().filter(|head| head.starts_with("DELETE /b/a/")).count(), 2, "{refusal}");
+    }
+}
+
+/// Each request takes longer than the 20 seconds for which it may stall.
+#[tokio::test]
+async fn slow_transfers_complete_and_stalled_ones_end() {
+    let (url, _heads) = mock_store(|head, stream| {
+        let is_download = head.starts_with("GET /b/slow");
+        if is_download {
+            write!(stream, "HTTP/1.1 206 X\r\ncontent-range: bytes 0-1/2\r\ncontent-length: 2\r\n\r\n")?;
+        }
+        for _ in 0..2 {
+            std::thread::sleep(Duration::from_secs(11)); // tidy: stands for a slow link
+            stream.write_all(if is_download { b"x" } else { b"" })?;
+        }
+        if head.starts_with("PUT") { respond(stream, 200, "") } else { stream.read_exact(&mut [0]) }
+    });
+    let bucket = open(&format!("{S3} .endpoint={url}"), "").unwrap();
+    let upload = bucket.put("slow", vec![vec![0; 500_000].into()]);
+    let (upload, download, stalled) = tokio::join!(upload, bucket.get("slow", Some(0..2)), bucket.get("stalled", None));
+    assert_eq!((upload, download), (Ok(()), Ok("xx".into())));
+    assert!(failure(stalled).contains("no answer within 20 s"));
+}
+
 #[tokio::test]
 async fn requests_have_the_chosen_credentials_and_messages_have_none() {
-    let (url, heads) = refusing_store();
+    let (url, heads) = mock_store(|head, stream| respond(stream, 403, head));
     let variables = "AWS_ACCESS_KEY_ID=OF-VARIABLE AWS_SECRET_ACCESS_KEY=zzz AWS_SESSION_TOKEN=PASSING";
     for (settings, path, secret) in [
         (".url=s3://b/p .access.key.id=OF-FILE .secret.key=zzz", "GET /b/p/a/k ", "OF-FILE"),

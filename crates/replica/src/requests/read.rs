@@ -69,6 +69,9 @@ pub struct Fetched {
     /// Set instead of records that are being loaded from the bucket. The partition's readers are
     /// woken when they have arrived.
     pub is_pending: bool,
+    /// Whether the records are from the bucket. Such a read ends with its block, so waiting adds
+    /// nothing to it.
+    pub is_remote: bool,
 }
 
 impl Fetched {

@@ -64,7 +64,7 @@ impl Partition {
             }));
         }
         fetched.chunks.extend(Some(batches.bytes).filter(|bytes| !bytes.is_empty()));
-        Ok(Fetched { next_offset: batches.next_offset, ..fetched })
+        Ok(Fetched { next_offset: batches.next_offset, is_remote: true, ..fetched })
     }
 
     /// Answers ListOffsets for a time or for the largest timestamp, if the record is only in the

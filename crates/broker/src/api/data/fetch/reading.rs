@@ -66,10 +66,14 @@ pub(super) struct PartitionRead {
 pub(super) type PartitionReads = BTreeMap<PartitionNumber, PartitionRead>;
 
 /// The result of reading all due partitions once.
+#[derive(Default)]
 struct Pass {
     bytes: usize,
     /// Whether a partition has something other than records that the client should get at once.
     is_urgent: bool,
+    has_remote_records: bool,
+    /// Whether records are still being loaded from the bucket.
+    is_pending: bool,
 }
 
 /// Reads the due partitions until there is enough for an answer or the deadline has passed. With
@@ -89,7 +93,8 @@ pub(super) async fn read(
         }
         let pass = read_due(ctx, session, terms, watches, &mut answers).await;
         let is_enough = pass.is_urgent || pass.bytes >= terms.bytes_min || session.partitions.len() == 0;
-        if is_enough || Instant::now() >= terms.deadline {
+        // As in Kafka, a completed read from the bucket does not wait for `fetch.min.bytes`.
+        if is_enough || (pass.has_remote_records && !pass.is_pending) || Instant::now() >= terms.deadline {
             return answers;
         }
         if !watches {
@@ -111,7 +116,7 @@ async fn read_due(
     watches: bool,
     answers: &mut PartitionReads,
 ) -> Pass {
-    let mut pass = Pass { bytes: 0, is_urgent: false };
+    let mut pass = Pass::default();
     // A later pass has to replace all answers of the one before.
     let may_stop = terms.is_incremental && answers.is_empty();
     let (mut unfinished, mut is_full) = (Vec::new(), false);
@@ -146,6 +151,8 @@ async fn read_due(
         match &result {
             Ok(fetched) => {
                 pass.bytes += fetched.bytes();
+                pass.has_remote_records |= fetched.is_remote && fetched.bytes() > 0;
+                pass.is_pending |= fetched.is_pending;
                 let has_run_out_of_room = nearest.is_none()
                     && !fetched.is_pending
                     && room <= partition.partition_max_bytes.max(0) as usize
